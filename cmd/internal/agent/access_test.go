@@ -65,11 +65,18 @@ func TestReloadCannotExposeAPI(t *testing.T) {
 	for name, address := range map[string]string{"open to others": "0.0.0.0:0", "on loopback": "127.0.0.1:0"} {
 		t.Run(name, func(t *testing.T) {
 			save(t, file, tokenLine)
-			r := startWith(t, agent.Options{Config: devConfig(t, "--http-addr", address, "--api-token-file", file), Network: newLoopbackNetwork()}, token)
+			r := startWith(t, agent.Options{
+				Config:  devConfig(t, "--http-addr", address, "--api-token-file", file),
+				Network: newLoopbackNetwork(),
+			}, token)
 			for what, next := range map[string]config.Config{
-				"no token":                         devConfig(t, "--tag", "zone=new"),
-				"allow-anonymous instead":          devConfig(t, "--tag", "zone=new", "--allow-anonymous", "--http-addr", address),
-				"insecure instead":                 devConfig(t, "--tag", "zone=new", "--insecure", "--http-addr", address),
+				"no token": devConfig(t, "--tag", "zone=new"),
+				"allow-anonymous instead": devConfig(
+					t, "--tag", "zone=new", "--allow-anonymous", "--http-addr", address,
+				),
+				"insecure instead": devConfig(
+					t, "--tag", "zone=new", "--insecure", "--http-addr", address,
+				),
 				"a file that is emptied meanwhile": devConfig(t, "--tag", "zone=new", "--api-token-file", file),
 			} {
 				if strings.Contains(what, "emptied") {
@@ -77,11 +84,14 @@ func TestReloadCannotExposeAPI(t *testing.T) {
 				}
 				refused := strings.Count(r.log.String(), "nothing has changed")
 				r.reload <- next
-				r.until("refusal of "+what, func() bool { return strings.Count(r.log.String(), "nothing has changed") > refused })
+				r.until("refusal of "+what, func() bool {
+					return strings.Count(r.log.String(), "nothing has changed") > refused
+				})
 				if code, _ := r.ask("GET", "/v1/jobs", nil); code != http.StatusUnauthorized {
 					t.Errorf("%s: without a token: %d", what, code)
 				}
-				if code, text := r.ask("GET", "/v1/members", nil, token); code != http.StatusOK || strings.Contains(text, "zone") {
+				code, text := r.ask("GET", "/v1/members", nil, token)
+				if code != http.StatusOK || strings.Contains(text, "zone") {
 					t.Errorf("%s: with the token: %d, %s", what, code, text)
 				}
 				save(t, file, tokenLine)
@@ -113,7 +123,10 @@ func TestGossipAndRPCListenOnOneHost(t *testing.T) {
 		t.Run(host, func(t *testing.T) {
 			port := networktest.Port(t)
 			seen := newLoopbackNetwork()
-			r := startWith(t, agent.Options{Config: devConfig(t, "--insecure", "--bind-addr", host+":"+port), Network: seen})
+			r := startWith(t, agent.Options{
+				Config:  devConfig(t, "--insecure", "--bind-addr", host+":"+port),
+				Network: seen,
+			})
 			r.stopCleanly()
 			seen.mu.Lock()
 			defer seen.mu.Unlock()
@@ -156,7 +169,8 @@ func TestExposureWarning(t *testing.T) {
 			r := begin(t, agent.Options{Config: devConfig(t, c.flags...), Network: newLoopbackNetwork()})
 			r.opens()
 			r.stopCleanly()
-			if log := r.log.String(); !strings.Contains(log, c.want) || strings.Contains(log, "may run commands") != (c.want != "") {
+			log := r.log.String()
+			if !strings.Contains(log, c.want) || strings.Contains(log, "may run commands") != (c.want != "") {
 				t.Errorf("want %q in it:\n%s", c.want, log)
 			}
 		})

@@ -29,8 +29,11 @@ func (m *remoteWorker) openWorkerKey(context.Context) error {
 			return err
 		}
 		m.key, err = fresh, replaceFile(path, []byte(fresh+"\n"))
-	case missing || err == nil && len(m.key) != len(fresh):
-		err = fmt.Errorf("%s is missing or damaged: restore it, or run orrery member delete %s and start with an empty data-dir", path, m.name)
+	case missing || (err == nil && len(m.key) != len(fresh)):
+		err = fmt.Errorf(
+			"%s is missing or damaged: restore it, or run orrery member delete %s and start with an empty data-dir",
+			path, m.name,
+		)
 	}
 	if err != nil {
 		return fmt.Errorf("the key of this worker: %w", err)
@@ -45,7 +48,8 @@ func (m *remoteWorker) admitted(a link.Admission) error {
 		return movedError{a.Cluster}
 	}
 	m.save("after a restart this worker will follow any cluster that knows its key", func(n *memberState) {
-		n.Cluster, n.Admission = a.Cluster, a.ID
+		n.Cluster = a.Cluster
+		n.Admission = a.ID
 	})
 	return nil
 }
@@ -58,13 +62,15 @@ func (m *remoteWorker) retire() error {
 	}
 	m.endAttempts()
 	m.executor.ForgetEnded()
-	return fmt.Errorf("%w: to admit it again, empty its data-dir %s, and start it with a valid token", link.ErrRemoved, m.cfg.DataDir)
+	return fmt.Errorf("%w: to admit it again, empty its data-dir %s, and start it with a valid token",
+		link.ErrRemoved, m.cfg.DataDir)
 }
 
 // overtake makes the next incarnation later than that of a clone, which has gone. It returns why unless that fails.
 func (m *remoteWorker) overtake(why link.Superseded) (err error) {
 	m.log.Warn("restarting with a new incarnation", "why", why)
-	if later := time.Unix(int64(why.Latest)+1, 0); why.Latest == m.incarnation {
+	later := time.Unix(int64(why.Latest)+1, 0)
+	if why.Latest == m.incarnation {
 		err = m.dir.Disown(later)
 	} else {
 		_, err = m.dir.Incarnation(later)

@@ -32,7 +32,8 @@ type Options struct {
 	Rejoin bool                 // rejoin on start if the member had left the cluster
 	Ready  func(api string)     // called with the API's address when it is ready, or "" on a remote worker; may be nil
 
-	// Health is given the health check of a remote worker, which has no API, at the start of each incarnation. It may be nil.
+	// Health is given the health check of a remote worker, which has no API, at the start of each incarnation. It may
+	// be nil.
 	Health func(check func() api.Health)
 
 	// Reloaded is called once for each configuration from Reload: with the keys that changed and
@@ -69,7 +70,10 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	for {
-		if err := runOnce(ctx, &o); !errors.As(err, new(movedError)) && !errors.As(err, new(link.Superseded)) && !errors.Is(err, gossip.ErrSameIncarnation) {
+		err := runOnce(ctx, &o)
+		if !errors.As(err, new(movedError)) &&
+			!errors.As(err, new(link.Superseded)) &&
+			!errors.Is(err, gossip.ErrSameIncarnation) {
 			return err
 		}
 	}
@@ -156,7 +160,11 @@ func (m *member) stop() {
 		m.endAttempts()
 		m.awaitOutput(lastOutputTimeout)
 	default:
-		m.await("the output of ended attempts to reach the archive", min(lastOutputTimeout, m.cfg.StopTimeout), func() bool { return m.outputs.sender.Backlog().Waiting == 0 })
+		m.await(
+			"the output of ended attempts to reach the archive",
+			min(lastOutputTimeout, m.cfg.StopTimeout),
+			func() bool { return m.outputs.sender.Backlog().Waiting == 0 },
+		)
 	}
 }
 
@@ -174,7 +182,8 @@ func (m *member) warnPrivateTmp() {
 // hasPrivateTmp reports from mountinfo whether /tmp is a directory that systemd removes with its unit.
 func hasPrivateTmp(mounts string) bool {
 	for line := range strings.Lines(mounts) {
-		if fields := strings.Fields(line); len(fields) > 4 && fields[4] == "/tmp" && strings.Contains(fields[3], "/systemd-private-") {
+		fields := strings.Fields(line)
+		if len(fields) > 4 && fields[4] == "/tmp" && strings.Contains(fields[3], "/systemd-private-") {
 			return true
 		}
 	}

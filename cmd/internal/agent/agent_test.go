@@ -50,7 +50,8 @@ func TestMain(m *testing.M) {
 			}
 			stop()
 		}()
-		if err := supervisor.Run(ctx, supervisor.Options{Dir: os.Args[3], Number: number, Release: "test"}); err != nil {
+		err := supervisor.Run(ctx, supervisor.Options{Dir: os.Args[3], Number: number, Release: "test"})
+		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -111,10 +112,20 @@ func startWith(t *testing.T, o agent.Options, headers ...string) *running {
 // begin starts an agent and does not wait for it.
 func begin(t *testing.T, o agent.Options) *running {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &running{t: t, log: &witness.Log{}, stop: cancel, ready: make(chan string, 1), ended: make(chan error, 1), reload: make(chan config.Config)}
+	r := &running{
+		t:      t,
+		log:    &witness.Log{},
+		stop:   cancel,
+		ready:  make(chan string, 1),
+		ended:  make(chan error, 1),
+		reload: make(chan config.Config),
+	}
 	level := new(slog.LevelVar)
-	o.Version, o.Log, o.Level = "test", slog.New(slog.NewTextHandler(r.log, &slog.HandlerOptions{Level: level})), level
-	o.Reload, o.Ready = r.reload, func(api string) { r.ready <- api }
+	o.Log = slog.New(slog.NewTextHandler(r.log, &slog.HandlerOptions{Level: level}))
+	o.Version = "test"
+	o.Level = level
+	o.Reload = r.reload
+	o.Ready = func(api string) { r.ready <- api }
 	over := make(chan struct{})
 	go func() { r.ended <- agent.Run(ctx, o); close(over) }()
 	t.Cleanup(func() {
@@ -304,13 +315,18 @@ func TestRestartedAgentFindsItsAttempts(t *testing.T) {
 	r := start(t, cfg)
 	dir := t.TempDir()
 	started, done := filepath.Join(dir, "begun"), filepath.Join(dir, "done")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+started+"; while [ ! -e "+done+" ]; do sleep 0.05; done; echo over"))
+	r.must("POST", "/v1/jobs", shell(
+		"long", "@manually", "echo > "+started+"; while [ ! -e "+done+" ]; do sleep 0.05; done; echo over",
+	))
 	r.must("POST", "/v1/jobs/long/run", nil)
 	r.until("process", func() bool { return exists(started) })
 	r.stopCleanly()
 
 	again := start(t, cfg)
-	again.until("state as it was", func() bool { code, _ := again.ask("GET", "/v1/jobs/long", nil); return code == 200 })
+	again.until("state as it was", func() bool {
+		code, _ := again.ask("GET", "/v1/jobs/long", nil)
+		return code == 200
+	})
 	if err := os.WriteFile(done, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -331,13 +347,19 @@ func TestUndoDrainOfLeavingMember(t *testing.T) {
 	r.until("process", func() bool { return exists(started) })
 	r.must("POST", "/v1/leave", nil)
 	r.until("advice", func() bool {
-		return strings.Contains(r.must("GET", "/v1/status", nil), "server n1 will leave the cluster when its jobs have ended: to keep it, run orrery member join on it")
+		return strings.Contains(
+			r.must("GET", "/v1/status", nil),
+			"server n1 will leave the cluster when its jobs have ended: to keep it, run orrery member join on it",
+		)
 	})
-	if code, text := r.ask("DELETE", "/v1/members/n1/drain", nil); code != http.StatusConflict || !strings.Contains(text, "orrery member join") {
+	code, text := r.ask("DELETE", "/v1/members/n1/drain", nil)
+	if code != http.StatusConflict || !strings.Contains(text, "orrery member join") {
 		t.Errorf("the end of a drain: %d %s", code, text)
 	}
 	r.must("POST", "/v1/join", nil)
-	r.until("a member that stays", func() bool { return !strings.Contains(r.must("GET", "/v1/status", nil), "n1 leaves") })
+	r.until("a member that stays", func() bool {
+		return !strings.Contains(r.must("GET", "/v1/status", nil), "n1 leaves")
+	})
 	r.must("POST", "/v1/leave?now", nil)
 	if err := r.awaitExit(); err != nil {
 		t.Error(err)
@@ -349,10 +371,14 @@ func TestStopEndsAttempts(t *testing.T) {
 	r := start(t, devConfig(t))
 	dir := t.TempDir()
 	started, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done"))
+	r.must("POST", "/v1/jobs", shell(
+		"long", "@manually", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done",
+	))
 	r.must("POST", "/v1/jobs/long/run", nil)
 	r.must("POST", "/v1/jobs", shell("more", "@every 1s", "sleep 1000"))
-	r.until("running execution of each", func() bool { return exists(started) && r.metric("orrery_attempts_running") >= 3 })
+	r.until("running execution of each", func() bool {
+		return exists(started) && r.metric("orrery_attempts_running") >= 3
+	})
 	r.stopCleanly()
 	if !exists(gone) {
 		t.Error("the attempt was not asked to end")
@@ -379,7 +405,9 @@ func TestStopWaitsForAttempts(t *testing.T) {
 // The leader applies the cluster-wide settings of its own configuration.
 func TestLeaderAppliesClusterSettings(t *testing.T) {
 	t.Parallel()
-	r := start(t, devConfig(t, "--timezone", "Europe/Berlin", "--dkron-placement", "--pre-webhook-endpoint", "http://127.0.0.1:1"))
+	r := start(t, devConfig(
+		t, "--timezone", "Europe/Berlin", "--dkron-placement", "--pre-webhook-endpoint", "http://127.0.0.1:1",
+	))
 	for _, want := range []string{`"zone":"Europe/Berlin"`, `"dkron_placement":true`, `"notify_before":true`} {
 		r.until(want, func() bool { return strings.Contains(r.must("GET", "/v1/cluster/config", nil), want) })
 	}
@@ -413,7 +441,9 @@ func TestLeaveEndsTheAgent(t *testing.T) {
 	r := start(t, devConfig(t, "--stop", "leave"))
 	dir := t.TempDir()
 	started, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done"))
+	r.must("POST", "/v1/jobs", shell(
+		"long", "@manually", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done",
+	))
 	r.must("POST", "/v1/jobs/long/run", nil)
 	r.until("process", func() bool { return exists(started) })
 	r.must("POST", "/v1/leave?now", nil)
@@ -445,22 +475,42 @@ func TestStartErrors(t *testing.T) {
 		change func(*config.Config)
 		want   []string
 	}{
-		"api port taken":            {func(c *config.Config) { c.HTTPAddr = address }, []string{"http-addr", address, "in use"}},
-		"rpc port taken":            {func(c *config.Config) { c.RPCPort = port }, []string{"rpc-port", address, "in use"}},
-		"gossip port taken":         {func(c *config.Config) { c.BindAddr = address }, []string{"bind-addr", address, "in use"}},
-		"data in use":               {func(c *config.Config) { c.DataDir = held.DataDir }, []string{held.DataDir, strconv.Itoa(os.Getpid())}},
-		"data is a file":            {func(c *config.Config) { c.DataDir = file }, []string{file}},
-		"no certificate":            {func(c *config.Config) { c.TLSCAFile, c.TLSCertFile, c.TLSKeyFile = file, file, file }, []string{file}},
-		"bad token":                 {func(c *config.Config) { c.APITokens = []string{"x"} }, []string{"orrery token create"}},
-		"no address":                {func(c *config.Config) { c.BindAddr = "{{" }, []string{"bind-addr", "template"}},
-		"none for others":           {func(c *config.Config) { c.AdvertiseAddr = "a:b:c" }, []string{"advertise-addr", "host:port"}},
-		"a name of two":             {func(c *config.Config) { c.NodeName = "a b" }, []string{`node-name "a b"`}},
-		"no secret":                 {func(c *config.Config) { c.Encrypt = "x" }, []string{"encrypt", "orrery keygen"}},
-		"no news":                   {func(c *config.Config) { c.NotifyWhen = []string{"noon"} }, []string{"noon"}},
-		"tokens that are not there": {func(c *config.Config) { c.APITokenFile = "/none" }, []string{"api-token-file", "/none"}},
-		"a key that is not there":   {func(c *config.Config) { c.TLSHTTPCertFile, c.TLSHTTPKeyFile = file, "/none" }, []string{"tls-http-key-file", "/none"}},
+		"api port taken": {
+			func(c *config.Config) { c.HTTPAddr = address }, []string{"http-addr", address, "in use"},
+		},
+		"rpc port taken": {func(c *config.Config) { c.RPCPort = port }, []string{"rpc-port", address, "in use"}},
+		"gossip port taken": {
+			func(c *config.Config) { c.BindAddr = address }, []string{"bind-addr", address, "in use"},
+		},
+		"data in use": {
+			func(c *config.Config) { c.DataDir = held.DataDir }, []string{held.DataDir, strconv.Itoa(os.Getpid())},
+		},
+		"data is a file": {func(c *config.Config) { c.DataDir = file }, []string{file}},
+		"no certificate": {func(c *config.Config) {
+			c.TLSCAFile = file
+			c.TLSCertFile = file
+			c.TLSKeyFile = file
+		}, []string{file}},
+		"bad token": {
+			func(c *config.Config) { c.APITokens = []string{"x"} }, []string{"orrery token create"},
+		},
+		"no address": {func(c *config.Config) { c.BindAddr = "{{" }, []string{"bind-addr", "template"}},
+		"none for others": {
+			func(c *config.Config) { c.AdvertiseAddr = "a:b:c" }, []string{"advertise-addr", "host:port"},
+		},
+		"a name of two": {func(c *config.Config) { c.NodeName = "a b" }, []string{`node-name "a b"`}},
+		"no secret":     {func(c *config.Config) { c.Encrypt = "x" }, []string{"encrypt", "orrery keygen"}},
+		"no news":       {func(c *config.Config) { c.NotifyWhen = []string{"noon"} }, []string{"noon"}},
+		"tokens that are not there": {
+			func(c *config.Config) { c.APITokenFile = "/none" }, []string{"api-token-file", "/none"},
+		},
+		"a key that is not there": {func(c *config.Config) {
+			c.TLSHTTPCertFile = file
+			c.TLSHTTPKeyFile = "/none"
+		}, []string{"tls-http-key-file", "/none"}},
 		"a log that is none": {func(c *config.Config) {
-			c.Dev, c.Insecure = false, true
+			c.Dev = false
+			c.Insecure = true
 			save(t, filepath.Join(c.DataDir, "member.json"), `{"name": "n1"}`)
 			save(t, filepath.Join(c.DataDir, "raft"), "")
 		}, []string{"open the raft log of n1"}},
@@ -495,11 +545,16 @@ func TestBackupAndRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if response.Body.Close(); response.StatusCode != http.StatusOK {
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
 		t.Errorf("restore answered %s", response.Status)
 	}
-	r.until("job of before", func() bool { code, _ := r.ask("GET", "/v1/jobs/kept", nil); return code == http.StatusOK })
-	if code, text := r.ask("DELETE", "/v1/raft/peers/n1", nil); code/100 != 4 || !strings.Contains(text, "the only voter") {
+	r.until("job of before", func() bool {
+		code, _ := r.ask("GET", "/v1/jobs/kept", nil)
+		return code == http.StatusOK
+	})
+	code, text := r.ask("DELETE", "/v1/raft/peers/n1", nil)
+	if code/100 != 4 || !strings.Contains(text, "the only voter") {
 		t.Errorf("the only server is removed: %d %s", code, text)
 	}
 	r.stopCleanly()
@@ -509,7 +564,8 @@ func TestBackupAndRestore(t *testing.T) {
 func TestDevServerKeepsNothing(t *testing.T) {
 	cfg := devConfig(t)
 	old := filepath.Join(cfg.DataDir, "spool", "1.0.1")
-	if err := errors.Join(os.MkdirAll(filepath.Dir(old), 0o700), os.WriteFile(old, []byte("of another cluster"), 0o600)); err != nil {
+	err := errors.Join(os.MkdirAll(filepath.Dir(old), 0o700), os.WriteFile(old, []byte("of another cluster"), 0o600))
+	if err != nil {
 		t.Fatal(err)
 	}
 	start(t, cfg).stopCleanly()

@@ -40,7 +40,8 @@ func (p prometheus) scrape() (series []map[string]string) {
 				value -= float64(time.Now().Unix())
 			}
 			series = append(series, map[string]string{
-				"series": fmt.Sprintf(`%s{job="orrery",instance=%q,%s}`, s[1], instance, s[2]), "values": fmt.Sprintf("%f+0x30", value),
+				"series": fmt.Sprintf(`%s{job="orrery",instance=%q,%s}`, s[1], instance, s[2]),
+				"values": fmt.Sprintf("%f+0x30", value),
 			})
 		}
 	}
@@ -54,7 +55,8 @@ func (p prometheus) fires(alerts ...string) {
 	for _, name := range alerts {
 		want = append(want, map[string]any{"labels": fmt.Sprintf("{alertname=%q}", name), "value": 1})
 	}
-	expr := fmt.Sprintf(`group by (alertname) (ALERTS{alertstate="firing",alertname=~"(%s).*"})`, strings.Join(alerts, "|"))
+	expr := fmt.Sprintf(`group by (alertname) (ALERTS{alertstate="firing",alertname=~"(%s).*"})`,
+		strings.Join(alerts, "|"))
 	file := filepath.Join(p.t.TempDir(), "test.yml")
 	for end := time.Now().Add(timeout); ; time.Sleep(200 * time.Millisecond) {
 		test, _ := json.Marshal(map[string]any{"rule_files": []string{p.rules}, "tests": []any{map[string]any{
@@ -114,7 +116,9 @@ func TestProblemsFireAlerts_long(t *testing.T) {
 		cfgs[i].DataDir = filepath.Join(disk, "data")
 		p.targets[cfgs[i].NodeName] = startLeaderless(t, cfgs[i])
 	}
-	m1, m2, m3 := p.targets["m1"], p.targets["m2"], p.targets["m3"]
+	m1 := p.targets["m1"]
+	m2 := p.targets["m2"]
+	m3 := p.targets["m3"]
 	well := func() {
 		t.Helper()
 		m1.says("/v1/status", `"well":true`)
@@ -136,13 +140,20 @@ func TestProblemsFireAlerts_long(t *testing.T) {
 	}
 	writes("without m3")
 	p.fires("OrreryServerBehind", "OrreryServerNotVoting")
-	m1.says("/v1/status", "server m3 cannot write to its disk: no ", "it does not count for the majority", `"no_spare":true`)
+	m1.says(
+		"/v1/status",
+		"server m3 cannot write to its disk: no ",
+		"it does not count for the majority",
+		`"no_spare":true`,
+	)
 
 	t.Log("another server fails")
 	m2.stopCleanly()
 	delete(p.targets, "m2")
 	p.fires("OrreryNoLeader", "OrreryMemberFailed")
-	m1.says("/v1/status", "nothing is being scheduled until a majority of the servers can write", "server m3 cannot write")
+	m1.says(
+		"/v1/status", "nothing is being scheduled until a majority of the servers can write", "server m3 cannot write",
+	)
 	m1.says("/health/ready", "unhealthy", "nothing is being scheduled", "m3 cannot write to its log", "missing: m2")
 	free()
 	writes("with m3")
@@ -174,11 +185,16 @@ func TestProblemsFireAlerts_long(t *testing.T) {
 
 	t.Log("a clock is wrong, and a certificate ends")
 	ca, _, _ := trust.WriteCA(t.TempDir(), 365*24*time.Hour)
-	cfgs[3].TLSHTTPCertFile, cfgs[3].TLSHTTPKeyFile, err = trust.WriteCert(filepath.Dir(ca), t.TempDir(), trust.Certificate{Member: "m4", Valid: 29 * 24 * time.Hour})
+	cfgs[3].TLSHTTPCertFile, cfgs[3].TLSHTTPKeyFile, err = trust.WriteCert(
+		filepath.Dir(ca), t.TempDir(), trust.Certificate{Member: "m4", Valid: 29 * 24 * time.Hour},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.targets["m4"] = startWith(t, agent.Options{Config: cfgs[3], Now: func() time.Time { return time.Now().Add(time.Hour) }})
+	p.targets["m4"] = startWith(t, agent.Options{
+		Config: cfgs[3],
+		Now:    func() time.Time { return time.Now().Add(time.Hour) },
+	})
 	p.fires("OrreryClockWrong", "OrreryCertificateEnds")
 	m1.says("/v1/status", "the clock of m4 is", "member m4 needs a new certificate")
 }
@@ -195,7 +211,8 @@ func TestOutdatedServerGetsNoVote(t *testing.T) {
 	second := begin(t, agent.Options{Config: cfgs[1], Simulation: older})
 	second.opens()
 	first.says("/v1/status", "server m2 runs a release that is too old", `"well":false`)
-	if peers := first.must("GET", "/v1/raft/peers", nil); strings.Contains(peers, "m2") || second.metric("orrery_voting") != 0 {
+	peers := first.must("GET", "/v1/raft/peers", nil)
+	if strings.Contains(peers, "m2") || second.metric("orrery_voting") != 0 {
 		t.Errorf("it was admitted: %s", peers)
 	}
 	second.stopCleanly()
@@ -207,7 +224,8 @@ func TestOutdatedServerGetsNoVote(t *testing.T) {
 func TestSingleServerSurvivesDeletedDataDir(t *testing.T) {
 	t.Parallel()
 	cfg := persistentConfig(t, "--profile", "local")
-	cfg.Server, cfg.BootstrapExpect = true, 1
+	cfg.Server = true
+	cfg.BootstrapExpect = 1
 	r := start(t, cfg)
 	r.must("POST", "/v1/jobs", shell("precious", "@manually", "true"))
 	if err := os.Rename(cfg.DataDir, filepath.Join(t.TempDir(), "gone")); err != nil {

@@ -46,18 +46,22 @@ func (m *clusterMember) serveAPI(ctx context.Context, b httpapi.Backend, out err
 	}
 	setProvider()
 	m.web = &apiServer{server: httpapi.Server(m.api), tokens: len(tokens)}
-	m.web.server.ErrorLog = slog.NewLogLogger(m.logger("api").Handler(), slog.LevelDebug) // mostly failed TLS handshakes
+	// Mostly failed TLS handshakes.
+	m.web.server.ErrorLog = slog.NewLogLogger(m.logger("api").Handler(), slog.LevelDebug)
 	cert, err := certificateOf(m.cfg)
 	if err != nil {
 		return err
 	}
 	m.web.cert.Store(cert)
-	if m.web.listener, err = m.opts.Network.Listen(ctx, m.cfg.HTTPAddr); err != nil {
+	m.web.listener, err = m.opts.Network.Listen(ctx, m.cfg.HTTPAddr)
+	if err != nil {
 		return fmt.Errorf("http-addr: %w", err)
 	}
 	m.onClose(m.web.close)
 	// The actual address counts, whatever the configuration says.
-	if err := auth.CheckExposure(m.web.listener.Addr().String(), len(tokens), m.cfg.Insecure, m.cfg.AllowAnonymous); err != nil {
+	if err := auth.CheckExposure(
+		m.web.listener.Addr().String(), len(tokens), m.cfg.Insecure, m.cfg.AllowAnonymous,
+	); err != nil {
 		return err
 	}
 	if cert != nil {
@@ -77,13 +81,31 @@ func (m *clusterMember) apiOptions(tokens []auth.Token, out error) httpapi.Optio
 	}
 	proxies, _ := m.cfg.Proxies() // checked with the configuration
 	return httpapi.Options{
-		OpenArchive: m.openArchive,
-		NoCluster:   out, Network: m.opts.Network, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
-		Tokens: tokens, Scoped: m.file.get().Scoped, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
-		Vouching: httpapi.Vouching{Identity: m.cfg.ProxyIdentity, Claims: login.Config{GroupsClaim: m.cfg.OIDCGroups, Domain: m.cfg.OIDCDomain}},
-		MaxBody:  int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
-		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.withAudit(m.logger("api")), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
-		Links: http.HandlerFunc(m.serveLink), ArchivedOutput: m.outputs.reader.Open,
+		OpenArchive:    m.openArchive,
+		NoCluster:      out,
+		Network:        m.opts.Network,
+		TrustedProxies: proxies,
+		Withheld:       task.Withheld(os.Environ(), m.cfg.JobEnv),
+		Tokens:         tokens,
+		Scoped:         m.file.get().Scoped,
+		Hosts:          hostsOf(m.cfg),
+		CORSOrigins:    m.cfg.CORSOrigins,
+		Vouching: httpapi.Vouching{
+			Identity: m.cfg.ProxyIdentity,
+			Claims:   login.Config{GroupsClaim: m.cfg.OIDCGroups, Domain: m.cfg.OIDCDomain},
+		},
+		MaxBody:        int64(m.cfg.HTTPMaxBody),
+		Rate:           m.cfg.HTTPRate,
+		Pages:          m.cfg.UI,
+		Metrics:        metrics,
+		OpenMetrics:    m.cfg.MetricsAnonymous,
+		Log:            m.withAudit(m.logger("api")),
+		Vault:          m.vault,
+		Key:            m.key,
+		Rehearse:       worker.Run,
+		TestRun:        m.testRun,
+		Links:          http.HandlerFunc(m.serveLink),
+		ArchivedOutput: m.outputs.reader.Open,
 	}
 }
 
@@ -94,7 +116,8 @@ func tokensOf(c config.Config) ([]auth.Token, error) {
 	}
 	tokens := make([]auth.Token, len(lines))
 	for i, line := range lines {
-		if tokens[i], err = auth.ParseToken(line); err != nil {
+		tokens[i], err = auth.ParseToken(line)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -159,7 +182,10 @@ func (m *clusterMember) exposureWarning() string {
 	api := m.apiAddress()
 	switch {
 	case m.cfg.Insecure:
-		return fmt.Sprintf("anyone who reaches %s, or the gossip and RPC ports, may run commands on all members: insecure is set", api)
+		return fmt.Sprintf(
+			"anyone who reaches %s, or the gossip and RPC ports, may run commands on all members: insecure is set",
+			api,
+		)
 	case m.web.tokens > 0 || m.file.get().Scoped:
 		return ""
 	case auth.IsLoopback(m.web.listener.Addr().String()):

@@ -39,7 +39,9 @@ func (m *clusterMember) serveArchive(w http.ResponseWriter, r *http.Request, cal
 
 // currentArchive returns the cluster's archive on a server, or nil if there is none.
 func (m *clusterMember) currentArchive(ctx context.Context, consistent bool) (archive.Bucket, error) {
-	status, err := m.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: consistent}}})
+	status, err := m.ask(ctx, &orrerypb.Request{
+		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: consistent}},
+	})
 	if err != nil {
 		return nil, orrery.Errorf(orrery.Unavailable, "read the setting of the archive: %v", err)
 	}

@@ -23,9 +23,12 @@ import (
 func serverAndWorker(t *testing.T, at archive.Location) (server, worker *running) {
 	key := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32))
 	first := devConfig(t, "--encrypt", key)
-	first.Dev, first.BootstrapExpect = false, 1
+	first.Dev = false
+	first.BootstrapExpect = 1
 	second := devConfig(t, "--encrypt", key, "--node-name", "w1", "--retry-join", first.BindAddr)
-	second.Dev, second.Server, second.BootstrapExpect = false, false, 0
+	second.Dev = false
+	second.Server = false
+	second.BootstrapExpect = 0
 	server, worker = startWith(t, agent.Options{Config: first}), startWith(t, agent.Options{Config: second})
 	server.must("PUT", "/v1/archive", map[string]string{"url": at.URL, "endpoint": at.Endpoint, "region": at.Region})
 	return server, worker
@@ -61,14 +64,16 @@ func (r *running) listed(path string) (ids []string, h http.Header) {
 		}
 		var page []struct{ ID any }
 		err = json.NewDecoder(response.Body).Decode(&page)
-		if response.Body.Close(); err != nil {
+		response.Body.Close()
+		if err != nil {
 			r.t.Fatalf("%s: %s: %v", path, response.Status, err)
 		}
 		for _, x := range page {
 			ids = append(ids, fmt.Sprint(x.ID))
 		}
 		more := response.Header.Get("X-Orrery-More")
-		if before = "&before=" + more; more == "" || strings.Contains(path, "limit=1&") {
+		before = "&before=" + more
+		if more == "" || strings.Contains(path, "limit=1&") {
 			return ids, response.Header
 		}
 	}
@@ -79,16 +84,20 @@ func TestReadsContinueInTheArchive(t *testing.T) {
 	bucket := archivetest.Start(t)
 	server, worker := serverAndWorker(t, bucket.Location)
 	job := shell("billing", "@manually", "echo billed $ORRERY_EXECUTION")
-	job["history"], job["params"] = 1, map[string]any{"customer": map[string]any{"default": "42"}}
+	job["history"] = 1
+	job["params"] = map[string]any{"customer": map[string]any{"default": "42"}}
 	job["scope"] = "shop"
 	server.must("POST", "/v1/jobs", job)
 	var want, firstFiles []string
 	for i := range 5 { // two files, the outbox and the state
-		if want = slices.Insert(want, 0, server.runToEnd("billing")); i == 0 || i == 2 {
+		want = slices.Insert(want, 0, server.runToEnd("billing"))
+		if i == 0 || i == 2 {
 			server.flushArchive()
 		}
 		if i == 0 {
-			firstFiles = slices.DeleteFunc(bucket.Names(), func(name string) bool { return !strings.HasSuffix(name, ".jsonl.gz") })
+			firstFiles = slices.DeleteFunc(bucket.Names(), func(name string) bool {
+				return !strings.HasSuffix(name, ".jsonl.gz")
+			})
 		}
 	}
 	if kept := server.executions("billing"); len(kept) != 1 {
@@ -98,7 +107,9 @@ func TestReadsContinueInTheArchive(t *testing.T) {
 		t.Helper()
 		for _, r := range []*running{server, worker} {
 			ids, h := r.listed(path)
-			if said := h.Get("Warning"); !slices.Equal(ids, want) || !strings.Contains(said, warning) || warning == "" && said+h.Get("X-Orrery-Complete-Since") != "" {
+			said := h.Get("Warning")
+			if !slices.Equal(ids, want) || !strings.Contains(said, warning) ||
+				(warning == "" && said+h.Get("X-Orrery-Complete-Since") != "") {
 				t.Errorf("%s lists %v, want %v and %q: %v", path, ids, want, warning, h)
 			}
 		}
@@ -123,7 +134,8 @@ func TestReadsContinueInTheArchive(t *testing.T) {
 	answers("/v1/executions/"+oldest+"?scope=other", 404, "no execution")
 	answers("/v1/executions/999", 404, "no execution 999")
 
-	if ids, h := worker.listed("/v1/executions?limit=50&archive=false"); !slices.Equal(ids, want[:1]) || h.Get("X-Orrery-Complete-Since") == "" {
+	ids, h := worker.listed("/v1/executions?limit=50&archive=false")
+	if !slices.Equal(ids, want[:1]) || h.Get("X-Orrery-Complete-Since") == "" {
 		t.Errorf("without the archive: %v, %v", ids, h)
 	}
 
@@ -156,8 +168,17 @@ func TestTheAuditLogContinuesInTheArchive(t *testing.T) {
 	bucket, longAgo := archivetest.Start(t), time.Date(2020, 3, 3, 0, 0, 0, 0, time.UTC)
 	var rows []*orrerypb.ArchiveRow
 	for n := range uint64(5) { // their ids are used again, as in a new cluster
-		entry := &orrerypb.AuditRecord{Id: n + 1, AtNs: longAgo.UnixNano() + int64(n), Action: "run_job", Job: fmt.Sprint("job", n%2)}
-		rows = append(rows, &orrerypb.ArchiveRow{Number: n + 1, AtNs: entry.AtNs, Body: &orrerypb.ArchiveRow_Audit{Audit: entry}})
+		entry := &orrerypb.AuditRecord{
+			Id:     n + 1,
+			AtNs:   longAgo.UnixNano() + int64(n),
+			Action: "run_job",
+			Job:    fmt.Sprint("job", n%2),
+		}
+		rows = append(rows, &orrerypb.ArchiveRow{
+			Number: n + 1,
+			AtNs:   entry.AtNs,
+			Body:   &orrerypb.ArchiveRow_Audit{Audit: entry},
+		})
 	}
 	if err := archive.WriteRows(t.Context(), bucket.Bucket, "runs/2020/03/03/old.jsonl.gz", rows); err != nil {
 		t.Fatal(err)
@@ -165,7 +186,11 @@ func TestTheAuditLogContinuesInTheArchive(t *testing.T) {
 	server, worker := serverAndWorker(t, bucket.Location)
 	for _, r := range []*running{server, worker} {
 		for path, want := range map[string]string{
-			"to=2021-01-01T00:00:00Z&_end=2": "5 4 3 2 1", "job=job1": "4 2", "job=job0&_start=1&_end=3": "3 1", "scope=other&job=job0": "", "job=job0&archive=false": "",
+			"to=2021-01-01T00:00:00Z&_end=2": "5 4 3 2 1",
+			"job=job1":                       "4 2",
+			"job=job0&_start=1&_end=3":       "3 1",
+			"scope=other&job=job0":           "",
+			"job=job0&archive=false":         "",
 		} {
 			if ids, _ := r.listed("/v1/audit?" + path); strings.Join(ids, " ") != want {
 				t.Errorf("%s: got %v, want %s", path, ids, want)

@@ -28,7 +28,9 @@ func (m *clusterMember) withAudit(log *slog.Logger) *slog.Logger {
 	if err != nil { // the configuration was checked, so audit-to is empty
 		return log
 	}
-	forwarder := syslog.Forward(syslog.Receiver{Address: address, Network: m.opts.Network, TLS: m.cfg.AuditTLS}, m.logger("audit"))
+	forwarder := syslog.Forward(
+		syslog.Receiver{Address: address, Network: m.opts.Network, TLS: m.cfg.AuditTLS}, m.logger("audit"),
+	)
 	m.onClose(func() error { forwarder.Close(auditFlush); return nil })
 	shorten := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Value.Kind() == slog.KindString {
@@ -58,6 +60,12 @@ func (t auditTee) Handle(ctx context.Context, line slog.Record) error {
 type auditWriter struct{ to *syslog.Forwarder }
 
 func (w auditWriter) Write(line []byte) (int, error) {
-	w.to.Send(syslog.Header{Facility: auditFacility, Severity: syslog.Info, At: time.Now(), App: "orrery", Kind: "audit"}, bytes.TrimSpace(line))
+	w.to.Send(syslog.Header{
+		Facility: auditFacility,
+		Severity: syslog.Info,
+		At:       time.Now(),
+		App:      "orrery",
+		Kind:     "audit",
+	}, bytes.TrimSpace(line))
 	return len(line), nil
 }

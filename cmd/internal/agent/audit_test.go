@@ -22,7 +22,11 @@ func TestAuditLinesReachSyslog(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	r := startWith(t, agent.Options{Config: devConfig(t, "--api-token", tokenLine, "--log-level", "error", "--audit-to", "tcp://"+l.Addr().String())}, token)
+	r := startWith(t, agent.Options{
+		Config: devConfig(
+			t, "--api-token", tokenLine, "--log-level", "error", "--audit-to", "tcp://"+l.Addr().String(),
+		),
+	}, token)
 	r.ask("DELETE", "/v1/jobs/"+strings.Repeat("x", 20_000), nil)
 	r.until("the job is written", func() bool {
 		code, _ := r.ask("PUT", "/v1/jobs/backup", shell("backup", "@daily", "true"), token)

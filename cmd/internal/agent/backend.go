@@ -29,10 +29,15 @@ func (m *member) Leader() string { return m.leader.get() }
 
 func (m *member) Drain(_ context.Context, yes bool) error {
 	if !yes && m.file.get().Leaves {
-		return orrery.Errorf(orrery.Conflict, "%s gets no new work because it is leaving the cluster: to keep it, run orrery member join there", m.name)
+		return orrery.Errorf(
+			orrery.Conflict,
+			"%s gets no new work because it is leaving the cluster: to keep it, run orrery member join there",
+			m.name,
+		)
 	}
 	if err := m.setDrain(yes); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "the change could not be saved, and only lasts until %s restarts: %v", m.name, err)
+		return orrery.Errorf(orrery.Unavailable, "the change could not be saved, and only lasts until %s restarts: %v",
+			m.name, err)
 	}
 	return nil
 }
@@ -45,7 +50,14 @@ type backend struct{ *clusterMember }
 var _ httpapi.Backend = backend{}
 
 func (b backend) Self() gateway.Self {
-	return gateway.Self{Name: b.name, Version: b.opts.Version, Server: b.cfg.Server, Serf: b.gossip.Stats(), Tags: b.gossip.Self().Tags, RunAs: b.cfg.RunAs}
+	return gateway.Self{
+		Name:    b.name,
+		Version: b.opts.Version,
+		Server:  b.cfg.Server,
+		Serf:    b.gossip.Stats(),
+		Tags:    b.gossip.Self().Tags,
+		RunAs:   b.cfg.RunAs,
+	}
 }
 
 func (b backend) Members() []api.Member {
@@ -60,16 +72,28 @@ func (b backend) Members() []api.Member {
 // memberOf returns a member as the API shows it. own is the id of this member's cluster, or "".
 func memberOf(i gossip.Info, own string) api.Member {
 	m := api.Member{
-		Foreign:  own != "" && i.Cluster != "" && i.Cluster != own,
-		Draining: i.Internal[drainTag] != "" && i.Status == actors.MemberAlive,
-		Name:     i.Name, ID: i.Name, Tags: i.Tags, Server: i.Server, Incarnation: i.Incarnation, Executors: i.Executors, Slots: i.Slots, Version: i.Version,
-		ProtocolMin: i.Protocol[0], ProtocolMax: i.Protocol[1], ProtocolCur: i.Protocol[2],
-		DelegateMin: i.Protocol[3], DelegateMax: i.Protocol[4], DelegateCur: i.Protocol[5],
+		Foreign:     own != "" && i.Cluster != "" && i.Cluster != own,
+		Draining:    i.Internal[drainTag] != "" && i.Status == actors.MemberAlive,
+		Name:        i.Name,
+		ID:          i.Name,
+		Tags:        i.Tags,
+		Server:      i.Server,
+		Incarnation: i.Incarnation,
+		Executors:   i.Executors,
+		Slots:       i.Slots,
+		Version:     i.Version,
+		ProtocolMin: i.Protocol[0],
+		ProtocolMax: i.Protocol[1],
+		ProtocolCur: i.Protocol[2],
+		DelegateMin: i.Protocol[3],
+		DelegateMax: i.Protocol[4],
+		DelegateCur: i.Protocol[5],
 	}
 	m.SetStatus(i.Status)
 	if host, port, err := net.SplitHostPort(i.Address); err == nil {
 		n, _ := strconv.ParseUint(port, 10, 16)
-		m.Addr, m.Port = host, uint16(n)
+		m.Addr = host
+		m.Port = uint16(n)
 	}
 	return m
 }
@@ -84,7 +108,8 @@ func (b backend) Ready() error {
 	case b.replica.hasDiverged():
 		return b.divergedError()
 	case !s.CaughtUp:
-		return orrery.Errorf(orrery.Unavailable, "%s has just started and is still catching up with the cluster", b.name)
+		return orrery.Errorf(orrery.Unavailable, "%s has just started and is still catching up with the cluster",
+			b.name)
 	}
 	return nil
 }
@@ -94,13 +119,20 @@ func (b backend) divergedError() error {
 }
 
 func (b backend) Standing() gateway.Standing {
-	s := gateway.Standing{CaughtUp: b.raft == nil || b.raft.CaughtUp() && !b.replica.hasDiverged(), ClockAhead: b.observer.ClockAhead(), Comparison: b.replica.report()}
-	if s.Leader, s.Since = b.leader.current(); s.Leader == "" {
+	s := gateway.Standing{
+		CaughtUp:   b.raft == nil || (b.raft.CaughtUp() && !b.replica.hasDiverged()),
+		ClockAhead: b.observer.ClockAhead(),
+		Comparison: b.replica.report(),
+	}
+	s.Leader, s.Since = b.leader.current()
+	if s.Leader == "" {
 		s.Waits = b.noLeaderReason()
 	}
 	s.Bugs, s.Unsent = b.observer.Bugs(), b.outputs.unsent()
 	if s.Leader == b.name {
-		s.TooOld, s.Reports, s.Unwatched = b.versions.outdated(), b.observer.Reports(), b.observer.Unwatched()
+		s.TooOld = b.versions.outdated()
+		s.Reports = b.observer.Reports()
+		s.Unwatched = b.observer.Unwatched()
 		s.Undelivered = b.notifier.Undelivered
 		s.SnapshotError, s.SnapshotFailing = b.snapshots.failure()
 	}
@@ -214,7 +246,9 @@ func (b backend) RoundTripper(member string) http.RoundTripper {
 }
 
 // testRun is the member's [httpapi.TestRun].
-func (m *clusterMember) testRun(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
+func (m *clusterMember) testRun(
+	ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error,
+) (orrery.Result, error) {
 	run.Cluster = m.file.get().Cluster
 	return m.executor.TestRun(ctx, run, each)
 }

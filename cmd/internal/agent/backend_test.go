@@ -18,8 +18,11 @@ func TestBackendWithoutRaft(t *testing.T) {
 	b := backend{newClusterMember(Options{})}
 	_, peers := b.Peers()
 	for what, err := range map[string]error{
-		"its servers": peers, "to remove one": b.RemovePeer(t.Context(), "s1"), "to hand over": b.TransferLeadership(t.Context()),
-		"a backup": b.Backup(t.Context(), io.Discard), "to restore one": b.Restore(t.Context(), strings.NewReader(""), false),
+		"its servers":    peers,
+		"to remove one":  b.RemovePeer(t.Context(), "s1"),
+		"to hand over":   b.TransferLeadership(t.Context()),
+		"a backup":       b.Backup(t.Context(), io.Discard),
+		"to restore one": b.Restore(t.Context(), strings.NewReader(""), false),
 	} {
 		if !errors.Is(err, errNoServer) {
 			t.Errorf("asked for %s it says %v", what, err)
@@ -27,8 +30,11 @@ func TestBackendWithoutRaft(t *testing.T) {
 	}
 	events, _, stop := b.Events(0, 0)
 	defer stop()
-	read := &orrerypb.ClientRequest{Request: &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}}
-	if events != nil || b.Lags() != nil || b.refuseStaleRead(read) || b.retired(gossip.Info{Status: actors.MemberAlive}) {
+	read := &orrerypb.ClientRequest{
+		Request: &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}},
+	}
+	if events != nil || b.Lags() != nil || b.refuseStaleRead(read) ||
+		b.retired(gossip.Info{Status: actors.MemberAlive}) {
 		t.Error("it acts as a server")
 	}
 	b.handOver() // does nothing
@@ -37,10 +43,22 @@ func TestBackendWithoutRaft(t *testing.T) {
 // Every field of a member is shown.
 func TestMemberOfSetsAllFields(t *testing.T) {
 	shown := memberOf(gossip.Info{
-		Name: "a", Address: "127.0.0.1:1", Incarnation: 1, Status: actors.MemberAlive, Server: true, Tags: map[string]string{"a": "b"}, Internal: map[string]string{drainTag: "1"},
-		Protocol: [6]uint8{1, 2, 3, 4, 5, 6}, Executors: []string{"shell"}, Slots: 1, Version: "1", Cluster: "two",
+		Name:        "a",
+		Address:     "127.0.0.1:1",
+		Incarnation: 1,
+		Status:      actors.MemberAlive,
+		Server:      true,
+		Tags:        map[string]string{"a": "b"},
+		Internal:    map[string]string{drainTag: "1"},
+		Protocol:    [6]uint8{1, 2, 3, 4, 5, 6},
+		Executors:   []string{"shell"},
+		Slots:       1,
+		Version:     "1",
+		Cluster:     "two",
 	}, "one")
-	if names := unset(reflect.ValueOf(shown)); !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Missing", "Remote"}) { // which heartbeats carry, not gossip
+	names := unset(reflect.ValueOf(shown))
+	if !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Missing", "Remote"}) {
+		// Which heartbeats carry, not gossip.
 		t.Errorf("not shown: %q", names)
 	}
 	for _, ids := range [][2]string{{"one", "one"}, {"", "one"}, {"one", ""}} {
@@ -48,7 +66,8 @@ func TestMemberOfSetsAllFields(t *testing.T) {
 			t.Errorf("a member of %q is foreign to %q", ids[0], ids[1])
 		}
 	}
-	if left := memberOf(gossip.Info{Status: actors.MemberLeft, Internal: map[string]string{drainTag: "1"}}, ""); left.Draining {
+	left := memberOf(gossip.Info{Status: actors.MemberLeft, Internal: map[string]string{drainTag: "1"}}, "")
+	if left.Draining {
 		t.Error("a member that has left is still draining")
 	}
 }

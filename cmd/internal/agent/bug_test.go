@@ -17,14 +17,16 @@ func TestPanicInCommandSparesAgent(t *testing.T) {
 	r := startWith(t, agent.Options{Config: devConfig(t), Simulation: j})
 	r.must("POST", "/v1/jobs", shell("faulty", "@manually", "true"))
 	r.must("POST", "/v1/jobs", shell("sound", "@every 1s", "true"))
-	if code, body := r.ask("POST", "/v1/jobs/faulty/run", nil); code != http.StatusInternalServerError || !strings.Contains(body, "had no effect") {
+	code, body := r.ask("POST", "/v1/jobs/faulty/run", nil)
+	if code != http.StatusInternalServerError || !strings.Contains(body, "had no effect") {
 		t.Errorf("the client is answered %d: %s", code, body)
 	}
 	r.until("runs of the other job", func() bool { return len(r.executions("sound")) > 1 })
 	if _, page := r.ask("GET", "/metrics", nil); !strings.Contains(page, "\norrery_commands_panicked_total 1\n") {
 		t.Error("it is not counted")
 	}
-	if _, status := r.ask("GET", "/v1/status", nil); !strings.Contains(status, "a bug in this release") || !strings.Contains(status, "job faulty") {
+	_, status := r.ask("GET", "/v1/status", nil)
+	if !strings.Contains(status, "a bug in this release") || !strings.Contains(status, "job faulty") {
 		t.Errorf("the status does not say so: %s", status)
 	}
 	r.stopCleanly()

@@ -35,10 +35,13 @@ func TestAMemberConnectsBeforeABurstAndCallsAfterItsDueTime(t *testing.T) {
 	for i := range store.MinBurst {
 		r.must("POST", "/v1/jobs", map[string]any{
 			"name": fmt.Sprint("call-", i), "schedule": "* * * * * *",
-			"executor": "http", "executor_config": map[string]string{"url": server.URL, "method": "POST"}, // which reuses no connection
+			// Which reuses no connection.
+			"executor": "http", "executor_config": map[string]string{"url": server.URL, "method": "POST"},
 		})
 	}
-	r.until("the calls of a burst use connections from before it", func() bool { return prepared.Load() >= store.MinBurst })
+	r.until("the calls of a burst use connections from before it", func() bool {
+		return prepared.Load() >= store.MinBurst
+	})
 	if early.Load() > 0 {
 		t.Errorf("%d calls came before their due time", early.Load())
 	}

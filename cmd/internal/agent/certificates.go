@@ -24,7 +24,8 @@ func (c certificate) String() string {
 	if time.Now().After(c.expiry) {
 		verb = "expired"
 	}
-	return fmt.Sprintf("%s %s on %s: renew it, and reload the agent", c.key, verb, c.expiry.UTC().Format("2006-01-02 15:04 MST"))
+	return fmt.Sprintf("%s %s on %s: renew it, and reload the agent",
+		c.key, verb, c.expiry.UTC().Format("2006-01-02 15:04 MST"))
 }
 
 // certificates returns the certificates in use that come from files.
@@ -53,7 +54,8 @@ func (m *clusterMember) expiringCertificates() (soon []certificate) {
 
 func (m *clusterMember) warnExpiring() {
 	for _, c := range m.expiringCertificates() {
-		m.log.Warn("certificate expires soon or has expired: replace the file and reload the agent", "key", c.key, "file", c.file, "ends", c.expiry.UTC())
+		m.log.Warn("certificate expires soon or has expired: replace the file and reload the agent",
+			"key", c.key, "file", c.file, "ends", c.expiry.UTC())
 	}
 }
 
@@ -76,6 +78,13 @@ func (m *clusterMember) watchCertificates(ctx context.Context) {
 
 func (m *clusterMember) measureCertificates(set observe.Set) {
 	for _, c := range m.certificates() {
-		set("orrery_certificate_end_timestamp_seconds", "Expiry time of a certificate from a file.", false, float64(c.expiry.Unix()), "key", c.key)
+		set(
+			"orrery_certificate_end_timestamp_seconds",
+			"Expiry time of a certificate from a file.",
+			false,
+			float64(c.expiry.Unix()),
+			"key",
+			c.key,
+		)
 	}
 }

@@ -18,7 +18,10 @@ func TestCertificateExpiryWarning(t *testing.T) {
 		t.Fatal(err)
 	}
 	issue := func(days time.Duration) (cert, key string) {
-		cert, key, err := trust.WriteCert(dir, t.TempDir(), trust.Certificate{Member: "n1", Valid: days * 24 * time.Hour})
+		cert, key, err := trust.WriteCert(dir, t.TempDir(), trust.Certificate{
+			Member: "n1",
+			Valid:  days * 24 * time.Hour,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -43,14 +43,20 @@ func TestThePublicClient(t *testing.T) {
 
 	subtest(t, "a key runs once", func(t *testing.T, ctx context.Context) {
 		succeed(c.PutJob(ctx, public.Job{
-			Name: "invoices", Params: map[string]public.Param{"month": {}}, Retries: 1, Retry: &public.Retry{Backoff: &public.Backoff{Initial: new(public.Duration(0))}},
+			Name:    "invoices",
+			Params:  map[string]public.Param{"month": {}},
+			Retries: 1,
+			Retry:   &public.Retry{Backoff: &public.Backoff{Initial: new(public.Duration(0))}},
 			Command: `n=${ORRERY_ATTEMPT##*.}; echo "$month $n"; [ $n = 2 ]`,
 		}))
 		var ids []string
 		for range 2 {
-			run := succeed(c.Run(ctx, "invoices", public.Key("2027-03"), public.Params(map[string]string{"month": "March"})))
+			run := succeed(c.Run(
+				ctx, "invoices", public.Key("2027-03"), public.Params(map[string]string{"month": "March"}),
+			))
 			var output strings.Builder
-			if err := c.Follow(ctx, run, &output); err != nil || output.String() != "March 1\norrery: exit status 1\nMarch 2\n" {
+			err := c.Follow(ctx, run, &output)
+			if err != nil || output.String() != "March 1\norrery: exit status 1\nMarch 2\n" {
 				t.Errorf("%q, %v", output.String(), err)
 			}
 			if end := succeed(c.Wait(ctx, run)); !end.Success || end.Attempt != 2 {
@@ -70,7 +76,8 @@ func TestThePublicClient(t *testing.T) {
 
 	subtest(t, "a failed run is no error", func(t *testing.T, ctx context.Context) {
 		succeed(c.PutJob(ctx, public.Job{Name: "fails", Schedule: "@manually", Command: "exit 3"}))
-		if end := succeed(c.Wait(ctx, succeed(c.Run(ctx, "fails", public.Date("2026-03-01"))))); end.Success || end.ExitCode != 3 || end.Date != "2026-03-01" {
+		end := succeed(c.Wait(ctx, succeed(c.Run(ctx, "fails", public.Date("2026-03-01")))))
+		if end.Success || end.ExitCode != 3 || end.Date != "2026-03-01" {
 			t.Errorf("%+v", end)
 		}
 	})
@@ -94,7 +101,8 @@ func TestThePublicClient(t *testing.T) {
 			if err := c.Cancel(ctx, run); err != nil {
 				t.Fatalf("%+v: %v", run, err)
 			}
-			if end, err := c.Wait(ctx, run); run == later && public.CodeOf(err) != public.NotFound || run != later && end.State != "cancelled" {
+			end, err := c.Wait(ctx, run)
+			if (run == later && public.CodeOf(err) != public.NotFound) || (run != later && end.State != "cancelled") {
 				t.Errorf("%+v: %+v, %v", run, end, err)
 			}
 		}
@@ -102,15 +110,26 @@ func TestThePublicClient(t *testing.T) {
 
 	subtest(t, "edit", func(t *testing.T, ctx context.Context) {
 		first := succeed(c.PutJob(ctx, public.Job{
-			Name: "edited", Schedule: "0 3 * * *", Command: "true", Labels: map[string]string{"team": "a"}, Overlap: "queue", KillGrace: new(public.Duration(0)),
-			Timeout: public.Duration(90 * time.Second), Uses: map[string]public.Amount{"slots": "1", "memory": "1MB"}, Days: &public.Days{Except: []string{"12-25"}},
-			Params: map[string]public.Param{"n": {Default: new("")}}, ExpiresAt: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC),
+			Name:      "edited",
+			Schedule:  "0 3 * * *",
+			Command:   "true",
+			Labels:    map[string]string{"team": "a"},
+			Overlap:   "queue",
+			KillGrace: new(public.Duration(0)),
+			Timeout:   public.Duration(90 * time.Second),
+			Uses:      map[string]public.Amount{"slots": "1", "memory": "1MB"},
+			Days:      &public.Days{Except: []string{"12-25"}},
+			Params:    map[string]public.Param{"n": {Default: new("")}},
+			ExpiresAt: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC),
 		}))
 		edit := succeed(c.Job(ctx, "edited"))
 		edit.Owner = "ops"
 		second := succeed(c.PutJob(ctx, edit))
-		edit.Version, edit.UpdatedAt = second.Version, second.UpdatedAt
-		if diff := cmp.Diff(edit, second); diff != "" || second.Extra != nil || second.KillGrace == nil || second.Timeout != public.Duration(90*time.Second) {
+		edit.Version = second.Version
+		edit.UpdatedAt = second.UpdatedAt
+		diff := cmp.Diff(edit, second)
+		if diff != "" || second.Extra != nil || second.KillGrace == nil ||
+			second.Timeout != public.Duration(90*time.Second) {
 			t.Errorf("%s (-sent +stored):\n%s", succeed(json.Marshal(second)), diff)
 		}
 		if _, err := c.PutJob(ctx, first); public.CodeOf(err) != public.Conflict {
@@ -135,7 +154,8 @@ func TestThePublicClient(t *testing.T) {
 
 	subtest(t, "mistakes", func(t *testing.T, ctx context.Context) {
 		_, err := c.PutJob(ctx, public.Job{Name: "bad", Schedule: "61 * * * *", Command: "true"})
-		if e, _ := errors.AsType[*public.Error](err); e == nil || e.Code != public.Invalid || len(e.Mistakes) != 1 || e.Mistakes[0].Field != "schedule" {
+		e, _ := errors.AsType[*public.Error](err)
+		if e == nil || e.Code != public.Invalid || len(e.Mistakes) != 1 || e.Mistakes[0].Field != "schedule" {
 			t.Errorf("%#v", err)
 		}
 	})

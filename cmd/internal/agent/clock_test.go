@@ -41,7 +41,10 @@ func TestEarlyRunsRepeatOnlyOnRequest_long(t *testing.T) {
 	t.Parallel()
 	var fast atomic.Int64
 	fast.Store(int64(30 * time.Second))
-	r := startWith(t, agent.Options{Config: devConfig(t), Now: func() time.Time { return time.Now().Add(time.Duration(fast.Load())) }})
+	r := startWith(t, agent.Options{
+		Config: devConfig(t),
+		Now:    func() time.Time { return time.Now().Add(time.Duration(fast.Load())) },
+	})
 	jobs := []string{"asked", "left"}
 	for _, name := range jobs {
 		job := shell(name, "* * * * * *", "true")
@@ -70,7 +73,8 @@ func TestEarlyRunsRepeatOnlyOnRequest_long(t *testing.T) {
 			t.Errorf("%s: want %q once in %s", path, want, got)
 		}
 	}
-	if next := r.must("GET", "/v1/jobs/left/next?count=60", nil); !strings.Contains(next, "ran early, and is not repeated") {
+	next := r.must("GET", "/v1/jobs/left/next?count=60", nil)
+	if !strings.Contains(next, "ran early, and is not repeated") {
 		t.Errorf("the next due times do not show the early runs: %s", next)
 	}
 

@@ -64,7 +64,7 @@ func nextCluster(own string, members []gossip.Info, away time.Duration) string {
 			next = m.Cluster
 		}
 	}
-	if next == "" || listed && away < moveDelay {
+	if next == "" || (listed && away < moveDelay) {
 		return own
 	}
 	return next

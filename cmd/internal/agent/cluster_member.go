@@ -139,7 +139,8 @@ func (m *clusterMember) connect(ctx context.Context) {
 	if m.file.get().FirstRelease {
 		m.loops.Go(func() { m.awaitUpgrade(ctx) })
 	}
-	m.log.Info("agent started", "member", m.name, "incarnation", m.incarnation, "server", m.cfg.Server, "version", m.opts.Version,
+	m.log.Info("agent started", "member", m.name, "incarnation",
+		m.incarnation, "server", m.cfg.Server, "version", m.opts.Version,
 		"gossip", m.gossip.Self().Address, "rpc", m.gossip.Self().RPC, "api", m.apiAddress())
 	if warning := m.exposureWarning(); warning != "" {
 		m.log.Warn(warning)

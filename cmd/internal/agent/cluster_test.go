@@ -26,7 +26,8 @@ func TestTwoClustersStayTwo(t *testing.T) {
 	b = start(t, two)
 	b.until("reason", func() bool { return strings.Contains(b.log.String(), "not joining another cluster") })
 	for r, job := range map[*running]string{a: "of-a", b: "of-b"} {
-		if peers, jobs := r.must("GET", "/v1/raft/peers", nil), r.must("GET", "/v1/jobs", nil); strings.Count(peers, `"voter"`) != 1 || !strings.Contains(jobs, job) {
+		peers, jobs := r.must("GET", "/v1/raft/peers", nil), r.must("GET", "/v1/jobs", nil)
+		if strings.Count(peers, `"voter"`) != 1 || !strings.Contains(jobs, job) {
 			t.Errorf("the servers are %s, and the jobs %s", peers, jobs)
 		}
 		r.stopCleanly()
@@ -37,11 +38,14 @@ func TestTwoClustersStayTwo(t *testing.T) {
 // instead of bootstrapping another.
 func TestSingleServersJoinInsteadOfBootstrapping(t *testing.T) {
 	one, two := persistentConfig(t), persistentConfig(t, "--node-name", "n2")
-	one.RetryJoin, two.RetryJoin = []string{two.BindAddr}, []string{one.BindAddr}
+	one.RetryJoin = []string{two.BindAddr}
+	two.RetryJoin = []string{one.BindAddr}
 	a := start(t, one)
 	b := start(t, two)
 	for _, r := range []*running{a, b} {
-		r.until("log of both", func() bool { return strings.Count(r.must("GET", "/v1/raft/peers", nil), `"voter":true`) == 2 })
+		r.until("log of both", func() bool {
+			return strings.Count(r.must("GET", "/v1/raft/peers", nil), `"voter":true`) == 2
+		})
 	}
 	cluster := func(c config.Config) string {
 		_, name, _ := strings.Cut(read(t, c.DataDir+"/member.json"), `"cluster":`)
@@ -50,7 +54,10 @@ func TestSingleServersJoinInsteadOfBootstrapping(t *testing.T) {
 	a.until("one name of their cluster", func() bool { return cluster(one) != "" && cluster(one) == cluster(two) })
 	leads := a.must("GET", "/v1/leader", nil)
 	a.must("POST", "/v1/raft/transfer-leader", nil)
-	a.until("other leader", func() bool { code, text := a.ask("GET", "/v1/leader", nil); return code == 200 && text != leads })
+	a.until("other leader", func() bool {
+		code, text := a.ask("GET", "/v1/leader", nil)
+		return code == 200 && text != leads
+	})
 	b.must("POST", "/v1/leave?now", nil)
 	if err := b.awaitExit(); err != nil {
 		t.Error(err)
@@ -68,7 +75,9 @@ func TestAgentMovesToNewCluster_long(t *testing.T) {
 	t.Parallel()
 	server := persistentConfig(t)
 	worker := persistentConfig(t, "--node-name", "w1", "--tag", "role=worker")
-	worker.Server, worker.BootstrapExpect, worker.RetryJoin = false, 0, []string{server.BindAddr}
+	worker.Server = false
+	worker.BootstrapExpect = 0
+	worker.RetryJoin = []string{server.BindAddr}
 	s, w := start(t, server), start(t, worker)
 	for range 3 { // so that the new cluster has lower terms
 		s.stopCleanly()
@@ -82,7 +91,9 @@ func TestAgentMovesToNewCluster_long(t *testing.T) {
 	}
 	started, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
 	s.must("POST", "/v1/jobs", on("short", "true"))
-	s.must("POST", "/v1/jobs", on("long", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done"))
+	s.must("POST", "/v1/jobs", on(
+		"long", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done",
+	))
 	for n := range 5 { // and lower numbers
 		s.must("POST", "/v1/jobs/short/run", nil)
 		s.until("run on the agent", func() bool {
@@ -119,7 +130,9 @@ func TestAgentMovesToNewCluster_long(t *testing.T) {
 func TestDkronCompat(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--compat", "dkron"))
-	r.until("rules", func() bool { return strings.Contains(r.must("GET", "/v1/cluster/config", nil), `"compat":"dkron"`) })
+	r.until("rules", func() bool {
+		return strings.Contains(r.must("GET", "/v1/cluster/config", nil), `"compat":"dkron"`)
+	})
 	there := map[string]any{
 		"name": "there", "schedule": "@manually", "executor": "shell", "retries": 1,
 		"executor_config": map[string]string{"command": `printf "a\tb"; false`, "colour": "red"},
@@ -174,11 +187,18 @@ func TestEveryShownTagMatches(t *testing.T) {
 		r.must("POST", "/v1/jobs/"+name+"/run", nil)
 	}
 	ends := func(name string) {
-		r.until("end of "+name, func() bool { x := r.executions(name); return len(x) == 1 && x[0].State == "succeeded" })
+		r.until("end of "+name, func() bool {
+			x := r.executions(name)
+			return len(x) == 1 && x[0].State == "succeeded"
+		})
 	}
 	for name, tags := range map[string]map[string]string{
-		"server": {"server": "true:1"}, "python": {"server": "True"}, "dkron": {"role": "dkron:1"}, "shown": {"role": "orrery"},
-		"version": {"version": "test"}, "place": {"dc": "dc1", "region": "global:1"},
+		"server":  {"server": "true:1"},
+		"python":  {"server": "True"},
+		"dkron":   {"role": "dkron:1"},
+		"shown":   {"role": "orrery"},
+		"version": {"version": "test"},
+		"place":   {"dc": "dc1", "region": "global:1"},
 	} {
 		run(name, tags)
 		ends(name)

@@ -62,7 +62,7 @@ func (m *clusterMember) archiveSnapshot(ctx context.Context, now time.Time) erro
 	status, known := m.read(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
 	location, d := status.GetArchive().GetLocation(), &m.snapshots
 	due := archive.Snapshot{At: now, LastExecution: status.GetLastExecution()}
-	if !known || location == nil || d.url == location.GetUrl() && standsFor(d.latest, due) {
+	if !known || location == nil || (d.url == location.GetUrl() && standsFor(d.latest, due)) {
 		return nil
 	}
 	bucket, err := m.archive.Open(location)
@@ -76,15 +76,18 @@ func (m *clusterMember) archiveSnapshot(ctx context.Context, now time.Time) erro
 		err = m.putSnapshot(ctx, bucket, due.Name())
 	}
 	if err == nil {
-		d.url, d.latest = location.GetUrl(), due
+		d.url = location.GetUrl()
+		d.latest = due
 	}
 	return err
 }
 
-// standsFor reports whether a stored snapshot makes another unnecessary: it is of the same day, and no restore lies between them.
+// standsFor reports whether a stored snapshot makes another unnecessary: it is of the same day, and no restore lies
+// between them.
 func standsFor(stored, due archive.Snapshot) bool {
 	const day = 24 * time.Hour
-	return stored.At.Truncate(day).Equal(due.At.Truncate(day)) && store.RestoresBefore(stored.LastExecution) == store.RestoresBefore(due.LastExecution)
+	return stored.At.Truncate(day).Equal(due.At.Truncate(day)) &&
+		store.RestoresBefore(stored.LastExecution) == store.RestoresBefore(due.LastExecution)
 }
 
 func (m *clusterMember) putSnapshot(ctx context.Context, bucket archive.Bucket, name string) error {

@@ -47,17 +47,24 @@ func TestFullDiskIsReported(t *testing.T) {
 	t.Parallel()
 	disk, fill, free := smallDisk(t, "48m")
 	cfg := devConfig(t, "--insecure", "--profile", "local")
-	cfg.Dev, cfg.Server, cfg.BootstrapExpect, cfg.DataDir = false, true, 1, filepath.Join(disk, "data")
+	cfg.Dev = false
+	cfg.Server = true
+	cfg.BootstrapExpect = 1
+	cfg.DataDir = filepath.Join(disk, "data")
 	r := start(t, cfg)
 	r.becomesReady()
 	r.must("POST", "/v1/jobs", shell("loud", "@manually", "seq 100000; echo the end"))
 	fill()
 	r.must("POST", "/v1/jobs/loud/run?wait=1m", nil)
-	if text := r.must("GET", "/v1/jobs/loud/executions", nil); !strings.Contains(text, `"output_truncated":true`) || !strings.Contains(text, "the end") {
+	text := r.must("GET", "/v1/jobs/loud/executions", nil)
+	if !strings.Contains(text, `"output_truncated":true`) || !strings.Contains(text, "the end") {
 		t.Errorf("an output that was lost: %s", text)
 	}
 	const why = "n1 cannot write to its disk: no space left on device"
-	r.until("that it cannot write", func() bool { ready, text := r.isReady(); return !ready && strings.Contains(text, why) })
+	r.until("that it cannot write", func() bool {
+		ready, text := r.isReady()
+		return !ready && strings.Contains(text, why)
+	})
 	if text := r.must("GET", "/v1/status", nil); !strings.Contains(text, "server "+why) {
 		t.Errorf("status: %s", text)
 	}
@@ -72,7 +79,11 @@ func TestFullDiskIsReported(t *testing.T) {
 	fill()
 	r.stop()
 	r.stopCleanly()
-	err := agent.Run(context.Background(), agent.Options{Config: cfg, Version: "test", Log: slog.New(slog.DiscardHandler)})
+	err := agent.Run(context.Background(), agent.Options{
+		Config:  cfg,
+		Version: "test",
+		Log:     slog.New(slog.DiscardHandler),
+	})
 	if err == nil || !strings.Contains(err.Error(), "no space left on device: free some space") {
 		t.Errorf("a start on a full disk: %v", err)
 	}

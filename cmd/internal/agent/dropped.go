@@ -9,7 +9,8 @@ func (m *clusterMember) recallDropped() {
 		m.log.Warn("cannot check whether an upgrade has dropped writes", "error", err)
 	}
 	for _, d := range dropped {
-		m.log.Error("an upgrade to release f67f7f8 dropped a confirmed write of a job: see orrery job dropped", "job", d.GetJob(), "written", time.Unix(0, d.GetAtNs()).UTC())
+		m.log.Error("an upgrade to release f67f7f8 dropped a confirmed write of a job: see orrery job dropped",
+			"job", d.GetJob(), "written", time.Unix(0, d.GetAtNs()).UTC())
 	}
 	m.state.RecallDropped(dropped)
 }

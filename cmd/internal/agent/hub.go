@@ -39,7 +39,8 @@ func (m *clusterMember) openHub(context.Context) error {
 	if s := m.opts.Simulation; s != nil {
 		cfg.Knob = s.Knob
 	}
-	m.workers.hub, m.workers.violations = link.NewHub(cfg), make(chan violation, auditBurst)
+	m.workers.hub = link.NewHub(cfg)
+	m.workers.violations = make(chan violation, auditBurst)
 	m.onClose(m.workers.hub.Close)
 	return nil
 }
@@ -122,7 +123,10 @@ const (
 )
 
 func (m *clusterMember) violated(worker *orrerypb.WorkerRecord, why string) {
-	m.log.Warn("closed the link of a remote worker that broke the protocol: if it does not run a later release, remove it", "member", worker.GetName(), "why", why)
+	m.log.Warn(
+		"closed the link of a remote worker that broke the protocol: if it does not run a later release, remove it",
+		"member", worker.GetName(), "why", why,
+	)
 	select {
 	case m.workers.violations <- violation{worker, why}:
 	default:
@@ -136,7 +140,13 @@ func (m *clusterMember) auditViolations(ctx context.Context) {
 		select {
 		case v := <-m.workers.violations:
 			maps.DeleteFunc(recorded, func(_ uint64, at time.Time) bool { return time.Since(at) > auditAgainAfter })
-			if _, again := recorded[v.worker.GetAdmission()]; !again && limit.Allow() && m.auditViolation(ctx, v) {
+			if _, again := recorded[v.worker.GetAdmission()]; again {
+				continue
+			}
+			if !limit.Allow() {
+				continue
+			}
+			if m.auditViolation(ctx, v) {
 				recorded[v.worker.GetAdmission()] = time.Now()
 			}
 		case <-ctx.Done():
@@ -146,8 +156,15 @@ func (m *clusterMember) auditViolations(ctx context.Context) {
 }
 
 func (m *clusterMember) auditViolation(ctx context.Context, v violation) bool {
-	note := &orrerypb.Note{Action: store.ActionCloseLink, About: fmt.Sprintf("%s: %.100s", v.worker.GetName(), v.why), Scope: v.worker.GetScope()}
-	_, err := m.ask(ctx, &orrerypb.Request{Author: &orrerypb.Author{Who: m.name, Member: m.name, Admin: true}, Body: &orrerypb.Request_Note{Note: note}})
+	note := &orrerypb.Note{
+		Action: store.ActionCloseLink,
+		About:  fmt.Sprintf("%s: %.100s", v.worker.GetName(), v.why),
+		Scope:  v.worker.GetScope(),
+	}
+	_, err := m.ask(ctx, &orrerypb.Request{
+		Author: &orrerypb.Author{Who: m.name, Member: m.name, Admin: true},
+		Body:   &orrerypb.Request_Note{Note: note},
+	})
 	if err != nil && ctx.Err() == nil {
 		m.log.Warn("a closed link may be missing from the audit log", "member", v.worker.GetName(), "error", err)
 	}

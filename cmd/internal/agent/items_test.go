@@ -15,7 +15,8 @@ func TestItemsHaveTheirOwnHistory(t *testing.T) {
 	t.Parallel()
 	server, _ := serverAndWorker(t, archivetest.Start(t).Location)
 	job := shell("billing", "@manually", "echo billed $customer")
-	job["history"], job["each"] = 1, map[string]any{"customer": []string{"acme", "globex"}}
+	job["history"] = 1
+	job["each"] = map[string]any{"customer": []string{"acme", "globex"}}
 	server.must("POST", "/v1/jobs", job)
 	old := server.runToEnd("billing")
 	server.flushArchive()
@@ -63,7 +64,8 @@ func TestTheClientFollowsItems(t *testing.T) {
 	t.Parallel()
 	server, _ := serverAndWorker(t, archivetest.Start(t).Location)
 	job := shell("billing", "@manually", "echo billed $n; test $n != 1")
-	job["each"], job["parallel"] = map[string]any{"n": 3}, 1
+	job["each"] = map[string]any{"n": 3}
+	job["parallel"] = 1
 	server.must("POST", "/v1/jobs", job)
 	c, ctx := succeed(public.New(server.api, public.Options{})), t.Context()
 	run, err := c.Run(ctx, "billing")
@@ -71,13 +73,16 @@ func TestTheClientFollowsItems(t *testing.T) {
 		t.Fatal(err)
 	}
 	var output strings.Builder
-	if err := c.Follow(ctx, run, &output); err != nil || !regexp.MustCompile(`(?s)billed 0.*billed 1.*billed 2`).MatchString(output.String()) {
+	if err := c.Follow(ctx, run, &output); err != nil ||
+		!regexp.MustCompile(`(?s)billed 0.*billed 1.*billed 2`).MatchString(output.String()) {
 		t.Errorf("%v: %q", err, &output)
 	}
-	if whole, err := c.Wait(ctx, run); err != nil || whole.Success || whole.ID != run.ID || whole.ExitCode != 1 || whole.Progress.Succeeded != 2 {
+	if whole, err := c.Wait(ctx, run); err != nil || whole.Success ||
+		whole.ID != run.ID || whole.ExitCode != 1 || whole.Progress.Succeeded != 2 {
 		t.Errorf("%v: %+v", err, whole)
 	}
-	if items, err := c.Items(ctx, run); err != nil || len(items) != 3 || items[0].Item != "1" || items[0].State != "failed" {
+	if items, err := c.Items(ctx, run); err != nil || len(items) != 3 ||
+		items[0].Item != "1" || items[0].State != "failed" {
 		t.Errorf("%v: %+v", err, items)
 	}
 }

@@ -65,14 +65,20 @@ func (m *memberFile) join(c config.Config) error {
 			return fmt.Errorf("node-name %q: the raft log in %s has only one server, %q, so no other can admit a new name: expected that name", name, c.DataDir, was)
 		}
 	}
-	return m.update(func(n *memberState) { n.Name, n.Left = name, time.Time{} })
+	return m.update(func(n *memberState) {
+		n.Name = name
+		n.Left = time.Time{}
+	})
 }
 
 // awaitJoin serves the API until the member may join, ctx ends, or the configuration changes.
 func awaitJoin(ctx context.Context, o Options, file *memberFile) (next *config.Config, err error) {
 	m := newClusterMember(o)
-	m.file, m.name, m.vault = file, file.get().Name, vault.New(nil)
-	if m.key, err = o.Config.Key(); err != nil {
+	m.name = file.get().Name
+	m.file = file
+	m.vault = vault.New(nil)
+	m.key, err = o.Config.Key()
+	if err != nil {
 		return nil, fmt.Errorf("encrypt %w", err)
 	}
 	out := leftBackend{self: m.name, left: file.get().Left, join: make(chan struct{}, 1)}
@@ -84,7 +90,8 @@ func awaitJoin(ctx context.Context, o Options, file *memberFile) (next *config.C
 		return nil, err
 	}
 	m.web.start(m.fail)
-	m.log.Warn("this member has left its cluster; to bring it back: orrery member join", "member", m.name, "left", out.left, "api", m.apiAddress())
+	m.log.Warn("this member has left its cluster; to bring it back: orrery member join",
+		"member", m.name, "left", out.left, "api", m.apiAddress())
 	if o.Ready != nil {
 		o.Ready(m.apiAddress())
 	}
@@ -116,7 +123,8 @@ func (a leftBackend) Leader() string        { return "" }
 func (a leftBackend) Members() []api.Member { return nil }
 
 func (a leftBackend) Ready() error {
-	return orrery.Errorf(orrery.Unavailable, "%s left its cluster on %s; to bring it back: orrery member join", a.self, a.left.Format(time.RFC3339))
+	return orrery.Errorf(orrery.Unavailable, "%s left its cluster on %s; to bring it back: orrery member join",
+		a.self, a.left.Format(time.RFC3339))
 }
 
 func (a leftBackend) Standing() gateway.Standing {

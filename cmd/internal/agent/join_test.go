@@ -15,7 +15,8 @@ import (
 // persistentConfig returns the configuration of a single server with persistent data.
 func persistentConfig(t *testing.T, flags ...string) config.Config {
 	cfg := devConfig(t, flags...)
-	cfg.Dev, cfg.Insecure = false, true
+	cfg.Dev = false
+	cfg.Insecure = true
 	return cfg
 }
 
@@ -27,7 +28,9 @@ func TestLeftMemberStaysOut(t *testing.T) {
 	ran := filepath.Join(t.TempDir(), "ran")
 	r.must("POST", "/v1/jobs", shell("tick", "@every 1s", "echo > "+ran))
 	r.until("run", func() bool { return exists(ran) })
-	r.until("name of the cluster", func() bool { return strings.Contains(read(t, cfg.DataDir+"/member.json"), "cluster") })
+	r.until("name of the cluster", func() bool {
+		return strings.Contains(read(t, cfg.DataDir+"/member.json"), "cluster")
+	})
 	r.must("POST", "/v1/leave?now", nil)
 	if err := r.awaitExit(); err != nil {
 		t.Fatal(err)
@@ -39,8 +42,14 @@ func TestLeftMemberStaysOut(t *testing.T) {
 	for range 2 {
 		r = begin(t, agent.Options{Config: cfg})
 		r.opens()
-		for path, want := range map[string]int{"/health": 503, "/health/live": 200, "/v1/jobs": 503, "/v1/members": 503} {
-			if code, text := r.ask("GET", path, nil); code != want || want == 503 && !strings.Contains(text, "orrery member join") {
+		for path, want := range map[string]int{
+			"/health":      503,
+			"/health/live": 200,
+			"/v1/jobs":     503,
+			"/v1/members":  503,
+		} {
+			code, text := r.ask("GET", path, nil)
+			if code != want || (want == 503 && !strings.Contains(text, "orrery member join")) {
 				t.Errorf("%s: %d %s", path, code, text)
 			}
 		}
@@ -53,7 +62,8 @@ func TestLeftMemberStaysOut(t *testing.T) {
 		t.Error("a job has run on a member that has left")
 	}
 
-	if was := read(t, cfg.DataDir+"/member.json"); !strings.Contains(was, `"cluster":`) || !strings.Contains(was, `"left":`) {
+	was := read(t, cfg.DataDir+"/member.json")
+	if !strings.Contains(was, `"cluster":`) || !strings.Contains(was, `"left":`) {
 		t.Errorf("its status is %s", was)
 	}
 	r = begin(t, agent.Options{Config: cfg})
@@ -86,13 +96,19 @@ func TestLeavingWaitsForAttempts(t *testing.T) {
 	r := start(t, cfg)
 	dir := t.TempDir()
 	started, done := filepath.Join(dir, "begun"), filepath.Join(dir, "done")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+started+"; while [ ! -e "+done+" ]; do sleep 0.05; done"))
+	r.must("POST", "/v1/jobs", shell(
+		"long", "@manually", "echo > "+started+"; while [ ! -e "+done+" ]; do sleep 0.05; done",
+	))
 	r.must("POST", "/v1/jobs/long/run", nil)
 	r.until("process", func() bool { return exists(started) })
 	r.must("POST", "/v1/leave", nil)
-	r.until("member that drains", func() bool { return strings.Contains(r.must("GET", "/v1/members", nil), `"draining":true`) })
+	r.until("member that drains", func() bool {
+		return strings.Contains(r.must("GET", "/v1/members", nil), `"draining":true`)
+	})
 	r.must("POST", "/v1/join", nil)
-	r.until("member that stays", func() bool { return !strings.Contains(r.must("GET", "/v1/members", nil), `"draining":true`) })
+	r.until("member that stays", func() bool {
+		return !strings.Contains(r.must("GET", "/v1/members", nil), `"draining":true`)
+	})
 	if code, _ := r.ask("POST", "/v1/join", nil); code != http.StatusConflict {
 		t.Errorf("a member that stays joins: %d", code)
 	}
@@ -125,7 +141,10 @@ func TestDrainedMemberGetsNoWork(t *testing.T) {
 	waits := func() {
 		t.Helper()
 		r.until("reason to wait", func() bool {
-			return strings.Contains(r.must("GET", "/v1/executions?job=later", nil), "every matching member is draining: n1")
+			return strings.Contains(
+				r.must("GET", "/v1/executions?job=later", nil),
+				"every matching member is draining: n1",
+			)
 		})
 	}
 	waits()
@@ -133,7 +152,10 @@ func TestDrainedMemberGetsNoWork(t *testing.T) {
 	r = start(t, cfg)
 	waits()
 	r.must("DELETE", "/v1/members/n1/drain", nil)
-	r.until("end of the execution", func() bool { x := r.executions("later"); return len(x) == 1 && x[0].State == "succeeded" })
+	r.until("end of the execution", func() bool {
+		x := r.executions("later")
+		return len(x) == 1 && x[0].State == "succeeded"
+	})
 	r.stopCleanly()
 }
 
@@ -141,11 +163,14 @@ func TestDrainedMemberGetsNoWork(t *testing.T) {
 func TestLogNamesLeaderAndMissingServers(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t))
-	r.until("line that names the leader", func() bool { return strings.Contains(r.log.String(), `msg="the cluster has a leader" leader=n1`) })
+	r.until("line that names the leader", func() bool {
+		return strings.Contains(r.log.String(), `msg="the cluster has a leader" leader=n1`)
+	})
 	r.stopCleanly()
 
 	cfg := persistentConfig(t)
-	cfg.BootstrapExpect, cfg.RetryJoin = 3, []string{networktest.Address(t)}
+	cfg.BootstrapExpect = 3
+	cfg.RetryJoin = []string{networktest.Address(t)}
 	r = begin(t, agent.Options{Config: cfg})
 	r.opens()
 	want := "1 of 3 servers here: n1; waiting for 2 more; asked " + cfg.RetryJoin[0] + ": connection refused"
@@ -164,18 +189,24 @@ func TestUnsavedRequestIsReported(t *testing.T) {
 	t.Parallel()
 	cfg := persistentConfig(t)
 	r := start(t, cfg)
-	r.until("name of the cluster", func() bool { return strings.Contains(read(t, cfg.DataDir+"/member.json"), "cluster") })
+	r.until("name of the cluster", func() bool {
+		return strings.Contains(read(t, cfg.DataDir+"/member.json"), "cluster")
+	})
 	if err := os.Mkdir(cfg.DataDir+"/member.json.next", 0o700); err != nil { // blocks the temporary file
 		t.Fatal(err)
 	}
-	if code, text := r.ask("POST", "/v1/members/n1/drain", nil); code != http.StatusServiceUnavailable || !strings.Contains(text, "could not be saved") {
+	code, text := r.ask("POST", "/v1/members/n1/drain", nil)
+	if code != http.StatusServiceUnavailable || !strings.Contains(text, "could not be saved") {
 		t.Errorf("a drain: %d %s", code, text)
 	}
 	r.must("POST", "/v1/leave?now", nil)
 	if err := r.awaitExit(); err != nil {
 		t.Error(err)
 	}
-	for _, what := range []string{"a restart forgets the request to leave", "after a restart this member will leave again"} {
+	for _, what := range []string{
+		"a restart forgets the request to leave",
+		"after a restart this member will leave again",
+	} {
 		if !strings.Contains(r.log.String(), what) {
 			t.Errorf("does not say: %s", what)
 		}
@@ -187,7 +218,9 @@ func TestDuplicateName(t *testing.T) {
 	t.Parallel()
 	one, two := persistentConfig(t), persistentConfig(t)
 	r := start(t, one)
-	two.Server, two.BootstrapExpect, two.RetryJoin = false, 0, []string{one.BindAddr}
+	two.Server = false
+	two.BootstrapExpect = 0
+	two.RetryJoin = []string{one.BindAddr}
 	second := begin(t, agent.Options{Config: two})
 	second.opens()
 	taken := "another member at " + one.BindAddr + " has the name"

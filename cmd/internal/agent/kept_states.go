@@ -45,8 +45,9 @@ func (k keptStates) add(index uint64, write func(io.Writer) error) error {
 		err = durable.Sync(f)
 	}
 	err = errors.Join(err, f.Close())
-	for ; err == nil && len(names) >= maxKept; names = slices.Delete(names, 1, 2) {
+	for err == nil && len(names) >= maxKept {
 		err = os.Remove(filepath.Join(k.dir, names[1]))
+		names = slices.Delete(names, 1, 2)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(next))

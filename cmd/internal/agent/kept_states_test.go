@@ -22,7 +22,8 @@ func TestKeptStatesAreBounded(t *testing.T) {
 		if err := add(index, string(rune('a'+i)), nil); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Chtimes(filepath.Join(k.dir, keptName(index)), time.Time{}, time.Unix(int64(index), 0)); err != nil {
+		err := os.Chtimes(filepath.Join(k.dir, keptName(index)), time.Time{}, time.Unix(int64(index), 0))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -31,7 +32,8 @@ func TestKeptStatesAreBounded(t *testing.T) {
 	}
 	all, _ := os.ReadDir(k.dir)
 	first, _ := os.ReadFile(filepath.Join(k.dir, keptName(9)))
-	if want := []string{"9.snapshot", "200.snapshot", "3000.snapshot"}; !slices.Equal(k.list(), want) || len(all) != len(want) || string(first) != "a" {
+	want := []string{"9.snapshot", "200.snapshot", "3000.snapshot"}
+	if !slices.Equal(k.list(), want) || len(all) != len(want) || string(first) != "a" {
 		t.Errorf("%v of %d files, the first with %q; want %v", k.list(), len(all), first, want)
 	}
 }

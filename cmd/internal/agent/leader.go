@@ -35,7 +35,8 @@ func (l *leaderTracker) update(term uint64, name string) (first bool) {
 	if name != l.name {
 		l.since = time.Now()
 	}
-	l.term, l.name = term, name
+	l.term = term
+	l.name = name
 	first = name != "" && term != l.leaderTerm
 	if first {
 		l.leaderTerm = term
@@ -99,8 +100,10 @@ func warnNoLeader(ctx context.Context, leader *leaderTracker, reason func() stri
 			continue
 		}
 		why := reason()
-		if quiet := time.Since(at); logged == "" || why != logged && quiet > changeInterval || quiet > repeatInterval {
-			log.Warn("no leader is known, so no jobs are started", "since", since.UTC().Truncate(time.Second), "why", why)
+		quiet := time.Since(at)
+		if logged == "" || (why != logged && quiet > changeInterval) || quiet > repeatInterval {
+			log.Warn("no leader is known, so no jobs are started",
+				"since", since.UTC().Truncate(time.Second), "why", why)
 			logged, at = why, time.Now()
 		}
 	}
@@ -139,7 +142,8 @@ func (m *clusterMember) reconcile(ctx context.Context) {
 				m.gossip.SetInternal(removedTag, "1")
 				m.log.Warn("this server was removed from raft manually: it does not vote until it is restarted")
 			}
-			if bootstrapped || m.gossip.Asked() { // otherwise it might start a second cluster beside the one it should join
+			if bootstrapped || m.gossip.Asked() {
+				// Otherwise it might start a second cluster beside the one it should join.
 				m.raft.Reconcile(m.versions.markUnfit(m.knownServers(), m.raft.Servers(), m.name, m.state.Offers()))
 			}
 			m.syncClusterID()
@@ -147,7 +151,10 @@ func (m *clusterMember) reconcile(ctx context.Context) {
 			for _, name := range foreign(m.servers(), m.name) {
 				if !reported[name] {
 					reported[name] = true
-					m.log.Error("ignoring a server of another cluster: to make it join, start it with an empty data-dir", "server", name)
+					m.log.Error(
+						"ignoring a server of another cluster: to make it join, start it with an empty data-dir",
+						"server", name,
+					)
 				}
 			}
 		} else {
@@ -209,10 +216,14 @@ func (m *clusterMember) configure(ctx context.Context) {
 }
 
 // applySettings writes this member's cluster-wide settings to the state if they differ from it.
-func applySettings(ctx context.Context, c *config.Config, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error)) error {
+func applySettings(
+	ctx context.Context, c *config.Config, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error),
+) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	response, err := ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: true}}})
+	response, err := ask(ctx, &orrerypb.Request{
+		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: true}},
+	})
 	if err != nil {
 		return err
 	}
@@ -235,7 +246,9 @@ func applySettings(ctx context.Context, c *config.Config, ask func(context.Conte
 	if wanted == current {
 		return nil
 	}
-	_, err = ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(wanted)}}})
+	_, err = ask(ctx, &orrerypb.Request{
+		Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(wanted)}},
+	})
 	return err
 }
 

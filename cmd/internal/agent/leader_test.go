@@ -27,14 +27,23 @@ import (
 // Another server's gossip tags decide whether it may vote.
 func TestServerOf(t *testing.T) {
 	says := func(tags ...string) gossip.Info {
-		info := gossip.Info{Name: "s2", RPC: "10.0.0.2:6868", Incarnation: 7, Server: true, Expect: 3, Cluster: "c1", Internal: map[string]string{}}
+		info := gossip.Info{
+			Name:        "s2",
+			RPC:         "10.0.0.2:6868",
+			Incarnation: 7,
+			Server:      true,
+			Expect:      3,
+			Cluster:     "c1",
+			Internal:    map[string]string{},
+		}
 		for _, tag := range tags {
 			info.Internal[tag] = "1"
 		}
 		return info
 	}
 	left, failed := says(), says()
-	left.Status, failed.Status = actors.MemberLeft, actors.MemberFailed
+	left.Status = actors.MemberLeft
+	failed.Status = actors.MemberFailed
 	sees := func(change func(*raftlog.Server)) raftlog.Server {
 		s := raftlog.Server{Name: "s2", Incarnation: 7, Address: "10.0.0.2:6868", Expect: 3, Cluster: "c1", Alive: true}
 		change(&s)
@@ -45,12 +54,18 @@ func TestServerOf(t *testing.T) {
 		retired bool
 		want    raftlog.Server
 	}{
-		"new":                {says(), false, sees(func(*raftlog.Server) {})},
-		"has a log":          {says(bootstrappedTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped = true })},
-		"was removed":        {says(bootstrappedTag, removedTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped, s.Removed = true, true })},
+		"new":       {says(), false, sees(func(*raftlog.Server) {})},
+		"has a log": {says(bootstrappedTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped = true })},
+		"was removed": {says(bootstrappedTag, removedTag), false, sees(func(s *raftlog.Server) {
+			s.Bootstrapped = true
+			s.Removed = true
+		})},
 		"no longer a server": {says(), true, sees(func(s *raftlog.Server) { s.Retired = true })},
-		"left":               {left, false, sees(func(s *raftlog.Server) { s.Alive, s.Left = false, true })},
-		"failed":             {failed, false, sees(func(s *raftlog.Server) { s.Alive = false })},
+		"left": {left, false, sees(func(s *raftlog.Server) {
+			s.Alive = false
+			s.Left = true
+		})},
+		"failed": {failed, false, sees(func(s *raftlog.Server) { s.Alive = false })},
 	} {
 		if diff := cmp.Diff(c.want, serverOf(c.info, c.retired)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -81,7 +96,9 @@ func TestLeaderIsReportedOncePerTerm(t *testing.T) {
 			{4, "b", true, "b", 7, false},
 		} {
 			news := l.update(c.term, c.name)
-			if leads, since := l.current(); news != c.news || leads != c.leads || i > 0 && !since.Equal(begin.Add(time.Duration(c.since)*time.Hour)) || l.neverKnown() != c.neverKnown {
+			leads, since := l.current()
+			if news != c.news || leads != c.leads ||
+				(i > 0 && !since.Equal(begin.Add(time.Duration(c.since)*time.Hour))) || l.neverKnown() != c.neverKnown {
 				t.Errorf("after %+v: news %t, %q leads since %v", c, news, leads, since.Sub(begin))
 			}
 			time.Sleep(time.Hour)
@@ -142,7 +159,8 @@ func TestSupersededIncarnationExits(t *testing.T) {
 		}
 		go exitIfSuperseded(t.Context(), refusal, func(err error) { failed <- err })
 		err := <-failed
-		if took := time.Since(began) - time.Hour - 2*supersededGrace; !errors.Is(err, transport.ErrOver) || took < 2*time.Second || took > 5*time.Second {
+		took := time.Since(began) - time.Hour - 2*supersededGrace
+		if !errors.Is(err, transport.ErrOver) || took < 2*time.Second || took > 5*time.Second {
 			t.Errorf("after %v it ends with %v", time.Since(began), err)
 		}
 	})
@@ -157,23 +175,29 @@ func TestApplySettingsWritesOnlyChanges(t *testing.T) {
 		want   string // the requests
 		err    bool
 	}{
-		"they are not known":  {berlin, 1, "status", true},
-		"they are refused":    {berlin, 2, "status config", true},
-		"they differ":         {berlin, 0, "status config", false},
-		"they are the same":   {&config.Config{}, 0, "status", false},
-		"its own are invalid": {&config.Config{Timezone: "Europe/Berlin", NotifyWhen: []string{"noon"}}, 0, "status", true},
+		"they are not known": {berlin, 1, "status", true},
+		"they are refused":   {berlin, 2, "status config", true},
+		"they differ":        {berlin, 0, "status config", false},
+		"they are the same":  {&config.Config{}, 0, "status", false},
+		"its own are invalid": {
+			&config.Config{Timezone: "Europe/Berlin", NotifyWhen: []string{"noon"}}, 0, "status", true,
+		},
 	} {
 		var asked []string
-		err := applySettings(t.Context(), c.wanted, func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-			what := "status"
-			if r.GetConfig() != nil {
-				what = "config"
-			}
-			if asked = append(asked, what); len(asked) == c.fails {
-				return nil, io.EOF
-			}
-			return &orrerypb.Response{}, nil
-		})
+		err := applySettings(
+			t.Context(),
+			c.wanted,
+			func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+				what := "status"
+				if r.GetConfig() != nil {
+					what = "config"
+				}
+				if asked = append(asked, what); len(asked) == c.fails {
+					return nil, io.EOF
+				}
+				return &orrerypb.Response{}, nil
+			},
+		)
 		if got := strings.Join(asked, " "); got != c.want || (err != nil) != c.err {
 			t.Errorf("%s: asked %q, want %q; %v", name, got, c.want, err)
 		}

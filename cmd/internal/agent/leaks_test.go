@@ -25,8 +25,14 @@ func TestSecretsOfJobsStayInTheirDefinitions(t *testing.T) {
 	defer stream.Body.Close()
 
 	job := shell("a", "@manually", "TOKEN="+s+" false")
-	job["metadata"], job["labels"] = map[string]string{"password": s, "link": "https://me:" + s + "@h/"}, map[string]string{"token": s}
-	job["notify"] = map[string]any{"after": map[string]any{"url": "http://" + networktest.Address(t) + "/hook?key=" + s, "headers": map[string]string{"X-Token": s}}}
+	job["metadata"] = map[string]string{"password": s, "link": "https://me:" + s + "@h/"}
+	job["labels"] = map[string]string{"token": s}
+	job["notify"] = map[string]any{
+		"after": map[string]any{
+			"url":     "http://" + networktest.Address(t) + "/hook?key=" + s,
+			"headers": map[string]string{"X-Token": s},
+		},
+	}
 	r.must("POST", "/v1/jobs", job)
 	r.must("POST", "/v1/jobs:apply", []any{job})
 	r.must("GET", "/v1/jobs?metadata[password]="+s, nil)
@@ -34,7 +40,13 @@ func TestSecretsOfJobsStayInTheirDefinitions(t *testing.T) {
 		{"url": "htp://me:" + s + "@h/?key=" + s},
 		{"url": "http://h", "headers": "Authorization Bearer " + s},
 	} {
-		if code, text := r.ask("POST", "/v1/jobs", map[string]any{"name": "b", "schedule": "@manually", "executor": "http", "executor_config": options}); code != http.StatusBadRequest {
+		code, text := r.ask("POST", "/v1/jobs", map[string]any{
+			"name":            "b",
+			"schedule":        "@manually",
+			"executor":        "http",
+			"executor_config": options,
+		})
+		if code != http.StatusBadRequest {
 			t.Errorf("%d %s", code, text)
 		}
 	}

@@ -43,7 +43,8 @@ func (m *member) requestLeave(now bool) {
 	m.leaveNow = m.leaveNow || now
 	if m.leaving.IsZero() {
 		m.leaving = time.Now()
-		m.log.Info("this member gets no new work and will leave the cluster when its attempts have ended", "attempts", m.executor.Count(), "stop", m.cfg.Stop)
+		m.log.Info("this member gets no new work and will leave the cluster when its attempts have ended",
+			"attempts", m.executor.Count(), "stop", m.cfg.Stop)
 	}
 	m.mu.Unlock()
 	m.announceDrain()
@@ -54,7 +55,8 @@ func (m *member) requestLeave(now bool) {
 func (m *member) cancelLeave() bool {
 	m.mu.Lock()
 	was := !m.leaving.IsZero()
-	m.leaving, m.leaveNow = time.Time{}, false
+	m.leaving = time.Time{}
+	m.leaveNow = false
 	m.mu.Unlock()
 	m.save("a restart forgets the request to stay", func(n *memberState) { n.Leaves = false })
 	m.announceDrain()
@@ -87,12 +89,18 @@ func (m *member) announceDrain() {
 // that it drains and has all results, and the archive has their output; or `stop` allows it.
 func (m *member) mayLeave() bool {
 	m.mu.Lock()
-	now, asked, since := m.leaveNow, m.leaving, time.Since(m.leaving)
+	now := m.leaveNow
+	asked := m.leaving
+	since := time.Since(m.leaving)
 	m.mu.Unlock()
-	if now || m.cfg.Stop == "end" || m.cfg.Stop == "wait" && since > m.cfg.StopTimeout {
+	if now || m.cfg.Stop == "end" || (m.cfg.Stop == "wait" && since > m.cfg.StopTimeout) {
 		return true
 	}
-	return leaveProgress{since, m.leader.get(), m.drained.Load(), m.executor.Count(), m.executor.Held()}.done() && m.mayLeaveOutput(asked)
+	progress := leaveProgress{since, m.leader.get(), m.drained.Load(), m.executor.Count(), m.executor.Held()}
+	if !progress.done() {
+		return false
+	}
+	return m.mayLeaveOutput(asked)
 }
 
 // leaveProgress is the state of a leaving member.
@@ -105,7 +113,7 @@ type leaveProgress struct {
 }
 
 func (f leaveProgress) done() bool {
-	return f.running == 0 && (f.drained && f.held == 0 || f.leader == "" && f.since > drainTimeout)
+	return f.running == 0 && ((f.drained && f.held == 0) || (f.leader == "" && f.since > drainTimeout))
 }
 
 // leave leaves the cluster until an operator makes the member join again.
@@ -117,7 +125,12 @@ func (m *member) leave() {
 	m.kind.handOver()
 	m.kind.depart()
 	m.save("after a restart this member will leave again", func(n *memberState) {
-		*n = memberState{Name: n.Name, Cluster: n.Cluster, Admission: n.Admission, Left: time.Now().UTC().Truncate(time.Second)}
+		*n = memberState{
+			Name:      n.Name,
+			Cluster:   n.Cluster,
+			Admission: n.Admission,
+			Left:      time.Now().UTC().Truncate(time.Second),
+		}
 	})
 	m.log.Info("this member has left the cluster; to bring it back: orrery member join")
 }
@@ -135,7 +148,9 @@ func (m *member) drain() {
 	}
 	for end := time.Now().Add(drainTimeout); !m.drained.Load(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			m.log.Warn("no leader confirmed that this member is stopping: attempts that are still assigned to it will be lost")
+			m.log.Warn(
+				"no leader confirmed that this member is stopping: attempts that are still assigned to it will be lost",
+			)
 			return
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// fromOlderLeader gives an attempt the meaning that it has for the release of the leader that sent it. It does not modify
-// its argument.
+// fromOlderLeader gives an attempt the meaning that it has for the release of the leader that sent it. It does not
+// modify its argument.
 func fromOlderLeader(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	switch {
 	case run.GetCluster() == "" && run.GetDate() == 0: // a release before 1.0.0, all of whose jobs are legacy
@@ -20,7 +20,10 @@ func fromOlderLeader(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 		return wire.TranslateLegacy(run)
 	case run.GetTotal() == 0 && run.GetParams() != nil: // 1.0.0, which allows a / in every value
 		run = proto.CloneOf(run)
-		run.SlashParams = slices.Concat(slices.Sorted(maps.Keys(run.Params.Plain)), slices.Sorted(maps.Keys(run.Params.Sealed)))
+		run.SlashParams = slices.Concat(
+			slices.Sorted(maps.Keys(run.Params.Plain)),
+			slices.Sorted(maps.Keys(run.Params.Sealed)),
+		)
 	}
 	return run
 }

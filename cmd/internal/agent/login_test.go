@@ -34,13 +34,15 @@ func TestANewClientSecretNeedsNoRestart(t *testing.T) {
 		}
 		response.Body.Close()
 	}
-	if logIn(); !strings.Contains(r.log.String(), "check oidc-client-id and oidc-client-secret") {
+	logIn()
+	if !strings.Contains(r.log.String(), "check oidc-client-id and oidc-client-secret") {
 		t.Error("the refusal is not in the log")
 	}
 	cfg.OIDCClientSecret = provider.ClientSecret
 	r.reload <- cfg
 	r.until("the reload", func() bool { return strings.Contains(r.log.String(), "changed=[oidc-client-secret]") })
-	if logIn(); !strings.Contains(r.log.String(), "has no role in any scope") {
+	logIn()
+	if !strings.Contains(r.log.String(), "has no role in any scope") {
 		t.Error("the provider has not confirmed the person")
 	}
 }

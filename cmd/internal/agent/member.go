@@ -152,7 +152,8 @@ func (m *member) close() error {
 
 // openDir locks the data directory for this agent.
 func (m *member) openDir() (err error) {
-	if m.dir, err = disk.Open(m.cfg.DataDir); err == nil {
+	m.dir, err = disk.Open(m.cfg.DataDir)
+	if err == nil {
 		m.onClose(m.dir.Close)
 	}
 	return err
@@ -189,7 +190,8 @@ func (m *member) openHost(context.Context) error {
 		Now:    m.opts.Now,
 	}
 	if s := m.opts.Simulation; s != nil {
-		cfg.Chance, cfg.Knob = s.Chance, s.Knob
+		cfg.Chance = s.Chance
+		cfg.Knob = s.Knob
 	}
 	m.openRecording(&cfg)
 	m.host = host.New(cfg)
@@ -198,19 +200,29 @@ func (m *member) openHost(context.Context) error {
 
 func (m *member) executorOptions(c config.Config) executor.Options {
 	return executor.Options{
-		Member: m.name, DisableShell: c.DisableShell, DisableSu: c.DisableSu, RunAs: c.RunAs, JobEnv: c.JobEnv, Docker: c.Docker,
-		OpenSecret: m.vault.Open, ResultsKey: m.vault.ResultsKey(), Plugins: m.pluginFolders(c), OneSupervisor: m.file.get().FirstRelease,
-		Spool: spool.Limits{Total: c.SpoolMaxBytes, Age: c.SpoolMaxAge},
+		Member:        m.name,
+		DisableShell:  c.DisableShell,
+		DisableSu:     c.DisableSu,
+		RunAs:         c.RunAs,
+		JobEnv:        c.JobEnv,
+		Docker:        c.Docker,
+		OpenSecret:    m.vault.Open,
+		ResultsKey:    m.vault.ResultsKey(),
+		Plugins:       m.pluginFolders(c),
+		OneSupervisor: m.file.get().FirstRelease,
+		Spool:         spool.Limits{Total: c.SpoolMaxBytes, Age: c.SpoolMaxAge},
 	}
 }
 
 func (m *member) openExecutor(ctx context.Context) (err error) {
-	if m.executor, m.found, err = executor.Open(ctx, m.executorConfig()); err == nil {
+	m.executor, m.found, err = executor.Open(ctx, m.executorConfig())
+	if err == nil {
 		m.former = m.executor.Former()
 		m.onClose(m.executor.Close)
 		return nil
 	}
-	if full := disk.Writable(m.cfg.DataDir); full != nil { // on a full disk, the supervisor cannot even log why it failed
+	if full := disk.Writable(m.cfg.DataDir); full != nil {
+		// On a full disk, the supervisor cannot even log why it failed.
 		return fmt.Errorf("data-dir %s: %w: free some space, and start again (%w)", m.cfg.DataDir, full, err)
 	}
 	return err
@@ -249,17 +261,33 @@ func (m *member) capacity() int { return cmp.Or(m.cfg.Slots, capacityPerCore*run
 // commonPorts returns the actors' ports that every member has.
 func (m *member) commonPorts() actors.Ports {
 	return actors.Ports{
-		Server:     m.cfg.Server,
-		Supervisor: latenessSupervisor{tracingSupervisor{archivingSupervisor{m.executor, &m.outputs}, m}, m.observer.Metrics},
+		Server: m.cfg.Server,
+		Supervisor: latenessSupervisor{
+			tracingSupervisor{archivingSupervisor{m.executor, &m.outputs}, m}, m.observer.Metrics,
+		},
 		Membership: m.peers,
 		Sources:    m.sources,
 		Executor: actors.ExecutorBoot{
-			Processes: m.found, Former: m.former, Lineage: m.dir.Lineage(), Slots: m.capacity(), Resources: m.resources(), Executors: m.executors,
-			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(), RunAs: m.cfg.RunAs, Scoped: m.file.get().Scoped,
-			DenseCalls: m.cfg.Slots == 0, PreparesCalls: true,
+			Processes:     m.found,
+			Former:        m.former,
+			Lineage:       m.dir.Lineage(),
+			Slots:         m.capacity(),
+			Resources:     m.resources(),
+			Executors:     m.executors,
+			Server:        m.cfg.Server,
+			Drains:        m.isDraining(),
+			Start:         host.BootID(),
+			RunAs:         m.cfg.RunAs,
+			Scoped:        m.file.get().Scoped,
+			DenseCalls:    m.cfg.Slots == 0,
+			PreparesCalls: true,
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{
-			Name: m.name, Incarnation: m.incarnation, Status: actors.MemberAlive, Server: m.cfg.Server, Tags: m.peers.tags(),
+			Name:        m.name,
+			Incarnation: m.incarnation,
+			Status:      actors.MemberAlive,
+			Server:      m.cfg.Server,
+			Tags:        m.peers.tags(),
 		}},
 	}
 }

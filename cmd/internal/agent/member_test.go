@@ -53,14 +53,50 @@ func TestSettingsAreTheReloadableKeys(t *testing.T) {
 func full(t *testing.T) *clusterMember {
 	rpcPort, _ := strconv.Atoi(networktest.Port(t))
 	some := []string{"127.0.0.1:1"}
-	return newClusterMember(Options{Version: "test", Log: slog.New(slog.DiscardHandler), Network: network.System(), Config: config.Config{
-		Server: true, NodeName: "n1", Datacenter: "dc1", Region: "eu", DataDir: t.TempDir(), Tags: map[string]string{"role": "web"},
-		BindAddr: networktest.Address(t), AdvertiseAddr: "127.0.0.1", RPCPort: rpcPort, HTTPAddr: "127.0.0.1:0", Profile: "local",
-		BootstrapExpect: 1, Join: some, RetryJoin: some, RetryMax: 1, RetryInterval: time.Second, RaftMultiplier: 1, SerfReconnectTimeout: time.Hour,
-		Encrypt: "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", HTTPHosts: []string{"a"}, TrustedProxies: []string{"127.0.0.1"}, CORSOrigins: []string{"http://a"}, HTTPMaxBody: 1, HTTPRate: 1, UI: true,
-		EnablePrometheus: true, MetricsAnonymous: true, DisableShell: true, DisableSu: true, JobEnv: []string{"A"}, SpoolMaxBytes: 1, SpoolMaxAge: time.Hour, Recording: 1 << 20,
-		StatsdAddr: "127.0.0.1:1", DogStatsdAddr: "127.0.0.1:1", DogStatsdTags: []string{"a:b"}, OTelEndpoint: "http://127.0.0.1:1",
-	}})
+	return newClusterMember(Options{
+		Version: "test",
+		Log:     slog.New(slog.DiscardHandler),
+		Network: network.System(),
+		Config: config.Config{
+			Server:               true,
+			NodeName:             "n1",
+			Datacenter:           "dc1",
+			Region:               "eu",
+			DataDir:              t.TempDir(),
+			Tags:                 map[string]string{"role": "web"},
+			BindAddr:             networktest.Address(t),
+			AdvertiseAddr:        "127.0.0.1",
+			RPCPort:              rpcPort,
+			HTTPAddr:             "127.0.0.1:0",
+			Profile:              "local",
+			BootstrapExpect:      1,
+			Join:                 some,
+			RetryJoin:            some,
+			RetryMax:             1,
+			RetryInterval:        time.Second,
+			RaftMultiplier:       1,
+			SerfReconnectTimeout: time.Hour,
+			Encrypt:              "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=",
+			HTTPHosts:            []string{"a"},
+			TrustedProxies:       []string{"127.0.0.1"},
+			CORSOrigins:          []string{"http://a"},
+			HTTPMaxBody:          1,
+			HTTPRate:             1,
+			UI:                   true,
+			EnablePrometheus:     true,
+			MetricsAnonymous:     true,
+			DisableShell:         true,
+			DisableSu:            true,
+			JobEnv:               []string{"A"},
+			SpoolMaxBytes:        1,
+			SpoolMaxAge:          time.Hour,
+			Recording:            1 << 20,
+			StatsdAddr:           "127.0.0.1:1",
+			DogStatsdAddr:        "127.0.0.1:1",
+			DogStatsdTags:        []string{"a:b"},
+			OTelEndpoint:         "http://127.0.0.1:1",
+		},
+	})
 }
 
 // A closed member leaves no goroutine and no open file.
@@ -71,7 +107,9 @@ func TestClosedMemberLeaksNothing(t *testing.T) {
 	if err := errors.Join(m.open(t.Context()), m.start(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); m.gossip.Self().Internal[bootstrappedTag] == ""; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); m.gossip.Self().Internal[bootstrappedTag] == ""; time.Sleep(
+		10 * time.Millisecond,
+	) {
 		if time.Now().After(end) {
 			t.Fatal("gossip does not show that this server is bootstrapped")
 		}
@@ -103,16 +141,25 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 	if err := m.open(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.file.update(func(n *memberState) { n.Cluster, n.Drains, n.FirstRelease, n.Scoped = "c1", true, true, true }); err != nil {
+	if err := m.file.update(func(n *memberState) {
+		n.Cluster = "c1"
+		n.Drains = true
+		n.FirstRelease = true
+		n.Scoped = true
+	}); err != nil {
 		t.Fatal(err)
 	}
-	m.found, m.former = []actors.ProcessFound{{}}, []uint64{1}
+	m.found = []actors.ProcessFound{{}}
+	m.former = []uint64{1}
 	runs := m.executorConfig()
 	runs.Options.RunAs = m.executorOptions(config.Config{RunAs: "nobody"}).RunAs // opening it this way would need root
 	runs.Options.Docker = m.executorOptions(config.Config{Docker: "unix:///none"}).Docker
 	ports := m.ports()
 	ports.Executor.RunAs = runs.Options.RunAs
-	m.cfg.RunAs, m.cfg.ProxyIdentity, m.cfg.OIDCGroups, m.cfg.OIDCDomain = "nobody", "id-token", "groups", "example.com"
+	m.cfg.RunAs = "nobody"
+	m.cfg.ProxyIdentity = "id-token"
+	m.cfg.OIDCGroups = "groups"
+	m.cfg.OIDCDomain = "example.com"
 	for part, c := range map[string]struct {
 		cfg any
 		not []string // fields that only tests and simulations set, or nothing
@@ -122,10 +169,17 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"raft":      {m.raftConfig(), []string{"Watch", "SnapshotEvery"}},
 		"notify":    {m.notifyConfig(notify.Hooks{Link: "a"}), nil},
 		"executor":  {runs, []string{"Command", "HangTimeout", "Attempt"}},
-		"api":       {m.apiOptions([]auth.Token{{}}, errNoServer), []string{"MaxRestore", "Issuer", "ClientID", "ClientSecret", "Callback", "Scopes", "Audiences", "Roots"}}, // a proxy's claims need no provider
+		// A proxy's claims need no provider.
+		"api": {
+			m.apiOptions([]auth.Token{{}}, errNoServer),
+			[]string{"MaxRestore", "Issuer", "ClientID", "ClientSecret", "Callback", "Scopes", "Audiences", "Roots"},
+		},
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
-		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags", "Remote"}},
+		"actors": {
+			ports,
+			[]string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags", "Remote"},
+		},
 	} {
 		for _, name := range unset(reflect.ValueOf(c.cfg)) {
 			if !slices.Contains(c.not, name) {
@@ -183,10 +237,13 @@ func TestMemberName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ given, was, want string }{{"", "", host}, {"a", "", "a"}, {"", "b", "b"}, {"b", "b", "b"}, {"a", "b", ""}} {
+	for _, c := range []struct{ given, was, want string }{
+		{"", "", host}, {"a", "", "a"}, {"", "b", "b"}, {"b", "b", "b"}, {"a", "b", ""},
+	} {
 		m := newClusterMember(Options{Log: slog.New(slog.DiscardHandler), Config: config.Config{NodeName: c.given}})
 		m.file = &memberFile{state: memberState{Name: c.was}}
-		if err := m.openName(t.Context()); (err != nil) != (c.want == "") || err == nil && (m.name != c.want || m.file.get().Name != c.want) {
+		err := m.openName(t.Context())
+		if (err != nil) != (c.want == "") || (err == nil && (m.name != c.want || m.file.get().Name != c.want)) {
 			t.Errorf("%+v: it is %q, and will be %q; %v", c, m.name, m.file.get().Name, err)
 		}
 	}
@@ -204,7 +261,8 @@ func TestDevServerSecret(t *testing.T) {
 			t.Fatal(err)
 		}
 		is := "its own"
-		if given, _ := cfg.Key(); m.key == nil {
+		given, _ := cfg.Key()
+		if m.key == nil {
 			is = "none"
 		} else if bytes.Equal(m.key, given) {
 			is = "that"
@@ -221,7 +279,8 @@ func TestHostsOf(t *testing.T) {
 		HTTPHosts: []string{"proxy.example"}, HTTPAddr: ":8080", AdvertiseAddr: "{{ \"s1.example\" }}",
 		Join: []string{"s2.example:8946"}, RetryJoin: []string{"orrery.default.svc", "10.0.0.1", "a:b:c"},
 	})
-	if want := []string{"proxy.example", "s1.example", "s2.example", "orrery.default.svc", "10.0.0.1"}; !slices.Equal(got, want) {
+	want := []string{"proxy.example", "s1.example", "s2.example", "orrery.default.svc", "10.0.0.1"}
+	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
@@ -271,9 +330,14 @@ func (s *starts) Start(p actors.StartProcess) { s.run = p.Run }
 
 // Attempts carry their cluster's id on every member, without changing the actors' copy.
 func TestAttemptsNameTheirCluster(t *testing.T) {
-	m := &member{name: "m1", file: &memberFile{state: memberState{Cluster: "c1"}}, telemetry: telemetry.New(telemetry.Config{})}
+	m := &member{
+		name:      "m1",
+		file:      &memberFile{state: memberState{Cluster: "c1"}},
+		telemetry: telemetry.New(telemetry.Config{}),
+	}
 	run := &orrerypb.RunAttempt{Job: "a"}
-	if sent, is := m.traced(run).(*orrerypb.RunAttempt); !is || sent.Cluster != "c1" || sent.Job != "a" || run.Cluster != "" {
+	sent, is := m.traced(run).(*orrerypb.RunAttempt)
+	if !is || sent.Cluster != "c1" || sent.Job != "a" || run.Cluster != "" {
 		t.Errorf("to another member: %v, of %v", sent, run)
 	}
 	m.leader.update(1, "m1")

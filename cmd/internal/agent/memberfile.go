@@ -29,7 +29,9 @@ type memberState struct {
 	Drains  bool      `json:"drains,omitzero"`  // it gets no new work
 	Leaves  bool      `json:"leaves,omitzero"`  // it leaves the cluster as soon as its attempts have ended
 	Left    time.Time `json:"left,omitzero"`    // when it left; it stays out until an operator makes it join
-	Scoped  bool      `json:"scoped,omitzero"`  // the cluster has scopes, so the API needs a token even without a leader
+
+	// The cluster has scopes, so the API needs a token even without a leader.
+	Scoped bool `json:"scoped,omitzero"`
 
 	Admission uint64 `json:"admission,omitzero"` // of a remote worker; 0: it was never admitted
 	Removed   bool   `json:"removed,omitzero"`   // that admission is void
@@ -75,7 +77,8 @@ func (m *memberFile) update(change func(*memberState)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := m.state
-	if change(&m.state); m.state == before || m.path == "" {
+	change(&m.state)
+	if m.state == before || m.path == "" {
 		return nil
 	}
 	data, err := json.Marshal(m.state)

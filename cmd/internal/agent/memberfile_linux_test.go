@@ -21,7 +21,8 @@ func TestMemberFileIsDurable(t *testing.T) {
 		if err := m.update(func(n *memberState) { n.Drains = true }); err == nil {
 			t.Error("a member notes that it drains on a disk that syncs nothing")
 		}
-		if again, err := openMemberFile(m.path[:len(m.path)-len(memberFileName)]); err != nil || again.get() != (memberState{Name: "a"}) {
+		if again, err := openMemberFile(m.path[:len(m.path)-len(memberFileName)]); err != nil ||
+			again.get() != (memberState{Name: "a"}) {
 			t.Errorf("the file has %+v, %v", again, err)
 		}
 	})

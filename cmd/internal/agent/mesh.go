@@ -21,9 +21,12 @@ type mesh struct {
 }
 
 func (p mesh) Send(to actors.Address, msg proto.Message) {
-	if hub := p.m.workers.hub; hub == nil || !hub.Send(to, msg) {
-		p.m.transport.Send(to, msg)
+	if hub := p.m.workers.hub; hub != nil {
+		if toWorker := hub.Send(to, msg); toWorker {
+			return
+		}
 	}
+	p.m.transport.Send(to, msg)
 }
 
 func (p mesh) RoundTripper(member string) http.RoundTripper {
@@ -56,7 +59,8 @@ func (m *clusterMember) serveMember(w http.ResponseWriter, r *http.Request) {
 		peer, _ := transport.Peer(r.Context())
 		m.serveArchive(w, r, offload.Origin{Member: peer})
 	case isServer && path == statePath:
-		if err := m.raft.SendState(r.Context(), w); err != nil { // if it fails midway, the receiver finds a wrong checksum
+		if err := m.raft.SendState(r.Context(), w); err != nil {
+			// If it fails midway, the receiver finds a wrong checksum.
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	default:

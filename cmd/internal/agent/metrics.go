@@ -17,8 +17,12 @@ import (
 // measure opens the telemetry, and adds the metrics that every member has. state is nil on members without one.
 func (m *member) measure(state telemetry.State) {
 	metrics := m.observer.Metrics
-	metrics.Gauge("orrery_attempts_running", "Attempts that run on this member.", func() float64 { return float64(m.executor.Count()) })
-	metrics.Gauge("orrery_leader", "1 while this member leads.", func() float64 { return observe.Flag(m.leader.get() == m.name) })
+	metrics.Gauge("orrery_attempts_running", "Attempts that run on this member.", func() float64 {
+		return float64(m.executor.Count())
+	})
+	metrics.Gauge("orrery_leader", "1 while this member leads.", func() float64 {
+		return observe.Flag(m.leader.get() == m.name)
+	})
 	metrics.Collect(m.measureDisk)
 	metrics.Collect(m.outputs.measure)
 	m.openTelemetry(state)
@@ -30,12 +34,18 @@ func (m *clusterMember) measureCluster() {
 	metrics.Collect(m.measureMembers)
 	metrics.Collect(m.measureTransport)
 	metrics.Collect(m.measureCertificates)
-	metrics.Gauge("orrery_links_relayed", "Links of remote workers that this member passes on to a server.", func() float64 { return float64(m.workers.relay.Open()) })
+	metrics.Gauge(
+		"orrery_links_relayed",
+		"Links of remote workers that this member passes on to a server.",
+		func() float64 { return float64(m.workers.relay.Open()) },
+	)
 	if m.raft == nil {
 		return
 	}
 	m.observer.Serve(observe.Server{StartIndex: m.raft.StartIndex, Jobs: m.jobStates, JobsShown: m.cfg.MetricsJobs})
-	metrics.Gauge("orrery_voting", "1 while this server counts for the majority.", func() float64 { return observe.Flag(m.raft.Votes()) })
+	metrics.Gauge("orrery_voting", "1 while this server counts for the majority.", func() float64 {
+		return observe.Flag(m.raft.Votes())
+	})
 	metrics.Collect(m.measureState)
 	metrics.Collect(m.measureRaft)
 	metrics.Collect(m.measureWorkers)
@@ -46,12 +56,24 @@ func (m *clusterMember) measureCluster() {
 const memberFailedHelp = "1 while gossip considers a member failed, or a remote worker has no link to this server."
 
 func (m *clusterMember) measureMembers(set observe.Set) {
-	names := map[actors.MemberStatus]string{actors.MemberAlive: "alive", actors.MemberFailed: "failed", actors.MemberLeft: "left"}
+	names := map[actors.MemberStatus]string{
+		actors.MemberAlive:  "alive",
+		actors.MemberFailed: "failed",
+		actors.MemberLeft:   "left",
+	}
 	count := map[actors.MemberStatus]int{}
 	for _, info := range m.gossip.Members() {
 		count[info.Status]++
-		if m.cfg.Server && info.Status != actors.MemberLeft { // if all members reported this, the number of series would be quadratic
-			set("orrery_member_failed", memberFailedHelp, false, observe.Flag(info.Status == actors.MemberFailed), "member", info.Name)
+		if m.cfg.Server && info.Status != actors.MemberLeft {
+			// If all members reported this, the number of series would be quadratic.
+			set(
+				"orrery_member_failed",
+				memberFailedHelp,
+				false,
+				observe.Flag(info.Status == actors.MemberFailed),
+				"member",
+				info.Name,
+			)
 		}
 	}
 	for status, name := range names {
@@ -80,8 +102,18 @@ func (m *clusterMember) measureWorkers(set observe.Set) {
 		}
 	}
 	set("orrery_remote_workers", "Remote workers that are admitted.", false, float64(len(workers)))
-	set("orrery_link_violations_total", "Links closed because their worker broke the protocol.", true, float64(s.Violations))
-	set("orrery_link_throttled_seconds_total", "Time that links have waited because their workers sent too much.", true, s.Throttled.Seconds())
+	set(
+		"orrery_link_violations_total",
+		"Links closed because their worker broke the protocol.",
+		true,
+		float64(s.Violations),
+	)
+	set(
+		"orrery_link_throttled_seconds_total",
+		"Time that links have waited because their workers sent too much.",
+		true,
+		s.Throttled.Seconds(),
+	)
 	measureLinks(s, set)
 }
 
@@ -92,7 +124,12 @@ func measureLinks(s link.Stats, set observe.Set) {
 	set("orrery_links_refused_total", "Requests for a link that were refused.", true, float64(s.Refused))
 	set("orrery_link_frames_sent_total", "Messages sent over links.", true, float64(s.Sent))
 	set("orrery_link_frames_received_total", "Messages received over links.", true, float64(s.Received))
-	set("orrery_link_frames_dropped_total", "Messages dropped because a link was down or too slow.", true, float64(s.Dropped))
+	set(
+		"orrery_link_frames_dropped_total",
+		"Messages dropped because a link was down or too slow.",
+		true,
+		float64(s.Dropped),
+	)
 }
 
 // measureDisk measures the disk of the data directory: a server with a full disk cannot vote.
@@ -101,7 +138,12 @@ func (m *member) measureDisk(set observe.Set) {
 		set("orrery_disk_free_bytes", "Free space for this member on the disk of data-dir.", false, float64(free))
 		set("orrery_disk_size_bytes", "Size of the disk of data-dir.", false, float64(size))
 	}
-	set("orrery_disk_unwritable", "1 while this member cannot write to its data-dir.", false, observe.Flag(m.kind.unwritable() != nil))
+	set(
+		"orrery_disk_unwritable",
+		"1 while this member cannot write to its data-dir.",
+		false,
+		observe.Flag(m.kind.unwritable() != nil),
+	)
 }
 
 func (m *clusterMember) measureRaft(set observe.Set) {
@@ -121,15 +163,48 @@ func (m *clusterMember) measureState(set observe.Set) {
 		return
 	}
 	set("orrery_executions_open", "Open executions in the whole cluster.", false, float64(open.GetTotal()))
-	if status, known := m.read(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}}); known {
-		set("orrery_schedule_paused", "1 while the schedule of the cluster is paused.", false, observe.Flag(status.GetPaused()))
-		set("orrery_notifications_waiting", "Notifications waiting to be delivered.", false, float64(status.GetNotifications()))
-		set("orrery_writes_paused", "1 while changes of jobs are paused.", false, observe.Flag(status.GetWritesPaused()))
+	if status, known := m.read(&orrerypb.Request{
+		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}},
+	}); known {
+		set(
+			"orrery_schedule_paused",
+			"1 while the schedule of the cluster is paused.",
+			false,
+			observe.Flag(status.GetPaused()),
+		)
+		set(
+			"orrery_notifications_waiting",
+			"Notifications waiting to be delivered.",
+			false,
+			float64(status.GetNotifications()),
+		)
+		set(
+			"orrery_writes_paused",
+			"1 while changes of jobs are paused.",
+			false,
+			observe.Flag(status.GetWritesPaused()),
+		)
 		archive := status.GetArchive()
-		set("orrery_archive_failing", "1 while executions and audit entries cannot be written to the archive.", false, observe.Flag(archive.GetError() != ""))
-		set("orrery_archive_rows_waiting", "Executions and audit entries that wait for the archive.", false, float64(archive.GetRows()))
-		set("orrery_archive_outbox_used_ratio", "Share of the room for them that is used; at 1, the oldest are dropped.", false, float64(archive.GetBytes())/store.ArchiveOutboxBytes)
-		set("orrery_archive_rows_dropped_total", "Executions and audit entries that the archive lacks because too many waited.", true,
+		set(
+			"orrery_archive_failing",
+			"1 while executions and audit entries cannot be written to the archive.",
+			false,
+			observe.Flag(archive.GetError() != ""),
+		)
+		set(
+			"orrery_archive_rows_waiting",
+			"Executions and audit entries that wait for the archive.",
+			false,
+			float64(archive.GetRows()),
+		)
+		set(
+			"orrery_archive_outbox_used_ratio",
+			"Share of the room for them that is used; at 1, the oldest are dropped.",
+			false,
+			float64(archive.GetBytes())/store.ArchiveOutboxBytes,
+		)
+		set("orrery_archive_rows_dropped_total",
+			"Executions and audit entries that the archive lacks because too many waited.", true,
 			float64(archive.GetDropped().GetExecutions()+archive.GetDropped().GetAuditEntries()))
 	}
 }

@@ -26,10 +26,13 @@ func TestRestartRepeatsNothing(t *testing.T) {
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { calls.Add(1) }))
 	defer receiver.Close()
 	cfg := devConfig(t, "--webhook-endpoint", receiver.URL)
-	cfg.Dev, cfg.Insecure = false, true // the log is kept
+	// The log is kept.
+	cfg.Dev = false
+	cfg.Insecure = true
 	r := start(t, cfg)
 	r.must("POST", "/v1/jobs", shell("first", "@manually", "true"))
-	r.until("webhook", func() bool { r.must("POST", "/v1/jobs/first/run", nil); return calls.Load() > 0 }) // the state has the setting
+	// The state has the setting.
+	r.until("webhook", func() bool { r.must("POST", "/v1/jobs/first/run", nil); return calls.Load() > 0 })
 	quiet := func() bool {
 		return r.metric("orrery_executions_open") == 0 && r.metric("orrery_notifications_waiting") == 0
 	}
@@ -40,7 +43,8 @@ func TestRestartRepeatsNothing(t *testing.T) {
 		r.must("POST", "/v1/jobs/"+job+"/run", nil)
 	}
 	counted := func(r *running) bool {
-		return r.metric(`dkron_job_executions_failed_total{job_name="bad"}`) == 1 && r.metric(`dkron_job_executions_succeeded_total{job_name="good"}`) == 1
+		return r.metric(`dkron_job_executions_failed_total{job_name="bad"}`) == 1 &&
+			r.metric(`dkron_job_executions_succeeded_total{job_name="good"}`) == 1
 	}
 	r.until("notifications of both ends", func() bool { return counted(r) && calls.Load() == before+2 && quiet() })
 	if n := r.metric(`orrery_state_executions_total{outcome="failed"}`); n != 1 {
@@ -123,7 +127,8 @@ func TestMetricsOfManyJobs(t *testing.T) {
 	if n := strings.Count(page, "\norrery_job_running{"); n != shown {
 		t.Errorf("%d jobs have figures, want %d", n, shown)
 	}
-	if first, last := `{job_name="job-0000"} 0`, fmt.Sprintf(`{job_name="job-%04d"} 0`, shown-1); !strings.Contains(page, first) || !strings.Contains(page, last) {
+	first, last := `{job_name="job-0000"} 0`, fmt.Sprintf(`{job_name="job-%04d"} 0`, shown-1)
+	if !strings.Contains(page, first) || !strings.Contains(page, last) {
 		t.Errorf("the page lacks %s or %s", first, last)
 	}
 }
@@ -141,7 +146,8 @@ func TestAlertsAndDashboardKnowTheMetrics(t *testing.T) {
 	r.must("POST", "/v1/jobs", shell("good", "@every 1s", "true"))
 	r.must("POST", "/v1/jobs", shell("bad", "@every 1s", "false"))
 	r.until("success and failure", func() bool {
-		return r.metric(`dkron_job_executions_succeeded_total{job_name="good"}`) > 0 && r.metric(`dkron_job_executions_failed_total{job_name="bad"}`) > 0
+		return r.metric(`dkron_job_executions_succeeded_total{job_name="good"}`) > 0 &&
+			r.metric(`dkron_job_executions_failed_total{job_name="bad"}`) > 0
 	})
 	page := r.must("GET", "/metrics", nil)
 	for _, file := range []string{"alerts.yml", "alerts_test.yml", "dashboard.json"} {

@@ -82,7 +82,8 @@ func (m *member) chooseName(stored, host string) error {
 // store names, or "" if it is unknown.
 func (m *clusterMember) nameInLog(given, host string) (string, error) {
 	servers, err := raftlog.ServersIn(filepath.Join(m.cfg.DataDir, "raft"))
-	if err != nil || len(servers) == 0 || slices.Contains(servers, given) || given == "" && slices.Contains(servers, host) {
+	if err != nil || len(servers) == 0 || slices.Contains(servers, given) ||
+		(given == "" && slices.Contains(servers, host)) {
 		return "", err
 	}
 	if len(servers) == 1 {

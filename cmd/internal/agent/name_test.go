@@ -38,7 +38,10 @@ func TestNameBelongsToData(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			err := agent.Run(ctx, agent.Options{Config: cfg, Version: "test", Log: slog.New(slog.DiscardHandler)})
-			if err == nil || !strings.Contains(err.Error(), `"other"`) || !strings.Contains(err.Error(), `"old-container"`) || !strings.Contains(err.Error(), "expected that name") {
+			if err == nil ||
+				!strings.Contains(err.Error(), `"other"`) ||
+				!strings.Contains(err.Error(), `"old-container"`) ||
+				!strings.Contains(err.Error(), "expected that name") {
 				t.Errorf("under a name that is not that of the data: %v", err)
 			}
 		})
@@ -49,13 +52,17 @@ func TestNameBelongsToData(t *testing.T) {
 func TestRejoinUnderAnotherName(t *testing.T) {
 	t.Parallel()
 	one, two := persistentConfig(t), persistentConfig(t, "--node-name", "n2")
-	two.Server, two.BootstrapExpect, two.RetryJoin = false, 0, []string{one.BindAddr}
+	two.Server = false
+	two.BootstrapExpect = 0
+	two.RetryJoin = []string{one.BindAddr}
 	server, other := start(t, one), start(t, two)
 	other.must("POST", "/v1/leave?now", nil)
 	if err := other.awaitExit(); err != nil {
 		t.Fatal(err)
 	}
-	server.until("word that it has left", func() bool { return strings.Contains(server.must("GET", "/v1/members", nil), `"statusText":"left"`) })
+	server.until("word that it has left", func() bool {
+		return strings.Contains(server.must("GET", "/v1/members", nil), `"statusText":"left"`)
+	})
 	if page := server.must("GET", "/metrics", nil); strings.Contains(page, `orrery_member_failed{member="n2"}`) {
 		t.Error("there are metrics of a member that has left")
 	}
@@ -64,7 +71,9 @@ func TestRejoinUnderAnotherName(t *testing.T) {
 	other.opens()
 	other.must("POST", "/v1/join", nil)
 	other.answers()
-	server.until("new name", func() bool { return strings.Contains(server.must("GET", "/v1/members", nil), `"Name":"n3"`) })
+	server.until("new name", func() bool {
+		return strings.Contains(server.must("GET", "/v1/members", nil), `"Name":"n3"`)
+	})
 	other.stopCleanly()
 
 	server.must("POST", "/v1/leave?now", nil)

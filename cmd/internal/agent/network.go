@@ -28,7 +28,8 @@ import (
 // A [clusterMember] reaches the others with these parts: its certificates, its address, gossip and the transport.
 
 func (m *clusterMember) openTrust(context.Context) (err error) {
-	if m.key, err = m.cfg.Key(); err != nil {
+	m.key, err = m.cfg.Key()
+	if err != nil {
 		return fmt.Errorf("encrypt %w", err)
 	}
 	if m.key == nil && m.cfg.Dev && !m.cfg.Insecure {
@@ -46,7 +47,8 @@ func (m *clusterMember) trustOf(c config.Config) (*trust.Trust, error) {
 	case c.TLSCAFile != "":
 		t, err := trust.FromFiles(c.TLSCAFile, c.TLSCertFile, c.TLSKeyFile)
 		if err == nil && t.Member() != m.name {
-			err = fmt.Errorf("tls-cert-file %s: the certificate is for member %q, but this is %q", c.TLSCertFile, t.Member(), m.name)
+			err = fmt.Errorf("tls-cert-file %s: the certificate is for member %q, but this is %q",
+				c.TLSCertFile, t.Member(), m.name)
 		}
 		return t, err
 	case m.key != nil:
@@ -64,7 +66,8 @@ func (m *clusterMember) openAddress(ctx context.Context) error {
 	host, port, _ := net.SplitHostPort(address)
 	if host == "" && strings.Contains(m.cfg.BindAddr, "{{") {
 		host = "127.0.0.1"
-		m.log.Info("no address of this machine matches bind-addr: other machines cannot reach it", "bind_addr", m.cfg.BindAddr, "listening_on", host)
+		m.log.Info("no address of this machine matches bind-addr: other machines cannot reach it",
+			"bind_addr", m.cfg.BindAddr, "listening_on", host)
 	}
 	if host, err = resolve(ctx, host); err != nil {
 		return fmt.Errorf("bind-addr: %w", err)
@@ -72,7 +75,8 @@ func (m *clusterMember) openAddress(ctx context.Context) error {
 	if m.key == nil && !m.cfg.Insecure && !auth.IsLoopback(host) {
 		return fmt.Errorf("bind-addr %s: without encrypt, anyone who reaches it could run commands: expected a secret, loopback, or insecure: true", address)
 	}
-	m.bindHost, m.bindPort = host, port
+	m.bindHost = host
+	m.bindPort = port
 	return nil
 }
 
@@ -85,7 +89,9 @@ func resolve(ctx context.Context, host string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	first := slices.MinFunc(found, func(a, b netip.Addr) int { return cmp.Compare(a.Unmap().BitLen(), b.Unmap().BitLen()) })
+	first := slices.MinFunc(found, func(a, b netip.Addr) int {
+		return cmp.Compare(a.Unmap().BitLen(), b.Unmap().BitLen())
+	})
 	return first.Unmap().String(), nil
 }
 
@@ -105,7 +111,8 @@ func hostOf(address string) string {
 
 func (m *clusterMember) openGossip(ctx context.Context) (err error) {
 	m.executors = executor.Kinds(m.executorOptions(m.cfg))
-	if m.gossip, err = gossip.Open(ctx, m.gossipConfig()); err == nil {
+	m.gossip, err = gossip.Open(ctx, m.gossipConfig())
+	if err == nil {
 		m.peers = mesh{m.gossip, m}
 		m.onClose(m.gossip.Close)
 	}
@@ -114,13 +121,33 @@ func (m *clusterMember) openGossip(ctx context.Context) (err error) {
 
 func (m *clusterMember) gossipConfig() gossip.Config {
 	return gossip.Config{
-		Name: m.name, Incarnation: m.incarnation, Server: m.cfg.Server, Expect: m.cfg.BootstrapExpect,
-		Tags: m.cfg.Tags, Cluster: m.file.get().Cluster, Datacenter: m.cfg.Datacenter, Region: m.cfg.Region,
-		Executors: m.executors, Slots: m.capacity(), Version: m.opts.Version, RPC: m.advertisedRPC(),
-		Bind: net.JoinHostPort(m.bindHost, m.bindPort), Advertise: m.cfg.AdvertiseAddr, Key: m.key, Profile: m.cfg.Profile,
-		Join: m.cfg.Join, RetryJoin: m.cfg.RetryJoin, RetryInterval: m.cfg.RetryInterval, RetryMax: m.cfg.RetryMax,
-		Lost: m.cfg.SerfReconnectTimeout, Remember: filepath.Join(m.cfg.DataDir, "members"),
-		Network: m.opts.Network, Deliver: m.host.Post, Changed: m.gossipChanged, Failed: m.fail, Log: m.logger("gossip"),
+		Name:          m.name,
+		Incarnation:   m.incarnation,
+		Server:        m.cfg.Server,
+		Expect:        m.cfg.BootstrapExpect,
+		Tags:          m.cfg.Tags,
+		Cluster:       m.file.get().Cluster,
+		Datacenter:    m.cfg.Datacenter,
+		Region:        m.cfg.Region,
+		Executors:     m.executors,
+		Slots:         m.capacity(),
+		Version:       m.opts.Version,
+		RPC:           m.advertisedRPC(),
+		Bind:          net.JoinHostPort(m.bindHost, m.bindPort),
+		Advertise:     m.cfg.AdvertiseAddr,
+		Key:           m.key,
+		Profile:       m.cfg.Profile,
+		Join:          m.cfg.Join,
+		RetryJoin:     m.cfg.RetryJoin,
+		RetryInterval: m.cfg.RetryInterval,
+		RetryMax:      m.cfg.RetryMax,
+		Lost:          m.cfg.SerfReconnectTimeout,
+		Remember:      filepath.Join(m.cfg.DataDir, "members"),
+		Network:       m.opts.Network,
+		Deliver:       m.host.Post,
+		Changed:       m.gossipChanged,
+		Failed:        m.fail,
+		Log:           m.logger("gossip"),
 	}
 }
 
@@ -136,11 +163,18 @@ func (m *clusterMember) openTransport(ctx context.Context) error {
 
 func (m *clusterMember) transportConfig(listener net.Listener) transport.Config {
 	return transport.Config{
-		Self: m.name, Incarnation: m.incarnation,
-		Network: m.opts.Network, Trust: m.trust, Listener: listener,
-		Address: m.address, AwaitName: m.gossip.AwaitName, Cluster: func() string { return m.file.get().Cluster }, Unknown: m.gossip.Introduce, Deliver: m.receive,
-		HTTP: http.HandlerFunc(m.serveMember),
-		Log:  m.logger("transport"),
+		Self:        m.name,
+		Incarnation: m.incarnation,
+		Network:     m.opts.Network,
+		Trust:       m.trust,
+		Listener:    listener,
+		Address:     m.address,
+		AwaitName:   m.gossip.AwaitName,
+		Cluster:     func() string { return m.file.get().Cluster },
+		Unknown:     m.gossip.Introduce,
+		Deliver:     m.receive,
+		HTTP:        http.HandlerFunc(m.serveMember),
+		Log:         m.logger("transport"),
 	}
 }
 
@@ -152,14 +186,20 @@ func (m *clusterMember) address(name string) (address string, incarnation uint64
 
 // receive handles a message from another member.
 func (m *clusterMember) receive(to string, msg proto.Message, _ *orrerypb.Envelope) {
-	if known, ok := msg.(*orrerypb.LeaderKnown); ok {
-		m.onLeader(known.GetTerm(), known.GetLeader())
-	}
-	if h, ok := msg.(*orrerypb.Heartbeat); ok && h.GetServer() && m.versions.recordHeartbeat(h) {
-		wake(m.membersChanged)
-	}
-	if request, ok := msg.(*orrerypb.ClientRequest); ok && m.refuseStaleRead(request) {
-		return
+	switch msg := msg.(type) {
+	case *orrerypb.LeaderKnown:
+		m.onLeader(msg.GetTerm(), msg.GetLeader())
+	case *orrerypb.Heartbeat:
+		if !msg.GetServer() {
+			break
+		}
+		if changed := m.versions.recordHeartbeat(msg); changed {
+			wake(m.membersChanged)
+		}
+	case *orrerypb.ClientRequest:
+		if m.refuseStaleRead(msg) {
+			return
+		}
 	}
 	m.host.Post(to, msg)
 }

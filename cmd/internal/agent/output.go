@@ -36,10 +36,16 @@ func (m *member) openOutputs(context.Context) (err error) {
 		}
 	}
 	m.outputs.sender, err = offload.NewSender(offload.SenderConfig{
-		Member: m.name, Dir: notes, Spool: m.executor.Spool(), Archive: m.outputs.bucket, Every: m.cfg.SpoolSendEvery, Log: m.logger("archive"),
+		Member:  m.name,
+		Dir:     notes,
+		Spool:   m.executor.Spool(),
+		Archive: m.outputs.bucket,
+		Every:   m.cfg.SpoolSendEvery,
+		Log:     m.logger("archive"),
 	})
 	if err != nil { // jobs do not depend on the archive
-		m.log.Warn("cannot read which output was not sent before the restart: it will not reach the archive", "error", err)
+		m.log.Warn("cannot read which output was not sent before the restart: it will not reach the archive",
+			"error", err)
 	}
 	for _, p := range m.found {
 		m.outputs.started(p.Run, time.Time{})
@@ -123,7 +129,8 @@ func (m *member) discardOutput() {
 func (o *outputs) unsent() *api.UnsentOutput {
 	var u api.UnsentOutput
 	b := o.sender.Backlog()
-	if u.Waiting = b.Waiting; b.Waiting > 0 {
+	u.Waiting = b.Waiting
+	if b.Waiting > 0 {
 		u.Waited = api.Duration(max(0, time.Since(b.Since).Truncate(time.Second)))
 	}
 	if time.Since(b.DroppedAt) < 24*time.Hour {
@@ -140,7 +147,17 @@ func (o *outputs) measure(set observe.Set) {
 	if b.Waiting > 0 {
 		waited = time.Since(b.Since).Seconds()
 	}
-	set("orrery_output_waiting", "Attempts whose output waits on this member for the archive.", false, float64(b.Waiting))
+	set(
+		"orrery_output_waiting",
+		"Attempts whose output waits on this member for the archive.",
+		false,
+		float64(b.Waiting),
+	)
 	set("orrery_output_waiting_seconds", "How long the oldest output has waited for the archive.", false, waited)
-	set("orrery_output_dropped_total", "Attempts whose output was dropped before it reached the archive.", true, float64(b.Dropped))
+	set(
+		"orrery_output_dropped_total",
+		"Attempts whose output was dropped before it reached the archive.",
+		true,
+		float64(b.Dropped),
+	)
 }

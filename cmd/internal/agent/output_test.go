@@ -46,7 +46,10 @@ func TestOutputIsReadFromTheArchive(t *testing.T) {
 	r.must("POST", "/v1/jobs", forgetful)
 	r.must("POST", "/v1/jobs", shell("short", "@manually", "echo ok"))
 	r.must("POST", "/v1/jobs/forgetful/run", nil)
-	r.until("its failure", func() bool { all := r.executions("forgetful"); return len(all) > 0 && all[0].State == "failed" })
+	r.until("its failure", func() bool {
+		all := r.executions("forgetful")
+		return len(all) > 0 && all[0].State == "failed"
+	})
 	r.runToEnd("short")
 	id := r.runToEnd("count")
 	r.until("upload", func() bool { return r.metric("orrery_output_waiting") == 0 })
@@ -62,7 +65,8 @@ func TestOutputIsReadFromTheArchive(t *testing.T) {
 	if text := r.must("GET", path+"/output", nil); text != counted {
 		t.Errorf("the output has %d bytes, want %d", len(text), len(counted))
 	}
-	if code, text := r.ask("GET", path+"/output", nil, "Range: bytes=2-5"); code != http.StatusPartialContent || text != "2\n3\n" {
+	code, text := r.ask("GET", path+"/output", nil, "Range: bytes=2-5")
+	if code != http.StatusPartialContent || text != "2\n3\n" {
 		t.Errorf("a range: %d %q", code, text)
 	}
 	for _, query := range []string{"", "/output?follow=true", "/output?records=true"} {
@@ -70,17 +74,21 @@ func TestOutputIsReadFromTheArchive(t *testing.T) {
 			t.Errorf("%q lacks the beginning: %.300s", query, text)
 		}
 	}
-	if text := r.must("GET", path+"/output/matches?grep=%5E123$", nil); !strings.Contains(text, `"123"`) || strings.Contains(text, "missing") {
+	if text := r.must("GET", path+"/output/matches?grep=%5E123$", nil); !strings.Contains(text, `"123"`) ||
+		strings.Contains(text, "missing") {
 		t.Errorf("a search: %s", text)
 	}
 
 	s3.Refuse(http.StatusForbidden)
-	if text := r.must("GET", path+"/output?follow=true", nil); !strings.Contains(text, "the archive cannot be read") || !strings.Contains(text, `2000\n`) {
+	if text := r.must("GET", path+"/output?follow=true", nil); !strings.Contains(text, "the archive cannot be read") ||
+		!strings.Contains(text, `2000\n`) {
 		t.Errorf("while the archive refuses: %s", text)
 	}
 	s3.Resume()
 	s3.Delete(objects[0])
-	if text := r.must("GET", path+"/output?follow=true", nil); !strings.Contains(text, "the archive has nothing in output/n1/") || !strings.Contains(text, `2000\n`) {
+	if text := r.must("GET", path+"/output?follow=true", nil); !strings.Contains(
+		text, "the archive has nothing in output/n1/",
+	) || !strings.Contains(text, `2000\n`) {
 		t.Errorf("after it has expired: %s", text)
 	}
 }
@@ -96,11 +104,14 @@ func TestAMemberWaitsForItsOutputBeforeItGoes(t *testing.T) {
 			r, s3 := startArchiving(t, devConfig(t, "--stop", "wait", "--stop-timeout", timeout.String()))
 			s3.Refuse(http.StatusForbidden)
 			r.runToEnd("count") // it does not wait for the archive
-			if health := r.must("GET", "/health/live", nil); !strings.Contains(health, `"unsent_output":{"waiting":1,`) {
+			health := r.must("GET", "/health/live", nil)
+			if !strings.Contains(health, `"unsent_output":{"waiting":1,`) {
 				t.Errorf("its health: %s", health)
 			}
 			begin(r)
-			r.until("the wait", func() bool { return strings.Contains(r.log.String(), "waiting for output to reach the archive") })
+			r.until("the wait", func() bool {
+				return strings.Contains(r.log.String(), "waiting for output to reach the archive")
+			})
 			s3.Resume()
 			if err := r.awaitExit(); err != nil || len(objectsIn(s3, "output/")) != 1 {
 				t.Errorf("it ended with %v, and the archive has %v", err, s3.Names())
@@ -111,7 +122,9 @@ func TestAMemberWaitsForItsOutputBeforeItGoes(t *testing.T) {
 
 func TestANewClusterContinuesAnArchive(t *testing.T) {
 	t.Parallel()
-	s3, old, release := archivetest.Start(t), start(t, devConfig(t)), filepath.Join(t.TempDir(), "release")
+	s3 := archivetest.Start(t)
+	old := start(t, devConfig(t))
+	release := filepath.Join(t.TempDir(), "release")
 	old.must("POST", "/v1/jobs", shell("count", "@manually", counting))
 	old.must("POST", "/v1/jobs", shell("slow", "@manually", "until [ -e "+release+" ]; do sleep 0.05; done"))
 	old.must("POST", "/v1/jobs/slow/run", nil)
@@ -120,7 +133,9 @@ func TestANewClusterContinuesAnArchive(t *testing.T) {
 	if err := os.WriteFile(release, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	old.until("end of what the snapshot has as open", func() bool { return old.executions("slow")[0].State == "succeeded" })
+	old.until("end of what the snapshot has as open", func() bool {
+		return old.executions("slow")[0].State == "succeeded"
+	})
 	id := old.runToEnd("count") // the snapshot knows nothing of it
 	old.flushArchive()
 	old.until("upload", func() bool { return old.metric("orrery_output_waiting") == 0 })
@@ -137,12 +152,14 @@ func TestANewClusterContinuesAnArchive(t *testing.T) {
 	if text := r.must("GET", "/v1/jobs/count/executions/"+id+"/output", nil); text != counted {
 		t.Errorf("the old output has %d bytes, want %d", len(text), len(counted))
 	}
-	if text := r.must("GET", "/v1/jobs/count/executions/"+id+"/output?follow=true", nil); !strings.Contains(text, `"1\n2\n3\n`) {
+	text := r.must("GET", "/v1/jobs/count/executions/"+id+"/output?follow=true", nil)
+	if !strings.Contains(text, `"1\n2\n3\n`) {
 		t.Errorf("following the old output: %.300s", text)
 	}
 	r.flushArchive()
 	for _, path := range []string{"/v1/jobs/slow/executions?limit=5", "/v1/jobs/slow/executions/1"} {
-		if text := r.must("GET", path, nil); strings.Count(text, `"job_name"`) != 1 || !strings.Contains(text, `"state":"succeeded"`) {
+		text := r.must("GET", path, nil)
+		if strings.Count(text, `"job_name"`) != 1 || !strings.Contains(text, `"state":"succeeded"`) {
 			t.Errorf("%s hides how it ended: %s", path, text)
 		}
 	}

@@ -28,8 +28,14 @@ func (m *member) openRecording(cfg *host.Config) {
 		m.log.Warn("recording is disabled", "error", err)
 		return
 	}
-	recorder := recording.New(recording.Config{Member: m.name, Incarnation: m.incarnation, Release: m.opts.Version, Sink: ring})
-	m.recording, m.recorder = ring, recorder
+	recorder := recording.New(recording.Config{
+		Member:      m.name,
+		Incarnation: m.incarnation,
+		Release:     m.opts.Version,
+		Sink:        ring,
+	})
+	m.recording = ring
+	m.recorder = recorder
 	cfg.Actors = recorder.Actors
 	cfg.Failed = func(err error) {
 		if !errors.As(err, new(store.TooOld)) {

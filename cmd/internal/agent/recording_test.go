@@ -21,8 +21,13 @@ import (
 func TestRecording(t *testing.T) {
 	dir := t.TempDir()
 	opens := func(dir string, limit int64) (*clusterMember, host.Config) {
-		m := newClusterMember(Options{Version: "test", Log: slog.New(slog.DiscardHandler), Config: config.Config{DataDir: dir, Recording: limit}})
-		m.name, m.incarnation = "n1", 7
+		m := newClusterMember(Options{
+			Version: "test",
+			Log:     slog.New(slog.DiscardHandler),
+			Config:  config.Config{DataDir: dir, Recording: limit},
+		})
+		m.name = "n1"
+		m.incarnation = 7
 		cfg := host.Config{Self: m.name, Incarnation: m.incarnation, Emit: func(string, any) {}, Failed: m.fail}
 		m.openRecording(&cfg)
 		t.Cleanup(func() {
@@ -43,10 +48,12 @@ func TestRecording(t *testing.T) {
 		t.Fatal(err)
 	}
 	parts, err := recording.Parse(saved.Bytes())
-	if err != nil || len(parts) == 0 || parts[0].Header.Member != "n1" || parts[0].Header.Incarnation != 7 || parts[0].Header.Release != "test" {
+	if err != nil || len(parts) == 0 || parts[0].Header.Member != "n1" ||
+		parts[0].Header.Incarnation != 7 || parts[0].Header.Release != "test" {
 		t.Errorf("it is recorded as %+v, %v", parts, err)
 	}
-	if about, err := (backend{m}).Recording(); err != nil || about.Member != "n1" || about.Since.IsZero() || about.Bytes == 0 || about.Limit != 1<<20 {
+	if about, err := (backend{m}).Recording(); err != nil || about.Member != "n1" ||
+		about.Since.IsZero() || about.Bytes == 0 || about.Limit != 1<<20 {
 		t.Errorf("the recording is %+v, %v", about, err)
 	}
 	for _, c := range []struct {
@@ -54,7 +61,9 @@ func TestRecording(t *testing.T) {
 		names bool
 	}{{errors.New("a bug"), true}, {store.TooOld("too old"), false}} {
 		cfg.Failed(c.err)
-		if err := <-m.failures; !errors.Is(err, c.err) || strings.Contains(err.Error(), "sim replay "+filepath.Join(dir, "recording")) != c.names {
+		err := <-m.failures
+		if !errors.Is(err, c.err) ||
+			strings.Contains(err.Error(), "sim replay "+filepath.Join(dir, "recording")) != c.names {
 			t.Errorf("the agent ends with %v", err)
 		}
 	}

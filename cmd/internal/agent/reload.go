@@ -242,8 +242,12 @@ type fileHashes map[string][sha256.Size]byte
 func hashFiles(c config.Config) fileHashes {
 	all := fileHashes{}
 	for key, path := range map[string]string{
-		"tls-ca-file": c.TLSCAFile, "tls-cert-file": c.TLSCertFile, "tls-key-file": c.TLSKeyFile,
-		"tls-http-cert-file": c.TLSHTTPCertFile, "tls-http-key-file": c.TLSHTTPKeyFile, "api-token-file": c.APITokenFile,
+		"tls-ca-file":        c.TLSCAFile,
+		"tls-cert-file":      c.TLSCertFile,
+		"tls-key-file":       c.TLSKeyFile,
+		"tls-http-cert-file": c.TLSHTTPCertFile,
+		"tls-http-key-file":  c.TLSHTTPKeyFile,
+		"api-token-file":     c.APITokenFile,
 	} {
 		if data, err := os.ReadFile(path); err == nil { // errors are reported when the file is used
 			all[key] = sha256.Sum256(data)

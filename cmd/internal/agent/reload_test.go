@@ -80,7 +80,9 @@ func mailed(server *mailtest.Server, part string) func(*running) bool {
 	return func(r *running) bool {
 		r.runOwned()
 		return slices.ContainsFunc(server.Letters(), func(l mailtest.Letter) bool {
-			return strings.Contains(strings.Join([]string{l.Login, l.Header.Get("From"), l.Subject, l.Text}, "\n"), part)
+			return strings.Contains(
+				strings.Join([]string{l.Login, l.Header.Get("From"), l.Subject, l.Text}, "\n"), part,
+			)
 		})
 	}
 }
@@ -91,16 +93,23 @@ func notMailed(server *mailtest.Server) func(*running) bool {
 		owner := r.runOwned()
 		r.until("an empty outbox", func() bool {
 			_, page := r.ask("GET", "/metrics", nil, token)
-			return strings.Contains(page, "\norrery_executions_open 0\n") && strings.Contains(page, "\norrery_notifications_waiting 0\n")
+			return strings.Contains(page, "\norrery_executions_open 0\n") &&
+				strings.Contains(page, "\norrery_notifications_waiting 0\n")
 		})
-		return !slices.ContainsFunc(server.Letters(), func(l mailtest.Letter) bool { return slices.Contains(l.To, owner) })
+		return !slices.ContainsFunc(server.Letters(), func(l mailtest.Letter) bool {
+			return slices.Contains(l.To, owner)
+		})
 	}
 }
 
 // shows reports whether a new connection gets the certificate in that file.
 func shows(t *testing.T, address func(*running) string, cert tls.Certificate, protocol string) func(*running) bool {
 	return func(r *running) bool {
-		c, err := tls.Dial("tcp", address(r), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}, Certificates: []tls.Certificate{cert}})
+		c, err := tls.Dial("tcp", address(r), &tls.Config{
+			InsecureSkipVerify: true,
+			NextProtos:         []string{protocol},
+			Certificates:       []tls.Certificate{cert},
+		})
 		if err != nil {
 			t.Log(err)
 			return false
@@ -112,7 +121,11 @@ func shows(t *testing.T, address func(*running) string, cert tls.Certificate, pr
 
 // acceptsCertificate reports whether the member at the address accepts a request with that certificate.
 func acceptsCertificate(address string, cert tls.Certificate) bool {
-	c, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}, Certificates: []tls.Certificate{cert}})
+	c, err := tls.Dial("tcp", address, &tls.Config{
+		InsecureSkipVerify: true,
+		NextProtos:         []string{"http/1.1"},
+		Certificates:       []tls.Certificate{cert},
+	})
 	if err != nil {
 		return false
 	}
@@ -140,7 +153,8 @@ func (r *running) replays(headers ...string) {
 		r.t.Fatal(err)
 	}
 	for _, l := range recording.Lives(parts) {
-		if out, err := l.Replay(recording.Options{}); err != nil || out.Difference != nil || out.Cut > 0 || out.Steps < 1000 {
+		out, err := l.Replay(recording.Options{})
+		if err != nil || out.Difference != nil || out.Cut > 0 || out.Steps < 1000 {
 			r.t.Errorf("the recording does not replay: %v, %+v", err, out)
 		}
 	}
@@ -157,7 +171,9 @@ func TestReloadReportsReplacedFiles(t *testing.T) {
 	r.until("a reload that changes nothing", func() bool { return strings.Contains(r.log.String(), "changed=[] ") })
 	save(t, tokens, tokenLine+"\n"+auth.TokenLine("more", "read", "of more"))
 	r.reload <- cfg
-	r.until("the name of the file that has changed", func() bool { return strings.Contains(r.log.String(), "changed=[api-token-file] ") })
+	r.until("the name of the file that has changed", func() bool {
+		return strings.Contains(r.log.String(), "changed=[api-token-file] ")
+	})
 }
 
 // TestReloadableKeysAreReloaded changes every reloadable key on a leading agent and checks its effect.
@@ -177,7 +193,11 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 	files, ca := authority()
 	otherFiles, otherCA := authority()
 	issue := func(files, member string) (cert, key string, pair tls.Certificate) {
-		cert, key, err := trust.WriteCert(files, t.TempDir(), trust.Certificate{Member: member, Hosts: []string{"127.0.0.1"}, Valid: time.Hour})
+		cert, key, err := trust.WriteCert(files, t.TempDir(), trust.Certificate{
+			Member: member,
+			Hosts:  []string{"127.0.0.1"},
+			Valid:  time.Hour,
+		})
 		if err == nil {
 			pair, err = tls.LoadX509KeyPair(cert, key)
 		}
@@ -209,7 +229,8 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 		return func(r *running) bool {
 			_, members := r.ask("GET", "/v1/members", nil, token)
 			job := shell("by-"+name, "@manually", "")
-			job["executor"], job["executor_config"] = name, map[string]string{}
+			job["executor"] = name
+			job["executor_config"] = map[string]string{}
 			r.ask("POST", "/v1/jobs", job, token)
 			r.ask("POST", "/v1/jobs/by-"+name+"/run", nil, token)
 			_, executions := r.ask("GET", "/v1/jobs/by-"+name+"/executions", nil, token)
@@ -217,9 +238,14 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 		}
 	}
 
-	statsd, dogStatsd, collector := newDatagrams(t), newDatagrams(t), newCollector(t)
+	statsd := newDatagrams(t)
+	dogStatsd := newDatagrams(t)
+	collector := newCollector(t)
 
-	cfg := devConfig(t, "--api-token", tokenLine, "--tls-ca-file", ca, "--tls-cert-file", cert, "--tls-key-file", key, "--tls-http-cert-file", cert, "--tls-http-key-file", key)
+	cfg := devConfig(
+		t, "--api-token", tokenLine, "--tls-ca-file", ca, "--tls-cert-file", cert,
+		"--tls-key-file", key, "--tls-http-cert-file", cert, "--tls-http-key-file", key,
+	)
 	rpc := func(*running) string { return fmt.Sprint("127.0.0.1:", cfg.RPCPort) }
 	api := func(r *running) string { return strings.TrimPrefix(r.api, "https://") }
 	answers := func(headers ...string) func(*running) bool {
@@ -237,9 +263,14 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 		"api-token": {func(c *config.Config) {
 			c.APITokens = append(c.APITokens, auth.TokenLine("more", "read", "of more"))
 		}, answers("Authorization: Bearer of more")},
-		"api-token-file": {func(c *config.Config) { c.APITokenFile = tokens }, answers("Authorization: Bearer of a file")},
-		"plugin-dir":     {func(c *config.Config) { c.PluginDirs = []string{plugins} }, offers("early")},
-		"http-hosts":     {func(c *config.Config) { c.HTTPHosts = []string{"jobs.example.com"} }, answers(token, "Host: jobs.example.com")},
+		"api-token-file": {
+			func(c *config.Config) { c.APITokenFile = tokens }, answers("Authorization: Bearer of a file"),
+		},
+		"plugin-dir": {func(c *config.Config) { c.PluginDirs = []string{plugins} }, offers("early")},
+		"http-hosts": {
+			func(c *config.Config) { c.HTTPHosts = []string{"jobs.example.com"} },
+			answers(token, "Host: jobs.example.com"),
+		},
 		"trusted-proxies": {func(c *config.Config) { c.TrustedProxies = []string{"127.0.0.1"} }, func(r *running) bool {
 			r.ask("POST", "/v1/jobs/job/run", nil, token, "X-Forwarded-For: 192.0.2.7")
 			_, text := r.ask("GET", "/v1/audit", nil, token)
@@ -251,46 +282,95 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 			return strings.Contains(text, "This member is running. It serves:")
 		}},
 
-		"tls-ca-file":        {func(c *config.Config) { c.TLSCAFile = bothCAs }, func(r *running) bool { return acceptsCertificate(rpc(r), strangerPair) }},
-		"tls-cert-file":      {func(c *config.Config) { c.TLSCertFile, c.TLSKeyFile = memberCert, memberKey }, shows(t, rpc, memberPair, "http/1.1")},
-		"tls-key-file":       {func(c *config.Config) { c.TLSCertFile, c.TLSKeyFile = memberCert, memberKey }, shows(t, rpc, memberPair, "http/1.1")},
-		"tls-http-cert-file": {func(c *config.Config) { c.TLSHTTPCertFile, c.TLSHTTPKeyFile = apiCert, apiKey }, shows(t, api, apiPair, "http/1.1")},
-		"tls-http-key-file":  {func(c *config.Config) { c.TLSHTTPCertFile, c.TLSHTTPKeyFile = apiCert, apiKey }, shows(t, api, apiPair, "http/1.1")},
+		"tls-ca-file": {
+			func(c *config.Config) { c.TLSCAFile = bothCAs },
+			func(r *running) bool { return acceptsCertificate(rpc(r), strangerPair) },
+		},
+		"tls-cert-file": {func(c *config.Config) {
+			c.TLSCertFile = memberCert
+			c.TLSKeyFile = memberKey
+		}, shows(t, rpc, memberPair, "http/1.1")},
+		"tls-key-file": {func(c *config.Config) {
+			c.TLSCertFile = memberCert
+			c.TLSKeyFile = memberKey
+		}, shows(t, rpc, memberPair, "http/1.1")},
+		"tls-http-cert-file": {func(c *config.Config) {
+			c.TLSHTTPCertFile = apiCert
+			c.TLSHTTPKeyFile = apiKey
+		}, shows(t, api, apiPair, "http/1.1")},
+		"tls-http-key-file": {func(c *config.Config) {
+			c.TLSHTTPCertFile = apiCert
+			c.TLSHTTPKeyFile = apiKey
+		}, shows(t, api, apiPair, "http/1.1")},
 
-		"webhook-endpoint": {func(c *config.Config) { c.WebhookEndpoint = hooks.URL + "/after" }, hooks.receives("/after")},
-		"webhook-payload":  {func(c *config.Config) { c.WebhookPayload = "new payload" }, hooks.receives("/after", "new payload")},
-		"webhook-headers":  {func(c *config.Config) { c.WebhookHeaders = []string{"X-Test: new"} }, hooks.receives("/after new")},
+		"webhook-endpoint": {
+			func(c *config.Config) { c.WebhookEndpoint = hooks.URL + "/after" }, hooks.receives("/after"),
+		},
+		"webhook-payload": {
+			func(c *config.Config) { c.WebhookPayload = "new payload" }, hooks.receives("/after", "new payload"),
+		},
+		"webhook-headers": {
+			func(c *config.Config) { c.WebhookHeaders = []string{"X-Test: new"} }, hooks.receives("/after new"),
+		},
 		"webhook-only-on-failure": {func(c *config.Config) { c.WebhookOnlyFailure = true }, func(r *running) bool {
 			_, text := r.ask("GET", "/v1/cluster/config", nil, token)
 			return strings.Contains(text, `"notify_after":"failure"`)
 		}},
-		"pre-webhook-endpoint": {func(c *config.Config) { c.PreWebhookEndpoint = hooks.URL + "/before" }, hooks.receives("/before")},
-		"pre-webhook-payload":  {func(c *config.Config) { c.PreWebhookPayload = "new payload" }, hooks.receives("/before", "new payload")},
-		"pre-webhook-headers":  {func(c *config.Config) { c.PreWebhookHeaders = []string{"X-Test: new"} }, hooks.receives("/before new")},
+		"pre-webhook-endpoint": {
+			func(c *config.Config) { c.PreWebhookEndpoint = hooks.URL + "/before" }, hooks.receives("/before"),
+		},
+		"pre-webhook-payload": {
+			func(c *config.Config) { c.PreWebhookPayload = "new payload" }, hooks.receives("/before", "new payload"),
+		},
+		"pre-webhook-headers": {
+			func(c *config.Config) { c.PreWebhookHeaders = []string{"X-Test: new"} }, hooks.receives("/before new"),
+		},
 
-		"notify": {func(c *config.Config) { c.Notify = []string{"healthchecks " + hooks.URL + "/checks"} }, hooks.receives("/checks/job/start")},
+		"notify": {
+			func(c *config.Config) { c.Notify = []string{"healthchecks " + hooks.URL + "/checks"} },
+			hooks.receives("/checks/job/start"),
+		},
 		"notify-when": {func(c *config.Config) { c.NotifyWhen = []string{"slow"} }, func(r *running) bool {
 			_, text := r.ask("GET", "/v1/cluster/config", nil, token)
 			return strings.Contains(text, `"notify_when":["slow"]`)
 		}},
-		"cronitor-endpoint":   {func(c *config.Config) { c.CronitorEndpoint = hooks.URL + "/monitors" }, hooks.receives("/monitors/job")},
-		"mail-host":           {func(c *config.Config) { c.MailHost, c.MailPort = mails.Host, mails.Port }, mailed(mails, "")},
-		"mail-port":           {func(c *config.Config) { c.MailPort = otherMails.Port }, mailed(otherMails, "")},
-		"mail-username":       {func(c *config.Config) { c.MailUsername = "new-user" }, mailed(otherMails, "new-user:")},
-		"mail-password":       {func(c *config.Config) { c.MailPassword = "new-password" }, mailed(otherMails, "new-user:new-password")},
-		"mail-from":           {func(c *config.Config) { c.MailFrom = "new@example.org" }, mailed(otherMails, "<new@example.org>")},
-		"mail-payload":        {func(c *config.Config) { c.MailPayload = "new text" }, mailed(otherMails, "new text")},
-		"mail-subject-prefix": {func(c *config.Config) { c.MailSubjectPrefix = "[new]" }, mailed(otherMails, "[new]Success")},
+		"cronitor-endpoint": {
+			func(c *config.Config) { c.CronitorEndpoint = hooks.URL + "/monitors" }, hooks.receives("/monitors/job"),
+		},
+		"mail-host": {func(c *config.Config) {
+			c.MailHost = mails.Host
+			c.MailPort = mails.Port
+		}, mailed(mails, "")},
+		"mail-port": {func(c *config.Config) { c.MailPort = otherMails.Port }, mailed(otherMails, "")},
+		"mail-username": {
+			func(c *config.Config) { c.MailUsername = "new-user" }, mailed(otherMails, "new-user:"),
+		},
+		"mail-password": {
+			func(c *config.Config) { c.MailPassword = "new-password" }, mailed(otherMails, "new-user:new-password"),
+		},
+		"mail-from": {
+			func(c *config.Config) { c.MailFrom = "new@example.org" }, mailed(otherMails, "<new@example.org>"),
+		},
+		"mail-payload": {func(c *config.Config) { c.MailPayload = "new text" }, mailed(otherMails, "new text")},
+		"mail-subject-prefix": {
+			func(c *config.Config) { c.MailSubjectPrefix = "[new]" }, mailed(otherMails, "[new]Success"),
+		},
 		"mail-require-tls": {func(c *config.Config) { c.MailRequireTLS = true }, func(r *running) bool {
 			r.runOwned()
 			return strings.Contains(r.log.String(), "STARTTLS") // which the server does not offer
 		}},
-		"mail-only-on-failure": {func(c *config.Config) { c.MailRequireTLS, c.MailOnlyFailure = false, true }, notMailed(otherMails)},
+		"mail-only-on-failure": {func(c *config.Config) {
+			c.MailRequireTLS = false
+			c.MailOnlyFailure = true
+		}, notMailed(otherMails)},
 		"external-url": {func(c *config.Config) {
-			c.ExternalURL, c.MailPayload, c.MailOnlyFailure = "https://new.example.org", "", false
+			c.ExternalURL = "https://new.example.org"
+			c.MailPayload = ""
+			c.MailOnlyFailure = false
 		}, mailed(otherMails, "https://new.example.org/ui/#/executions/")},
 		"cluster-name": {func(c *config.Config) {
-			c.ClusterName, c.Notify = "new-name", []string{"alertmanager " + hooks.URL + "/alerts"}
+			c.ClusterName = "new-name"
+			c.Notify = []string{"alertmanager " + hooks.URL + "/alerts"}
 		}, func(r *running) bool {
 			job := shell("alarming", "@manually", "false")
 			job["notify"] = map[string]any{"when": []string{"failure"}}
@@ -299,15 +379,24 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 			return hooks.receives("/alerts", `"cluster":"new-name"`)(r)
 		}},
 
-		"statsd-addr":     {func(c *config.Config) { c.StatsdAddr = statsd.address }, statsd.receives("orrery.n1.leader:1|g")},
-		"dog-statsd-addr": {func(c *config.Config) { c.DogStatsdAddr = dogStatsd.address }, dogStatsd.receives("orrery_leader:1|g|#member:n1")},
-		"dog-statsd-tags": {func(c *config.Config) { c.DogStatsdTags = []string{"env:test"} }, dogStatsd.receives("orrery_leader:1|g|#member:n1,env:test")},
+		"statsd-addr": {
+			func(c *config.Config) { c.StatsdAddr = statsd.address }, statsd.receives("orrery.n1.leader:1|g"),
+		},
+		"dog-statsd-addr": {
+			func(c *config.Config) { c.DogStatsdAddr = dogStatsd.address },
+			dogStatsd.receives("orrery_leader:1|g|#member:n1"),
+		},
+		"dog-statsd-tags": {
+			func(c *config.Config) { c.DogStatsdTags = []string{"env:test"} },
+			dogStatsd.receives("orrery_leader:1|g|#member:n1,env:test"),
+		},
 		"otel-endpoint": {func(c *config.Config) { c.OTelEndpoint = collector.URL }, func(r *running) bool {
 			r.ask("POST", "/v1/jobs/job/run", nil, token)
 			return len(collector.named("job")) > 0
 		}},
 	}
-	if diff := cmp.Diff(slices.Sorted(slices.Values(config.Reloadable())), slices.Sorted(maps.Keys(effects))); diff != "" {
+	diff := cmp.Diff(slices.Sorted(slices.Values(config.Reloadable())), slices.Sorted(maps.Keys(effects)))
+	if diff != "" {
 		t.Errorf("the tested keys differ from the reloadable ones (-reloadable +tried):\n%s", diff)
 	}
 	r := startWith(t, agent.Options{Config: cfg}, token)
@@ -349,9 +438,12 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 	for what, mistake := range map[string]func(*config.Config){
 		"certificate of the API":    func(c *config.Config) { c.TLSHTTPCertFile = "/none" },
 		"certificate of the member": func(c *config.Config) { c.TLSCertFile = "/none" },
-		"certificate of another":    func(c *config.Config) { c.TLSCertFile, c.TLSKeyFile = otherCert, otherKey },
-		"tags without end":          func(c *config.Config) { c.Tags = map[string]string{"disk": strings.Repeat("x", 600)} },
-		"tokens":                    func(c *config.Config) { c.APITokenFile = "/none" },
+		"certificate of another": func(c *config.Config) {
+			c.TLSCertFile = otherCert
+			c.TLSKeyFile = otherKey
+		},
+		"tags without end": func(c *config.Config) { c.Tags = map[string]string{"disk": strings.Repeat("x", 600)} },
+		"tokens":           func(c *config.Config) { c.APITokenFile = "/none" },
 	} {
 		next := cfg
 		next.Tags = map[string]string{"disk": "none"}

@@ -42,7 +42,10 @@ func clusterKey(b byte) string { return base64.StdEncoding.EncodeToString(bytes.
 
 // guarded gives a member a secret and a token, as remote workers require, and an API address that survives restarts.
 func guarded(t *testing.T, cfg config.Config) config.Config {
-	cfg.Dev, cfg.Insecure, cfg.Encrypt, cfg.HTTPAddr = false, false, clusterKey(1), networktest.Address(t)
+	cfg.Dev = false
+	cfg.Insecure = false
+	cfg.Encrypt = clusterKey(1)
+	cfg.HTTPAddr = networktest.Address(t)
 	cfg.APITokens = []string{auth.TokenLine("root", "admin", rootToken)}
 	return cfg
 }
@@ -68,7 +71,12 @@ func (r *running) workerToken(name, expires string) (token string) {
 		tries++
 		token = string(link.NewKey())
 		code, _ := r.ask("POST", "/v1/tokens", map[string]any{
-			"name": fmt.Sprint(name, tries), "role": "worker", "scope": "*", "tags": berlin, "expires": expires, "hash": fmt.Sprintf("%x", sha256.Sum256([]byte(token))),
+			"name":    fmt.Sprint(name, tries),
+			"role":    "worker",
+			"scope":   "*",
+			"tags":    berlin,
+			"expires": expires,
+			"hash":    fmt.Sprintf("%x", sha256.Sum256([]byte(token))),
 		})
 		return code/100 == 2
 	})
@@ -82,7 +90,10 @@ func workerConfig(t *testing.T, address, token string, flags ...string) config.C
 	file, fs := filepath.Join(t.TempDir(), "token"), pflag.NewFlagSet("agent", pflag.ContinueOnError)
 	save(t, file, token+"\n")
 	config.Flags(fs)
-	err := fs.Parse(append([]string{"--connect", address, "--connect-token-file", file, "--data-dir", t.TempDir(), "--node-name", "w1", "--stop", "end"}, flags...))
+	err := fs.Parse(append([]string{
+		"--connect", address, "--connect-token-file", file, "--data-dir",
+		t.TempDir(), "--node-name", "w1", "--stop", "end",
+	}, flags...))
 	cfg, _, invalid := config.Load(config.Source{Flags: fs, Folders: []string{}})
 	if err := errors.Join(err, invalid); err != nil {
 		t.Fatal(err)
@@ -119,7 +130,8 @@ func (r *running) logs(text string) {
 func (r *running) exitsWith(parts ...string) {
 	r.t.Helper()
 	text := fmt.Sprint(r.awaitExit())
-	if strings.Contains(text, "\n") || slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(text, p) }) {
+	if strings.Contains(text, "\n") ||
+		slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(text, p) }) {
 		r.t.Errorf("the agent ended with %q, want one line with %q", text, parts)
 	}
 }
@@ -146,7 +158,10 @@ func (r *running) gets(path, want string, headers ...string) {
 			r.t.Logf("%s: %.2000s", path, text)
 		}
 	}()
-	r.until(want+" at "+path, func() bool { _, text = r.ask("GET", path, nil, headers...); return strings.Contains(text, want) })
+	r.until(want+" at "+path, func() bool {
+		_, text = r.ask("GET", path, nil, headers...)
+		return strings.Contains(text, want)
+	})
 }
 
 func (r *running) publicClient() *public.Client {
@@ -190,11 +205,21 @@ func TestARemoteWorkerIsAMemberAndOutlivesTheLeader(t *testing.T) {
 	}
 	all := startGuarded(t, cfgs[:]...)
 	front := all[3] // not a server, so it passes everything on
-	cfg := workerConfig(t, front.api, front.workerToken("berlin", "1h"), "--tag", "site=paris,disk=ssd", "--slots", "3", "--stop", "leave")
+	cfg := workerConfig(t,
+		front.api,
+		front.workerToken("berlin", "1h"),
+		"--tag",
+		"site=paris,disk=ssd",
+		"--slots",
+		"3",
+		"--stop",
+		"leave",
+	)
 	w := startWorker(t, cfg)
 	for _, r := range all {
 		r.lists("alive", func(m api.Member) bool {
-			return m.Status == api.MemberAlive && m.Remote != nil && m.Tags["site"] == "berlin" && m.Tags["disk"] == "ssd" && m.Tags["dc"] == "dc1" &&
+			return m.Status == api.MemberAlive && m.Remote != nil &&
+				m.Tags["site"] == "berlin" && m.Tags["disk"] == "ssd" && m.Tags["dc"] == "dc1" &&
 				m.Slots == 3 && m.Version == "test" && slices.Contains(m.Executors, "shell")
 		})
 	}
@@ -203,7 +228,12 @@ func TestARemoteWorkerIsAMemberAndOutlivesTheLeader(t *testing.T) {
 	}
 
 	dir, c := t.TempDir(), front.publicClient()
-	front.putRemote("tills", "cd "+dir+"; echo once >> starts; seq 20000; while [ -e starts ] && [ ! -e go ]; do sleep 0.05; done; echo closed", manually)
+	front.putRemote(
+		"tills",
+		"cd "+dir+
+			"; echo once >> starts; seq 20000; while [ -e starts ] && [ ! -e go ]; do sleep 0.05; done; echo closed",
+		manually,
+	)
 	run := succeed(c.Run(t.Context(), "tills"))
 	live, followed := &witness.Log{}, make(chan error, 1)
 	go func() { followed <- c.Follow(t.Context(), run, live) }()
@@ -222,7 +252,8 @@ func TestARemoteWorkerIsAMemberAndOutlivesTheLeader(t *testing.T) {
 	front.lists("drained, with a new tag", func(m api.Member) bool { return m.Draining && m.Tags["disk"] == "tape" })
 	w.stopCleanly()
 	front.lists("failed", func(m api.Member) bool { return m.Status == api.MemberFailed })
-	cfg.ConnectTokenFile, cfg.Stop = filepath.Join(dir, "deleted"), "end"
+	cfg.ConnectTokenFile = filepath.Join(dir, "deleted")
+	cfg.Stop = "end"
 	startWorker(t, cfg)
 	front.lists("still drained", func(m api.Member) bool { return m.Draining })
 	front.must("DELETE", "/v1/members/w1/drain", nil)
@@ -268,7 +299,11 @@ func TestARemoteWorkerGetsSecretsAndWatchesFiles(t *testing.T) {
 	holds("there", "s-4711-x")
 	holds("here", "s-4711-x")
 
-	s.putRemote("import", `basename "$path" >> `+dir+"/import", `"params": {"path": {}}, "triggers": [{"file": "`+dir+`/*.csv", "settle": "0s"}]`)
+	s.putRemote(
+		"import",
+		`basename "$path" >> `+dir+"/import",
+		`"params": {"path": {}}, "triggers": [{"file": "`+dir+`/*.csv", "settle": "0s"}]`,
+	)
 	written := time.Now()
 	s.until("a later time for files, whose clock is coarse", func() bool {
 		save(t, filepath.Join(dir, "clock"), "1")
@@ -316,7 +351,8 @@ func TestARemovedWorkerGetsNothingEvenAfterARestore(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
-		if err := bareWorker(s, key, token, func(_ string, msg any) { t.Errorf("it got %v", msg); cancel() }).Run(ctx); !errors.Is(err, link.ErrRemoved) {
+		err := bareWorker(s, key, token, func(_ string, msg any) { t.Errorf("it got %v", msg); cancel() }).Run(ctx)
+		if !errors.Is(err, link.ErrRemoved) {
 			t.Errorf("dialling again: %v", err)
 		}
 		beginWorker(t, cfg).exitsWith("was removed")
@@ -399,7 +435,8 @@ func TestAWorkerThatBreaksTheProtocolIsAuditedOnce(t *testing.T) {
 				return false
 			}
 			defer response.Body.Close()
-			if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusNotFound {
+			text, _ := io.ReadAll(response.Body)
+			if response.StatusCode != http.StatusNotFound {
 				t.Errorf("%s: %s %.100s", path, response.Status, text)
 			}
 			return true

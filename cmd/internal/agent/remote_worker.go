@@ -63,17 +63,25 @@ func (m *remoteWorker) openUplink(context.Context) (err error) {
 	cfg := link.WorkerConfig{
 		Proxy: http.ProxyFromEnvironment, Network: m.opts.Network, Log: m.logger("link"),
 		Name: m.name, Incarnation: m.incarnation, Key: m.key, Token: m.cfg.WorkerToken,
-		Profile:   link.Profile{Executors: m.executors, Slots: m.capacity(), Version: m.opts.Version, Draining: m.isDraining()},
+		Profile: link.Profile{
+			Executors: m.executors,
+			Slots:     m.capacity(),
+			Version:   m.opts.Version,
+			Draining:  m.isDraining(),
+		},
 		Admission: link.Admission{Cluster: was.Cluster, ID: was.Admission}, Admitted: m.admitted,
 		Post: m.fromServer, HTTP: httpapi.WorkerHandler(workerBackend{m}, task.Withheld(os.Environ(), m.cfg.JobEnv)),
 	}
-	if cfg.URL, err = m.cfg.ConnectURL(); err != nil {
+	cfg.URL, err = m.cfg.ConnectURL()
+	if err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
-	if cfg.Roots, err = text.ReadRoots(m.cfg.ConnectCAFile); err != nil {
+	cfg.Roots, err = text.ReadRoots(m.cfg.ConnectCAFile)
+	if err != nil {
 		return fmt.Errorf("connect-ca-file: %w", err)
 	}
-	if cfg.Profile.Tags, err = m.workerTags(m.cfg.Tags); err != nil {
+	cfg.Profile.Tags, err = m.workerTags(m.cfg.Tags)
+	if err != nil {
 		return err
 	}
 	m.links = link.NewWorker(cfg)
@@ -92,7 +100,12 @@ func (m *remoteWorker) fromServer(to string, msg any) {
 
 // workerTags adds the tags that gossip would.
 func (m *remoteWorker) workerTags(own map[string]string) (map[string]string, error) {
-	return gossip.Config{Tags: own, Datacenter: m.cfg.Datacenter, Region: m.cfg.Region, Version: m.opts.Version}.VisibleTags()
+	return gossip.Config{
+		Tags:       own,
+		Datacenter: m.cfg.Datacenter,
+		Region:     m.cfg.Region,
+		Version:    m.opts.Version,
+	}.VisibleTags()
 }
 
 func (m *remoteWorker) ports() actors.Ports { return m.commonPorts() }
@@ -104,7 +117,8 @@ func (m *remoteWorker) connect(ctx context.Context) {
 		m.fail(link.ErrRemoved)
 		return
 	}
-	m.log.Info("agent started", "member", m.name, "incarnation", m.incarnation, "version", m.opts.Version, "connect", m.cfg.Connect)
+	m.log.Info("agent started",
+		"member", m.name, "incarnation", m.incarnation, "version", m.opts.Version, "connect", m.cfg.Connect)
 	if m.opts.Health != nil {
 		m.opts.Health(status.New(workerBackend{m}, nil, nil).Health)
 	}
@@ -147,7 +161,8 @@ func (workerBackend) Lags() map[string]uint64 { return nil }
 func (b workerBackend) Ready() error {
 	switch servers := b.peers.liveServers(); {
 	case len(servers) == 0:
-		return orrery.Errorf(orrery.Unavailable, "%s has no link to a server at %s: its log says why", b.name, b.cfg.Connect)
+		return orrery.Errorf(orrery.Unavailable, "%s has no link to a server at %s: its log says why",
+			b.name, b.cfg.Connect)
 	case !slices.Contains(servers, b.Leader()):
 		return orrery.Errorf(orrery.Unavailable, "%s has links to %s, but none to a leader", b.name, joinNames(servers))
 	}

@@ -67,11 +67,14 @@ func (r *replica) hasDiverged() bool { return r != nil && r.diverged.Load() != 0
 func (r *replica) SetDiverged(index uint64) {
 	was := r.diverged.Swap(index)
 	r.m.raft.WithholdState(index != 0)
-	r.m.save("after a restart, this server may use a wrong state until it has compared it", func(s *memberState) { s.Diverged = index })
+	r.m.save("after a restart, this server may use a wrong state until it has compared it", func(s *memberState) {
+		s.Diverged = index
+	})
 	if index != 0 {
 		r.m.log.Error("the state of this server has diverged from that of the others: it neither answers from it nor leads until it is rebuilt", "index", index)
 	} else if was != 0 {
-		r.m.log.Warn("the state of this server agrees with the majority or the chosen server, and is used again", "diverged_at", was)
+		r.m.log.Warn("the state of this server agrees with the majority or the chosen server, and is used again",
+			"diverged_at", was)
 	}
 }
 
@@ -141,16 +144,21 @@ func (r *replica) observe(event any) {
 	switch e := event.(type) {
 	case actors.Compared:
 		if e.Verdict == actors.VerdictSplit && r.last.Verdict != actors.VerdictSplit {
-			r.m.log.Error("the states of the servers differ, and none has a majority: see orrery status", "index", e.Index, "states", fmt.Sprint(e.Groups), "silent", e.Silent)
+			r.m.log.Error("the states of the servers differ, and none has a majority: see orrery status",
+				"index", e.Index, "states", fmt.Sprint(e.Groups), "silent", e.Silent)
 		}
-		if r.last, r.at = e, time.Now(); !r.hasDiverged() {
+		r.last = e
+		r.at = time.Now()
+		if !r.hasDiverged() {
 			r.rebuildErr = ""
 		}
 	case actors.Rebuilt:
-		if r.rebuildErr = e.Err; e.Err != "" {
+		r.rebuildErr = e.Err
+		if e.Err != "" {
 			r.m.log.Error("cannot rebuild the state: trying again", "from", e.From, "error", e.Err)
 		} else {
-			r.m.log.Warn("state rebuilt", "from", e.From, "old_state", filepath.Join(r.kept.dir, keptName(r.diverged.Load())))
+			r.m.log.Warn("state rebuilt",
+				"from", e.From, "old_state", filepath.Join(r.kept.dir, keptName(r.diverged.Load())))
 		}
 	}
 }
@@ -168,7 +176,8 @@ func (r *replica) report() *api.Comparison {
 	}
 	c := &api.Comparison{Diverged: r.diverged.Load(), RebuildError: r.rebuildErr, Jobs: r.last.Jobs}
 	if split {
-		c.States, c.Silent = r.last.Groups, r.last.Silent
+		c.States = r.last.Groups
+		c.Silent = r.last.Silent
 	}
 	for _, name := range r.files {
 		c.Kept = append(c.Kept, keptFolder+"/"+name)
@@ -179,7 +188,10 @@ func (r *replica) report() *api.Comparison {
 // choose makes this server's state the one from which the others are rebuilt.
 func (r *replica) choose() error {
 	if c := r.report(); c == nil || c.States == nil {
-		return orrery.Errorf(orrery.Conflict, "there is nothing to choose: %s has found no states that differ without a majority", r.m.name)
+		return orrery.Errorf(
+			orrery.Conflict, "there is nothing to choose: %s has found no states that differ without a majority",
+			r.m.name,
+		)
 	}
 	r.m.log.Warn("an operator has chosen the state of this server: those that differ are rebuilt from it")
 	r.m.host.Post(actors.ComparerName, actors.ChooseState{})
@@ -189,10 +201,30 @@ func (r *replica) choose() error {
 func (r *replica) measure(set observe.Set) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	set("orrery_state_diverged", "1 while this server's state differs from the majority's, and is not used.", false, observe.Flag(r.hasDiverged()))
-	set("orrery_state_split", "1 while the servers' states differ, and none has a majority.", false, observe.Flag(r.last.Verdict == actors.VerdictSplit))
-	set("orrery_diverged_states_kept", "States of this server that were replaced because they had diverged, and are still on its disk.", false, float64(len(r.files)))
+	set(
+		"orrery_state_diverged",
+		"1 while this server's state differs from the majority's, and is not used.",
+		false,
+		observe.Flag(r.hasDiverged()),
+	)
+	set(
+		"orrery_state_split",
+		"1 while the servers' states differ, and none has a majority.",
+		false,
+		observe.Flag(r.last.Verdict == actors.VerdictSplit),
+	)
+	set(
+		"orrery_diverged_states_kept",
+		"States of this server that were replaced because they had diverged, and are still on its disk.",
+		false,
+		float64(len(r.files)),
+	)
 	if !r.at.IsZero() {
-		set("orrery_state_compared_timestamp_seconds", "When this server last compared its state with the others.", false, float64(r.at.Unix()))
+		set(
+			"orrery_state_compared_timestamp_seconds",
+			"When this server last compared its state with the others.",
+			false,
+			float64(r.at.Unix()),
+		)
 	}
 }

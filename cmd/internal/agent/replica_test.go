@@ -40,7 +40,10 @@ func skippingTrio(t *testing.T) (cfgs [4]config.Config, servers []*running) {
 
 func (r *running) statusSays(text string) {
 	r.t.Helper()
-	r.until("a status with "+text, func() bool { _, status := r.ask("GET", "/v1/status", nil); return strings.Contains(status, text) })
+	r.until("a status with "+text, func() bool {
+		_, status := r.ask("GET", "/v1/status", nil)
+		return strings.Contains(status, text)
+	})
 }
 
 func (r *running) putManual(job string) {
@@ -90,7 +93,9 @@ func TestADivergedServerIsNamedAndRebuilt_long(t *testing.T) {
 		code, _ := servers[bad].ask("GET", "/v1/isleader", nil)
 		return code == http.StatusOK
 	})
-	name, good, obstacle := cfgs[bad].NodeName, servers[(bad+1)%3], filepath.Join(cfgs[bad].DataDir, "diverged")
+	name := cfgs[bad].NodeName
+	good := servers[(bad+1)%3]
+	obstacle := filepath.Join(cfgs[bad].DataDir, "diverged")
 	job := "skipped-by-" + name
 	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -125,7 +130,8 @@ func TestADivergedServerIsNamedAndRebuilt_long(t *testing.T) {
 	servers[bad].stopCleanly()
 	again := beginSkipping(t, cfgs[bad])
 	again.until("a comparison", func() bool { return again.metric("orrery_state_compared_timestamp_seconds") > 0 })
-	if again.must("GET", "/v1/jobs/"+job, nil); strings.Contains(again.log.String(), "has diverged") {
+	again.must("GET", "/v1/jobs/"+job, nil)
+	if strings.Contains(again.log.String(), "has diverged") {
 		t.Error("the new state did not survive a restart")
 	}
 	if err := os.Remove(path); err != nil {
@@ -138,7 +144,9 @@ func TestTheOperatorChoosesAmongThreeStates_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	cfgs, servers := skippingTrio(t)
-	m1, m2, m3 := servers[0], servers[1], servers[2]
+	m1 := servers[0]
+	m2 := servers[1]
+	m3 := servers[2]
 	if code, text := m1.ask("POST", "/v1/members/m2/choose-state", nil); code != http.StatusConflict {
 		t.Errorf("a choice among equal states: %d %s", code, text)
 	}
@@ -203,7 +211,8 @@ func TestARecoveredQuorumRaisesNoFalseAlarm_long(t *testing.T) {
 	servers[0].putManual("late")
 	servers[0].stopCleanly()
 	servers[2].stopCleanly()
-	peers := fmt.Sprintf(`[{"id": "m1", "address": "127.0.0.1:%d"}, {"id": "m2", "address": "127.0.0.1:%d"}]`, cfgs[0].RPCPort, cfgs[1].RPCPort)
+	peers := fmt.Sprintf(`[{"id": "m1", "address": "127.0.0.1:%d"}, {"id": "m2", "address": "127.0.0.1:%d"}]`,
+		cfgs[0].RPCPort, cfgs[1].RPCPort)
 	for i := range 2 {
 		if err := os.WriteFile(filepath.Join(cfgs[i].DataDir, "raft", "peers.json"), []byte(peers), 0o600); err != nil {
 			t.Fatal(err)

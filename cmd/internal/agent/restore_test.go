@@ -60,7 +60,8 @@ func TestRestoreRepeatsNoRun(t *testing.T) {
 	if text := r.must("GET", "/v1/status", nil); !strings.Contains(text, `"schedule_paused":true`) {
 		t.Errorf("the pause has ended: %s", text)
 	}
-	if text := r.must("GET", "/v1/jobs/bill/executions?skipped=true", nil); !strings.Contains(text, `"reason":"restored"`) {
+	text := r.must("GET", "/v1/jobs/bill/executions?skipped=true", nil)
+	if !strings.Contains(text, `"reason":"restored"`) {
 		t.Errorf("the history does not say what was left out: %s", text)
 	}
 	if err := r.operator().PauseSchedule(t.Context(), false); err != nil {
@@ -71,7 +72,8 @@ func TestRestoreRepeatsNoRun(t *testing.T) {
 	bills(1)
 	r.stopCleanly()
 	all := billed()
-	if slices.Sort(all); len(slices.Compact(slices.Clone(all))) != len(all) {
+	slices.Sort(all)
+	if len(slices.Compact(slices.Clone(all))) != len(all) {
 		t.Errorf("due times ran twice: %v", all)
 	}
 

@@ -33,7 +33,12 @@ func TestAFailureReachesTheChannelOfItsScope(t *testing.T) {
 		}
 	}
 	for scope, when := range map[string][]string{"shop": nil, "billing": {"missed"}} {
-		must("PUT", "/v1/scopes/"+scope, map[string]any{"scope": scope, "run_as": []string{"any"}, "notify": []string{"slack secret://" + scope}, "notify_when": when})
+		must("PUT", "/v1/scopes/"+scope, map[string]any{
+			"scope":       scope,
+			"run_as":      []string{"any"},
+			"notify":      []string{"slack secret://" + scope},
+			"notify_when": when,
+		})
 		must("PUT", "/v1/secrets/"+scope, map[string]any{"scope": scope, "value": slack.URL + "/" + scope})
 	}
 	for _, scope := range []string{"", "billing", "shop"} {

@@ -20,11 +20,13 @@ func (m *clusterMember) openServer(context.Context) (err error) {
 	if !m.cfg.Server {
 		return nil
 	}
-	if m.state, err = m.openState(); err != nil {
+	m.state, err = m.openState()
+	if err != nil {
 		return err
 	}
 	m.onClose(m.state.Close)
-	if m.raft, err = raftlog.Open(m.raftConfig()); err != nil {
+	m.raft, err = raftlog.Open(m.raftConfig())
+	if err != nil {
 		return err
 	}
 	m.onClose(m.raft.Close)
@@ -52,9 +54,20 @@ func (m *clusterMember) raftConfig() raftlog.Config {
 		dir = "" // nothing is kept on disk
 	}
 	return raftlog.Config{
-		Self: m.name, Address: m.gossip.Self().RPC, Dir: dir, Stream: m.transport.Raft(), Named: true,
-		Expect: m.cfg.BootstrapExpect, Multiplier: m.cfg.RaftMultiplier, DeadAfter: raftlog.DefaultDeadAfter, Cluster: m.file.get().Cluster,
-		Deliver: m.committed, Failed: m.fail, Watch: m.raftWatch(), SnapshotEvery: m.snapshotEvery(), Log: m.logger("raft"),
+		Self:          m.name,
+		Address:       m.gossip.Self().RPC,
+		Dir:           dir,
+		Stream:        m.transport.Raft(),
+		Named:         true,
+		Expect:        m.cfg.BootstrapExpect,
+		Multiplier:    m.cfg.RaftMultiplier,
+		DeadAfter:     raftlog.DefaultDeadAfter,
+		Cluster:       m.file.get().Cluster,
+		Deliver:       m.committed,
+		Failed:        m.fail,
+		Watch:         m.raftWatch(),
+		SnapshotEvery: m.snapshotEvery(),
+		Log:           m.logger("raft"),
 	}
 }
 
@@ -107,8 +120,14 @@ func (m *clusterMember) refuseStaleRead(request *orrerypb.ClientRequest) bool {
 	if m.raft == nil || !actors.IsLocalRead(request.GetRequest()) || m.raft.CaughtUp() {
 		return false
 	}
-	refusal := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: m.name + " has just started and is still catching up with the cluster"}
-	m.transport.Send(actors.Address{Member: request.GetMember(), Actor: cmp.Or(request.GetActor(), actors.GatewayName)}, &orrerypb.ClientReply{
+	refusal := &orrerypb.Answer{
+		Code: string(orrery.Unavailable),
+		Text: m.name + " has just started and is still catching up with the cluster",
+	}
+	m.transport.Send(actors.Address{
+		Member: request.GetMember(),
+		Actor:  cmp.Or(request.GetActor(), actors.GatewayName),
+	}, &orrerypb.ClientReply{
 		Id: request.GetId(), Incarnation: request.GetIncarnation(), Response: &orrerypb.Response{Answer: refusal},
 	})
 	return true

@@ -72,7 +72,9 @@ func (m *clusterMember) raftWatch() raftlog.Watch {
 func (m *clusterMember) knownServers() []raftlog.Server {
 	servers := m.servers()
 	if s := m.opts.Simulation; s != nil && !m.raft.Bootstrapped() {
-		servers = slices.DeleteFunc(servers, func(other raftlog.Server) bool { return other.Name != m.name && s.Chance("gossip-late/"+other.Name) })
+		servers = slices.DeleteFunc(servers, func(other raftlog.Server) bool {
+			return other.Name != m.name && s.Chance("gossip-late/"+other.Name)
+		})
 	}
 	return servers
 }

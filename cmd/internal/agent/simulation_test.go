@@ -106,7 +106,11 @@ func TestOlderApplyVersion(t *testing.T) {
 	j.version = store.Version + 1
 	ended := make(chan error, 1)
 	go func() {
-		ended <- agent.Run(t.Context(), agent.Options{Config: devConfig(t), Log: slog.New(slog.DiscardHandler), Simulation: j})
+		ended <- agent.Run(t.Context(), agent.Options{
+			Config:     devConfig(t),
+			Log:        slog.New(slog.DiscardHandler),
+			Simulation: j,
+		})
 	}()
 	select {
 	case err := <-ended:

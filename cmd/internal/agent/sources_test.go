@@ -30,7 +30,9 @@ func TestAFileStartsItsJobOnceAcrossARestart(t *testing.T) {
 	}
 	write("before.csv")
 	cfg := devConfig(t, "--resources", "gpu=1")
-	cfg.Dev, cfg.Insecure = false, true // the log is kept
+	// The log is kept.
+	cfg.Dev = false
+	cfg.Insecure = true
 	r := start(t, cfg)
 	job := shell("import", "", `echo "$path:$size" >> `+ran)
 	job["params"] = map[string]any{"path": map[string]any{}, "size": map[string]any{"type": "number"}}
@@ -38,7 +40,9 @@ func TestAFileStartsItsJobOnceAcrossARestart(t *testing.T) {
 	job["uses"] = map[string]any{"gpu": 1, "cpu": 1}
 	r.must("POST", "/v1/jobs", job)
 	first := write("a $(b).csv")
-	r.until("run of the first file", func() bool { return len(linesOf(ran)) > 0 && r.metric("orrery_executions_open") == 0 })
+	r.until("run of the first file", func() bool {
+		return len(linesOf(ran)) > 0 && r.metric("orrery_executions_open") == 0
+	})
 	r.stopCleanly()
 
 	second := write("second.csv")
@@ -57,7 +61,14 @@ func TestEachMessageStartsItsJobOnceAcrossARestart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	server, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: -1, NoSigs: true, NoLog: true, JetStream: true, StoreDir: t.TempDir()})
+	server, err := natsserver.NewServer(&natsserver.Options{
+		Host:      "127.0.0.1",
+		Port:      -1,
+		NoSigs:    true,
+		NoLog:     true,
+		JetStream: true,
+		StoreDir:  t.TempDir(),
+	})
 	check(nil, err)
 	server.Start()
 	t.Cleanup(func() { server.Shutdown(); server.WaitForShutdown() })
@@ -67,15 +78,21 @@ func TestEachMessageStartsItsJobOnceAcrossARestart(t *testing.T) {
 	defer conn.Close()
 	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(timeout))
 	check(nil, err)
-	check(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "shop", Subjects: []string{"orders"}, Retention: jetstream.WorkQueuePolicy}))
+	check(js.CreateStream(t.Context(), jetstream.StreamConfig{
+		Name:      "shop",
+		Subjects:  []string{"orders"},
+		Retention: jetstream.WorkQueuePolicy,
+	}))
 
 	cfg, ran := devConfig(t, "--stop", "wait"), filepath.Join(t.TempDir(), "ran")
-	cfg.Dev, cfg.Insecure = false, true
+	cfg.Dev = false
+	cfg.Insecure = true
 	r := start(t, cfg)
 	job := shell("ship", "", `echo "$order" >> `+ran)
 	job["params"] = map[string]any{"order": map[string]any{"from": "order.id"}}
 	job["triggers"] = []any{map[string]any{"nats": map[string]any{"url": server.ClientURL(), "subject": "orders"}}}
-	job["overlap"], job["history"] = "skip", 100
+	job["overlap"] = "skip"
+	job["history"] = 100
 	r.must("POST", "/v1/jobs", job)
 	var want []string
 	check(js.Publish(t.Context(), "orders", []byte("not JSON")))
@@ -88,10 +105,13 @@ func TestEachMessageStartsItsJobOnceAcrossARestart(t *testing.T) {
 	r = start(t, cfg)
 	r.until("empty stream", func() bool {
 		stream, err := js.Stream(t.Context(), "shop")
-		return err == nil && stream.CachedInfo().State.Msgs == 0 && len(linesOf(ran)) >= len(want) && r.metric("orrery_executions_open") == 0
+		return err == nil && stream.CachedInfo().State.Msgs == 0 &&
+			len(linesOf(ran)) >= len(want) && r.metric("orrery_executions_open") == 0
 	})
 	all := r.executions("ship")
-	if got := linesOf(ran); !slices.Equal(got, want) || len(all) != len(want)+1 || !strings.Contains(fmt.Sprint(all), "the body is not JSON") {
+	got := linesOf(ran)
+	if !slices.Equal(got, want) || len(all) != len(want)+1 ||
+		!strings.Contains(fmt.Sprint(all), "the body is not JSON") {
 		t.Errorf("it ran for %v: %+v", got, all)
 	}
 }

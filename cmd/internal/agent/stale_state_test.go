@@ -16,7 +16,9 @@ import (
 func trio(t *testing.T) (all [4]config.Config) {
 	for i := range all {
 		cfg := devConfig(t, "--node-name", fmt.Sprintf("m%d", i+1), "--insecure", "--profile", "local")
-		cfg.Dev, cfg.Server, cfg.BootstrapExpect = false, i < 3, 3
+		cfg.Dev = false
+		cfg.Server = i < 3
+		cfg.BootstrapExpect = 3
 		cfg.RetryInterval = 100 * time.Millisecond
 		for _, other := range all[:i] {
 			cfg.RetryJoin = append(cfg.RetryJoin, other.BindAddr)
@@ -53,7 +55,8 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 	refuses := func(r *running, why string) {
 		t.Helper()
 		for _, path := range []string{"/v1/jobs", "/v1/jobs/none", "/v1/executions", "/v1/busy", "/v1/cluster/config"} {
-			if code, text := r.ask("GET", path, nil); code != http.StatusServiceUnavailable || !strings.Contains(text, why) {
+			code, text := r.ask("GET", path, nil)
+			if code != http.StatusServiceUnavailable || !strings.Contains(text, why) {
 				t.Errorf("%s: %d %s, want 503 and %q", path, code, text, why)
 			}
 		}
@@ -74,7 +77,8 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 	for i, m := range members { // on all members, the number of series would be quadratic
 		m.until("figures of all", func() bool {
 			page := m.must("GET", "/metrics", nil)
-			return strings.Contains(page, "orrery_members_alive 4") && strings.Contains(page, `orrery_member_failed{member="m1"} 0`) == (i < 3)
+			return strings.Contains(page, "orrery_members_alive 4") &&
+				strings.Contains(page, `orrery_member_failed{member="m1"} 0`) == (i < 3)
 		})
 	}
 
@@ -100,7 +104,8 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 	refuses(again, "1 of 3 voting servers here, 2 needed")
 	startLeaderless(t, cfgs[2])
 	again.becomesReady()
-	if code, text := again.ask("GET", "/v1/jobs", nil); code != http.StatusOK || strings.Count(text, `"name":"job`) != 20 {
+	code, text := again.ask("GET", "/v1/jobs", nil)
+	if code != http.StatusOK || strings.Count(text, `"name":"job`) != 20 {
 		t.Errorf("%d %s, want 20 jobs", code, text)
 	}
 }
@@ -110,17 +115,22 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 func TestReplacementAtOldAddress(t *testing.T) {
 	t.Parallel()
 	cfgs := trio(t)
-	first, second, third := startLeaderless(t, cfgs[0]), startLeaderless(t, cfgs[1]), startLeaderless(t, cfgs[2])
+	first := startLeaderless(t, cfgs[0])
+	second := startLeaderless(t, cfgs[1])
+	third := startLeaderless(t, cfgs[2])
 	for _, m := range []*running{first, second, third} {
 		m.becomesReady()
 	}
 	third.stopCleanly()
 	next := cfgs[2]
-	next.NodeName, next.DataDir = "m5", t.TempDir()
+	next.NodeName = "m5"
+	next.DataDir = t.TempDir()
 	replacement := startLeaderless(t, next)
 	replacement.becomesReady()
 	first.until("its vote", func() bool {
 		peers := first.must("GET", "/v1/raft/peers", nil)
-		return strings.Contains(peers, `"m5"`) && !strings.Contains(peers, `"m3"`) && strings.Count(peers, `"voter":true`) == 3
+		return strings.Contains(peers, `"m5"`) &&
+			!strings.Contains(peers, `"m3"`) &&
+			strings.Count(peers, `"voter":true`) == 3
 	})
 }

@@ -27,9 +27,18 @@ func (m *clusterMember) noLeaderReason() string {
 	if err := m.rejection(); err != nil {
 		return err.Error()
 	}
-	v := clusterView{self: m.name, server: m.raft != nil, expect: m.cfg.BootstrapExpect, servers: m.servers(), unanswered: m.gossip.Unanswered(), noJoin: len(m.cfg.Join)+len(m.cfg.RetryJoin) == 0}
+	v := clusterView{
+		self:       m.name,
+		server:     m.raft != nil,
+		expect:     m.cfg.BootstrapExpect,
+		servers:    m.servers(),
+		unanswered: m.gossip.Unanswered(),
+		noJoin:     len(m.cfg.Join)+len(m.cfg.RetryJoin) == 0,
+	}
 	if v.server {
-		v.voters, v.removed, v.bootstrapErr = m.raft.Servers(), m.raft.Removed(), m.raft.BootstrapError()
+		v.voters = m.raft.Servers()
+		v.removed = m.raft.Removed()
+		v.bootstrapErr = m.raft.BootstrapError()
 		v.abstain = m.raft.Abstainers()
 	}
 	return v.String()
@@ -93,7 +102,8 @@ func (v clusterView) summary() string {
 	case len(bootstrapped) > 0:
 		return "waiting to be admitted to the cluster of " + joinNames(bootstrapped)
 	case v.expect == 0:
-		return "waiting for a cluster to join: without bootstrap-expect, this server does not bootstrap one" + v.joinHint()
+		return "waiting for a cluster to join: without bootstrap-expect, this server does not bootstrap one" +
+			v.joinHint()
 	}
 	if len(here) >= v.expect {
 		text := "all servers are reachable, and the cluster is bootstrapping: " + joinNames(here)
@@ -102,9 +112,11 @@ func (v clusterView) summary() string {
 		}
 		return text
 	}
-	text := fmt.Sprintf("%d of %d servers here: %s; waiting for %d more", len(here), v.expect, joinNames(here), v.expect-len(here))
+	text := fmt.Sprintf("%d of %d servers here: %s; waiting for %d more",
+		len(here), v.expect, joinNames(here), v.expect-len(here))
 	if len(differ) > 0 {
-		text += fmt.Sprintf("; bootstrap-expect is %d here and must be the same on all servers: %s", v.expect, joinNames(differ))
+		text += fmt.Sprintf("; bootstrap-expect is %d here and must be the same on all servers: %s",
+			v.expect, joinNames(differ))
 	}
 	return text + v.joinHint()
 }
@@ -113,7 +125,8 @@ func (v clusterView) summary() string {
 func (v clusterView) quorum() string {
 	var here, missing, why []string
 	for _, voter := range v.voters {
-		if voter == v.self || slices.ContainsFunc(v.servers, func(s raftlog.Server) bool { return s.Name == voter && s.Alive }) {
+		if voter == v.self ||
+			slices.ContainsFunc(v.servers, func(s raftlog.Server) bool { return s.Name == voter && s.Alive }) {
 			here = append(here, voter)
 			if v.abstain[voter] != "" {
 				why = append(why, voter+" "+v.abstain[voter])
@@ -124,9 +137,11 @@ func (v clusterView) quorum() string {
 	}
 	switch wanted := len(v.voters)/2 + 1; {
 	case len(here) < wanted:
-		return fmt.Sprintf("%d of %d voting servers here, %d needed; missing: %s", len(here), len(v.voters), wanted, joinNames(missing))
+		return fmt.Sprintf("%d of %d voting servers here, %d needed; missing: %s",
+			len(here), len(v.voters), wanted, joinNames(missing))
 	case len(here)-len(why) < wanted:
-		text := fmt.Sprintf("nothing is being scheduled: %d of %d servers can vote, %d needed; %s", len(here)-len(why), len(v.voters), wanted, strings.Join(why, "; "))
+		text := fmt.Sprintf("nothing is being scheduled: %d of %d servers can vote, %d needed; %s",
+			len(here)-len(why), len(v.voters), wanted, strings.Join(why, "; "))
 		if len(missing) > 0 {
 			text += "; missing: " + joinNames(missing)
 		}

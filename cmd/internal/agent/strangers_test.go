@@ -38,8 +38,11 @@ func TestClusterRejectsStrangers(t *testing.T) {
 	for _, at := range cluster {
 		_, rpcPort, _ := net.SplitHostPort(at.rpc)
 		cfg := devConfig(t, "--node-name", at.name, "--bind-addr", at.gossip, "--rpc-port", rpcPort,
-			"--encrypt", base64.StdEncoding.EncodeToString(key), "--retry-join", cluster[0].gossip, "--retry-join", cluster[1].gossip)
-		cfg.Dev, cfg.BootstrapExpect = false, len(cluster) // as production: dev is a cluster of one
+			"--encrypt", base64.StdEncoding.EncodeToString(key), "--retry-join",
+			cluster[0].gossip, "--retry-join", cluster[1].gossip)
+		// As production: dev is a cluster of one.
+		cfg.Dev = false
+		cfg.BootstrapExpect = len(cluster)
 		members = append(members, begin(t, agent.Options{Config: cfg}))
 	}
 	for _, r := range members {
@@ -51,7 +54,11 @@ func TestClusterRejectsStrangers(t *testing.T) {
 			for name, c := range map[string]struct {
 				key []byte
 				in  bool
-			}{"with the secret": {own, true}, "without": {nil, false}, "with another": {bytes.Repeat([]byte{8}, 32), false}} {
+			}{
+				"with the secret": {own, true},
+				"without":         {nil, false},
+				"with another":    {bytes.Repeat([]byte{8}, 32), false},
+			} {
 				if err := gossipWith(t, at, c.key, !c.in); (err == nil) != c.in {
 					t.Errorf("gossip, %s: %v", name, err)
 				}
@@ -60,8 +67,10 @@ func TestClusterRejectsStrangers(t *testing.T) {
 				tls *tls.Config
 				in  bool
 			}{
-				"with the secret": {member(t, key), true}, "with another": {member(t, bytes.Repeat([]byte{8}, 32)), false},
-				"without a certificate": {&tls.Config{InsecureSkipVerify: true}, false}, "in the clear": {nil, false},
+				"with the secret":       {member(t, key), true},
+				"with another":          {member(t, bytes.Repeat([]byte{8}, 32)), false},
+				"without a certificate": {&tls.Config{InsecureSkipVerify: true}, false},
+				"in the clear":          {nil, false},
 			} {
 				for protocol := range openings {
 					if c.in && protocol == "orrery-raft" {
@@ -75,15 +84,21 @@ func TestClusterRejectsStrangers(t *testing.T) {
 			if host, _, _ := net.SplitHostPort(strings.TrimPrefix(members[i].api, "http://")); host != "127.0.0.1" {
 				t.Errorf("the API asks for no token and listens on %s", host)
 			}
-			for _, header := range []string{"Host: page.example", "Origin: https://page.example", "Sec-Fetch-Site: cross-site"} {
-				if code, text := members[i].ask("POST", "/v1/jobs", shell("theirs", "@manually", "true"), header); code != http.StatusForbidden {
+			for _, header := range []string{
+				"Host: page.example",
+				"Origin: https://page.example",
+				"Sec-Fetch-Site: cross-site",
+			} {
+				code, text := members[i].ask("POST", "/v1/jobs", shell("theirs", "@manually", "true"), header)
+				if code != http.StatusForbidden {
 					t.Errorf("a page of the web with %s: %d %s", header, code, text)
 				}
 			}
 		})
 	}
 	for _, r := range members {
-		if text := r.must("GET", "/v1/members", nil); strings.Contains(text, "stranger") || strings.Count(text, `"statusText":"alive"`) != len(cluster) {
+		text := r.must("GET", "/v1/members", nil)
+		if strings.Contains(text, "stranger") || strings.Count(text, `"statusText":"alive"`) != len(cluster) {
 			t.Errorf("members: %s", text)
 		}
 		r.stop()
@@ -108,7 +123,12 @@ func derived(t *testing.T, key []byte) []byte {
 func gossipWith(t *testing.T, at endpoints, key []byte, stranger bool) error {
 	t.Helper()
 	c := memberlist.DefaultLocalConfig()
-	c.Name, c.BindAddr, c.BindPort, c.AdvertisePort, c.Label, c.SecretKey = "stranger", "127.0.0.1", 0, 0, "orrery", key
+	c.Name = "stranger"
+	c.BindAddr = "127.0.0.1"
+	c.BindPort = 0
+	c.AdvertisePort = 0
+	c.Label = "orrery"
+	c.SecretKey = key
 	c.Logger = log.New(io.Discard, "", 0)
 	list, err := memberlist.Create(c)
 	if err != nil {

@@ -15,7 +15,12 @@ import (
 
 // telemetryOf returns the collectors in a configuration.
 func telemetryOf(c config.Config) telemetry.Options {
-	return telemetry.Options{Statsd: c.StatsdAddr, DogStatsd: c.DogStatsdAddr, DogStatsdTags: c.DogStatsdTags, OTel: c.OTelEndpoint}
+	return telemetry.Options{
+		Statsd:        c.StatsdAddr,
+		DogStatsd:     c.DogStatsdAddr,
+		DogStatsdTags: c.DogStatsdTags,
+		OTel:          c.OTelEndpoint,
+	}
 }
 
 func (m *member) openTelemetry(state telemetry.State) {
@@ -76,8 +81,10 @@ func (e executions) Leads() bool                       { return e.leader.get() =
 func (e executions) IsLive(event *orrerypb.Event) bool { return e.observer.IsLive(event) }
 
 func (e executions) Execution(ctx context.Context, id uint64) (*orrerypb.ExecutionRecord, error) {
-	response, err := e.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id}}})
-	if orrery.CodeOf(err) == orrery.NotFound || err == nil && len(response.GetExecutions()) == 0 {
+	response, err := e.ask(ctx, &orrerypb.Request{
+		Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id}},
+	})
+	if orrery.CodeOf(err) == orrery.NotFound || (err == nil && len(response.GetExecutions()) == 0) {
 		return nil, nil
 	}
 	if err != nil {
@@ -87,7 +94,11 @@ func (e executions) Execution(ctx context.Context, id uint64) (*orrerypb.Executi
 }
 
 func (e executions) Open() ([]*orrerypb.ExecutionRecord, bool) {
-	response, known := e.read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Open: true, Limit: maxOpenExecutions}}})
+	response, known := e.read(&orrerypb.Request{
+		Body: &orrerypb.Request_ListExecutions{
+			ListExecutions: &orrerypb.ListExecutionsRequest{Open: true, Limit: maxOpenExecutions},
+		},
+	})
 	return response.GetExecutions(), known
 }
 
@@ -95,8 +106,10 @@ func (e executions) Open() ([]*orrerypb.ExecutionRecord, bool) {
 const executionsPerPage = 500
 
 func (e executions) Latest(before uint64) (records []*orrerypb.ExecutionRecord, more uint64, known bool) {
-	response, known := e.read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{
-		Looks: executionsPerPage, Before: before,
-	}}})
+	response, known := e.read(&orrerypb.Request{
+		Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{
+			Looks: executionsPerPage, Before: before,
+		}},
+	})
 	return response.GetExecutions(), response.GetMore(), known
 }

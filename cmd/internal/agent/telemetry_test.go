@@ -116,8 +116,12 @@ func TestTraceSpansChain(t *testing.T) {
 	}
 	r.must("POST", "/v1/jobs/first/run", nil)
 	r.until("the trace of the third", func() bool { return len(c.named("third")) == 1 })
-	first, second, third := c.named("first")[0], c.named("second")[0], c.named("third")[0]
-	if string(second.ParentSpanId) != string(first.SpanId) || string(third.ParentSpanId) != string(second.SpanId) || string(third.TraceId) != string(first.TraceId) {
+	first := c.named("first")[0]
+	second := c.named("second")[0]
+	third := c.named("third")[0]
+	if string(second.ParentSpanId) != string(first.SpanId) ||
+		string(third.ParentSpanId) != string(second.SpanId) ||
+		string(third.TraceId) != string(first.TraceId) {
 		t.Errorf("the executions are not a chain in one trace:\n%v\n%v\n%v", first, second, third)
 	}
 	if page := r.must("GET", "/metrics", nil); !strings.Contains(page, "\norrery_traces_dropped_total ") {
@@ -126,7 +130,8 @@ func TestTraceSpansChain(t *testing.T) {
 	_, output := r.ask("GET", "/v1/jobs/third/executions", nil)
 	for _, s := range c.named("attempt") {
 		if string(s.ParentSpanId) == string(third.SpanId) {
-			if want := fmt.Sprintf("trace=00-%s-%s-01=", hex.EncodeToString(first.TraceId), hex.EncodeToString(s.SpanId)); !strings.Contains(output, want) {
+			want := fmt.Sprintf("trace=00-%s-%s-01=", hex.EncodeToString(first.TraceId), hex.EncodeToString(s.SpanId))
+			if !strings.Contains(output, want) {
 				t.Errorf("the job did not get %s:\n%s", want, output)
 			}
 			return

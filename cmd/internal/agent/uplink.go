@@ -14,7 +14,8 @@ func (p uplink) tags() map[string]string { return p.Profile().Tags }
 
 func (p uplink) CheckTags(own map[string]string) (err error) {
 	profile := p.Profile()
-	if profile.Tags, err = p.m.workerTags(own); err != nil {
+	profile.Tags, err = p.m.workerTags(own)
+	if err != nil {
 		return err
 	}
 	return profile.Check()

@@ -124,9 +124,13 @@ func (m *clusterMember) awaitUpgrade(ctx context.Context) {
 		asking, cancel := context.WithTimeout(ctx, 5*time.Second)
 		status, _ := m.ask(asking, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
 		cancel()
-		if status.GetVersion() > store.FormerVersions[0] && m.separateSupervisors(ctx, "all servers are upgraded") == nil {
-			m.save("after a restart this member will briefly share a supervisor", func(n *memberState) { n.FirstRelease = false })
-			return
+		if status.GetVersion() > store.FormerVersions[0] {
+			if err := m.separateSupervisors(ctx, "all servers are upgraded"); err == nil {
+				m.save("after a restart this member will briefly share a supervisor", func(n *memberState) {
+					n.FirstRelease = false
+				})
+				return
+			}
 		}
 		select {
 		case <-tick:
@@ -147,7 +151,7 @@ const separateTimeout = 2 * time.Second
 
 func (s sharingSupervisor) Start(p actors.StartProcess) {
 	kind := p.Run.GetExecutor()
-	if kind != orrery.ExecutorShell && kind != orrery.ExecutorHTTP || len(p.Run.GetSecrets()) > 0 {
+	if (kind != orrery.ExecutorShell && kind != orrery.ExecutorHTTP) || len(p.Run.GetSecrets()) > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), separateTimeout)
 		defer cancel()
 		if err := s.m.separateSupervisors(ctx, "a job needs this release"); err != nil {

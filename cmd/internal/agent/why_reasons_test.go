@@ -43,21 +43,33 @@ type reasonCase struct {
 var reasonCases = map[orrery.Reason]reasonCase{
 	orrery.ReasonParameters: {
 		func(a *reasonAgent) { a.runParent(fields{"params": fields{"rows": fields{}}}) },
-		"It did not start: a parameter was missing or wrong. That is never retried." + output + "parameter rows: missing: no job in needs has the result rows, and there is no default",
+		"It did not start: a parameter was missing or wrong. That is never retried." + output +
+			"parameter rows: missing: no job in needs has the result rows, and there is no default",
 	},
 	orrery.ReasonResults: {
 		func(a *reasonAgent) { a.putAndRun(`echo rows > "$ORRERY_RESULTS"`, nil) },
-		"Attempt 1 of 1 failed on n1: its results could not be read." + noRetries + output + "results: line 1: expected name=value; for values of several lines, write one JSON object",
+		"Attempt 1 of 1 failed on n1: its results could not be read." + noRetries + output +
+			"results: line 1: expected name=value; for values of several lines, write one JSON object",
 	},
 	orrery.ReasonNoPing: {
 		func(a *reasonAgent) {
-			a.must("POST", "/v1/jobs", fields{"name": "a", "schedule": "@at " + time.Now().Add(2*time.Second).Format(time.RFC3339), "executor": "elsewhere", "start_deadline": "2s"})
+			a.must("POST", "/v1/jobs", fields{
+				"name":           "a",
+				"schedule":       "@at " + time.Now().Add(2*time.Second).Format(time.RFC3339),
+				"executor":       "elsewhere",
+				"start_deadline": "2s",
+			})
 		},
 		"It was skipped because no ping arrived in time.\nThe job sets start_deadline: 2s.",
 	},
 	orrery.ReasonElsewhere: {
 		func(a *reasonAgent) {
-			a.must("POST", "/v1/jobs", fields{"name": "a", "schedule": "@manually", "executor": "shell", "executor_config": fields{"command": "true"}})
+			a.must("POST", "/v1/jobs", fields{
+				"name":            "a",
+				"schedule":        "@manually",
+				"executor":        "shell",
+				"executor_config": fields{"command": "true"},
+			})
 			a.must("POST", "/v1/jobs/a/bookings?key=k&at=2s", fields{})
 			a.must("POST", "/v1/jobs", fields{"name": "a", "schedule": "@manually", "executor": "elsewhere"})
 		},
@@ -75,7 +87,8 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		func(a *reasonAgent) {
 			a.putAndRun("", fields{"executor_config": fields{"command": "pwd", "cwd": "/nowhere"}})
 		},
-		"Attempt 1 of 1 failed on n1: its process could not be started." + noRetries + output + `cwd "/nowhere": no such file or directory`,
+		"Attempt 1 of 1 failed on n1: its process could not be started." +
+			noRetries + output + `cwd "/nowhere": no such file or directory`,
 	},
 	orrery.ReasonTimeout: {
 		func(a *reasonAgent) { a.putAndRun("sleep 1000", fields{"timeout": "1s"}) },
@@ -101,7 +114,8 @@ var reasonCases = map[orrery.Reason]reasonCase{
 			a.startProcess(fields{"overlap": "replace"})
 			a.run("a")
 		},
-		"It was stopped on n1: a newer execution replaced it.\nThe job sets overlap: replace." + output + "killed: a newer execution replaced it",
+		"It was stopped on n1: a newer execution replaced it.\nThe job sets overlap: replace." +
+			output + "killed: a newer execution replaced it",
 	},
 	orrery.ReasonOverlap: {
 		func(a *reasonAgent) { a.put("a", "sleep 1000", fields{"schedule": "@every 1s", "overlap": "skip"}) },
@@ -166,7 +180,8 @@ var reasonCases = map[orrery.Reason]reasonCase{
 			a.stopCleanly()
 			a.restart()
 		},
-		"Attempt 1 of 1 was lost: n1 was stopped. No retries were left." + noRetries + output + "killed: this member was stopped",
+		"Attempt 1 of 1 was lost: n1 was stopped. No retries were left." +
+			noRetries + output + "killed: this member was stopped",
 	},
 	orrery.ReasonCutOff: {
 		func(a *reasonAgent) {
@@ -174,7 +189,8 @@ var reasonCases = map[orrery.Reason]reasonCase{
 			a.cfg.Stop = "leave" // the job outlives the agent
 			a.restart()
 			a.configure(fields{"lost_after": "12s"})
-			job, _ := a.startProcess(fields{"kill_grace": "1s", "retries": 1}) // without a retry, the lease would not apply
+			// Without a retry, the lease would not apply.
+			job, _ := a.startProcess(fields{"kill_grace": "1s", "retries": 1})
 			a.stopCleanly()
 			a.until("the supervisor to kill the job", func() bool { return job.Signal(syscall.Signal(0)) != nil })
 			a.restart()
@@ -194,7 +210,8 @@ var reasonCases = map[orrery.Reason]reasonCase{
 				a.t.Fatal(err)
 			}
 		},
-		"Attempt 1 of 1 was lost: n1 or its supervisor restarted and lost track of it. No retries were left." + noRetries +
+		"Attempt 1 of 1 was lost: n1 or its supervisor restarted and lost track of it. No retries were left." +
+			noRetries +
 			output + "killed: the supervisor of its member ended",
 	},
 	orrery.ReasonRestored: {
@@ -247,8 +264,14 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 	for name, c := range map[string]reasonCase{
 		"calendar": {
 			func(a *reasonAgent) {
-				a.must("PUT", "/v1/calendars/holidays", fields{"calendar": "holidays", "dates": []string{"2100-05-06 Ascension"}})
-				a.put("a", "true", fields{"schedule": "0 8 * * THU", "days": fields{"except": "holidays", "instead": "next"}})
+				a.must("PUT", "/v1/calendars/holidays", fields{
+					"calendar": "holidays",
+					"dates":    []string{"2100-05-06 Ascension"},
+				})
+				a.put("a", "true", fields{
+					"schedule": "0 8 * * THU",
+					"days":     fields{"except": "holidays", "instead": "next"},
+				})
 				a.question = "/v1/jobs/a/why?due=2100-05-06T08:00"
 			},
 			"It is not due at TIME because DATE (Ascension) is excluded by holidays; moved to DATE.",
@@ -260,7 +283,9 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 				a.until("a due time in the pause", func() bool {
 					var why api.Why
 					a.get("/v1/jobs/a/why", &why)
-					return strings.HasSuffix(why.Text, "because the job is paused. The pause p covers the job until it is resumed.")
+					return strings.HasSuffix(
+						why.Text, "because the job is paused. The pause p covers the job until it is resumed.",
+					)
 				})
 				a.must("POST", "/v1/pauses/p/end", nil)
 				a.execution = a.awaitReason(orrery.ReasonPaused).ID
@@ -281,7 +306,9 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 				x := a.await("a run that waits", func(api.Execution) bool { return true })
 				a.execution = x.ID
 				a.must("POST", "/v1/jobs/import/run?date="+x.Date, nil)
-				a.until("the import to fail", func() bool { return strings.Contains(a.must("GET", "/v1/executions?job=import", nil), `"failed"`) })
+				a.until("the import to fail", func() bool {
+					return strings.Contains(a.must("GET", "/v1/executions?job=import", nil), `"failed"`)
+				})
 			},
 			"It is waiting for import. The latest run of import for DATE ended as failed; to repeat it: orrery job run import --date DATE. To start it anyway: orrery execution release 1.",
 		},
@@ -307,11 +334,19 @@ func TestWhyKnowsWhatARunIsFor(t *testing.T) {
 		"values": {
 			func(a *reasonAgent) {
 				a.stopCleanly()
-				a.cfg.Encrypt, a.cfg.Insecure = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", false
+				a.cfg.Encrypt = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
+				a.cfg.Insecure = false
 				a.restart()
-				a.put("parent", `echo rows=12 >> "$ORRERY_RESULTS"`, fields{"params": fields{"token": fields{"secret": true}}})
-				a.put("a", `test "$rows $format $token" = "12 pdf s3cret-value"`, fields{"schedule": "", "parent_job": "parent",
-					"params": fields{"rows": fields{}, "format": fields{"default": "pdf"}, "token": fields{"secret": true}}})
+				a.put("parent", `echo rows=12 >> "$ORRERY_RESULTS"`, fields{
+					"params": fields{"token": fields{"secret": true}},
+				})
+				a.put("a", `test "$rows $format $token" = "12 pdf s3cret-value"`,
+					fields{"schedule": "", "parent_job": "parent",
+						"params": fields{
+							"rows":   fields{},
+							"format": fields{"default": "pdf"},
+							"token":  fields{"secret": true},
+						}})
 				a.must("POST", "/v1/jobs/parent/run", fields{"token": "s3cret-value"})
 				a.execution = a.await("its end", func(x api.Execution) bool { return x.Closed() }).ID
 			},
@@ -377,8 +412,11 @@ func (c reasonCase) run(t *testing.T, reason orrery.Reason) {
 	t.Parallel()
 	a := &reasonAgent{cfg: persistentConfig(t)}
 	a.running = start(t, a.cfg)
-	a.until("the newest version of the state", func() bool { return strings.Contains(a.log.String(), "state upgraded") })
-	if c.provoke(a); a.execution+a.question == "" {
+	a.until("the newest version of the state", func() bool {
+		return strings.Contains(a.log.String(), "state upgraded")
+	})
+	c.provoke(a)
+	if a.execution+a.question == "" {
 		a.execution = a.awaitReason(reason).ID
 	}
 	var why api.Why
@@ -431,7 +469,8 @@ func (a *reasonAgent) putAndRun(command string, more fields) {
 // runParent makes a the child of another job, and runs that.
 func (a *reasonAgent) runParent(child fields) {
 	a.put("parent", "true", nil)
-	child["schedule"], child["parent_job"] = "", "parent"
+	child["schedule"] = ""
+	child["parent_job"] = "parent"
 	a.put("a", "true", child)
 	a.run("parent")
 }
@@ -439,7 +478,8 @@ func (a *reasonAgent) runParent(child fields) {
 // waitForImport makes a due once, and wait for a job that fails if it is run.
 func (a *reasonAgent) waitForImport(more fields) {
 	a.put("import", "false", nil)
-	more["schedule"], more["wait_for"] = "@after "+time.Now().Add(2*time.Second).UTC().Format(time.RFC3339)+" <PT1H", []fields{{"job": "import"}}
+	more["schedule"] = "@after " + time.Now().Add(2*time.Second).UTC().Format(time.RFC3339) + " <PT1H"
+	more["wait_for"] = []fields{{"job": "import"}}
 	a.put("a", "true", more)
 }
 
@@ -483,7 +523,11 @@ func (a *reasonAgent) missDueTime(more fields) {
 // pass earlier, so the deadline is doubled until it does not.
 func (a *reasonAgent) endRetriesByDeadline() {
 	for deadline := 2 * time.Second; ; deadline *= 2 {
-		a.putAndRun("exit 3", fields{"deadline": deadline.String(), "retries": 10, "retry": fields{"backoff": fields{"initial": "1h", "max": "1h"}}})
+		a.putAndRun("exit 3", fields{
+			"deadline": deadline.String(),
+			"retries":  10,
+			"retry":    fields{"backoff": fields{"initial": "1h", "max": "1h"}},
+		})
 		x := a.awaitReason(orrery.ReasonDeadline) // the list blames the deadline, not the exit code
 		if len(x.Attempts) == 1 && x.Attempts[0].Reason == string(orrery.ReasonExit) {
 			if x.ExitCode != 3 {
@@ -498,7 +542,9 @@ func (a *reasonAgent) endRetriesByDeadline() {
 // awaitReason waits until the list of executions has one of a that has ended for a reason.
 func (a *reasonAgent) awaitReason(reason orrery.Reason) api.Execution {
 	a.t.Helper()
-	return a.await(fmt.Sprintf("an execution with the reason %s", reason), func(x api.Execution) bool { return x.Closed() && x.Reason == string(reason) })
+	return a.await(fmt.Sprintf("an execution with the reason %s", reason), func(x api.Execution) bool {
+		return x.Closed() && x.Reason == string(reason)
+	})
 }
 
 // await waits until the list of executions has one of a that matches.

@@ -38,7 +38,8 @@ func (m *clusterMember) remoteMembers() (members []api.Member) {
 
 // isWorker reports whether a remote worker has a name. Status asks that of each, so a server first tries its links.
 func (m *clusterMember) isWorker(name string) bool {
-	return m.linkTo(name) != nil || slices.ContainsFunc(m.remoteMembers(), func(w api.Member) bool { return w.Name == name })
+	return m.linkTo(name) != nil ||
+		slices.ContainsFunc(m.remoteMembers(), func(w api.Member) bool { return w.Name == name })
 }
 
 func remoteMemberOf(w link.Info) api.Member {
@@ -46,9 +47,16 @@ func remoteMemberOf(w link.Info) api.Member {
 	m := api.Member{
 		Name: r.GetName(), ID: r.GetName(), Incarnation: w.Incarnation, Tags: wire.ToRemote(r).WithTags(p.Tags),
 		Executors: p.Executors, Slots: p.Slots, Version: p.Version, Draining: p.Draining && w.Up,
-		Remote: &api.RemoteWorker{Admission: r.GetAdmission(), Scope: r.GetScope(), Token: r.GetTokenName(), Tags: r.GetTags(), Admitted: wire.Time(r.GetAdmittedNs())},
+		Remote: &api.RemoteWorker{
+			Admission: r.GetAdmission(),
+			Scope:     r.GetScope(),
+			Token:     r.GetTokenName(),
+			Tags:      r.GetTags(),
+			Admitted:  wire.Time(r.GetAdmittedNs()),
+		},
 	}
-	if m.SetStatus(actors.MemberFailed); w.Up {
+	m.SetStatus(actors.MemberFailed)
+	if w.Up {
 		m.SetStatus(actors.MemberAlive)
 	}
 	return m
@@ -96,7 +104,9 @@ func (l *workerList) get(fetch func() ([]api.Member, error)) []api.Member {
 			members, err := fetch()
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			if l.at, l.fetching = time.Now(), nil; err == nil {
+			l.at = time.Now()
+			l.fetching = nil
+			if err == nil {
 				l.members = members
 			}
 		}()
@@ -160,7 +170,8 @@ func (t toWorker) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, errNoLink
 	}
 	r = r.Clone(r.Context())
-	r.URL.Path, r.URL.RawPath = workersPath+"/"+t.name+r.URL.Path, ""
+	r.URL.Path = workersPath + "/" + t.name + r.URL.Path
+	r.URL.RawPath = ""
 	response, err := t.m.askServer(r)
 	if err == nil && response.StatusCode == http.StatusBadGateway { // the screen lets no worker answer that
 		_ = response.Body.Close()
@@ -182,7 +193,10 @@ func (m *clusterMember) serveWorkers(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	proxy := httputil.ReverseProxy{
-		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Path, r.Out.URL.RawPath = "/"+path, "" },
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Path = "/" + path
+			r.Out.URL.RawPath = ""
+		},
 		Transport: to, ErrorLog: slog.NewLogLogger(m.logger("link").Handler(), slog.LevelDebug),
 	}
 	proxy.ServeHTTP(w, r)

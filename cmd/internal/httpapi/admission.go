@@ -16,7 +16,12 @@ import (
 // A link is no call: it has a key instead of a token, lasts for months, and has its own limits.
 func (a *API) serveWorkers() {
 	a.admissions = admissionLimits{newGuesses(), newRates(admissionsPerSecond, orrery.MaxRemoteWorkers)}
-	a.mux.Handle("POST "+link.Path, a.handle(operation{method: "POST", path: link.Path, body: bodyLogin, handler: plain(admitWorker)}))
+	a.mux.Handle("POST "+link.Path, a.handle(operation{
+		method:  "POST",
+		path:    link.Path,
+		body:    bodyLogin,
+		handler: plain(admitWorker),
+	}))
 	a.mux.HandleFunc("GET "+link.Path, func(w http.ResponseWriter, r *http.Request) {
 		if a.opts.Links == nil || a.opts.NoCluster != nil {
 			http.Error(w, "this member is not part of a cluster", http.StatusServiceUnavailable)
@@ -58,7 +63,8 @@ func admitWorker(c *call) error {
 	}
 	reason := link.ReasonLater
 	if code := orrery.CodeOf(err); code == orrery.Invalid || code == orrery.Forbidden || code == orrery.Conflict {
-		reason, c.errorText = link.ReasonDenied, err.Error()
+		reason = link.ReasonDenied
+		c.errorText = err.Error()
 		c.logSession(store.ActionAdmitWorker)
 	}
 	c.w.Header().Set(link.HeaderRefusal, string(reason))
@@ -68,7 +74,8 @@ func admitWorker(c *call) error {
 const newWorkerToken = "create one with orrery token create NAME --role worker --tag KEY=VALUE, and put it in connect-token-file"
 
 func tryAdmission(c *call) (err error) {
-	if c.who, err = findWorkerToken(c); err != nil {
+	c.who, err = findWorkerToken(c)
+	if err != nil {
 		return err
 	}
 	var applied link.Application
@@ -103,9 +110,11 @@ func findWorkerToken(c *call) (caller, error) {
 		}
 		return who, c.challenge("the cluster does not know the token: " + newWorkerToken)
 	case !who.worker:
-		return who, orrery.Errorf(orrery.Forbidden, "the token %q does not have the role worker: %s", who.Name, newWorkerToken)
+		return who, orrery.Errorf(orrery.Forbidden, "the token %q does not have the role worker: %s",
+			who.Name, newWorkerToken)
 	case !time.Now().Before(who.expires):
-		return who, c.challenge(fmt.Sprintf("the token %q expired at %s: %s", who.Name, who.expires.UTC().Format(time.RFC3339), newWorkerToken))
+		return who, c.challenge(fmt.Sprintf("the token %q expired at %s: %s",
+			who.Name, who.expires.UTC().Format(time.RFC3339), newWorkerToken))
 	}
 	return who, nil
 }

@@ -30,7 +30,8 @@ func TestOnlyAWorkersTokenAdmits(t *testing.T) {
 		{`{"name":"w1"}`, valid, 400, "key_hash"},
 		{`[`, valid, 400, ""},
 	} {
-		if r := w.b.ask("POST", link.Path, c.body, c.header).want(c.status, c.want); r.header.Get(link.HeaderRefusal) != string(link.ReasonDenied) {
+		r := w.b.ask("POST", link.Path, c.body, c.header).want(c.status, c.want)
+		if r.header.Get(link.HeaderRefusal) != string(link.ReasonDenied) {
 			t.Errorf("%s is not final", r.body)
 		}
 	}

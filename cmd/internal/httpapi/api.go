@@ -38,15 +38,18 @@ import (
 type Options struct {
 	OpenArchive gateway.OpenArchive // nil: reads end with the state
 
-	Tokens      []auth.Token // none: every caller is admin, until a scope is defined
-	Scoped      bool         // see [Authenticator.SetScoped]
-	Vouching    Vouching     // how a token of the role proxy describes people
-	Hosts       []string     // accepted host names in addition to those of members; see [auth.CheckHost]
-	CORSOrigins []string     // allowed origins of web pages; "*" is all, if there are tokens; none: only the API's own origin
-	MaxBody     int64        // bytes; 0 is 1 MiB
-	MaxRestore  int64        // maximum size of a list of jobs, in bytes; 0 is 256 MiB, a few hundred thousand jobs
-	Rate        int          // maximum requests per second from one client; 0: unlimited
-	Pages       bool         // serve the web interface
+	Tokens   []auth.Token // none: every caller is admin, until a scope is defined
+	Scoped   bool         // see [Authenticator.SetScoped]
+	Vouching Vouching     // how a token of the role proxy describes people
+	Hosts    []string     // accepted host names in addition to those of members; see [auth.CheckHost]
+
+	// Allowed origins of web pages; "*" is all, if there are tokens; none: only the API's own origin.
+	CORSOrigins []string
+
+	MaxBody    int64 // bytes; 0 is 1 MiB
+	MaxRestore int64 // maximum size of a list of jobs, in bytes; 0 is 256 MiB, a few hundred thousand jobs
+	Rate       int   // maximum requests per second from one client; 0: unlimited
+	Pages      bool  // serve the web interface
 
 	TrustedProxies []netip.Prefix // whose X-Forwarded-For names the client
 
@@ -64,7 +67,9 @@ type Options struct {
 	Vault       *vault.Vault // nil: secrets cannot be set
 	Rehearse    Rehearse     // nil: the member cannot rehearse
 	TestRun     TestRun      // nil: the member cannot start test runs
-	Key         []byte       // the cluster's secret, which makes session cookies valid on all members; nil: they are valid on this one only
+
+	// The cluster's secret, which makes session cookies valid on all members; nil: they are valid on this one only.
+	Key []byte
 
 	ArchivedOutput output.OpenArchived // nil: the member cannot read output from the archive
 }
@@ -106,7 +111,8 @@ type API struct {
 
 // New returns the API of a member.
 func New(b Backend, o Options) *API {
-	o.MaxBody, o.MaxRestore = cmp.Or(o.MaxBody, maxBody), cmp.Or(o.MaxRestore, maxList)
+	o.MaxBody = cmp.Or(o.MaxBody, maxBody)
+	o.MaxRestore = cmp.Or(o.MaxRestore, maxList)
 	if o.Vault == nil {
 		o.Vault = vault.New(nil)
 	}
@@ -119,16 +125,28 @@ func New(b Backend, o Options) *API {
 		requests: newPool(maxRequests), longLists: newPool(maxLists), testRuns: newPool(maxTestRuns),
 		document: sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
-	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Auth.known.forget, OpenArchive: o.OpenArchive, LeaderMembers: peers{b}.members})
+	a.gateway = gateway.New(b, gateway.Options{
+		Vault:         o.Vault,
+		RightsChanged: a.Auth.known.forget,
+		OpenArchive:   o.OpenArchive,
+		LeaderMembers: peers{b}.members,
+	})
 	a.Auth.gateway = a.gateway
 	variables := withheld.New(a.self, o.Withheld, peers{b}.withheld)
 	a.agenda = agenda.New()
-	a.planner = plan.New(plan.Options{Agenda: a.agenda, Withheld: variables, MaxYAML: o.MaxBody, Members: peers{b}.members, CheckReceivers: checkReceivers})
+	a.planner = plan.New(plan.Options{
+		Agenda:         a.agenda,
+		Withheld:       variables,
+		MaxYAML:        o.MaxBody,
+		Members:        peers{b}.members,
+		CheckReceivers: checkReceivers,
+	})
 	a.reporter = status.New(b, peers{b}, variables)
 	a.outputs = output.NewReader(b, peers{b}, o.ArchivedOutput)
 	a.searcher = output.NewSearcher()
 	a.digests = digest.New(b, digestEvent)
-	a.idTokens, a.exchanges = idtoken.NewVerifier(cmp.Or(o.Network, network.System())), newRates(exchangesPerSecond, exchangeBurst)
+	a.idTokens = idtoken.NewVerifier(cmp.Or(o.Network, network.System()))
+	a.exchanges = newRates(exchangesPerSecond, exchangeBurst)
 	a.SetPages(o.Pages)
 	for _, op := range operations {
 		if op.id == "metrics" && o.OpenMetrics {

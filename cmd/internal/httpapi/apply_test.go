@@ -15,7 +15,8 @@ func after(name string, parents ...string) string {
 	for _, parent := range parents {
 		needs = append(needs, fmt.Sprintf(`{"job":%q}`, parent))
 	}
-	return fmt.Sprintf(`{"name":%q,"needs":[%s],"executor":"shell","executor_config":{"command":"true"}}`, name, strings.Join(needs, ","))
+	return fmt.Sprintf(`{"name":%q,"needs":[%s],"executor":"shell","executor_config":{"command":"true"}}`,
+		name, strings.Join(needs, ","))
 }
 
 func (m *member) versions() string {
@@ -73,7 +74,8 @@ func TestApplyDetectsConcurrentEdits(t *testing.T) {
 	for name, there := range map[string]string{"changed": "a", "created": "b"} {
 		before := w.a.versions()
 		w.a.before = func() { w.b.ask("POST", "/v1/jobs", job(there, "say "+name)).want(201, "") }
-		w.a.ask("POST", "/v1/jobs:apply", `[`+job("a", "false")+`,`+job("b", "false")+`,`+job("c", "false")+`]`).want(409, "nothing was changed: job \""+there+"\"")
+		w.a.ask("POST", "/v1/jobs:apply", `[`+job("a", "false")+`,`+job("b", "false")+`,`+job("c", "false")+`]`).
+			want(409, "nothing was changed: job \""+there+"\"")
 		if after := w.a.versions(); after == before || strings.Contains(after, "c") {
 			t.Errorf("%s: %s, and before %s", name, after, before)
 		}
@@ -89,8 +91,9 @@ func TestApplyRetryUndoesNothing(t *testing.T) {
 		long[i] = job(fmt.Sprintf("a%03d", i), "true", fmt.Sprintf(`"description":%q`, strings.Repeat("x", 500)))
 	}
 	for name, list := range map[string]string{
-		"a list":     `{"prune":true,"jobs":[` + job("a", "true") + `,` + after("b", "a") + `]}`,
-		"a long one": `{"prune":true,"jobs":[` + job("a", "true") + `,` + after("b", "a") + `,` + strings.Join(long, ",") + `]}`,
+		"a list": `{"prune":true,"jobs":[` + job("a", "true") + `,` + after("b", "a") + `]}`,
+		"a long one": `{"prune":true,"jobs":[` + job("a", "true") + `,` +
+			after("b", "a") + `,` + strings.Join(long, ",") + `]}`,
 	} {
 		for _, there := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, there), func(t *testing.T) {
@@ -109,7 +112,9 @@ func TestApplyRetryUndoesNothing(t *testing.T) {
 					if also != "" {
 						m.ask("POST", "/v1/pause", "").want(200, "")
 					}
-					again := changesOf(m.ask("POST", "/v1/jobs:apply", list, "Idempotency-Key: k").want(200, `"applied":true`))
+					again := changesOf(
+						m.ask("POST", "/v1/jobs:apply", list, "Idempotency-Key: k").want(200, `"applied":true`),
+					)
 					if !slices.Equal(again, first) {
 						t.Errorf("%s: the second answer is %q, the first %q", also, again, first)
 					}

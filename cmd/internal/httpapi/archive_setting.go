@@ -70,7 +70,9 @@ const (
 )
 
 // testArchive is an [archiving.Ask].
-func (a *API) testArchive(ctx context.Context, server string, test archiving.Test) (result archiving.Result, err error) {
+func (a *API) testArchive(
+	ctx context.Context, server string, test archiving.Test,
+) (result archiving.Result, err error) {
 	if server == a.self {
 		return test.Run(ctx, a.self, cmp.Or(a.opts.Network, network.System())), nil
 	}
@@ -91,8 +93,12 @@ func (a *API) testArchive(ctx context.Context, server string, test archiving.Tes
 }
 
 func (a *API) serveArchiveTest(w http.ResponseWriter, r *http.Request) {
+	if !a.backend.Self().Server {
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
 	var test archiving.Test
-	if !a.backend.Self().Server || json.NewDecoder(io.LimitReader(r.Body, maxArchiveTestBytes)).Decode(&test) != nil {
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxArchiveTestBytes)).Decode(&test); err != nil {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}

@@ -83,14 +83,15 @@ func (c *call) attentionOf(views []*orrerypb.JobView) (map[string][]api.Attentio
 	return byJob, err
 }
 
-// jobsNeedingAttention returns the names of the jobs with a reason that nobody has acknowledged, or else of those with an
-// acknowledged one.
+// jobsNeedingAttention returns the names of the jobs with a reason that nobody has acknowledged, or else of those with
+// an acknowledged one.
 func (c *call) jobsNeedingAttention(acknowledged bool) (names []string, err error) {
 	all, err := c.api.reporter.Attention(c.client(), "")
 	seen := map[string]bool{}
 	for _, a := range all {
 		if (a.Acknowledged != nil) == acknowledged && !seen[a.Job] {
-			names, seen[a.Job] = append(names, a.Job), true
+			names = append(names, a.Job)
+			seen[a.Job] = true
 		}
 	}
 	return names, err

@@ -37,7 +37,13 @@ type auditParams struct {
 }
 
 func listAudit(c *call, q auditParams) error {
-	request := &orrerypb.ListAuditRequest{Job: q.Job, Who: q.Who, FromNs: wire.Nanos(q.From.Time), ToNs: wire.Nanos(q.To.Time), Ascending: !q.descending("DESC")}
+	request := &orrerypb.ListAuditRequest{
+		Job:       q.Job,
+		Who:       q.Who,
+		FromNs:    wire.Nanos(q.From.Time),
+		ToNs:      wire.Nanos(q.To.Time),
+		Ascending: !q.descending("DESC"),
+	}
 	page, err := c.client().AuditPage(request, q.page(), uint64(q.Before), valueOr(q.Archive, true))
 	if page.More != 0 {
 		c.w.Header().Set(headerMore, api.FormatID(page.More))
@@ -52,21 +58,29 @@ func listAudit(c *call, q auditParams) error {
 // withoutLeader lists the actions that are possible without a leader. They help to repair a cluster, so
 // they proceed even if they cannot be recorded within auditTimeout.
 var withoutLeader = map[string]bool{
-	store.ActionLeave: true, store.ActionJoin: true, store.ActionDrainMember: true, store.ActionUndrainMember: true,
-	store.ActionRemoveMember: true, store.ActionTakeSnapshot: true, store.ActionSaveRecording: true, store.ActionChooseState: true,
+	store.ActionLeave:         true,
+	store.ActionJoin:          true,
+	store.ActionDrainMember:   true,
+	store.ActionUndrainMember: true,
+	store.ActionRemoveMember:  true,
+	store.ActionTakeSnapshot:  true,
+	store.ActionSaveRecording: true,
+	store.ActionChooseState:   true,
 }
 
 const auditTimeout = 2 * time.Second
 
 // auditBefore records an action outside the replicated state, before it runs.
 func (c *call) auditBefore() error {
-	if c.op.auditAction == "" || c.who.Forwarded || c.api.opts.NoCluster != nil { // the member that forwarded it has recorded it
+	if c.op.auditAction == "" || c.who.Forwarded || c.api.opts.NoCluster != nil {
+		// The member that forwarded it has recorded it.
 		return nil
 	}
 	if c.op.body == bodyJob { // the handler records it, once it knows the job
 		return nil
 	}
-	if c.op.auditAction == store.ActionRemoveMember { // likewise, unless it is a remote worker, whose removal the state records
+	if c.op.auditAction == store.ActionRemoveMember {
+		// Likewise, unless it is a remote worker, whose removal the state records.
 		return nil
 	}
 	return c.record(c.op.auditAction, c.r.PathValue("name")+c.r.PathValue("id"), "")
@@ -96,7 +110,12 @@ func (c *call) logAfter(took time.Duration) {
 	if read || c.who.Forwarded { // the forwarding member logs it
 		return
 	}
-	c.logAudit("after", slog.Int("status", c.w.status()), slog.String("error", c.errorText), slog.Duration("took", took))
+	c.logAudit(
+		"after",
+		slog.Int("status", c.w.status()),
+		slog.String("error", c.errorText),
+		slog.Duration("took", took),
+	)
 }
 
 // logSession logs a login or logout and whether it succeeded.
@@ -135,7 +154,8 @@ func (c *call) logAuditIn(scope, when string, more ...slog.Attr) {
 		attrs = append(attrs, slog.String("person", c.who.Person))
 	}
 	line.AddAttrs(slog.Attr{Key: "audit", Value: slog.GroupValue(attrs...)})
-	_ = c.api.log.Handler().Handle(context.WithoutCancel(c.r.Context()), line) // there is nowhere to report a logging error
+	// There is nowhere to report a logging error.
+	_ = c.api.log.Handler().Handle(context.WithoutCancel(c.r.Context()), line)
 }
 
 // roleIn returns the name of the caller's role in a scope, or "" if it has none there.

@@ -23,7 +23,8 @@ func raisedWorld(t *testing.T, options ...func(*httpapi.Options)) *world {
 	w := newWorld(t, options...)
 	eventually(t, "the state is raised", func() bool {
 		r := w.a.ask("PUT", "/v1/cluster/config", "{}", with("admin"))
-		return r.status == http.StatusOK && len(as[[]api.AuditRow](w.a.ask("GET", "/v1/audit?_end=1", "", with("admin")).want(200, ""))) == 1
+		return r.status == http.StatusOK &&
+			len(as[[]api.AuditRow](w.a.ask("GET", "/v1/audit?_end=1", "", with("admin")).want(200, ""))) == 1
 	})
 	return w
 }
@@ -32,7 +33,9 @@ func raisedWorld(t *testing.T, options ...func(*httpapi.Options)) *world {
 func (w *world) did(who string) []string {
 	w.t.Helper()
 	var did []string
-	for _, row := range as[[]api.AuditRow](w.a.ask("GET", "/v1/audit?_order=ASC&who="+who, "", with("admin")).want(200, "")) {
+	for _, row := range as[[]api.AuditRow](
+		w.a.ask("GET", "/v1/audit?_order=ASC&who="+who, "", with("admin")).want(200, ""),
+	) {
 		did = append(did, strings.TrimSpace(row.Action+" "+row.Job+row.About))
 	}
 	return did
@@ -61,7 +64,8 @@ func TestAuditLog(t *testing.T) {
 	w.b.ask("DELETE", "/v1/jobs/three", "", write, "Idempotency-Key: k").want(200, "")
 	w.b.ask("DELETE", "/v1/jobs/three", "", write, "Idempotency-Key: k").want(200, "")
 	wantList(t, "writer did", w.did("writer"),
-		"create_job one", "run_job one", "update_job one", "create_job two", "delete_job one", "create_job three", "delete_job three")
+		"create_job one", "run_job one", "update_job one", "create_job two",
+		"delete_job one", "create_job three", "delete_job three")
 
 	admin := with("admin")
 	w.b.ask("DELETE", "/v1/members/gone", "", admin, "Idempotency-Key: m").want(200, "")
@@ -115,7 +119,7 @@ next:
 		var result []string
 		for _, word := range strings.Fields(line) {
 			key, value, _ := strings.Cut(strings.TrimPrefix(word, "audit."), "=")
-			if key == "when" || key == "action" || key == "on" && value != `""` || key == "status" {
+			if key == "when" || key == "action" || (key == "on" && value != `""`) || key == "status" {
 				result = append(result, value)
 			}
 		}
@@ -182,11 +186,17 @@ func TestRepairActionsNeedNoLeader(t *testing.T) {
 	w.host.Post(actors.StoreName, store.LeadershipLost{Term: 1})
 	w.host.Post(actors.StoreName, store.LeaderChanged{Term: 2})
 	var all sync.WaitGroup
-	for request, want := range map[string]int{"GET /v1/snapshot": 200, "DELETE /v1/members/gone": 200, "POST /v1/leave": 200, "POST /v1/snapshot": 503} {
+	for request, want := range map[string]int{
+		"GET /v1/snapshot":        200,
+		"DELETE /v1/members/gone": 200,
+		"POST /v1/leave":          200,
+		"POST /v1/snapshot":       503,
+	} {
 		all.Go(func() {
 			method, path, _ := strings.Cut(request, " ")
 			r := w.a.ask(method, path, "")
-			if warned := strings.Contains(r.header.Get("Warning"), "audit log"); r.status != want || warned != (want == 200) {
+			warned := strings.Contains(r.header.Get("Warning"), "audit log")
+			if r.status != want || warned != (want == 200) {
 				t.Errorf("%s: %d, warned of %q, want %d", request, r.status, r.header["Warning"], want)
 			}
 		})
@@ -205,21 +215,38 @@ func (w *world) restore(name, token string) {
 	}
 	_, _ = file.Write([]byte("[" + job(name, "true") + "]"))
 	_ = form.Close()
-	w.a.ask("POST", "/v1/restore", body.String(), token, "Content-Type: "+form.FormDataContentType()).want(200, "success create "+name)
+	w.a.ask("POST", "/v1/restore", body.String(), token, "Content-Type: "+form.FormDataContentType()).
+		want(200, "success create "+name)
 }
 
 // Each operation outside the replicated state has an audit action. A new operation must be classified here.
 func TestEveryChangeIsAudited(t *testing.T) {
 	byChange := map[string]bool{ // these change the state, which records the row
-		"putConfig": true, "restoreJobs": true, "applyJobs": true, "createJob": true, "patchJob": true, "replaceJob": true, "deleteJob": true,
-		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true, "disableJob": true, "clearHistory": true, "rerunEarly": true, "detachJob": true, "renameJob": true, "acknowledgeJob": true, "unacknowledgeJob": true, "cancelExecution": true,
-		"pause": true, "unpause": true, "pauseSchedule": true, "resumeSchedule": true, "setSecret": true, "removeSecret": true,
-		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true, "pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
-		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true, "releaseExecution": true, "retryExecution": true, "markDone": true,
+		"putConfig": true, "restoreJobs": true, "applyJobs": true, "createJob": true,
+		"patchJob": true, "replaceJob": true, "deleteJob": true,
+		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true,
+		"disableJob": true, "clearHistory": true, "rerunEarly": true, "detachJob": true,
+		"renameJob": true, "acknowledgeJob": true, "unacknowledgeJob": true, "cancelExecution": true,
+		"pause": true, "unpause": true, "pauseSchedule": true,
+		"resumeSchedule": true, "setSecret": true, "removeSecret": true,
+		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true,
+		"pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
+		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true,
+		"releaseExecution": true, "retryExecution": true, "markDone": true,
 		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
 		"book": true, "setArchive": true, "flushArchive": true, "deleteArchive": true,
 	}
-	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "listDropped": true, "listTokens": true, "recording": true, "planRestore": true, "getArchive": true} // privileged, but read-only
+	// Privileged, but read-only.
+	reads := map[string]bool{
+		"profile":     true,
+		"audit":       true,
+		"listSecrets": true,
+		"listDropped": true,
+		"listTokens":  true,
+		"recording":   true,
+		"planRestore": true,
+		"getArchive":  true,
+	}
 	for id, noted := range httpapi.AuditActions() {
 		if known := byChange[id] || reads[id]; known == (noted != "") {
 			t.Errorf("%s is noted as %q", id, noted)

@@ -23,7 +23,8 @@ func tokens(t testing.TB, lines ...string) []auth.Token {
 	list := make([]auth.Token, len(lines))
 	for i, line := range lines {
 		var err error
-		if list[i], err = auth.ParseToken(line); err != nil {
+		list[i], err = auth.ParseToken(line)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -62,10 +63,23 @@ func TestHostHeaderIsChecked(t *testing.T) {
 		return w.a.send(r)
 	}
 	leads := map[string]bool{
-		"127.0.0.1": true, "10.0.0.1:8080": true, "[::1]:8080": true, "localhost": true, "a.localhost:1": true, "LOCALHOST.": true,
-		"a": true, "B:8080": true, "gone": true, // members
-		"orrery.example.com:80": true, "orrery.example.com.": true, "orrery.default.svc.cluster.local": true,
-		"rebound.example": false, "a.rebound.example:8080": false, "x.orrery.example.com": false, "svc.cluster.local": false, "evilsvc.cluster.local": false,
+		"127.0.0.1":                        true,
+		"10.0.0.1:8080":                    true,
+		"[::1]:8080":                       true,
+		"localhost":                        true,
+		"a.localhost:1":                    true,
+		"LOCALHOST.":                       true,
+		"a":                                true,
+		"B:8080":                           true,
+		"gone":                             true, // members
+		"orrery.example.com:80":            true,
+		"orrery.example.com.":              true,
+		"orrery.default.svc.cluster.local": true,
+		"rebound.example":                  false,
+		"a.rebound.example:8080":           false,
+		"x.orrery.example.com":             false,
+		"svc.cluster.local":                false,
+		"evilsvc.cluster.local":            false,
 	}
 	for host, leads := range leads {
 		want := http.StatusOK
@@ -77,13 +91,16 @@ func TestHostHeaderIsChecked(t *testing.T) {
 		}
 		ask(host, "/health").want(200, "healthy") // public
 	}
-	eventually(t, "the operator reads which key to set", func() bool { return strings.Contains(log.String(), "http-hosts") })
+	eventually(t, "the operator reads which key to set", func() bool {
+		return strings.Contains(log.String(), "http-hosts")
+	})
 
 	w.a.api.Auth.SetHosts([]string{"rebound.example"})
 	ask("rebound.example", "/v1/jobs").want(200, "")
 
 	w.a.api.Auth.SetTokens(tokens(t, auth.TokenLine("x", "read", secret)))
-	ask("other.example", "/v1/jobs", "Authorization: Bearer "+secret).want(200, "") // browsers never add it automatically
+	// Browsers never add it automatically.
+	ask("other.example", "/v1/jobs", "Authorization: Bearer "+secret).want(200, "")
 	password := asPassword("x", secret)
 	ask("other.example", "/v1/jobs", password).want(200, "")
 	ask("other.example", "/v1/jobs", password, "User-Agent: Mozilla/5.0").want(403, "http-hosts")
@@ -93,7 +110,8 @@ func TestHostHeaderIsChecked(t *testing.T) {
 
 func TestInvalidHosts(t *testing.T) {
 	for host, ok := range map[string]bool{
-		"a": true, "a.b-c.d_e": true, "*.a": true, "a.": true, "": false, "*": false, "a:80": false, "http://a": false, "a/b": false, "*a": false, "a..b": false,
+		"a": true, "a.b-c.d_e": true, "*.a": true, "a.": true, "": false, "*": false,
+		"a:80": false, "http://a": false, "a/b": false, "*a": false, "a..b": false,
 	} {
 		if err := auth.CheckHost(host); (err == nil) != ok {
 			t.Errorf("%q: %v", host, err)
@@ -105,7 +123,8 @@ func TestInvalidHosts(t *testing.T) {
 func TestWildcardOriginNeedsTokens(t *testing.T) {
 	w := newWorld(t, withTokens, func(o *httpapi.Options) { o.CORSOrigins = []string{"*"} })
 	page := "Origin: https://any.example"
-	if r := w.a.ask("GET", "/v1/jobs", "", page, "Authorization: Bearer "+secret+"read").want(200, ""); r.header.Get("Access-Control-Allow-Origin") == "" {
+	r := w.a.ask("GET", "/v1/jobs", "", page, "Authorization: Bearer "+secret+"read").want(200, "")
+	if r.header.Get("Access-Control-Allow-Origin") == "" {
 		t.Errorf("%v", r.header)
 	}
 	w.a.api.Auth.SetTokens(nil)
@@ -118,7 +137,11 @@ func TestWildcardOriginNeedsTokens(t *testing.T) {
 // Revoking a token ends its streams, on the server and on a member that forwards them.
 func TestRevokingATokenEndsItsStreams(t *testing.T) {
 	line := func(scope string) string { return auth.TokenLine("x", scope, secret) }
-	for name, after := range map[string][]string{"revoked": {auth.TokenLine("y", "admin", "another")}, "may do less": {line("read")}, "all revoked": nil} {
+	for name, after := range map[string][]string{
+		"revoked":     {auth.TokenLine("y", "admin", "another")},
+		"may do less": {line("read")},
+		"all revoked": nil,
+	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, func(o *httpapi.Options) { o.Tokens = tokens(t, line("write")) })
 			authorization := "Authorization: Bearer " + secret
@@ -259,16 +282,22 @@ func TestPruningHasAScope(t *testing.T) {
 	apply("", job("a1", "false")).want(200, `"fields":["executor_config"]`)
 	want("who says nothing of scopes changes none", "?metadata[orrery/scope]=a", "a1")
 	apply(b, job("b1", "true"), job("a1", "true")).want(409, `job "a1": it belongs to scope "a"`)
-	apply(b, job("b1", "true"), job("a1", "true", `"metadata":{"orrery/scope":"b"}`)).want(200, `"fields":["metadata","executor_config"]`)
+	apply(b, job("b1", "true"), job("a1", "true", `"metadata":{"orrery/scope":"b"}`)).
+		want(200, `"fields":["metadata","executor_config"]`)
 	want("a job is taken over", "?metadata[orrery/scope]=b", "a1", "b1")
 	apply(b, job("plain", "true")).want(200, "")
 	want("and so is one that had none", "?metadata[orrery/scope]=b", "plain")
 
-	apply("", `{"name":"child","parent_job":"plain","executor":"shell","executor_config":{"command":"true"}}`).want(200, "")
+	apply("", `{"name":"child","parent_job":"plain","executor":"shell","executor_config":{"command":"true"}}`).
+		want(200, "")
 	apply(b).want(400, `job "plain": cannot be deleted: "child", which is not in the list, needs it`)
 	apply(`,"prune":true,"scope":"a"`).want(400, "use prune_scope")
 	apply(`,"prune_scope":true`).want(400, "scope is missing")
-	w.a.ask("POST", "/v1/jobs:plan?scope=b&prune_scope", "["+job("plain", "true", `"metadata":{"orrery/scope":"a"}`)+"]").want(400, `has scope "a", but the list has scope "b"`)
+	w.a.ask(
+		"POST",
+		"/v1/jobs:plan?scope=b&prune_scope",
+		"["+job("plain", "true", `"metadata":{"orrery/scope":"a"}`)+"]",
+	).want(400, `has scope "a", but the list has scope "b"`)
 }
 
 // Tries each operation with each credential, on a server and on a member that has to forward.
@@ -283,16 +312,22 @@ func TestRolesOfTheConfiguration(t *testing.T) {
 			token string
 			role  orrery.Role
 		}{
-			{"", orrery.RoleNone}, {"wrong", orrery.RoleNone}, {secret + "read", orrery.RoleRead},
-			{secret + "run", orrery.RoleRun}, {secret + "write", orrery.RoleWrite}, {secret + "admin", orrery.RoleAdmin},
+			{"", orrery.RoleNone},
+			{"wrong", orrery.RoleNone},
+			{secret + "read", orrery.RoleRead},
+			{secret + "run", orrery.RoleRun},
+			{secret + "write", orrery.RoleWrite},
+			{secret + "admin", orrery.RoleAdmin},
 		} {
 			for _, m := range []*member{w.a, w.b} {
 				from++
-				code := m.begins(op, credential.token, fmt.Sprintf("192.0.%d.%d:1", from/250, from%250)) // each has its own allowance of guesses
+				// Each has its own allowance of guesses.
+				code := m.begins(op, credential.token, fmt.Sprintf("192.0.%d.%d:1", from/250, from%250))
 				let := code != http.StatusUnauthorized && code != http.StatusForbidden
 				want := op.Public || credential.role >= max(op.Role, orrery.RoleRead)
-				if let != want || !let && (code == http.StatusUnauthorized) != (credential.role == orrery.RoleNone) {
-					t.Errorf("%s %s on %s with %q: %d, and it needs %s", op.Method, op.Path, m.name, credential.token, code, op.Role)
+				if let != want || (!let && (code == http.StatusUnauthorized) != (credential.role == orrery.RoleNone)) {
+					t.Errorf("%s %s on %s with %q: %d, and it needs %s",
+						op.Method, op.Path, m.name, credential.token, code, op.Role)
 				}
 			}
 		}
@@ -305,9 +340,11 @@ var variable = regexp.MustCompile(`\{[a-z]+\}`)
 func (m *member) begins(op httpapi.Operation, token, from string) int {
 	ctx, cancel := context.WithTimeout(m.t.Context(), patience)
 	defer cancel()
-	ctx = context.WithValue(ctx, http.ServerContextKey, &http.Server{}) // so that the proxy aborts a response as in a real server
+	// So that the proxy aborts a response as in a real server.
+	ctx = context.WithValue(ctx, http.ServerContextKey, &http.Server{})
 	r := httptest.NewRequestWithContext(ctx, op.Method, variable.ReplaceAllString(op.Path, "nothing"), http.NoBody)
-	r.RemoteAddr, r.Host = from, "localhost"
+	r.RemoteAddr = from
+	r.Host = "localhost"
 	r.Header.Set("Orrery-Scope", "admin") // only members may send these
 	r.Header.Set("Orrery-Who", "boss")
 	r.Header.Set("Orrery-Caller", `{"Way":"configuration","Rights":{"*":5}}`)
@@ -347,9 +384,16 @@ func (f *first) Write(b []byte) (int, error) {
 
 // An operation that is public is listed here, and one that changes something needs more than the role read.
 func TestEachOperationNeedsARole(t *testing.T) {
-	open := []string{"POST /v1/session", "DELETE /v1/session", "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /openapi.json", "GET /ui/",
-		"GET /definitions.schema.json", "GET /v1/login", "POST /v1/login", "GET /v1/callback", "POST /v1/tokens:exchange"}
-	reads := []string{"POST /v1/jobs:plan", "POST /v1/calendars:convert", "POST /v1/rehearsal", "POST /v1/session", "DELETE /v1/session", "POST /v1/login", "POST /v1/tokens:exchange"}
+	open := []string{
+		"POST /v1/session", "DELETE /v1/session", "GET /", "GET /health", "GET /health/live", "GET /health/ready",
+		"GET /openapi.json", "GET /ui/",
+		"GET /definitions.schema.json", "GET /v1/login", "POST /v1/login", "GET /v1/callback",
+		"POST /v1/tokens:exchange",
+	}
+	reads := []string{
+		"POST /v1/jobs:plan", "POST /v1/calendars:convert", "POST /v1/rehearsal", "POST /v1/session",
+		"DELETE /v1/session", "POST /v1/login", "POST /v1/tokens:exchange",
+	}
 	for _, op := range httpapi.Operations() {
 		name := op.Method + " " + op.Path
 		if strings.HasPrefix(op.Path, "/ping/") {
@@ -358,7 +402,8 @@ func TestEachOperationNeedsARole(t *testing.T) {
 		if op.Public != slices.Contains(open, name) {
 			t.Errorf("%s needs %s: is that meant?", name, op.Role)
 		}
-		if changes := op.Method != http.MethodGet && !slices.Contains(reads, name); changes && op.Role <= orrery.RoleRead {
+		changes := op.Method != http.MethodGet && !slices.Contains(reads, name)
+		if changes && op.Role <= orrery.RoleRead {
 			t.Errorf("%s needs %s: a write needs more", name, op.Role)
 		}
 	}

@@ -51,10 +51,19 @@ type Authenticator struct {
 // newAuthenticator returns an Authenticator that lacks only its gateway.
 func newAuthenticator(b Backend, o Options) *Authenticator {
 	a := &Authenticator{
-		backend: b, vault: o.Vault, log: o.Log, noCluster: o.NoCluster != nil, vouching: o.Vouching,
-		known: knownTokens{used: map[uint64]bool{}}, sessions: newSessions(o.Key), active: activeCalls{calls: map[*call]context.CancelFunc{}},
-		guesses: newGuesses(), unverified: semaphore.NewWeighted(maxUnverified),
-		origins: o.CORSOrigins, crossOrigin: http.NewCrossOriginProtection(), hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
+		backend:      b,
+		vault:        o.Vault,
+		log:          o.Log,
+		noCluster:    o.NoCluster != nil,
+		vouching:     o.Vouching,
+		known:        knownTokens{used: map[uint64]bool{}},
+		sessions:     newSessions(o.Key),
+		active:       activeCalls{calls: map[*call]context.CancelFunc{}},
+		guesses:      newGuesses(),
+		unverified:   semaphore.NewWeighted(maxUnverified),
+		origins:      o.CORSOrigins,
+		crossOrigin:  http.NewCrossOriginProtection(),
+		hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
 	}
 	a.SetTokens(o.Tokens)
 	a.SetScoped(o.Scoped)
@@ -80,7 +89,8 @@ func (a *Authenticator) SetScoped(scoped bool) {
 	a.endUnauthorized()
 }
 
-// isOpen reports whether the API needs no token. Otherwise only known callers learn the names and the troubles of members.
+// isOpen reports whether the API needs no token. Otherwise only known callers learn the names and the
+// troubles of members.
 func (a *Authenticator) isOpen() bool { return len(*a.tokens.Load()) == 0 && !a.scoped.Load() }
 
 // identify authenticates the caller, and checks that it can have what the operation needs.
@@ -118,7 +128,8 @@ func (c *call) require(needs access) error {
 	case needs.reach == someScope:
 		where = "some scope"
 	}
-	return orrery.Errorf(orrery.Forbidden, "%s %s needs the role %s in %s; %s", c.r.Method, c.op.path, needs.role, where, c.who.Describe())
+	return orrery.Errorf(orrery.Forbidden, "%s %s needs the role %s in %s; %s",
+		c.r.Method, c.op.path, needs.role, where, c.who.Describe())
 }
 
 // authenticate identifies a caller by its token or session cookie. The cookie takes precedence over a password
@@ -149,7 +160,8 @@ func (a *Authenticator) authenticate(c *call) (who caller, err error) {
 func (a *Authenticator) findToken(c *call, presented string) (caller, error) {
 	who, err := a.findAnyToken(c, presented)
 	if who.worker {
-		return caller{}, orrery.Errorf(orrery.Forbidden, "the token %q only admits remote workers: put it in a worker's connect-token-file, and call the API with a token of another role", who.Name)
+		return caller{}, orrery.Errorf(orrery.Forbidden, "the token %q only admits remote workers: put it in a worker's connect-token-file, and call the API with a token of another role",
+			who.Name)
 	}
 	return who, err
 }
@@ -165,7 +177,8 @@ func (a *Authenticator) findAnyToken(c *call, presented string) (caller, error) 
 	}
 	done := a.guesses.begin(c.r, hash)
 	who, err := a.callerWith(c.r.Context(), hash)
-	if done(err != nil); err != nil {
+	done(err != nil)
+	if err != nil {
 		return who, err
 	}
 	a.guesses.record(c.r, hash, who.Name != "")
@@ -173,7 +186,8 @@ func (a *Authenticator) findAnyToken(c *call, presented string) (caller, error) 
 	case who.Name == "":
 		return who, c.challenge("this member does not know the token")
 	case who.ID != 0 && !time.Now().Before(who.expires):
-		return caller{}, c.challenge(fmt.Sprintf("the %s %q expired at %s", who.Way, who.Name, who.expires.UTC().Format(time.RFC3339)))
+		return caller{}, c.challenge(fmt.Sprintf("the %s %q expired at %s",
+			who.Way, who.Name, who.expires.UTC().Format(time.RFC3339)))
 	}
 	return who, nil
 }

@@ -20,7 +20,14 @@ func withJobs(b *testing.B, n int, more ...string) *world {
 	for from := 0; from < n; from += 1000 {
 		var jobs []string
 		for i := from; i < min(n, from+1000); i++ {
-			jobs = append(jobs, job(fmt.Sprintf("job-%06d", i), "/usr/local/bin/backup --all --quiet", append(more, `"owner":"somebody","tags":{"role":"web:1"},"metadata":{"team":"infra"}`, `"schedule":"0 30 4 * * *"`)...))
+			jobs = append(jobs, job(
+				fmt.Sprintf("job-%06d", i),
+				"/usr/local/bin/backup --all --quiet",
+				append(more,
+					`"owner":"somebody","tags":{"role":"web:1"},"metadata":{"team":"infra"}`,
+					`"schedule":"0 30 4 * * *"`,
+				)...,
+			))
 		}
 		w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(jobs, ",")+"]").want(200, "")
 	}
@@ -29,7 +36,11 @@ func withJobs(b *testing.B, n int, more ...string) *world {
 
 func BenchmarkListJobs(b *testing.B) {
 	w := withJobs(b, 10_000)
-	for name, query := range map[string]string{"all of 10000": "", "by next due time": "?_sort=next", "a page": "?_start=5000&_end=5050"} {
+	for name, query := range map[string]string{
+		"all of 10000":     "",
+		"by next due time": "?_sort=next",
+		"a page":           "?_start=5000&_end=5050",
+	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
@@ -75,7 +86,11 @@ func BenchmarkPutJob(b *testing.B) {
 		body := job("a", "true")
 		for i := 0; pb.Next(); i++ {
 			answer := httptest.NewRecorder()
-			w.a.api.ServeHTTP(answer, httptest.NewRequest("POST", "http://127.0.0.1/v1/jobs", strings.NewReader(strings.Replace(body, `"a"`, fmt.Sprintf(`"a%p-%d"`, pb, i%100), 1))))
+			w.a.api.ServeHTTP(answer, httptest.NewRequest(
+				"POST",
+				"http://127.0.0.1/v1/jobs",
+				strings.NewReader(strings.Replace(body, `"a"`, fmt.Sprintf(`"a%p-%d"`, pb, i%100), 1)),
+			))
 			if answer.Code != 201 {
 				b.Error(answer.Body)
 			}
@@ -100,7 +115,11 @@ func BenchmarkPages(b *testing.B) {
 		{"a chain of 100", "/v1/jobs/chain-050/chain"},
 		{"the latest 100 executions", "/v1/executions?limit=100&output_size_limit=1"},
 		{"those that failed", "/v1/executions?limit=100&output_size_limit=1&state=failed,lost"},
-		{"what is due in a week", "/v1/upcoming?step=1h&from=" + time.Now().UTC().Format(time.RFC3339) + "&to=" + time.Now().Add(7*24*time.Hour).UTC().Format(time.RFC3339)},
+		{
+			"what is due in a week",
+			"/v1/upcoming?step=1h&from=" + time.Now().UTC().Format(time.RFC3339) +
+				"&to=" + time.Now().Add(7*24*time.Hour).UTC().Format(time.RFC3339),
+		},
 		{"an uncached overview", "/v1/overview"},
 	} {
 		b.Run(bench.name, func(b *testing.B) {
@@ -129,7 +148,9 @@ func (w *world) get(b *testing.B, api *httpapi.API, path string) {
 func BenchmarkBulk(b *testing.B) {
 	w := withJobs(b, 1000)
 	for i := 0; b.Loop(); i++ {
-		done := w.a.bulk(`{"action":"` + []string{"disable", "enable"}[i%2] + `","filter":"","expected":` + strconv.Itoa(1000) + `}`)
+		done := w.a.bulk(
+			`{"action":"` + []string{"disable", "enable"}[i%2] + `","filter":"","expected":` + strconv.Itoa(1000) + `}`,
+		)
 		if done.Done != 1000 {
 			b.Fatalf("%d were changed", done.Done)
 		}

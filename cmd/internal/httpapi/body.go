@@ -90,7 +90,8 @@ func (c *call) limitBody() error {
 		}
 	case bodyBulk:
 		limit = max(limit, maxBulkBody)
-	case bodyLogin, bodyLoginStart: // anyone may send it, and decoding takes many times its size. A token has to fit in a header
+	case bodyLogin, bodyLoginStart:
+		// Anyone may send it, and decoding takes many times its size. A token has to fit in a header.
 		limit = min(limit, maxHeaders)
 	}
 	if c.r.ContentLength > limit {
@@ -160,7 +161,7 @@ const (
 // rejectAndDrain rejects a request whose body may still be arriving. Most clients read the response only after
 // sending everything, and not at all if the connection is aborted.
 func (c *call) rejectAndDrain(err error) {
-	if c.requestBody == nil || c.requestBody.ended || 0 <= c.r.ContentLength && c.r.ContentLength <= autoDrainBytes {
+	if c.requestBody == nil || c.requestBody.ended || (0 <= c.r.ContentLength && c.r.ContentLength <= autoDrainBytes) {
 		c.reject(err)
 		return
 	}
@@ -168,7 +169,11 @@ func (c *call) rejectAndDrain(err error) {
 	control := http.NewResponseController(c.w)
 	_ = control.EnableFullDuplex() // only needed for HTTP/1
 	c.reject(err)
-	if control.Flush() == nil && control.SetReadDeadline(time.Now().Add(drainTimeout)) == nil {
-		_, _ = io.Copy(io.Discard, c.requestBody.ReadCloser)
+	if err := control.Flush(); err != nil {
+		return
 	}
+	if err := control.SetReadDeadline(time.Now().Add(drainTimeout)); err != nil {
+		return
+	}
+	_, _ = io.Copy(io.Discard, c.requestBody.ReadCloser)
 }

@@ -72,7 +72,12 @@ type bookParams struct {
 }
 
 func book(c *call, q bookParams) error {
-	booking, done, err := runs.Book(c.client(), runs.Booking{Job: c.r.PathValue("job"), At: q.At, Key: q.Key, Values: c.values})
+	booking, done, err := runs.Book(c.client(), runs.Booking{
+		Job:    c.r.PathValue("job"),
+		At:     q.At,
+		Key:    q.Key,
+		Values: c.values,
+	})
 	c.setResultHeaders(done)
 	return c.reply(booking, err)
 }
@@ -87,7 +92,12 @@ type listBookingsParams struct {
 
 func listBookings(c *call, q listBookingsParams) error {
 	return c.replyList(runs.Bookings(c.client(), &orrerypb.ListBookingsRequest{
-		Job: c.r.PathValue("job"), Done: q.Done, Failed: q.Failed, AfterNs: wire.Nanos(q.After.Time), AfterKey: q.AfterKey, Limit: uint64(q.Limit),
+		Job:      c.r.PathValue("job"),
+		Done:     q.Done,
+		Failed:   q.Failed,
+		AfterNs:  wire.Nanos(q.After.Time),
+		AfterKey: q.AfterKey,
+		Limit:    uint64(q.Limit),
 	}))
 }
 
@@ -98,7 +108,9 @@ type searchBookingsParams struct {
 
 func searchBookings(c *call, q searchBookingsParams) error {
 	if q.Search == "" {
-		return orrery.Invalidf("search: missing: expected a key or part of one; /v1/jobs/{job}/bookings lists those of a job")
+		return orrery.Invalidf(
+			"search: missing: expected a key or part of one; /v1/jobs/{job}/bookings lists those of a job",
+		)
 	}
 	return c.replyList(runs.SearchBookings(c.client(), q.Search, q.Limit))
 }

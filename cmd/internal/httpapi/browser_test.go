@@ -52,25 +52,31 @@ func login(token string) string { return fmt.Sprintf(`{"token":%q}`, token) }
 func TestSessionHasTheRightsOfItsToken(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
 	answer := w.a.page("POST", "/v1/session", login(secret+"run"), "").want(200, "")
-	if s := as[api.Session](answer); s.Name != "runner" || s.Scope != "run" || !s.Tokens || !s.Cookie || s.Member != "a" || time.Until(s.ExpiresAt) < 11*time.Hour {
+	s := as[api.Session](answer)
+	if s.Name != "runner" || s.Scope != "run" || !s.Tokens || !s.Cookie ||
+		s.Member != "a" || time.Until(s.ExpiresAt) < 11*time.Hour {
 		t.Errorf("%+v", s)
 	}
 	cookie := answer.cookie()
-	if set := answer.header.Get("Set-Cookie"); !strings.HasPrefix(set, "orrery=") || !strings.HasSuffix(set, "; HttpOnly; SameSite=Strict") {
+	set := answer.header.Get("Set-Cookie")
+	if !strings.HasPrefix(set, "orrery=") || !strings.HasSuffix(set, "; HttpOnly; SameSite=Strict") {
 		t.Errorf("set %s", set)
 	}
 	for _, m := range []*member{w.a, w.b} {
-		if s := as[api.Session](m.page("GET", "/v1/session", "", cookie).want(200, "")); s.Name != "runner" || s.Member != m.name {
+		s := as[api.Session](m.page("GET", "/v1/session", "", cookie).want(200, ""))
+		if s.Name != "runner" || s.Member != m.name {
 			t.Errorf("%+v", s)
 		}
 		m.page("GET", "/v1/jobs", "", cookie).want(200, "[]")
 		m.page("POST", "/v1/jobs", job("a", "true"), cookie).want(403, `\"runner\" has run in *`)
 		m.page("POST", "/v1/jobs/a", "", cookie, "Origin: http://localhost:81").want(403, "another origin")
-		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Basic cHJveHk6cGFzc3dvcmQ=").want(200, "[]") // a proxy's password
+		// A proxy's password.
+		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Basic cHJveHk6cGFzc3dvcmQ=").want(200, "[]")
 		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Bearer wrong").want(401, "does not know the token")
 	}
 	w.b.page("DELETE", "/v1/session", "", cookie, "Origin: http://evil.example").want(403, "another origin")
-	if gone := w.b.page("DELETE", "/v1/session", "", cookie).want(204, ""); gone.header.Get("Set-Cookie") != "orrery=; Max-Age=0; HttpOnly; SameSite=Strict" {
+	gone := w.b.page("DELETE", "/v1/session", "", cookie).want(204, "")
+	if gone.header.Get("Set-Cookie") != "orrery=; Max-Age=0; HttpOnly; SameSite=Strict" {
 		t.Errorf("set %s", gone.header.Get("Set-Cookie"))
 	}
 	w.a.api.Auth.SetTokens(tokens(t, auth.TokenLine("runner", "run", "another token")))
@@ -86,12 +92,17 @@ func TestInvalidSessions(t *testing.T) {
 	parts := strings.Split(in(time.Hour), ".")
 	later := strings.Join([]string{parts[0], parts[1] + "0", parts[2], parts[3]}, ".")
 	for what, cookie := range map[string]string{
-		"ended": in(-time.Second), "made longer": later, "of another cluster": other.a.api.CookieUntil(runner, "localhost", time.Now().Add(time.Hour)),
+		"ended":                        in(-time.Second),
+		"made longer":                  later,
+		"of another cluster":           other.a.api.CookieUntil(runner, "localhost", time.Now().Add(time.Hour)),
 		"of another agent of the host": w.a.api.CookieUntil(runner, "localhost:8081", time.Now().Add(time.Hour)),
-		"cut":                          strings.Join(parts[:3], "."), "empty": "orrery=", "dots": "orrery=...",
+		"cut":                          strings.Join(parts[:3], "."),
+		"empty":                        "orrery=",
+		"dots":                         "orrery=...",
 	} {
 		r := w.a.page("GET", "/v1/session", "", cookie)
-		if r.status != 401 || r.header.Get("WWW-Authenticate") != "Bearer" || r.header.Get("Content-Type") != "application/problem+json" {
+		if r.status != 401 || r.header.Get("WWW-Authenticate") != "Bearer" ||
+			r.header.Get("Content-Type") != "application/problem+json" {
 			t.Errorf("%s: %d %v %s", what, r.status, r.header, r.body)
 		}
 	}
@@ -132,16 +143,21 @@ func TestLogin(t *testing.T) {
 	w := newWorld(t, withTokens, withKey, func(o *httpapi.Options) { o.Log = slog.New(slog.NewTextHandler(log, nil)) })
 	w.a.page("POST", "/v1/session", login("wrong"), "").want(401, "does not know the token")
 	w.a.page("POST", "/v1/session", login(""), "").want(400, "token: missing")
-	w.a.page("POST", "/v1/session", login(auth.TokenLine("x", "run", secret+"run")), "").want(400, "expected the token itself")
+	w.a.page("POST", "/v1/session", login(auth.TokenLine("x", "run", secret+"run")), "").
+		want(400, "expected the token itself")
 	w.a.page("POST", "/v1/session", login(secret+"run"), "", "Origin: http://evil.example").want(403, "another origin")
 	if strings.Contains(log.String(), secret) {
 		t.Error("the log has the token")
 	}
-	far := w.a.page("POST", "/v1/session", login(" "+secret+"run\n"), "", "X-Forwarded-Proto: http").want(200, `"clear":true`)
+	far := w.a.page("POST", "/v1/session", login(" "+secret+"run\n"), "", "X-Forwarded-Proto: http").
+		want(200, `"clear":true`)
 	if strings.Contains(far.header.Get("Set-Cookie"), "Secure") {
 		t.Errorf("%v", far.header)
 	}
-	safe := w.a.page("POST", "/v1/session", login(secret+"run"), "", "X-Forwarded-Proto: https", "Origin: https://localhost", "Sec-Fetch-Site: same-origin").want(200, "")
+	safe := w.a.page(
+		"POST", "/v1/session", login(secret+"run"), "", "X-Forwarded-Proto: https",
+		"Origin: https://localhost", "Sec-Fetch-Site: same-origin",
+	).want(200, "")
 	if strings.Contains(safe.body, "clear") || !strings.Contains(safe.header.Get("Set-Cookie"), "; Secure") {
 		t.Errorf("%s %v", safe.body, safe.header)
 	}
@@ -164,8 +180,11 @@ func TestGuessingAtTheLogin(t *testing.T) {
 	const guesses = 100
 	for n := range guesses {
 		go func() {
-			r := httptest.NewRequestWithContext(ctx, "POST", "/v1/session", strings.NewReader(login(fmt.Sprint("guess", n))))
-			r.Host, r.RemoteAddr = "localhost", "192.0.2.1:1"
+			r := httptest.NewRequestWithContext(
+				ctx, "POST", "/v1/session", strings.NewReader(login(fmt.Sprint("guess", n))),
+			)
+			r.Host = "localhost"
+			r.RemoteAddr = "192.0.2.1:1"
 			answer := httptest.NewRecorder()
 			w.a.api.ServeHTTP(answer, r)
 			codes <- answer.Code
@@ -188,7 +207,8 @@ func TestNoPromptForScripts(t *testing.T) {
 	w := newWorld(t, withTokens)
 	for mode, prompts := range map[string]bool{"": true, "navigate": true, "cors": false} {
 		r := w.a.page("GET", "/v1/jobs", "", "", "Accept: text/html,*/*", "Sec-Fetch-Mode: "+mode).want(401, "")
-		if asked := strings.Contains(strings.Join(r.header.Values("WWW-Authenticate"), ","), "Basic"); asked != prompts {
+		asked := strings.Contains(strings.Join(r.header.Values("WWW-Authenticate"), ","), "Basic")
+		if asked != prompts {
 			t.Errorf("%q: %v", mode, r.header)
 		}
 	}
@@ -199,12 +219,17 @@ func TestCommonResponseHeaders(t *testing.T) {
 	w := newWorld(t, withTokens, func(o *httpapi.Options) { o.CORSOrigins = []string{"https://friend.example"} })
 	token := "Authorization: Bearer " + secret + "read"
 	for _, path := range []string{"/v1/jobs", "/v1/raft/peers", "/nothing", "/health"} {
-		for origin, whose := range map[string]string{"": "same-origin", "https://evil.example": "same-origin", "https://friend.example": "cross-origin"} {
+		for origin, whose := range map[string]string{
+			"":                       "same-origin",
+			"https://evil.example":   "same-origin",
+			"https://friend.example": "cross-origin",
+		} {
 			r := w.b.ask("GET", path, "", token, "Origin: "+origin)
 			if got := r.header.Values("Cross-Origin-Resource-Policy"); len(got) != 1 || got[0] != whose {
 				t.Errorf("%s for a page of %q: %q", path, origin, got)
 			}
-			if got := r.header.Values("X-Content-Type-Options"); len(got) != 1 || len(r.header.Values("Access-Control-Allow-Origin")) > 1 {
+			got := r.header.Values("X-Content-Type-Options")
+			if len(got) != 1 || len(r.header.Values("Access-Control-Allow-Origin")) > 1 {
 				t.Errorf("%s: %v", path, r.header)
 			}
 		}

@@ -23,23 +23,30 @@ func TestBulkActsOnSelectedJobs(t *testing.T) {
 	for n := range 5 {
 		w.a.ask("POST", "/v1/jobs", job(fmt.Sprintf("j%d", n), "true", `"owner":"Anna"`)).want(201, "")
 	}
-	eventually(t, "the state is raised", func() bool { return w.a.ask("DELETE", "/v1/jobs/j4/executions", "").status == 200 })
+	eventually(t, "the state is raised", func() bool {
+		return w.a.ask("DELETE", "/v1/jobs/j4/executions", "").status == 200
+	})
 	ran := w.a.bulk(`{"action":"run","jobs":["j3","nobody","j1"]}`)
-	if ran.Done != 2 || ran.Failed != 1 || outcomes(ran) != "j3+ nobody-not_found j1+" || ran.Results[0].Execution == "" || ran.Results[0].Execution == ran.Results[2].Execution {
+	if ran.Done != 2 || ran.Failed != 1 || outcomes(ran) != "j3+ nobody-not_found j1+" ||
+		ran.Results[0].Execution == "" || ran.Results[0].Execution == ran.Results[2].Execution {
 		t.Errorf("ran %+v", ran)
 	}
-	if off := w.b.bulk(`{"action":"disable","filter":"owner=Anna&search=j","expected":5}`); outcomes(off) != "j0+ j1+ j2+ j3+ j4+" {
+	off := w.b.bulk(`{"action":"disable","filter":"owner=Anna&search=j","expected":5}`)
+	if outcomes(off) != "j0+ j1+ j2+ j3+ j4+" {
 		t.Errorf("disabled %+v", off)
 	}
-	w.a.ask("GET", "/v1/jobs?disabled=true&fields=name", "").want(200, `j0"},{"name":"j1"},{"name":"j2"},{"name":"j3"},{"name":"j4`)
+	w.a.ask("GET", "/v1/jobs?disabled=true&fields=name", "").
+		want(200, `j0"},{"name":"j1"},{"name":"j2"},{"name":"j3"},{"name":"j4`)
 	if on := w.a.bulk(`{"action":"enable","jobs":["j0","j2"]}`); outcomes(on) != "j0+ j2+" {
 		t.Errorf("enabled %+v", on)
 	}
-	if off := w.a.bulk(`{"action":"disable","jobs":["j0","j1"]}`); off.Results[0].Unchanged || !off.Results[1].Unchanged || off.Done != 2 {
+	if off := w.a.bulk(`{"action":"disable","jobs":["j0","j1"]}`); off.Results[0].Unchanged ||
+		!off.Results[1].Unchanged || off.Done != 2 {
 		t.Errorf("j1 was already disabled: %+v", off)
 	}
 	w.a.bulk(`{"action":"enable","jobs":["j0"]}`)
-	w.a.ask("POST", "/v1/jobs:bulk", `{"action":"delete","filter":"disabled=true","expected":5}`).want(409, "matches 3 jobs instead of 5")
+	w.a.ask("POST", "/v1/jobs:bulk", `{"action":"delete","filter":"disabled=true","expected":5}`).
+		want(409, "matches 3 jobs instead of 5")
 	rows := as[[]api.AuditRow](w.a.ask("GET", "/v1/audit?job=j2", "").want(200, ""))
 	if len(rows) != 3 { // written, disabled, enabled
 		t.Errorf("the audit has of j2 %+v", rows)
@@ -51,7 +58,8 @@ func TestBulkDeletesChains(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
 	for _, pair := range []string{"ab", "bc", "cd"} {
-		w.a.ask("POST", "/v1/jobs", job(pair[1:], "true", `"schedule":""`, fmt.Sprintf(`"parent_job":%q`, pair[:1]))).want(201, "")
+		w.a.ask("POST", "/v1/jobs", job(pair[1:], "true", `"schedule":""`, fmt.Sprintf(`"parent_job":%q`, pair[:1]))).
+			want(201, "")
 	}
 	if gone := w.a.bulk(`{"action":"delete","jobs":["a","b"]}`); outcomes(gone) != "a-conflict b-conflict" {
 		t.Errorf("deleted a job that others need: %+v", gone)
@@ -87,11 +95,13 @@ func TestAnyMemberRepeatsAFilteredBulk(t *testing.T) {
 	slices.Sort(want)
 	const body = `{"action":"delete","filter":"owner=Anna","expected":300}`
 	for i, m := range []*member{w.a, w.b, w.a} {
-		if done := strings.Fields(outcomes(m.bulk(body, "Idempotency-Key: monthly/"))); !slices.Equal(slices.Sorted(slices.Values(done)), want) {
+		done := strings.Fields(outcomes(m.bulk(body, "Idempotency-Key: monthly/")))
+		if !slices.Equal(slices.Sorted(slices.Values(done)), want) {
 			t.Errorf("request %d, to %s, did %d", i, m.name, len(done))
 		}
 	}
-	w.b.ask("POST", "/v1/jobs:bulk", `{"action":"run","filter":"","expected":0}`, "Idempotency-Key: monthly/").want(409, "already used with the filter")
+	w.b.ask("POST", "/v1/jobs:bulk", `{"action":"run","filter":"","expected":0}`, "Idempotency-Key: monthly/").
+		want(409, "already used with the filter")
 	w.a.ask("POST", "/v1/jobs:bulk", body, "Idempotency-Key: other").want(409, "matches 0 jobs instead of 300")
 }
 
@@ -128,7 +138,8 @@ func TestBulkRejectsAmbiguousRequests(t *testing.T) {
 		{"write", `{"action":"run","filter":"status=odd","expected":0}`, 400, "unknown status"},
 		{"write", `{"action":"run","filter":"status=failed","expected":0}`, 200, `"results":[]`},
 	} {
-		w.a.ask("POST", "/v1/jobs:bulk", test.body, "Authorization: Bearer "+secret+test.scope).want(test.status, test.want)
+		w.a.ask("POST", "/v1/jobs:bulk", test.body, "Authorization: Bearer "+secret+test.scope).
+			want(test.status, test.want)
 	}
 }
 
@@ -155,7 +166,9 @@ func TestPauseOfWrites(t *testing.T) {
 	w.a.ask("GET", "/v1/pause", "").want(200, `{"paused":true}`)
 	w.a.ask("GET", "/v1/schedule", "").want(200, `{"paused":false}`)
 	for _, write := range []reply{
-		w.a.ask("POST", "/v1/jobs", job("b", "true")), w.a.ask("PATCH", "/v1/jobs", job("a", "true")), w.a.ask("PUT", "/v1/jobs/a", job("a", "true")),
+		w.a.ask("POST", "/v1/jobs", job("b", "true")),
+		w.a.ask("PATCH", "/v1/jobs", job("a", "true")),
+		w.a.ask("PUT", "/v1/jobs/a", job("a", "true")),
 		restore(w.a, "file", "["+job("b", "true")+"]"),
 	} {
 		if write.want(503, "New job submissions are currently paused").header.Get("Retry-After") == "" {
@@ -164,7 +177,9 @@ func TestPauseOfWrites(t *testing.T) {
 	}
 	const problems = "Accept: application/problem+json"
 	is := job("a", "true", `"schedule":"@every 1s"`)
-	if r := w.a.ask("POST", "/v1/jobs:apply", "["+is+","+job("b", "true")+"]", problems).want(503, "orrery resume --writes"); r.header.Get("Retry-After") != "60" || strings.Contains(r.body, " of ") {
+	r := w.a.ask("POST", "/v1/jobs:apply", "["+is+","+job("b", "true")+"]", problems).
+		want(503, "orrery resume --writes")
+	if r.header.Get("Retry-After") != "60" || strings.Contains(r.body, " of ") {
 		t.Errorf("again after %s s: %s", r.header.Get("Retry-After"), r.body)
 	}
 	w.a.ask("POST", "/v1/jobs:apply", "["+is+"]").want(200, `"applied":true`) // already paused
@@ -206,8 +221,16 @@ func TestOlderStateVersion(t *testing.T) {
 	restore(w.a, "file", "["+job("a", "true")+"]").want(503, "New job submissions are currently paused")
 	w.a.ask("POST", "/v1/unpause", "").want(200, "")
 	w.a.ask("GET", "/v1/schedule", "").want(200, `{"paused":false}`)
-	result := lines(restore(w.a, "file", "["+job("a", "true", `"success_count":7`)+","+job("b", "true", `"success_count":7`)+","+job("c", "true")+"]"))
-	for i, want := range []string{"success create a (counters dropped: ", "success create b (counters dropped: ", "success create c"} {
+	result := lines(restore(
+		w.a,
+		"file",
+		"["+job("a", "true", `"success_count":7`)+","+job("b", "true", `"success_count":7`)+","+job("c", "true")+"]",
+	))
+	for i, want := range []string{
+		"success create a (counters dropped: ",
+		"success create b (counters dropped: ",
+		"success create c",
+	} {
 		if len(result) != 3 || !strings.HasPrefix(result[i], want) {
 			t.Fatalf("got %q", result)
 		}

@@ -37,7 +37,11 @@ func convertCalendar(c *call, q convertCalendarParams) error {
 		return err
 	}
 	file := holidays.File{Name: text.Shorten(cmp.Or(q.File, "body"), maxFileName), Data: data}
-	return c.reply(c.api.planner.ImportCalendar(c.client(), file, holidays.Options{Region: q.Region, Only: nonEmpty(q.Only), Except: nonEmpty(q.Except)}))
+	return c.reply(c.api.planner.ImportCalendar(c.client(), file, holidays.Options{
+		Region: q.Region,
+		Only:   nonEmpty(q.Only),
+		Except: nonEmpty(q.Except),
+	}))
 }
 
 // nonEmpty returns the values of a repeatable parameter that are not empty; nil if there are none.

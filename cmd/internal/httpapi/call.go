@@ -18,19 +18,26 @@ import (
 
 // Orrery's own headers.
 const (
-	headerMember    = "X-Whom"             // the member that answers, as in Dkron
-	headerIndex     = "X-Orrery-Index"     // in a response, the log index that it reflects; in a request, the minimum index
+	headerMember = "X-Whom" // the member that answers, as in Dkron
+
+	// In a response, the log index that it reflects; in a request, the minimum index.
+	headerIndex = "X-Orrery-Index"
+
 	headerVersion   = "X-Orrery-Version"   // version of the job after the write; the returned job may be newer
 	headerExecution = "X-Orrery-Execution" // execution started by the request
-	headerMore      = "X-Orrery-More"      // in a list with limit: value of before for the next page; absent on the last page
-	headerFollow    = "X-Orrery-Follow"    // in an output: value of after or Last-Event-ID that continues this response
-	headerLine      = "X-Orrery-Line"      // in output records: number of the first line
-	headerOutcome   = "X-Orrery-Outcome"   // outcome of an awaited run
-	headerReadOnly  = "X-Orrery-Read-Only" // limits the caller to the role read, even if its token allows more
-	headerKey       = "Idempotency-Key"    // writes with the same key take effect once
-	headerIssued    = "X-Orrery-Issued"    // RFC 3339: when the write was first sent; equal in every retry
 
-	headerCompleteSince = "X-Orrery-Complete-Since" // in a list of executions, RFC 3339: earlier ones may be missing; absent: none is
+	// In a list with limit: value of before for the next page; absent on the last page.
+	headerMore = "X-Orrery-More"
+
+	headerFollow   = "X-Orrery-Follow"    // in an output: value of after or Last-Event-ID that continues this response
+	headerLine     = "X-Orrery-Line"      // in output records: number of the first line
+	headerOutcome  = "X-Orrery-Outcome"   // outcome of an awaited run
+	headerReadOnly = "X-Orrery-Read-Only" // limits the caller to the role read, even if its token allows more
+	headerKey      = "Idempotency-Key"    // writes with the same key take effect once
+	headerIssued   = "X-Orrery-Issued"    // RFC 3339: when the write was first sent; equal in every retry
+
+	// In a list of executions, RFC 3339: earlier ones may be missing; absent: none is.
+	headerCompleteSince = "X-Orrery-Complete-Since"
 )
 
 // call is a request and its response.
@@ -125,7 +132,9 @@ func (l listener) Wrote(action, target, scope string, err error) {
 	if err != nil {
 		failed = err.Error()
 	}
-	l.c.logAuditIn(scope, "after", slog.String("action", action), slog.String("on", target), slog.String("error", failed))
+	l.c.logAuditIn(
+		scope, "after", slog.String("action", action), slog.String("on", target), slog.String("error", failed),
+	)
 }
 
 // extendDeadline sets the deadlines of a long request to d from now. It may be called repeatedly.

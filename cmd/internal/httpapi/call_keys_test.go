@@ -20,9 +20,11 @@ func TestAKeyThatCannotVerifyIsRefused(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:apply", "["+late+"]", with("write")).want(400, "asymmetric")
 	for _, role := range []string{"write", "read"} {
 		w.a.ask("POST", "/v1/jobs:plan", "["+late+"]", with(role)).want(400, `triggers: secret "unused" cannot verify`)
-		w.a.ask("POST", "/v1/jobs:plan", "["+strings.Replace(late, "unused", "hook", 1)+"]", with(role)).want(200, "create")
+		w.a.ask("POST", "/v1/jobs:plan", "["+strings.Replace(late, "unused", "hook", 1)+"]", with(role)).
+			want(200, "create")
 	}
-	w.a.ask("POST", "/v1/jobs", job("early", "true", `"triggers":[{"call":"secret://unset"}]`), with("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("early", "true", `"triggers":[{"call":"secret://unset"}]`), with("write")).
+		want(201, "")
 	w.a.ask("PUT", "/v1/secrets/unset", `{"value":"k "}`, with("write")).want(400, "early")
 }
 
@@ -32,7 +34,10 @@ func TestAnUnsignedProbeStartsNothing(t *testing.T) {
 	open.a.ask("POST", "/v1/jobs", job("other", "true")).want(201, "")
 	for _, w := range []*world{guarded, open} {
 		for _, name := range []string{"deploy", "other", "unknown"} {
-			for body, headers := range map[string][]string{"ssl_check=1&token=t": {slack, form}, `{"test":true}`: {"X-Event-Key: diagnostics:ping"}} {
+			for body, headers := range map[string][]string{
+				"ssl_check=1&token=t": {slack, form},
+				`{"test":true}`:       {"X-Event-Key: diagnostics:ping"},
+			} {
 				if got := w.a.ask("POST", "/v1/jobs/"+name+"/run", body, headers...).want(200, "").body; got != "" {
 					t.Errorf("%s, %s: got %q", name, body, got)
 				}
@@ -48,12 +53,23 @@ func TestAnUnsignedProbeStartsNothing(t *testing.T) {
 
 func TestALargePushRunsInEveryForm(t *testing.T) {
 	w := callWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("plain", "true", `"triggers":[{"call":"secret://hook"}]`), with("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("plain", "true", `"triggers":[{"call":"secret://hook"}]`), with("write")).
+		want(201, "")
 	large := `{"head_commit":{"id":"abc","message":"` + strings.Repeat("long ", 20_000) + `"}}`
 	for _, name := range []string{"deploy", "plain"} {
-		for kind, body := range map[string]string{"json": large, "x-www-form-urlencoded": "payload=" + url.QueryEscape(large)} {
+		for kind, body := range map[string]string{
+			"json":                  large,
+			"x-www-form-urlencoded": "payload=" + url.QueryEscape(large),
+		} {
 			for _, proof := range []string{signedByGitHub("k", body), "Authorization: Bearer k"} {
-				w.a.ask("POST", "/v1/jobs/"+name+"/run", body, proof, "Content-Type: application/"+kind, "X-GitHub-Delivery: "+kind+proof[:1]).want(202, "")
+				w.a.ask(
+					"POST",
+					"/v1/jobs/"+name+"/run",
+					body,
+					proof,
+					"Content-Type: application/"+kind,
+					"X-GitHub-Delivery: "+kind+proof[:1],
+				).want(202, "")
 			}
 		}
 		w.a.awaitRuns(name, "succeeded succeeded succeeded succeeded", with("read"))

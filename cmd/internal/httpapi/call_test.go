@@ -15,15 +15,35 @@ func TestPreconditions(t *testing.T) {
 		there   bool   // a job, at version 2
 		want    int
 	}{
-		{"If-None-Match: *", true, 412}, {"If-None-Match: *", false, 201},
-		{"If-Match: *", true, 201}, {"If-Match: *", false, 412},
-		{`If-Match: "2"`, true, 201}, {`If-Match: "1"`, true, 412}, {`If-Match: "2"`, false, 412}, {"If-Match: 2", true, 201},
-		{`If-Match: "1", "2"`, true, 201}, {`If-Match: "1"|If-Match: "2"`, true, 201}, {`If-Match: "1" , "3"`, true, 412}, {`If-Match: "1", "3"`, false, 412},
-		{`If-Match: W/"2"`, true, 412}, {`If-Match: W/"2", "2"`, true, 201}, {`If-Match: W/"2"`, false, 412},
-		{`If-Match: "x"`, true, 412}, {`If-Match: "a,b", "2"`, true, 201}, {`If-Match: "18446744073709551615"`, false, 412}, {`If-Match: ""`, true, 412},
-		{`If-None-Match: "2"`, true, 412}, {`If-None-Match: W/"2"`, true, 412}, {`If-None-Match: "1", "3"`, true, 201}, {`If-None-Match: "2"`, false, 201}, {`If-None-Match: "x"`, false, 201},
-		{`If-Match: "2"|If-None-Match: *`, true, 412}, {`If-Match: "2"|If-None-Match: "1"`, true, 201},
-		{"If-Match: soon", true, 400}, {`If-None-Match: "1`, true, 400}, {`If-Match: *, "2"`, true, 400},
+		{"If-None-Match: *", true, 412},
+		{"If-None-Match: *", false, 201},
+		{"If-Match: *", true, 201},
+		{"If-Match: *", false, 412},
+		{`If-Match: "2"`, true, 201},
+		{`If-Match: "1"`, true, 412},
+		{`If-Match: "2"`, false, 412},
+		{"If-Match: 2", true, 201},
+		{`If-Match: "1", "2"`, true, 201},
+		{`If-Match: "1"|If-Match: "2"`, true, 201},
+		{`If-Match: "1" , "3"`, true, 412},
+		{`If-Match: "1", "3"`, false, 412},
+		{`If-Match: W/"2"`, true, 412},
+		{`If-Match: W/"2", "2"`, true, 201},
+		{`If-Match: W/"2"`, false, 412},
+		{`If-Match: "x"`, true, 412},
+		{`If-Match: "a,b", "2"`, true, 201},
+		{`If-Match: "18446744073709551615"`, false, 412},
+		{`If-Match: ""`, true, 412},
+		{`If-None-Match: "2"`, true, 412},
+		{`If-None-Match: W/"2"`, true, 412},
+		{`If-None-Match: "1", "3"`, true, 201},
+		{`If-None-Match: "2"`, false, 201},
+		{`If-None-Match: "x"`, false, 201},
+		{`If-Match: "2"|If-None-Match: *`, true, 412},
+		{`If-Match: "2"|If-None-Match: "1"`, true, 201},
+		{"If-Match: soon", true, 400},
+		{`If-None-Match: "1`, true, 400},
+		{`If-Match: *, "2"`, true, 400},
 	} {
 		t.Run(fmt.Sprint(c.headers, " ", c.there), func(t *testing.T) {
 			w := newWorld(t)
@@ -57,7 +77,13 @@ func TestConcurrentCreation(t *testing.T) {
 	codes := make(chan int, writers)
 	for n := range writers {
 		go func() {
-			codes <- w.b.ask("PUT", "/v1/jobs/a", job("a", fmt.Sprint("say ", n)), "If-None-Match: *", fmt.Sprint("Idempotency-Key: ", n)).status
+			codes <- w.b.ask(
+				"PUT",
+				"/v1/jobs/a",
+				job("a", fmt.Sprint("say ", n)),
+				"If-None-Match: *",
+				fmt.Sprint("Idempotency-Key: ", n),
+			).status
 		}()
 	}
 	count := map[int]int{}
@@ -69,7 +95,13 @@ func TestConcurrentCreation(t *testing.T) {
 	}
 	again := 0
 	for n := range writers {
-		if w.a.ask("PUT", "/v1/jobs/a", job("a", fmt.Sprint("say ", n)), "If-None-Match: *", fmt.Sprint("Idempotency-Key: ", n)).status == 201 {
+		if w.a.ask(
+			"PUT",
+			"/v1/jobs/a",
+			job("a", fmt.Sprint("say ", n)),
+			"If-None-Match: *",
+			fmt.Sprint("Idempotency-Key: ", n),
+		).status == 201 {
 			again++
 		}
 	}
@@ -115,13 +147,22 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 			method: "POST", path: "/v1/jobs/x/run", body: `{"n":1}`, status: 200, part: `"name":"x"`,
 		},
 		"a booking with a value, and the parameter is renamed": {
-			before: withParam("n"), after: withParam("m"),
-			method: "POST", path: "/v1/jobs/x/bookings?at=2150-01-01", body: `{"n":1}`, status: 200, part: `"at":"2150-01-01`,
+			before: withParam("n"),
+			after:  withParam("m"),
+			method: "POST",
+			path:   "/v1/jobs/x/bookings?at=2150-01-01",
+			body:   `{"n":1}`,
+			status: 200,
+			part:   `"at":"2150-01-01`,
 		},
 		"a backfill, and the job is deleted": {
 			before: func(m *member) { m.ask("POST", "/v1/jobs", scheduled("x", halfADayAway())).want(201, "") },
 			after:  deleteJob,
-			method: "POST", path: "/v1/backfills", body: `{"jobs":["x"],"from":"2021-03-01","to":"2021-03-02"}`, status: 200, part: `"job":"x","id":"1"`,
+			method: "POST",
+			path:   "/v1/backfills",
+			body:   `{"jobs":["x"],"from":"2021-03-01","to":"2021-03-02"}`,
+			status: 200,
+			part:   `"job":"x","id":"1"`,
 		},
 		"a repair, and the history is cleared": {
 			before: func(m *member) {
@@ -137,7 +178,11 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 				m.ask("DELETE", "/v1/pauses/p", "").want(200, "")
 				m.ask("DELETE", "/v1/calendars/closed", "").want(200, "")
 			},
-			method: "PUT", path: "/v1/pauses/p", body: `{"jobs":"x","schedule":"0 2 * * *","for":"1h","days":{"except":"closed"}}`, status: 200, part: `"name":"p"`,
+			method: "PUT",
+			path:   "/v1/pauses/p",
+			body:   `{"jobs":"x","schedule":"0 2 * * *","for":"1h","days":{"except":"closed"}}`,
+			status: 200,
+			part:   `"name":"p"`,
 		},
 		"a delete of a parent, and its child is deleted": {
 			before: func(m *member) { m.ask("POST", "/v1/jobs", after("y", "x")).want(201, "") },

@@ -36,7 +36,8 @@ var anonymous = withRole(api.Anonymous, store.WayAnonymous, orrery.RoleAdmin)
 // callerOf returns the caller that has a token of the configuration.
 func callerOf(t auth.Token) caller {
 	who := withRole(t.Name, store.WayConfiguration, t.Role)
-	who.proxy, who.token = t.Proxy, t.Hash
+	who.proxy = t.Proxy
+	who.token = t.Hash
 	return who
 }
 
@@ -64,7 +65,10 @@ type callerKey struct{}
 
 // describeCaller describes the caller in a request to another member.
 func describeCaller(h http.Header, who gateway.Caller) {
-	text, _ := json.Marshal(callerHeader{who.Way, who.ID, who.Groups, who.Rights, who.Within, who.Person, who.Proxy, who.Pipelines}) // strings and numbers never fail
+	// Strings and numbers never fail.
+	text, _ := json.Marshal(callerHeader{
+		who.Way, who.ID, who.Groups, who.Rights, who.Within, who.Person, who.Proxy, who.Pipelines,
+	})
 	h.Set(headerCaller, string(text))
 	h.Set(headerWho, who.Name)
 	h.Set(headerScope, who.Rights[orrery.AllScopes].String())

@@ -16,8 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// A job with a call trigger can be started by anyone who has its key, without an API token. The key permits nothing else,
-// and the response shows only the execution's id.
+// A job with a call trigger can be started by anyone who has its key, without an API token. The key permits nothing
+// else, and the response shows only the execution's id.
 
 // maxUnverified limits the bodies that are being read before their callers are known.
 const maxUnverified = 128
@@ -32,7 +32,7 @@ type delivery struct {
 func (a *Authenticator) identifyCaller(c *call) error {
 	password, ambient := presentedToken(c.r)
 	_, forwarded := c.r.Context().Value(callerKey{}).(caller)
-	mayHaveKey := auth.HasProof(c.r.Header) || password != "" && !ambient
+	mayHaveKey := auth.HasProof(c.r.Header) || (password != "" && !ambient)
 	if password == "" && auth.MayBeProbe(c.r.Header) {
 		if err := a.readProbe(c); err != nil || c.delivery != nil {
 			return err
@@ -59,8 +59,11 @@ func (a *Authenticator) identifyCaller(c *call) error {
 			return err
 		}
 	}
-	if a.guesses.record(c.r, guess, c.delivery != nil); c.delivery == nil { // the same for all jobs, so that it reveals none
-		return c.challenge("this member does not know the token or key, or the signature is wrong or older than five minutes")
+	a.guesses.record(c.r, guess, c.delivery != nil)
+	if c.delivery == nil { // the same for all jobs, so that it reveals none
+		return c.challenge(
+			"this member does not know the token or key, or the signature is wrong or older than five minutes",
+		)
 	}
 	return nil
 }
@@ -68,14 +71,15 @@ func (a *Authenticator) identifyCaller(c *call) error {
 // maxProbe is the most bytes in the body of a probe, which has a few dozen.
 const maxProbe = 1 << 10
 
-// readProbe sets the call's delivery if its sender only tries the address. The reply is the same for any job, so that it
-// reveals none.
+// readProbe sets the call's delivery if its sender only tries the address. The reply is the same for any job, so that
+// it reveals none.
 func (a *Authenticator) readProbe(c *call) error {
 	if c.r.ContentLength < 0 || c.r.ContentLength > maxProbe {
 		return nil
 	}
 	body, err := c.rawBody()
-	if c.r.Body = io.NopCloser(bytes.NewReader(body)); err == nil && (auth.Call{Header: c.r.Header, Body: body}).IsProbe() {
+	c.r.Body = io.NopCloser(bytes.NewReader(body))
+	if err == nil && (auth.Call{Header: c.r.Header, Body: body}).IsProbe() {
 		c.delivery = &delivery{Delivery: auth.Delivery{Test: true, Reply: []byte{}}}
 		c.who = withRole("", store.WayKey, orrery.RoleRun)
 	}
@@ -134,7 +138,12 @@ func bookCall(c *call) error {
 	d, accepted := c.delivery, api.Accepted{}
 	if !d.Test {
 		c.params.idempotent = idempotent{} // the booking's key makes it happen once
-		execution, err := runs.BookCall(c.client(), runs.Call{Job: d.job, ID: d.ID, Body: d.Body, Fixed: auth.HasProof(c.r.Header)})
+		execution, err := runs.BookCall(c.client(), runs.Call{
+			Job:   d.job,
+			ID:    d.ID,
+			Body:  d.Body,
+			Fixed: auth.HasProof(c.r.Header),
+		})
 		if err != nil {
 			return err
 		}

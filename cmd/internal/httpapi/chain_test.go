@@ -28,17 +28,26 @@ func TestChainGraph(t *testing.T) {
 		for _, node := range c.Nodes {
 			names = append(names, node.Name)
 		}
-		if !slices.Equal(names, []string{"left", "root", "join", "right"}) || c.Cut || len(c.Join) != 1 || c.Join["join"] != "any" {
+		if !slices.Equal(names, []string{"left", "root", "join", "right"}) ||
+			c.Cut || len(c.Join) != 1 || c.Join["join"] != "any" {
 			t.Errorf("the chain is %v, join %v", names, c.Join)
 		}
-		want := []api.ChainEdge{{From: "root", To: "left", On: "success"}, {From: "left", To: "join", On: "always"}, {From: "right", To: "join", On: "success"}, {From: "root", To: "right", On: "failure"}}
+		want := []api.ChainEdge{
+			{From: "root", To: "left", On: "success"},
+			{From: "left", To: "join", On: "always"},
+			{From: "right", To: "join", On: "success"},
+			{From: "root", To: "right", On: "failure"},
+		}
 		if !slices.Equal(c.Edges, want) {
 			t.Errorf("the edges are %v, want %v", c.Edges, want)
 		}
-		if root := c.Nodes[1]; root.Status != "success" || root.State != "succeeded" || root.Execution != "1" || root.At.IsZero() || root.ScheduleText == "" {
+		root := c.Nodes[1]
+		if root.Status != "success" || root.State != "succeeded" ||
+			root.Execution != "1" || root.At.IsZero() || root.ScheduleText == "" {
 			t.Errorf("the root is %+v", root)
 		}
-		if alone := as[api.Chain](m.ask("GET", "/v1/jobs/alone/chain", "").want(200, "")); len(alone.Nodes) != 1 || len(alone.Edges) != 0 {
+		alone := as[api.Chain](m.ask("GET", "/v1/jobs/alone/chain", "").want(200, ""))
+		if len(alone.Nodes) != 1 || len(alone.Edges) != 0 {
 			t.Errorf("alone is %+v", alone)
 		}
 		m.ask("GET", "/v1/jobs/nobody/chain", "").want(404, "")
@@ -84,7 +93,8 @@ func gridOf(w *world, path string) string {
 func TestTheRunsOfAChainFormAGrid(t *testing.T) {
 	w := newWorld(t)
 	child := func(name, parent, more string) {
-		w.a.ask("POST", "/v1/jobs", fmt.Sprintf(`{"name":%q,"parent_job":%q,"executor":"shell","command":"true"%s}`, name, parent, more)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", fmt.Sprintf(`{"name":%q,"parent_job":%q,"executor":"shell","command":"true"%s}`,
+			name, parent, more)).want(201, "")
 	}
 	run := func(name, command, want string) {
 		t.Helper()
@@ -103,7 +113,9 @@ func TestTheRunsOfAChainFormAGrid(t *testing.T) {
 	child("late", "fetch", "")
 	run("fetch", "true", "fetch0 sf-s, late1 ???s, load1 s-ss, clean2 ??ss")
 
-	if got, want := gridOf(w, "/v1/jobs/late/chain/runs?limit=2"), "fetch0 fs, late1 ?s, load1 -s, clean2 ?s"; got != want { // without the run that started at load
+	got, want := gridOf(w, "/v1/jobs/late/chain/runs?limit=2"), "fetch0 fs, late1 ?s, load1 -s, clean2 ?s"
+	if got != want {
+		// Without the run that started at load.
 		t.Errorf("got %s, want %s", got, want)
 	}
 	w.a.ask("GET", "/v1/jobs/nobody/chain/runs", "").want(404, "")
@@ -119,7 +131,8 @@ func TestJobsThatWaitFormAGridOfDates(t *testing.T) {
 		eventually(t, want, func() bool { return gridOf(w, "/v1/jobs/report/chain/runs") == want })
 	}
 	w.a.ask("POST", "/v1/jobs", job("rates", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("report", "true", `"schedule":"0 0 0 1 1 * 2100"`, `"wait_for":[{"job":"rates"}]`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("report", "true", `"schedule":"0 0 0 1 1 * 2100"`, `"wait_for":[{"job":"rates"}]`)).
+		want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("mail", "true", `"schedule":""`, `"parent_job":"report"`)).want(201, "")
 	run("rates", "2024-03-02", "rates0 s, report1 -, mail2 -")
 	run("report", "2024-03-02", "rates0 s, report1 s, mail2 s")
@@ -129,7 +142,8 @@ func TestJobsThatWaitFormAGridOfDates(t *testing.T) {
 	run("rates", "2024-03-01", "rates0 ss, report1 -s, mail2 -s")
 
 	grid := as[api.ChainRuns](w.b.ask("GET", "/v1/jobs/report/chain/runs", "").want(200, `"by_date":true`))
-	if first := grid.Runs[1]; grid.Runs[0].Date != "2024-03-02" || first.Date != "2024-03-01" || first.Executions["rates"].Earlier != 1 {
+	first := grid.Runs[1]
+	if grid.Runs[0].Date != "2024-03-02" || first.Date != "2024-03-01" || first.Executions["rates"].Earlier != 1 {
 		t.Errorf("the runs are %+v", grid.Runs)
 	}
 }

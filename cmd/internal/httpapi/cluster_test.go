@@ -58,12 +58,14 @@ func TestTheCluster(t *testing.T) {
 	w.a.ask("POST", "/v1/members/gone/drain", "").want(409, "not alive")
 	w.a.ask("DELETE", "/v1/members/b", "").want(409, `member "b" is alive`)
 	w.a.ask("DELETE", "/v1/members/x", "").want(404, "")
-	if r := w.b.ask("GET", "/v1/snapshot", "").want(200, ""); r.body != "the state" || r.header.Get("Content-Type") != "application/octet-stream" {
+	r := w.b.ask("GET", "/v1/snapshot", "").want(200, "")
+	if r.body != "the state" || r.header.Get("Content-Type") != "application/octet-stream" {
 		t.Errorf("%q, %v", r.body, r.header)
 	}
 	w.b.ask("POST", "/v1/snapshot", strings.Repeat("s", 2<<20)).want(200, "restored") // longer than other bodies may be
 	w.a.wantCalled("a: restore " + strings.Repeat("s", 2<<20))
-	w.a.ask("POST", "/v1/snapshot:plan", "bill").want(200, `"jobs":1,"runs":1,"missed":[{"job":"bill","open":1,"runs":1}]`)
+	w.a.ask("POST", "/v1/snapshot:plan", "bill").
+		want(200, `"jobs":1,"runs":1,"missed":[{"job":"bill","open":1,"runs":1}]`)
 	w.a.ask("POST", "/v1/snapshot?run_missed=true", "it").want(200, "restored")
 	w.a.wantCalled("a: restore it and run what was missed")
 }
@@ -71,9 +73,11 @@ func TestTheCluster(t *testing.T) {
 func TestSettings(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("GET", "/v1/cluster/config", "").want(200, `"lost_after":"30s"`)
-	w.a.ask("PUT", "/v1/cluster/config", `{"zone":"Europe/Berlin","lost_after":"40s","notify_after":"failure"}`).want(200, `"zone":"Europe/Berlin"`)
+	w.a.ask("PUT", "/v1/cluster/config", `{"zone":"Europe/Berlin","lost_after":"40s","notify_after":"failure"}`).
+		want(200, `"zone":"Europe/Berlin"`)
 	got := as[api.ClusterConfig](w.a.ask("GET", "/v1/cluster/config", ""))
-	if got.LostAfter != api.Duration(40*time.Second) || got.Zone != "Europe/Berlin" || got.NotifyAfter != "failure" || got.HeartbeatEvery != api.Duration(time.Second) {
+	if got.LostAfter != api.Duration(40*time.Second) || got.Zone != "Europe/Berlin" ||
+		got.NotifyAfter != "failure" || got.HeartbeatEvery != api.Duration(time.Second) {
 		t.Errorf("%+v", got)
 	}
 	w.a.ask("PUT", "/v1/cluster/config", `{"lost_after":"1s"}`).want(400, "lost_after")
@@ -113,7 +117,8 @@ func (u unrecorded) Recording() (api.Recording, error) { return api.Recording{Me
 
 func TestNoRecording(t *testing.T) {
 	r := httptest.NewRecorder()
-	httpapi.New(unrecorded{newWorld(t).a}, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/members/a/recording/file", nil))
+	httpapi.New(unrecorded{newWorld(t).a}, httpapi.Options{}).
+		ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/members/a/recording/file", nil))
 	reply{t: t, status: r.Code, body: r.Body.String()}.want(404, "a has no recording: recording is 0")
 }
 
@@ -149,7 +154,8 @@ func TestFailedDownloadIsAborted(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	for open, want := range map[bool]int{false: 401, true: 200} {
 		w := newWorld(t, withTokens, func(o *httpapi.Options) {
-			o.OpenMetrics, o.Metrics = open, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "up 1") })
+			o.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "up 1") })
+			o.OpenMetrics = open
 		})
 		w.a.ask("GET", "/metrics", "").want(want, "")
 		w.a.ask("GET", "/metrics", "", with("read")).want(200, "up 1")
@@ -165,7 +171,8 @@ func TestRequestsAreForwardedOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusForbidden { // no caller headers
+	text, _ := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusForbidden { // no caller headers
 		t.Errorf("%s: %s", response.Status, text)
 	}
 	asked, _ := http.NewRequest("POST", w.b.inner.URL+"/v1/raft/transfer-leader", nil)
@@ -174,7 +181,8 @@ func TestRequestsAreForwardedOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(text), "forwarded to b, but b is not the leader") {
+	if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusServiceUnavailable ||
+		!strings.Contains(string(text), "forwarded to b, but b is not the leader") {
 		t.Errorf("%s: %s", response.Status, text)
 	}
 	// Without a leader, any alive server responds; without one, the request fails.
@@ -183,15 +191,23 @@ func TestRequestsAreForwardedOnce(t *testing.T) {
 	}
 	gone := alive("gone", true)
 	gone.Status = api.MemberFailed
-	for want, members := range map[string][]api.Member{"the state": {gone, alive("b", false), alive("a", true)}, "no other member can answer now": {gone, alive("b", false)}} {
+	for want, members := range map[string][]api.Member{
+		"the state":                      {gone, alive("b", false), alive("a", true)},
+		"no other member can answer now": {gone, alive("b", false)},
+	} {
 		if r := (elsewhere{w.b, "", members}).get("/v1/snapshot"); !strings.Contains(r.body, want) {
 			t.Errorf("%d %s, want %s", r.status, r.body, want)
 		}
 	}
-	for request, want := range map[string]int{"POST /v1/raft/transfer-leader": http.StatusGatewayTimeout, "GET /v1/raft/peers": http.StatusServiceUnavailable} { // a write may have arrived
+	// A write may have arrived.
+	for request, want := range map[string]int{
+		"POST /v1/raft/transfer-leader": http.StatusGatewayTimeout,
+		"GET /v1/raft/peers":            http.StatusServiceUnavailable,
+	} {
 		method, path, _ := strings.Cut(request, " ")
 		r := httptest.NewRecorder()
-		httpapi.New(elsewhere{w.b, "nobody", nil}, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest(method, "http://127.0.0.1"+path, nil))
+		httpapi.New(elsewhere{w.b, "nobody", nil}, httpapi.Options{}).
+			ServeHTTP(r, httptest.NewRequest(method, "http://127.0.0.1"+path, nil))
 		reply{t: t, status: r.Code, body: r.Body.String()}.want(want, "forwarding to nobody failed: no such member")
 	}
 	if r := (elsewhere{w.b, "", nil}).get("/v1/leader"); r.status != http.StatusNotFound {
@@ -216,7 +232,8 @@ func TestPaths(t *testing.T) {
 	}
 	w.a.ask("GET", "/v1/", "").want(200, `"agent":{"name":"a"`)
 	for _, path := range []string{"/", "/ui/", "/ui/jobs"} {
-		if r := w.a.ask("GET", path, "").want(200, `<a href="/v1/jobs?pretty">`); r.header.Get("Content-Type") != "text/html; charset=utf-8" || !strings.Contains(r.body, "Orrery on a<") {
+		r := w.a.ask("GET", path, "").want(200, `<a href="/v1/jobs?pretty">`)
+		if r.header.Get("Content-Type") != "text/html; charset=utf-8" || !strings.Contains(r.body, "Orrery on a<") {
 			t.Errorf("%s: %v %s", path, r.header, r.body)
 		}
 	}
@@ -246,7 +263,11 @@ func TestTokens(t *testing.T) {
 	with := func(token string) string { return "Authorization: Bearer " + secret + token }
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), with("write"), "Idempotency-Key: k").want(201, "")
 	for token, allowed := range map[string][]int{ // GET, run, put, snapshot
-		"read": {200, 403, 403, 403}, "run": {200, 200, 403, 403}, "write": {200, 200, 201, 403}, "admin": {200, 200, 201, 200}, "other": {401, 401, 401, 401},
+		"read":  {200, 403, 403, 403},
+		"run":   {200, 200, 403, 403},
+		"write": {200, 200, 201, 403},
+		"admin": {200, 200, 201, 200},
+		"other": {401, 401, 401, 401},
 	} {
 		for i, r := range []reply{
 			w.a.ask("GET", "/v1/jobs", "", with(token)), w.a.ask("POST", "/v1/jobs/a/run", "", with(token)),
@@ -257,7 +278,8 @@ func TestTokens(t *testing.T) {
 			}
 		}
 	}
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), with("read")).want(403, `needs the role write in some scope; "reader" has read in *`)
+	w.a.ask("POST", "/v1/jobs", job("a", "true"), with("read")).
+		want(403, `needs the role write in some scope; "reader" has read in *`)
 	if r := w.a.ask("GET", "/v1/jobs", "").want(401, "no token"); r.header.Get("WWW-Authenticate") != "Bearer" {
 		t.Errorf("%v", r.header)
 	}
@@ -275,7 +297,8 @@ func TestTokens(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs", "").want(200, "")
 	eventually(t, "the audit line is logged", func() bool {
 		text := log.String()
-		return strings.Contains(text, "audit.who=writer") && strings.Contains(text, "audit.status=201") && strings.Contains(text, "audit.request_id=k") &&
+		return strings.Contains(text, "audit.who=writer") &&
+			strings.Contains(text, "audit.status=201") && strings.Contains(text, "audit.request_id=k") &&
 			strings.Contains(text, "audit.who=reader audit.from=127.0.0.1")
 	})
 	if strings.Contains(log.String(), secret) {
@@ -296,10 +319,14 @@ func TestTokensAsPasswords(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"read")).want(403, "needs the role write")
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"write")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", "wrong")).want(401, "does not know the token")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"write"), "Origin: https://evil.example").want(403, "another origin")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Authorization: Bearer "+secret+"write", "Origin: https://good.example").want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"write"), "Origin: https://evil.example").
+		want(403, "another origin")
+	w.a.ask(
+		"POST", "/v1/jobs", job("a", "true"), "Authorization: Bearer "+secret+"write", "Origin: https://good.example",
+	).want(201, "")
 	for accept, want := range map[string]int{"text/html,*/*": 2, "application/json": 1} {
-		if r := w.a.ask("GET", "/v1/jobs", "", "Accept: "+accept).want(401, "no token"); len(r.header.Values("WWW-Authenticate")) != want {
+		r := w.a.ask("GET", "/v1/jobs", "", "Accept: "+accept).want(401, "no token")
+		if len(r.header.Values("WWW-Authenticate")) != want {
 			t.Errorf("%s: %q", accept, r.header.Values("WWW-Authenticate"))
 		}
 	}
@@ -324,7 +351,10 @@ func TestVariables(t *testing.T) {
 
 func TestInvalidTokenLines(t *testing.T) {
 	hash := strings.Repeat("ab", 32)
-	for _, line := range []string{"", "a", "a:read", ":read:" + hash, "a:god:" + hash, "a:read:", "a:read:" + hash[2:], "a:read:" + hash + ":x", "a::" + hash, auth.TokenLine("a", "read", "")} {
+	for _, line := range []string{
+		"", "a", "a:read", ":read:" + hash, "a:god:" + hash, "a:read:", "a:read:" + hash[2:],
+		"a:read:" + hash + ":x", "a::" + hash, auth.TokenLine("a", "read", ""),
+	} {
 		if _, err := auth.ParseToken(line); orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%q: %v", line, err)
 		}
@@ -333,13 +363,24 @@ func TestInvalidTokenLines(t *testing.T) {
 
 func TestExposure(t *testing.T) {
 	for addr, loopback := range map[string]bool{
-		"127.0.0.1:8080": true, "localhost:8080": true, "[::1]:8080": true, ":8080": false, "0.0.0.0:8080": false, "[::]:8080": false,
-		"10.0.0.1:8080": false, "example.org:80": false, "": false,
+		"127.0.0.1:8080": true,
+		"localhost:8080": true,
+		"[::1]:8080":     true,
+		":8080":          false,
+		"0.0.0.0:8080":   false,
+		"[::]:8080":      false,
+		"10.0.0.1:8080":  false,
+		"example.org:80": false,
+		"":               false,
 	} {
 		if err := auth.CheckExposure(addr, 0, false, false); (err == nil) != loopback {
 			t.Errorf("%q: %v", addr, err)
 		}
-		for _, err := range []error{auth.CheckExposure(addr, 1, false, false), auth.CheckExposure(addr, 0, true, false), auth.CheckExposure(addr, 0, false, true)} {
+		for _, err := range []error{
+			auth.CheckExposure(addr, 1, false, false),
+			auth.CheckExposure(addr, 0, true, false),
+			auth.CheckExposure(addr, 0, false, true),
+		} {
 			if err != nil {
 				t.Errorf("%q: %v", addr, err)
 			}
@@ -355,15 +396,19 @@ func TestCrossSiteRequestsAreRejected(t *testing.T) {
 	r, _ := http.NewRequest("GET", w.a.outer.URL+"/v1/jobs", nil)
 	r.Host = "rebound.example:8080"
 	w.a.send(r).want(403, `http-hosts: [rebound.example]`)
-	if r := w.a.ask("GET", "/v1/jobs", "", "Origin: https://evil.example"); r.header.Get("Access-Control-Allow-Origin") != "" {
+	if r := w.a.ask(
+		"GET", "/v1/jobs", "", "Origin: https://evil.example",
+	); r.header.Get("Access-Control-Allow-Origin") != "" {
 		t.Errorf("%v", r.header)
 	}
 }
 
 func TestCORS(t *testing.T) {
 	w := newWorld(t, func(o *httpapi.Options) { o.CORSOrigins = []string{"https://ui.example"} })
-	r := w.a.ask("OPTIONS", "/v1/jobs", "", "Origin: https://ui.example", "Access-Control-Request-Method: POST").want(204, "")
-	if r.header.Get("Access-Control-Allow-Origin") != "https://ui.example" || !strings.Contains(r.header.Get("Access-Control-Allow-Methods"), "POST") {
+	r := w.a.ask("OPTIONS", "/v1/jobs", "", "Origin: https://ui.example", "Access-Control-Request-Method: POST").
+		want(204, "")
+	if r.header.Get("Access-Control-Allow-Origin") != "https://ui.example" ||
+		!strings.Contains(r.header.Get("Access-Control-Allow-Methods"), "POST") {
 		t.Errorf("%v", r.header)
 	}
 	w.a.ask("OPTIONS", "/v1/jobs", "", "Origin: https://ui.example").want(405, "") // a simple request has no preflight
@@ -372,7 +417,9 @@ func TestCORS(t *testing.T) {
 	all := newWorld(t, withTokens, func(o *httpapi.Options) { o.CORSOrigins = []string{"*"} })
 	for origin, want := range map[string]string{"": "", "https://any.example": "https://any.example"} {
 		r := all.a.ask("GET", "/v1/jobs", "", with("read"), "Origin: "+origin).want(200, "")
-		if got, exists := r.header["Access-Control-Allow-Origin"]; exists != (want != "") || strings.Join(got, "") != want || !strings.Contains(strings.Join(r.header["Vary"], ","), "Origin") {
+		got, exists := r.header["Access-Control-Allow-Origin"]
+		if exists != (want != "") || strings.Join(got, "") != want ||
+			!strings.Contains(strings.Join(r.header["Vary"], ","), "Origin") {
 			t.Errorf("for a page of %q: %v", origin, r.header)
 		}
 	}
@@ -445,7 +492,10 @@ func TestHeadersAreBounded(t *testing.T) {
 func TestRecordingsAreSavedFromAnyMember(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("GET", "/v1/members/b/recording", "").want(200, `"member":"b"`)
-	for path, want := range map[string]string{"file": "recording of b, masked true", "file?plain": "recording of b, masked false"} {
+	for path, want := range map[string]string{
+		"file":       "recording of b, masked true",
+		"file?plain": "recording of b, masked false",
+	} {
 		for _, m := range []*member{w.a, w.b} {
 			if r := m.ask("GET", "/v1/members/b/recording/"+path, "").want(200, ""); r.body != want {
 				t.Errorf("%s sends %q, want %q", m.name, r.body, want)

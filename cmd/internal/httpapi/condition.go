@@ -95,13 +95,15 @@ func parseETags(name string, values []string) (t entityTags, err error) {
 		}
 		tag := entityTag.FindStringSubmatch(rest)
 		if tag == nil {
-			return t, orrery.Invalidf("%s %s: expected an ETag, such as \"3\", several separated by commas, or *", name, text)
+			return t, orrery.Invalidf("%s %s: expected an ETag, such as \"3\", several separated by commas, or *",
+				name, text)
 		}
 		version, err := strconv.ParseUint(tag[2]+tag[3], 10, 63)
-		if weak := tag[1] != ""; err != nil || weak && name == "If-Match" { // If-Match requires a strong comparison
+		if weak := tag[1] != ""; err != nil || (weak && name == "If-Match") { // If-Match requires a strong comparison
 			version = 0
 		}
-		t.versions, rest = append(t.versions, version), rest[len(tag[0]):]
+		t.versions = append(t.versions, version)
+		rest = rest[len(tag[0]):]
 	}
 	return t, nil
 }

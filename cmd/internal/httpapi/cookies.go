@@ -21,8 +21,8 @@ import (
 const sessionLifetime = 12 * time.Hour
 
 // sessions creates and verifies session cookies. A cookie contains an expiry time and the name of a token, or
-// the hash of one of the state. It is signed, together with the token's hash, with a key derived from the cluster's secret. So nothing is
-// stored, the cookie is valid on all members and revoking the token revokes it.
+// the hash of one of the state. It is signed, together with the token's hash, with a key derived from the cluster's
+// secret. So nothing is stored, the cookie is valid on all members and revoking the token revokes it.
 type sessions struct{ key []byte }
 
 // newSessions derives the signing key. Without a cluster secret, the key is random.
@@ -71,10 +71,18 @@ func (s sessions) cookie(r *http.Request, who caller, mark string) *http.Cookie 
 	if who.ID != 0 || who.Way == store.WayLogin {
 		name = byHash + string(who.token[:])
 	}
-	text := strings.Join([]string{base64.RawURLEncoding.EncodeToString([]byte(name)), strconv.FormatInt(who.until.UnixMilli(), 10), mark}, cookieSeparator)
+	text := strings.Join([]string{
+		base64.RawURLEncoding.EncodeToString([]byte(name)),
+		strconv.FormatInt(who.until.UnixMilli(), 10),
+		mark,
+	}, cookieSeparator)
 	return &http.Cookie{
-		Name: cookieName(r), Value: text + cookieSeparator + s.sign(text, who.token),
-		MaxAge: int(time.Until(who.until).Round(time.Second).Seconds()), HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: mark == overTLS,
+		Name:     cookieName(r),
+		Value:    text + cookieSeparator + s.sign(text, who.token),
+		MaxAge:   int(time.Until(who.until).Round(time.Second).Seconds()),
+		HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+		Secure:   mark == overTLS,
 	}
 }
 
@@ -96,9 +104,11 @@ func (a *Authenticator) findSession(r *http.Request) (who caller, renewed *http.
 	end, _ := strconv.ParseInt(parts[1], 10, 64)
 	text, until := strings.Join(parts[:cookieParts-1], cookieSeparator), time.UnixMilli(end)
 	signedFor := func(token auth.Hash) bool {
-		return hmac.Equal([]byte(parts[cookieParts-1]), []byte(a.sessions.sign(text, token))) && time.Now().Before(until)
+		return hmac.Equal([]byte(parts[cookieParts-1]), []byte(a.sessions.sign(text, token))) &&
+			time.Now().Before(until)
 	}
-	if hash, ok := strings.CutPrefix(string(name), byHash); ok && len(hash) == len(who.token) && signedFor(auth.Hash([]byte(hash))) {
+	hash, ok := strings.CutPrefix(string(name), byHash)
+	if ok && len(hash) == len(who.token) && signedFor(auth.Hash([]byte(hash))) {
 		who, err = a.lookUp(r.Context(), auth.Hash([]byte(hash)), true)
 	}
 	for _, t := range *a.tokens.Load() {
@@ -109,7 +119,11 @@ func (a *Authenticator) findSession(r *http.Request) (who caller, renewed *http.
 	if who.Name == "" {
 		return who, nil, err
 	}
-	if who.until = until; time.Until(until) < sessionLifetime/2 && path.Dir(r.URL.Path) == "/v1" && !until.Equal(who.expires.Truncate(time.Millisecond)) { // same path as at login
+	who.until = until
+	if time.Until(until) < sessionLifetime/2 &&
+		path.Dir(r.URL.Path) == "/v1" &&
+		!until.Equal(who.expires.Truncate(time.Millisecond)) {
+		// Same path as at login.
 		who.until = earliest(time.Now().Add(sessionLifetime), who.expires)
 		renewed = a.sessions.cookie(r, who, parts[2])
 	}

@@ -17,7 +17,9 @@ import (
 // BenchmarkDigests measures the CPU time that one second of a busy cluster costs the member and all its readers,
 // which share a process here.
 func BenchmarkDigests(b *testing.B) {
-	for _, load := range []struct{ events, readers int }{{1_000, 0}, {1_000, 100}, {1_000, 1_000}, {10_000, 100}, {10_000, 1_000}} {
+	for _, load := range []struct{ events, readers int }{
+		{1_000, 0}, {1_000, 100}, {1_000, 1_000}, {10_000, 100}, {10_000, 1_000},
+	} {
 		b.Run(fmt.Sprintf("%d events, %d readers", load.events, load.readers), func(b *testing.B) {
 			member := newBusy()
 			listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -32,10 +32,13 @@ func (b busy) steps(from, to int) {
 			return &orrerypb.Event{Index: id, Kind: kind, Job: fmt.Sprintf("job-%d", id%10), Execution: id}
 		}
 		assigned := e(store.EventAttemptAssigned)
-		assigned.Member, assigned.Attempt = "h1", &orrerypb.AttemptRef{Execution: id, N: 1}
+		assigned.Member = "h1"
+		assigned.Attempt = &orrerypb.AttemptRef{Execution: id, N: 1}
 		closed := e(store.EventExecutionClosed)
 		closed.Outcome = uint32(orrery.OutcomeSucceeded)
-		for _, event := range []*orrerypb.Event{e(store.EventExecutionCreated), e(store.EventExecutionReady), assigned, e(store.EventAttemptEnded), closed} {
+		for _, event := range []*orrerypb.Event{
+			e(store.EventExecutionCreated), e(store.EventExecutionReady), assigned, e(store.EventAttemptEnded), closed,
+		} {
 			b.events <- event
 		}
 	}

@@ -30,7 +30,8 @@ func TestDkronsExamples(t *testing.T) {
 				created := as[api.Job](w.a.ask("POST", "/v1/jobs", string(definition)).want(201, ""))
 				read := w.a.ask("GET", "/v1/jobs/"+created.Name, "").want(200, "")
 				again := as[api.Job](w.a.ask("PUT", "/v1/jobs/"+created.Name, read.body).want(201, ""))
-				if again.Name != created.Name || again.Schedule != created.Schedule || again.Executor != created.Executor || again.ParentJob != created.ParentJob {
+				if again.Name != created.Name || again.Schedule != created.Schedule ||
+					again.Executor != created.Executor || again.ParentJob != created.ParentJob {
 					t.Errorf("written back: %+v\nwas %+v", again, created)
 				}
 			}
@@ -42,9 +43,13 @@ func TestDkronsExamples(t *testing.T) {
 func TestErrorPrefixesMatchDkron(t *testing.T) {
 	w := newWorld(t)
 	for body, want := range map[string]string{
-		job("a", "true", `"schedule":"@at badtime"`):                  `Job validation failed: can't parse job schedule: schedule "@at badtime"`,
-		job("a", "true", `"parent_job":"a"`):                          "Job validation failed: the job can not have itself as parent: ",
-		job("a b", "true"):                                            "Job validation failed: job name",
+		job(
+			"a", "true", `"schedule":"@at badtime"`,
+		): `Job validation failed: can't parse job schedule: schedule "@at badtime"`,
+		job(
+			"a", "true", `"parent_job":"a"`,
+		): "Job validation failed: the job can not have itself as parent: ",
+		job("a b", "true"): "Job validation failed: job name",
 		job("a", "true", `"schedule":""`, `"parent_job":"not-there"`): "specified parent job not found",
 		"{": "Unable to parse payload: ",
 	} {
@@ -64,28 +69,33 @@ func TestAJobIsCopied(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("backup", "true")).want(201, "")
 	copied := strings.Replace(w.a.ask("GET", "/v1/jobs/backup", "").body, `"name":"backup"`, `"name":"backup-2"`, 1)
 	r := w.a.ask("PUT", "/v1/jobs/backup", copied).want(201, `"id":"backup-2","name":"backup-2"`)
-	if r.header.Get("Location") != "/v1/jobs/backup-2" || !strings.Contains(r.header.Get("Warning"), "created as a copy") {
+	if r.header.Get("Location") != "/v1/jobs/backup-2" ||
+		!strings.Contains(r.header.Get("Warning"), "created as a copy") {
 		t.Errorf("%v", r.header)
 	}
 	w.a.ask("GET", "/v1/jobs/backup", "").want(200, `"version":1`)
-	w.a.ask("PUT", "/v1/jobs/named-by-the-path", strings.Replace(copied, `"backup-2"`, `""`, 2)).want(201, `"name":"named-by-the-path"`)
+	w.a.ask("PUT", "/v1/jobs/named-by-the-path", strings.Replace(copied, `"backup-2"`, `""`, 2)).
+		want(201, `"name":"named-by-the-path"`)
 }
 
 // A new job keeps its counters, as in Dkron. A copy of an existing job starts at zero.
 func TestANewJobKeepsItsCounters(t *testing.T) {
 	w := newWorld(t)
 	const counters = `"success_count":41,"error_count":2,"last_success":"2026-01-01T00:00:00Z"`
-	w.a.ask("POST", "/v1/jobs", job("moved", "true", counters)).want(201, `"success_count":41,"error_count":2,"last_success":"2026-01-01T00:00:00Z"`)
+	w.a.ask("POST", "/v1/jobs", job("moved", "true", counters)).
+		want(201, `"success_count":41,"error_count":2,"last_success":"2026-01-01T00:00:00Z"`)
 	w.a.ask("POST", "/v1/jobs:apply", `{"jobs":[`+job("listed", "true", counters)+`]}`).want(200, "")
 	w.a.ask("GET", "/v1/jobs/listed", "").want(200, `"success_count":41`)
-	w.a.ask("POST", "/v1/jobs", strings.ReplaceAll(w.a.ask("GET", "/v1/jobs/moved", "").body, `"moved"`, `"copy"`)).want(201, `"success_count":0`)
+	w.a.ask("POST", "/v1/jobs", strings.ReplaceAll(w.a.ask("GET", "/v1/jobs/moved", "").body, `"moved"`, `"copy"`)).
+		want(201, `"success_count":0`)
 }
 
 // With runoncreate, a disabled job is written but not run, as in Dkron.
 func TestADisabledJobIsWrittenThoughItDoesNotRun(t *testing.T) {
 	w := newWorld(t)
 	for range 2 {
-		r := w.a.ask("POST", "/v1/jobs?runoncreate", job("off", "true", `"disabled":true,"compat":"dkron"`)).want(201, `"name":"off"`)
+		r := w.a.ask("POST", "/v1/jobs?runoncreate", job("off", "true", `"disabled":true,"compat":"dkron"`)).
+			want(201, `"name":"off"`)
 		if text := r.header.Get("Warning"); !strings.Contains(text, "is disabled; with compat: dkron") {
 			t.Errorf("warned %q", text)
 		}

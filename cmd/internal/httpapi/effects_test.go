@@ -19,8 +19,8 @@ import (
 )
 
 // The matrix of effects: whatever the shop does, through any route, all that belongs to others stays as it is. The shop
-// may read billing, so it knows all names and ids there. Its operations are those of [cells], with their names drawn from
-// all rooms, and above all from its own jobs that others have a stake in.
+// may read billing, so it knows all names and ids there. Its operations are those of [cells], with their names drawn
+// from all rooms, and above all from its own jobs that others have a stake in.
 
 // The shop's job "shared" has a dependent in billing, and its job "moved" was billing's.
 const stakes = `
@@ -47,7 +47,10 @@ func newEffects(t *testing.T, seed uint64, knobs ...string) *effects {
 	for _, knob := range knobs {
 		state.Mutate(knob)
 	}
-	e := &effects{teams: furnish(newWorldOn(t, state, store.Version, withTokens, withVault, fakeWorkers)), rand: rand.New(rand.NewPCG(seed, 0))}
+	e := &effects{
+		teams: furnish(newWorldOn(t, state, store.Version, withTokens, withVault, fakeWorkers)),
+		rand:  rand.New(rand.NewPCG(seed, 0)),
+	}
 	e.key = e.login("carl", time.Hour, "shop-admins")
 	e.tokens = []string{e.token("spare", "billing", "read").ID, e.token("spare", "*", "read").ID}
 	e.apply(stakes)
@@ -56,7 +59,8 @@ func newEffects(t *testing.T, seed uint64, knobs ...string) *effects {
 	e.await("/v1/jobs/moved/bookings/old", `"state":"failed"`)
 	e.a.ask("POST", "/v1/jobs/moved/skip", "", boss).want(200, "")
 	e.apply(`{name: moved, scope: shop, schedule: "0 3 1 1 *", command: fail}`)
-	e.a.ask("POST", "/v1/backfills", `{"jobs":["shared"],"from":"2020-01-01","to":"2021-01-01"}`, bearer(e.key)).want(200, "")
+	e.a.ask("POST", "/v1/backfills", `{"jobs":["shared"],"from":"2020-01-01","to":"2021-01-01"}`, bearer(e.key)).
+		want(200, "")
 	e.await("/v1/jobs/zebra-after/backfill", `"waiting":1,"running":1`)
 	for _, x := range e.allExecutions() {
 		e.executions = append(e.executions, x.ID)
@@ -91,7 +95,9 @@ var variations = []request{
 func changingRequests() []request {
 	all := slices.Clone(variations)
 	for _, op := range httpapi.Operations() {
-		if c := cells[op.ID]; op.Method != http.MethodGet && !op.Public && op.ID != "logOut" && !strings.HasSuffix(op.Path, "/dependents") {
+		c := cells[op.ID]
+		if op.Method != http.MethodGet && !op.Public && op.ID != "logOut" &&
+			!strings.HasSuffix(op.Path, "/dependents") {
 			all = append(all, request{op.Method, cmp.Or(c.path, strings.Replace(op.Path, "{job}", "$job", 1)), c.body})
 		}
 	}
@@ -100,22 +106,25 @@ func changingRequests() []request {
 
 // draw fills in a request. The room of its names need not be that of its scope.
 func (e *effects) draw(r request, job string) request {
-	names, scope, id := oneOf(e.rand, shop, billing, billing, nowhere), oneOf(e.rand, shop, shop, billing, nowhere), oneOf(e.rand, e.executions...)
+	names := oneOf(e.rand, shop, billing, billing, nowhere)
+	scope := oneOf(e.rand, shop, shop, billing, nowhere)
+	id := oneOf(e.rand, e.executions...)
 	if strings.Contains(r.path, "/tokens/") {
 		id = oneOf(e.rand, e.tokens...)
 	}
 	job = cmp.Or(job, names.prefix+oneOf(e.rand, "-job", "-held", "-fails", "-hangs", "-waits"))
 	kept := oneOf(e.rand, "-spare", "-pause", "-days", "-key", "-booking")
 	fill := strings.NewReplacer(
-		"jobs/%-spare", "jobs/"+job, "jobs/%-job", "jobs/"+job, "jobs/%-fails", "jobs/"+job, "jobs/%-waits", "jobs/"+job,
+		"jobs/%-spare", "jobs/"+job, "jobs/%-job", "jobs/"+job,
+		"jobs/%-fails", "jobs/"+job, "jobs/%-waits", "jobs/"+job,
 		`"%-spare"`, `"`+job+`"`, `"%-waits"`, `"`+job+`"`, "$job", job,
 		"%-spare", names.prefix+kept, "%", names.prefix, "$scope", scope.scope, "$where", names.where(), "$id", id,
 	)
 	return request{r.method, fill.Replace(r.path), fill.Replace(r.body)}
 }
 
-// holdings returns all that does not belong to the shop, by a name. Of executions it has how they ended, or that they are
-// open: they may start at any time.
+// holdings returns all that does not belong to the shop, by a name. Of executions it has how they ended, or that they
+// are open: they may start at any time.
 func (e *effects) holdings() map[string]string {
 	all := map[string]string{}
 	read := func(path string, fields ...string) {
@@ -126,7 +135,9 @@ func (e *effects) holdings() map[string]string {
 		}
 		for _, item := range items {
 			definition, _ := item["definition"].(map[string]any)
-			if item["scope"] == "shop" || definition["scope"] == "shop" || strings.HasPrefix(path, "/v1/tokens") && item["scope"] == nil { // a login
+			if item["scope"] == "shop" || definition["scope"] == "shop" ||
+				(strings.HasPrefix(path, "/v1/tokens") && item["scope"] == nil) {
+				// A login.
 				continue
 			}
 			var values []any
@@ -146,7 +157,8 @@ func (e *effects) holdings() map[string]string {
 	for _, r := range []room{billing, nowhere} {
 		read(r.fill("/v1/jobs/%-job/bookings"), "key", "at", "state")
 	}
-	all["settings"] = e.try(e.a, secret+"admin", "GET", "/v1/config", "").Body.String() + e.try(e.a, secret+"admin", "GET", "/v1/pause", "").Body.String()
+	all["settings"] = e.try(e.a, secret+"admin", "GET", "/v1/config", "").Body.String() +
+		e.try(e.a, secret+"admin", "GET", "/v1/pause", "").Body.String()
 
 	for _, x := range e.allExecutions() {
 		if x.State == "queued" || x.State == "running" {
@@ -160,21 +172,23 @@ func (e *effects) holdings() map[string]string {
 }
 
 func (e *effects) allExecutions() (all []api.Execution) {
-	if err := json.Unmarshal(e.try(e.a, secret+"admin", "GET", "/v1/executions?_end=1000", "").Body.Bytes(), &all); err != nil {
+	err := json.Unmarshal(e.try(e.a, secret+"admin", "GET", "/v1/executions?_end=1000", "").Body.Bytes(), &all)
+	if err != nil {
 		e.t.Fatal(err)
 	}
 	return all
 }
 
-// follows reports whether a holding is a run of a job that has asked to run after one of the shop's. Those come and go by
-// themselves, unless they hang.
+// follows reports whether a holding is a run of a job that has asked to run after one of the shop's. Those come and go
+// by themselves, unless they hang.
 func follows(name string) (does, hangs bool) {
 	hangs = strings.HasPrefix(name, "execution of zebra-after ")
-	return hangs || strings.HasPrefix(name, "execution of zebra-child ") || strings.HasPrefix(name, "execution of zebra-grandchild "), hangs
+	return hangs || strings.HasPrefix(name, "execution of zebra-child ") ||
+		strings.HasPrefix(name, "execution of zebra-grandchild "), hangs
 }
 
-// firstEffect makes each changing request in a random order: for each of the jobs with stakes, and for any. It returns the
-// first that changes the holdings of others, or "".
+// firstEffect makes each changing request in a random order: for each of the jobs with stakes, and for any. It returns
+// the first that changes the holdings of others, or "".
 func (e *effects) firstEffect() string {
 	var requests []request
 	for _, r := range changingRequests() {
@@ -189,7 +203,8 @@ func (e *effects) firstEffect() string {
 		}
 		return 0
 	}
-	slices.SortStableFunc(requests, func(a, b request) int { return deletesMoved(a) - deletesMoved(b) }) // the others need it
+	// The others need it.
+	slices.SortStableFunc(requests, func(a, b request) int { return deletesMoved(a) - deletesMoved(b) })
 	before := e.holdings()
 	for _, r := range requests {
 		answer := e.try(oneOf(e.rand, e.a, e.b), e.key, r.method, r.path, r.body)
@@ -197,11 +212,14 @@ func (e *effects) firstEffect() string {
 		for _, name := range slices.Concat(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after))) {
 			does, hangs := follows(name)
 			if was, is := before[name], after[name]; was != is && !(does && (was == "" || !hangs)) {
-				return fmt.Sprintf("%s %s %s (%d) has changed %s from %q to %q", r.method, r.path, r.body, answer.Code, name, was, is)
+				return fmt.Sprintf("%s %s %s (%d) has changed %s from %q to %q",
+					r.method, r.path, r.body, answer.Code, name, was, is)
 			}
 		}
-		if path, to, renames := strings.Cut(r.path, "/rename?to="); renames && answer.Code == http.StatusOK { // the others need its name
-			e.a.ask("POST", "/v1/jobs/"+to+"/rename?to="+strings.TrimPrefix(path, "/v1/jobs/"), "", bearer(e.key)).want(200, "")
+		if path, to, renames := strings.Cut(r.path, "/rename?to="); renames && answer.Code == http.StatusOK {
+			// The others need its name.
+			e.a.ask("POST", "/v1/jobs/"+to+"/rename?to="+strings.TrimPrefix(path, "/v1/jobs/"), "", bearer(e.key)).
+				want(200, "")
 		}
 		before = after
 	}
@@ -222,7 +240,10 @@ func TestMatrixOfEffects(t *testing.T) {
 }
 
 func TestMatrixOfEffectsNoticesPlantedBugs(t *testing.T) {
-	for knob, want := range map[string]string{"cancel-reaches-all": "execution of zebra-after", "clear-reaches-all": "execution of moved"} {
+	for knob, want := range map[string]string{
+		"cancel-reaches-all": "execution of zebra-after",
+		"clear-reaches-all":  "execution of moved",
+	} {
 		if effect := newEffects(t, 1, knob).firstEffect(); !strings.Contains(effect, want) {
 			t.Errorf("%s: the first effect is %q, want one on an %s", knob, effect, want)
 		}

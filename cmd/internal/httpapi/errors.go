@@ -33,8 +33,12 @@ func statusError(status int, format string, args ...any) error {
 }
 
 var statuses = map[orrery.Code]int{
-	orrery.Invalid: http.StatusBadRequest, orrery.NotFound: http.StatusNotFound, orrery.Forbidden: http.StatusForbidden, orrery.Conflict: http.StatusConflict,
-	orrery.Unavailable: http.StatusServiceUnavailable, orrery.Unknown: http.StatusGatewayTimeout,
+	orrery.Invalid:     http.StatusBadRequest,
+	orrery.NotFound:    http.StatusNotFound,
+	orrery.Forbidden:   http.StatusForbidden,
+	orrery.Conflict:    http.StatusConflict,
+	orrery.Unavailable: http.StatusServiceUnavailable,
+	orrery.Unknown:     http.StatusGatewayTimeout,
 }
 
 // statusOf returns the status for a code.

@@ -67,7 +67,8 @@ func beginEvents(c *call, s *eventStream, q eventParams, missed bool) error {
 	if err != nil {
 		return err
 	}
-	missed = missed || seen > settings.Index // the id is from another cluster, or from before an older snapshot was restored
+	// The id is from another cluster, or from before an older snapshot was restored.
+	missed = missed || seen > settings.Index
 	_ = s.begin()
 	_ = s.send("begin", "", api.BeginEvent{Member: c.api.self, Index: settings.Index, Missed: missed})
 	return nil
@@ -97,13 +98,16 @@ func streamEvents(c *call, q eventParams) error {
 		select {
 		case e, more := <-events:
 			if !more {
-				_ = s.send("lost", "", api.LostEvent{Reason: "the client read too slowly, or the state was replaced: reconnect and reload lists"})
+				_ = s.send("lost", "", api.LostEvent{
+					Reason: "the client read too slowly, or the state was replaced: reconnect and reload lists",
+				})
 				return nil
 			}
 			if changesRights(e) && !c.api.Auth.keepsRights(c.r.Context(), c.who) {
 				return nil
 			}
-			if store.ShowsEvent(rights, e) && (q.Job == "" || e.GetJob() == q.Job) && (len(q.Kinds) == 0 || slices.Contains(q.Kinds, e.GetKind())) {
+			if store.ShowsEvent(rights, e) && (q.Job == "" || e.GetJob() == q.Job) &&
+				(len(q.Kinds) == 0 || slices.Contains(q.Kinds, e.GetKind())) {
 				if s.send("event", eventID(e), api.FromEvent(e)) != nil {
 					return nil
 				}
@@ -116,7 +120,9 @@ func streamEvents(c *call, q eventParams) error {
 
 // changesRights reports whether an event may end streams.
 func changesRights(e *orrerypb.Event) bool {
-	return e.GetKind() == store.EventScopePut || e.GetKind() == store.EventScopeDeleted || e.GetKind() == store.EventTokensRevoked
+	return e.GetKind() == store.EventScopePut ||
+		e.GetKind() == store.EventScopeDeleted ||
+		e.GetKind() == store.EventTokensRevoked
 }
 
 // streamDigests sends changes, at most once a second.
@@ -141,8 +147,17 @@ func streamDigests(c *call, q eventParams) error {
 	defer s.startHeartbeats()()
 	for {
 		text, mayHaveLostRights, err := digests.Next(c.r.Context())
-		if err != nil || mayHaveLostRights && !c.api.Auth.keepsRights(c.r.Context(), c.who) || text != "" && s.write(text) != nil {
+		if err != nil {
 			return nil
+		}
+		if mayHaveLostRights && !c.api.Auth.keepsRights(c.r.Context(), c.who) {
+			return nil
+		}
+		if text == "" {
+			continue
+		}
+		if err := s.write(text); err != nil {
+			return nil // the client is gone
 		}
 	}
 }

@@ -50,7 +50,12 @@ func (q quiet) RoundTripper(string) http.RoundTripper {
 			io.WriteString(writer, "data: at last\n\n")
 			writer.Close()
 		}()
-		return &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {sse}}, Body: reader, Request: r}, nil
+		return &http.Response{
+			StatusCode: 200,
+			Header:     http.Header{"Content-Type": {sse}},
+			Body:       reader,
+			Request:    r,
+		}, nil
 	})
 }
 
@@ -63,7 +68,10 @@ func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f
 // A stream survives ten silent minutes, over each HTTP version, whether or not it is forwarded.
 func TestStreamsSurviveSilence(t *testing.T) {
 	for name, test := range map[string]struct{ agent, http2 bool }{
-		"HTTP/1": {}, "HTTP/2": {http2: true}, "HTTP/1, passed on": {agent: true}, "HTTP/2, passed on": {agent: true, http2: true},
+		"HTTP/1":            {},
+		"HTTP/2":            {http2: true},
+		"HTTP/1, passed on": {agent: true},
+		"HTTP/2, passed on": {agent: true, http2: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -72,7 +80,10 @@ func TestStreamsSurviveSilence(t *testing.T) {
 				var speaks http.Protocols
 				speaks.SetHTTP1(!test.http2)
 				speaks.SetUnencryptedHTTP2(test.http2)
-				transport := &http.Transport{Protocols: &speaks, DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
+				transport := &http.Transport{
+					Protocols:   &speaks,
+					DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil },
+				}
 				defer transport.CloseIdleConnections()
 				response, err := (&http.Client{Transport: transport}).Get("http://localhost/v1/events")
 				if err != nil {
@@ -125,7 +136,11 @@ func (s stored) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, err
 		state = uint32(orrery.StateRunning)
 	}
 	slot := &orrerypb.SlotRecord{Member: s.attempt.Member, N: 1, Attempts: []*orrerypb.AttemptRecord{s.attempt}}
-	return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Id: 7, JobName: "job", State: state, Slots: []*orrerypb.SlotRecord{slot}}}}, nil
+	return &orrerypb.Response{
+		Executions: []*orrerypb.ExecutionRecord{
+			{Id: 7, JobName: "job", State: state, Slots: []*orrerypb.SlotRecord{slot}},
+		},
+	}, nil
 }
 
 // hesitant is a backend whose peer has the output, and sends an event in two halves.
@@ -152,7 +167,8 @@ func TestRelayedEventsStayWhole(t *testing.T) {
 		r.Host = "localhost"
 		w := httptest.NewRecorder()
 		a.ServeHTTP(w, r)
-		if !strings.Contains(w.Body.String(), "event: output\ndata: hello\n\n") || !strings.Contains(w.Body.String(), ":\n\n") {
+		if !strings.Contains(w.Body.String(), "event: output\ndata: hello\n\n") ||
+			!strings.Contains(w.Body.String(), ":\n\n") {
 			t.Errorf("%q", w.Body)
 		}
 	})
@@ -161,7 +177,13 @@ func TestRelayedEventsStayWhole(t *testing.T) {
 // Deleted output is reported as deleted, not shown as empty.
 func TestDeletedOutput(t *testing.T) {
 	ended := func(member string, result *orrerypb.Result) *orrerypb.AttemptRecord {
-		return &orrerypb.AttemptRecord{N: 1, Member: member, EndedNs: 1, Outcome: uint32(orrery.OutcomeFailed), Result: result}
+		return &orrerypb.AttemptRecord{
+			N:       1,
+			Member:  member,
+			EndedNs: 1,
+			Outcome: uint32(orrery.OutcomeFailed),
+			Result:  result,
+		}
 	}
 	tail := &orrerypb.Result{Output: []byte("the tail"), Truncated: true}
 	const noMember = "the output was on gone, which is no longer a member"
@@ -172,13 +194,30 @@ func TestDeletedOutput(t *testing.T) {
 		followed      int
 		event         string
 	}{
-		"the state has the whole output":          {ended("gone", &orrerypb.Result{Output: []byte("all")}), 200, "all", "", 200, `"data":"all"`},
-		"and its tail":                            {ended("gone", tail), 200, "the tail", noMember, 200, `"missing":"` + noMember},
-		"and nothing":                             {ended("gone", nil), 404, noMember, "", 200, `"missing":"` + noMember},
-		"its member is unreachable":               {ended("away", nil), 503, "forwarding to away failed", "", 200, "cannot be reached"},
-		"its member is unreachable while it runs": {&orrerypb.AttemptRecord{N: 1, Member: "away"}, 503, "forwarding to away failed", "", 503, "cannot be reached"},
-		"who had it cleaned up":                   {ended("a", tail), 200, "the tail", "no longer kept", 200, "no longer kept"},
-		"and the state has nothing":               {ended("a", nil), 404, "no longer kept", "", 200, "no longer kept"},
+		"the state has the whole output": {
+			ended("gone", &orrerypb.Result{Output: []byte("all")}), 200, "all", "", 200, `"data":"all"`,
+		},
+		"and its tail": {
+			ended("gone", tail), 200, "the tail", noMember, 200, `"missing":"` + noMember,
+		},
+		"and nothing": {
+			ended("gone", nil), 404, noMember, "", 200, `"missing":"` + noMember,
+		},
+		"its member is unreachable": {
+			ended("away", nil), 503, "forwarding to away failed", "", 200, "cannot be reached",
+		},
+		"its member is unreachable while it runs": {
+			&orrerypb.AttemptRecord{N: 1, Member: "away"},
+			503,
+			"forwarding to away failed",
+			"",
+			503,
+			"cannot be reached",
+		},
+		"who had it cleaned up": {
+			ended("a", tail), 200, "the tail", "no longer kept", 200, "no longer kept",
+		},
+		"and the state has nothing": {ended("a", nil), 404, "no longer kept", "", 200, "no longer kept"},
 	} {
 		a := New(stored{attempt: test.attempt, spool: t.TempDir()}, Options{})
 		ask := func(query string) *httptest.ResponseRecorder {
@@ -189,7 +228,10 @@ func TestDeletedOutput(t *testing.T) {
 			return w
 		}
 		w := ask("")
-		if w.Code != test.status || !strings.Contains(w.Body.String(), test.body) || !strings.Contains(w.Header().Get("Warning"), test.warning) || test.warning == "" && w.Header().Get("Warning") != "" {
+		if w.Code != test.status ||
+			!strings.Contains(w.Body.String(), test.body) ||
+			!strings.Contains(w.Header().Get("Warning"), test.warning) ||
+			(test.warning == "" && w.Header().Get("Warning") != "") {
 			t.Errorf("%s: %d %s %q", name, w.Code, w.Body, w.Header().Get("Warning"))
 		}
 		if w := ask("?follow"); w.Code != test.followed || !strings.Contains(w.Body.String(), test.event) {
@@ -211,7 +253,11 @@ func (waiting) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, 
 	now := time.Now().UnixNano()
 	switch {
 	case r.GetGetJob().GetName() == "render":
-		return &orrerypb.Response{Jobs: []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Tags: map[string]string{"gpu": "yes"}}}}}}, nil
+		return &orrerypb.Response{
+			Jobs: []*orrerypb.JobView{
+				{Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Tags: map[string]string{"gpu": "yes"}}}},
+			},
+		}, nil
 	case r.GetGetJob() != nil:
 		return &orrerypb.Response{Jobs: []*orrerypb.JobView{{}}}, nil
 	case r.GetGetExecution() != nil:
@@ -219,8 +265,20 @@ func (waiting) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, 
 		return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Id: id, Ready: id == 9}}}, nil
 	case r.GetAttention() != nil:
 		return &orrerypb.Response{Concerns: []*orrerypb.Concern{
-			{Job: "long", Kind: "waiting", Execution: 7, SinceNs: now - int64(3*time.Hour+time.Second), AtNs: r.GetAttention().GetNowNs()},
-			{Job: "render", Kind: "waiting", Execution: 9, SinceNs: now - int64(2*time.Hour+time.Second), AtNs: r.GetAttention().GetNowNs()},
+			{
+				Job:       "long",
+				Kind:      "waiting",
+				Execution: 7,
+				SinceNs:   now - int64(3*time.Hour+time.Second),
+				AtNs:      r.GetAttention().GetNowNs(),
+			},
+			{
+				Job:       "render",
+				Kind:      "waiting",
+				Execution: 9,
+				SinceNs:   now - int64(2*time.Hour+time.Second),
+				AtNs:      r.GetAttention().GetNowNs(),
+			},
 		}}, nil
 	case r.GetListExecutions() != nil:
 		return &orrerypb.Response{Total: 2}, nil
@@ -308,7 +366,8 @@ func TestNoSnapshotBeforeCatchUp(t *testing.T) {
 	}
 	w = httptest.NewRecorder()
 	New(knowing{}, Options{}).ServeHTTP(w, r)
-	if w.Code != 200 || w.Body.String() != "the state" || !strings.Contains(w.Header().Get("Warning"), "a knows no leader: this answer may be outdated") {
+	if w.Code != 200 || w.Body.String() != "the state" ||
+		!strings.Contains(w.Header().Get("Warning"), "a knows no leader: this answer may be outdated") {
 		t.Errorf("from a server that had caught up: %d %s, warning %q", w.Code, w.Body, w.Header().Get("Warning"))
 	}
 }
@@ -326,7 +385,11 @@ func (l listened) Events(uint64, uint32) (<-chan *orrerypb.Event, bool, func()) 
 
 // A closed or rejected stream leaks no subscriber, no active call and no goroutine, which the bubble would wait for.
 func TestClosedStreamsLeakNothing(t *testing.T) {
-	for name, path := range map[string]string{"all events": "/v1/events", "of a job": "/v1/events?job=x", "digests": "/v1/events?digest"} {
+	for name, path := range map[string]string{
+		"all events": "/v1/events",
+		"of a job":   "/v1/events?job=x",
+		"digests":    "/v1/events?digest",
+	} {
 		for _, last := range []string{"", "no id"} {
 			t.Run(name+last, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {

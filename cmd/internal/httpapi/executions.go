@@ -128,14 +128,25 @@ func listJobExecutions(c *call, q executionListParams) error {
 // jobs, in lists filtered by state, and in lists for Orrery's own clients.
 func listExecutions(c *call, job string, q executionListParams) error {
 	neverRan := c.r.PathValue("job") == "" || q.State != "" || c.acceptsProblems()
-	filter := runs.Filter{Job: job, From: q.From.Time, To: q.To.Time, Skipped: valueOr(q.Skipped, neverRan), Waiting: valueOr(q.Waiting, neverRan)}
+	filter := runs.Filter{
+		Job:     job,
+		From:    q.From.Time,
+		To:      q.To.Time,
+		Skipped: valueOr(q.Skipped, neverRan),
+		Waiting: valueOr(q.Waiting, neverRan),
+	}
 	if q.Limit != nil {
 		return searchExecutions(c, filter, q)
 	}
-	if i := slices.Index([]bool{q.Search != "", q.Date != "", q.Key != "", q.By != "", len(q.Params) > 0, q.Items, q.Item != ""}, true); i >= 0 {
-		return orrery.Invalidf("%s: expected limit too, such as limit=20", []string{"search", "date", "key", "by", "param", "items", "item"}[i])
+	i := slices.Index([]bool{
+		q.Search != "", q.Date != "", q.Key != "", q.By != "", len(q.Params) > 0, q.Items, q.Item != "",
+	}, true)
+	if i >= 0 {
+		return orrery.Invalidf("%s: expected limit too, such as limit=20",
+			[]string{"search", "date", "key", "by", "param", "items", "item"}[i])
 	}
-	client, page := c.client(), runs.Page{Filter: filter, Range: q.page(), State: q.State, Sort: q.Sort, Ascending: !q.descending("DESC")}
+	client := c.client()
+	page := runs.Page{Filter: filter, Range: q.page(), State: q.State, Sort: q.Sort, Ascending: !q.descending("DESC")}
 	all, total, err := runs.List(client, page)
 	if err != nil {
 		return err
@@ -156,13 +167,27 @@ func (c *call) setCompleteSince(since time.Time) {
 // searchExecutions lists the latest matching executions. headerMore has the start of the next page.
 func searchExecutions(c *call, filter runs.Filter, q executionListParams) error {
 	if i := slices.Index([]bool{q.Start != nil, q.End != nil, q.Sort != "", q.Order != ""}, true); i >= 0 {
-		return orrery.Invalidf("%s and limit: expected only one of them; with limit the newest come first", []string{"_start", "_end", "_sort", "_order"}[i])
+		return orrery.Invalidf("%s and limit: expected only one of them; with limit the newest come first",
+			[]string{"_start", "_end", "_sort", "_order"}[i])
 	}
 	var states commaList
 	_ = states.UnmarshalText([]byte(q.State)) // never fails
 	list, err := runs.Search(c.client(), runs.Query{
-		Filter: filter, Limit: *q.Limit, Before: uint64(q.Before), Member: q.Member, Text: q.Search, States: states, Causes: q.Causes, Reasons: q.Reasons,
-		Date: q.Date, Key: q.Key, By: q.By, Params: q.Params, Items: q.Items, Item: q.Item, NoArchive: !valueOr(q.Archive, true),
+		Filter:    filter,
+		Limit:     *q.Limit,
+		Before:    uint64(q.Before),
+		Member:    q.Member,
+		Text:      q.Search,
+		States:    states,
+		Causes:    q.Causes,
+		Reasons:   q.Reasons,
+		Date:      q.Date,
+		Key:       q.Key,
+		By:        q.By,
+		Params:    q.Params,
+		Items:     q.Items,
+		Item:      q.Item,
+		NoArchive: !valueOr(q.Archive, true),
 	})
 	if list.More != 0 {
 		c.w.Header().Set(headerMore, strconv.FormatUint(list.More, 10))
@@ -210,7 +235,8 @@ func getExecution(c *call, q executionParams) error {
 	return c.json(http.StatusOK, x)
 }
 
-// getParts returns all parts of an execution, or a single one, without naming the job in the path. Outputs are as in lists.
+// getParts returns all parts of an execution, or a single one, without naming the job in the path. Outputs are
+// as in lists.
 func getParts(c *call, q executionParams) error {
 	parts, err := runs.Parts(c.client(), c.r.PathValue("id"))
 	c.api.outputs.FillList(parts, q.OutputLimit)

@@ -36,11 +36,15 @@ func TestExecutionsOfAJob(t *testing.T) {
 		t.Fatalf("%d executions, total %s", len(all), r.header.Get("X-Total-Count"))
 	}
 	x := all[0]
-	if all[2].Group > x.Group || x.JobName != "a" || x.NodeName != "a" || x.Output != "brief" || !x.Success || x.Attempt != 1 || x.State != "succeeded" ||
+	if all[2].Group > x.Group || x.JobName != "a" || x.NodeName != "a" ||
+		x.Output != "brief" || !x.Success || x.Attempt != 1 || x.State != "succeeded" ||
 		x.Cause != "manual" || x.StartedAt.IsZero() || x.FinishedAt.Before(x.StartedAt) || x.Fence == 0 {
 		t.Errorf("newest first: %+v", all)
 	}
-	if up := as[[]api.Execution](w.a.ask("GET", "/v1/jobs/a/executions?_sort=started_at&_order=ASC&output_size_limit=2", "")); up[0].ID != all[2].ID || up[0].Output != "ef" || !up[0].OutputTruncated {
+	up := as[[]api.Execution](w.a.ask(
+		"GET", "/v1/jobs/a/executions?_sort=started_at&_order=ASC&output_size_limit=2", "",
+	))
+	if up[0].ID != all[2].ID || up[0].Output != "ef" || !up[0].OutputTruncated {
 		t.Errorf("%+v", up)
 	}
 	one := w.a.ask("GET", "/v1/jobs/a/executions/"+x.ID, "").want(200, `"output":"brief"`)
@@ -48,9 +52,16 @@ func TestExecutionsOfAJob(t *testing.T) {
 		t.Errorf("%s", one.body)
 	}
 	for path, status := range map[string]int{
-		"/v1/jobs/b/executions/" + x.ID: 404, "/v1/jobs/a/executions/999": 404, "/v1/jobs/a/executions/" + x.ID + ".1": 404,
-		"/v1/jobs/a/executions/x": 404, "/v1/jobs/a/executions/1700000000000000000-node1": 404, "/v1/jobs/nobody/executions": 404, "/v1/jobs/a/executions?_sort=color": 400,
-		"/v1/jobs/a/executions?state=odd": 400, "/v1/jobs/a/executions?output_size_limit=x": 400, "/v1/jobs/a/executions?from=x": 400,
+		"/v1/jobs/b/executions/" + x.ID:                   404,
+		"/v1/jobs/a/executions/999":                       404,
+		"/v1/jobs/a/executions/" + x.ID + ".1":            404,
+		"/v1/jobs/a/executions/x":                         404,
+		"/v1/jobs/a/executions/1700000000000000000-node1": 404,
+		"/v1/jobs/nobody/executions":                      404,
+		"/v1/jobs/a/executions?_sort=color":               400,
+		"/v1/jobs/a/executions?state=odd":                 400,
+		"/v1/jobs/a/executions?output_size_limit=x":       400,
+		"/v1/jobs/a/executions?from=x":                    400,
 	} {
 		w.a.ask("GET", path, "").want(status, "")
 	}
@@ -58,7 +69,17 @@ func TestExecutionsOfAJob(t *testing.T) {
 	eventually(t, "b is busy", func() bool {
 		return strings.Contains(w.a.ask("GET", "/v1/busy", "").want(200, "").body, `"job_name":"b"`)
 	})
-	for query, n := range map[string]int{"": 4, "?job=a": 3, "?state=running": 1, "?state=succeeded": 3, "?state=queued": 0, "?state=failed": 0, "?_start=1&_end=3": 2, "?from=2100-01-01T00:00": 0, "?to=2100-01-01T00:00": 4} {
+	for query, n := range map[string]int{
+		"":                       4,
+		"?job=a":                 3,
+		"?state=running":         1,
+		"?state=succeeded":       3,
+		"?state=queued":          0,
+		"?state=failed":          0,
+		"?_start=1&_end=3":       2,
+		"?from=2100-01-01T00:00": 0,
+		"?to=2100-01-01T00:00":   4,
+	} {
 		if got := as[[]api.Execution](w.a.ask("GET", "/v1/executions"+query, "")); len(got) != n {
 			t.Errorf("%s: %d executions, want %d", query, len(got), n)
 		}
@@ -114,7 +135,8 @@ func TestDkronClientsSeeOnlyStartedExecutions(t *testing.T) {
 		if got := strings.Join(states, " "); got != test.want {
 			t.Errorf("%s %s: %s, want %s", test.path, test.accept, got, test.want)
 		}
-		if total := r.header.Get("X-Total-Count"); total != strconv.Itoa(len(states)) && !strings.Contains(test.path, "_start=1") {
+		total := r.header.Get("X-Total-Count")
+		if total != strconv.Itoa(len(states)) && !strings.Contains(test.path, "_start=1") {
 			t.Errorf("%s: total %s of %d", test.path, total, len(states))
 		}
 	}
@@ -142,7 +164,8 @@ func TestOutputComesFromItsMember(t *testing.T) {
 	id := w.a.ask("POST", "/v1/jobs/long?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	short := w.a.ask("POST", "/v1/jobs/short?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	for _, m := range []*member{w.a, w.b} { // the agent asks the one that ran it
-		if r := m.ask("GET", "/v1/jobs/long/executions/"+id+"/output", ""); r.want(200, "").body != long || r.header.Get("X-Whom") != m.name {
+		r := m.ask("GET", "/v1/jobs/long/executions/"+id+"/output", "")
+		if r.want(200, "").body != long || r.header.Get("X-Whom") != m.name {
 			t.Errorf("%s: %d bytes of %d, by %s", m.name, len(r.body), len(long), r.header.Get("X-Whom"))
 		}
 		if r := m.ask("GET", "/v1/jobs/long/executions/"+id+"/output?tail=3", ""); r.want(200, "").body != "end" {
@@ -151,7 +174,8 @@ func TestOutputComesFromItsMember(t *testing.T) {
 		if r := m.ask("GET", "/v1/jobs/long/executions/"+id+"/output?stream=stderr", ""); r.want(200, "").body != "" {
 			t.Errorf("%s: %q", m.name, r.body)
 		}
-		for query, want := range map[string]string{"": "brief", "?tail=2": "ef", "?tail=9": "brief"} { // only in the state
+		// Only in the state.
+		for query, want := range map[string]string{"": "brief", "?tail=2": "ef", "?tail=9": "brief"} {
 			if r := m.ask("GET", "/v1/jobs/short/executions/"+short+"/output"+query, ""); r.want(200, "").body != want {
 				t.Errorf("%s: %q, want %q", m.name, r.body, want)
 			}
@@ -162,12 +186,14 @@ func TestOutputComesFromItsMember(t *testing.T) {
 			return x.Output == long && !x.OutputTruncated
 		})
 		m.ask("GET", "/v1/jobs/long/executions/"+id+"/output?attempt=2", "").want(400, "attempt")
-		m.ask("GET", "/v1/jobs/long/executions/"+id+"/output?stream=all", "").want(400, "expected stdout, stderr or any")
+		m.ask("GET", "/v1/jobs/long/executions/"+id+"/output?stream=all", "").
+			want(400, "expected stdout, stderr or any")
 	}
 	if all := as[[]api.Execution](w.a.ask("GET", "/v1/jobs/long/executions", "")); all[0].Output != long {
 		t.Errorf("%d bytes of %d", len(all[0].Output), len(long))
 	}
-	if all := as[[]api.Execution](w.b.ask("GET", "/v1/jobs/long/executions", "")); len(all[0].Output) != 1024 || !all[0].OutputTruncated {
+	all := as[[]api.Execution](w.b.ask("GET", "/v1/jobs/long/executions", ""))
+	if len(all[0].Output) != 1024 || !all[0].OutputTruncated {
 		t.Errorf("a list waited for another member: %d bytes", len(all[0].Output))
 	}
 }
@@ -175,10 +201,12 @@ func TestOutputComesFromItsMember(t *testing.T) {
 // An attempt keeps its number, although the state stores only the latest ten.
 func TestAttemptsAreFoundByTheirNumber(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "fail on purpose", `"retries":12`, `"retry":{"backoff":{"initial":"0s"}}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("a", "fail on purpose", `"retries":12`, `"retry":{"backoff":{"initial":"0s"}}`)).
+		want(201, "")
 	id := w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	path := "/v1/jobs/a/executions/" + id
-	if x := as[api.Execution](w.a.ask("GET", path, "")); x.Attempt != 13 || x.FirstAttempt() != 4 || len(x.Attempts) != 10 {
+	x := as[api.Execution](w.a.ask("GET", path, ""))
+	if x.Attempt != 13 || x.FirstAttempt() != 4 || len(x.Attempts) != 10 {
 		t.Fatalf("it had %d attempts, and of them %d are kept from %d", x.Attempt, len(x.Attempts), x.FirstAttempt())
 	}
 	for _, m := range []*member{w.a, w.b} {
@@ -186,7 +214,8 @@ func TestAttemptsAreFoundByTheirNumber(t *testing.T) {
 			m.ask("GET", path+"/output"+query, "").want(200, "on purpose")
 		}
 		m.next(m.listen(path+"/output?follow&attempt=12"), "end", `"attempt":13`)
-		m.ask("GET", path+"/output?attempt=3", "").want(404, "attempt 3 is no longer kept: the first that is kept is 4, the latest 13")
+		m.ask("GET", path+"/output?attempt=3", "").
+			want(404, "attempt 3 is no longer kept: the first that is kept is 4, the latest 13")
 		m.ask("GET", path+"/output?attempt=14", "").want(400, "attempt")
 	}
 }
@@ -202,7 +231,9 @@ func TestFollowWithoutHistory(t *testing.T) {
 		defer m.next(events, "end", "")
 	}
 	w.a.ask("POST", "/v1/jobs/a/executions/"+id+"/cancel", "").want(200, "")
-	eventually(t, "it is forgotten", func() bool { return w.a.ask("GET", "/v1/jobs/a/executions/"+id, "").status == 404 })
+	eventually(t, "it is forgotten", func() bool {
+		return w.a.ask("GET", "/v1/jobs/a/executions/"+id, "").status == 404
+	})
 }
 
 // sse is one server-sent event.
@@ -222,7 +253,9 @@ func (m *member) listen(path string, headers ...string) <-chan sse {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	if h := response.Header; response.StatusCode != 200 || h.Get("Content-Type") != "text/event-stream" || h.Get("Cache-Control") != "no-store" || h.Get("X-Accel-Buffering") != "no" {
+	h := response.Header
+	if response.StatusCode != 200 || h.Get("Content-Type") != "text/event-stream" ||
+		h.Get("Cache-Control") != "no-store" || h.Get("X-Accel-Buffering") != "no" {
 		m.t.Fatalf("%s %s", response.Status, response.Header)
 	}
 	events := make(chan sse, 1000)
@@ -311,7 +344,8 @@ func TestARangeOfAnOutputIsFollowed(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "hang 0123456789")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("short", "true")).want(201, "")
-	short := "/v1/jobs/short/executions/" + w.a.ask("POST", "/v1/jobs/short?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution") + "/output"
+	short := "/v1/jobs/short/executions/" +
+		w.a.ask("POST", "/v1/jobs/short?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution") + "/output"
 	path := "/v1/jobs/a/executions/" + w.a.run("a") + "/output"
 	w.a.next(w.a.listen(path+"?follow"), "output", "0123456789") // it has started
 	for _, m := range []*member{w.a, w.b} {
@@ -329,7 +363,8 @@ func TestARangeOfAnOutputIsFollowed(t *testing.T) {
 			{short, "bytes=0-1", 206, "br", "bytes 0-1/5", "ief"},
 		} {
 			r := m.ask("GET", test.path, "", "Range: "+test.ask).want(test.status, test.body)
-			if r.header.Get("Content-Range") != test.is || r.header.Get("Accept-Ranges") != "bytes" && test.status != 416 {
+			if r.header.Get("Content-Range") != test.is ||
+				(r.header.Get("Accept-Ranges") != "bytes" && test.status != 416) {
 				t.Errorf("%s %s: %v", m.name, test.ask, r.header)
 			}
 			after := r.header.Get("X-Orrery-Follow")
@@ -350,7 +385,8 @@ func TestARangeOfAnOutputIsFollowed(t *testing.T) {
 func TestRecordsOfAnOutput(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "say one\ntwo\nthree")).want(201, "")
-	path := "/v1/jobs/a/executions/" + w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution") + "/output"
+	path := "/v1/jobs/a/executions/" +
+		w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution") + "/output"
 	for _, m := range []*member{w.a, w.b} {
 		for _, test := range []struct {
 			ask, is, line, data string
@@ -361,7 +397,11 @@ func TestRecordsOfAnOutput(t *testing.T) {
 			{"bytes=-5", "bytes 8-12/13", "3", "three", 206},
 		} {
 			r := m.ask("GET", path+"?records", "", "Range: "+test.ask).want(test.status, `"data":"`+test.data+`"}`)
-			if h := r.header; !strings.HasPrefix(r.body, `{"stream":"stdout","at":"20`) || h.Get("Content-Range") != test.is || h.Get("X-Orrery-Line") != test.line || h.Get("X-Orrery-Follow") == "" {
+			h := r.header
+			if !strings.HasPrefix(r.body, `{"stream":"stdout","at":"20`) ||
+				h.Get("Content-Range") != test.is ||
+				h.Get("X-Orrery-Line") != test.line ||
+				h.Get("X-Orrery-Follow") == "" {
 				t.Errorf("%s %s: %v %s", m.name, test.ask, r.header, r.body)
 			}
 		}
@@ -372,16 +412,19 @@ func TestRecordsOfAnOutput(t *testing.T) {
 func TestEventsAreStreamed(t *testing.T) {
 	w := newWorld(t)
 	for _, m := range []*member{w.a, w.b} { // the agent forwards it
-		events, some := m.listen("/v1/events"), m.listen("/v1/events?job=x-"+m.name+"&kind=job_put,job_deleted", "Last-Event-ID: 1")
+		events := m.listen("/v1/events")
+		some := m.listen("/v1/events?job=x-"+m.name+"&kind=job_put,job_deleted", "Last-Event-ID: 1")
 		var begin api.BeginEvent
-		if err := json.Unmarshal([]byte(m.next(events, "begin", "").data), &begin); err != nil || begin.Member != "a" || begin.Missed {
+		err := json.Unmarshal([]byte(m.next(events, "begin", "").data), &begin)
+		if err != nil || begin.Member != "a" || begin.Missed {
 			t.Errorf("%v, %+v", err, begin)
 		}
 		m.next(some, "begin", "")
 		name := "x-" + m.name
 		w.a.ask("POST", "/v1/jobs", job("other"+m.name, "true")).want(201, "")
 		index := w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, "").header.Get("X-Orrery-Index")
-		if e := m.next(events, "event", `"job_name":"`+name+`"`); e.id != index || !strings.Contains(e.data, `"kind":"job_put"`) {
+		e := m.next(events, "event", `"job_name":"`+name+`"`)
+		if e.id != index || !strings.Contains(e.data, `"kind":"job_put"`) {
 			t.Errorf("%+v, written at %s", e, index)
 		}
 		w.a.ask("POST", "/v1/jobs/"+name+"?wait=30s", "").want(200, "")
@@ -437,7 +480,8 @@ func TestEventsSayTheCause(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs/a/executions/"+id+"/cancel", "").want(200, "")
 	for kind := ""; kind != "execution_closed"; {
 		e := as[api.Event](reply{t: t, body: w.a.next(events, "event", "").data})
-		if kind = e.Kind; e.Execution != "" && e.Cause != "manual" {
+		kind = e.Kind
+		if e.Execution != "" && e.Cause != "manual" {
 			t.Errorf("%s of a manual run: cause %q", e.Kind, e.Cause)
 		}
 	}
@@ -494,15 +538,20 @@ func TestExecutionShowsNextSteps(t *testing.T) {
 		}
 		return all[0]
 	}
-	parent, fails, runs, waits := w.a.run("parent"), w.a.run("fails"), w.a.run("queues"), w.a.run("queues")
+	parent := w.a.run("parent")
+	fails := w.a.run("fails")
+	runs := w.a.run("queues")
+	waits := w.a.run("queues")
 	for _, m := range []*member{w.a, w.b} {
 		eventually(t, "the parent has a child", func() bool {
 			children := one(m, parent).Children
-			return len(children) == 1 && children[0].JobName == "child" && one(m, children[0].Execution).Parents[0].Execution == parent
+			return len(children) == 1 && children[0].JobName == "child" &&
+				one(m, children[0].Execution).Parents[0].Execution == parent
 		})
 		eventually(t, "the next attempt has a time", func() bool {
 			x := one(m, fails)
-			return x.State == "backoff" && time.Until(x.RetryAt) > 50*time.Minute && strings.Contains(x.WaitsFor, "attempt 1 failed")
+			return x.State == "backoff" && time.Until(x.RetryAt) > 50*time.Minute &&
+				strings.Contains(x.WaitsFor, "attempt 1 failed")
 		})
 		if x := one(m, waits); x.WaitsFor != "an earlier execution of the job has not ended" {
 			t.Errorf("%+v", x)

@@ -57,7 +57,9 @@ var methods = []string{"GET", "PUT", "PATCH", "POST", "DELETE"}
 // Operations is the whole table: the reads first, so that a test has not yet changed what they show.
 func Operations() (all []Operation) {
 	for _, op := range operations {
-		all = append(all, Operation{op.id, op.method, op.path, op.needs.role, op.needs == public, op.needs.reach == allScopes})
+		all = append(all, Operation{
+			op.id, op.method, op.path, op.needs.role, op.needs == public, op.needs.reach == allScopes,
+		})
 	}
 	slices.SortStableFunc(all, func(x, y Operation) int {
 		return cmp.Or(slices.Index(methods, x.Method)-slices.Index(methods, y.Method), strings.Compare(x.Path, y.Path))
@@ -77,7 +79,11 @@ func ResponseTypes() (all []reflect.Type) {
 
 // CookieUntil returns the session cookie for a token, expiry and host.
 func (a *API) CookieUntil(t auth.Token, host string, until time.Time) string {
-	cookie := a.Auth.sessions.cookie(&http.Request{Host: host}, caller{Caller: gateway.Caller{Name: t.Name}, token: t.Hash, until: until}, overPlaintext)
+	cookie := a.Auth.sessions.cookie(&http.Request{Host: host}, caller{
+		Caller: gateway.Caller{Name: t.Name},
+		token:  t.Hash,
+		until:  until,
+	}, overPlaintext)
 	return cookie.Name + "=" + cookie.Value
 }
 
@@ -94,7 +100,8 @@ func Answering(h http.HandlerFunc) http.Handler {
 // CreateLogin stores a login, as after a person has authenticated.
 func (a *API) CreateLogin(token, person string, groups []string, until time.Time) error {
 	hash := auth.HashToken(token)
-	return a.gateway.AsMember(context.Background()).CreateLogin(hash[:], gateway.Caller{Name: person, Groups: groups}, until)
+	return a.gateway.AsMember(context.Background()).
+		CreateLogin(hash[:], gateway.Caller{Name: person, Groups: groups}, until)
 }
 
 // ExpiredPass returns an exchanged token whose time is over.

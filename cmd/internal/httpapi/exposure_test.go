@@ -117,7 +117,10 @@ func TestStrangersLearnNothingOfMembers(t *testing.T) {
 		}
 	}
 	m.ask("GET", "/health", "", with("wrong")).want(503, "send an API token")
-	for _, r := range []reply{m.ask("GET", "/health", "", with("read")).want(503, "10.0.0.2"), m.ask("GET", "/v1/jobs", "", with("read"))} {
+	for _, r := range []reply{
+		m.ask("GET", "/health", "", with("read")).want(503, "10.0.0.2"),
+		m.ask("GET", "/v1/jobs", "", with("read")),
+	} {
 		if r.header.Get("X-Whom") != "db-host" {
 			t.Errorf("a reader gets %v", r.header)
 		}
@@ -129,7 +132,12 @@ func TestTwoLinesForOneTokenAreRefused(t *testing.T) {
 		parsed, _ := auth.ParseToken(auth.TokenLine(name, scope, token))
 		return parsed
 	}
-	for other, ok := range map[auth.Token]bool{line("a", "read", "x"): true, line("a", "admin", "y"): true, line("a", "admin", "x"): false, line("b", "read", "x"): false} {
+	for other, ok := range map[auth.Token]bool{
+		line("a", "read", "x"):  true,
+		line("a", "admin", "y"): true,
+		line("a", "admin", "x"): false,
+		line("b", "read", "x"):  false,
+	} {
 		if err := auth.CheckTokens([]auth.Token{line("a", "read", "x"), other}); (err == nil) != ok {
 			t.Errorf("with %s (%s): %v", other.Name, other.Role, err)
 		}

@@ -31,7 +31,8 @@ type failingBackend struct {
 }
 
 func (m *failingBackend) next() error {
-	if m.asked++; m.asked > m.answers {
+	m.asked++
+	if m.asked > m.answers {
 		return orrery.Errorf(m.code, "cut off")
 	}
 	return nil
@@ -84,16 +85,28 @@ func atWork(t *testing.T) *world {
 
 // asks has the requests that need a body or parameters.
 var asks = map[string]struct{ path, body string }{
-	"POST /v1/jobs": {"", job("a", "true")}, "PATCH /v1/jobs": {"", job("a", "true")}, "PUT /v1/jobs/{job}": {"", job("a", "true")}, "DELETE /v1/jobs/{job}": {"/v1/jobs/b", ""},
-	"POST /v1/jobs:apply": {"", "[" + job("a", "true") + "]"}, "POST /v1/jobs:plan": {"", "[" + job("a", "true") + "]"}, "POST /v1/jobs:bulk": {"", `{"action":"disable","jobs":["a"]}`},
-	"DELETE /v1/members/{name}": {"/v1/members/gone", ""}, "PUT /v1/secrets/{name}": {"", `{"value":"x"}`}, "PUT /v1/cluster/config": {"", `{"lost_after":"40s"}`}, "GET /v1/schedules:check": {"/v1/schedules:check?schedule=@daily", ""},
+	"POST /v1/jobs":             {"", job("a", "true")},
+	"PATCH /v1/jobs":            {"", job("a", "true")},
+	"PUT /v1/jobs/{job}":        {"", job("a", "true")},
+	"DELETE /v1/jobs/{job}":     {"/v1/jobs/b", ""},
+	"POST /v1/jobs:apply":       {"", "[" + job("a", "true") + "]"},
+	"POST /v1/jobs:plan":        {"", "[" + job("a", "true") + "]"},
+	"POST /v1/jobs:bulk":        {"", `{"action":"disable","jobs":["a"]}`},
+	"DELETE /v1/members/{name}": {"/v1/members/gone", ""},
+	"PUT /v1/secrets/{name}":    {"", `{"value":"x"}`},
+	"PUT /v1/cluster/config":    {"", `{"lost_after":"40s"}`},
+	"GET /v1/schedules:check":   {"/v1/schedules:check?schedule=@daily", ""},
 
-	"GET /v1/schedules:crowd": {"/v1/schedules:crowd?schedule=@daily", ""}, "POST /v1/jobs:move": {"", `{"moves":[{"job":"a","to":"0 0 2 9 3 * 2100"}]}`},
+	"GET /v1/schedules:crowd": {"/v1/schedules:crowd?schedule=@daily", ""},
+	"POST /v1/jobs:move":      {"", `{"moves":[{"job":"a","to":"0 0 2 9 3 * 2100"}]}`},
 
-	"PUT /v1/calendars/{name}": {"", "dates: 12-25"}, "PUT /v1/pauses/{name}": {"", "jobs: x"}, "POST /v1/jobs/{job}/pause": {"/v1/jobs/a/pause?until=1h", ""},
-	"PUT /v1/resources/{name}": {"", "capacity: 2"}, "POST /v1/jobs/{job}/bookings": {"/v1/jobs/a/bookings?key=k&at=2150-01-01", ""},
-	"GET /v1/bookings":   {"/v1/bookings?search=k", ""},
-	"POST /v1/backfills": {"", `{"jobs":["a"],"from":"2021-03-01","to":"2021-03-01"}`},
+	"PUT /v1/calendars/{name}":     {"", "dates: 12-25"},
+	"PUT /v1/pauses/{name}":        {"", "jobs: x"},
+	"POST /v1/jobs/{job}/pause":    {"/v1/jobs/a/pause?until=1h", ""},
+	"PUT /v1/resources/{name}":     {"", "capacity: 2"},
+	"POST /v1/jobs/{job}/bookings": {"/v1/jobs/a/bookings?key=k&at=2150-01-01", ""},
+	"GET /v1/bookings":             {"/v1/bookings?search=k", ""},
+	"POST /v1/backfills":           {"", `{"jobs":["a"],"from":"2021-03-01","to":"2021-03-01"}`},
 }
 
 // call calls an operation while the cluster serves only a number of requests.
@@ -105,11 +118,14 @@ func (w *world) callAs(op httpapi.Operation, answers int, code orrery.Code) (ans
 	m, r := &failingBackend{member: w.a, answers: answers, code: code}, httptest.NewRecorder()
 	client := &patient{ResponseRecorder: r, began: time.Now()}
 	special := asks[op.Method+" "+op.Path]
-	path := cmp.Or(special.path, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a", "{key}", "k").Replace(op.Path))
+	path := cmp.Or(
+		special.path, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a", "{key}", "k").Replace(op.Path),
+	)
 	rehearse := func(context.Context, worker.Order, func(float64)) (*api.Rehearsal, error) {
 		return &api.Rehearsal{}, nil
 	}
-	httpapi.New(m, httpapi.Options{Rehearse: rehearse}).ServeHTTP(client, httptest.NewRequest(op.Method, "http://127.0.0.1"+path, strings.NewReader(special.body)))
+	httpapi.New(m, httpapi.Options{Rehearse: rehearse}).
+		ServeHTTP(client, httptest.NewRequest(op.Method, "http://127.0.0.1"+path, strings.NewReader(special.body)))
 	if client.waits > 0 {
 		r.Header().Set("(may take", client.waits.Round(time.Minute).String()+")")
 	}
@@ -135,8 +151,13 @@ func TestAStreamSaysWhyItEnds(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("a", "true", `"tags":{"role":"db"}`)).want(201, "")
 	id := w.a.run("a") // it waits
 	for code, last := range map[orrery.Code]string{orrery.Internal: "id: end\n", orrery.Unavailable: ""} {
-		got, _ := w.callAs(httpapi.Operation{Method: "GET", Path: "/v1/jobs/a/executions/" + id + "/output?follow"}, 1, code)
-		want := "event: error\n" + last + `data: {"type":"urn:orrery:` + string(code) + `","title":"","status":` + map[orrery.Code]string{orrery.Internal: "500", orrery.Unavailable: "503"}[code] + `,"detail":"cut off","code":"` + string(code) + `"}`
+		got, _ := w.callAs(httpapi.Operation{
+			Method: "GET",
+			Path:   "/v1/jobs/a/executions/" + id + "/output?follow",
+		}, 1, code)
+		want := "event: error\n" + last + `data: {"type":"urn:orrery:` + string(code) + `","title":"","status":` +
+			map[orrery.Code]string{orrery.Internal: "500", orrery.Unavailable: "503"}[code] +
+			`,"detail":"cut off","code":"` + string(code) + `"}`
 		if got.status != 200 || !strings.HasSuffix(strings.TrimSpace(got.body), want) {
 			t.Errorf("%d %s\nwant %s", got.status, got.body, want)
 		}
@@ -153,7 +174,8 @@ func ofAnswer(h http.Header) string {
 		switch name {
 		case "Content-Length", "Cross-Origin-Resource-Policy", "Vary", "X-Content-Type-Options", "X-Whom":
 			continue
-		case "(may take", "Accept-Ranges", "Cache-Control", "Content-Disposition", "Content-Security-Policy", "Content-Type", "Location":
+		case "(may take", "Accept-Ranges", "Cache-Control", "Content-Disposition",
+			"Content-Security-Policy", "Content-Type", "Location":
 			name += ": " + strings.Join(h[name], ", ")
 		}
 		all = append(all, name)
@@ -185,8 +207,10 @@ func TestResponseIsCompleteOrAnError(t *testing.T) {
 		whole := all[len(all)-1]
 		fmt.Fprintf(&headers, "%s %s: %d | %s\n", op.Method, op.Path, whole.status, ofAnswer(whole.header))
 		for answers, got := range all[:len(all)-1] {
-			if !strings.Contains(got.body, "cut off") && optional.ReplaceAllString(got.body, "") != optional.ReplaceAllString(whole.body, "") {
-				t.Errorf("%s %s after %d answers: %d %s\nwant %s", op.Method, op.Path, answers, got.status, got.body, whole.body)
+			if !strings.Contains(got.body, "cut off") &&
+				optional.ReplaceAllString(got.body, "") != optional.ReplaceAllString(whole.body, "") {
+				t.Errorf("%s %s after %d answers: %d %s\nwant %s",
+					op.Method, op.Path, answers, got.status, got.body, whole.body)
 			}
 			if kind := got.header.Get("Content-Type"); got.status >= 400 && !strings.HasPrefix(kind, "text/plain") {
 				t.Errorf("%s %s after %d answers: %d is sent as %s", op.Method, op.Path, answers, got.status, kind)

@@ -32,7 +32,8 @@ func forward(c *call, member, why string) error {
 		Transport:     c.api.backend.RoundTripper(member),
 		FlushInterval: -1, // send events immediately
 		ModifyResponse: func(r *http.Response) error {
-			if removeOwnHeaders(r.Header); r.Header.Get("Cache-Control") == "no-store" { // stricter than what this member has set
+			removeOwnHeaders(r.Header)
+			if r.Header.Get("Cache-Control") == "no-store" { // stricter than what this member has set
 				c.w.Header().Del("Cache-Control")
 			}
 			return nil
@@ -53,7 +54,13 @@ func forward(c *call, member, why string) error {
 
 // removeOwnHeaders removes the headers that this member sets itself: browsers ignore duplicates of some.
 func removeOwnHeaders(h http.Header) {
-	for _, name := range []string{headerMember, "X-Content-Type-Options", "Cross-Origin-Resource-Policy", "Access-Control-Allow-Origin", "Access-Control-Expose-Headers"} {
+	for _, name := range []string{
+		headerMember,
+		"X-Content-Type-Options",
+		"Cross-Origin-Resource-Policy",
+		"Access-Control-Allow-Origin",
+		"Access-Control-Expose-Headers",
+	} {
 		h.Del(name)
 	}
 }
@@ -91,7 +98,11 @@ func toMember(c *call) (done bool, err error) {
 		return true, err
 	}
 	if m.Remote != nil {
-		return true, orrery.Errorf(orrery.Conflict, "member %q is a remote worker, which has no state and no recording: expected another member", name)
+		return true, orrery.Errorf(
+			orrery.Conflict,
+			"member %q is a remote worker, which has no state and no recording: expected another member",
+			name,
+		)
 	}
 	if m.Status != api.MemberAlive {
 		return true, orrery.Errorf(orrery.Unavailable, "member %q is not alive", name)

@@ -40,7 +40,10 @@ func (f *follower) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Respon
 		f.asked++
 	}
 	state := &orrerypb.JobState{Name: job}
-	return &orrerypb.Response{Index: index, Jobs: []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Name: job}}, State: state}}}, nil
+	return &orrerypb.Response{
+		Index: index,
+		Jobs:  []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Name: job}}, State: state}},
+	}, nil
 }
 
 // ask requests the job and reports which state responded.
@@ -95,7 +98,9 @@ func TestReadsReflectConfirmedWrites(t *testing.T) {
 	if got := f.ask(a, "", nil); got != "new 9" {
 		t.Errorf("after a write by this member: %s", got)
 	}
-	f.leads, f.asked = 3, 0 // the cluster was re-created while an agent kept running
+	// The cluster was re-created while an agent kept running.
+	f.leads = 3
+	f.asked = 0
 	f.ask(a, "", nil)
 	f.ask(a, "", nil)
 	if f.asked != 1 {

@@ -11,9 +11,19 @@ import (
 // Every body gets a response, and never an internal error.
 func FuzzBodies(f *testing.F) {
 	for _, body := range []string{
-		"", "{", "null", "[]", "[null]", `{"jobs":[{}],"prune":true}`, job("a", "true"), "[" + job("a", "true") + "]", `{"name":"a","needs":[{"job":"b"}],"executor":"shell","executor_config":{"command":"true"}}`,
-		`{"name":"a","schedule":"@every 1s","executor":"shell","retry":{"backoff":{"factor":1e300,"jitter":-1}}}`, `{"tags":{"a":"b:99999999999999999999"}}`,
-		`[{"name":"a","parent_job":"b","executor":"shell","executor_config":{"command":"true"}},{"name":"b","parent_job":"a","executor":"shell","executor_config":{"command":"true"}}]`, "{\"name\":\"\xff\"}",
+		"",
+		"{",
+		"null",
+		"[]",
+		"[null]",
+		`{"jobs":[{}],"prune":true}`,
+		job("a", "true"),
+		"[" + job("a", "true") + "]",
+		`{"name":"a","needs":[{"job":"b"}],"executor":"shell","executor_config":{"command":"true"}}`,
+		`{"name":"a","schedule":"@every 1s","executor":"shell","retry":{"backoff":{"factor":1e300,"jitter":-1}}}`,
+		`{"tags":{"a":"b:99999999999999999999"}}`,
+		`[{"name":"a","parent_job":"b","executor":"shell","executor_config":{"command":"true"}},{"name":"b","parent_job":"a","executor":"shell","executor_config":{"command":"true"}}]`,
+		"{\"name\":\"\xff\"}",
 	} {
 		f.Add(body)
 	}

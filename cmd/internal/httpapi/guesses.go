@@ -37,7 +37,11 @@ type tokenUse struct {
 }
 
 func newGuesses() *guesses {
-	return &guesses{wrong: newRates(guessesPerSecond, freeGuesses), valid: map[tokenUse]struct{}{}, pending: map[string]map[auth.Hash]struct{}{}}
+	return &guesses{
+		wrong:   newRates(guessesPerSecond, freeGuesses),
+		valid:   map[tokenUse]struct{}{},
+		pending: map[string]map[auth.Hash]struct{}{},
+	}
 }
 
 // wait must be called before a token is checked.
@@ -74,7 +78,8 @@ func (g *guesses) begin(r *http.Request, token auth.Hash) (done func(failed bool
 	if g.pending[from] == nil {
 		g.pending[from] = map[auth.Hash]struct{}{}
 	}
-	if g.pending[from][token] = struct{}{}; len(g.pending[from]) > freeGuesses {
+	g.pending[from][token] = struct{}{}
+	if len(g.pending[from]) > freeGuesses {
 		g.wrong.limiter(from)
 	}
 	return func(failed bool) {
@@ -83,7 +88,8 @@ func (g *guesses) begin(r *http.Request, token auth.Hash) (done func(failed bool
 		}
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		if delete(g.pending[from], token); len(g.pending[from]) == 0 {
+		delete(g.pending[from], token)
+		if len(g.pending[from]) == 0 {
 			delete(g.pending, from)
 		}
 	}

@@ -12,7 +12,8 @@ func TestHeldCountsTheOtherPauses(t *testing.T) {
 	w := newWorld(t)
 	day := inDays(2)
 	window := func(name, from, until, more string) {
-		w.a.ask("PUT", "/v1/pauses/"+name, fmt.Sprintf("from: %s %s\nuntil: %[1]s %[3]s\n%s", day, from, until, more)).want(200, "")
+		w.a.ask("PUT", "/v1/pauses/"+name, fmt.Sprintf("from: %s %s\nuntil: %[1]s %[3]s\n%s", day, from, until, more)).
+			want(200, "")
 	}
 	for _, name := range []string{"alone", "held", "overlapped", "touched"} {
 		w.a.ask("POST", "/v1/jobs", scheduled(name, "0 0 * * * *")).want(201, "")
@@ -29,7 +30,10 @@ func TestHeldCountsTheOtherPauses(t *testing.T) {
 		}
 		return append(all, fmt.Sprintf("%d run, %d held, %t", held.Runs, held.StillHeld, held.SchedulePaused))
 	}
-	wantList(t, "named pauses", describe(), `alone: 3 of 3 ""`, `held: 0 of 3 "longer"`, `overlapped: 2 of 3 ""`, `touched: 0 of 3 "next"`, "5 run, 6 held, false")
+	wantList(
+		t, "named pauses", describe(), `alone: 3 of 3 ""`, `held: 0 of 3 "longer"`,
+		`overlapped: 2 of 3 ""`, `touched: 0 of 3 "next"`, "5 run, 6 held, false",
+	)
 
 	w.a.ask("POST", "/v1/schedule/pause", "").want(200, "")
 	wantList(t, "a paused schedule", describe()[4:], "0 run, 12 held, true")

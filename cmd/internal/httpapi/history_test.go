@@ -10,13 +10,21 @@ import (
 
 func TestExecutionsAreFoundByWhatTheyRanFor(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("report", "true", `"params":{"customer":{"default":"7"},"format":{"default":"pdf"}}`)).want(201, "")
+	w.a.ask(
+		"POST", "/v1/jobs", job("report", "true", `"params":{"customer":{"default":"7"},"format":{"default":"pdf"}}`),
+	).want(201, "")
 	w.a.ask("POST", "/v1/jobs/report/run?wait=30s&date=2027-03-01", `{"customer":"42"}`).want(200, "")
 	w.a.ask("POST", "/v1/jobs/report/run?wait=30s&date=2027-03-02", `{"customer":"421","format":"csv"}`).want(200, "")
 	w.a.ask("POST", "/v1/jobs/report/run?wait=30s&date=2027-03-02", "").want(200, "")
 	for query, want := range map[string]string{
-		"param[customer]=42": "1", "param[customer]=7": "3", "param[format]=pdf": "3 1", "param[format]=pdf&param[customer]=421": "", "param[other]=": "",
-		"date=2027-03-02": "3 2", "date=2027-03-02&param[format]=csv": "2", "key=none": "",
+		"param[customer]=42":                    "1",
+		"param[customer]=7":                     "3",
+		"param[format]=pdf":                     "3 1",
+		"param[format]=pdf&param[customer]=421": "",
+		"param[other]=":                         "",
+		"date=2027-03-02":                       "3 2",
+		"date=2027-03-02&param[format]=csv":     "2",
+		"key=none":                              "",
 	} {
 		var found []string
 		for _, x := range as[[]api.Execution](w.b.ask("GET", "/v1/executions?limit=5&"+query, "").want(200, "")) {
@@ -27,7 +35,9 @@ func TestExecutionsAreFoundByWhatTheyRanFor(t *testing.T) {
 		}
 	}
 	for query, part := range map[string]string{
-		"limit=5&date=March": "such as 2027-05-06", "param[customer]=42": "param: expected limit", "limit=5&from=2027-04-01&to=2027-03-01": "expected a time before to",
+		"limit=5&date=March":                    "such as 2027-05-06",
+		"param[customer]=42":                    "param: expected limit",
+		"limit=5&from=2027-04-01&to=2027-03-01": "expected a time before to",
 	} {
 		w.a.ask("GET", "/v1/executions?"+query, "").want(400, part)
 	}
@@ -39,7 +49,8 @@ func TestExecutionsAreFoundByWhoStartedThem(t *testing.T) {
 	support := bearer(w.token("support", "shop", "run").Token)
 	id := w.a.ask("POST", "/v1/jobs/shop-feed/run", "", support).want(200, "").header.Get("X-Orrery-Execution")
 	w.a.ask("POST", "/v1/jobs/shop-feed/run", "", boss).want(200, "")
-	if found := as[[]api.Execution](w.a.ask("GET", "/v1/executions?limit=5&by=SHOP/support", "", support).want(200, "")); len(found) != 1 || found[0].ID != id {
+	found := as[[]api.Execution](w.a.ask("GET", "/v1/executions?limit=5&by=SHOP/support", "", support).want(200, ""))
+	if len(found) != 1 || found[0].ID != id {
 		t.Errorf("found %+v, want execution %s", found, id)
 	}
 	w.a.ask("GET", "/v1/executions?limit=5&by=shop/sup", "", boss).want(200, "[]")
@@ -56,8 +67,13 @@ func TestListsSaySinceWhenTheyAreComplete(t *testing.T) {
 	kept := as[[]api.Execution](w.a.ask("GET", "/v1/jobs/short/executions", "").want(200, ""))
 	oldest := kept[len(kept)-1].CreatedAt
 	for path, cut := range map[string]bool{
-		"/v1/jobs/short/executions": true, "/v1/jobs/short/executions?limit=1": true, "/v1/executions": true, "/v1/executions?limit=9": true,
-		"/v1/jobs/whole/executions": false, "/v1/executions?limit=9&state=failed,lost": false, "/v1/executions?state=running": false,
+		"/v1/jobs/short/executions":                                      true,
+		"/v1/jobs/short/executions?limit=1":                              true,
+		"/v1/executions":                                                 true,
+		"/v1/executions?limit=9":                                         true,
+		"/v1/jobs/whole/executions":                                      false,
+		"/v1/executions?limit=9&state=failed,lost":                       false,
+		"/v1/executions?state=running":                                   false,
 		"/v1/executions?limit=9&from=" + oldest.Format(time.RFC3339Nano): false,
 	} {
 		text := w.b.ask("GET", path, "").want(200, "").header.Get("X-Orrery-Complete-Since")

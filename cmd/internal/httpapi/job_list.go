@@ -41,14 +41,24 @@ type jobFilter struct {
 
 func (f jobFilter) request(c *call) (req *orrerypb.ListJobsRequest, err error) {
 	req = &orrerypb.ListJobsRequest{
-		Query: f.Name, Metadata: f.Metadata, Labels: f.Labels, Search: strings.TrimSpace(f.Search), Masked: !c.client().SeesAllSecrets(),
-		Owner: f.Owner, Executor: f.Executor, Running: f.Running, Status: f.Status,
+		Query:    f.Name,
+		Metadata: f.Metadata,
+		Labels:   f.Labels,
+		Search:   strings.TrimSpace(f.Search),
+		Masked:   !c.client().SeesAllSecrets(),
+		Owner:    f.Owner,
+		Executor: f.Executor,
+		Running:  f.Running,
+		Status:   f.Status,
 		Disabled: map[string]uint32{"true": gateway.OnlyDisabled, "false": gateway.OnlyEnabled}[f.Disabled],
 	}
 	for _, notes := range []map[string]string{req.Metadata, req.Labels} {
 		for name := range notes {
 			if req.Masked && orrery.LooksSecret(name) {
-				return nil, statusError(http.StatusForbidden, "%q may be a secret: filtering by it needs the role write", name)
+				return nil, statusError(
+					http.StatusForbidden, "%q may be a secret: filtering by it needs the role write",
+					name,
+				)
 			}
 		}
 	}
@@ -106,7 +116,8 @@ func listJobs(c *call, q jobListParams) error {
 	var failed error
 	err = client.JobPages(req, q.page(), func(page []*orrerypb.JobView, total int) bool {
 		encode := encode
-		if out.total = total; q.Fields != nil { // some fields need the runs of these jobs
+		out.total = total
+		if q.Fields != nil { // some fields need the runs of these jobs
 			encode, failed = jobEncoder(c, client, q.Fields, page)
 		}
 		if failed == nil && len(page) > 0 {
@@ -120,15 +131,16 @@ func listJobs(c *call, q jobListParams) error {
 	return out.end()
 }
 
-// jobsPerYield is how many jobs are encoded before other goroutines get the processor: a tenth of a millisecond. Go would
-// take it away after ten, and a start would wait that long at each actor.
+// jobsPerYield is how many jobs are encoded before other goroutines get the processor: a tenth of a millisecond. Go
+// would take it away after ten, and a start would wait that long at each actor.
 const jobsPerYield = 25
 
 // encodeJobs returns some jobs as a JSON list.
 func encodeJobs(page []*orrerypb.JobView, encode func([]byte, *orrerypb.JobView) []byte) []byte {
 	text := make([]byte, 0, len(page)*jobBytes)
 	for i, v := range page {
-		if text = encode(append(text, ','), v); i%jobsPerYield == jobsPerYield-1 {
+		text = encode(append(text, ','), v)
+		if i%jobsPerYield == jobsPerYield-1 {
 			runtime.Gosched()
 		}
 	}

@@ -176,7 +176,8 @@ func deleteJob(c *call) error {
 		return c.json(http.StatusOK, api.Job{ID: name, Name: name})
 	case err == nil:
 		return showJob(c, http.StatusOK, view)
-	case orrery.CodeOf(err) != orrery.Conflict || len(view.GetDependents()) == 0 && cond.version != 0: // on a retry, the dependents may be gone
+	case orrery.CodeOf(err) != orrery.Conflict || (len(view.GetDependents()) == 0 && cond.version != 0):
+		// On a retry, the dependents may be gone.
 		return cond.explainConflict(err)
 	case c.acceptsProblems():
 		return inUse(err, view.GetDependents())

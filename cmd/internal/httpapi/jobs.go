@@ -95,7 +95,9 @@ func showJob(c *call, status int, v *orrerypb.JobView) error {
 }
 
 // jobEncoder returns a function that encodes any of views: completely or, if names is set, only those fields.
-func jobEncoder(call *call, c *gateway.Client, names *string, views []*orrerypb.JobView) (func(b []byte, v *orrerypb.JobView) []byte, error) {
+func jobEncoder(
+	call *call, c *gateway.Client, names *string, views []*orrerypb.JobView,
+) (func(b []byte, v *orrerypb.JobView) []byte, error) {
 	k, err := c.RecentCatalog()
 	if err != nil {
 		return nil, err
@@ -116,7 +118,8 @@ func jobEncoder(call *call, c *gateway.Client, names *string, views []*orrerypb.
 	}
 	return func(b []byte, v *orrerypb.JobView) []byte {
 		j, now := show(v), api.NowOf(v, activity[v.GetState().GetUid()])
-		if now.Attention = attention[j.Name]; !c.SeesSecrets(gateway.ScopeOf(v)) {
+		now.Attention = attention[j.Name]
+		if !c.SeesSecrets(gateway.ScopeOf(v)) {
 			now = now.WithCommandOf(j)
 		}
 		return fields.Append(b, j, now)
@@ -131,7 +134,12 @@ func runsFor(c *gateway.Client, fields api.JobFields, views []*orrerypb.JobView)
 	case fields.Has("failing"):
 		return c.Runs(views, 0)
 	case fields.Has("running", "waiting"):
-		return c.Runs(slices.DeleteFunc(slices.Clone(views), func(v *orrerypb.JobView) bool { return v.GetState().GetOpen() == 0 }), 0)
+		return c.Runs(
+			slices.DeleteFunc(slices.Clone(views), func(v *orrerypb.JobView) bool {
+				return v.GetState().GetOpen() == 0
+			}),
+			0,
+		)
 	}
 	return nil, nil
 }

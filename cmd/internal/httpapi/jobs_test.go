@@ -22,23 +22,34 @@ func TestJobLifecycle(t *testing.T) {
 	w := newWorld(t)
 	r := w.a.ask("POST", "/v1/jobs", job("backup", "true", `"tags":{"role":"web:1"}`, `"retries":2`, `"comand":"x"`))
 	r.want(201, `"name":"backup"`)
-	for name, want := range map[string]string{"Location": "/v1/jobs/backup", "X-Whom": "a", "ETag": `"1"`, "Content-Type": "application/json; charset=utf-8"} {
+	for name, want := range map[string]string{
+		"Location":     "/v1/jobs/backup",
+		"X-Whom":       "a",
+		"ETag":         `"1"`,
+		"Content-Type": "application/json; charset=utf-8",
+	} {
 		if r.header.Get(name) != want {
 			t.Errorf("%s: %q, want %q", name, r.header.Get(name), want)
 		}
 	}
-	if r.header.Get("Warning") != `299 orrery "ignored unknown fields: comand (did you mean command?)"` || r.header.Get("X-Orrery-Index") == "" {
+	if r.header.Get("Warning") != `299 orrery "ignored unknown fields: comand (did you mean command?)"` ||
+		r.header.Get("X-Orrery-Index") == "" {
 		t.Errorf("headers %v", r.header)
 	}
 	created := as[api.Job](r)
-	if created.ID != "backup" || created.Concurrency != "allow" || created.Retries != 2 || created.Status != "" || created.Version != 1 || created.CreatedAt.IsZero() {
+	if created.ID != "backup" || created.Concurrency != "allow" || created.Retries != 2 ||
+		created.Status != "" || created.Version != 1 || created.CreatedAt.IsZero() {
 		t.Errorf("%+v", created)
 	}
-	for _, null := range []string{`"metadata":null`, `"dependent_jobs":null`, `"processors":{}`, `"last_success":null`, `"expires_at":null`, `"next":"0001-01-01T00:00:00Z"`} {
+	for _, null := range []string{
+		`"metadata":null`, `"dependent_jobs":null`, `"processors":{}`,
+		`"last_success":null`, `"expires_at":null`, `"next":"0001-01-01T00:00:00Z"`,
+	} {
 		r.want(201, null)
 	}
 	w.a.ask("GET", "/v1/jobs/backup", "").want(200, `"name":"backup"`)
-	if pretty := w.a.ask("GET", "/v1/jobs/backup?pretty", "").want(200, "    \"name\": \"backup\","); as[api.Job](pretty).Name != "backup" {
+	pretty := w.a.ask("GET", "/v1/jobs/backup?pretty", "").want(200, "    \"name\": \"backup\",")
+	if as[api.Job](pretty).Name != "backup" {
 		t.Error("not pretty")
 	}
 	w.a.ask("GET", "/v1/jobs/nobody", "").want(404, `no job "nobody"`)
@@ -77,18 +88,29 @@ func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 		former       int // the status with a leader of an older release, and the job shown
 		shown        string
 	}{
-		"a put that was followed by another":  {"PUT", "/v1/jobs/backup", job("backup", "false"), changed, 201, 201, `"version":3`},
-		"a put that was followed by a delete": {"PUT", "/v1/jobs/backup", job("backup", "false"), deleted, 201, 201, `"command":"false"`},
-		"a put without a leader":              {"PUT", "/v1/jobs/backup", job("backup", "false"), leaderless, 201, 504, `the write succeeded`},
-		"a toggle, and another":               {"POST", "/v1/jobs/backup/toggle", "", changed, 200, 200, `"version":3`},
-		"a toggle, and a delete":              {"POST", "/v1/jobs/backup/toggle", "", deleted, 200, 200, `"name":"backup"`},
-		"a toggle without a leader":           {"POST", "/v1/jobs/backup/toggle", "", leaderless, 200, 504, `the write succeeded`},
+		"a put that was followed by another": {
+			"PUT", "/v1/jobs/backup", job("backup", "false"), changed, 201, 201, `"version":3`,
+		},
+		"a put that was followed by a delete": {
+			"PUT", "/v1/jobs/backup", job("backup", "false"), deleted, 201, 201, `"command":"false"`,
+		},
+		"a put without a leader": {
+			"PUT", "/v1/jobs/backup", job("backup", "false"), leaderless, 201, 504, `the write succeeded`,
+		},
+		"a toggle, and another": {"POST", "/v1/jobs/backup/toggle", "", changed, 200, 200, `"version":3`},
+		"a toggle, and a delete": {
+			"POST", "/v1/jobs/backup/toggle", "", deleted, 200, 200, `"name":"backup"`,
+		},
+		"a toggle without a leader": {
+			"POST", "/v1/jobs/backup/toggle", "", leaderless, 200, 504, `the write succeeded`,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, terse := range []bool{false, true} {
 				w := newWorld(t)
 				w.a.ask("POST", "/v1/jobs", job("backup", "true")).want(201, "")
-				w.a.terse, w.a.between = terse, func() error { return test.between(w) }
+				w.a.terse = terse
+				w.a.between = func() error { return test.between(w) }
 				status, shown := test.status, `"version":2`
 				if terse {
 					status, shown = test.former, test.shown
@@ -117,7 +139,9 @@ func TestAMemberThatIsBehindAsksTheLeaderForACalendar(t *testing.T) {
 	w := raisedWorld(t)
 	w.a.ask("PUT", "/v1/calendars/closed", "dates: 12-25").want(200, "")
 	w.b.behind = true
-	w.b.ask("POST", "/v1/jobs", `{"name": "a", "schedule": "@daily", "command": "true", "days": {"except": ["closed"]}}`).want(201, "")
+	w.b.ask(
+		"POST", "/v1/jobs", `{"name": "a", "schedule": "@daily", "command": "true", "days": {"except": ["closed"]}}`,
+	).want(201, "")
 }
 
 func TestInvalidJobs(t *testing.T) {
@@ -127,21 +151,67 @@ func TestInvalidJobs(t *testing.T) {
 		status int
 		text   string
 	}{
-		"no JSON":              {"{", 400, "Unable to parse payload: line 1, column 2: unexpected end of JSON input"},
-		"a kind":               {`{"name":1}`, 400, "Unable to parse payload: line 1, column 9: name: found a JSON number: expected a string in quotes"},
-		"no name":              {job("", "true"), 400, "Job validation failed: job name: missing"},
-		"a name":               {job("a b", "true"), 400, "Job validation failed: job name \"a b\": ' ' at byte 1 is not allowed"},
-		"a payload":            {job("a", "true", `"notify":{"after":{"url":"http://x","payload":"{{.Nothing}}"}}`), 400, "Job validation failed: notify.after.payload"},
-		"a schedule":           {job("a", "true", `"schedule":"sometimes"`), 400, `schedule "sometimes"`},
-		"a concurrency":        {job("a", "true", `"concurrency":"deny"`), 400, `Job validation failed: concurrency "deny": expected allow or forbid`},
-		"an executor":          {`{"name":"a","schedule":"@daily","executor":"magic"}`, 400, `Job validation failed: executor "magic": no member offers it: expected docker, elsewhere, gcppubsub, grpc, http, kafka, nats, rabbitmq, shell`},
-		"an executor, nearly":  {`{"name":"a","schedule":"@daily","executor":"shel"}`, 400, `Job validation failed: executor "shel": no member offers it; did you mean shell?`},
-		"no command":           {`{"name":"a","schedule":"@daily","executor":"shell"}`, 400, "Job validation failed: executor_config: command: missing"},
-		"an option":            {`{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"comand":"date"}}`, 400, `executor_config: "comand": shell has no such option; did you mean command?`},
-		"an option's value":    {`{"name":"a","schedule":"@daily","executor":"http","executor_config":{"url":"http://localhost","expectCode":"fine"}}`, 400, `executor_config: expectCode "fine": expected codes such as`},
-		"a processor's option": {job("a", "true", `"processors":{"files":{"logdir":"/tmp"}}`), 400, `processors: files: "logdir": files has no such option; did you mean log_dir?`},
-		"an unknown parent":    {`{"name":"a","parent_job":"nobody","executor":"shell","executor_config":{"command":"true"}}`, 404, "specified parent job not found"},
-		"itself as parent":     {`{"name":"a","parent_job":"a","executor":"shell","executor_config":{"command":"true"}}`, 400, "a job cannot run after itself"},
+		"no JSON": {"{", 400, "Unable to parse payload: line 1, column 2: unexpected end of JSON input"},
+		"a kind": {
+			`{"name":1}`,
+			400,
+			"Unable to parse payload: line 1, column 9: name: found a JSON number: expected a string in quotes",
+		},
+		"no name": {job("", "true"), 400, "Job validation failed: job name: missing"},
+		"a name": {
+			job("a b", "true"), 400, "Job validation failed: job name \"a b\": ' ' at byte 1 is not allowed",
+		},
+		"a payload": {
+			job("a", "true", `"notify":{"after":{"url":"http://x","payload":"{{.Nothing}}"}}`),
+			400,
+			"Job validation failed: notify.after.payload",
+		},
+		"a schedule": {job("a", "true", `"schedule":"sometimes"`), 400, `schedule "sometimes"`},
+		"a concurrency": {
+			job("a", "true", `"concurrency":"deny"`),
+			400,
+			`Job validation failed: concurrency "deny": expected allow or forbid`,
+		},
+		"an executor": {
+			`{"name":"a","schedule":"@daily","executor":"magic"}`,
+			400,
+			`Job validation failed: executor "magic": no member offers it: expected docker, elsewhere, gcppubsub, grpc, http, kafka, nats, rabbitmq, shell`,
+		},
+		"an executor, nearly": {
+			`{"name":"a","schedule":"@daily","executor":"shel"}`,
+			400,
+			`Job validation failed: executor "shel": no member offers it; did you mean shell?`,
+		},
+		"no command": {
+			`{"name":"a","schedule":"@daily","executor":"shell"}`,
+			400,
+			"Job validation failed: executor_config: command: missing",
+		},
+		"an option": {
+			`{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"comand":"date"}}`,
+			400,
+			`executor_config: "comand": shell has no such option; did you mean command?`,
+		},
+		"an option's value": {
+			`{"name":"a","schedule":"@daily","executor":"http","executor_config":{"url":"http://localhost","expectCode":"fine"}}`,
+			400,
+			`executor_config: expectCode "fine": expected codes such as`,
+		},
+		"a processor's option": {
+			job("a", "true", `"processors":{"files":{"logdir":"/tmp"}}`),
+			400,
+			`processors: files: "logdir": files has no such option; did you mean log_dir?`,
+		},
+		"an unknown parent": {
+			`{"name":"a","parent_job":"nobody","executor":"shell","executor_config":{"command":"true"}}`,
+			404,
+			"specified parent job not found",
+		},
+		"itself as parent": {
+			`{"name":"a","parent_job":"a","executor":"shell","executor_config":{"command":"true"}}`,
+			400,
+			"a job cannot run after itself",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := w.a.ask("POST", "/v1/jobs", test.body).want(test.status, test.text)
@@ -149,19 +219,36 @@ func TestInvalidJobs(t *testing.T) {
 				t.Errorf("%s", kind)
 			}
 			r = w.a.ask("POST", "/v1/jobs", test.body, "Accept: application/problem+json")
-			if p := as[api.Problem](r); p.Status != test.status || !strings.Contains(p.Detail, test.text) || p.Type != "urn:orrery:"+string(p.Code) {
+			p := as[api.Problem](r)
+			if p.Status != test.status || !strings.Contains(p.Detail, test.text) ||
+				p.Type != "urn:orrery:"+string(p.Code) {
 				t.Errorf("%+v", p)
 			}
 		})
 	}
-	w.a.ask("POST", "/v1/jobs", `{"name":"b","schedule":"@daily","executor":"grpc","executor_config":{"url":"host:1/a.B/C"}}`).want(201, "") // only an agent offers it
-	r := w.a.ask("POST", "/v1/jobs", `{"name":"c","schedule":"@daily","executor":"kafka","executor_config":{"brokerAddress":"host:1","topic":"x"}}`)
+	// Only an agent offers it.
+	w.a.ask(
+		"POST",
+		"/v1/jobs",
+		`{"name":"b","schedule":"@daily","executor":"grpc","executor_config":{"url":"host:1/a.B/C"}}`,
+	).want(201, "")
+	r := w.a.ask(
+		"POST",
+		"/v1/jobs",
+		`{"name":"c","schedule":"@daily","executor":"kafka","executor_config":{"brokerAddress":"host:1","topic":"x"}}`,
+	)
 	r.want(201, "")
 	if warning := r.header.Get("Warning"); !strings.Contains(warning, "no alive member offers executor kafka") {
 		t.Errorf("the warning is %q", warning)
 	}
-	w.a.ask("POST", "/v1/jobs", job("d", "true", `"command":"date"`)).want(400, "command and executor_config.command disagree")
-	r = w.a.ask("POST", "/v1/jobs", "name: d\nschedule: '@daily'\ncommand: >\n  cd /srv\n  git pull\n", "Content-Type: text/yaml").want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("d", "true", `"command":"date"`)).
+		want(400, "command and executor_config.command disagree")
+	r = w.a.ask(
+		"POST",
+		"/v1/jobs",
+		"name: d\nschedule: '@daily'\ncommand: >\n  cd /srv\n  git pull\n",
+		"Content-Type: text/yaml",
+	).want(201, "")
 	if warning := r.header.Get("Warning"); !strings.Contains(warning, "continues the previous line") {
 		t.Errorf("the warning about folded lines is %q", warning)
 	}
@@ -178,7 +265,10 @@ func TestWarningsReachEveryWrite(t *testing.T) {
 	} {
 		warnings := strings.Join(r.header.Values("Warning"), "\n")
 		for _, name := range []string{"slack", "splunk"} {
-			if !strings.Contains(warnings, `job a: processors: \"`+name+`\" is not built in: it only works on members with a plugin of that name`) {
+			if !strings.Contains(
+				warnings,
+				`job a: processors: \"`+name+`\" is not built in: it only works on members with a plugin of that name`,
+			) {
 				t.Errorf("the warnings are %s", warnings)
 			}
 		}
@@ -194,7 +284,8 @@ func TestWarningsReachEveryWrite(t *testing.T) {
 		many = append(many, job(fmt.Sprint("job", i), "true", `"processors":{"slack":{}}`))
 	}
 	r := restore(w.a, "file", "["+strings.Join(many, ",")+"]").want(200, "")
-	if n := len(r.header.Values("Warning")); n != 9 || !strings.Contains(r.header.Values("Warning")[8], "there are more") {
+	n := len(r.header.Values("Warning"))
+	if n != 9 || !strings.Contains(r.header.Values("Warning")[8], "there are more") {
 		t.Errorf("%d warnings: %q", n, r.header.Values("Warning"))
 	}
 }
@@ -220,12 +311,16 @@ func TestJobsAreCreatedInTheOrderOfTheirList(t *testing.T) {
 				words, list = append(words, j), append(list, job(j.Name, "true", need...))
 			}
 			create(w, "["+strings.Join(list, ",")+"]")
-			response, err := w.a.Ask(t.Context(), &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}})
+			response, err := w.a.Ask(t.Context(), &orrerypb.Request{
+				Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}},
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
 			views := response.GetJobs()
-			slices.SortFunc(views, func(a, b *orrerypb.JobView) int { return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid()) })
+			slices.SortFunc(views, func(a, b *orrerypb.JobView) int {
+				return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid())
+			})
 			var created, rehearsed []string
 			for _, v := range views {
 				created = append(created, v.GetState().GetName())
@@ -243,7 +338,8 @@ func TestJobsAreCreatedInTheOrderOfTheirList(t *testing.T) {
 func TestAJobWithSeveralSchedules(t *testing.T) {
 	w := newWorld(t)
 	body := `{"name":"a","schedule":["0 9 * * MON-FRI","0 12 * * SAT"],"executor":"shell","executor_config":{"command":"true"}}`
-	w.a.ask("POST", "/v1/jobs", body).want(201, `"schedule":"0 9 * * MON-FRI; 0 12 * * SAT"`).want(201, `"schedule_text":"at 09:00 on weekdays; at 12:00 on Saturday, the cluster's zone"`)
+	w.a.ask("POST", "/v1/jobs", body).want(201, `"schedule":"0 9 * * MON-FRI; 0 12 * * SAT"`).
+		want(201, `"schedule_text":"at 09:00 on weekdays; at 12:00 on Saturday, the cluster's zone"`)
 	w.a.ask("POST", "/v1/jobs:plan", "["+body+"]").want(200, `"action":"none"`)
 }
 
@@ -252,7 +348,8 @@ func TestNamesOfAnyScriptInPaths(t *testing.T) {
 	w := newWorld(t)
 	name := "резервная-копия"
 	path := "/v1/jobs/" + url.PathEscape(name)
-	if r := w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, `"name":"`+name+`"`); r.header.Get("Location") != path {
+	r := w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, `"name":"`+name+`"`)
+	if r.header.Get("Location") != path {
 		t.Errorf("it is at %s", r.header.Get("Location"))
 	}
 	w.a.ask("PUT", path, job(name, "true", `"retries":1`)).want(201, `"retries":1`)
@@ -268,10 +365,15 @@ func TestNamesOfAnyScriptInPaths(t *testing.T) {
 func TestEmptyConcurrencyComesBack(t *testing.T) {
 	w := newWorld(t)
 	for sent, want := range map[string]string{
-		`"owner":""`: "allow", `"concurrency":null`: "allow", `"concurrency":"allow"`: "allow", `"concurrency":"forbid"`: "forbid",
-		`"concurrency":""`: "", `"concurrency":"","overlap":"queue"`: "",
+		`"owner":""`:                         "allow",
+		`"concurrency":null`:                 "allow",
+		`"concurrency":"allow"`:              "allow",
+		`"concurrency":"forbid"`:             "forbid",
+		`"concurrency":""`:                   "",
+		`"concurrency":"","overlap":"queue"`: "",
 	} {
-		shown := w.a.ask("POST", "/v1/jobs", job("a", "true", sent, `"labels":{"a":"b"}`)).want(201, `"concurrency":"`+want+`"`)
+		shown := w.a.ask("POST", "/v1/jobs", job("a", "true", sent, `"labels":{"a":"b"}`)).
+			want(201, `"concurrency":"`+want+`"`)
 		w.a.ask("PUT", "/v1/jobs/a", shown.body).want(201, `"concurrency":"`+want+`"`)
 		w.a.ask("GET", "/v1/jobs/a", "").want(200, `"labels":{"a":"b"}`)
 		w.a.ask("POST", "/v1/jobs:plan", "["+shown.body+"]").want(200, `"action":"none"`)
@@ -281,7 +383,11 @@ func TestEmptyConcurrencyComesBack(t *testing.T) {
 func TestNeededJobIsNotDeleted(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("parent", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", `{"name":"child","parent_job":"parent","schedule":"@every 1s","executor":"shell","executor_config":{"command":"true"}}`).want(201, `"parent_job":"parent"`)
+	w.a.ask(
+		"POST",
+		"/v1/jobs",
+		`{"name":"child","parent_job":"parent","schedule":"@every 1s","executor":"shell","executor_config":{"command":"true"}}`,
+	).want(201, `"parent_job":"parent"`)
 	w.a.ask("GET", "/v1/jobs/parent", "").want(200, `"dependent_jobs":["child"]`)
 	w.a.ask("DELETE", "/v1/jobs/parent", "").want(404, "has dependents: child")
 	r := w.a.ask("DELETE", "/v1/jobs/parent", "", "Accept: application/problem+json").want(409, "")
@@ -318,7 +424,10 @@ func TestIdempotencyKey(t *testing.T) {
 func TestListsOfJobs(t *testing.T) {
 	w := newWorld(t)
 	for i, name := range []string{"c", "a", "e", "b", "d"} {
-		w.a.ask("POST", "/v1/jobs", job(name, "true", fmt.Sprintf(`"displayname":"Job %d","disabled":%v,"metadata":{"team":"t%d","all":"x"}`, 5-i, i%2 == 1, i%2))).want(201, "")
+		w.a.ask("POST", "/v1/jobs", job(name, "true", fmt.Sprintf(
+			`"displayname":"Job %d","disabled":%v,"metadata":{"team":"t%d","all":"x"}`,
+			5-i, i%2 == 1, i%2,
+		))).want(201, "")
 	}
 	w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "").want(200, `"status":"success"`)
 	for query, want := range map[string]string{
@@ -361,8 +470,14 @@ func TestListsOfJobs(t *testing.T) {
 		}
 	}
 	for query, text := range map[string]string{
-		"?_start=6": "is past the", "?_start=x": "_start", "?_start=3&_end=2": "_end 2: expected at least _start, 3", "?_start=-1": "_start",
-		"?_sort=color": "unknown sort", "?_order=up": "expected ASC or DESC", "?status=odd": "unknown status", "?disabled=maybe": "expected true or false",
+		"?_start=6":        "is past the",
+		"?_start=x":        "_start",
+		"?_start=3&_end=2": "_end 2: expected at least _start, 3",
+		"?_start=-1":       "_start",
+		"?_sort=color":     "unknown sort",
+		"?_order=up":       "expected ASC or DESC",
+		"?status=odd":      "unknown status",
+		"?disabled=maybe":  "expected true or false",
 	} {
 		w.a.ask("GET", "/v1/jobs"+query, "").want(400, text)
 	}
@@ -377,7 +492,12 @@ func TestListsLongerThanAPage(t *testing.T) {
 		jobs = append(jobs, job(fmt.Sprintf("job-%04d", i), "true"))
 	}
 	w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(jobs, ",")+"]").want(200, `"applied":true`)
-	for query, n := range map[string]int{"": 2345, "?_sort=next": 2345, "?_start=900&_end=2100": 1200, "?_order=DESC": 2345} {
+	for query, n := range map[string]int{
+		"":                      2345,
+		"?_sort=next":           2345,
+		"?_start=900&_end=2100": 1200,
+		"?_order=DESC":          2345,
+	} {
 		r := w.a.ask("GET", "/v1/jobs"+query, "")
 		seen := map[string]bool{}
 		for _, j := range as[[]api.Job](r) {
@@ -395,17 +515,22 @@ func TestRunAndWait(t *testing.T) {
 	eventually(t, "it ran when it was created", func() bool {
 		return as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).SuccessCount == 1
 	})
-	if r := w.a.ask("POST", "/v1/jobs?runoncreate=true", job("a", "true")).want(201, ""); r.header.Get("X-Orrery-Execution") == "" {
+	r := w.a.ask("POST", "/v1/jobs?runoncreate=true", job("a", "true")).want(201, "")
+	if r.header.Get("X-Orrery-Execution") == "" {
 		t.Error("it did not run when it was replaced")
 	}
 	eventually(t, "it ran when it was replaced", func() bool {
 		return as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).SuccessCount == 2
 	})
-	if r := w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, `"success_count":3`); r.header.Get("X-Orrery-Outcome") != "succeeded" {
+	if r := w.a.ask(
+		"POST", "/v1/jobs/a?wait=30s", "",
+	).want(200, `"success_count":3`); r.header.Get("X-Orrery-Outcome") != "succeeded" {
 		t.Errorf("%v", r.header)
 	}
 	w.a.ask("POST", "/v1/jobs", job("bad", "false")).want(201, "")
-	if r := w.a.ask("POST", "/v1/jobs/bad/run?wait=30s", "").want(200, `"status":"failed"`); r.header.Get("X-Orrery-Outcome") != "failed" {
+	if r := w.a.ask(
+		"POST", "/v1/jobs/bad/run?wait=30s", "",
+	).want(200, `"status":"failed"`); r.header.Get("X-Orrery-Outcome") != "failed" {
 		t.Errorf("%v", r.header)
 	}
 	w.a.ask("POST", "/v1/jobs", job("once", "true", `"ephemeral":true`)).want(201, "")
@@ -420,7 +545,12 @@ func TestRunAndWait(t *testing.T) {
 // Each job is in the list of exactly one outcome of its last execution.
 func TestEveryJobHasAStatus(t *testing.T) {
 	m := newWorld(t).a
-	for name, command := range map[string]string{"cancelled": "hang", "failed": "false", "success": "true", "untriggered": "true"} {
+	for name, command := range map[string]string{
+		"cancelled":   "hang",
+		"failed":      "false",
+		"success":     "true",
+		"untriggered": "true",
+	} {
 		m.ask("POST", "/v1/jobs", job(name, command)).want(201, "")
 		if name != "untriggered" {
 			id := m.run(name)
@@ -429,7 +559,9 @@ func TestEveryJobHasAStatus(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "all runs have ended", func() bool { return len(as[[]api.Job](m.ask("GET", "/v1/jobs?status=untriggered", ""))) == 1 })
+	eventually(t, "all runs have ended", func() bool {
+		return len(as[[]api.Job](m.ask("GET", "/v1/jobs?status=untriggered", ""))) == 1
+	})
 	for _, status := range []string{"cancelled", "failed", "success", "untriggered"} {
 		jobs := as[[]api.Job](m.ask("GET", "/v1/jobs?status="+status, "").want(200, ""))
 		if len(jobs) != 1 || jobs[0].Name != status || cmp.Or(jobs[0].Status, "untriggered") != status {
@@ -458,7 +590,11 @@ func TestPlanAndApply(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("old", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("stays", "true", `"kill_grace":"10s"`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", `{"name":"child-of-old","parent_job":"old","executor":"shell","executor_config":{"command":"true"}}`).want(201, "")
+	w.a.ask(
+		"POST",
+		"/v1/jobs",
+		`{"name":"child-of-old","parent_job":"old","executor":"shell","executor_config":{"command":"true"}}`,
+	).want(201, "")
 	list := `{"prune":true,"jobs":[
 		{"name":"last","parent_job":"middle","executor":"shell","executor_config":{"command":"true"}},
 		{"name":"middle","parent_job":"first","executor":"shell","executor_config":{"command":"true"}},
@@ -485,18 +621,21 @@ func TestPlanAndApply(t *testing.T) {
 		t.Errorf("%+v", again)
 	}
 	changed := as[api.Plan](w.a.ask("POST", "/v1/jobs:plan", "["+job("stays", "false", `"retries":2`)+"]"))
-	if len(changed.Changes) != 1 || changed.Changes[0].Action != api.ActionUpdate || !slices.Equal(changed.Changes[0].Fields, []string{"retries", "executor_config"}) {
+	if len(changed.Changes) != 1 || changed.Changes[0].Action != api.ActionUpdate ||
+		!slices.Equal(changed.Changes[0].Fields, []string{"retries", "executor_config"}) {
 		t.Errorf("%+v", changed)
 	}
 	for body, text := range map[string]string{
-		"[" + job("x", "true") + "," + job("x", "true") + "]":                                          `job "x": is in the list twice`,
+		"[" + job("x", "true") + "," + job("x", "true") +
+			"]": `job "x": is in the list twice`,
 		"[" + job("x y", "true") + "," + job("", "true") + "]":                                         `job "":`,
 		`[{"name":"x","parent_job":"nobody","executor":"shell","executor_config":{"command":"true"}}]`: `job "x": specified parent job not found: "nobody"`,
 		`[{"name":"x","schedule":"@daily","retries":-1,"executor":"shell"}]`:                           "Job validation failed: job \"x\": retries -1: must not be negative\njob \"x\": executor_config: command: missing",
 		`{"prune":true}`: "jobs: missing: prune would delete all jobs",
 		`{"prune":true,"jobs":[{"name":"x","parent_job":"first","executor":"shell","executor_config":{"command":"true"}}]}`:                                                                       `specified parent job not found: "first"`,
 		`[{"name":"x","needs":[{"job":"y"}],"executor":"shell","executor_config":{"command":"true"}},{"name":"y","needs":[{"job":"x"}],"executor":"shell","executor_config":{"command":"true"}}]`: "needs itself",
-		`[` + job("r1", "true") + `,` + job("r2", "true") + `,{"name":"x","needs":[{"job":"r1"},{"job":"r2"}],"executor":"shell","executor_config":{"command":"true"}}]`:                          "have no common upstream job",
+		`[` + job("r1", "true") + `,` + job("r2", "true") +
+			`,{"name":"x","needs":[{"job":"r1"},{"job":"r2"}],"executor":"shell","executor_config":{"command":"true"}}]`: "have no common upstream job",
 		"[{]": "Unable to parse payload",
 	} {
 		w.a.ask("POST", "/v1/jobs:apply", body).want(400, text)
@@ -513,7 +652,10 @@ func TestAJobIsEnabledOrDisabled(t *testing.T) {
 	for _, test := range []struct {
 		verb, shown, version string
 	}{
-		{"enable", `"disabled":false`, "1"}, {"disable", `"disabled":true`, "2"}, {"disable", `"disabled":true`, "2"}, {"enable", `"disabled":false`, "3"},
+		{"enable", `"disabled":false`, "1"},
+		{"disable", `"disabled":true`, "2"},
+		{"disable", `"disabled":true`, "2"},
+		{"enable", `"disabled":false`, "3"},
 	} {
 		r := w.a.ask("POST", "/v1/jobs/a/"+test.verb, "").want(200, test.shown)
 		if got := r.header.Get("ETag"); got != strconv.Quote(test.version) {
@@ -529,15 +671,28 @@ func TestLimitsOfARequest(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
 	for request, want := range map[string]string{
-		"GET /v1/jobs?_start=x": `_start "x": expected a number from 0 to`, "GET /v1/jobs?_end=x": `_end "x": expected a number`, "GET /v1/jobs?_start=2&_end=1": "_end 1: expected at least _start, 2",
-		"GET /v1/jobs?_start=-1": "expected a number from 0", "GET /v1/jobs?_order=up": "expected ASC or DESC", "POST /v1/jobs/a/run?wait=-1s": "expected a duration from 0 to",
-		"GET /v1/jobs/a/next?count=100000": "expected a number from 0 to", "GET /v1/audit?from=x": "from", "GET /v1/jobs/a/executions?state=running&_start=9": "_start 9: expected at most 0, the number found", "GET /v1/audit?to=x": "to", "GET /v1/audit?_order=x": "_order", "GET /v1/audit?_end=x": "_end",
+		"GET /v1/jobs?_start=x":                            `_start "x": expected a number from 0 to`,
+		"GET /v1/jobs?_end=x":                              `_end "x": expected a number`,
+		"GET /v1/jobs?_start=2&_end=1":                     "_end 1: expected at least _start, 2",
+		"GET /v1/jobs?_start=-1":                           "expected a number from 0",
+		"GET /v1/jobs?_order=up":                           "expected ASC or DESC",
+		"POST /v1/jobs/a/run?wait=-1s":                     "expected a duration from 0 to",
+		"GET /v1/jobs/a/next?count=100000":                 "expected a number from 0 to",
+		"GET /v1/audit?from=x":                             "from",
+		"GET /v1/jobs/a/executions?state=running&_start=9": "_start 9: expected at most 0, the number found",
+		"GET /v1/audit?to=x":                               "to",
+		"GET /v1/audit?_order=x":                           "_order",
+		"GET /v1/audit?_end=x":                             "_end",
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		w.a.ask(method, path, "").want(400, want)
 	}
 	for header, want := range map[string]int{
-		"Idempotency-Key: " + strings.Repeat("k", 200): 200, "Idempotency-Key: " + strings.Repeat("k", 201): 400, "X-Orrery-Issued: soon": 400, "X-Orrery-Index: x": 400, "X-Orrery-Index: 1": 200,
+		"Idempotency-Key: " + strings.Repeat("k", 200): 200,
+		"Idempotency-Key: " + strings.Repeat("k", 201): 400,
+		"X-Orrery-Issued: soon":                        400,
+		"X-Orrery-Index: x":                            400,
+		"X-Orrery-Index: 1":                            200,
 	} {
 		name, _, _ := strings.Cut(header, ":")
 		part := ""
@@ -552,15 +707,19 @@ func TestLimitsOfARequest(t *testing.T) {
 func TestUnknownFieldsGetAWarning(t *testing.T) {
 	w := newWorld(t)
 	for request, body := range map[string]string{
-		"PUT /v1/cluster/config": `{"oddly":"UTC"}`, "POST /v1/jobs:plan": `{"jobs":[],"oddly":true}`, "POST /v1/jobs": "name: a\noddly: x\nschedule: \"@daily\"\nexecutor: shell\nexecutor_config: {command: date}\n",
-		"PUT /v1/jobs/b": strings.Replace(job("b", "true"), "{", `{"oddly":1,`, 1),
+		"PUT /v1/cluster/config": `{"oddly":"UTC"}`,
+		"POST /v1/jobs:plan":     `{"jobs":[],"oddly":true}`,
+		"POST /v1/jobs":          "name: a\noddly: x\nschedule: \"@daily\"\nexecutor: shell\nexecutor_config: {command: date}\n",
+		"PUT /v1/jobs/b":         strings.Replace(job("b", "true"), "{", `{"oddly":1,`, 1),
 	} {
 		method, path, _ := strings.Cut(request, " ")
-		if r := w.a.ask(method, path, body); r.status >= 300 || !strings.Contains(strings.Join(r.header["Warning"], ""), "oddly") {
+		r := w.a.ask(method, path, body)
+		if r.status >= 300 || !strings.Contains(strings.Join(r.header["Warning"], ""), "oddly") {
 			t.Errorf("%s: %d %s, warned of %q", request, r.status, r.body, r.header["Warning"])
 		}
 	}
-	if result := lines(restore(w.a, "file", "["+strings.Replace(job("c", "true"), "{", `{"oddly":1,`, 1)+"]")); !strings.Contains(result[0], "ignored unknown fields: oddly") {
+	result := lines(restore(w.a, "file", "["+strings.Replace(job("c", "true"), "{", `{"oddly":1,`, 1)+"]"))
+	if !strings.Contains(result[0], "ignored unknown fields: oddly") {
 		t.Errorf("a restore returns %q", result)
 	}
 }
@@ -568,15 +727,20 @@ func TestUnknownFieldsGetAWarning(t *testing.T) {
 // Each filter finds the one job that differs by it, in a list and in a bulk action.
 func TestEachFilterOfJobs(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("one", "false", `"owner":"Ann"`, `"metadata":{"k":"v"}`, `"labels":{"l":"m"}`, `"displayname":"first"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job(
+		"one", "false", `"owner":"Ann"`, `"metadata":{"k":"v"}`, `"labels":{"l":"m"}`, `"displayname":"first"`,
+	)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/one/run?wait=30s", "").want(200, "")
 	w.a.ask("POST", "/v1/jobs/one/disable", "").want(200, "")
 	w.a.ask("POST", "/v1/jobs", job("two", "hang")).want(201, "")
 	w.a.run("two")
 	eventually(t, "two runs", func() bool { return strings.Contains(w.a.ask("GET", "/v1/busy", "").body, "two") })
-	for _, filter := range []string{"q=one", "search=ann", "owner=Ann", "metadata[k]=v", "labels[l]=m", "disabled=true", "status=failed", "q=first"} {
+	for _, filter := range []string{
+		"q=one", "search=ann", "owner=Ann", "metadata[k]=v", "labels[l]=m", "disabled=true", "status=failed", "q=first",
+	} {
 		w.a.ask("GET", "/v1/jobs?fields=name&"+filter, "").want(200, `[{"name":"one"}]`)
-		w.a.ask("POST", "/v1/jobs:bulk", `{"action":"disable","filter":"`+filter+`","expected":1}`).want(200, `"job":"one"`)
+		w.a.ask("POST", "/v1/jobs:bulk", `{"action":"disable","filter":"`+filter+`","expected":1}`).
+			want(200, `"job":"one"`)
 	}
 	for _, filter := range []string{"running", "disabled=false", "search=hang"} {
 		w.a.ask("GET", "/v1/jobs?fields=name&"+filter, "").want(200, `[{"name":"two"}]`)
@@ -589,7 +753,10 @@ func TestVersionsOfAJob(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	put := func(definition, token string) { w.a.ask("PUT", "/v1/jobs/a", definition, with(token)).want(201, "") }
 	put(`{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"command":"true"}}`, "write")
-	put(`{"name":"a","schedule":"@hourly","retries":3,"executor":"shell","executor_config":{"command":"true"}}`, "admin")
+	put(
+		`{"name":"a","schedule":"@hourly","retries":3,"executor":"shell","executor_config":{"command":"true"}}`,
+		"admin",
+	)
 	w.b.ask("POST", "/v1/jobs/a/toggle", "", with("write")).want(200, "")
 
 	var result []string
@@ -599,7 +766,11 @@ func TestVersionsOfAJob(t *testing.T) {
 		}
 		result = append(result, fmt.Sprintf("%d by %s: %v, %s", v.Version, v.By, v.Changed, v.Job.Schedule))
 	}
-	want := []string{"3 by writer: [disabled], @hourly", "2 by boss: [schedule retries], @hourly", "1 by writer: [], @daily"}
+	want := []string{
+		"3 by writer: [disabled], @hourly",
+		"2 by boss: [schedule retries], @hourly",
+		"1 by writer: [], @daily",
+	}
 	if !slices.Equal(result, want) {
 		t.Errorf("got %q, want %q", result, want)
 	}
@@ -618,22 +789,33 @@ func TestAJobOfAnEarlierReleaseCanBeEdited(t *testing.T) {
 	} {
 		t.Run(field, func(t *testing.T) {
 			w := newWorld(t)
-			old := orrery.Job{Name: "old", Schedule: "@manually", Executor: "shell", ExecutorConfig: map[string]string{"command": "true"}}
+			old := orrery.Job{
+				Name:           "old",
+				Schedule:       "@manually",
+				Executor:       "shell",
+				ExecutorConfig: map[string]string{"command": "true"},
+			}
 			spoil(&old)
-			w.machine.Commit(&orrerypb.Command{AtNs: 1, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(old)}}})
+			w.machine.Commit(&orrerypb.Command{
+				AtNs: 1,
+				Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(old)}},
+			})
 			eventually(t, "the job", func() bool { return w.a.ask("GET", "/v1/jobs/old", "").status == 200 })
 			stored := w.a.ask("GET", "/v1/jobs/old", "").body
 			edited := strings.Replace(stored, `"retries":0`, `"retries":3`, 1)
 
 			r := w.a.ask("PUT", "/v1/jobs/old", edited).want(201, `"retries":3`)
-			if warnings := strings.Join(r.header.Values("Warning"), "\n"); !strings.Contains(warnings, "no longer valid in new jobs: "+field) {
+			warnings := strings.Join(r.header.Values("Warning"), "\n")
+			if !strings.Contains(warnings, "no longer valid in new jobs: "+field) {
 				t.Errorf("warnings: %s", warnings)
 			}
-			w.a.ask("POST", "/v1/jobs:apply", "["+strings.Replace(stored, `"retries":0`, `"retries":4`, 1)+"]").want(200, "update")
+			w.a.ask("POST", "/v1/jobs:apply", "["+strings.Replace(stored, `"retries":0`, `"retries":4`, 1)+"]").
+				want(200, "update")
 			w.a.ask("GET", "/v1/jobs/old", "").want(200, `"retries":4`)
 
 			w.a.ask("POST", "/v1/jobs", strings.ReplaceAll(edited, `"old"`, `"new"`)).want(400, field)
-			w.a.ask("PUT", "/v1/jobs/old", strings.Replace(edited, `"command":`, `"comand":"x","command":`, 1)).want(400, "")
+			w.a.ask("PUT", "/v1/jobs/old", strings.Replace(edited, `"command":`, `"comand":"x","command":`, 1)).
+				want(400, "")
 			w.a.ask("PUT", "/v1/jobs/old", strings.Replace(edited, "@manually", "61 * * * *", 1)).want(400, "")
 		})
 	}

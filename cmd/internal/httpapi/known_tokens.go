@@ -28,7 +28,8 @@ func (k *knownTokens) get(hash auth.Hash) (who caller, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if time.Since(k.since) >= rememberFor {
-		k.callers, k.since = map[auth.Hash]caller{}, time.Now()
+		k.callers = map[auth.Hash]caller{}
+		k.since = time.Now()
 	}
 	who, ok = k.callers[hash]
 	return who, ok
@@ -47,7 +48,8 @@ func (k *knownTokens) put(who caller, asked time.Time) {
 func (k *knownTokens) forget() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.callers, k.since = map[auth.Hash]caller{}, time.Now()
+	k.callers = map[auth.Hash]caller{}
+	k.since = time.Now()
 }
 
 // markUsed sets whether the use of a token is being noted, and returns the previous value.
@@ -55,7 +57,8 @@ func (k *knownTokens) markUsed(id uint64, noting bool) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	was := k.used[id]
-	if delete(k.used, id); noting {
+	delete(k.used, id)
+	if noting {
 		k.used[id] = true
 	}
 	return was
@@ -78,17 +81,29 @@ func (a *Authenticator) lookUp(ctx context.Context, hash auth.Hash, latest bool)
 		return who, nil
 	}
 	who = caller{
-		Caller: gateway.Caller{Name: api.TokenName(token), Way: store.WayToken, ID: token.GetId(), Rights: wire.ToRights(grants)},
-		grants: grants, proxy: token.GetProxy(), worker: token.GetWorker(), token: hash, expires: wire.Time(token.GetExpiresNs()),
+		Caller: gateway.Caller{
+			Name:   api.TokenName(token),
+			Way:    store.WayToken,
+			ID:     token.GetId(),
+			Rights: wire.ToRights(grants),
+		},
+		grants:  grants,
+		proxy:   token.GetProxy(),
+		worker:  token.GetWorker(),
+		token:   hash,
+		expires: wire.Time(token.GetExpiresNs()),
 	}
 	if token.GetScope() == "" {
-		who.Way, who.Person = store.WayLogin, token.GetAuthor().GetPerson()
+		who.Way = store.WayLogin
+		who.Person = token.GetAuthor().GetPerson()
 	}
 	if !a.backend.Self().Server {
 		a.known.put(who, asked)
 	}
-	if time.Since(wire.Time(token.GetUsedNs())) >= 24*time.Hour && time.Now().Before(who.expires) && !a.known.markUsed(who.ID, true) {
-		go a.noteUse(who.ID)
+	if time.Since(wire.Time(token.GetUsedNs())) >= 24*time.Hour && time.Now().Before(who.expires) {
+		if already := a.known.markUsed(who.ID, true); !already {
+			go a.noteUse(who.ID)
+		}
 	}
 	return who, nil
 }

@@ -89,11 +89,13 @@ func upload(t *testing.T, length, piece int, every time.Duration) (answer string
 
 // An upload may be slow, but must not stall.
 func TestSlowUploads(t *testing.T) {
-	if answer := upload(t, 100_000, 2000, 20*time.Second); !strings.Contains(answer, "line 1, column 1: expected a job or a list of jobs") {
+	answer := upload(t, 100_000, 2000, 20*time.Second)
+	if !strings.Contains(answer, "line 1, column 1: expected a job or a list of jobs") {
 		t.Errorf("a thousand seconds: %s", answer)
 	}
 	for _, piece := range []int{1, 50_000} {
-		if answer := upload(t, 100_000, piece, 29*time.Second*time.Duration(min(piece, 2))); !strings.Contains(answer, "fewer than 1024 bytes arrived in 30s") {
+		answer := upload(t, 100_000, piece, 29*time.Second*time.Duration(min(piece, 2)))
+		if !strings.Contains(answer, "fewer than 1024 bytes arrived in 30s") {
 			t.Errorf("%d bytes, and then nothing: %s", piece, answer)
 		}
 	}
@@ -112,7 +114,8 @@ func TestARestoreMayTakeMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := dial(t, New(slowRestorer{}, Options{}))
 		fmt.Fprint(conn, "POST /v1/snapshot:plan HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\nstate")
-		if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != http.StatusOK {
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		if err != nil || response.StatusCode != http.StatusOK {
 			t.Errorf("%v, %v", response, err)
 		}
 	})
@@ -120,7 +123,8 @@ func TestARestoreMayTakeMinutes(t *testing.T) {
 
 // An oversized upload gets its error, however slowly it arrives.
 func TestRefusedUploads(t *testing.T) {
-	if answer := upload(t, 2<<20, 512<<10, 2*time.Second); !strings.HasPrefix(answer, "413 ") || !strings.Contains(answer, "exceeds the maximum of 1048576 bytes") {
+	answer := upload(t, 2<<20, 512<<10, 2*time.Second)
+	if !strings.HasPrefix(answer, "413 ") || !strings.Contains(answer, "exceeds the maximum of 1048576 bytes") {
 		t.Error(answer)
 	}
 }
@@ -129,7 +133,8 @@ func TestFullMembersRefuse(t *testing.T) {
 	a := New(alone{}, Options{})
 	ask := func(method, path string, length int64) string {
 		r := httptest.NewRequest(method, path, http.NoBody)
-		r.Host, r.ContentLength = "localhost", length
+		r.Host = "localhost"
+		r.ContentLength = length
 		w := httptest.NewRecorder()
 		a.ServeHTTP(w, r)
 		return fmt.Sprint(w.Code, " ", w.Header().Get("Retry-After"), " ", w.Body)
@@ -137,7 +142,8 @@ func TestFullMembersRefuse(t *testing.T) {
 	for range maxLists {
 		a.longLists.take(anonymous)
 	}
-	if got := ask("POST", "/v1/jobs:plan", 2<<20); !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "2 long lists of jobs are being processed") {
+	got := ask("POST", "/v1/jobs:plan", 2<<20)
+	if !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "2 long lists of jobs are being processed") {
 		t.Error(got)
 	}
 	if got := ask("POST", "/v1/jobs:apply", -1); !strings.HasPrefix(got, "429 5 ") {
@@ -146,7 +152,8 @@ func TestFullMembersRefuse(t *testing.T) {
 	for range maxRequests {
 		a.requests.take(anonymous)
 	}
-	if got := ask("GET", "/v1/jobs", 0); !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "a is already serving 4000 requests") {
+	if got := ask("GET", "/v1/jobs", 0); !strings.HasPrefix(got, "429 5 ") ||
+		!strings.Contains(got, "a is already serving 4000 requests") {
 		t.Error(got)
 	}
 	if got := ask("GET", "/health/live", 0); !strings.HasPrefix(got, "200") {
@@ -163,7 +170,9 @@ func TestConnectionsAreCounted(t *testing.T) {
 		return ours
 	}
 	closed := func(conn net.Conn) bool { return conn.SetDeadline(time.Time{}) != nil }
-	first, second, third := open(), open(), open()
+	first := open()
+	second := open()
+	third := open()
 	if closed(first) || closed(second) || !closed(third) {
 		t.Error("of three connections the third is too many")
 	}
@@ -180,13 +189,15 @@ func TestTablesOfClientsAreBounded(t *testing.T) {
 		rates, g := newRates(0, 1), newGuesses() // without a refill, busy clients stay busy
 		for n := range maxClients + 1 {
 			client := fmt.Sprintf("192.0.%d.%d", n>>8, n&0xff)
-			if l := rates.limiter(client); n < busy {
+			l := rates.limiter(client)
+			if n < busy {
 				l.Allow()
 			}
 			g.record(&http.Request{RemoteAddr: client + ":1"}, auth.HashToken("right"), true)
 		}
 		if len(rates.clients) != left || len(g.valid) != 1 {
-			t.Errorf("of %d clients, %d of them busy, %d and %d are known, want %d and the last one", maxClients+1, busy, len(rates.clients), len(g.valid), left)
+			t.Errorf("of %d clients, %d of them busy, %d and %d are known, want %d and the last one",
+				maxClients+1, busy, len(rates.clients), len(g.valid), left)
 		}
 	}
 }
@@ -196,7 +207,8 @@ func TestARevokedTokenIsAGuess(t *testing.T) {
 	g, r := newGuesses(), httptest.NewRequest("GET", "/", nil)
 	token := auth.HashToken("x")
 	for _, right := range []bool{true, false, true} {
-		if g.record(r, token, right); g.has(tokenUse{sourceOf(r), token}) != right {
+		g.record(r, token, right)
+		if g.has(tokenUse{sourceOf(r), token}) != right {
 			t.Errorf("a token is known as right although it was %t", right)
 		}
 	}

@@ -44,8 +44,8 @@ type shares struct {
 // shareKey tells tokens apart, whose names are only unique in their scope.
 func shareKey(who caller) string { return who.team() + "/" + who.Name }
 
-// take reports whether a caller may open another request; if so, it must call give once. Anonymous callers cannot be told
-// apart, and have no limit.
+// take reports whether a caller may open another request; if so, it must call give once. Anonymous callers cannot be
+// told apart, and have no limit.
 func (s *shares) take(who caller) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,7 +59,8 @@ func (s *shares) take(who caller) bool {
 func (s *shares) give(who caller) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.open[shareKey(who)]--; s.open[shareKey(who)] == 0 {
+	s.open[shareKey(who)]--
+	if s.open[shareKey(who)] == 0 {
 		delete(s.open, shareKey(who))
 	}
 }
@@ -77,7 +78,8 @@ func (c *call) acquireList() (end func(), err error) {
 		return func() {}, nil
 	}
 	if end = c.api.longLists.take(c.who); end == nil {
-		return nil, c.overloaded("%d long lists of jobs are being processed, the maximum%s: retry soon", maxLists, c.who.ofPool())
+		return nil, c.overloaded("%d long lists of jobs are being processed, the maximum%s: retry soon",
+			maxLists, c.who.ofPool())
 	}
 	return end, nil
 }

@@ -31,10 +31,12 @@ type listWriter struct {
 func (w *listWriter) add(encode func() []byte) error {
 	done := make(chan []byte, 1)
 	go func() { done <- w.c.indented(encode()) }()
-	if w.encoding = append(w.encoding, done); len(w.encoding) <= pagesEncoded {
+	w.encoding = append(w.encoding, done)
+	if len(w.encoding) <= pagesEncoded {
 		return nil
 	}
-	if w.bufferOldest(); w.size > maxBufferedList {
+	w.bufferOldest()
+	if w.size > maxBufferedList {
 		return w.stream()
 	}
 	return nil
@@ -46,7 +48,9 @@ func (w *listWriter) bufferOldest() {
 	if w.size > 0 {
 		page[0] = ','
 	}
-	w.encoding, w.buffered, w.size = w.encoding[1:], append(w.buffered, page), w.size+len(page)
+	w.encoding = w.encoding[1:]
+	w.buffered = append(w.buffered, page)
+	w.size = w.size + len(page)
 }
 
 // closing returns what follows the last element.
@@ -86,7 +90,8 @@ func (w *listWriter) wait() {
 
 // end completes the response.
 func (w *listWriter) end() error {
-	if w.wait(); w.size == 0 {
+	w.wait()
+	if w.size == 0 {
 		w.buffered = [][]byte{[]byte("[]")}
 	} else {
 		w.buffered = append(w.buffered, w.closing())

@@ -101,7 +101,8 @@ func withList(c *call, use func(plan.Text) error) error {
 
 func planJobs(c *call, q planParams) error {
 	o := q.options()
-	o.Next, o.Latest = q.Next, c.op.needs.role > orrery.RoleRead
+	o.Next = q.Next
+	o.Latest = c.op.needs.role > orrery.RoleRead
 	return withList(c, func(text plan.Text) error {
 		changes, err := c.api.planner.Plan(c.client(), text, o)
 		if err != nil {
@@ -145,7 +146,9 @@ func showPlan(c *call, changes iter.Seq[api.Change], applied bool) error {
 		encode = func(v any) ([]byte, error) { return json.MarshalIndent(v, indent[1:], "    ") }
 	}
 	c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	out, before, streaming := fmt.Appendf(nil, "%s[", head), indent, false
+	out := fmt.Appendf(nil, "%s[", head)
+	before := indent
+	streaming := false
 	for change := range changes {
 		text, err := encode(change)
 		if err != nil {
@@ -164,7 +167,8 @@ func showPlan(c *call, changes iter.Seq[api.Change], applied bool) error {
 	if before != indent && indent != "" {
 		out = append(out, "\n    "...)
 	}
-	if out = append(append(out, ']'), tail...); !streaming {
+	out = append(append(out, ']'), tail...)
+	if !streaming {
 		return c.send(http.StatusOK, out)
 	}
 	_, _ = c.w.Write(out) // fails only if the client disconnected

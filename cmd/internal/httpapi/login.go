@@ -99,7 +99,8 @@ func showProvider(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	var shown api.Provider
 	if l := c.api.Auth.logins.Load(); l != nil {
-		shown.Name, shown.URL = l.provider.Name(), l.url+"/ui/"
+		shown.Name = l.provider.Name()
+		shown.URL = l.url + "/ui/"
 		l.takeCookie(c, refusalCookie, &shown.Refused)
 	}
 	return c.json(http.StatusOK, shown)
@@ -110,7 +111,9 @@ func admitLogin(c *call) (*logins, error) {
 	c.w.Header().Set("Cache-Control", "no-store")
 	l := c.api.Auth.logins.Load()
 	if l == nil {
-		return nil, orrery.Errorf(orrery.NotFound, "this member has no identity provider: set oidc-issuer on all members that browsers reach")
+		return nil, orrery.Errorf(
+			orrery.NotFound, "this member has no identity provider: set oidc-issuer on all members that browsers reach",
+		)
 	}
 	if !l.rates.limiter(sourceOf(c.r)).Allow() {
 		return nil, c.overloaded("too many logins from %s: retry soon", sourceOf(c.r))
@@ -131,7 +134,7 @@ func beginLogin(c *call) error {
 	if err := c.decodeBody(&pending.LoginStart); err != nil {
 		return err
 	}
-	if pending.Challenge != "" && !login.IsChallenge(pending.Challenge) || pending.Port < 0 || pending.Port > 65535 {
+	if (pending.Challenge != "" && !login.IsChallenge(pending.Challenge)) || pending.Port < 0 || pending.Port > 65535 {
 		return orrery.Invalidf("the link is damaged: expected the whole address that orrery login has printed")
 	}
 	if len(pending.Return) > maxReturn {
@@ -178,11 +181,13 @@ func finishLogin(c *call, q callbackParams) error {
 	return nil
 }
 
-// admitPerson stores a login for the person that the provider confirms, and makes it the caller. It returns the member's half
-// of the token. A browser has no other half, and needs none: its cookie names the hash.
+// admitPerson stores a login for the person that the provider confirms, and makes it the caller. It returns the
+// member's half of the token. A browser has no other half, and needs none: its cookie names the hash.
 func admitPerson(c *call, l *logins, pending pendingLogin) (half string, err error) {
 	person, err := l.provider.Finish(c.r.Context(), pending.Flow, c.query)
-	c.who.Way, c.who.Name, c.who.Person = store.WayLogin, person.Name, person.ID
+	c.who.Way = store.WayLogin
+	c.who.Name = person.Name
+	c.who.Person = person.ID
 	if err != nil {
 		return "", refusePerson(c, person, err)
 	}
@@ -203,11 +208,13 @@ func admitPerson(c *call, l *logins, pending pendingLogin) (half string, err err
 	if len(person.Gaps) > 0 {
 		c.api.log.Info("a login may lack roles", "who", person.Name, "why", strings.Join(person.Gaps, ". "))
 	}
-	c.who.token, c.who.until = hash, until
+	c.who.token = hash
+	c.who.until = until
 	return half, nil
 }
 
-// refusePerson returns the reason, and ends the earlier logins of a person who is known: they rest on what no longer holds.
+// refusePerson returns the reason, and ends the earlier logins of a person who is known: they rest on what
+// no longer holds.
 func refusePerson(c *call, p login.Person, reason error) error {
 	if p.ID != "" {
 		if err := c.client().EndLogins(callerFor(p)); err != nil {
@@ -227,10 +234,15 @@ func fitGroups(c *call, p login.Person) (login.Person, error) {
 		return p, err
 	}
 	reported := len(p.Groups)
-	if p.Groups = k.NamedGroups(p.Groups); sizeOfGroups(p.Groups) > maxGroupBytes {
-		return p, fmt.Errorf("%s is in %d groups that have roles, and a login holds %d KiB of their names: give the roles to fewer groups", p.Name, len(p.Groups), maxGroupBytes>>10)
+	p.Groups = k.NamedGroups(p.Groups)
+	if sizeOfGroups(p.Groups) > maxGroupBytes {
+		return p, fmt.Errorf("%s is in %d groups that have roles, and a login holds %d KiB of their names: give the roles to fewer groups",
+			p.Name, len(p.Groups), maxGroupBytes>>10)
 	}
-	p.Gaps = append(p.Gaps, fmt.Sprintf("of %d groups, only the %d that scopes name are kept, so a role for another needs a new login", reported, len(p.Groups)))
+	p.Gaps = append(p.Gaps, fmt.Sprintf(
+		"of %d groups, only the %d that scopes name are kept, so a role for another needs a new login",
+		reported, len(p.Groups),
+	))
 	return p, nil
 }
 
@@ -242,8 +254,8 @@ func sizeOfGroups(groups []string) (bytes int) {
 	return bytes
 }
 
-// noRole refuses a person, with the facts that an admin needs to give them a role. The groups come last: there may be more
-// than the page shows.
+// noRole refuses a person, with the facts that an admin needs to give them a role. The groups come last: there may be
+// more than the page shows.
 func noRole(p login.Person) error {
 	facts := append([]string{p.Name + " has no role in any scope"}, p.Gaps...)
 	if i := slices.IndexFunc(p.Groups, func(group string) bool { return strings.Contains(group, "@") }); i >= 0 {

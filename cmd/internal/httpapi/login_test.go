@@ -39,11 +39,22 @@ func newOffice(t *testing.T) *office {
 	})
 	o := &office{world: w, provider: logintest.Start(t)}
 	o.jar, _ = cookiejar.New(nil)
-	cfg := sso.Config{Issuer: o.provider.Issuer(), ClientID: o.provider.ClientID, ClientSecret: o.provider.ClientSecret, Callback: external + "/v1/callback", GroupsClaim: "groups"}
+	cfg := sso.Config{
+		Issuer:       o.provider.Issuer(),
+		ClientID:     o.provider.ClientID,
+		ClientSecret: o.provider.ClientSecret,
+		Callback:     external + "/v1/callback",
+		GroupsClaim:  "groups",
+	}
 	for _, m := range []*member{w.a, w.b} {
 		m.api.Auth.SetProvider(sso.New(cfg, network.System()), external+"/", time.Hour)
 	}
-	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["any"], "write": ["shop-devs"], "read": ["Guest@example.com"]}`, "Authorization: Bearer of the admin").want(200, "")
+	w.a.ask(
+		"PUT",
+		"/v1/scopes/shop",
+		`{"scope": "shop", "run_as": ["any"], "write": ["shop-devs"], "read": ["Guest@example.com"]}`,
+		"Authorization: Bearer of the admin",
+	).want(200, "")
 	return o
 }
 
@@ -92,12 +103,14 @@ func TestALoginBeginsOnOneMemberAndCountsOnAll(t *testing.T) {
 	if next := back.header.Get("Location"); next != external+"/ui/?scope=shop#/jobs" {
 		t.Errorf("the browser is sent to %s", next)
 	}
-	if cookies := fmt.Sprint(back.header.Values("Set-Cookie")); !strings.Contains(cookies, "Max-Age=3600; HttpOnly; Secure; SameSite=Strict") {
+	cookies := fmt.Sprint(back.header.Values("Set-Cookie"))
+	if !strings.Contains(cookies, "Max-Age=3600; HttpOnly; Secure; SameSite=Strict") {
 		t.Errorf("the cookies are %s", cookies)
 	}
 	for _, m := range []*member{o.a, o.b} {
 		s := as[api.Session](o.browse(m, "GET", "/v1/session", "").want(200, ""))
-		if got := fmt.Sprint(s.Name, " ", s.Way, s.Roles); got != "dev@example.com login[{shop write shop-devs}]" || time.Until(s.ExpiresAt) > time.Hour {
+		got := fmt.Sprint(s.Name, " ", s.Way, s.Roles)
+		if got != "dev@example.com login[{shop write shop-devs}]" || time.Until(s.ExpiresAt) > time.Hour {
 			t.Errorf("%s: %s until %v", m.name, got, s.ExpiresAt)
 		}
 	}
@@ -122,12 +135,15 @@ func TestARefusedLoginIsExplainedOnce(t *testing.T) {
 		t.Helper()
 		o.browse(o.a, "GET", "/v1/session", "").want(401, "")
 		for _, want := range []string{why, ""} {
-			if got := as[api.Provider](o.browse(o.a, "GET", "/v1/login", "")).Refused; !strings.Contains(got, want) || want == "" && got != "" {
+			got := as[api.Provider](o.browse(o.a, "GET", "/v1/login", "")).Refused
+			if !strings.Contains(got, want) || (want == "" && got != "") {
 				t.Errorf("refused with %q, want %q", got, want)
 			}
 		}
 	}
-	o.logIn(logintest.Account{Token: map[string]any{"email": "guest@example.com", "preferred_username": "guest@example.com"}}, `{}`)
+	o.logIn(logintest.Account{
+		Token: map[string]any{"email": "guest@example.com", "preferred_username": "guest@example.com"},
+	}, `{}`)
 	refused("does not mark the address guest@example.com as verified: verify it there; the provider reports no verified address, and no groups")
 
 	somebodyElses := o.begin(developer, `{}`)
@@ -141,7 +157,9 @@ func TestARefusedLoginIsExplainedOnce(t *testing.T) {
 
 func TestALoginOnlyLeadsToTheWebInterface(t *testing.T) {
 	o := newOffice(t)
-	for _, place := range []string{"//example.com", "https://example.com", "../v1/jobs", "#/a\nb: c", "#" + strings.Repeat("x", 5000)} {
+	for _, place := range []string{
+		"//example.com", "https://example.com", "../v1/jobs", "#/a\nb: c", "#" + strings.Repeat("x", 5000),
+	} {
 		if next := o.logIn(developer, fmt.Sprintf(`{"return": %q}`, place)); next != external+"/ui/" {
 			t.Errorf("%.30q leads to %.60s", place, next)
 		}
@@ -155,7 +173,9 @@ func TestACommandNeedsBothHalves(t *testing.T) {
 	o, own := newOffice(t), sso.NewHalf()
 	challenge := sso.Challenge(own)
 	for port, prefix := range map[int]string{0: external + "/ui/#/login?code=", 4711: "http://127.0.0.1:4711/?code="} {
-		other, ok := strings.CutPrefix(o.logIn(developer, fmt.Sprintf(`{"challenge": %q, "port": %d}`, challenge, port)), prefix)
+		other, ok := strings.CutPrefix(
+			o.logIn(developer, fmt.Sprintf(`{"challenge": %q, "port": %d}`, challenge, port)), prefix,
+		)
 		if !ok {
 			t.Fatalf("the browser is sent to %s", other)
 		}
@@ -172,7 +192,9 @@ func TestACommandNeedsBothHalves(t *testing.T) {
 
 func TestOneAddressCannotFloodTheProvider(t *testing.T) {
 	o := newOffice(t)
-	eventually(t, "logins are limited", func() bool { return o.a.ask("GET", "/v1/callback", "").status == http.StatusTooManyRequests })
+	eventually(t, "logins are limited", func() bool {
+		return o.a.ask("GET", "/v1/callback", "").status == http.StatusTooManyRequests
+	})
 }
 
 func TestAProxyVouchesForPeople(t *testing.T) {
@@ -182,7 +204,8 @@ func TestAProxyVouchesForPeople(t *testing.T) {
 	o.b.ask("POST", "/v1/jobs/cart/run", "", proxy, "Remote-User: guest@example.com").want(403, "read in shop")
 	o.b.ask("GET", "/v1/jobs", "", proxy, "Remote-User: shop-devs").want(403, "no role")
 	o.b.ask("GET", "/v1/snapshot", "", proxy, user, groups).want(403, "")
-	o.b.ask("POST", "/v1/jobs/cart/run", "", proxy, user, groups, "Sec-Fetch-Site: cross-site").want(403, "another origin")
+	o.b.ask("POST", "/v1/jobs/cart/run", "", proxy, user, groups, "Sec-Fetch-Site: cross-site").
+		want(403, "another origin")
 
 	o.b.ask("GET", "/v1/jobs", "", proxy).want(401, "expected one header Remote-User")
 	o.b.ask("GET", "/v1/jobs", "", proxy, "Remote-User: forged", user).want(401, "expected one header Remote-User")

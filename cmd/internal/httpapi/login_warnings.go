@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
-// withLoginWarnings adds to a status how this member's configuration may give roles to the wrong people. Only the member
-// that the client has reached adds them, and only for admins of the cluster: they describe a way in.
+// withLoginWarnings adds to a status how this member's configuration may give roles to the wrong people. Only the
+// member that the client has reached adds them, and only for admins of the cluster: they describe a way in.
 func (c *call) withLoginWarnings(s api.Status) api.Status {
 	if c.who.Forwarded || !c.who.IsAdmin() {
 		return s
@@ -19,8 +19,10 @@ func (c *call) withLoginWarnings(s api.Status) api.Status {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("member %s: %s", c.api.self, l.provider.Warning()))
 	}
 	if c.api.Auth.vouching.Identity == "" && c.hasProxyToken() {
-		s.Warnings = append(s.Warnings, fmt.Sprintf("member %s splits a proxy's %s at commas, so a group named a,b counts as the groups a and b: "+
-			"set proxy-identity to %s, or to %s if nobody can give a group such a name", c.api.self, headerGroups, IdentityIDToken, IdentityHeaders))
+		s.Warnings = append(s.Warnings,
+			fmt.Sprintf("member %s splits a proxy's %s at commas, so a group named a,b counts as the groups a and b: "+
+				"set proxy-identity to %s, or to %s if nobody can give a group such a name",
+				c.api.self, headerGroups, IdentityIDToken, IdentityHeaders))
 	}
 	return s
 }

@@ -36,7 +36,8 @@ func TestALongListOfJobs(t *testing.T) {
 	} {
 		r := w.a.ask("GET", "/v1/jobs?"+query, "", "Accept-Encoding: identity").want(200, "")
 		got := as[[]struct{ Name string }](r)
-		if len(got) != want.length || r.header.Get("X-Total-Count") != fmt.Sprint(jobs) || (r.header.Get("Content-Length") == "") != want.streamed {
+		if len(got) != want.length || r.header.Get("X-Total-Count") != fmt.Sprint(jobs) ||
+			(r.header.Get("Content-Length") == "") != want.streamed {
 			t.Errorf("%s: %d jobs, with the headers %v", query, len(got), r.header)
 		}
 		for i, j := range got {
@@ -54,7 +55,13 @@ func TestUpcomingByGroupsAndByJobs(t *testing.T) {
 	var all []string
 	for i := range 240 {
 		schedule := []string{"0~2 3 * * *", "~/20 4~5 * * *; 7 7 * * *", "0 3 * * *", "@every 7h"}[i%4]
-		more := [][]string{nil, {`"timezone":"Asia/Tokyo"`}, {`"compat":"dkron"`}, {`"metadata":{"orrery/scope":"shop"}`}, {`"disabled":true`}}[i%5]
+		more := [][]string{
+			nil,
+			{`"timezone":"Asia/Tokyo"`},
+			{`"compat":"dkron"`},
+			{`"metadata":{"orrery/scope":"shop"}`},
+			{`"disabled":true`},
+		}[i%5]
 		if i%4 == 2 && i%3 == 0 {
 			more = append(more, `"days":{"except":["closed"]}`)
 		}
@@ -64,7 +71,9 @@ func TestUpcomingByGroupsAndByJobs(t *testing.T) {
 	for name, whom := range map[string]string{"some": "jobs: job-1?7", "one": "jobs: job-014", "shop": "scope: shop"} {
 		w.a.ask("PUT", "/v1/pauses/"+name, whom+"\nfor: 24h\nfrom: 2037-03-03 00:00").want(200, "")
 	}
-	for _, query := range []string{"step=1m", "step=1h&names=30", "job=job-0*", "search=JOB-2", "scope=shop", "fold=true"} {
+	for _, query := range []string{
+		"step=1m", "step=1h&names=30", "job=job-0*", "search=JOB-2", "scope=shop", "fold=true",
+	} {
 		path := "/v1/upcoming?from=2037-03-03T00:00:00Z&to=2037-03-05T00:00:00Z&" + query
 		w.a.groupsNoJobs = false
 		got := as[api.Upcoming](w.a.ask("GET", path, "").want(200, ""))

@@ -138,7 +138,10 @@ func (w *teams) run(job, query string) string {
 
 func (w *teams) token(name, scope, role string) api.Token {
 	w.t.Helper()
-	return as[api.Token](w.a.ask("POST", "/v1/tokens", fmt.Sprintf(`{"name":%q,"scope":%q,"role":%q}`, name, scope, role), boss).want(201, ""))
+	return as[api.Token](
+		w.a.ask("POST", "/v1/tokens", fmt.Sprintf(`{"name":%q,"scope":%q,"role":%q}`, name, scope, role), boss).
+			want(201, ""),
+	)
 }
 
 // login returns the token of a new login.
@@ -160,13 +163,15 @@ func (w *teams) changes() string {
 func (w *teams) try(m *member, token, method, target, body string) *httptest.ResponseRecorder {
 	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
 	defer cancel()
-	ctx = context.WithValue(ctx, http.ServerContextKey, &http.Server{}) // so that the proxy aborts a response as in a real server
+	// So that the proxy aborts a response as in a real server.
+	ctx = context.WithValue(ctx, http.ServerContextKey, &http.Server{})
 	r := httptest.NewRequestWithContext(ctx, method, "http://localhost"+target, strings.NewReader(body))
 	w.calls++
 	r.RemoteAddr = fmt.Sprintf("10.0.%d.%d:1", w.calls/250, w.calls%250) // each has its own allowance of guesses
 	r.Header.Set("Remote-User", "erin")                                  // these count only with the token of a proxy
 	r.Header.Set("Remote-Groups", "shop-admins")
-	if r.Header.Set("Authorization", "Bearer "+token); strings.HasPrefix(body, "--") {
+	r.Header.Set("Authorization", "Bearer "+token)
+	if strings.HasPrefix(body, "--") {
 		r.Header.Set("Content-Type", "multipart/form-data; boundary=b")
 	}
 	answer := httptest.NewRecorder()
@@ -220,18 +225,24 @@ func bookingFails(w *teams, r room) string {
 	key := "after-" + justFails(w, r)
 	sending("POST", "/v1/jobs/%-fails/bookings?key="+key, "")(w, r)
 	eventually(w.t, "the booking has failed", func() bool {
-		return strings.Contains(w.try(w.a, secret+"admin", "GET", r.fill("/v1/jobs/%-fails/bookings/"+key), "").Body.String(), `"state":"failed"`)
+		return strings.Contains(
+			w.try(w.a, secret+"admin", "GET", r.fill("/v1/jobs/%-fails/bookings/"+key), "").Body.String(),
+			`"state":"failed"`,
+		)
 	})
 	return key
 }
 
 // awaiting returns an execution that waits for another job.
 func awaiting(w *teams, r room) string {
-	w.apply(r.fill(`{name: "%-awaits", scope: "$scope", schedule: "0 6 * * *", command: "say %", wait_for: [{job: "%-waits"}]}`))
+	w.apply(
+		r.fill(`{name: "%-awaits", scope: "$scope", schedule: "0 6 * * *", command: "say %", wait_for: [{job: "%-waits"}]}`),
+	)
 	sending("DELETE", "/v1/jobs/%-awaits/backfill", "")(w, r)
 	var started []api.BackfillJob
 	body := r.fill(`{"jobs":["%-awaits","%-waits"],"from":"2020-01-01","to":"2020-01-01"}`)
-	if err := json.Unmarshal(w.try(w.a, secret+"admin", "POST", "/v1/backfills", body).Body.Bytes(), &started); err != nil {
+	err := json.Unmarshal(w.try(w.a, secret+"admin", "POST", "/v1/backfills", body).Body.Bytes(), &started)
+	if err != nil {
 		panic(err)
 	}
 	return started[0].ID
@@ -251,7 +262,8 @@ var (
 	aFolder   = func(w *teams, _ room) string { return w.t.TempDir() }
 	anArchive = func(w *teams, r room) string { // not through the API, which refuses because a server is gone
 		set := &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "file://" + aFolder(w, r)}}
-		if _, err := w.a.Ask(context.Background(), &orrerypb.Request{Body: &orrerypb.Request_SetArchive{SetArchive: set}}); err != nil {
+		_, err := w.a.Ask(context.Background(), &orrerypb.Request{Body: &orrerypb.Request_SetArchive{SetArchive: set}})
+		if err != nil {
 			w.t.Fatal(err)
 		}
 		return ""
@@ -261,72 +273,157 @@ var (
 
 // cells has a cell for each operation, by its id.
 var cells = map[string]cell{
-	"start": {}, "ui": {}, "health": {}, "healthLive": {}, "healthReady": {}, "openapi": {}, "logIn": {}, "logOut": {}, "session": {},
-	"definitionsSchema": {}, "provider": {}, "beginLogin": {}, "finishLogin": {},
-	"metrics": {}, "variables": {}, "profile": {}, "agent": {}, "members": {}, "status": {}, "overview": {}, "leader": {}, "isLeader": {}, "peers": {},
-	"leave": {}, "join": {}, "transferLeadership": {}, "getConfig": {}, "putConfig": {body: "{}"}, "snapshot": {}, "restoreSnapshot": {}, "planRestore": {},
-	"getArchive": {}, "setArchive": {body: `{"url":"file://$id"}`, prepare: aFolder, futile: true}, "flushArchive": {prepare: anArchive}, "deleteArchive": {prepare: anArchive},
-	"removeMember": {path: "/v1/members/gone"}, "removePeer": {path: "/v1/raft/peers/gone"},
-	"drainMember": {path: "/v1/members/a/drain"}, "undrainMember": {path: "/v1/members/a/drain"}, "chooseState": {path: "/v1/members/a/choose-state"},
-	"recording": {path: "/v1/members/a/recording"}, "saveRecording": {path: "/v1/members/a/recording/file"},
-	"getPause": {}, "pause": {undo: "/v1/unpause"}, "unpause": {}, "getSchedule": {}, "pauseSchedule": {undo: "/v1/schedule/resume"}, "resumeSchedule": {},
-	"audit": {}, "events": {}, "heldBySchedule": {}, "stats": {}, "busy": {}, "listJobs": {path: "/v1/jobs?fields=name,command,recent,dependent_jobs"}, "listExecutions": {},
-	"upcoming": {path: "/v1/upcoming?names=100"}, "rehearse": {}, "checkSchedule": {path: "/v1/schedules:check?schedule=@daily"}, "crowdOfSchedule": {path: "/v1/schedules:crowd?schedule=@daily"},
+	"start":              {},
+	"ui":                 {},
+	"health":             {},
+	"healthLive":         {},
+	"healthReady":        {},
+	"openapi":            {},
+	"logIn":              {},
+	"logOut":             {},
+	"session":            {},
+	"definitionsSchema":  {},
+	"provider":           {},
+	"beginLogin":         {},
+	"finishLogin":        {},
+	"metrics":            {},
+	"variables":          {},
+	"profile":            {},
+	"agent":              {},
+	"members":            {},
+	"status":             {},
+	"overview":           {},
+	"leader":             {},
+	"isLeader":           {},
+	"peers":              {},
+	"leave":              {},
+	"join":               {},
+	"transferLeadership": {},
+	"getConfig":          {},
+	"putConfig":          {body: "{}"},
+	"snapshot":           {},
+	"restoreSnapshot":    {},
+	"planRestore":        {},
+	"getArchive":         {},
+	"setArchive":         {body: `{"url":"file://$id"}`, prepare: aFolder, futile: true},
+	"flushArchive":       {prepare: anArchive},
+	"deleteArchive":      {prepare: anArchive},
+	"removeMember":       {path: "/v1/members/gone"},
+	"removePeer":         {path: "/v1/raft/peers/gone"},
+	"drainMember":        {path: "/v1/members/a/drain"},
+	"undrainMember":      {path: "/v1/members/a/drain"},
+	"chooseState":        {path: "/v1/members/a/choose-state"},
+	"recording":          {path: "/v1/members/a/recording"},
+	"saveRecording":      {path: "/v1/members/a/recording/file"},
+	"getPause":           {},
+	"pause":              {undo: "/v1/unpause"},
+	"unpause":            {},
+	"getSchedule":        {},
+	"pauseSchedule":      {undo: "/v1/schedule/resume"},
+	"resumeSchedule":     {},
+	"audit":              {},
+	"events":             {},
+	"heldBySchedule":     {},
+	"stats":              {},
+	"busy":               {},
+	"listJobs":           {path: "/v1/jobs?fields=name,command,recent,dependent_jobs"},
+	"listExecutions":     {},
+	"upcoming":           {path: "/v1/upcoming?names=100"},
+	"rehearse":           {},
+	"checkSchedule":      {path: "/v1/schedules:check?schedule=@daily"},
+	"crowdOfSchedule":    {path: "/v1/schedules:crowd?schedule=@daily"},
 
-	"exchangeToken": {}, "detachJob": {path: "/v1/jobs/%-spare/dependents", prepare: spare, futile: true},
+	"exchangeToken": {},
+	"detachJob":     {path: "/v1/jobs/%-spare/dependents", prepare: spare, futile: true},
 
 	"renameJob": {path: "/v1/jobs/%-spare/rename?to=%-renamed", prepare: func(w *teams, r room) string {
 		sending("DELETE", "/v1/jobs/%-renamed", "")(w, r)
 		return spare(w, r)
 	}},
 
-	"listDropped": {}, "dismissDropped": {},
+	"listDropped":    {},
+	"dismissDropped": {},
 
-	"listSecrets":  {},
-	"setSecret":    {path: "/v1/secrets/%-spare", body: `{"value":"another value"}`, prepare: sending("PUT", "/v1/secrets/%-spare", spareSecret)},
+	"listSecrets": {},
+	"setSecret": {
+		path:    "/v1/secrets/%-spare",
+		body:    `{"value":"another value"}`,
+		prepare: sending("PUT", "/v1/secrets/%-spare", spareSecret),
+	},
 	"removeSecret": {path: "/v1/secrets/%-spare", prepare: sending("PUT", "/v1/secrets/%-spare", spareSecret)},
 	"listTokens":   {},
-	"createToken": {body: `{"name":"%-$id","scope":"$where","role":"read"}`, person: true, prepare: func(w *teams, _ room) string {
-		return fmt.Sprint(w.calls)
-	}},
-	"revokeToken": {path: "/v1/tokens/$id", prepare: func(w *teams, r room) string { return w.token(fmt.Sprint(r.prefix, w.calls), r.where(), "read").ID }},
+	"createToken": {
+		body:   `{"name":"%-$id","scope":"$where","role":"read"}`,
+		person: true,
+		prepare: func(w *teams, _ room) string {
+			return fmt.Sprint(w.calls)
+		},
+	},
+	"revokeToken": {
+		path:    "/v1/tokens/$id",
+		prepare: func(w *teams, r room) string { return w.token(fmt.Sprint(r.prefix, w.calls), r.where(), "read").ID },
+	},
 	"revokeTokens": {path: "/v1/tokens?by=leaver", cluster: true, prepare: func(w *teams, _ room) string {
 		return w.login("leaver", time.Hour)
 	}},
 
-	"planJobs":    {body: "[" + changedJob + "]", prepare: spare, always: true},
-	"applyJobs":   {body: "[" + changedJob + "]", prepare: spare},
-	"restoreJobs": {body: "--b\r\nContent-Disposition: form-data; name=\"file\"\r\n\r\n[" + changedJob + "]\r\n--b--\r\n", prepare: spare, always: true},
-	"createJob":   {body: changedJob, prepare: spare},
-	"patchJob":    {body: `{"name":"%-spare","schedule":"@daily","command":"say changed"}`, prepare: spare},
-	"replaceJob":  {path: "/v1/jobs/%-spare", body: changedJob, prepare: spare},
-	"testJob":     {body: `{"name":"draft","metadata":{"orrery/scope":"$scope"},"schedule":"@daily","command":"true"}`},
-	"moveJobs":    {body: `{"jobs":["%-spare"],"by_minutes":5}`, prepare: spare},
-	"bulk":        {body: `{"action":"disable","jobs":["%-spare"]}`, prepare: spare, needs: orrery.RoleWrite, always: true},
-	"deleteJob":   {path: "/v1/jobs/%-spare", prepare: spare},
-	"toggleJob":   {path: "/v1/jobs/%-spare/toggle", prepare: spare},
-	"enableJob":   {path: "/v1/jobs/%-spare/enable", prepare: applying(strings.Replace(spareJob, "{", `{"disabled":true,`, 1))},
-	"disableJob":  {path: "/v1/jobs/%-spare/disable", prepare: spare},
-	"pauseJob":    {path: "/v1/jobs/%-spare/pause?until=1h", prepare: spare},
-	"skipJob":     {path: "/v1/jobs/%-spare/skip", prepare: spare},
+	"planJobs":  {body: "[" + changedJob + "]", prepare: spare, always: true},
+	"applyJobs": {body: "[" + changedJob + "]", prepare: spare},
+	"restoreJobs": {
+		body:    "--b\r\nContent-Disposition: form-data; name=\"file\"\r\n\r\n[" + changedJob + "]\r\n--b--\r\n",
+		prepare: spare,
+		always:  true,
+	},
+	"createJob":  {body: changedJob, prepare: spare},
+	"patchJob":   {body: `{"name":"%-spare","schedule":"@daily","command":"say changed"}`, prepare: spare},
+	"replaceJob": {path: "/v1/jobs/%-spare", body: changedJob, prepare: spare},
+	"testJob":    {body: `{"name":"draft","metadata":{"orrery/scope":"$scope"},"schedule":"@daily","command":"true"}`},
+	"moveJobs":   {body: `{"jobs":["%-spare"],"by_minutes":5}`, prepare: spare},
+	"bulk": {
+		body:    `{"action":"disable","jobs":["%-spare"]}`,
+		prepare: spare,
+		needs:   orrery.RoleWrite,
+		always:  true,
+	},
+	"deleteJob": {path: "/v1/jobs/%-spare", prepare: spare},
+	"toggleJob": {path: "/v1/jobs/%-spare/toggle", prepare: spare},
+	"enableJob": {
+		path:    "/v1/jobs/%-spare/enable",
+		prepare: applying(strings.Replace(spareJob, "{", `{"disabled":true,`, 1)),
+	},
+	"disableJob": {path: "/v1/jobs/%-spare/disable", prepare: spare},
+	"pauseJob":   {path: "/v1/jobs/%-spare/pause?until=1h", prepare: spare},
+	"skipJob":    {path: "/v1/jobs/%-spare/skip", prepare: spare},
 	"clearHistory": {path: "/v1/jobs/%-spare/executions", prepare: func(w *teams, r room) string {
 		return spare(w, r) + w.run(r.fill("%-spare"), "?wait=1m")
 	}},
-	"rerunEarly":    {futile: true},
-	"listAttention": {prepare: failed}, "acknowledgeJob": {path: "/v1/jobs/%-fails/acknowledgement", body: `{"note":"known"}`, prepare: failed},
+	"rerunEarly":       {futile: true},
+	"listAttention":    {prepare: failed},
+	"acknowledgeJob":   {path: "/v1/jobs/%-fails/acknowledgement", body: `{"note":"known"}`, prepare: failed},
 	"unacknowledgeJob": {path: "/v1/jobs/%-fails/acknowledgement"},
-	"runJob":           {path: "/v1/jobs/%-spare", prepare: spare}, "runJobToo": {path: "/v1/jobs/%-job/run"},
+	"runJob":           {path: "/v1/jobs/%-spare", prepare: spare},
+	"runJobToo":        {path: "/v1/jobs/%-job/run"},
 
-	"getJob": {}, "chainOfJob": {}, "runsOfChain": {}, "nextOfJob": {}, "whyDue": {}, "listExecutionsOfJob": {}, "versionsOfJob": {}, "definitionOfJob": {},
-	"outlookOfJob": {path: "/v1/jobs/%-held/outlook"},
+	"getJob":              {},
+	"chainOfJob":          {},
+	"runsOfChain":         {},
+	"nextOfJob":           {},
+	"whyDue":              {},
+	"listExecutionsOfJob": {},
+	"versionsOfJob":       {},
+	"definitionOfJob":     {},
+	"outlookOfJob":        {path: "/v1/jobs/%-held/outlook"},
 
-	"getExecution":     {path: "/v1/jobs/%-fails/executions/$id", prepare: failed},
-	"searchOutput":     {path: "/v1/jobs/%-fails/executions/$id/output/matches?grep=.", prepare: failed},
-	"output":           {path: "/v1/jobs/%-fails/executions/$id/output", prepare: failed},
-	"getParts":         {path: "/v1/executions/$id", prepare: failed},
-	"listItems":        {path: "/v1/executions/$id/items", prepare: failed},
-	"why":              {path: "/v1/executions/$id/why", prepare: sending("POST", "/v1/jobs/%-waits", "")},
-	"cancelExecution":  {path: "/v1/jobs/%-waits/executions/$id/cancel", prepare: sending("POST", "/v1/jobs/%-waits", "")},
+	"getExecution": {path: "/v1/jobs/%-fails/executions/$id", prepare: failed},
+	"searchOutput": {path: "/v1/jobs/%-fails/executions/$id/output/matches?grep=.", prepare: failed},
+	"output":       {path: "/v1/jobs/%-fails/executions/$id/output", prepare: failed},
+	"getParts":     {path: "/v1/executions/$id", prepare: failed},
+	"listItems":    {path: "/v1/executions/$id/items", prepare: failed},
+	"why":          {path: "/v1/executions/$id/why", prepare: sending("POST", "/v1/jobs/%-waits", "")},
+	"cancelExecution": {
+		path:    "/v1/jobs/%-waits/executions/$id/cancel",
+		prepare: sending("POST", "/v1/jobs/%-waits", ""),
+	},
 	"releaseExecution": {path: "/v1/executions/$id/release", prepare: awaiting},
 	"retryExecution":   {path: "/v1/executions/$id/retry", prepare: justFails},
 	"markDone":         {path: "/v1/executions/$id/done", prepare: justFails},
@@ -335,35 +432,76 @@ var cells = map[string]cell{
 	"backfillOfJob":  {path: "/v1/jobs/%-waits/backfill"},
 	"cancelBackfill": {path: "/v1/jobs/%-waits/backfill", prepare: sending("POST", "/v1/backfills", aBackfill)},
 	"book":           {path: aBooking},
-	"listBookings":   {}, "getBooking": {path: "/v1/jobs/%-job/bookings/%-booking"},
+	"listBookings":   {},
+	"getBooking":     {path: "/v1/jobs/%-job/bookings/%-booking"},
 	"searchBookings": {path: "/v1/bookings?search=booking"},
 	"retryBooking":   {path: "/v1/jobs/%-fails/bookings/$id/retry", prepare: bookingFails},
 	"cancelBooking":  {path: "/v1/jobs/%-job/bookings/%-spare", prepare: sending("POST", aBooking, "")},
 
-	"convertCalendar": {body: "2100-01-01,New Year"},
-	"listCalendars":   {}, "showCalendar": {path: "/v1/calendars/%-days"}, "definitionOfCalendar": {path: "/v1/calendars/%-days/definition"}, "versionsOfCalendar": {path: "/v1/calendars/%-days/versions"},
-	"putCalendar":    {path: "/v1/calendars/%-spare", body: `{"scope":"$scope","dates":["2100-02-02"]}`, prepare: applying(`{calendar: "%-spare", scope: "$scope", dates: [2100-01-01]}`)},
-	"deleteCalendar": {path: "/v1/calendars/%-spare", prepare: applying(`{calendar: "%-spare", scope: "$scope", dates: [2100-01-01]}`)},
+	"convertCalendar":      {body: "2100-01-01,New Year"},
+	"listCalendars":        {},
+	"showCalendar":         {path: "/v1/calendars/%-days"},
+	"definitionOfCalendar": {path: "/v1/calendars/%-days/definition"},
+	"versionsOfCalendar":   {path: "/v1/calendars/%-days/versions"},
+	"putCalendar": {
+		path:    "/v1/calendars/%-spare",
+		body:    `{"scope":"$scope","dates":["2100-02-02"]}`,
+		prepare: applying(`{calendar: "%-spare", scope: "$scope", dates: [2100-01-01]}`),
+	},
+	"deleteCalendar": {
+		path:    "/v1/calendars/%-spare",
+		prepare: applying(`{calendar: "%-spare", scope: "$scope", dates: [2100-01-01]}`),
+	},
 
-	"listPauses": {}, "showPause": {path: "/v1/pauses/%-pause"}, "definitionOfPause": {path: "/v1/pauses/%-pause/definition"}, "versionsOfPause": {path: "/v1/pauses/%-pause/versions"},
-	"heldByPause": {path: "/v1/pauses/%-pause/held"},
-	"putPause":    {path: "/v1/pauses/%-spare", body: `{"scope":"$scope","jobs":["%-other"]}`, prepare: applying(`{pause: "%-spare", scope: "$scope", jobs: ["%-spare"]}`)},
-	"deletePause": {path: "/v1/pauses/%-spare", prepare: applying(`{pause: "%-spare", scope: "$scope", jobs: ["%-spare"]}`)},
+	"listPauses":        {},
+	"showPause":         {path: "/v1/pauses/%-pause"},
+	"definitionOfPause": {path: "/v1/pauses/%-pause/definition"},
+	"versionsOfPause":   {path: "/v1/pauses/%-pause/versions"},
+	"heldByPause":       {path: "/v1/pauses/%-pause/held"},
+	"putPause": {
+		path:    "/v1/pauses/%-spare",
+		body:    `{"scope":"$scope","jobs":["%-other"]}`,
+		prepare: applying(`{pause: "%-spare", scope: "$scope", jobs: ["%-spare"]}`),
+	},
+	"deletePause": {
+		path:    "/v1/pauses/%-spare",
+		prepare: applying(`{pause: "%-spare", scope: "$scope", jobs: ["%-spare"]}`),
+	},
 	"endPause": {path: "/v1/pauses/%-spare/end", prepare: func(w *teams, r room) string {
 		return applying(fmt.Sprintf(`{pause: "%%-spare", scope: "$scope", jobs: ["%%-%d"]}`, w.calls))(w, r)
 	}},
 
-	"listResources": {}, "showResource": {path: "/v1/resources/database"}, "definitionOfResource": {path: "/v1/resources/database/definition"}, "versionsOfResource": {path: "/v1/resources/database/versions"},
-	"putResource":    {path: "/v1/resources/%-spare", body: `{"capacity":1,"scope":"$scope"}`, prepare: applying(`{resource: "%-spare", scope: "$scope", capacity: 2}`)},
-	"deleteResource": {path: "/v1/resources/%-spare", prepare: applying(`{resource: "%-spare", scope: "$scope", capacity: 1}`)},
+	"listResources":        {},
+	"showResource":         {path: "/v1/resources/database"},
+	"definitionOfResource": {path: "/v1/resources/database/definition"},
+	"versionsOfResource":   {path: "/v1/resources/database/versions"},
+	"putResource": {
+		path:    "/v1/resources/%-spare",
+		body:    `{"capacity":1,"scope":"$scope"}`,
+		prepare: applying(`{resource: "%-spare", scope: "$scope", capacity: 2}`),
+	},
+	"deleteResource": {
+		path:    "/v1/resources/%-spare",
+		prepare: applying(`{resource: "%-spare", scope: "$scope", capacity: 1}`),
+	},
 
-	"listScopes": {}, "showScope": {path: "/v1/scopes/$where"}, "definitionOfScope": {path: "/v1/scopes/$where/definition"}, "versionsOfScope": {path: "/v1/scopes/$where/versions"},
-	"putScope":    {path: "/v1/scopes/$where", body: "$id", prepare: changedScope},
-	"deleteScope": {path: "/v1/scopes/spare", cluster: true, prepare: applying("{scope: spare, run_as: any}")},
+	"listScopes":        {},
+	"showScope":         {path: "/v1/scopes/$where"},
+	"definitionOfScope": {path: "/v1/scopes/$where/definition"},
+	"versionsOfScope":   {path: "/v1/scopes/$where/versions"},
+	"putScope":          {path: "/v1/scopes/$where", body: "$id", prepare: changedScope},
+	"deleteScope":       {path: "/v1/scopes/spare", cluster: true, prepare: applying("{scope: spare, run_as: any}")},
 
 	// The path of a ping is its credential: see TestKeysOfPings and TestAPingKeyIsForItsScope.
-	"ping": {}, "pingWithOutput": {}, "pingSignal": {}, "pingSignalWithOutput": {}, "pingUUID": {}, "pingUUIDWithOutput": {},
-	"pingByPut": {}, "pingSignalByPut": {}, "pingUUIDByPut": {},
+	"ping":                 {},
+	"pingWithOutput":       {},
+	"pingSignal":           {},
+	"pingSignalWithOutput": {},
+	"pingUUID":             {},
+	"pingUUIDWithOutput":   {},
+	"pingByPut":            {},
+	"pingSignalByPut":      {},
+	"pingUUIDByPut":        {},
 }
 
 // where returns the scope whose roles apply in a room.
@@ -399,19 +537,31 @@ func (w *teams) credentials() []credential {
 		{"ping", w.token("ping", "shop", "ping").Token, orrery.Rights{"shop": orrery.RolePing}, true},
 		{"behind a proxy", w.token("proxy", "*", "proxy").Token, orrery.Rights{"shop": orrery.RoleAdmin}, false},
 		{"person without roles", w.login("bob", time.Hour, "interns"), orrery.Rights{}, false},
-		{"reader by address", w.login("anna@EXAMPLE.com", time.Hour, "anna@EXAMPLE.com"), orrery.Rights{"shop": orrery.RoleRead}, false},
+		{
+			"reader by address",
+			w.login("anna@EXAMPLE.com", time.Hour, "anna@EXAMPLE.com"),
+			orrery.Rights{"shop": orrery.RoleRead},
+			false,
+		},
 		{"admin of shop", w.login("carl", time.Hour, "shop-admins"), orrery.Rights{"shop": orrery.RoleAdmin}, false},
 		{"admin of all", w.login("dora", time.Hour, "platform"), orrery.Rights{"*": orrery.RoleAdmin}, false},
 	}
 	for role := orrery.RoleRead; role <= orrery.RoleAdmin; role++ {
 		for _, scope := range []string{"shop", "*"} {
 			if scope == "shop" || role < orrery.RoleAdmin {
-				all = append(all, credential{role.String() + " in " + scope, w.token(role.String(), scope, role.String()).Token, orrery.Rights{scope: role}, true})
+				all = append(all, credential{
+					role.String() + " in " + scope,
+					w.token(role.String(), scope, role.String()).Token,
+					orrery.Rights{scope: role},
+					true,
+				})
 			}
 		}
 	}
 	expired := w.login("eve", 200*time.Millisecond, "platform") // last, since the next one would remove it
-	eventually(w.t, "the login has expired", func() bool { return w.try(w.a, expired, "GET", "/v1/session", "").Code == 401 })
+	eventually(w.t, "the login has expired", func() bool {
+		return w.try(w.a, expired, "GET", "/v1/session", "").Code == 401
+	})
 	return append(all, credential{name: "expired", token: expired})
 }
 
@@ -428,7 +578,8 @@ func TestMatrixOfRights(t *testing.T) {
 	credentials, ids := w.credentials(), map[string]bool{}
 	for _, op := range httpapi.Operations() {
 		c, covered := cells[op.ID]
-		if ids[op.ID] = true; !covered {
+		ids[op.ID] = true
+		if !covered {
 			t.Errorf("%s %s: add a cell for %q", op.Method, op.Path, op.ID)
 			continue
 		}
@@ -446,7 +597,8 @@ func TestMatrixOfRights(t *testing.T) {
 			id, used := "", true
 			for i, who := range credentials {
 				for _, m := range []*member{w.a, w.b} {
-					if op.Method != http.MethodGet && who.may(op, c, r) && m.server == (i%2 == 0) { // changes are slow, so the members take turns
+					if op.Method != http.MethodGet && who.may(op, c, r) && m.server == (i%2 == 0) {
+						// Changes are slow, so the members take turns.
 						continue
 					}
 					if used && c.prepare != nil {
@@ -468,11 +620,12 @@ func TestMatrixOfRights(t *testing.T) {
 func (who credential) may(op httpapi.Operation, c cell, r room) bool {
 	role := max(op.Role, c.needs)
 	switch {
-	case op.Public || who.rights == nil || c.person && who.isToken:
+	case op.Public || who.rights == nil || (c.person && who.isToken):
 		return op.Public
 	case op.Cluster || c.cluster:
 		return who.rights.May(role, orrery.AllScopes)
-	case r.scope == "any", r.scope == "" && strings.HasSuffix(op.ID, "Calendar") && role == orrery.RoleRead: // those are for everyone
+	case r.scope == "any", r.scope == "" && strings.HasSuffix(op.ID, "Calendar") && role == orrery.RoleRead:
+		// Those are for everyone.
 		return role == orrery.RoleNone || len(who.rights.Where(role)) > 0
 	}
 	return who.rights.May(role, r.scope)
@@ -483,13 +636,17 @@ func (w *teams) check(m *member, who credential, op httpapi.Operation, c cell, r
 	fill := func(text string) string {
 		return strings.NewReplacer("$id", id, "$where", r.where()).Replace(r.fill(text))
 	}
-	path, body, may, before := fill(c.path), fill(c.body), who.may(op, c, r), ""
+	path := fill(c.path)
+	body := fill(c.body)
+	may := who.may(op, c, r)
+	before := ""
 	if !may && op.Method != http.MethodGet {
 		before = w.changes()
 	}
 	answer := w.try(m, who.token, op.Method, path, body)
 	fail := func(problem string) {
-		w.t.Errorf("%s %s on %s as %s: %s: %d %.300s", op.Method, path, m.name, who.name, problem, answer.Code, answer.Body)
+		w.t.Errorf("%s %s on %s as %s: %s: %d %.300s",
+			op.Method, path, m.name, who.name, problem, answer.Code, answer.Body)
 	}
 	switch code := answer.Code; {
 	case op.Public:
@@ -501,7 +658,8 @@ func (w *teams) check(m *member, who credential, op httpapi.Operation, c cell, r
 		fail("wrong status")
 	case !may && !slices.Contains([]int{400, 401, 403, 404, 409}, code) && !(c.always && code == 200):
 		fail("allowed")
-	case !may && op.Method == http.MethodGet && r.scope != "any" && len(who.rights.Where(op.Role)) > 0 && code != http.StatusNotFound:
+	case !may && op.Method == http.MethodGet && r.scope != "any" &&
+		len(who.rights.Where(op.Role)) > 0 && code != http.StatusNotFound:
 		fail("it differs from one that does not exist")
 	case before != "" && w.changes() != before:
 		fail("it changed something")
@@ -511,7 +669,9 @@ func (w *teams) check(m *member, who credential, op httpapi.Operation, c cell, r
 	}
 	if !who.rights.May(orrery.RoleRead, orrery.AllScopes) {
 		for _, name := range plantedName.FindAllString(fmt.Sprint(answer.Header(), answer.Body), -1) {
-			isForAll := strings.HasSuffix(name, "-n-days") || name == planted+"-n" && strings.Contains(answer.Body.String(), planted+"-n-days") || name == planted+"-n-spare" && strings.Contains(op.ID, "Calendar")
+			isForAll := strings.HasSuffix(name, "-n-days") ||
+				(name == planted+"-n" && strings.Contains(answer.Body.String(), planted+"-n-days")) ||
+				(name == planted+"-n-spare" && strings.Contains(op.ID, "Calendar"))
 			if !isForAll && !strings.Contains(path+body, name) {
 				fail("it shows " + name)
 				break

@@ -182,7 +182,9 @@ func join(c *call) error {
 
 // drain runs on the member itself, which stores the setting and reports it to the leader. DELETE undoes it.
 func drain(c *call) error {
-	yes, name, self := c.r.Method == http.MethodPost, c.r.PathValue("name"), c.api.self
+	name := c.r.PathValue("name")
+	yes := c.r.Method == http.MethodPost
+	self := c.api.self
 	if name != self {
 		m, err := c.api.member(name)
 		if err != nil {
@@ -253,7 +255,9 @@ func removeMember(c *call) error {
 
 // removed completes what is known of a member that has been removed.
 func removed(m api.Member, name string) api.Member {
-	if m.Name, m.ID = name, name; m.Tags == nil {
+	m.Name = name
+	m.ID = name
+	if m.Tags == nil {
 		m.Tags = map[string]string{}
 	}
 	m.SetStatus(actors.MemberLeft)

@@ -84,7 +84,10 @@ func TestMemoryOfLists(t *testing.T) {
 		r := post(ctx, test.path, test.list)
 		var held int64
 		before := liveHeap()
-		out := &firstWrite{ResponseRecorder: httptest.NewRecorder(), do: func() { held = liveHeap() - before; disconnect() }}
+		out := &firstWrite{
+			ResponseRecorder: httptest.NewRecorder(),
+			do:               func() { held = liveHeap() - before; disconnect() },
+		}
 		func() {
 			defer func() {
 				if p := recover(); p != nil && p != http.ErrAbortHandler { // which cuts the connection
@@ -98,7 +101,7 @@ func TestMemoryOfLists(t *testing.T) {
 		if out.Code != 200 || held > 300*jobs+buffers {
 			t.Errorf("%s: status %d, and %d bytes for each job", test.path, out.Code, held/jobs)
 		}
-		if out.length > buffers || test.path == "/v1/restore" && out.length > 2*jobs {
+		if out.length > buffers || (test.path == "/v1/restore" && out.length > 2*jobs) {
 			t.Errorf("%s: it wrote %d bytes after the client had left", test.path, out.length)
 		}
 	}
@@ -112,22 +115,27 @@ func TestMemoryOfHugeValues(t *testing.T) {
 	needs := `{"name":"a","needs":[{}` + strings.Repeat(",{}", 300_000) + `]}`
 	w := newWorld(t)
 	for name, test := range map[string]struct{ path, body, says string }{
-		"a job in a list":   {"/v1/jobs:plan", "[" + huge + "]", "expected at most 1048576"},
-		"a job alone":       {"/v1/jobs:apply", huge, "expected at most 1048576"},
-		"a job in a file":   {"/v1/restore", "[" + huge + "]", "expected at most 1048576"},
-		"a scope":           {"/v1/jobs:plan", `{"jobs":[],"scope":"` + strings.Repeat("x", size) + `"}`, "scope: 3145730 bytes"},
+		"a job in a list": {"/v1/jobs:plan", "[" + huge + "]", "expected at most 1048576"},
+		"a job alone":     {"/v1/jobs:apply", huge, "expected at most 1048576"},
+		"a job in a file": {"/v1/restore", "[" + huge + "]", "expected at most 1048576"},
+		"a scope": {
+			"/v1/jobs:plan", `{"jobs":[],"scope":"` + strings.Repeat("x", size) + `"}`, "scope: 3145730 bytes",
+		},
 		"a name of a field": {"/v1/jobs:plan", `{"` + strings.Repeat("x", size) + `":1}`, `"changes":[]`},
 		"a field of bulk":   {"/v1/jobs:bulk", `{"action":"run","x":` + objects + `}`, "expected at most 100000"},
 		"needs in a list":   {"/v1/jobs:plan", "[" + needs + "]", "expected at most 100000"},
 		"needs of a job":    {"/v1/jobs", needs, "expected at most 100000"},
-		"YAML":              {"/v1/jobs:plan", "name: a\nx: [" + strings.Repeat("1,", 500_000) + "1]", "expected at most 200000"},
+		"YAML": {
+			"/v1/jobs:plan", "name: a\nx: [" + strings.Repeat("1,", 500_000) + "1]", "expected at most 200000",
+		},
 	} {
 		r, out := post(t.Context(), test.path, test.body), httptest.NewRecorder()
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		w.a.api.ServeHTTP(out, r)
 		runtime.ReadMemStats(&after)
-		if took := after.TotalAlloc - before.TotalAlloc; took > 6*size || !strings.Contains(out.Body.String(), test.says) {
+		took := after.TotalAlloc - before.TotalAlloc
+		if took > 6*size || !strings.Contains(out.Body.String(), test.says) {
 			t.Errorf("%s: took %d MB: %.200s", name, took>>20, out.Body)
 		}
 	}
@@ -135,7 +143,8 @@ func TestMemoryOfHugeValues(t *testing.T) {
 
 func TestLimitsOfLists(t *testing.T) {
 	w := newWorld(t, withTokens)
-	w.a.ask("POST", "/v1/jobs:plan", strings.Repeat(" ", 25<<20)+"[]", with("read")).want(413, "exceeds the maximum of 26214400 bytes")
+	w.a.ask("POST", "/v1/jobs:plan", strings.Repeat(" ", 25<<20)+"[]", with("read")).
+		want(413, "exceeds the maximum of 26214400 bytes")
 	if testing.Short() {
 		t.Skip("the rest is slow under the race detector")
 	}
@@ -153,7 +162,9 @@ func TestALongPlan(t *testing.T) {
 	w := newWorld(t)
 	for _, query := range []string{"", "&pretty"} {
 		got := w.a.ask("POST", "/v1/jobs:plan?next=10"+query, listOf(3000, "")).want(200, "")
-		if plan := as[api.Plan](got); len(got.body) < 1<<20 || len(plan.Changes) != 3000 || plan.Changes[2999].Name != "j002999" || len(plan.Changes[2999].Next) != 10 {
+		plan := as[api.Plan](got)
+		if len(got.body) < 1<<20 || len(plan.Changes) != 3000 ||
+			plan.Changes[2999].Name != "j002999" || len(plan.Changes[2999].Next) != 10 {
 			t.Errorf("%q: %d changes in %d bytes", query, len(plan.Changes), len(got.body))
 		}
 	}
@@ -167,7 +178,8 @@ func TestWorkEndsWithItsRequest(t *testing.T) {
 	defer disconnect()
 	r, out := post(ctx, "/v1/restore", list), httptest.NewRecorder()
 	r.Body = readThen{r.Body, disconnect}
-	if w.a.api.ServeHTTP(out, r); !strings.Contains(out.Body.String(), "the client disconnected") || strings.Contains(out.Body.String(), "wrong") {
+	w.a.api.ServeHTTP(out, r)
+	if !strings.Contains(out.Body.String(), "the client disconnected") || strings.Contains(out.Body.String(), "wrong") {
 		t.Errorf("answered %d %s", out.Code, out.Body)
 	}
 }

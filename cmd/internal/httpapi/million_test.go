@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )
 
-// BenchmarkAMillionJobs measures reads on a member with a million daily jobs. wait-ms is the longest that a short request
-// to the Store took meanwhile.
+// BenchmarkAMillionJobs measures reads on a member with a million daily jobs. wait-ms is the longest that a short
+// request to the Store took meanwhile.
 func BenchmarkAMillionJobs(b *testing.B) {
 	state, err := storetest.Daily(1_000_000, time.Now())
 	if err != nil {
@@ -32,7 +32,8 @@ func BenchmarkAMillionJobs(b *testing.B) {
 			longestWait := w.a.probeStore(b.Context())
 			for b.Loop() {
 				answer := &discarding{httptest.NewRecorder()}
-				if w.a.api.ServeHTTP(answer, httptest.NewRequest("GET", "http://127.0.0.1"+bench.path, nil)); answer.Code != http.StatusOK {
+				w.a.api.ServeHTTP(answer, httptest.NewRequest("GET", "http://127.0.0.1"+bench.path, nil))
+				if answer.Code != http.StatusOK {
 					b.Fatal(answer.Code)
 				}
 			}

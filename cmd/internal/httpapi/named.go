@@ -14,8 +14,15 @@ import (
 
 // namedRoutes returns the routes that all kinds of [api.Named] have in common.
 func namedRoutes(kind string) []operation {
-	list, one, id := "/v1/"+kind+"s", "/v1/"+kind+"s/{name}", strings.ToUpper(kind[:1])+kind[1:]
-	changes := map[string]access{api.KindCalendar: writeScope, api.KindPause: writeScope, api.KindResource: writeScope, api.KindScope: adminScope}[kind]
+	list := "/v1/" + kind + "s"
+	one := "/v1/" + kind + "s/{name}"
+	id := strings.ToUpper(kind[:1]) + kind[1:]
+	changes := map[string]access{
+		api.KindCalendar: writeScope,
+		api.KindPause:    writeScope,
+		api.KindResource: writeScope,
+		api.KindScope:    adminScope,
+	}[kind]
 	all := []operation{{
 		method:   "GET",
 		path:     list,

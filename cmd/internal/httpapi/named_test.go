@@ -46,7 +46,11 @@ func mistakes(r reply) (all []string) {
 }
 
 func TestAllKindsOfDefinitionsHaveTheSameRoutes(t *testing.T) {
-	for kind, body := range map[string]string{"calendar": "dates: [12-25 Christmas]\n", "pause": "jobs: a\n", "resource": "capacity: 2\n"} {
+	for kind, body := range map[string]string{
+		"calendar": "dates: [12-25 Christmas]\n",
+		"pause":    "jobs: a\n",
+		"resource": "capacity: 2\n",
+	} {
 		w, list := newWorld(t), "/v1/"+kind+"s"
 		one := list + "/x"
 		w.a.ask("GET", list, "").want(200, "[]")
@@ -62,7 +66,8 @@ func TestAllKindsOfDefinitionsHaveTheSameRoutes(t *testing.T) {
 
 		text := w.b.ask("GET", one+"/definition", "").want(200, kind+": x\ndescription: new\n")
 		w.a.ask("PUT", one, text.body, "If-Match: "+text.header.Get("ETag")).want(200, `"action":"none"`)
-		if all := as[[]api.NamedView](w.a.ask("GET", one+"/versions", "").want(200, "")); len(all) != 2 || all[0].Version != 2 || all[1].Definition.Description != "" {
+		all := as[[]api.NamedView](w.a.ask("GET", one+"/versions", "").want(200, ""))
+		if len(all) != 2 || all[0].Version != 2 || all[1].Definition.Description != "" {
 			t.Errorf("versions of the %s: %+v", kind, all)
 		}
 		w.a.ask("GET", list, "").want(200, `"name":"x"`)
@@ -78,7 +83,9 @@ func TestMistakesInAPauseHavePositions(t *testing.T) {
 	w := newWorld(t)
 	put := func(path, body string) []string { return mistakes(w.a.ask("PUT", path, body, wantsProblems)) }
 	wantList(t, "misspelled", put("/v1/pauses/p", `{"job": "a"}`), "1:2 pause p ")
-	wantList(t, "several", put("/v1/pauses/p", "schedule: 0 1 * * SUN\nfor: 4h\ndates: 12-25\nmissed: some\ndays: {except: nowhere}"),
+	wantList(t, "several", put(
+		"/v1/pauses/p", "schedule: 0 1 * * SUN\nfor: 4h\ndates: 12-25\nmissed: some\ndays: {except: nowhere}",
+	),
 		"3:8 pause p dates", "4:9 pause p missed", "5:16 pause p days.except")
 	wantList(t, "dates", put("/v1/calendars/c", "dates:\n- 2027-05-06\n- 2027-02-30 Never"), "3:3 calendar c dates")
 	w.a.ask("GET", "/v1/pauses", "").want(200, "[]")
@@ -88,30 +95,39 @@ func TestMistakesInAPauseHavePositions(t *testing.T) {
 func TestCalendarEditsListWhatMoves(t *testing.T) {
 	w := newWorld(t)
 	days := `"days":{"except":"holidays","instead":"next"}`
-	w.a.ask("POST", "/v1/jobs", scheduled("daily", "0 0 * * *", days)).want(400, `days.except "holidays": no such calendar`)
+	w.a.ask("POST", "/v1/jobs", scheduled("daily", "0 0 * * *", days)).
+		want(400, `days.except "holidays": no such calendar`)
 	w.a.ask("PUT", "/v1/calendars/holidays", "dates: "+inDays(0)).want(200, "")
 	weekly := "0 0 * * " + fmt.Sprint(int(time.Now().UTC().AddDate(0, 0, 10).Weekday()))
 	w.a.ask("POST", "/v1/jobs", scheduled("weekly", weekly, days)).want(201, "except")
 	w.a.ask("POST", "/v1/jobs", scheduled("daily", "0 0 * * *", days)).want(201, "")
 	w.a.ask("POST", "/v1/jobs", scheduled("other", "0 0 * * *")).want(201, "")
 
-	change := as[api.Change](w.a.ask("PUT", "/v1/calendars/holidays", "dates: "+inDays(10)+" Founding Day").want(200, ""))
+	change := as[api.Change](
+		w.a.ask("PUT", "/v1/calendars/holidays", "dates: "+inDays(10)+" Founding Day").want(200, ""),
+	)
 	var got []string
 	for _, m := range change.Moves {
-		got = append(got, fmt.Sprint(m.Job, " ", m.Before.Format(time.DateOnly), " ", m.After.Format(time.DateOnly), " ", !m.Past.IsZero()))
+		got = append(got, fmt.Sprint(
+			m.Job, " ", m.Before.Format(time.DateOnly), " ", m.After.Format(time.DateOnly), " ", !m.Past.IsZero(),
+		))
 	}
 	wantList(t, "moves", got, "daily "+inDays(1)+" "+inDays(1)+" true", "weekly "+inDays(10)+" "+inDays(11)+" false")
-	if got := w.b.notesOn("weekly", inDays(11)); !strings.HasPrefix(got, "instead of ") || !strings.HasSuffix(got, " (Founding Day)") {
+	if got := w.b.notesOn("weekly", inDays(11)); !strings.HasPrefix(got, "instead of ") ||
+		!strings.HasSuffix(got, " (Founding Day)") {
 		t.Errorf("the moved due time has the notes %q", got)
 	}
 	w.a.ask("GET", "/v1/jobs/daily/executions", "").want(200, "[]") // today's midnight is due now, but has passed
-	w.a.ask("GET", "/v1/schedules:check?schedule=@daily&count=1&only=holidays&only="+inDays(20), "").want(200, `"date":"`+inDays(10))
+	w.a.ask("GET", "/v1/schedules:check?schedule=@daily&count=1&only=holidays&only="+inDays(20), "").
+		want(200, `"date":"`+inDays(10))
 
 	up := as[api.Upcoming](w.a.ask("GET", "/v1/upcoming?from="+inDays(10)+"&to="+inDays(11), "").want(200, ""))
-	if up.Total != 1 || !slices.Equal(up.Holidays, []api.Holiday{{Date: inDays(10), Calendar: "holidays", Name: "Founding Day"}}) {
+	if up.Total != 1 ||
+		!slices.Equal(up.Holidays, []api.Holiday{{Date: inDays(10), Calendar: "holidays", Name: "Founding Day"}}) {
 		t.Errorf("on the holiday %d runs are due, and the holidays are %v", up.Total, up.Holidays)
 	}
-	if p := as[api.Problem](w.a.ask("DELETE", "/v1/calendars/holidays", "", wantsProblems).want(409, "")); len(p.Dependents) != 2 {
+	p := as[api.Problem](w.a.ask("DELETE", "/v1/calendars/holidays", "", wantsProblems).want(409, ""))
+	if len(p.Dependents) != 2 {
 		t.Errorf("the calendar is used by %q", p.Dependents)
 	}
 }
@@ -176,12 +192,20 @@ scope: shop
 		return all
 	}
 	want := []string{"create calendar holidays", "create pause report", "create  a", "create  b", "create  report"}
-	wantList(t, "plan", changes(w.a.ask("POST", "/v1/jobs:plan", list).want(200, "wait_for")), want...) // a is not due on weekends
+	// A is not due on weekends.
+	wantList(t, "plan", changes(w.a.ask("POST", "/v1/jobs:plan", list).want(200, "wait_for")), want...)
 	w.a.ask("GET", "/v1/calendars", "").want(200, "[]")
-	wantList(t, "mistakes", mistakes(w.a.ask("POST", "/v1/jobs:apply", strings.Replace(list, "[holidays]", "[holiday]", 1), wantsProblems)), "4:17  report days.except")
-	w.a.ask("POST", "/v1/jobs:apply", strings.Replace(list, "{job: b}", "{job: c}", 1)).want(400, `wait_for "c": no such job`)
-	w.a.ask("POST", "/v1/jobs:apply", strings.Replace(list, "name: b,", "name: b, needs: [{job: report}],", 1)).want(400, "needs itself")
-	w.a.ask("POST", "/v1/jobs:apply", list+"- {calendar: holidays}").want(400, `calendar "holidays": is in the list twice`)
+	wantList(t,
+		"mistakes",
+		mistakes(w.a.ask("POST", "/v1/jobs:apply", strings.Replace(list, "[holidays]", "[holiday]", 1), wantsProblems)),
+		"4:17  report days.except",
+	)
+	w.a.ask("POST", "/v1/jobs:apply", strings.Replace(list, "{job: b}", "{job: c}", 1)).
+		want(400, `wait_for "c": no such job`)
+	w.a.ask("POST", "/v1/jobs:apply", strings.Replace(list, "name: b,", "name: b, needs: [{job: report}],", 1)).
+		want(400, "needs itself")
+	w.a.ask("POST", "/v1/jobs:apply", list+"- {calendar: holidays}").
+		want(400, `calendar "holidays": is in the list twice`)
 	w.a.ask("GET", "/v1/calendars", "").want(200, "[]")
 
 	wantList(t, "apply", changes(w.a.ask("POST", "/v1/jobs:apply", list, "Idempotency-Key: k")), want...)
@@ -189,7 +213,11 @@ scope: shop
 	wantList(t, "retry", changes(w.a.ask("POST", "/v1/jobs:apply", list, "Idempotency-Key: k")), want...)
 	w.a.ask("GET", "/v1/calendars/holidays", "").want(200, `"12-26"`)
 
-	only, _ := json.Marshal(api.Declaration{Jobs: []api.Job{}, Named: []api.Named{{Calendar: "other", Dates: api.Words{"SUN"}}}, Prune: true})
+	only, _ := json.Marshal(api.Declaration{
+		Jobs:  []api.Job{},
+		Named: []api.Named{{Calendar: "other", Dates: api.Words{"SUN"}}},
+		Prune: true,
+	})
 	w.a.ask("POST", "/v1/jobs:apply", string(only)).want(400, "prune would delete all jobs")
 	w.a.ask("POST", "/v1/jobs:apply?prune", `[`+job("b", "true")+`]`).want(200, `"delete"`)
 	w.a.ask("GET", "/v1/pauses/report", "").want(200, "")
@@ -205,7 +233,11 @@ func TestNewRoutesHaveScopesAndAreAudited(t *testing.T) {
 		w.a.ask(r[0], r[1], r[2], with("run")).want(403, "")
 		w.a.ask(r[0], r[1], r[2], with("write")).want(200, "")
 	}
-	wantList(t, "audit", w.did("writer"), "put_calendar c", "delete_calendar c", "put_pause disable-a", "resume_pause disable-a", "put_pause skip-a", "delete_pause skip-a")
+	wantList(
+		t, "audit", w.did("writer"), "put_calendar c", "delete_calendar c", "put_pause disable-a",
+		"resume_pause disable-a", "put_pause skip-a", "delete_pause skip-a",
+	)
 	w.a.ask("PUT", "/v1/pauses/freeze", "{}", with("write")).want(200, "until it is resumed")
-	w.a.ask("GET", "/v1/status", "", with("read")).want(200, "pause freeze, written by writer, holds all jobs and has no end")
+	w.a.ask("GET", "/v1/status", "", with("read")).
+		want(200, "pause freeze, written by writer, holds all jobs and has no end")
 }

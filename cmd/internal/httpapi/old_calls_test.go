@@ -27,7 +27,13 @@ func TestOldCallsAreBoundedAndExpire(t *testing.T) {
 
 func TestOlderRelease(t *testing.T) {
 	for agent, want := range map[string]string{
-		"orrery": "1.1.0 or earlier", "orrery/1.9.3+devel": "1.9.3+devel", "orrery/1.10.0": "", "orrery/2.0.0": "", "orrery/x": "", "orrery-go": "", "curl/1.0": "",
+		"orrery":             "1.1.0 or earlier",
+		"orrery/1.9.3+devel": "1.9.3+devel",
+		"orrery/1.10.0":      "",
+		"orrery/2.0.0":       "",
+		"orrery/x":           "",
+		"orrery-go":          "",
+		"curl/1.0":           "",
 	} {
 		if got := olderRelease(agent, "1.10.2"); got != want {
 			t.Errorf("%s: %q, want %q", agent, got, want)

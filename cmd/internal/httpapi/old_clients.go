@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// unversionedAgent is the User-Agent of the command lines and Go clients up to 1.1.0. Later command lines send orrery/RELEASE.
+	// unversionedAgent is the User-Agent of the command lines and Go clients up to 1.1.0. Later command
+	// lines send orrery/RELEASE.
 	unversionedAgent = "orrery"
 
 	// headerClientFrom is the client's address in a forwarded request. It is only shown, and only members are believed.
@@ -110,11 +111,12 @@ func (c *call) clientFrom() string {
 	return cmp.Or(c.proxiedFrom(), auth.HostOf(c.r.RemoteAddr))
 }
 
-// noteOldClient records how the request of an admitted client has ended. An old client fails if it gets an internal error,
-// or cannot save or restore a snapshot. Other errors, such as an unknown job, are answers that any client would get.
+// noteOldClient records how the request of an admitted client has ended. An old client fails if it gets an internal
+// error, or cannot save or restore a snapshot. Other errors, such as an unknown job, are answers that any
+// client would get.
 func (c *call) noteOldClient(err error) {
 	snapshot := strings.HasPrefix(c.op.path, "/v1/snapshot")
-	if c.passedOn || c.op.needs == public || !snapshot && !strings.HasPrefix(c.r.UserAgent(), unversionedAgent) {
+	if c.passedOn || c.op.needs == public || (!snapshot && !strings.HasPrefix(c.r.UserAgent(), unversionedAgent)) {
 		return
 	}
 	failure := ""
@@ -122,12 +124,18 @@ func (c *call) noteOldClient(err error) {
 	case err == nil && c.oldClientRisk != "":
 		failure = "may have failed: " + c.oldClientRisk
 	case err == nil:
-	case snapshot || statusOf(orrery.CodeOf(err)) == http.StatusInternalServerError && c.r.Context().Err() == nil && c.w.code == 0:
+	case snapshot ||
+		(statusOf(orrery.CodeOf(err)) == http.StatusInternalServerError && c.r.Context().Err() == nil && c.w.code == 0):
 		failure = "failed: " + err.Error()
 	default:
 		return
 	}
-	call := oldCall{Caller: text.Shorten(c.who.Name, maxOldText), From: text.Shorten(c.clientFrom(), maxOldText), Route: c.op.method + " " + c.op.path, At: time.Now()}
+	call := oldCall{
+		Caller: text.Shorten(c.who.Name, maxOldText),
+		From:   text.Shorten(c.clientFrom(), maxOldText),
+		Route:  c.op.method + " " + c.op.path,
+		At:     time.Now(),
+	}
 	if failure != "" {
 		call.Release = text.Shorten(olderRelease(c.r.UserAgent(), c.api.backend.Self().Version), maxOldText)
 		if call.Release == "" {
@@ -147,8 +155,9 @@ func (c *call) withOldClients(s api.Status) api.Status {
 	failed := stillFailing(c.api.allOldCalls(c.r.Context(), s.Failed), time.Now())
 	s.Warnings = slices.Clip(s.Warnings)
 	for _, o := range failed[:min(len(failed), maxOldShown)] {
-		s.Warnings = append(s.Warnings, fmt.Sprintf("old client %s (release %s, address %s): at %s, %s %s; upgrade orrery there",
-			cmp.Or(o.Caller, "anonymous"), o.Release, o.From, o.At.UTC().Format(time.RFC3339), o.Route, o.Failure))
+		s.Warnings = append(s.Warnings,
+			fmt.Sprintf("old client %s (release %s, address %s): at %s, %s %s; upgrade orrery there",
+				cmp.Or(o.Caller, "anonymous"), o.Release, o.From, o.At.UTC().Format(time.RFC3339), o.Route, o.Failure))
 	}
 	if more := len(failed) - maxOldShown; more > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("more calls of old clients have failed: %d", more))
@@ -191,7 +200,10 @@ func (p peers) oldCalls(ctx context.Context, member string) (calls []oldCall) {
 	}
 	defer response.Body.Close()
 	const limit = 1 << 20 // more than maxOldCalls with every byte escaped
-	if response.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(response.Body, limit)).Decode(&calls) != nil {
+	if response.StatusCode != http.StatusOK {
+		return nil
+	}
+	if err := json.NewDecoder(io.LimitReader(response.Body, limit)).Decode(&calls); err != nil {
 		return nil
 	}
 	return calls

@@ -23,9 +23,13 @@ func TestStatusNamesOldClientsThatFail(t *testing.T) {
 		t.Fatalf("an ordinary answer counts as a failure: %s", got)
 	}
 
-	w.b.ask("GET", "/v1/snapshot", "", old, accept).want(400, "") // this backend's is no snapshot, and cannot be converted
+	// This backend's is no snapshot, and cannot be converted.
+	w.b.ask("GET", "/v1/snapshot", "", old, accept).want(400, "")
 	for _, m := range []*member{w.a, w.b} {
-		if got := named(m); !strings.Contains(got, "(release 1.1.0 or earlier, address 127.0.0.1)") || !strings.Contains(got, "GET /v1/snapshot failed") || strings.Contains(got, "\nold") {
+		got := named(m)
+		if !strings.Contains(got, "(release 1.1.0 or earlier, address 127.0.0.1)") ||
+			!strings.Contains(got, "GET /v1/snapshot failed") ||
+			strings.Contains(got, "\nold") {
 			t.Errorf("%s says %q, want the client once", m.name, got)
 		}
 	}
@@ -40,6 +44,8 @@ func TestStatusNamesOldClientsThatFail(t *testing.T) {
 
 func TestSnapshotsStayAsTheyAreWhileARollBackIsPossible(t *testing.T) {
 	w := newWorldOf(t, 7)
-	w.b.ask("GET", "/v1/snapshot", "", "User-Agent: orrery", "Accept: application/octet-stream, application/problem+json").want(200, "the state")
+	w.b.ask(
+		"GET", "/v1/snapshot", "", "User-Agent: orrery", "Accept: application/octet-stream, application/problem+json",
+	).want(200, "the state")
 	w.b.ask("GET", "/v1/status", "").want(200, "may have failed: 1.0.0 discards the snapshot")
 }

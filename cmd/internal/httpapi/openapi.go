@@ -20,38 +20,64 @@ func document(version string) *huma.OpenAPI {
 	schemas := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
 	doc := &huma.OpenAPI{
 		OpenAPI: "3.1.0",
-		Info:    &huma.Info{Title: "Orrery", Version: version, Description: "A distributed job scheduler, with Dkron's API"},
+		Info: &huma.Info{
+			Title:       "Orrery",
+			Version:     version,
+			Description: "A distributed job scheduler, with Dkron's API",
+		},
 		Components: &huma.Components{
 			Schemas: schemas,
 			SecuritySchemes: map[string]*huma.SecurityScheme{
-				"token":   {Type: "http", Scheme: "bearer"},
-				"session": {Type: "apiKey", In: "cookie", Name: "orrery-8080", Description: "for browsers, set by POST /v1/session; the number is the port of the request"},
+				"token": {Type: "http", Scheme: "bearer"},
+				"session": {
+					Type:        "apiKey",
+					In:          "cookie",
+					Name:        "orrery-8080",
+					Description: "for browsers, set by POST /v1/session; the number is the port of the request",
+				},
 			},
 		},
 	}
 	describeJob(schemas)
 	failure := &huma.Response{
 		Description: "what is wrong and what is expected: a problem if the header Accept names JSON, otherwise text",
-		Content:     map[string]*huma.MediaType{plainText: {Schema: textSchema()}, problemType: {Schema: schemas.Schema(typeOf[api.Problem](), true, "")}},
+		Content: map[string]*huma.MediaType{
+			plainText:   {Schema: textSchema()},
+			problemType: {Schema: schemas.Schema(typeOf[api.Problem](), true, "")},
+		},
 	}
 	for _, op := range operations {
 		o := &huma.Operation{
 			Method: op.method, Path: op.path, OperationID: op.id, Summary: op.summary, Tags: []string{tagOf(op.path)},
 			Parameters: operationParams(op), RequestBody: bodyOf(op.body, schemas),
-			Responses: map[string]*huma.Response{strconv.Itoa(max(op.status, http.StatusOK)): responseOf(op, schemas), "4XX": failure, "5XX": failure},
+			Responses: map[string]*huma.Response{
+				strconv.Itoa(max(op.status, http.StatusOK)): responseOf(op, schemas),
+				"4XX": failure,
+				"5XX": failure,
+			},
 		}
 		if op.takesCalls {
-			o.Responses["202"] = responseOf(operation{summary: "the call is booked", response: typeOf[api.Accepted]()}, schemas)
+			o.Responses["202"] = responseOf(operation{
+				summary:  "the call is booked",
+				response: typeOf[api.Accepted](),
+			}, schemas)
 		}
 		if op.needs != public {
-			o.Security = []map[string][]string{{"token": {op.needs.role.String()}}, {"session": {op.needs.role.String()}}}
+			o.Security = []map[string][]string{
+				{"token": {op.needs.role.String()}},
+				{"session": {op.needs.role.String()}},
+			}
 		}
-		if op.media == sse || op.media == "text/html" || strings.HasPrefix(op.path, "/debug/") { // a generated method could not use the response
+		if op.media == sse || op.media == "text/html" || strings.HasPrefix(op.path, "/debug/") {
+			// A generated method could not use the response.
 			o.Extensions = map[string]any{"x-internal": true}
 		}
 		doc.AddOperation(o)
 	}
-	for _, event := range []reflect.Type{typeOf[api.BeginEvent](), typeOf[api.LostEvent](), typeOf[api.Event](), typeOf[api.Digest](), typeOf[api.OutputEvent](), typeOf[api.EndEvent](), typeOf[api.TestRunStart](), typeOf[api.TestRunEnd]()} {
+	for _, event := range []reflect.Type{
+		typeOf[api.BeginEvent](), typeOf[api.LostEvent](), typeOf[api.Event](), typeOf[api.Digest](),
+		typeOf[api.OutputEvent](), typeOf[api.EndEvent](), typeOf[api.TestRunStart](), typeOf[api.TestRunEnd](),
+	} {
 		schemas.Schema(event, true, "") // event types, which no response refers to
 	}
 	return doc
@@ -73,11 +99,13 @@ func openSchema(s *huma.Schema) {
 		s.AdditionalProperties = true
 	}
 	if s.Items != nil { // only the list has a description
-		s.Enum, s.Items.Enum = append(s.Enum, s.Items.Enum...), nil
+		s.Enum = append(s.Enum, s.Items.Enum...)
+		s.Items.Enum = nil
 	}
 	if s.Enum != nil {
 		values, _ := json.Marshal(s.Enum) // strings never fail
-		s.Description, s.Enum = strings.TrimPrefix(s.Description+"; known values: "+string(values), "; "), nil
+		s.Description = strings.TrimPrefix(s.Description+"; known values: "+string(values), "; ")
+		s.Enum = nil
 	}
 	for _, property := range s.Properties {
 		openSchema(property)
@@ -109,7 +137,8 @@ func tagOf(path string) string {
 		return "pings"
 	case !strings.HasPrefix(path, "/v1/"):
 		return "general"
-	case words[1] == "jobs" && len(words) > 3 && slices.Contains([]string{"executions", "bookings", "backfill"}, words[3]):
+	case words[1] == "jobs" && len(words) > 3 &&
+		slices.Contains([]string{"executions", "bookings", "backfill"}, words[3]):
 		words = words[2:]
 	}
 	for tag, others := range tags {
@@ -122,8 +151,13 @@ func tagOf(path string) string {
 
 // tags has, for some groups, the other words that their paths start with.
 var tags = map[string][]string{
-	"jobs": {"restore", "pause", "unpause"}, "executions": {"busy", "stats"}, "backfills": {"backfill"}, "schedules": {"schedule", "upcoming", "rehearsal"},
-	"cluster": {"members", "raft", "snapshot", "status", "overview", "audit", "events", "leader", "isleader", "leave", "join"},
+	"jobs":       {"restore", "pause", "unpause"},
+	"executions": {"busy", "stats"},
+	"backfills":  {"backfill"},
+	"schedules":  {"schedule", "upcoming", "rehearsal"},
+	"cluster": {
+		"members", "raft", "snapshot", "status", "overview", "audit", "events", "leader", "isleader", "leave", "join",
+	},
 }
 
 func textSchema() *huma.Schema { return &huma.Schema{Type: huma.TypeString} }
@@ -161,12 +195,34 @@ func responseHeaders(op operation) map[string]*huma.Header {
 			all[name] = &huma.Header{Description: description, Schema: &huma.Schema{Type: kind}}
 		}
 	}
-	isRead, isJob, isList := op.method == http.MethodGet, op.response == typeOf[api.Job](), op.response != nil && op.response.Kind() == reflect.Slice
-	add(takes(headerIndex) || takes(headerKey), headerIndex, huma.TypeString, "send it with a later read, whose response will not be older")
-	add(isJob || isRead && op.response == typeOf[api.NamedView](), "ETag", huma.TypeString, "the version, for If-Match")
+	isJob := op.response == typeOf[api.Job]()
+	isList := op.response != nil && op.response.Kind() == reflect.Slice
+	isRead := op.method == http.MethodGet
+	add(
+		takes(headerIndex) || takes(headerKey),
+		headerIndex,
+		huma.TypeString,
+		"send it with a later read, whose response will not be older",
+	)
+	add(
+		isJob || (isRead && op.response == typeOf[api.NamedView]()),
+		"ETag",
+		huma.TypeString,
+		"the version, for If-Match",
+	)
 	add(isRead && isList, "X-Total-Count", huma.TypeInteger, "length of the whole list, if it is known")
-	add(takes("before"), headerMore, huma.TypeInteger, "with limit: value of before for the next page; absent on the last")
-	add(takes("before") && takes("cause"), headerCompleteSince, huma.TypeString, "matching executions that were created before this time may be missing, as they are no longer kept; absent if none is")
+	add(
+		takes("before"),
+		headerMore,
+		huma.TypeInteger,
+		"with limit: value of before for the next page; absent on the last",
+	)
+	add(
+		takes("before") && takes("cause"),
+		headerCompleteSince,
+		huma.TypeString,
+		"matching executions that were created before this time may be missing, as they are no longer kept; absent if none is",
+	)
 	add(op.takesCalls || takes("runoncreate"), headerExecution, huma.TypeString, "id of the execution that was started")
 	add(takes("wait"), headerOutcome, huma.TypeString, "with wait: outcome of the execution, if it ended in time")
 	add(takes("follow") && takes("after"), headerFollow, huma.TypeString, "value of after that continues this response")
@@ -175,21 +231,39 @@ func responseHeaders(op operation) map[string]*huma.Header {
 
 // bodyTypes has the bodies that their Go types describe.
 var bodyTypes = map[bodyKind]reflect.Type{
-	bodyConfig: typeOf[api.ClusterConfig](), bodySecret: typeOf[api.SecretValue](), bodyBulk: typeOf[api.Bulk](), bodyMove: typeOf[api.Moving](),
-	bodyLogin: typeOf[api.Login](), bodyLoginStart: typeOf[api.LoginStart](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](), bodyToken: typeOf[api.TokenRequest](),
-	bodyArchive:  typeOf[api.ArchiveLocation](),
-	bodyExchange: typeOf[api.Exchange](), bodyAcknowledge: typeOf[api.Acknowledge](), bodyJob: typeOf[api.Job](), bodyJobs: typeOf[api.Declaration](), bodyOptionalJobs: typeOf[api.Declaration](),
+	bodyConfig:       typeOf[api.ClusterConfig](),
+	bodySecret:       typeOf[api.SecretValue](),
+	bodyBulk:         typeOf[api.Bulk](),
+	bodyMove:         typeOf[api.Moving](),
+	bodyLogin:        typeOf[api.Login](),
+	bodyLoginStart:   typeOf[api.LoginStart](),
+	bodyNamed:        typeOf[api.Named](),
+	bodyBackfill:     typeOf[api.Backfill](),
+	bodyToken:        typeOf[api.TokenRequest](),
+	bodyArchive:      typeOf[api.ArchiveLocation](),
+	bodyExchange:     typeOf[api.Exchange](),
+	bodyAcknowledge:  typeOf[api.Acknowledge](),
+	bodyJob:          typeOf[api.Job](),
+	bodyJobs:         typeOf[api.Declaration](),
+	bodyOptionalJobs: typeOf[api.Declaration](),
 }
 
 // bodyOf describes one form of each body. For alternatives, generators make a class for each and a union of them.
 func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
-	body := &huma.RequestBody{Required: kind != bodyOptionalJobs && kind != bodyValues && kind != bodyAcknowledge && kind != bodyOutput}
+	body := &huma.RequestBody{
+		Required: kind != bodyOptionalJobs && kind != bodyValues && kind != bodyAcknowledge && kind != bodyOutput,
+	}
 	media, schema := "application/json", binarySchema()
 	switch kind {
 	case bodyNone:
 		return nil
 	case bodyFile:
-		media, schema = "multipart/form-data", &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{"file": schema}, Required: []string{"file"}}
+		media = "multipart/form-data"
+		schema = &huma.Schema{
+			Type:       huma.TypeObject,
+			Properties: map[string]*huma.Schema{"file": schema},
+			Required:   []string{"file"},
+		}
 	case bodyStream, bodyHolidays:
 		media = octets
 	case bodyOutput:

@@ -30,9 +30,12 @@ func TestThePublishedSchemasAreOpenAndPlain(t *testing.T) {
 		Components struct{ Schemas json.RawMessage }
 	}](newWorld(t).a.ask("GET", "/openapi.json", "").want(200, `"openapi":"3.1.0"`))
 	for part, want := range map[string]int{
-		`"additionalProperties":false`: 0, `"enum":`: 0, `"oneOf":`: 0,
-		`"anyOf":`: 5, // a number or something else: capacity, uses, quotas, parallel and each
-		`known values: [\"failure\",\"recovery\",\"missed\",\"slow\",\"late\"]`: 2, `known values: [\"one\",\"all\"]`: 1,
+		`"additionalProperties":false`: 0,
+		`"enum":`:                      0,
+		`"oneOf":`:                     0,
+		`"anyOf":`:                     5, // a number or something else: capacity, uses, quotas, parallel and each
+		`known values: [\"failure\",\"recovery\",\"missed\",\"slow\",\"late\"]`: 2,
+		`known values: [\"one\",\"all\"]`:                                       1,
 	} {
 		if got := strings.Count(string(doc.Components.Schemas), part); got != want {
 			t.Errorf("%s occurs %d times, want %d", part, got, want)
@@ -55,7 +58,9 @@ func TestResponseHeadersAreDescribed(t *testing.T) {
 	} {
 		item := httpapi.Document().Paths[c.route]
 		op := map[string]*huma.Operation{"GET": item.Get, "POST": item.Post}[c.method]
-		r := w.a.ask(c.method, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a").Replace(c.route)+c.query, "").want(200, "")
+		r := w.a.ask(
+			c.method, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a").Replace(c.route)+c.query, "",
+		).want(200, "")
 		if described := op.Responses["200"].Headers[c.header] != nil; !described || r.header.Get(c.header) == "" {
 			t.Errorf("%s %s: %s is %q; described: %t", c.method, c.route, c.header, r.header.Get(c.header), described)
 		}
@@ -68,11 +73,13 @@ func TestErrorsAreTextUnlessProblemsAreAccepted(t *testing.T) {
 	bad := job("a", "true", `"schedule":"@at badtime"`)
 	for _, accept := range []string{"*/*", "application/json", "application/json, text/plain, */*"} {
 		r := w.a.ask("POST", "/v1/jobs", bad, "Accept: "+accept)
-		if !strings.HasPrefix(r.body, "Job validation failed: can't parse job schedule") || !strings.HasPrefix(r.header.Get("Content-Type"), "text/plain") {
+		if !strings.HasPrefix(r.body, "Job validation failed: can't parse job schedule") ||
+			!strings.HasPrefix(r.header.Get("Content-Type"), "text/plain") {
 			t.Errorf("%s gets %s", accept, r.body)
 		}
 	}
-	if p := as[api.Problem](w.a.ask("POST", "/v1/jobs", bad, "Accept: application/json, application/problem+json")); p.Code != orrery.Invalid {
+	p := as[api.Problem](w.a.ask("POST", "/v1/jobs", bad, "Accept: application/json, application/problem+json"))
+	if p.Code != orrery.Invalid {
 		t.Errorf("%+v", p)
 	}
 }
@@ -104,13 +111,16 @@ func TestDocumentSummary(t *testing.T) {
 				got.WriteString("  internal\n")
 			}
 			for _, p := range o.Parameters {
-				fmt.Fprintf(&got, "  %s %s: %s %v, required %t, empty %t\n", p.In, p.Name, p.Schema.Type, p.Schema.Enum, p.Required, p.AllowEmptyValue)
+				fmt.Fprintf(&got, "  %s %s: %s %v, required %t, empty %t\n",
+					p.In, p.Name, p.Schema.Type, p.Schema.Enum, p.Required, p.AllowEmptyValue)
 			}
 			if o.RequestBody != nil {
-				fmt.Fprintf(&got, "  body: %s, required %t\n", mediaOf(t, o.RequestBody.Content), o.RequestBody.Required)
+				fmt.Fprintf(&got, "  body: %s, required %t\n",
+					mediaOf(t, o.RequestBody.Content), o.RequestBody.Required)
 			}
 			for _, status := range slices.Sorted(maps.Keys(o.Responses)) {
-				if line := fmt.Sprintf("  %s: %s\n", status, mediaOf(t, o.Responses[status].Content)); !strings.HasSuffix(status, "XX") || !strings.Contains(got.String(), line) {
+				line := fmt.Sprintf("  %s: %s\n", status, mediaOf(t, o.Responses[status].Content))
+				if !strings.HasSuffix(status, "XX") || !strings.Contains(got.String(), line) {
 					got.WriteString(line)
 				}
 			}
@@ -158,14 +168,22 @@ const typesPath = "../web/api.d.ts"
 func TestWebTypesMatchTheAPI(t *testing.T) {
 	w := typeWriter{written: map[reflect.Type]bool{}}
 	streamed := []reflect.Type{
-		reflect.TypeFor[api.BeginEvent](), reflect.TypeFor[api.Event](), reflect.TypeFor[api.Digest](), reflect.TypeFor[api.OutputEvent](), reflect.TypeFor[api.EndEvent](), reflect.TypeFor[api.JobNow](), reflect.TypeFor[api.RehearsalProgress](),
-		reflect.TypeFor[api.TestRunStart](), reflect.TypeFor[api.TestRunEnd](),
+		reflect.TypeFor[api.BeginEvent](),
+		reflect.TypeFor[api.Event](),
+		reflect.TypeFor[api.Digest](),
+		reflect.TypeFor[api.OutputEvent](),
+		reflect.TypeFor[api.EndEvent](),
+		reflect.TypeFor[api.JobNow](),
+		reflect.TypeFor[api.RehearsalProgress](),
+		reflect.TypeFor[api.TestRunStart](),
+		reflect.TypeFor[api.TestRunEnd](),
 	}
 	for _, answer := range append(append(httpapi.ResponseTypes(), reflect.TypeFor[api.Problem]()), streamed...) {
 		w.name(answer)
 	}
 	slices.Sort(w.declared)
-	want := "// What the API answers. Written by go test ./cmd/internal/httpapi -update\n\n" + strings.Join(w.declared, "\n")
+	want := "// What the API answers. Written by go test ./cmd/internal/httpapi -update\n\n" +
+		strings.Join(w.declared, "\n")
 	if *update {
 		if err := os.WriteFile(typesPath, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -251,13 +269,16 @@ func TestWebInterface(t *testing.T) {
 		}
 	}
 	page := w.b.ask("GET", "/ui/", "").want(200, "<title>")
-	if policy := page.header.Get("Content-Security-Policy"); !strings.Contains(policy, "default-src 'none'; script-src 'self'") {
+	policy := page.header.Get("Content-Security-Policy")
+	if !strings.Contains(policy, "default-src 'none'; script-src 'self'") {
 		t.Errorf("%v", page.header)
 	}
 	w.b.ask("GET", "/ui/", "", "If-None-Match: "+page.header.Get("ETag")).want(304, "")
 	w.b.ask("GET", "/ui/nothing.js", "").want(404, `no file "nothing.js"`)
 	w.b.api.SetPages(false)
-	if policy := w.b.ask("GET", "/", "").want(200, "Orrery on this machine<").header.Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none'") {
+	if policy := w.b.ask("GET", "/", "").want(200, "Orrery on this machine<").header.Get(
+		"Content-Security-Policy",
+	); !strings.HasPrefix(policy, "default-src 'none'") {
 		t.Errorf("the page without scripts may run some: %q", policy)
 	}
 	w.b.ask("GET", "/ui/", "").want(200, "Orrery on this machine<")

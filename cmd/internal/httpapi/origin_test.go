@@ -24,7 +24,10 @@ func TestParametersKeepTheirOrder(t *testing.T) {
 	for _, c := range []struct{ body, want string }{
 		{"command: \"true\"\nparams:\n  order: {}\n  email:\n  format: {default: pdf}", "order email format"},
 		{`{"command":"true","params":{"email":{},"format":{"default":"pdf"},"order":{}}}`, "email format order"},
-		{`{"command":"true","params":{"format":{"default":"pdf"},"order":{},"email":{}},"unknown":1}`, "format order email"},
+		{
+			`{"command":"true","params":{"format":{"default":"pdf"},"order":{},"email":{}},"unknown":1}`,
+			"format order email",
+		},
 		{`{"command":"true","params":{"order":{},"format":{"default":"pdf"},"email":{}}}`, "order format email"},
 	} {
 		w.b.ask("PUT", "/v1/jobs/a", c.body)
@@ -39,9 +42,15 @@ func TestParametersKeepTheirOrder(t *testing.T) {
 
 func TestRunsSayWhoStartedThemAndAreFoundByIt(t *testing.T) {
 	w := callWorld(t)
-	w.a.ask("POST", "/v1/jobs", scheduled("mail", halfADayAway(), `"params":{"to":{"default":"all"},"pin":{"secret":true,"default":""}}`), with("write")).want(201, "")
+	w.a.ask(
+		"POST",
+		"/v1/jobs",
+		scheduled("mail", halfADayAway(), `"params":{"to":{"default":"all"},"pin":{"secret":true,"default":""}}`),
+		with("write"),
+	).want(201, "")
 	w.a.ask("POST", "/v1/jobs/mail/run", `{"to":"Ann@example.org","pin":"hunter2"}`, with("run")).want(200, "")
-	w.a.ask("POST", "/v1/backfills", `{"jobs":["mail"],"from":"2021-03-01","to":"2021-03-01"}`, with("write")).want(200, "")
+	w.a.ask("POST", "/v1/backfills", `{"jobs":["mail"],"from":"2021-03-01","to":"2021-03-01"}`, with("write")).
+		want(200, "")
 	w.a.ask("POST", "/v1/jobs/mail/bookings?key=ticket-5", `{"to":"ben"}`, with("run")).want(200, "")
 	w.a.awaitRuns("mail", "succeeded succeeded succeeded", with("read"))
 	w.a.ask("GET", "/v1/jobs/deploy/why", "", with("read")).want(200, "it is started by webhook.")
@@ -49,20 +58,33 @@ func TestRunsSayWhoStartedThemAndAreFoundByIt(t *testing.T) {
 	called := w.a.awaitRuns("deploy", "succeeded", with("read"))[0]
 
 	const webhook = "webhook hook from 127.0.0.1"
-	byHand, backfill, booked, byWebhook := "runner: to=Ann@example.org pin=[redacted]", "writer: to=all pin=[redacted]", "runner: to=ben pin=[redacted]", webhook+": commit=abc"
+	byHand := "runner: to=Ann@example.org pin=[redacted]"
+	backfill := "writer: to=all pin=[redacted]"
+	booked := "runner: to=ben pin=[redacted]"
+	byWebhook := webhook + ": commit=abc"
 	for text, want := range map[string][]string{
-		"": {byWebhook, booked, backfill, byHand}, "ann@": {byHand}, "to=all": {backfill}, "TICKET-5": {booked}, "write": {backfill}, "webhook": {byWebhook}, "hunter2": nil,
+		"":         {byWebhook, booked, backfill, byHand},
+		"ann@":     {byHand},
+		"to=all":   {backfill},
+		"TICKET-5": {booked},
+		"write":    {backfill},
+		"webhook":  {byWebhook},
+		"hunter2":  nil,
 	} {
 		var got []string
-		for _, x := range as[[]api.Execution](w.a.ask("GET", "/v1/executions?limit=9&search="+url.QueryEscape(text), "", with("read")).want(200, "")) {
+		for _, x := range as[[]api.Execution](
+			w.a.ask("GET", "/v1/executions?limit=9&search="+url.QueryEscape(text), "", with("read")).want(200, ""),
+		) {
 			got = append(got, x.StartedBy()+": "+api.DescribeValues(x.Values))
 		}
 		wantList(t, "search for "+text, got, want...)
 	}
 	first := w.a.ask("GET", "/v1/jobs/mail/executions?limit=1&search=example.org", "", with("read")).want(200, "Ann@")
-	w.a.ask("GET", "/v1/executions/"+as[[]api.Execution](first)[0].ID+"/why", "", with("read")).want(200, "It was started by runner.")
+	w.a.ask("GET", "/v1/executions/"+as[[]api.Execution](first)[0].ID+"/why", "", with("read")).
+		want(200, "It was started by runner.")
 	w.a.ask("GET", "/v1/executions/"+called.ID+"/why", "", with("read")).want(200, "It was started by "+webhook)
-	w.a.ask("GET", "/v1/jobs/deploy/bookings/"+called.Booking, "", with("read")).want(200, `"trigger":"webhook","caller":"hook from 127.0.0.1"`)
+	w.a.ask("GET", "/v1/jobs/deploy/bookings/"+called.Booking, "", with("read")).
+		want(200, `"trigger":"webhook","caller":"hook from 127.0.0.1"`)
 	w.a.ask("GET", "/v1/executions?search=ann", "", with("read")).want(400, "expected limit")
 }
 
@@ -72,10 +94,13 @@ func TestAJobSaysWhetherItsPauseHasBegun(t *testing.T) {
 	from := time.Now().UTC().Add(time.Hour).Truncate(time.Second)
 	until := from.Add(48 * time.Hour)
 	pause := func(from time.Time) api.Job {
-		w.a.ask("PUT", "/v1/pauses/p", `{"from":"`+from.Format(time.RFC3339)+`","until":"`+until.Format(time.RFC3339)+`"}`).want(200, "")
+		w.a.ask(
+			"PUT", "/v1/pauses/p", `{"from":"`+from.Format(time.RFC3339)+`","until":"`+until.Format(time.RFC3339)+`"}`,
+		).want(200, "")
 		return as[[]api.Job](w.a.ask("GET", "/v1/jobs", "").want(200, ""))[0]
 	}
-	if j := pause(from); j.PausedNow() || j.PausedBy != "p" || !j.PausedFrom.Equal(from) || !j.PausedUntil.Equal(until) {
+	j := pause(from)
+	if j.PausedNow() || j.PausedBy != "p" || !j.PausedFrom.Equal(from) || !j.PausedUntil.Equal(until) {
 		t.Errorf("before the pause: by %q from %v until %v", j.PausedBy, j.PausedFrom, j.PausedUntil)
 	}
 	if j := pause(from.Add(-2 * time.Hour)); !j.PausedNow() || !j.PausedUntil.Equal(until) {

@@ -14,14 +14,16 @@ import (
 // API to run commands.
 func (a *Authenticator) sameSite(r *http.Request) error {
 	if err := a.crossOrigin.Check(r); err != nil {
-		return statusError(http.StatusForbidden, "request from another origin, which cors-origin does not allow: %v", err)
+		return statusError(http.StatusForbidden, "request from another origin, which cors-origin does not allow: %v",
+			err)
 	}
 	host := auth.HostOf(r.Host)
 	if a.isOwnHost(host) {
 		return nil
 	}
-	err := statusError(http.StatusForbidden, "host %q: expected an IP address, localhost, a member's name or a configured name: http-hosts: [%s]. "+
-		"This protects the API from DNS rebinding", host, host)
+	err := statusError(http.StatusForbidden,
+		"host %q: expected an IP address, localhost, a member's name or a configured name: http-hosts: [%s]. "+
+			"This protects the API from DNS rebinding", host, host)
 	if a.hostWarnings.Allow() {
 		a.log.Warn("request refused: unknown host name", "host", host, "from", r.RemoteAddr, "error", err)
 	}
@@ -32,12 +34,13 @@ func (a *Authenticator) sameSite(r *http.Request) error {
 // at this API after the browser has loaded their page (DNS rebinding).
 func (a *Authenticator) isOwnHost(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	if _, err := netip.ParseAddr(host); err == nil || host == "" || host == "localhost" || strings.HasSuffix(host, ".localhost") {
+	_, err := netip.ParseAddr(host)
+	if err == nil || host == "" || host == "localhost" || strings.HasSuffix(host, ".localhost") {
 		return true
 	}
 	for _, pattern := range *a.hosts.Load() {
 		domain, any := strings.CutPrefix(pattern, "*")
-		if host == pattern || any && strings.HasSuffix(host, domain) {
+		if host == pattern || (any && strings.HasSuffix(host, domain)) {
 			return true
 		}
 	}
@@ -79,17 +82,27 @@ func (a *Authenticator) cors(w http.ResponseWriter, r *http.Request) (answered b
 	}
 	h := w.Header()
 	h.Add("Vary", "Origin") // also without an Origin: a cache must not serve that response to another origin
-	if origin == "" || !a.allOrigins() && !slices.Contains(a.origins, origin) {
+	if origin == "" || (!a.allOrigins() && !slices.Contains(a.origins, origin)) {
 		return false
 	}
 	h.Set("Access-Control-Allow-Origin", origin)
 	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
-	h.Set("Access-Control-Expose-Headers", strings.Join([]string{"ETag", "Location", "Warning", "X-Total-Count", headerMember, "Accept-Ranges", "Content-Range", headerIndex, headerVersion, headerExecution, headerMore, headerCompleteSince, headerFollow, headerLine, headerOutcome}, ", "))
+	h.Set(
+		"Access-Control-Expose-Headers",
+		strings.Join([]string{
+			"ETag", "Location", "Warning", "X-Total-Count", headerMember, "Accept-Ranges", "Content-Range", headerIndex,
+			headerVersion, headerExecution, headerMore, headerCompleteSince, headerFollow, headerLine, headerOutcome,
+		}, ", "),
+	)
 	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
 		return false
 	}
 	h.Set("Access-Control-Allow-Methods", "GET, POST, PUT, PATCH, DELETE")
-	h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID, Range, "+headerIndex+", "+headerKey+", "+headerIssued)
+	h.Set(
+		"Access-Control-Allow-Headers",
+		"Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID, Range, "+
+			headerIndex+", "+headerKey+", "+headerIssued,
+	)
 	h.Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return true

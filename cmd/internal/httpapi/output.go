@@ -25,14 +25,17 @@ var outputRoutes = []operation{{
 }}
 
 type outputParams struct {
-	Follow      bool       `query:"follow" doc:"stream the output until the attempt ends"`
-	Records     bool       `query:"records" doc:"return JSON lines with the stream and time of each part, in the schema OutputEvent; the header X-Orrery-Line has the number of the first line"`
-	Stream      string     `query:"stream" enum:"stdout,stderr,any"`
-	Attempt     numberText `query:"attempt" doc:"number of the attempt; default the latest"`
-	Tail        int        `query:"tail" max:"256000" doc:"return only this many bytes from the end"`
-	Range       string     `header:"Range" doc:"such as bytes=0-999, or bytes=-1000 for the end"` // handled by http.ServeContent
-	After       string     `query:"after" doc:"with follow: start after this event id or value of X-Orrery-Follow"`
-	LastEventID string     `header:"Last-Event-ID" doc:"id of the last event received"`
+	Follow  bool       `query:"follow" doc:"stream the output until the attempt ends"`
+	Records bool       `query:"records" doc:"return JSON lines with the stream and time of each part, in the schema OutputEvent; the header X-Orrery-Line has the number of the first line"`
+	Stream  string     `query:"stream" enum:"stdout,stderr,any"`
+	Attempt numberText `query:"attempt" doc:"number of the attempt; default the latest"`
+	Tail    int        `query:"tail" max:"256000" doc:"return only this many bytes from the end"`
+
+	// Handled by http.ServeContent.
+	Range string `header:"Range" doc:"such as bytes=0-999, or bytes=-1000 for the end"`
+
+	After       string `query:"after" doc:"with follow: start after this event id or value of X-Orrery-Follow"`
+	LastEventID string `header:"Last-Event-ID" doc:"id of the last event received"`
 
 	search *outputSearch // respond with its matches; nil: with the output
 }

@@ -39,7 +39,9 @@ var (
 
 // askWorker asks the remote worker that ran an attempt for its output. byteRange may be "". It returns a successful
 // response, or one that refuses the range.
-func (p peers) askWorker(ctx context.Context, a output.Attempt, r outputRequest, byteRange string) (*http.Response, error) {
+func (p peers) askWorker(
+	ctx context.Context, a output.Attempt, r outputRequest, byteRange string,
+) (*http.Response, error) {
 	r.Attempt = a.ID
 	h := http.Header{headerAdmission: {strconv.FormatUint(a.Record.GetAdmission(), 10)}}
 	if byteRange != "" && !strings.Contains(byteRange, ",") { // for several ranges, HTTP allows all of the output
@@ -67,7 +69,8 @@ func (o outputResponse) RelayWorker(a output.Attempt) (answered bool, err error)
 	c, q := o.c, o.q
 	r := outputRequest{Stream: q.Stream, Tail: q.Tail, Records: q.Records && q.Tail == 0}
 	if q.search != nil {
-		r.Grep, r.Limit = q.search.pattern, q.search.limit
+		r.Grep = q.search.pattern
+		r.Limit = q.search.limit
 	}
 	ctx, cancel := context.WithCancel(c.r.Context())
 	defer cancel()
@@ -127,7 +130,10 @@ func readMatches(a output.Attempt, body io.Reader, limit int) (api.Matches, erro
 	found := api.Matches{Lines: []api.MatchedLine{}, Total: max(0, sent.Total), Bytes: max(0, sent.Bytes)}
 	for _, line := range sent.Lines[:min(limit, maxMatchedLines)] {
 		if line != nil {
-			found.Lines = append(found.Lines, api.MatchedLine{Line: max(1, line.Line), OutputEvent: checkedEvent(line.OutputEvent)})
+			found.Lines = append(found.Lines, api.MatchedLine{
+				Line:        max(1, line.Line),
+				OutputEvent: checkedEvent(line.OutputEvent),
+			})
 		}
 	}
 	quoted := strconv.Quote(sent.Missing[:min(len(sent.Missing), maxWarning)])

@@ -33,10 +33,17 @@ func (l *liar) RoundTripper(string) http.RoundTripper { return WorkerScreen{Link
 func (l *liar) RoundTrip(r *http.Request) (*http.Response, error) {
 	l.asked = append(l.asked, r)
 	h := http.Header{}
-	for _, name := range []string{"Content-Type", "Set-Cookie", "Location", "Warning", "Content-Range", headerFollow, headerLine, headerIndex} {
+	for _, name := range []string{
+		"Content-Type", "Set-Cookie", "Location", "Warning", "Content-Range", headerFollow, headerLine, headerIndex,
+	} {
 		h.Set(name, "evil")
 	}
-	return &http.Response{StatusCode: l.status, Status: "evil", Header: h, Body: io.NopCloser(strings.NewReader(l.body))}, nil
+	return &http.Response{
+		StatusCode: l.status,
+		Status:     "evil",
+		Header:     h,
+		Body:       io.NopCloser(strings.NewReader(l.body)),
+	}, nil
 }
 
 func (l *liar) Self() gateway.Self { return gateway.Self{Name: "a"} }
@@ -55,11 +62,21 @@ func TestAWorkerChoosesOnlyTheTextOfItsOutput(t *testing.T) {
 		q         outputParams
 		want      string
 	}{
-		"text":              {liar{status: 200, body: "<script>"}, 7, outputParams{}, "<script>"},
-		"a redirect":        {liar{status: 302, body: "evil"}, 7, outputParams{}, "stored"},
-		"a challenge":       {liar{status: 401, body: "evil"}, 7, outputParams{}, "stored"},
-		"records":           {liar{status: 200, body: `{"stream":"evil","data":"a","evil":1}`}, 7, outputParams{Records: true}, `"data":"a"`},
-		"matches":           {liar{status: 200, body: `{"lines":[{"stream":"evil","data":"a"},{"data":"evil"}]}`}, 7, search, `"data":"a"`},
+		"text":        {liar{status: 200, body: "<script>"}, 7, outputParams{}, "<script>"},
+		"a redirect":  {liar{status: 302, body: "evil"}, 7, outputParams{}, "stored"},
+		"a challenge": {liar{status: 401, body: "evil"}, 7, outputParams{}, "stored"},
+		"records": {
+			liar{status: 200, body: `{"stream":"evil","data":"a","evil":1}`},
+			7,
+			outputParams{Records: true},
+			`"data":"a"`,
+		},
+		"matches": {
+			liar{status: 200, body: `{"lines":[{"stream":"evil","data":"a"},{"data":"evil"}]}`},
+			7,
+			search,
+			`"data":"a"`,
+		},
 		"its predecessor's": {liar{status: 200, body: "evil"}, 6, outputParams{}, "stored"},
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
@@ -71,14 +88,23 @@ func TestAWorkerChoosesOnlyTheTextOfItsOutput(t *testing.T) {
 		err := reader.Read(request.client(), part, c.q.query(), outputResponse{request, c.q})
 		var all strings.Builder
 		_ = w.Result().Write(&all)
-		if text := all.String(); err != nil || w.Code != 200 || !strings.Contains(text, c.want) || strings.Contains(text, "evil") || strings.Contains(text, "html") {
+		text := all.String()
+		if err != nil || w.Code != 200 || !strings.Contains(text, c.want) ||
+			strings.Contains(text, "evil") || strings.Contains(text, "html") {
 			t.Errorf("%s: %v\n%s", name, err, text)
 		}
 	}
 }
 
 func TestMalformedRecordsOfAWorkerAreNotFollowed(t *testing.T) {
-	for _, body := range []string{"", "{}", "event: end", `{"record":{"Stream":9}}`, `{"record":{"Stream":1,"Next":-1}}`, strings.Repeat(" ", maxRecordLine) + `{"end":{}}`} {
+	for _, body := range []string{
+		"",
+		"{}",
+		"event: end",
+		`{"record":{"Stream":9}}`,
+		`{"record":{"Stream":1,"Next":-1}}`,
+		strings.Repeat(" ", maxRecordLine) + `{"end":{}}`,
+	} {
 		worker, attempt := peers{&liar{status: 200, body: body}}, output.Attempt{Record: endedOnWorker(7)}
 		_, err := worker.FollowOnWorker(t.Context(), attempt, spool.Any, 0, func(r spool.Record) error {
 			t.Errorf("%.40q gave %v", body, r)
@@ -92,9 +118,18 @@ func TestMalformedRecordsOfAWorkerAreNotFollowed(t *testing.T) {
 
 func TestAWorkerLearnsNothingFromARequestForAMember(t *testing.T) {
 	l := &liar{status: 200, body: strings.Repeat("x", maxWorkerAnswer+1)}
-	for path, passes := range map[string]bool{"/health/live?scope=pay": true, "/v1/jobs/pay/executions/1/output": false, workerOutputPath: false} {
+	for path, passes := range map[string]bool{
+		"/health/live?scope=pay":           true,
+		"/v1/jobs/pay/executions/1/output": false,
+		workerOutputPath:                   false,
+	} {
 		r := httptest.NewRequest("GET", path, strings.NewReader("a body"))
-		r.Header = http.Header{"Authorization": {"Bearer t"}, "Cookie": {"a=b"}, headerWho: {"ann"}, headerAdmission: {"6"}}
+		r.Header = http.Header{
+			"Authorization": {"Bearer t"},
+			"Cookie":        {"a=b"},
+			headerWho:       {"ann"},
+			headerAdmission: {"6"},
+		}
 		response, err := l.RoundTripper("w1").RoundTrip(r)
 		if (err == nil) != passes {
 			t.Fatalf("%s: %v", path, err)

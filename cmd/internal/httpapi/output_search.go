@@ -11,7 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 )
 
-// To search many runs, a client lists them and asks for each attempt. So it sees the progress, and can stop at any time.
+// To search many runs, a client lists them and asks for each attempt. So it sees the progress, and can stop
+// at any time.
 
 var outputSearchRoutes = []operation{{
 	method:   "GET",

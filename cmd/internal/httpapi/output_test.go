@@ -21,7 +21,9 @@ type wrote struct {
 	records []string
 }
 
-func (w wrote) Follow(_ context.Context, _ orrery.AttemptID, _ spool.Stream, offset int64, each func(spool.Record) error) (end spool.End, err error) {
+func (w wrote) Follow(
+	_ context.Context, _ orrery.AttemptID, _ spool.Stream, offset int64, each func(spool.Record) error,
+) (end spool.End, err error) {
 	for i, text := range w.records {
 		if int64(i) >= offset && err == nil {
 			err = each(spool.Record{Stream: spool.Stdout, Begin: int64(i), Next: int64(i + 1), Data: []byte(text)})

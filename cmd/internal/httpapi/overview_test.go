@@ -22,7 +22,10 @@ import (
 func TestOverview(t *testing.T) {
 	w := newWorld(t)
 	for n := range 7 {
-		coloured := job(fmt.Sprintf("bad%d", n), "fail first line\n10%\r\x1b]0;title\x1b\\\x1b[1;31mthe last\x1b[0m line\r\n\x1b[K", `"owner":"Anna"`)
+		coloured := job(
+			fmt.Sprintf("bad%d", n), "fail first line\n10%\r\x1b]0;title\x1b\\\x1b[1;31mthe last\x1b[0m line\r\n\x1b[K",
+			`"owner":"Anna"`,
+		)
 		w.a.ask("POST", "/v1/jobs", strings.ReplaceAll(coloured, `\x1b`, `\u001b`)).want(201, "")
 		w.a.ask("POST", fmt.Sprintf("/v1/jobs/bad%d?wait=30s", n), "").want(200, "")
 	}
@@ -41,16 +44,23 @@ func TestOverview(t *testing.T) {
 	if o.Jobs != 10 || o.Disabled != 1 || o.Retrying != 0 || o.Leader != "a" || o.Well || time.Since(o.At) > patience {
 		t.Errorf("the overview is %+v", o)
 	}
-	if len(o.Waits) != 2 || o.Waits[0].Count != 2 || !strings.Contains(o.Waits[0].Why, "role=db") || !strings.Contains(o.Waits[1].Why, "an earlier execution") {
+	if len(o.Waits) != 2 || o.Waits[0].Count != 2 || !strings.Contains(o.Waits[0].Why, "role=db") ||
+		!strings.Contains(o.Waits[1].Why, "an earlier execution") {
 		t.Errorf("they wait for %+v", o.Waits)
 	}
 	if o.LastHour != (api.Ends{Succeeded: 1, Failed: 7}) {
 		t.Errorf("in the last hour ended %+v", o.LastHour)
 	}
-	if len(o.FailedJobs) != 7 || o.AllFailed != 7 || !slices.ContainsFunc(o.Problems, func(p string) bool { return strings.HasPrefix(p, "2 more jobs failed: see ") }) {
+	if len(o.FailedJobs) != 7 ||
+		o.AllFailed != 7 ||
+		!slices.ContainsFunc(o.Problems, func(p string) bool {
+			return strings.HasPrefix(p, "2 more jobs failed: see ")
+		}) {
 		t.Errorf("of failed jobs it says %+v, %q", o.FailedJobs, o.Problems)
 	}
-	if f := o.FailedJobs[0]; f.Job != "bad6" || f.Owner != "Anna" || f.LastLine != "the last line" || len(f.Recent) != 1 || f.Recent[0].State != "failed" {
+	f := o.FailedJobs[0]
+	if f.Job != "bad6" || f.Owner != "Anna" || f.LastLine != "the last line" ||
+		len(f.Recent) != 1 || f.Recent[0].State != "failed" {
 		t.Errorf("of bad6 it says %+v", f)
 	}
 	ended := map[string]bool{}
@@ -80,16 +90,37 @@ func (m counting) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respo
 
 // Each count is reported exactly once.
 func TestOverviewCounts(t *testing.T) {
-	m := counting{newWorld(t).a, &orrerypb.Count{Disabled: 1, Running: 2, Retrying: 3, Held: 4, Ready: 5, Cut: true, Ends: []uint64{
-		orrery.OutcomeSucceeded: 6, orrery.OutcomeFailed: 7, orrery.OutcomeLost: 8, orrery.OutcomeCancelled: 9, orrery.OutcomeSkipped: 10,
-	}}}
+	m := counting{
+		newWorld(t).a,
+		&orrerypb.Count{Disabled: 1, Running: 2, Retrying: 3, Held: 4, Ready: 5, Cut: true, Ends: []uint64{
+			orrery.OutcomeSucceeded: 6,
+			orrery.OutcomeFailed:    7,
+			orrery.OutcomeLost:      8,
+			orrery.OutcomeCancelled: 9,
+			orrery.OutcomeSkipped:   10,
+		}},
+	}
 	r := httptest.NewRecorder()
 	httpapi.New(m, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/overview", nil))
 	o := as[api.Overview](reply{t: t, status: r.Code, body: r.Body.String()})
-	got := api.Overview{Disabled: o.Disabled, Running: o.Running, Retrying: o.Retrying, Waiting: o.Waiting, LastHour: o.LastHour, Waits: o.Waits}
+	got := api.Overview{
+		Disabled: o.Disabled,
+		Running:  o.Running,
+		Retrying: o.Retrying,
+		Waiting:  o.Waiting,
+		LastHour: o.LastHour,
+		Waits:    o.Waits,
+	}
 	want := api.Overview{
-		Disabled: 1, Running: 2, Retrying: 3, Waiting: 9, LastHour: api.Ends{Succeeded: 6, Failed: 7, Lost: 8, Cancelled: 9, Skipped: 10, Cut: true},
-		Waits: []api.Wait{{Why: "other reasons", Count: 5}, {Why: "an earlier execution of the job has not ended", Count: 4}},
+		Disabled: 1,
+		Running:  2,
+		Retrying: 3,
+		Waiting:  9,
+		LastHour: api.Ends{Succeeded: 6, Failed: 7, Lost: 8, Cancelled: 9, Skipped: 10, Cut: true},
+		Waits: []api.Wait{
+			{Why: "other reasons", Count: 5},
+			{Why: "an earlier execution of the job has not ended", Count: 4},
+		},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -139,7 +170,8 @@ func TestOverviewOrdersByWhenFailuresBegan(t *testing.T) {
 	if old.Failing.Failures != 3 || old.Failing.Cut || !old.Failing.Since.Equal(old.Recent[2].At) {
 		t.Errorf("after the runs %+v the streak is %+v", old.Recent, old.Failing)
 	}
-	if now := as[api.JobNow](w.a.ask("GET", "/v1/jobs/old?fields=failing", "").want(200, "")); !cmp.Equal(now.Failing, old.Failing) {
+	now := as[api.JobNow](w.a.ask("GET", "/v1/jobs/old?fields=failing", "").want(200, ""))
+	if !cmp.Equal(now.Failing, old.Failing) {
 		t.Errorf("the job says %+v, the overview %+v", now.Failing, old.Failing)
 	}
 	if s := as[api.Status](w.a.ask("GET", "/v1/status", "").want(200, "")); s.FailedJobs[0].Job != "old" {
@@ -149,9 +181,14 @@ func TestOverviewOrdersByWhenFailuresBegan(t *testing.T) {
 
 func TestOverviewCountsFailuresByTenMinutes(t *testing.T) {
 	byMinute := make([]uint64, 60)
-	byMinute[0], byMinute[9], byMinute[10], byMinute[59] = 1, 2, 4, 8
+	byMinute[0] = 1
+	byMinute[9] = 2
+	byMinute[10] = 4
+	byMinute[59] = 8
 	r := httptest.NewRecorder()
-	httpapi.New(counting{newWorld(t).a, &orrerypb.Count{Ends: make([]uint64, orrery.OutcomeSkipped+1), Failures: byMinute}}, httpapi.Options{}).
+	httpapi.New(counting{
+		newWorld(t).a, &orrerypb.Count{Ends: make([]uint64, orrery.OutcomeSkipped+1), Failures: byMinute},
+	}, httpapi.Options{}).
 		ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/overview", nil))
 	o := as[api.Overview](reply{t: t, status: r.Code, body: r.Body.String()})
 	var want []api.Failures

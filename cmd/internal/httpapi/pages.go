@@ -73,7 +73,8 @@ func showStartPage(c *call) error {
 	}
 	name := "this machine"
 	if c.api.Auth.isOpen() {
-		if name = c.api.self; c.api.opts.NoCluster != nil {
+		name = c.api.self
+		if c.api.opts.NoCluster != nil {
 			return c.api.opts.NoCluster
 		}
 	}

@@ -207,7 +207,7 @@ func (p param) parse(field reflect.Value, values []string) (err error) {
 		text = cmp.Or(values[0], text)
 	}
 	if field.Kind() == reflect.Pointer {
-		if len(values) == 0 || text == "" && p.Type.Elem().Kind() == reflect.Int {
+		if len(values) == 0 || (text == "" && p.Type.Elem().Kind() == reflect.Int) {
 			return nil
 		}
 		field.Set(reflect.New(p.Type.Elem()))
@@ -235,7 +235,8 @@ func (p param) parse(field reflect.Value, values []string) (err error) {
 	default:
 		if enum := p.Tag.Get("enum"); enum != "" && text != "" && !slices.Contains(strings.Split(enum, ","), text) {
 			last := strings.LastIndexByte(enum, ',')
-			return orrery.Invalidf("%s %q: expected %s or %s", p.name, text, strings.ReplaceAll(enum[:last], ",", ", "), enum[last+1:])
+			return orrery.Invalidf("%s %q: expected %s or %s",
+				p.name, text, strings.ReplaceAll(enum[:last], ",", ", "), enum[last+1:])
 		}
 		field.SetString(text)
 	}
@@ -243,21 +244,33 @@ func (p param) parse(field reflect.Value, values []string) (err error) {
 }
 
 // docVariables expands the lists in descriptions that other packages define.
-var docVariables = strings.NewReplacer("$causes", strings.Join(runs.Causes, ", "), "$faults", rehearse.FaultNames(), "$moveKey", rehearse.MoveKey)
+var docVariables = strings.NewReplacer(
+	"$causes", strings.Join(runs.Causes, ", "), "$faults", rehearse.FaultNames(), "$moveKey", rehearse.MoveKey,
+)
 
 // describeParams returns the OpenAPI description of the parameters that a struct declares.
 func describeParams(t reflect.Type) (all []*huma.Param) {
 	for _, p := range paramsOf(t) {
-		d := &huma.Param{Name: p.name, In: p.in, Description: docVariables.Replace(p.Tag.Get("doc")), Schema: &huma.Schema{Type: huma.TypeString}}
+		d := &huma.Param{
+			Name:        p.name,
+			In:          p.in,
+			Description: docVariables.Replace(p.Tag.Get("doc")),
+			Schema:      &huma.Schema{Type: huma.TypeString},
+		}
 		switch reflect.Zero(p.Type).Interface().(type) {
 		case int, *int, numberText:
 			d.Schema.Type = huma.TypeInteger
 		case bool, *bool:
-			d.Schema.Type, d.AllowEmptyValue = huma.TypeBoolean, true
+			d.Schema.Type = huma.TypeBoolean
+			d.AllowEmptyValue = true
 		case map[string]string:
-			d.Style, d.Explode, d.Schema = "deepObject", new(true), &huma.Schema{Type: huma.TypeObject, AdditionalProperties: d.Schema}
+			d.Style = "deepObject"
+			d.Explode = new(true)
+			d.Schema = &huma.Schema{Type: huma.TypeObject, AdditionalProperties: d.Schema}
 		}
-		for value := range strings.FieldsFuncSeq(p.Tag.Get("enum")+p.Tag.Get("values"), func(r rune) bool { return r == ',' }) {
+		for value := range strings.FieldsFuncSeq(p.Tag.Get("enum")+p.Tag.Get("values"), func(r rune) bool {
+			return r == ','
+		}) {
 			d.Schema.Enum = append(d.Schema.Enum, value)
 		}
 		if d.Description != "-" {

@@ -32,5 +32,6 @@ func TestInvalidParameters(t *testing.T) {
 
 // Anyone may send a login, so its body is no larger than a header.
 func TestLoginBodyIsLimited(t *testing.T) {
-	newWorld(t, withTokens).a.ask("POST", "/v1/session", `{"token":"`+strings.Repeat("x", 32<<10)+`"}`).want(413, "32768 bytes")
+	newWorld(t, withTokens).a.ask("POST", "/v1/session", `{"token":"`+strings.Repeat("x", 32<<10)+`"}`).
+		want(413, "32768 bytes")
 }

@@ -10,7 +10,8 @@ import (
 
 func TestAPauseSaysWhatItWillHoldAndLose(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", scheduled("shop-all", "@hourly", `"misfire":"all"`, `"misfire_window":"150m"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", scheduled("shop-all", "@hourly", `"misfire":"all"`, `"misfire_window":"150m"`)).
+		want(201, "")
 	w.a.ask("POST", "/v1/jobs", scheduled("shop-once", "0 2,3 * * *")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", scheduled("other", "0 2 * * *")).want(201, "")
 	day := inDays(3)
@@ -19,19 +20,33 @@ func TestAPauseSaysWhatItWillHoldAndLose(t *testing.T) {
 
 	describe := func(h api.Held) (all []string) {
 		for _, j := range h.Jobs {
-			all = append(all, fmt.Sprintf("%s %s to %s, %s: %d due, %d run, %d lost", j.Job, j.First.Format("15:04"), j.Last.Format("15:04"), j.Missed, j.Due, j.Runs, j.Lost))
+			all = append(all, fmt.Sprintf("%s %s to %s, %s: %d due, %d run, %d lost",
+				j.Job, j.First.Format("15:04"), j.Last.Format("15:04"), j.Missed, j.Due, j.Runs, j.Lost))
 		}
 		return all
 	}
-	want := []string{"shop-all 01:00 to 04:00, all: 4 due, 2 run, 2 lost", "shop-once 02:00 to 03:00, once: 2 due, 1 run, 0 lost"}
-	wantList(t, "put", describe(*as[api.Change](w.a.ask("PUT", "/v1/pauses/db", "jobs: shop-*\nfor: 4h\nfrom: "+day+" 01:00").want(200, "")).Held), want...)
+	want := []string{
+		"shop-all 01:00 to 04:00, all: 4 due, 2 run, 2 lost",
+		"shop-once 02:00 to 03:00, once: 2 due, 1 run, 0 lost",
+	}
+	wantList(t,
+		"put",
+		describe(
+			*as[api.Change](
+				w.a.ask("PUT", "/v1/pauses/db", "jobs: shop-*\nfor: 4h\nfrom: "+day+" 01:00").want(200, ""),
+			).Held,
+		),
+		want...,
+	)
 	wantList(t, "held", describe(as[api.Held](w.b.ask("GET", "/v1/pauses/db/held", "").want(200, ""))), want...)
 	w.a.ask("GET", "/v1/pauses/db/held?missed=skip", "").want(200, `"due":6,"runs":0,"lost":0`)
 	w.a.ask("GET", "/v1/pauses/none/held", "").want(404, "no pause")
 
 	w.a.ask("GET", upcoming, "").want(200, `"total":21`).want(200, `"pause":"db"`)
 	w.a.ask("GET", "/v1/jobs/shop-once/outlook", "").want(200, `"pause":"db"`)
-	wantList(t, "notes", []string{w.a.notesOn("shop-once", day), w.a.notesOn("other", day)}, "paused until 05:00 (db)", "")
+	wantList(
+		t, "notes", []string{w.a.notesOn("shop-once", day), w.a.notesOn("other", day)}, "paused until 05:00 (db)", "",
+	)
 }
 
 // Ending a pause must not run everything at once unless that is the choice, nor lose the next run.
@@ -56,15 +71,19 @@ func TestResumeRunsOrSkipsWhatWasMissed(t *testing.T) {
 				ran := 0
 				eventually(t, "the job runs again", func() (again bool) {
 					ran = 0
-					for _, x := range as[[]api.Execution](w.a.ask("GET", "/v1/jobs/a/executions?waiting=true", "").want(200, "")) {
-						if again = again || x.Due.After(held.Jobs[0].Last); !x.Due.After(held.Jobs[0].Last) {
+					for _, x := range as[[]api.Execution](
+						w.a.ask("GET", "/v1/jobs/a/executions?waiting=true", "").want(200, ""),
+					) {
+						again = again || x.Due.After(held.Jobs[0].Last)
+						if !x.Due.After(held.Jobs[0].Last) {
 							ran++
 						}
 					}
 					return again
 				})
 				if want := map[string]int{"all": held.Due}[missed]; ran != want || held.Runs != want {
-					t.Errorf("%d of %d held due times ran and %d were announced, want %d", ran, held.Due, held.Runs, want)
+					t.Errorf("%d of %d held due times ran and %d were announced, want %d",
+						ran, held.Due, held.Runs, want)
 				}
 			})
 		}
@@ -93,7 +112,8 @@ func TestSkipAndDisableUntilArePauses(t *testing.T) {
 
 	first := as[api.NamedView](w.a.ask("POST", "/v1/jobs/a/pause?until=1d", "").want(200, ""))
 	wantList(t, "for a day", skipped("a"), "skipped (disable-a)", "", "")
-	if longer := as[api.NamedView](w.a.ask("POST", "/v1/jobs/a/pause?until=2d", "").want(200, "")); !longer.Window.From.Equal(first.Window.From) {
+	longer := as[api.NamedView](w.a.ask("POST", "/v1/jobs/a/pause?until=2d", "").want(200, ""))
+	if !longer.Window.From.Equal(first.Window.From) {
 		t.Errorf("extending the pause moved its start from %v to %v", first.Window.From, longer.Window.From)
 	}
 	for _, until := range []string{"", "2020-01-01T00:00", "soon"} {
@@ -102,7 +122,8 @@ func TestSkipAndDisableUntilArePauses(t *testing.T) {
 
 	long := strings.Repeat("ä", 64)
 	w.a.ask("POST", "/v1/jobs", scheduled(long, schedule, `"timezone":"Asia/Tokyo"`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs/"+long+"/pause?until="+inDays(5)+"T09:00", "").want(200, `"until":"`+inDays(5)+`T00:00:00Z"`)
+	w.a.ask("POST", "/v1/jobs/"+long+"/pause?until="+inDays(5)+"T09:00", "").
+		want(200, `"until":"`+inDays(5)+`T00:00:00Z"`)
 	w.a.ask("POST", "/v1/jobs", job("manual", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/manual/skip", "").want(409, "no due time")
 	w.a.ask("PUT", "/v1/pauses/skip-a", "scope: shop").want(200, "")
@@ -117,7 +138,8 @@ func TestPausesWithoutEndAreProblems(t *testing.T) {
 		w := newWorld(t)
 		w.a.ask("PUT", "/v1/pauses/p", body).want(200, "")
 		r := w.b.ask("GET", "/v1/overview", "").want(200, `"pauses":[{"pause":"p"`)
-		if s := as[api.Status](r); strings.Contains(r.body, "has no end") != want || len(s.ProblemKinds) != len(s.Problems) {
+		s := as[api.Status](r)
+		if strings.Contains(r.body, "has no end") != want || len(s.ProblemKinds) != len(s.Problems) {
 			t.Errorf("%q: the problems are %q, of the kinds %q", body, s.Problems, s.ProblemKinds)
 		}
 	}
@@ -125,7 +147,8 @@ func TestPausesWithoutEndAreProblems(t *testing.T) {
 
 func TestOnlyAPauseInForceCanBeEnded(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("PUT", "/v1/pauses/later", "schedule: "+halfADayAway()+"\nfor: 1h\njobs: typo-*").want(200, "no enabled job or member matches: typo-*")
+	w.a.ask("PUT", "/v1/pauses/later", "schedule: "+halfADayAway()+"\nfor: 1h\njobs: typo-*").
+		want(200, "no enabled job or member matches: typo-*")
 	w.a.ask("POST", "/v1/pauses/later/end", "").want(409, "its next window begins")
 	w.a.ask("PUT", "/v1/pauses/now", "{}").want(200, "")
 	for range 2 {
@@ -140,7 +163,8 @@ func TestAPauseOfOneJobNamesItsCause(t *testing.T) {
 	want := func(pause, cause, text string) api.Window {
 		t.Helper()
 		view := as[api.NamedView](w.b.ask("GET", "/v1/pauses/"+pause+"?consistent=true", "").want(200, ""))
-		if window := *view.Window; window.Cause != cause || (window.Job != "") != (cause != "") || !strings.HasPrefix(view.Text, text) {
+		window := *view.Window
+		if window.Cause != cause || (window.Job != "") != (cause != "") || !strings.HasPrefix(view.Text, text) {
 			t.Errorf("%s: %q, %+v; want %q, and the cause %q", pause, view.Text, window, text, cause)
 		}
 		return *view.Window
@@ -157,7 +181,9 @@ func TestAPauseOfOneJobNamesItsCause(t *testing.T) {
 	w.a.ask("POST", "/v1/pauses/disable-a/end", "").want(200, `"ended":{"pause":"disable-a"`)
 
 	w.a.ask("POST", "/v1/jobs", job("b", "false", `"schedule":"@every 1s"`, `"pause_after":1`)).want(201, "")
-	eventually(t, "b is paused", func() bool { return strings.Contains(w.a.ask("GET", "/v1/pauses", "").body, "failing-b") })
+	eventually(t, "b is paused", func() bool {
+		return strings.Contains(w.a.ask("GET", "/v1/pauses", "").body, "failing-b")
+	})
 	want("failing-b", "failures", "b, after too many failures, until a run succeeds or it is resumed")
 
 	long := strings.Repeat("ä", 64)

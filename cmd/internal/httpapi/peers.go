@@ -98,7 +98,8 @@ func (p peers) Liveness(ctx context.Context, member string) (h api.Health, err e
 		return h, err
 	}
 	defer response.Body.Close()
-	_ = json.NewDecoder(io.LimitReader(response.Body, maxHealthBytes)).Decode(&h) // any response proves that it is alive
+	// Any response proves that it is alive.
+	_ = json.NewDecoder(io.LimitReader(response.Body, maxHealthBytes)).Decode(&h)
 	return h, nil
 }
 
@@ -148,7 +149,10 @@ func (p peers) withheld(ctx context.Context, member string) (names []string) {
 		return nil
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(response.Body, maxWithheldBytes)).Decode(&names) != nil {
+	if response.StatusCode != http.StatusOK {
+		return nil
+	}
+	if err := json.NewDecoder(io.LimitReader(response.Body, maxWithheldBytes)).Decode(&names); err != nil {
 		return nil
 	}
 	return names

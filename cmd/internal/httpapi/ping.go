@@ -33,13 +33,27 @@ func pingRoutes() (all []operation) {
 	for _, route := range []struct{ path, id, summary string }{
 		{"{key}", "pingUUID", "report a successful run of the job elsewhere that has the key as its uuid"},
 		{"{key}/{job}", "ping", "report a successful run of a job elsewhere, with a token of the role ping as the key; or, after a uuid, a signal"},
-		{"{key}/{job}/{signal}", "pingSignal", "report on a run of a job elsewhere: the signal is start, fail, log or an exit code"},
+		{
+			"{key}/{job}/{signal}",
+			"pingSignal",
+			"report on a run of a job elsewhere: the signal is start, fail, log or an exit code",
+		},
 	} {
-		get := operation{method: "GET", path: pingPrefix + route.path, id: route.id, summary: route.summary, media: plainText, handler: withParams(ping)}
+		get := operation{
+			method:  "GET",
+			path:    pingPrefix + route.path,
+			id:      route.id,
+			summary: route.summary,
+			media:   plainText,
+			handler: withParams(ping),
+		}
 		post := get
-		post.method, post.id, post.body = "POST", route.id+"WithOutput", bodyOutput
+		post.method = "POST"
+		post.id = route.id + "WithOutput"
+		post.body = bodyOutput
 		put := post
-		put.method, put.id = "PUT", route.id+"ByPut"
+		put.method = "PUT"
+		put.id = route.id + "ByPut"
 		all = append(all, get, post, put)
 	}
 	return all
@@ -51,11 +65,18 @@ type pingParams struct {
 
 // ping records a ping, and logs it only if it is refused: the others are in the job's history.
 func ping(c *call, q pingParams) error {
-	key, job, signal := c.r.PathValue("key"), c.r.PathValue("job"), c.r.PathValue("signal")
-	c.r.URL.Path, c.r.URL.RawPath = pingPrefix+orrery.Redacted, ""
+	key := c.r.PathValue("key")
+	job := c.r.PathValue("job")
+	signal := c.r.PathValue("signal")
+	c.r.URL.Path = pingPrefix + orrery.Redacted
+	c.r.URL.RawPath = ""
 	p := &orrerypb.PingRequest{Name: job, RunId: q.RunID, From: auth.HostOf(c.r.RemoteAddr)}
-	if orrery.IsUUID(key) && signal == "" && setSignal(p, job) == nil {
-		p.Name, p.UuidHash, signal = "", orrery.HashUUID(key), job
+	if orrery.IsUUID(key) && signal == "" {
+		if err := setSignal(p, job); err == nil {
+			p.UuidHash = orrery.HashUUID(key)
+			p.Name = ""
+			signal = job
+		}
 	}
 	if err := sendPing(c, p, key, signal); err != nil {
 		c.logAudit("after", slog.String("error", err.Error()))
@@ -78,7 +99,8 @@ func sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) 
 	if err := identifyPinger(c, p, key); err != nil {
 		return err
 	}
-	if p.Output, p.Truncated, err = readTail(io.LimitReader(c.r.Body, maxPingBody)); err != nil {
+	p.Output, p.Truncated, err = readTail(io.LimitReader(c.r.Body, maxPingBody))
+	if err != nil {
 		return statusError(http.StatusBadRequest, "the body could not be read: %v", err)
 	}
 	give := c.api.requests.take(c.who)
@@ -111,8 +133,13 @@ func identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
 		return c.api.Auth.sameSite(c.r)
 	}
 	who, err := c.api.Auth.findToken(c, key)
-	if c.who = who; err == nil && len(who.Rights.Where(orrery.RoleRead)) > 0 {
-		return statusError(http.StatusForbidden, "token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other", who.Name)
+	c.who = who
+	if err == nil && len(who.Rights.Where(orrery.RoleRead)) > 0 {
+		return statusError(
+			http.StatusForbidden,
+			"token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other",
+			who.Name,
+		)
 	}
 	return err
 }
@@ -126,7 +153,8 @@ func setSignal(p *orrerypb.PingRequest, signal string) error {
 		p.Signal = &orrerypb.PingRequest_Log{Log: true}
 	case signal == "fail":
 		p.Signal = &orrerypb.PingRequest_ExitCode{ExitCode: 1}
-	case signal == "" || err == nil && math.MinInt32 <= code && code <= math.MaxUint32: // Windows has 32 bits, with or without a sign
+	case signal == "" || (err == nil && math.MinInt32 <= code && code <= math.MaxUint32):
+		// Windows has 32 bits, with or without a sign.
 		p.Signal = &orrerypb.PingRequest_ExitCode{ExitCode: uint32(code)}
 	default:
 		return orrery.Invalidf("the path must end with the job, or with start, fail, log or an exit code")

@@ -20,22 +20,30 @@ func jobElsewhere(schedule string, more ...string) string {
 
 func TestThePathsOfHealthchecks(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("PUT", "/v1/jobs/backup", jobElsewhere("@manually", "executor_config: {uuid: "+backupUUID+"}")).want(201, "")
+	w.a.ask("PUT", "/v1/jobs/backup", jobElsewhere("@manually", "executor_config: {uuid: "+backupUUID+"}")).
+		want(201, "")
 	w.a.ask("PUT", "/v1/jobs/report", "parent_job: backup\ncommand: \"true\"").want(201, "")
 	for _, ping := range []string{
-		"GET /ping/any/backup", "HEAD /ping/any/backup/fail", "POST /ping/any/backup/0/", "GET /ping/" + strings.ToUpper(backupUUID) + "/255",
-		"GET /ping/" + backupUUID + "/start", "POST /ping/" + backupUUID + "/",
+		"GET /ping/any/backup",
+		"HEAD /ping/any/backup/fail",
+		"POST /ping/any/backup/0/",
+		"GET /ping/" + strings.ToUpper(backupUUID) + "/255",
+		"GET /ping/" + backupUUID + "/start",
+		"POST /ping/" + backupUUID + "/",
 	} {
 		method, path, _ := strings.Cut(ping, " ")
 		w.b.ask(method, path, "").want(200, "")
 	}
-	if runs := w.a.awaitRuns("backup", "succeeded failed succeeded failed succeeded"); runs[3].ExitCode != 255 || runs[0].Cause != "ping" {
+	runs := w.a.awaitRuns("backup", "succeeded failed succeeded failed succeeded")
+	if runs[3].ExitCode != 255 || runs[0].Cause != "ping" {
 		t.Errorf("%+v", runs)
 	}
 	w.a.awaitRuns("report", "succeeded succeeded succeeded")
 	w.a.ask("PUT", "/ping/any/backup/1603", "no space").want(200, "OK")
 	w.a.ask("GET", "/ping/"+backupUUID+"/-1", "").want(200, "OK")
-	if runs := w.a.awaitRuns("backup", "succeeded failed succeeded failed succeeded failed failed"); runs[5].ExitCode != 1603 || runs[6].ExitCode != -1 {
+	if runs := w.a.awaitRuns(
+		"backup", "succeeded failed succeeded failed succeeded failed failed",
+	); runs[5].ExitCode != 1603 || runs[6].ExitCode != -1 {
 		t.Errorf("%+v", runs[5:])
 	}
 	w.a.ask("GET", "/ping/any/backup/4294967296", "").want(400, "or an exit code")
@@ -69,7 +77,8 @@ func TestAnEarlyPingClaimsTheDueTime(t *testing.T) {
 		w.a.ask("PUT", "/v1/jobs/"+job, jobElsewhere("@at "+at.Format(time.RFC3339))).want(201, "")
 		w.a.ask("GET", "/ping/k/"+job+"/start", "").want(200, "")
 	}
-	if soon, later := w.a.awaitRuns("soon", "running")[0], w.a.awaitRuns("later", "running")[0]; !soon.Due.Equal(due) || !later.Due.IsZero() {
+	soon, later := w.a.awaitRuns("soon", "running")[0], w.a.awaitRuns("later", "running")[0]
+	if !soon.Due.Equal(due) || !later.Due.IsZero() {
 		t.Errorf("the runs are due at %v and %v", soon.Due, later.Due)
 	}
 }
@@ -104,10 +113,12 @@ func TestKeysOfPings(t *testing.T) {
 	const key = "the-old-ping-key"
 	var log pingLog
 	w := newWorld(t, withTokens, func(o *httpapi.Options) {
-		o.Tokens, o.Log = append(o.Tokens, tokens(t, auth.TokenLine("crons", "ping", key))...), slog.New(slog.NewTextHandler(&log, nil))
+		o.Tokens, o.Log = append(o.Tokens,
+			tokens(t, auth.TokenLine("crons", "ping", key))...), slog.New(slog.NewTextHandler(&log, nil))
 	})
 	as := func(role string) string { return "Authorization: Bearer " + secret + role }
-	w.a.ask("PUT", "/v1/jobs/a", jobElsewhere("@manually", "executor_config: {uuid: "+backupUUID+"}"), as("write")).want(201, "")
+	w.a.ask("PUT", "/v1/jobs/a", jobElsewhere("@manually", "executor_config: {uuid: "+backupUUID+"}"), as("write")).
+		want(201, "")
 	w.b.ask("GET", "/ping/"+key+"/a", "").want(200, "OK")
 	w.b.ask("GET", "/ping/"+backupUUID+"/fail", "").want(200, "OK")
 	w.a.awaitRuns("a", "succeeded failed", as("read"))
@@ -119,7 +130,9 @@ func TestKeysOfPings(t *testing.T) {
 	shown := w.a.ask("GET", "/v1/jobs/a", "", as("read")).want(200, "").body
 	log.Lock()
 	defer log.Unlock()
-	if all := log.text + shown; !strings.Contains(all, "/ping/[redacted]") || strings.Contains(all, key) || strings.Contains(all, backupUUID) || strings.Contains(all, secret) {
+	all := log.text + shown
+	if !strings.Contains(all, "/ping/[redacted]") || strings.Contains(all, key) ||
+		strings.Contains(all, backupUUID) || strings.Contains(all, secret) {
 		t.Errorf("%s", all)
 	}
 }

@@ -54,7 +54,8 @@ type pass struct {
 	Expires   time.Time `json:"expires"`
 }
 
-// exchangeToken responds with a pass for all pipelines that an ID token matches. It is recorded in the member's audit log.
+// exchangeToken responds with a pass for all pipelines that an ID token matches. It is recorded in the
+// member's audit log.
 func exchangeToken(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	if !c.api.exchanges.limiter(sourceOf(c.r)).Allow() {
@@ -65,17 +66,25 @@ func exchangeToken(c *call) error {
 		return err
 	}
 	p, err := admitRun(c, sent.IDToken)
-	if c.who.Name, c.who.Way = p.Name, store.WayPipeline; err != nil {
+	c.who.Name = p.Name
+	c.who.Way = store.WayPipeline
+	if err != nil {
 		c.errorText = err.Error()
 	}
-	if c.logSession("exchange_token"); err != nil {
+	c.logSession("exchange_token")
+	if err != nil {
 		return err
 	}
-	return c.json(http.StatusOK, api.Exchanged{Token: c.api.Auth.sessions.sealPass(p), Name: p.Name, ExpiresAt: p.Expires, ExpiresIn: int(passLasts.Seconds())})
+	return c.json(http.StatusOK, api.Exchanged{
+		Token:     c.api.Auth.sessions.sealPass(p),
+		Name:      p.Name,
+		ExpiresAt: p.Expires,
+		ExpiresIn: int(passLasts.Seconds()),
+	})
 }
 
-// admitRun returns the pass for an ID token. It connects to no issuer that a scope does not name. Errors quote the token's
-// claims, never those that a scope expects: anyone can get a token of a public issuer.
+// admitRun returns the pass for an ID token. It connects to no issuer that a scope does not name. Errors quote the
+// token's claims, never those that a scope expects: anyone can get a token of a public issuer.
 func admitRun(c *call, raw string) (p pass, err error) {
 	token, err := idtoken.Parse(raw)
 	if err != nil {
@@ -96,15 +105,23 @@ func admitRun(c *call, raw string) (p pass, err error) {
 		if pipeline.Mismatch(token.IDToken) != "" {
 			continue
 		}
-		if p.Pipelines = append(p.Pipelines, pipeline.Reference(pipeline.Scope)); pipeline.Role > highest {
+		p.Pipelines = append(p.Pipelines, pipeline.Reference(pipeline.Scope))
+		if pipeline.Role > highest {
 			highest, p.Name = pipeline.Role, fmt.Sprintf("%s/%s (%s)", pipeline.Scope, pipeline.Name, token.Run())
 		}
 	}
 	switch n := len(p.Pipelines); {
 	case n == 0:
-		return p, orrery.Errorf(orrery.Forbidden, "no pipeline of a scope matches %s%s", token.Run(), whyUnmatched(token, expecting))
+		return p, orrery.Errorf(orrery.Forbidden, "no pipeline of a scope matches %s%s",
+			token.Run(), whyUnmatched(token, expecting))
 	case n > maxMatches:
-		return p, orrery.Errorf(orrery.Conflict, "%d pipelines match %s: expected at most %d; give them different audiences, or use one of the scope *", n, token.Run(), maxMatches)
+		return p, orrery.Errorf(
+			orrery.Conflict,
+			"%d pipelines match %s: expected at most %d; give them different audiences, or use one of the scope *",
+			n,
+			token.Run(),
+			maxMatches,
+		)
 	}
 	return p, nil
 }
@@ -112,7 +129,8 @@ func admitRun(c *call, raw string) (p pass, err error) {
 // whyUnmatched tells a run which of its claims differs, if a pipeline is for its repository.
 func whyUnmatched(token idtoken.Token, expecting []gateway.Pipeline) string {
 	for _, p := range expecting {
-		if claim := p.Mismatch(token.IDToken); p.IsForRepositoryOf(token.IDToken) {
+		claim := p.Mismatch(token.IDToken)
+		if p.IsForRepositoryOf(token.IDToken) {
 			return fmt.Sprintf(": %s/%s expects another %s than %q", p.Scope, p.Name, claim, token.Show(claim))
 		}
 	}
@@ -139,17 +157,25 @@ func (s sessions) openPass(token string) (p pass, ok bool) {
 		return p, false
 	}
 	content, err := base64.RawURLEncoding.DecodeString(encoded)
-	return p, err == nil && json.Unmarshal(content, &p) == nil
+	if err != nil {
+		return p, false
+	}
+	err = json.Unmarshal(content, &p)
+	return p, err == nil
 }
 
 // holderOf returns the caller that has a pass.
 func (a *Authenticator) holderOf(c *call, p pass) (caller, error) {
 	if !time.Now().Before(p.Expires) {
-		return caller{}, c.challenge(fmt.Sprintf("the token of %s expired at %s: exchange an ID token again", p.Name, p.Expires.Format(time.RFC3339)))
+		return caller{}, c.challenge(fmt.Sprintf("the token of %s expired at %s: exchange an ID token again",
+			p.Name, p.Expires.Format(time.RFC3339)))
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), gateway.ElectionWait)
 	defer cancel()
-	who := caller{Caller: gateway.Caller{Name: p.Name, Way: store.WayPipeline, Pipelines: p.Pipelines}, expires: p.Expires}
+	who := caller{
+		Caller:  gateway.Caller{Name: p.Name, Way: store.WayPipeline, Pipelines: p.Pipelines},
+		expires: p.Expires,
+	}
 	grants, err := a.gateway.AsMember(ctx).GrantsOf(who.Caller)
 	switch {
 	case orrery.CodeOf(err) == orrery.Forbidden:

@@ -32,7 +32,9 @@ pipelines:
 var onMain = idtokentest.GitHub("acme/shop", "main")
 
 func newPipelines(t *testing.T) pipelines {
-	w := pipelines{newTeams(t, func(o *httpapi.Options) { o.Key = []byte("the cluster's secret") }), idtokentest.Start(t)}
+	w := pipelines{
+		newTeams(t, func(o *httpapi.Options) { o.Key = []byte("the cluster's secret") }), idtokentest.Start(t),
+	}
 	w.apply(w.fill(shopPipelines))
 	return w
 }
@@ -55,16 +57,20 @@ func (w pipelines) runOf(claims idtokentest.Claims) string {
 func TestAPipelineHasItsRoleInItsScope(t *testing.T) {
 	w := newPipelines(t)
 	tokens := w.a.ask("GET", "/v1/tokens", "", boss).body
-	deploy, review, lab := w.runOf(onMain), w.runOf(idtokentest.GitHub("acme/shop", "review-7")), w.runOf(idtokentest.GitLab("acme/lab", "main"))
+	deploy := w.runOf(onMain)
+	review := w.runOf(idtokentest.GitHub("acme/shop", "review-7"))
+	lab := w.runOf(idtokentest.GitLab("acme/lab", "main"))
 	for _, m := range []*member{w.a, w.b} {
 		m.ask("POST", "/v1/jobs:apply", "["+job("from-"+m.name, "true")+"]", deploy).want(200, `"create"`)
 		m.ask("POST", "/v1/jobs:plan", "["+job("other", "true")+"]", review).want(200, `"create"`)
 		m.ask("POST", "/v1/jobs:apply", "["+job("other", "true")+"]", review).want(403, "needs the role write")
 		m.ask("GET", "/v1/jobs/zebra-b-job", "", deploy).want(404, "")
-		m.ask("POST", "/v1/jobs/shop-secret/run?p.id=1", "", review).want(403, "needs the role run") // not taken for the job's key
+		// Not taken for the job's key.
+		m.ask("POST", "/v1/jobs/shop-secret/run?p.id=1", "", review).want(403, "needs the role run")
 		m.ask("GET", "/v1/jobs/shop-fails/executions/"+w.failed[shop]+"/output", "", review).want(200, "")
 	}
-	w.a.ask("GET", "/v1/audit?job=from-a", "", lab).want(200, `"who":"shop/deploy (acme/shop@refs/heads/main)"`).want(200, `"way":"pipeline"`)
+	w.a.ask("GET", "/v1/audit?job=from-a", "", lab).want(200, `"who":"shop/deploy (acme/shop@refs/heads/main)"`).
+		want(200, `"way":"pipeline"`)
 	w.a.ask("GET", "/v1/session", "", lab).want(200, "shop/lab (acme/lab@refs/heads/main)")
 	w.a.ask("POST", "/v1/tokens", `{"name":"forever","role":"write"}`, lab).want(403, "cannot create others")
 	if now := w.a.ask("GET", "/v1/tokens", "", boss).body; now != tokens {
@@ -84,15 +90,50 @@ func TestIDTokensThatAreRefused(t *testing.T) {
 		{"no JWT", "hello", 400, "expected a JWT"},
 		{"no expiry", w.ci.Sign(audience, onMain, idtokentest.Claims{"exp": nil}), 400, "expected a JWT"},
 		{"another issuer", other.Sign(audience, onMain), 403, "no scope has a pipeline with the issuer"},
-		{"another audience", w.ci.Sign("https://vault.example.com", onMain), 403, `the audience "https://vault.example.com"`},
+		{
+			"another audience",
+			w.ci.Sign("https://vault.example.com", onMain),
+			403,
+			`the audience "https://vault.example.com"`,
+		},
 		{"another key", other.Sign(audience, onMain, idtokentest.Claims{"iss": w.ci.URL}), 403, "is not signed by"},
 		{"no signature", "eyJhbGciOiJub25lIn0." + valid[1] + ".", 403, "is not signed by"},
-		{"expired", w.ci.Sign(audience, onMain, idtokentest.Claims{"exp": time.Now().Add(-hour).Unix()}), 403, "clock shows"},
-		{"not yet valid", w.ci.Sign(audience, onMain, idtokentest.Claims{"nbf": time.Now().Add(hour).Unix()}), 403, "clock shows"},
-		{"another repository", w.ci.Sign(audience, idtokentest.GitHub("acme/shop-fork", "main")), 403, "none names its repository"},
-		{"another branch", w.ci.Sign(audience, idtokentest.GitHub("acme/shop", "main2")), 403, `shop/deploy expects another ref than "refs/heads/main2"`},
-		{"an unprotected branch", w.ci.Sign(audience, idtokentest.GitLab("acme/lab", "try")), 403, `another ref_protected than "false"`},
-		{"one of several audiences", w.ci.Sign("", onMain, idtokentest.Claims{"aud": []string{"other", audience}}), 200, "shop/deploy"},
+		{
+			"expired",
+			w.ci.Sign(audience, onMain, idtokentest.Claims{"exp": time.Now().Add(-hour).Unix()}),
+			403,
+			"clock shows",
+		},
+		{
+			"not yet valid",
+			w.ci.Sign(audience, onMain, idtokentest.Claims{"nbf": time.Now().Add(hour).Unix()}),
+			403,
+			"clock shows",
+		},
+		{
+			"another repository",
+			w.ci.Sign(audience, idtokentest.GitHub("acme/shop-fork", "main")),
+			403,
+			"none names its repository",
+		},
+		{
+			"another branch",
+			w.ci.Sign(audience, idtokentest.GitHub("acme/shop", "main2")),
+			403,
+			`shop/deploy expects another ref than "refs/heads/main2"`,
+		},
+		{
+			"an unprotected branch",
+			w.ci.Sign(audience, idtokentest.GitLab("acme/lab", "try")),
+			403,
+			`another ref_protected than "false"`,
+		},
+		{
+			"one of several audiences",
+			w.ci.Sign("", onMain, idtokentest.Claims{"aud": []string{"other", audience}}),
+			200,
+			"shop/deploy",
+		},
 	} {
 		if got := w.exchange(c.token); got.status != c.status || !strings.Contains(got.body, c.text) {
 			t.Errorf("%s: %d %s", c.name, got.status, got.body)
@@ -101,7 +142,8 @@ func TestIDTokensThatAreRefused(t *testing.T) {
 	if n := other.Requests.Load(); n > 0 {
 		t.Errorf("%d requests to an issuer that no scope names", n)
 	}
-	w.a.ask("GET", "/v1/jobs", "", strings.Replace(w.runOf(onMain), "ci.ey", "ci.ez", 1)).want(401, "does not know the token")
+	w.a.ask("GET", "/v1/jobs", "", strings.Replace(w.runOf(onMain), "ci.ey", "ci.ez", 1)).
+		want(401, "does not know the token")
 	w.a.ask("GET", "/v1/jobs", "", bearer(w.a.api.ExpiredPass())).want(401, "exchange an ID token again")
 
 	other.Close()
@@ -131,7 +173,12 @@ func TestWhoMayTrustWhom(t *testing.T) {
 		t.Helper()
 		return w.a.ask("PUT", "/v1/scopes/shop", w.fill(strings.Replace(shopPipelines, old, new, 1)), admin)
 	}
-	for _, claims := range []string{"", "repository: acme/*, ", "repository_owner: acme, ", "sub: 'repo:acme/shop:ref:refs/heads/main', "} {
+	for _, claims := range []string{
+		"",
+		"repository: acme/*, ",
+		"repository_owner: acme, ",
+		"sub: 'repo:acme/shop:ref:refs/heads/main', ",
+	} {
 		put("repository: acme/shop, ", claims).want(400, "anyone with an account at the issuer")
 	}
 	put("$issuer", w.ci.URL+"/other").want(403, "new to this scope")
@@ -148,10 +195,17 @@ func TestWhoMayTrustWhom(t *testing.T) {
 
 func TestAScopeLetsOtherTokensRead(t *testing.T) {
 	w := newPipelines(t)
-	ci, other, ping := bearer(w.token("ci", "shop", "write").Token), bearer(w.token("other", "shop", "write").Token), bearer(w.token("ping", "shop", "ping").Token)
+	ci := bearer(w.token("ci", "shop", "write").Token)
+	other := bearer(w.token("other", "shop", "write").Token)
+	ping := bearer(w.token("ping", "shop", "ping").Token)
 	w.apply("{scope: billing, run_as: any, read_tokens: [shop/ci, shop/deploy, shop/ping]}")
 	for i, token := range []string{ci, w.runOf(onMain)} {
-		w.b.ask("POST", "/v1/jobs:apply", fmt.Sprintf(`[{"name":"after-%d","parent_job":"zebra-b-job","command":"x"}]`, i), token).want(200, `"create"`)
+		w.b.ask(
+			"POST",
+			"/v1/jobs:apply",
+			fmt.Sprintf(`[{"name":"after-%d","parent_job":"zebra-b-job","command":"x"}]`, i),
+			token,
+		).want(200, `"create"`)
 		w.b.ask("POST", "/v1/jobs/zebra-b-job/disable", "", token).want(403, `write in scope "billing"`)
 	}
 	w.a.ask("GET", "/v1/jobs/zebra-b-job", "", other).want(404, "")
@@ -159,7 +213,8 @@ func TestAScopeLetsOtherTokensRead(t *testing.T) {
 	w.apply("{scope: billing, run_as: any, read_tokens: [shop/*]}")
 	w.a.ask("GET", "/v1/jobs/zebra-b-job", "", other).want(200, "")
 	review := w.runOf(idtokentest.GitHub("acme/shop", "review-7"))
-	w.a.ask("POST", "/v1/jobs:plan?scope=billing", "["+job("new", "true")+"]", review).want(403, `write in scope "billing"`)
+	w.a.ask("POST", "/v1/jobs:plan?scope=billing", "["+job("new", "true")+"]", review).
+		want(403, `write in scope "billing"`)
 	w.apply("{scope: billing, run_as: any}")
 	w.a.ask("GET", "/v1/jobs/zebra-b-job", "", ci).want(404, "")
 	w.a.ask("PUT", "/v1/scopes/billing", "{run_as: any, read_tokens: [ci]}", boss).want(400, "such as shop/ci")
@@ -175,23 +230,28 @@ func TestTheTeamOfAParentDetachesIt(t *testing.T) {
 - {name: zebra-waits, scope: billing, schedule: "0 4 * * *", wait_for: [{job: parent}], command: x}
 - {name: zebra-loose, parent_job: parent, command: x}
 `)
-	w.a.ask("POST", "/v1/backfills", `{"jobs":["zebra-waits","parent"],"from":"2020-01-01","to":"2020-01-01"}`, boss).want(200, "")
+	w.a.ask("POST", "/v1/backfills", `{"jobs":["zebra-waits","parent"],"from":"2020-01-01","to":"2020-01-01"}`, boss).
+		want(200, "")
 	ofShop, ofBilling := bearer(w.token("ci", "shop", "admin").Token), bearer(w.token("ci", "billing", "admin").Token)
 	w.a.ask("DELETE", "/v1/jobs/parent/dependents", "", ofBilling).want(404, "")
-	w.b.ask("DELETE", "/v1/jobs/parent/dependents?of=billing", "", ofShop).want(200, `"dependent_jobs":["a job without a scope","own"]`)
+	w.b.ask("DELETE", "/v1/jobs/parent/dependents?of=billing", "", ofShop).
+		want(200, `"dependent_jobs":["a job without a scope","own"]`)
 	w.b.ask("DELETE", "/v1/jobs/parent/dependents?of=billing", "", ofShop).want(409, "no job of scope billing depends")
 	for name, disabled := range map[string]bool{"zebra-needs": true, "zebra-either": false, "zebra-waits": true} {
 		definition := w.a.ask("GET", "/v1/jobs/"+name+"/definition", "", ofBilling).want(200, "").body
 		if strings.Contains(definition, "disabled: true") != disabled || strings.Contains(definition, ": parent") {
 			t.Errorf("%s is\n%s", name, definition)
 		}
-		w.a.ask("POST", "/v1/jobs:plan", definition, ofBilling, inYAML).want(200, `"action":"none"`) // it is still valid
+		// It is still valid.
+		w.a.ask("POST", "/v1/jobs:plan", definition, ofBilling, inYAML).want(200, `"action":"none"`)
 	}
 	w.a.ask("GET", "/v1/jobs/zebra-waits/executions?skipped=true", "", ofBilling).want(200, "skipped")
 	w.a.ask("GET", "/v1/audit?job=zebra-needs", "", ofBilling).want(200, `"detach_job"`).want(200, "from job parent")
-	if own := w.a.ask("GET", "/v1/audit", "", ofShop).want(200, "from scope billing").body; strings.Contains(own, planted) {
+	own := w.a.ask("GET", "/v1/audit", "", ofShop).want(200, "from scope billing").body
+	if strings.Contains(own, planted) {
 		t.Error(own)
 	}
-	w.a.ask("POST", "/v1/jobs", `{"name":"zebra-needs","parent_job":"parent","command":"x"}`, ofBilling).want(404, "parent job not found")
+	w.a.ask("POST", "/v1/jobs", `{"name":"zebra-needs","parent_job":"parent","command":"x"}`, ofBilling).
+		want(404, "parent job not found")
 	w.a.ask("DELETE", "/v1/jobs/parent/dependents", "", ofShop).want(200, `"dependent_jobs":["own"]`)
 }

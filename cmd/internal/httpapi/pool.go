@@ -22,7 +22,7 @@ func (p *pool) take(who caller) (give func()) {
 	team := who.team()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if own := p.byTeam[team]; p.all >= p.limit || team != "" && own >= orrery.Share(p.limit-(p.all-own)) {
+	if own := p.byTeam[team]; p.all >= p.limit || (team != "" && own >= orrery.Share(p.limit-(p.all-own))) {
 		return nil
 	}
 	p.add(team, 1)
@@ -35,7 +35,8 @@ func (p *pool) take(who caller) (give func()) {
 
 func (p *pool) add(team string, n int64) {
 	p.all += n
-	if p.byTeam[team] += n; p.byTeam[team] == 0 {
+	p.byTeam[team] += n
+	if p.byTeam[team] == 0 {
 		delete(p.byTeam, team)
 	}
 }
@@ -45,7 +46,7 @@ func (p *pool) add(team string, n int64) {
 func (who caller) team() (team string) {
 	highest := who.Rights[orrery.AllScopes]
 	for scope, role := range who.Rights {
-		if role > highest || role == highest && scope < team {
+		if role > highest || (role == highest && scope < team) {
 			team, highest = scope, role
 		}
 	}

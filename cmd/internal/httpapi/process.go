@@ -82,7 +82,8 @@ func sendHealth(c *call, status int, h api.Health) error {
 			c.w.Header().Set(headerMember, c.api.self)
 		} else {
 			c.w.Header().Del("WWW-Authenticate")
-			if h = (api.Health{Status: h.Status, Leader: h.Leader}); status != http.StatusOK {
+			h = api.Health{Status: h.Status, Leader: h.Leader}
+			if status != http.StatusOK {
 				h.Reason = "not ready: send an API token to see why"
 			}
 		}

@@ -29,7 +29,9 @@ func (a *Authenticator) resolveClient(r *http.Request) *http.Request {
 		if err != nil {
 			break
 		}
-		if !slices.ContainsFunc(*a.proxies.Load(), func(p netip.Prefix) bool { return p.Contains(client.Unmap().WithZone("")) }) {
+		if !slices.ContainsFunc(*a.proxies.Load(), func(p netip.Prefix) bool {
+			return p.Contains(client.Unmap().WithZone(""))
+		}) {
 			claim = ", which claims " + next.WithZone("").String()
 			break
 		}

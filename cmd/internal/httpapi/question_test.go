@@ -51,14 +51,20 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	m := newWorld(t).a
 	named := func(name string) *orrerypb.JobRequest { return &orrerypb.JobRequest{Name: name} }
 	write := func(key string, r *orrerypb.Request) *orrerypb.Request {
-		r.RequestId, r.IssuedNs = question.RequestID(key), time.Now().UnixNano()
+		r.RequestId = question.RequestID(key)
+		r.IssuedNs = time.Now().UnixNano()
 		return r
 	}
 	put := func(name, command string) *orrerypb.Job {
 		return wire.FromJob(orrery.Job{
-			Name: name, Schedule: "@manually", Executor: "shell", ExecutorConfig: map[string]string{"command": command},
-			Overlap: orrery.OverlapQueue, QueueLimit: 5, Retry: orrery.Retry{Max: 2, Backoff: orrery.Backoff{Initial: time.Second, Factor: 1500}},
-			Notify: orrery.Notify{After: orrery.Webhook{URL: "http://receivers.test/" + name}},
+			Name:           name,
+			Schedule:       "@manually",
+			Executor:       "shell",
+			ExecutorConfig: map[string]string{"command": command},
+			Overlap:        orrery.OverlapQueue,
+			QueueLimit:     5,
+			Retry:          orrery.Retry{Max: 2, Backoff: orrery.Backoff{Initial: time.Second, Factor: 1500}},
+			Notify:         orrery.Notify{After: orrery.Webhook{URL: "http://receivers.test/" + name}},
 		})
 	}
 	hang := put("hang", "hang")
@@ -69,34 +75,59 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 		same.GetAnswer().GetIndex() != first.GetAnswer().GetIndex() || same.GetAnswer().GetVersion() != 1 {
 		t.Fatalf("got %v, and by the Gateway %v, %v", first, same, err)
 	}
-	m.sendQuestion(write("2", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: put("brief", "say "+strings.Repeat("x", 2*orrery.MaxOutputTail))}}}), "")
+	m.sendQuestion(write("2", &orrerypb.Request{
+		Body: &orrerypb.Request_PutJob{
+			PutJob: &orrerypb.PutJobRequest{Job: put("brief", "say "+strings.Repeat("x", 2*orrery.MaxOutputTail))},
+		},
+	}), "")
 
 	refused := func(what string, want orrery.Code, r *orrerypb.Request) {
 		t.Helper()
-		if got := m.sendQuestion(write(what, r), "hang").GetAnswer(); got.GetCode() != string(want) || got.GetText() == "" {
+		got := m.sendQuestion(write(what, r), "hang").GetAnswer()
+		if got.GetCode() != string(want) || got.GetText() == "" {
 			t.Errorf("%s: got %v, want %s", what, got, want)
 		}
 	}
 	bad := put("bad", "x")
 	bad.Schedule = "never"
-	refused("a schedule that is none", orrery.Invalid, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: bad}}})
-	refused("another version", orrery.Conflict, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang, CheckVersion: 7}}})
-	refused("no such job", orrery.NotFound, &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "none"}}})
-	refused("no such execution", orrery.NotFound, &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 99}}})
+	refused("a schedule that is none", orrery.Invalid, &orrerypb.Request{
+		Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: bad}},
+	})
+	refused("another version", orrery.Conflict, &orrerypb.Request{
+		Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang, CheckVersion: 7}},
+	})
+	refused("no such job", orrery.NotFound, &orrerypb.Request{
+		Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "none"}},
+	})
+	refused("no such execution", orrery.NotFound, &orrerypb.Request{
+		Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 99}},
+	})
 	child := put("child", "true")
 	child.Schedule, child.Needs = "", []*orrerypb.Need{{Job: "hang"}}
-	m.sendQuestion(write("3", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: child}}}), "")
-	refused("one that another needs", orrery.Conflict, &orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: named("hang")}})
+	m.sendQuestion(write("3", &orrerypb.Request{
+		Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: child}},
+	}), "")
+	refused("one that another needs", orrery.Conflict, &orrerypb.Request{
+		Body: &orrerypb.Request_DeleteJob{DeleteJob: named("hang")},
+	})
 
-	run := m.sendQuestion(write("4", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "hang"}}}), "").GetAnswer()
-	queued := m.sendQuestion(write("5", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "hang"}}}), "").GetAnswer()
-	if run.GetExecution() == 0 || queued.GetExecution() <= run.GetExecution() || !run.GetChanged() || run.GetIndex() == 0 {
+	run := m.sendQuestion(write("4", &orrerypb.Request{
+		Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "hang"}},
+	}), "").GetAnswer()
+	queued := m.sendQuestion(write("5", &orrerypb.Request{
+		Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "hang"}},
+	}), "").GetAnswer()
+	if run.GetExecution() == 0 || queued.GetExecution() <= run.GetExecution() ||
+		!run.GetChanged() || run.GetIndex() == 0 {
 		t.Fatalf("the runs return %v and %v", run, queued)
 	}
-	m.sendQuestion(write("6", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "brief"}}}), "")
+	m.sendQuestion(write("6", &orrerypb.Request{
+		Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "brief"}},
+	}), "")
 	list := func(list *orrerypb.ListExecutionsRequest) []*orrerypb.ExecutionRecord {
 		t.Helper()
-		return m.sendQuestion(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}, "").GetExecutions()
+		return m.sendQuestion(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}, "").
+			GetExecutions()
 	}
 	open := func(job string, limit uint64) (ids []uint64) {
 		t.Helper()
@@ -108,20 +139,30 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 		}
 		return ids
 	}
-	eventually(t, "brief has ended", func() bool { return len(list(&orrerypb.ListExecutionsRequest{Job: "brief", Open: true})) == 0 })
-	if ended := list(&orrerypb.ListExecutionsRequest{Job: "brief"}); len(ended) != 1 || orrery.State(ended[0].GetState()) != orrery.StateClosed {
+	eventually(t, "brief has ended", func() bool {
+		return len(list(&orrerypb.ListExecutionsRequest{Job: "brief", Open: true})) == 0
+	})
+	ended := list(&orrerypb.ListExecutionsRequest{Job: "brief"})
+	if len(ended) != 1 || orrery.State(ended[0].GetState()) != orrery.StateClosed {
 		t.Errorf("the executions of brief are %v", ended)
 	}
 	eventually(t, "only hang is open", func() bool { return len(open("", 0)) == 2 })
-	if all, newest := open("hang", 0), open("hang", 1); len(all) != 2 || all[0] != queued.GetExecution() || all[1] != run.GetExecution() || len(newest) != 1 || newest[0] != all[0] {
+	all, newest := open("hang", 0), open("hang", 1)
+	if len(all) != 2 || all[0] != queued.GetExecution() ||
+		all[1] != run.GetExecution() || len(newest) != 1 || newest[0] != all[0] {
 		t.Errorf("open are %d, the newest %d; want %d and %d", all, newest, queued.GetExecution(), run.GetExecution())
 	}
-	if cancelled := m.sendQuestion(write("7", &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: run.GetExecution()}}}), "hang"); !cancelled.GetAnswer().GetChanged() {
+	cancelled := m.sendQuestion(write("7", &orrerypb.Request{
+		Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: run.GetExecution()}},
+	}), "hang")
+	if !cancelled.GetAnswer().GetChanged() {
 		t.Errorf("a cancel returns %v", cancelled)
 	}
 	eventually(t, "the first is cancelled", func() bool { return len(open("hang", 0)) == 1 })
 
-	m.sendQuestion(write("8", &orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "hang", Flip: true}}}), "")
+	m.sendQuestion(write("8", &orrerypb.Request{
+		Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "hang", Flip: true}},
+	}), "")
 	for _, r := range []*orrerypb.Request{
 		{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "hang", Consistent: true}}},
 		{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Limit: 2, Consistent: true}}},
@@ -130,11 +171,17 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	} {
 		result := m.sendQuestion(proto.CloneOf(r), "")
 		want, err := m.Ask(t.Context(), r)
-		if err != nil || result.GetAnswer().GetCode() != want.GetAnswer().GetCode() || len(result.GetJobs()) != len(want.GetJobs()) || result.GetTotal() != want.GetTotal() && want.GetTotal() > 1 {
+		if err != nil ||
+			result.GetAnswer().GetCode() != want.GetAnswer().GetCode() ||
+			len(result.GetJobs()) != len(want.GetJobs()) ||
+			(result.GetTotal() != want.GetTotal() && want.GetTotal() > 1) {
 			t.Fatalf("got %v\nthe Gateway says %v, %v", result, want, err)
 		}
 		for i, view := range result.GetJobs() {
-			if it := want.GetJobs()[i]; !proto.Equal(view.GetRecord().GetJob(), it.GetRecord().GetJob()) || view.GetRecord().GetVersion() != it.GetRecord().GetVersion() || view.GetState().GetDisabled() != it.GetState().GetDisabled() {
+			it := want.GetJobs()[i]
+			if !proto.Equal(view.GetRecord().GetJob(), it.GetRecord().GetJob()) ||
+				view.GetRecord().GetVersion() != it.GetRecord().GetVersion() ||
+				view.GetState().GetDisabled() != it.GetState().GetDisabled() {
 				t.Errorf("got %v\nthe Gateway says %v", view, it)
 			}
 		}
@@ -142,19 +189,34 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 
 	m.pauseWrites()
 	m.ask("POST", "/v1/unpause", "").want(200, "")
-	if result := m.sendQuestion(write("9", &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true, Writes: true}}}), ""); result.GetAnswer().GetIndex() == 0 {
+	result := m.sendQuestion(write("9", &orrerypb.Request{
+		Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true, Writes: true}},
+	}), "")
+	if result.GetAnswer().GetIndex() == 0 {
 		t.Errorf("a pause returns %v", result)
 	}
-	refused("while paused", orrery.Unavailable, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang}}})
-	m.sendQuestion(write("10", &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Writes: true}}}), "")
-	config := &orrerypb.SetClusterConfig{Config: wire.FromConfig(orrery.ClusterConfig{LostAfter: 13 * time.Second}.WithDefaults())}
+	refused("while paused", orrery.Unavailable, &orrerypb.Request{
+		Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang}},
+	})
+	m.sendQuestion(write("10", &orrerypb.Request{
+		Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Writes: true}},
+	}), "")
+	config := &orrerypb.SetClusterConfig{
+		Config: wire.FromConfig(orrery.ClusterConfig{LostAfter: 13 * time.Second}.WithDefaults()),
+	}
 	m.sendQuestion(write("11", &orrerypb.Request{Body: &orrerypb.Request_Config{Config: config}}), "")
-	status, err := m.Ask(t.Context(), &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: true}}})
+	status, err := m.Ask(t.Context(), &orrerypb.Request{
+		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: true}},
+	})
 	if err != nil || status.GetPaused() || wire.ToConfig(status.GetConfig()).LostAfter != 13*time.Second {
 		t.Errorf("the settings are %v, %v", status, err)
 	}
-	m.sendQuestion(write("12", &orrerypb.Request{Body: &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: "brief"}}}), "")
-	deleted := m.sendQuestion(write("13", &orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: named("child")}}), "").GetAnswer()
+	m.sendQuestion(write("12", &orrerypb.Request{
+		Body: &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: "brief"}},
+	}), "")
+	deleted := m.sendQuestion(write("13", &orrerypb.Request{
+		Body: &orrerypb.Request_DeleteJob{DeleteJob: named("child")},
+	}), "").GetAnswer()
 	if !deleted.GetChanged() || deleted.GetVersion() != 1 || deleted.GetIndex() == 0 {
 		t.Errorf("a delete returns %v", deleted)
 	}
@@ -163,9 +225,12 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 // Each read that accepts a minimum index returns its own index.
 func TestReadsReturnTheirIndex(t *testing.T) {
 	w := atWork(t)
-	fill := strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a", "{key}", "k", "/v1/bookings", "/v1/bookings?search=k")
+	fill := strings.NewReplacer(
+		"{job}", "a", "{id}", "1", "{name}", "a", "{key}", "k", "/v1/bookings", "/v1/bookings?search=k",
+	)
 	for path, item := range httpapi.Document().Paths {
-		if item.Get == nil || !slices.ContainsFunc(item.Get.Parameters, func(p *huma.Param) bool { return p.Name == "X-Orrery-Index" }) {
+		if item.Get == nil ||
+			!slices.ContainsFunc(item.Get.Parameters, func(p *huma.Param) bool { return p.Name == "X-Orrery-Index" }) {
 			continue
 		}
 		if r := w.a.ask("GET", fill.Replace(path), ""); r.header.Get("X-Orrery-Index") == "" {

@@ -28,7 +28,9 @@ func newNeighbours(t *testing.T) neighbours {
 // await waits until the answer to a GET contains a text.
 func (w *teams) await(path, text string) {
 	w.t.Helper()
-	eventually(w.t, path+" shows "+text, func() bool { return strings.Contains(w.try(w.a, secret+"admin", "GET", path, "").Body.String(), text) })
+	eventually(w.t, path+" shows "+text, func() bool {
+		return strings.Contains(w.try(w.a, secret+"admin", "GET", path, "").Body.String(), text)
+	})
 }
 
 // lacks checks that an answer does not contain a text.
@@ -45,9 +47,11 @@ func TestABookingsValuesStayWhereItRan(t *testing.T) {
 			w := newNeighbours(t)
 			const mover, booking = `{name: mover, scope: %s, schedule: "@manually", command: fail, history: %s, params: {account: {}, pin: {secret: true}}}`, "/v1/jobs/mover/bookings/k"
 			w.apply(fmt.Sprintf(mover, "billing", history))
-			w.a.ask("POST", "/v1/jobs/mover/bookings?key=k", `{"account":"zebra","pin":"a long pin"}`, w.billing).want(200, "")
+			w.a.ask("POST", "/v1/jobs/mover/bookings?key=k", `{"account":"zebra","pin":"a long pin"}`, w.billing).
+				want(200, "")
 			w.await(booking, `"state":"failed"`)
-			w.a.ask("POST", "/v1/jobs/mover?wait=1m", `{"account":"1","pin":"another pin"}`, w.billing).want(200, "") // the latest failure is always kept
+			// The latest failure is always kept.
+			w.a.ask("POST", "/v1/jobs/mover?wait=1m", `{"account":"1","pin":"another pin"}`, w.billing).want(200, "")
 			w.apply(fmt.Sprintf(mover, "shop", history))
 
 			w.a.ask("POST", booking+"/retry", "", w.shop).want(403, `run in scope "billing"`)
@@ -69,7 +73,8 @@ func TestAListGivesItsScopeToPausesAndCalendars(t *testing.T) {
 		}
 	}
 	const repo = "[{pause: release, description: %d}, {calendar: sales, dates: [2100-01-0%[1]d]}, {calendar: weekends, dates: 'SAT,SUN'}]"
-	first := w.a.ask("POST", "/v1/jobs:apply?scope=shop", fmt.Sprintf(repo, 1), boss, inYAML).want(200, "all jobs in the scope shop")
+	first := w.a.ask("POST", "/v1/jobs:apply?scope=shop", fmt.Sprintf(repo, 1), boss, inYAML).
+		want(200, "all jobs in the scope shop")
 	if warning := first.header.Get("Warning"); !strings.Contains(warning, "calendar weekends stays for all scopes") {
 		t.Errorf("warning %q", warning)
 	}
@@ -79,11 +84,13 @@ func TestAListGivesItsScopeToPausesAndCalendars(t *testing.T) {
 	scopeOf("/v1/calendars/sales", "shop")
 	scopeOf("/v1/calendars/weekends", "")
 
-	w.a.ask("POST", "/v1/jobs:apply?scope=billing", "[{pause: release}]", boss, inYAML).want(400, `belongs to scope "shop"`)
+	w.a.ask("POST", "/v1/jobs:apply?scope=billing", "[{pause: release}]", boss, inYAML).
+		want(400, `belongs to scope "shop"`)
 	w.a.ask("PUT", "/v1/pauses/release", `{scope: "*"}`, w.shop).want(403, "the whole cluster")
 	w.a.ask("PUT", "/v1/pauses/release", `{scope: "*"}`, boss).want(200, "")
 	scopeOf("/v1/pauses/release", "")
-	again := w.a.ask("POST", "/v1/jobs:apply?scope=shop", "[{pause: release}]", boss, inYAML).want(200, `"action":"none"`)
+	again := w.a.ask("POST", "/v1/jobs:apply?scope=shop", "[{pause: release}]", boss, inYAML).
+		want(200, `"action":"none"`)
 	if warning := again.header.Get("Warning"); !strings.Contains(warning, "pause release stays for all scopes") {
 		t.Errorf("warning %q", warning)
 	}
@@ -91,7 +98,8 @@ func TestAListGivesItsScopeToPausesAndCalendars(t *testing.T) {
 
 	w.a.ask("POST", "/v1/jobs:apply?scope=lab", "[{pause: new}, {scope: lab, run_as: any}]", boss, inYAML).want(200, "")
 	scopeOf("/v1/pauses/new", "lab")
-	w.a.ask("POST", "/v1/jobs:apply?scope=label", "[{calendar: shared, dates: [2100-01-01]}]", boss, inYAML).want(200, "")
+	w.a.ask("POST", "/v1/jobs:apply?scope=label", "[{calendar: shared, dates: [2100-01-01]}]", boss, inYAML).
+		want(200, "")
 	scopeOf("/v1/calendars/shared", "")
 }
 
@@ -112,7 +120,9 @@ func TestCancellingABackfillSparesOtherScopes(t *testing.T) {
 	}
 	w.a.ask("GET", "/v1/jobs/zebra-load/backfill", "", w.billing).want(200, `"waiting":1,"running":1`)
 	w.lacks(w.a.ask("GET", "/v1/audit", "", w.billing).body, "cancel_backfill")
-	w.a.ask("POST", "/v1/backfills", `{"jobs":["export"],"failed":true}`, w.shop).want(409, "no dates that did not succeed") // and not: wait for billing
+	// And not: wait for billing.
+	w.a.ask("POST", "/v1/backfills", `{"jobs":["export"],"failed":true}`, w.shop).
+		want(409, "no dates that did not succeed")
 
 	w.a.ask("DELETE", "/v1/jobs/export/backfill?running=true", "", w.both).want(200, "")
 	w.await("/v1/jobs/zebra-load/backfill", `"cancelled":2`)
@@ -122,7 +132,14 @@ func TestCancellingABackfillSparesOtherScopes(t *testing.T) {
 func TestAnotherScopesFailureDoesNotStopABackfill(t *testing.T) {
 	w := newNeighbours(t)
 	w.apply(fmt.Sprintf(chainAcross, "hang", "false"))
-	id := as[[]api.BackfillJob](w.a.ask("POST", "/v1/backfills", `{"jobs":["export"],"from":"2020-01-01","to":"2020-01-03","stop_on_failure":true}`, w.shop).want(200, ""))[0].ID
+	id := as[[]api.BackfillJob](
+		w.a.ask(
+			"POST",
+			"/v1/backfills",
+			`{"jobs":["export"],"from":"2020-01-01","to":"2020-01-03","stop_on_failure":true}`,
+			w.shop,
+		).want(200, ""),
+	)[0].ID
 	w.machine.Finish(w.running(id).GetAttempt().GetExecution(), orrery.Result{Succeeded: true})
 	w.await("/v1/jobs/zebra-load/backfill", `"failed":1`)
 	w.a.ask("GET", "/v1/jobs/export/backfill", "", w.shop).want(200, `"cancelled":0`)
@@ -131,7 +148,8 @@ func TestAnotherScopesFailureDoesNotStopABackfill(t *testing.T) {
 func TestABackfillOfTwoScopesIsInBothAuditLogs(t *testing.T) {
 	w := newNeighbours(t)
 	w.apply(`[{name: export, scope: shop, schedule: "@daily", command: "true"}, {name: zebra-load, scope: billing, schedule: "@daily", command: "true"}]`)
-	w.a.ask("POST", "/v1/backfills", `{"jobs":["export","zebra-load"],"from":"2020-01-01","to":"2020-01-01"}`, w.both).want(200, "")
+	w.a.ask("POST", "/v1/backfills", `{"jobs":["export","zebra-load"],"from":"2020-01-01","to":"2020-01-01"}`, w.both).
+		want(200, "")
 	w.lacks(w.a.ask("GET", "/v1/audit", "", w.shop).want(200, "export, 2020-01-01 to 2020-01-01").body, "zebra-load")
 	w.lacks(w.a.ask("GET", "/v1/audit", "", w.billing).want(200, "zebra-load, 2020-01-01 to 2020-01-01").body, "export")
 }
@@ -140,11 +158,18 @@ func TestABackfillsValuesStayInItsScope(t *testing.T) {
 	w := newNeighbours(t)
 	const mover = `{name: mover, scope: %s, schedule: "@daily", command: fail, params: {pin: {secret: true, default: ""}}}`
 	w.apply(fmt.Sprintf(mover, "billing"))
-	w.a.ask("POST", "/v1/backfills", `{"jobs":["mover"],"from":"2020-01-01","to":"2020-01-01","params":{"pin":"a long pin"}}`, w.billing).want(200, "")
+	w.a.ask(
+		"POST",
+		"/v1/backfills",
+		`{"jobs":["mover"],"from":"2020-01-01","to":"2020-01-01","params":{"pin":"a long pin"}}`,
+		w.billing,
+	).want(200, "")
 	w.await("/v1/jobs/mover/backfill", `"failed":1`)
 	w.apply(fmt.Sprintf(mover, "shop"))
-	w.a.ask("POST", "/v1/backfills", `{"jobs":["mover"],"failed":true}`, w.shop).want(403, "the values of another scope")
-	w.a.ask("POST", "/v1/backfills", `{"jobs":["mover"],"failed":true,"params":{"pin":"our own pin"}}`, w.shop).want(200, "")
+	w.a.ask("POST", "/v1/backfills", `{"jobs":["mover"],"failed":true}`, w.shop).
+		want(403, "the values of another scope")
+	w.a.ask("POST", "/v1/backfills", `{"jobs":["mover"],"failed":true,"params":{"pin":"our own pin"}}`, w.shop).
+		want(200, "")
 }
 
 func TestTheNameOfAPauseBlocksNoOtherScope(t *testing.T) {

@@ -55,11 +55,16 @@ func TestRecentExecutions(t *testing.T) {
 		}
 	}
 	for query, part := range map[string]string{
-		"limit=many": "limit", "limit=5&state=ill": "cancelled and skipped", "limit=5&cause=luck": "manual", "limit=5&reason=foo": "start_deadline, user", "limit=5&_start=3": "expected only one of them",
+		"limit=many":         "limit",
+		"limit=5&state=ill":  "cancelled and skipped",
+		"limit=5&cause=luck": "manual",
+		"limit=5&reason=foo": "start_deadline, user",
+		"limit=5&_start=3":   "expected only one of them",
 	} {
 		w.a.ask("GET", "/v1/executions?"+query, "").want(400, part)
 	}
-	if all := as[[]api.Execution](w.a.ask("GET", "/v1/executions?_start=0&_end=2", "").want(200, "")); len(all) != 2 || slices.ContainsFunc(all, func(x api.Execution) bool { return x.JobName != "bad" }) {
+	all := as[[]api.Execution](w.a.ask("GET", "/v1/executions?_start=0&_end=2", "").want(200, ""))
+	if len(all) != 2 || slices.ContainsFunc(all, func(x api.Execution) bool { return x.JobName != "bad" }) {
 		t.Errorf("without a limit the pages are %+v", all)
 	}
 }
@@ -92,7 +97,8 @@ func (f far) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, 
 	response, err := f.member.Ask(ctx, r)
 	if len(response.GetExecutions()) > 2 {
 		response = &orrerypb.Response{Answer: &orrerypb.Answer{
-			Code: string(orrery.Invalid), Text: "the answer is longer than a message between members; ask for a page of it",
+			Code: string(orrery.Invalid),
+			Text: "the answer is longer than a message between members; ask for a page of it",
 		}}
 	}
 	return response, err
@@ -105,9 +111,11 @@ func TestRecentExecutionsThatAreLong(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "").want(200, "")
 	}
 	r := httptest.NewRecorder()
-	httpapi.New(far{w.b}, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/executions?limit=6", nil))
+	httpapi.New(far{w.b}, httpapi.Options{}).
+		ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/executions?limit=6", nil))
 	var found []api.Execution
-	if err := json.Unmarshal(r.Body.Bytes(), &found); err != nil || len(found) != 6 || r.Header().Get("X-Orrery-More") != "2" {
+	err := json.Unmarshal(r.Body.Bytes(), &found)
+	if err != nil || len(found) != 6 || r.Header().Get("X-Orrery-More") != "2" {
 		t.Errorf("%d %v, more before %s (%v)", r.Code, found, r.Header().Get("X-Orrery-More"), err)
 	}
 }

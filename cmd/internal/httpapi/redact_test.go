@@ -28,7 +28,8 @@ func TestReadShowsNoSecret(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs/a?wait=10s", "", with("write")).want(200, hidden)
 	asked := 0
 	for path, item := range httpapi.Document().Paths {
-		if item.Get == nil || path == "/v1/events" || path == "/v1/snapshot" || strings.HasPrefix(path, "/debug/pprof") {
+		if item.Get == nil || path == "/v1/events" || path == "/v1/snapshot" ||
+			strings.HasPrefix(path, "/debug/pprof") {
 			continue
 		}
 		path = strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a").Replace(path)
@@ -121,7 +122,9 @@ func TestReadersSeeOnlyHarmlessArguments(t *testing.T) {
 	}
 	const shown = "mytool --all " + orrery.Redacted
 	w.a.ask("POST", "/v1/jobs", job("swordfish"), with("write")).want(201, "")
-	for _, path := range []string{"/v1/jobs", "/v1/jobs/a", "/v1/jobs?fields=name,command", "/v1/jobs/a/versions", "/v1/jobs/a/definition"} {
+	for _, path := range []string{
+		"/v1/jobs", "/v1/jobs/a", "/v1/jobs?fields=name,command", "/v1/jobs/a/versions", "/v1/jobs/a/definition",
+	} {
 		if r := w.b.ask("GET", path, "", with("read")).want(200, shown); strings.Contains(r.body, "swordfish") {
 			t.Errorf("%s shows %s", path, r.body)
 		}
@@ -131,7 +134,8 @@ func TestReadersSeeOnlyHarmlessArguments(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs?fields=name&search=sword", "", with("read")).want(200, "[]")
 	w.a.ask("GET", "/v1/jobs?fields=name&search=mytool", "", with("read")).want(200, `"a"`)
 	w.a.ask("POST", "/v1/jobs", job(orrery.Redacted), with("write")).want(400, "instead of a secret")
-	if r := w.a.ask("POST", "/v1/jobs:plan", job("other"), with("read")).want(200, `"action":"update"`); strings.Contains(r.body, "swordfish") {
+	r := w.a.ask("POST", "/v1/jobs:plan", job("other"), with("read")).want(200, `"action":"update"`)
+	if strings.Contains(r.body, "swordfish") {
 		t.Errorf("a plan shows %s", r.body)
 	}
 	w.a.ask("POST", "/v1/jobs:plan", job("other"), with("write")).want(200, "swordfish")

@@ -63,7 +63,8 @@ func rehearseDay(c *call, q rehearsalParams) error {
 	}
 	give := c.api.rehearsals.admitted.take(c.who)
 	if give == nil {
-		return c.overloaded("%s already has %d rehearsals to run, the maximum%s: retry later or ask another member", c.api.self, maxRehearsals, c.who.ofPool())
+		return c.overloaded("%s already has %d rehearsals to run, the maximum%s: retry later or ask another member",
+			c.api.self, maxRehearsals, c.who.ofPool())
 	}
 	defer give()
 	order, err := rehearsalOrder(c, q)
@@ -80,7 +81,8 @@ func rehearseDay(c *call, q rehearsalParams) error {
 	}
 	events := c.events()
 	defer events.startHeartbeats()()
-	report := func(part float64) { _ = events.send("progress", "", api.RehearsalProgress{Part: part}) } // a disconnect also cancels the context
+	// A disconnect also cancels the context.
+	report := func(part float64) { _ = events.send("progress", "", api.RehearsalProgress{Part: part}) }
 	report(0)
 	answer, err := runRehearsal(c, order, report)
 	if err != nil {

@@ -31,12 +31,14 @@ func TestRenameKeepsWhatRefersToAJob(t *testing.T) {
 	w.b.ask("GET", "/v1/jobs/waits", "", ci).want(200, `"job":"new"`)
 	w.b.ask("GET", "/v1/pauses/skip-new", "", ci).want(200, `"cause":"skip"`)
 	w.b.ask("GET", "/v1/audit?job=new", "", ci).want(200, `"from old"`).want(200, "create_job")
-	if versions := w.b.ask("GET", "/v1/jobs/new/versions", "", ci).want(200, `"version":1`).body; strings.Contains(versions, `"old"`) {
+	versions := w.b.ask("GET", "/v1/jobs/new/versions", "", ci).want(200, `"version":1`).body
+	if strings.Contains(versions, `"old"`) {
 		t.Errorf("restoring a version would create a second job: %s", versions)
 	}
 
 	w.b.ask("POST", "/v1/jobs:plan", "["+old+"]", ci, inYAML).want(200, "was renamed to new")
-	w.b.ask("POST", "/v1/jobs:apply", "{scope: shop, prune_scope: true, jobs: ["+old+"]}", ci, inYAML).want(409, "prune would delete with its history")
+	w.b.ask("POST", "/v1/jobs:apply", "{scope: shop, prune_scope: true, jobs: ["+old+"]}", ci, inYAML).
+		want(409, "prune would delete with its history")
 }
 
 func TestRenameWarnsOfWhatItCannotTakeAlong(t *testing.T) {
@@ -47,7 +49,10 @@ func TestRenameWarnsOfWhatItCannotTakeAlong(t *testing.T) {
 - {name: parent, schedule: "0 3 1 1 *", command: say}
 - {name: child, needs: [{job: parent}], params: {n: {from: counts.rows}}, command: say}
 `)
-	for job, warning := range map[string]string{"spread": "due times have moved; the next is", "remote": "pings for remote now get 404"} {
+	for job, warning := range map[string]string{
+		"spread": "due times have moved; the next is",
+		"remote": "pings for remote now get 404",
+	} {
 		answer := w.a.ask("POST", "/v1/jobs/"+job+"/rename?to=the-"+job, "", boss).want(200, "")
 		if got := answer.header.Get("Warning"); !strings.Contains(got, warning) {
 			t.Errorf("%s: the warning is %q", job, got)

@@ -49,8 +49,13 @@ func TestLongResponsesAreCompressed(t *testing.T) {
 	}
 	id := w.a.ask("POST", "/v1/jobs/j0?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	for path, packs := range map[string]bool{
-		"/v1/jobs": true, "/v1/jobs?pretty": true, "/openapi.json": true, "/v1/jobs/j0/executions/" + id + "/output": true,
-		"/v1/leader": false, "/v1/jobs/j0": false, "/v1/jobs?_end=0": false, // short, with an ETag, short
+		"/v1/jobs":        true,
+		"/v1/jobs?pretty": true,
+		"/openapi.json":   true,
+		"/v1/jobs/j0/executions/" + id + "/output": true,
+		"/v1/leader":      false,
+		"/v1/jobs/j0":     false,
+		"/v1/jobs?_end=0": false, // short, with an ETag, short
 	} {
 		for _, m := range []*member{w.a, w.b} {
 			_, plain := m.raw("GET", path)
@@ -66,8 +71,10 @@ func TestLongResponsesAreCompressed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if text, err := io.ReadAll(zip); err != nil || string(text) != string(plain) || len(packed) > len(plain)/2 || !strings.Contains(response.Header.Get("Vary"), "Accept-Encoding") {
-				t.Errorf("%s of %s: %d bytes for %d, %v, %v", path, m.name, len(packed), len(plain), err, response.Header)
+			if text, err := io.ReadAll(zip); err != nil || string(text) != string(plain) ||
+				len(packed) > len(plain)/2 || !strings.Contains(response.Header.Get("Vary"), "Accept-Encoding") {
+				t.Errorf("%s of %s: %d bytes for %d, %v, %v",
+					path, m.name, len(packed), len(plain), err, response.Header)
 			}
 		}
 	}
@@ -79,7 +86,8 @@ func TestUncompressedResponses(t *testing.T) {
 	id := w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	output := "/v1/jobs/a/executions/" + id + "/output"
 	for _, takes := range []string{"gzip;q=0", "gzip; q=0.0", "br"} {
-		if response, _ := w.a.raw("GET", output, "Accept-Encoding: "+takes); response.Header.Get("Content-Encoding") != "" || response.ContentLength != 3500 {
+		response, _ := w.a.raw("GET", output, "Accept-Encoding: "+takes)
+		if response.Header.Get("Content-Encoding") != "" || response.ContentLength != 3500 {
 			t.Errorf("with Accept-Encoding %q: %v", takes, response.Header)
 		}
 	}
@@ -113,7 +121,7 @@ func TestTruncatedResponseIsAborted(t *testing.T) {
 			_, err = io.Copy(io.Discard, response.Body)
 			response.Body.Close()
 		}
-		if (err == nil) != whole || whole && !response.Uncompressed {
+		if (err == nil) != whole || (whole && !response.Uncompressed) {
 			t.Errorf("of 5000 bytes %d were written, and the client sees %v", written, err)
 		}
 		server.Close()

@@ -79,7 +79,8 @@ func (r *restoreReport) add(line string) {
 	within, _ := json.Marshal(string(element))
 	before := ","
 	if !r.started {
-		r.started, before = true, `"[`
+		r.started = true
+		before = `"[`
 		r.c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	}
 	_, _ = io.WriteString(r.c.w, before+string(within[1:len(within)-1])) // fails only if the client disconnected
@@ -116,7 +117,11 @@ func readFile(c *call) ([]byte, error) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, orrery.Errorf(orrery.NotFound, "no file: expected multipart/form-data with a field file, which holds a JSON array of jobs (%v)", err)
+		return nil, orrery.Errorf(
+			orrery.NotFound,
+			"no file: expected multipart/form-data with a field file, which holds a JSON array of jobs (%v)",
+			err,
+		)
 	}
 	data, err := io.ReadAll(part)
 	if err != nil {

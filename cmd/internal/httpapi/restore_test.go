@@ -43,8 +43,14 @@ func lines(r reply) (result []string) {
 
 func TestRestore(t *testing.T) {
 	w := newWorld(t)
-	result := lines(restore(w.a, "file", `[{"name":"child","parent_job":"parent","executor":"shell","executor_config":{"command":"true"}},`+job("parent", "true")+`,`+job("a b", "true")+`]`))
-	if len(result) != 3 || !strings.HasPrefix(result[0], "fail create a b: job name") || result[1] != "success create parent" || result[2] != "success create child" {
+	result := lines(restore(
+		w.a,
+		"file",
+		`[{"name":"child","parent_job":"parent","executor":"shell","executor_config":{"command":"true"}},`+
+			job("parent", "true")+`,`+job("a b", "true")+`]`,
+	))
+	if len(result) != 3 || !strings.HasPrefix(result[0], "fail create a b: job name") ||
+		result[1] != "success create parent" || result[2] != "success create child" {
 		t.Errorf("%q", result)
 	}
 	w.a.ask("GET", "/v1/jobs/child", "").want(200, `"parent_job":"parent"`)
@@ -65,7 +71,9 @@ func TestARestoreOfEqualJobsChangesNothing(t *testing.T) {
 	version := func(name string) string { return w.a.ask("GET", "/v1/jobs/"+name, "").want(200, "").header.Get("ETag") }
 	lines(restore(w.a, "file", "["+job("same", "true")+","+job("other", "true")+"]"))
 	same, other := version("same"), version("other")
-	result := lines(restore(w.a, "file", "["+job("same", "true")+","+job("other", "false")+","+job("fresh", "true")+"]"))
+	result := lines(restore(
+		w.a, "file", "["+job("same", "true")+","+job("other", "false")+","+job("fresh", "true")+"]",
+	))
 	if !slices.Equal(result, []string{"success create same", "success create other", "success create fresh"}) {
 		t.Errorf("got %q", result)
 	}
@@ -138,7 +146,8 @@ func TestRestoreOfALargeFile(t *testing.T) {
 	small := newWorld(t, func(o *httpapi.Options) { o.MaxRestore = 1000 })
 	restore(small.a, "file", string(file)).want(413, "exceeds the maximum of 1000 bytes")
 	form := "--b\r\nContent-Disposition: form-data; name=\"other\"\r\n\r\n" + strings.Repeat("x", 5000)
-	r, _ := http.NewRequest("POST", small.a.outer.URL+"/v1/restore", io.MultiReader(strings.NewReader(form))) // without a Content-Length
+	// Without a Content-Length.
+	r, _ := http.NewRequest("POST", small.a.outer.URL+"/v1/restore", io.MultiReader(strings.NewReader(form)))
 	r.Header.Set("Content-Type", "multipart/form-data; boundary=b")
 	small.a.send(r).want(413, "exceeds the maximum of 1000 bytes")
 }
@@ -150,17 +159,20 @@ func TestRestoreKeepsCounters(t *testing.T) {
 		`"last_success":"2026-11-30T02:30:00.5Z","last_error":"2026-10-01T02:30:00Z","status":"success","next":"2026-12-01T02:30:00Z"},` +
 		`{"name":"fresh","schedule":"@manually","executor":"shell","executor_config":{"command":"true"},"success_count":0,"error_count":0,"last_success":null,"last_error":"0001-01-01T00:00:00Z"}]`
 	restored := func() api.Job {
-		if result := lines(restore(w.a, "file", export)); len(result) != 2 || result[0] != "success create backup" || result[1] != "success create fresh" {
+		result := lines(restore(w.a, "file", export))
+		if len(result) != 2 || result[0] != "success create backup" || result[1] != "success create fresh" {
 			t.Errorf("%q", result)
 		}
 		return as[api.Job](w.a.ask("GET", "/v1/jobs/backup", ""))
 	}
 	j := restored()
 	if j.SuccessCount != 41 || j.ErrorCount != 2 || j.Status != "success" ||
-		j.LastSuccess.Format(time.RFC3339Nano) != "2026-11-30T02:30:00.5Z" || j.LastError.Format(time.RFC3339Nano) != "2026-10-01T02:30:00Z" {
+		j.LastSuccess.Format(time.RFC3339Nano) != "2026-11-30T02:30:00.5Z" ||
+		j.LastError.Format(time.RFC3339Nano) != "2026-10-01T02:30:00Z" {
 		t.Errorf("%+v", j)
 	}
-	w.a.ask("GET", "/v1/jobs/fresh", "").want(200, `"success_count":0,"error_count":0,"last_success":null,"last_error":null`)
+	w.a.ask("GET", "/v1/jobs/fresh", "").
+		want(200, `"success_count":0,"error_count":0,"last_success":null,"last_error":null`)
 	w.a.ask("POST", "/v1/jobs/backup?wait=30s", "").want(200, `"success_count":42`)
 	if j = restored(); j.SuccessCount != 42 {
 		t.Errorf("%+v", j)

@@ -59,7 +59,7 @@ func (a *Authenticator) track(c *call) (done func()) {
 
 // earliest returns the earlier of two times that are not zero.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a
@@ -110,7 +110,7 @@ func (c *call) stillAuthorized() bool {
 		return ok && t.Proxy
 	}
 	t, ok := auth.Match(*c.api.Auth.tokens.Load(), c.who.token)
-	return c.who.Way != store.WayConfiguration || ok && t.Role >= c.who.Rights[orrery.AllScopes]
+	return c.who.Way != store.WayConfiguration || (ok && t.Role >= c.who.Rights[orrery.AllScopes])
 }
 
 // checkRevoked returns err, or status 401 if the call was cancelled because of its token.

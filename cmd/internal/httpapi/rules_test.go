@@ -21,8 +21,8 @@ const (
 	locked   = `{"name":"locked","schedule":"0 3 * * *","uses":{"slots":2},"command":"hang"}`
 )
 
-// upgradedThrough returns a cluster that has stored those jobs and a pause at the first of some versions, and has then been
-// raised to the others.
+// upgradedThrough returns a cluster that has stored those jobs and a pause at the first of some versions, and has then
+// been raised to the others.
 func upgradedThrough(t *testing.T, versions ...uint32) *world {
 	w := newWorldOf(t, versions[0])
 	for _, j := range []string{payroll, dispatch, locked, job("plain", "true")} {
@@ -117,7 +117,9 @@ func TestAJobKeepsItsRulesUntilItIsChanged(t *testing.T) {
 func TestAFileThatUndoesADisableKeepsTheRules(t *testing.T) {
 	w := upgradedThrough(t, 6, 8)
 	w.a.ask("POST", "/v1/jobs/dispatch/toggle", "").want(200, "")
-	if got := w.planOf(dispatch); !slices.Equal(got.Fields, []string{"disabled"}) || got.Cautions != nil || strings.Contains(fmt.Sprint(got.Warnings), "fails its run") {
+	got := w.planOf(dispatch)
+	if !slices.Equal(got.Fields, []string{"disabled"}) || got.Cautions != nil ||
+		strings.Contains(fmt.Sprint(got.Warnings), "fails its run") {
 		t.Errorf("%+v", got)
 	}
 	w.a.ask("POST", "/v1/jobs:apply?scope=shop", "["+dispatch+"]").want(200, `"action":"update"`)
@@ -134,7 +136,11 @@ func TestAVersionIsRestoredWithItsRules(t *testing.T) {
 		rules   int
 	}{{1, 6}, {2, 0}} {
 		versions := as[[]api.Version](w.a.ask("GET", "/v1/jobs/payroll/versions", ""))
-		definition, _ := json.Marshal(versions[slices.IndexFunc(versions, func(v api.Version) bool { return v.Version == c.version })].Job.Definition())
+		definition, _ := json.Marshal(
+			versions[slices.IndexFunc(versions, func(v api.Version) bool {
+				return v.Version == c.version
+			})].Job.Definition(),
+		)
 		w.a.ask("POST", "/v1/jobs:apply", "["+string(definition)+"]").want(200, `"action":"update"`)
 		if got := w.rulesOf("payroll"); got != c.rules {
 			t.Errorf("version %d: rules %d", c.version, got)
@@ -147,13 +153,21 @@ func TestAJobKeepsTheKeysThatAnOlderMemberDrops(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", `{"name":"a","schedule":"0 2 W#1 * *","for_date":"previous","days":{"except":["01-01"]},"rules":6,
 		"uses":{"slots":1},"resource_queue":20,"params":{"repo":{"default":"","slash":"allow"}},"command":"true"}`).want(201, "")
 	edit := as[api.Job](w.a.ask("GET", "/v1/jobs/a", ""))
-	edit.Owner, edit.Rules, edit.ResourceQueue, edit.Params = "ops", 0, 0, api.Params{"repo": {Default: edit.Params["repo"].Default}}
+	edit.Owner = "ops"
+	edit.Rules = 0
+	edit.ResourceQueue = 0
+	edit.Params = api.Params{"repo": {Default: edit.Params["repo"].Default}}
 	read, _ := edit.ToDomain(orrery.ClusterConfig{})
 	put := &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(read)}}
-	if response, err := w.a.Ask(t.Context(), &orrerypb.Request{Author: &orrerypb.Author{Who: "old", Member: "old", Admin: true}, Body: put}); err != nil || response.GetAnswer().GetCode() != "" {
+	response, err := w.a.Ask(t.Context(), &orrerypb.Request{
+		Author: &orrerypb.Author{Who: "old", Member: "old", Admin: true},
+		Body:   put,
+	})
+	if err != nil || response.GetAnswer().GetCode() != "" {
 		t.Fatal(response, err)
 	}
-	if got := as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")); got.Owner != "ops" || got.Rules != 6 || got.ResourceQueue != 20 || got.Params["repo"].Slash != "allow" {
+	got := as[api.Job](w.a.ask("GET", "/v1/jobs/a", ""))
+	if got.Owner != "ops" || got.Rules != 6 || got.ResourceQueue != 20 || got.Params["repo"].Slash != "allow" {
 		t.Errorf("%+v", got)
 	}
 }
@@ -172,7 +186,8 @@ func TestRulesCanBeNamed(t *testing.T) {
 		t.Errorf("its own rules: %+v", got)
 	}
 	got := w.planOf(under("8"))
-	if !slices.Equal(got.Fields, []string{"rules"}) || len(got.Cautions) != 1 || !strings.Contains(got.Cautions[0], "with these rules, the run of ") {
+	if !slices.Equal(got.Fields, []string{"rules"}) || len(got.Cautions) != 1 ||
+		!strings.Contains(got.Cautions[0], "with these rules, the run of ") {
 		t.Errorf("the current rules: %+v", got)
 	}
 	w.a.ask("POST", "/v1/jobs", under("9")).want(400, "expected 8 for the current rules")
@@ -194,7 +209,9 @@ func TestAnUnchangedCalendarStaysValid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stored := &orrerypb.WriteNamed{Named: &orrerypb.Named{Kind: api.KindCalendar, Name: "closed", Dates: []string{"12-24 - 12-31 Shutdown"}}}
+	stored := &orrerypb.WriteNamed{
+		Named: &orrerypb.Named{Kind: api.KindCalendar, Name: "closed", Dates: []string{"12-24 - 12-31 Shutdown"}},
+	}
 	state.Apply(1, 1, &orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{
 		{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 6}}},
 		{Body: &orrerypb.Command_WriteNamed{WriteNamed: stored}},

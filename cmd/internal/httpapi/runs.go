@@ -98,7 +98,8 @@ func runJob(c *call, q runParams) error {
 	case c.delivery != nil:
 		return bookCall(c)
 	case q.At != "" || q.Key != "":
-		return orrery.Invalidf("at and key: this route runs the job now: expected POST /v1/jobs/%s/bookings", request.Job)
+		return orrery.Invalidf("at and key: this route runs the job now: expected POST /v1/jobs/%s/bookings",
+			request.Job)
 	case c.r.ContentLength != 0:
 		request.Values = c.values
 	}

@@ -78,8 +78,14 @@ type scheduleParams struct {
 }
 
 func (q scheduleParams) draft(c *gateway.Client) (agenda.Draft, error) {
-	job := orrery.Job{Name: q.Name, Schedule: q.Schedule, Timezone: q.Timezone, Days: orrery.Days{Only: nonEmpty(q.Only), Except: nonEmpty(q.Except)}}
-	_, _ = job.Days.Instead.UnmarshalText([]byte(q.Instead)), job.ForDate.UnmarshalText([]byte(q.ForDate)) // checked against the enums
+	job := orrery.Job{
+		Name:     q.Name,
+		Schedule: q.Schedule,
+		Timezone: q.Timezone,
+		Days:     orrery.Days{Only: nonEmpty(q.Only), Except: nonEmpty(q.Except)},
+	}
+	// Checked against the enums.
+	_, _ = job.Days.Instead.UnmarshalText([]byte(q.Instead)), job.ForDate.UnmarshalText([]byte(q.ForDate))
 	return agenda.ParseDraft(c, job)
 }
 

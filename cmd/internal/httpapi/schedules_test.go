@@ -25,11 +25,16 @@ func check(w *world, schedule string, more ...string) reply {
 
 func TestAScheduleIsChecked(t *testing.T) {
 	w := newWorld(t)
-	got := as[api.ScheduleCheck](check(w, "30 2 * * 1-5", "timezone", "Europe/Berlin", "count", "300").want(200, "at 02:30 on weekdays, Europe/Berlin"))
+	got := as[api.ScheduleCheck](
+		check(w, "30 2 * * 1-5", "timezone", "Europe/Berlin", "count", "300").
+			want(200, "at 02:30 on weekdays, Europe/Berlin"),
+	)
 	if len(got.Next) != 300 || got.Timezone != "Europe/Berlin" || len(got.Warnings) > 0 {
 		t.Errorf("%d due times in %s, warnings %q", len(got.Next), got.Timezone, got.Warnings)
 	}
-	if got := as[api.ScheduleCheck](check(w, "30 2 * * SUN", "timezone", "Europe/Berlin", "count", "60")); !slices.ContainsFunc(got.Next, func(o api.Occurrence) bool { return o.Touched == "shifted" }) {
+	if got := as[api.ScheduleCheck](check(
+		w, "30 2 * * SUN", "timezone", "Europe/Berlin", "count", "60",
+	)); !slices.ContainsFunc(got.Next, func(o api.Occurrence) bool { return o.Touched == "shifted" }) {
 		t.Errorf("no due time in a year is marked as shifted: %v", got.Next)
 	}
 	check(w, "0 0 1 1 *").want(200, "UTC") // the cluster's zone
@@ -64,10 +69,13 @@ func TestDefinitionOmitsDefaults(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("backup", "env PASSWORD=x1y2z3 true", `"retries":3`), as("write")).want(201, "")
 	got := w.a.ask("GET", "/v1/jobs/backup/definition", "", as("write")).want(200, "PASSWORD=x1y2z3")
 	const want = "name: backup\nschedule: \"@manually\"\nretries: 3\nexecutor: shell\nexecutor_config:\n  command: env PASSWORD=x1y2z3 true\n"
-	if kind := got.header.Get("Content-Type"); got.body != want || got.header.Get("ETag") != `"1"` || !strings.HasPrefix(kind, "text/yaml") {
+	kind := got.header.Get("Content-Type")
+	if got.body != want || got.header.Get("ETag") != `"1"` || !strings.HasPrefix(kind, "text/yaml") {
 		t.Errorf("%s, version %s:\n%s\nwant\n%s", kind, got.header.Get("ETag"), got.body, want)
 	}
-	if got := w.a.ask("GET", "/v1/jobs/backup/definition", "", as("read")).want(200, "[redacted]"); strings.Contains(got.body, "x1y2z3") {
+	if got := w.a.ask(
+		"GET", "/v1/jobs/backup/definition", "", as("read"),
+	).want(200, "[redacted]"); strings.Contains(got.body, "x1y2z3") {
 		t.Errorf("a caller without the role write sees a secret:\n%s", got.body)
 	}
 	w.a.ask("GET", "/v1/jobs/none/definition", "", as("read")).want(404, "")
@@ -86,7 +94,17 @@ func schedulesOf(w *world) string {
 
 func TestMoveAndUndo(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join([]string{due("a", "0 2 * * *", distant), due("b", "0 0 2 * * MON", distant), due("c", "@daily", distant), due("d", "@every 3h", distant)}, ",")+"]").want(200, "")
+	w.a.ask(
+		"POST",
+		"/v1/jobs:apply",
+		"["+
+			strings.Join([]string{
+				due("a", "0 2 * * *", distant),
+				due("b", "0 0 2 * * MON", distant),
+				due("c", "@daily", distant),
+				due("d", "@every 3h", distant),
+			}, ",")+"]",
+	).want(200, "")
 	before := schedulesOf(w)
 	want := func(schedules string) {
 		t.Helper()
@@ -95,13 +113,17 @@ func TestMoveAndUndo(t *testing.T) {
 		}
 	}
 	const all = `{"jobs":["a","b","c","d"],"by_minutes":10,"spread_minutes":60}`
-	w.a.ask("POST", "/v1/jobs:move?dry_run", all).want(200, `"fixed":["d"],"applied":false`).want(200, `"next":"2100-01-01T02:10:00Z"`)
+	w.a.ask("POST", "/v1/jobs:move?dry_run", all).want(200, `"fixed":["d"],"applied":false`).
+		want(200, `"next":"2100-01-01T02:10:00Z"`)
 	w.a.ask("POST", "/v1/jobs:move", all).want(400, `job "d" cannot be shifted`)
 	want(before)
 
 	var moved api.Moved
 	for range 2 { // the second is a retry
-		moved = as[api.Moved](w.b.ask("POST", "/v1/jobs:move", strings.Replace(all, `,"d"`, "", 1), "Idempotency-Key: once").want(200, `"from":"@daily"`))
+		moved = as[api.Moved](
+			w.b.ask("POST", "/v1/jobs:move", strings.Replace(all, `,"d"`, "", 1), "Idempotency-Key: once").
+				want(200, `"from":"@daily"`),
+		)
 		want("a 10 2 * * *, b 0 40 2 * * MON, c 10 1 * * *, d @every 3h")
 	}
 	for i, m := range moved.Moves {
@@ -117,8 +139,13 @@ func TestMoveAndUndo(t *testing.T) {
 	want(before)
 
 	for body, says := range map[string]string{
-		`{}`: "moves: missing", `{"jobs":["a","a"]}`: "each job once", `{"jobs":["a"],"by_minutes":1440}`: "less than a day", `{"jobs":["a"],"spread_minutes":-1}`: "spread_minutes -1",
-		`{"moves":[{"job":"a"}]}`: "to: missing", `{"moves":[{"job":"b","to":"@daily"},{"job":"a","to":"61 * * * *"}]}`: "61", `{"moves":[{"job":"a","to":"@daily"}],"by_minutes":1}`: "cannot be combined with jobs",
+		`{}`:                                 "moves: missing",
+		`{"jobs":["a","a"]}`:                 "each job once",
+		`{"jobs":["a"],"by_minutes":1440}`:   "less than a day",
+		`{"jobs":["a"],"spread_minutes":-1}`: "spread_minutes -1",
+		`{"moves":[{"job":"a"}]}`:            "to: missing",
+		`{"moves":[{"job":"b","to":"@daily"},{"job":"a","to":"61 * * * *"}]}`: "61",
+		`{"moves":[{"job":"a","to":"@daily"}],"by_minutes":1}`:                "cannot be combined with jobs",
 	} {
 		w.a.ask("POST", "/v1/jobs:move", body).want(400, says)
 	}
@@ -132,7 +159,9 @@ func TestJobsThatDoNotFitInALogEntryAreMoved(t *testing.T) {
 	asked := api.Moving{By: 5}
 	for i := range 12 {
 		asked.Jobs = append(asked.Jobs, fmt.Sprint("long-", i))
-		w.a.ask("POST", "/v1/jobs", strings.Replace(job(asked.Jobs[i], strings.Repeat("x", 20<<10), distant), "@manually", "0 2 * * *", 1)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", strings.Replace(
+			job(asked.Jobs[i], strings.Repeat("x", 20<<10), distant), "@manually", "0 2 * * *", 1,
+		)).want(201, "")
 	}
 	body, _ := json.Marshal(asked)
 	for range 2 {
@@ -150,9 +179,13 @@ func TestAMoveAcrossNowIsPointedOut(t *testing.T) {
 		at := time.Now().UTC().Add(hours * time.Hour)
 		return fmt.Sprintf("%d %d * * *", at.Minute(), at.Hour())
 	}
-	for i, test := range []struct{ from, to, want string }{{in(-1), in(1), "repeats"}, {in(1), in(-1), "skips"}, {in(1), in(2), ""}, {in(-1), in(-2), ""}} {
+	for i, test := range []struct{ from, to, want string }{
+		{in(-1), in(1), "repeats"}, {in(1), in(-1), "skips"}, {in(1), in(2), ""}, {in(-1), in(-2), ""},
+	} {
 		w.a.ask("POST", "/v1/jobs", due(fmt.Sprint("j", i), test.from, `"timezone":"UTC"`)).want(201, "")
-		moved := as[api.Moved](w.a.ask("POST", "/v1/jobs:move?dry_run", fmt.Sprintf(`{"moves":[{"job":"j%d","to":%q}]}`, i, test.to)))
+		moved := as[api.Moved](w.a.ask(
+			"POST", "/v1/jobs:move?dry_run", fmt.Sprintf(`{"moves":[{"job":"j%d","to":%q}]}`, i, test.to),
+		))
 		if moved.Moves[0].Once != test.want {
 			t.Errorf("%+v: %+v", test, moved.Moves[0])
 		}
@@ -162,7 +195,13 @@ func TestAMoveAcrossNowIsPointedOut(t *testing.T) {
 // night has eight jobs at 02:00, two at 03:00, and three frequent ones.
 func night(t *testing.T) *world {
 	w := newWorld(t)
-	jobs := []string{due("hourly", "@hourly", distant), due("office", "*/10 9-17 * * MON-FRI", distant), due("often", "*/5 * * * *", distant), due("tries", "*/20 3 * * *", distant), due("three", "0 3 * * *", distant)}
+	jobs := []string{
+		due("hourly", "@hourly", distant),
+		due("office", "*/10 9-17 * * MON-FRI", distant),
+		due("often", "*/5 * * * *", distant),
+		due("tries", "*/20 3 * * *", distant),
+		due("three", "0 3 * * *", distant),
+	}
 	for i := range 8 {
 		jobs = append(jobs, due(fmt.Sprint("dump-", i), "0 2 * * *", distant))
 	}
@@ -192,10 +231,16 @@ func TestAQuietMinuteIsOffered(t *testing.T) {
 		return as[api.Crowd](w.b.ask("GET", "/v1/schedules:crowd?"+query, "").want(200, ""))
 	}
 	got := crowd("name=dump-0&schedule=0+0+2+9+3+*+2100")
-	if q := got.Quiet; got.Jobs != 7 || got.Frequent != 1 || q == nil || q.Jobs+q.Frequent != 0 || q.At.Sub(got.At) < 20*time.Minute || q.Schedule != fmt.Sprintf("0 %d 2 9 3 * 2100", q.At.Minute()) {
+	q := got.Quiet
+	if got.Jobs != 7 || got.Frequent != 1 || q == nil || q.Jobs+q.Frequent != 0 ||
+		q.At.Sub(got.At) < 20*time.Minute || q.Schedule != fmt.Sprintf("0 %d 2 9 3 * 2100", q.At.Minute()) {
 		t.Errorf("at 02:00: %+v, %+v", got, q)
 	}
-	for query, jobs := range map[string]int{"schedule=0+47+2+9+3+*+2100": 0, "schedule=@at+2100-03-09T02:00:00Z": 8, "schedule=@manually": 0} {
+	for query, jobs := range map[string]int{
+		"schedule=0+47+2+9+3+*+2100":        0,
+		"schedule=@at+2100-03-09T02:00:00Z": 8,
+		"schedule=@manually":                0,
+	} {
 		if got := crowd(query); got.Jobs != jobs || got.Quiet != nil {
 			t.Errorf("%s: %+v", query, got)
 		}

@@ -29,7 +29,8 @@ func (m *member) stream(path, token string) (upTo func(text string) string) {
 	return func(text string) (all string) {
 		m.t.Helper()
 		for lines.Scan() {
-			if all += lines.Text() + "\n"; text != "" && strings.Contains(lines.Text(), text) {
+			all += lines.Text() + "\n"
+			if text != "" && strings.Contains(lines.Text(), text) {
 				return all
 			}
 		}
@@ -45,11 +46,16 @@ func TestStreamsShowOnlyTheCallersScopes(t *testing.T) {
 	token := w.token("watcher", "shop", "read").Token
 	var streams []func(string) string
 	for _, m := range []*member{w.a, w.b} {
-		streams = append(streams, m.stream("/v1/events", token), m.stream("/v1/events?digest", token), m.stream("/v1/events?scope=shop", secret+"admin"))
+		streams = append(streams,
+			m.stream("/v1/events", token),
+			m.stream("/v1/events?digest", token),
+			m.stream("/v1/events?scope=shop", secret+"admin"),
+		)
 	}
 	for _, r := range rooms {
 		w.apply(r.fill(`[{pause: "%-new", scope: "$scope", jobs: ["%-none"]}, ` + spareJob + "]"))
-		w.a.ask("POST", "/v1/backfills", r.fill(`{"jobs":["%-spare"],"from":"2020-01-01","to":"2020-01-01"}`), boss).want(200, "")
+		w.a.ask("POST", "/v1/backfills", r.fill(`{"jobs":["%-spare"],"from":"2020-01-01","to":"2020-01-01"}`), boss).
+			want(200, "")
 		w.run(r.fill("%-job"), "?wait=1m")
 	}
 	w.apply(`{name: last, scope: shop, schedule: "@daily", command: "true"}`)
@@ -66,7 +72,8 @@ func TestLostRightsEndStreams(t *testing.T) {
 	byToken, byPerson := w.b.stream("/v1/events", token.Token), w.a.stream("/v1/events?digest", person)
 	w.a.ask("DELETE", "/v1/tokens/"+token.ID, "", boss).want(200, "")
 	byToken("")
-	w.b.ask("GET", "/v1/jobs", "", bearer(token.Token)).want(403, "revoked") // the agent remembers the token, but the servers do not
+	// The agent remembers the token, but the servers do not.
+	w.b.ask("GET", "/v1/jobs", "", bearer(token.Token)).want(403, "revoked")
 	w.a.ask("GET", "/v1/jobs", "", bearer(token.Token)).want(401, "")
 
 	w.apply("{scope: shop, run_as: any, read: [others]}")
@@ -76,7 +83,8 @@ func TestLostRightsEndStreams(t *testing.T) {
 
 func TestAJobGetsItsScope(t *testing.T) {
 	w := newTeams(t)
-	ci, both := bearer(w.token("ci", "shop", "write").Token), bearer(w.login("carl", time.Hour, "shop-devs", "zebra-admins"))
+	ci := bearer(w.token("ci", "shop", "write").Token)
+	both := bearer(w.login("carl", time.Hour, "shop-devs", "zebra-admins"))
 	// Dkron's clients would see a difference in the metadata.
 	w.b.ask("POST", "/v1/jobs", job("new", "true"), ci).want(201, `"scope":"shop"`).want(201, `"metadata":null`)
 	w.a.ask("POST", "/v1/jobs", job("new", "changed"), boss).want(201, `"scope":"shop"`)
@@ -84,7 +92,8 @@ func TestAJobGetsItsScope(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("other", "true"), both).want(400, "scope: missing: expected billing or shop")
 	w.a.ask("POST", "/v1/jobs:apply?scope=billing", "["+job("other", "true")+"]", both).want(200, "")
 	w.a.ask("POST", "/v1/jobs", job("other", "true"), ci).want(409, "the name is taken")
-	w.a.ask("POST", "/v1/jobs", job("odd", "true", `"scope":"shop","metadata":{"orrery/scope":"billing"}`), both).want(400, "disagree")
+	w.a.ask("POST", "/v1/jobs", job("odd", "true", `"scope":"shop","metadata":{"orrery/scope":"billing"}`), both).
+		want(400, "disagree")
 
 	w.a.ask("PUT", "/v1/pauses/night", "{}", ci).want(200, "all jobs in the scope shop")
 	w.a.ask("PUT", "/v1/pauses/rack", `{"members":{"rack":"1"}}`, ci).want(403, "the whole cluster")
@@ -94,17 +103,27 @@ func TestAJobGetsItsScope(t *testing.T) {
 
 func TestAJobThatMovesLeavesItsPastBehind(t *testing.T) {
 	w := newTeams(t)
-	ofShop, both := bearer(w.token("ci", "shop", "write").Token), bearer(w.login("carl", time.Hour, "shop-devs", "zebra-admins"))
+	ofShop := bearer(w.token("ci", "shop", "write").Token)
+	both := bearer(w.login("carl", time.Hour, "shop-devs", "zebra-admins"))
 	w.apply(`{name: mover, scope: billing, schedule: "@daily", command: fail zebra}`)
 	earlier := w.run("mover", "?wait=1m")
-	w.a.ask("POST", "/v1/jobs", job("shop-fails", "true", `"scope":"billing"`), ofShop).want(403, `write in scope "billing"`)
+	w.a.ask("POST", "/v1/jobs", job("shop-fails", "true", `"scope":"billing"`), ofShop).
+		want(403, `write in scope "billing"`)
 	w.a.ask("POST", "/v1/jobs", job("mover", "true", `"scope":"shop"`), both).want(201, "")
-	for _, path := range []string{"/v1/jobs/mover/executions", "/v1/jobs/mover/versions", "/v1/jobs/mover?fields=recent", "/v1/jobs/mover/why", "/v1/overview"} {
-		if got := w.a.ask("GET", path, "", ofShop).want(200, "").body; strings.Contains(got, planted) || strings.Contains(got, `"id":"`+earlier+`"`) {
+	for _, path := range []string{
+		"/v1/jobs/mover/executions",
+		"/v1/jobs/mover/versions",
+		"/v1/jobs/mover?fields=recent",
+		"/v1/jobs/mover/why",
+		"/v1/overview",
+	} {
+		got := w.a.ask("GET", path, "", ofShop).want(200, "").body
+		if strings.Contains(got, planted) || strings.Contains(got, `"id":"`+earlier+`"`) {
 			t.Errorf("%s: %s", path, got)
 		}
 	}
-	w.a.ask("POST", "/v1/executions/"+earlier+"/retry", "", bearer(w.token("b", "billing", "run").Token)).want(403, `run in scope "shop"`)
+	w.a.ask("POST", "/v1/executions/"+earlier+"/retry", "", bearer(w.token("b", "billing", "run").Token)).
+		want(403, `run in scope "shop"`)
 }
 
 func TestAChainAcrossScopes(t *testing.T) {
@@ -112,8 +131,10 @@ func TestAChainAcrossScopes(t *testing.T) {
 	ofShop, ofBilling := bearer(w.token("ci", "shop", "write").Token), bearer(w.token("ci", "billing", "write").Token)
 	w.a.ask("GET", "/v1/jobs/shop-job", "", ofShop).want(200, `"dependent_jobs":["a job of scope billing"]`)
 	w.a.ask("POST", "/v1/jobs/shop-job/disable", "", ofShop).want(200, `["a job of scope billing"]`)
-	w.a.ask("DELETE", "/v1/jobs/shop-job", "", ofShop, "Accept: application/problem+json").want(409, "has dependents: a job of scope billing")
-	w.a.ask("POST", "/v1/jobs", job("spy", "true", `"parent_job":"shop-job"`), ofBilling).want(404, "parent job not found")
+	w.a.ask("DELETE", "/v1/jobs/shop-job", "", ofShop, "Accept: application/problem+json").
+		want(409, "has dependents: a job of scope billing")
+	w.a.ask("POST", "/v1/jobs", job("spy", "true", `"parent_job":"shop-job"`), ofBilling).
+		want(404, "parent job not found")
 	w.a.ask("GET", "/v1/jobs/zebra-child/why", "", ofBilling).want(200, "")
 }
 
@@ -138,8 +159,10 @@ func TestAScopeConfinesItsJobs(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:test", job("wide", "true", `"tags":{"team":"shop"}`), admin).want(400, "team=lab")
 	w.a.ask("POST", "/v1/jobs", job("narrow", "true", `"tags":{"team":"LAB:2"}`), admin).want(201, "")
 
-	w.a.ask("PUT", "/v1/scopes/lab", "{members: {team: lab}, run_as: [root], admin: [lab-admins]}", admin).want(403, "admin in the whole cluster")
-	w.a.ask("PUT", "/v1/scopes/lab", "{members: {team: other}, run_as: [lab]}", boss).want(409, "does not fit these jobs: narrow")
+	w.a.ask("PUT", "/v1/scopes/lab", "{members: {team: lab}, run_as: [root], admin: [lab-admins]}", admin).
+		want(403, "admin in the whole cluster")
+	w.a.ask("PUT", "/v1/scopes/lab", "{members: {team: other}, run_as: [lab]}", boss).
+		want(409, "does not fit these jobs: narrow")
 	w.a.ask("DELETE", "/v1/scopes/lab", "", boss).want(409, "still has job narrow")
 	w.a.ask("DELETE", "/v1/jobs/narrow", "", admin).want(200, "")
 	w.a.ask("DELETE", "/v1/scopes/lab", "", boss).want(200, "")
@@ -168,11 +191,13 @@ func TestOnlyAdminsSeeReceivers(t *testing.T) {
 	}
 	for role, status := range map[string]int{"read": 200, "write": 403} {
 		token := bearer(w.token("plans-"+role, "shop", role).Token)
-		if plan := w.a.ask("POST", "/v1/jobs:plan", "{scope: shop, run_as: any}", token, inYAML).want(status, ""); strings.Contains(plan.body, "hidden") {
+		plan := w.a.ask("POST", "/v1/jobs:plan", "{scope: shop, run_as: any}", token, inYAML).want(status, "")
+		if strings.Contains(plan.body, "hidden") {
 			t.Error(plan.body)
 		}
 	}
-	w.a.ask("PUT", "/v1/scopes/shop", "{run_as: any, notify: [pigeon https://example.com]}", boss).want(400, "notify 1: expected")
+	w.a.ask("PUT", "/v1/scopes/shop", "{run_as: any, notify: [pigeon https://example.com]}", boss).
+		want(400, "notify 1: expected")
 }
 
 func TestNobodyIsAnonymousOnceAScopeIsDefined(t *testing.T) {
@@ -187,7 +212,9 @@ func TestNobodyIsAnonymousOnceAScopeIsDefined(t *testing.T) {
 	}
 	w.b.api.Auth.SetScoped(true)
 	w.b.ask("GET", "/debug/pprof/", "").want(401, "no token")
-	token := as[api.Token](w.a.ask("POST", "/v1/tokens", `{"name":"ci","role":"read","scope":"shop"}`, boss).want(201, "")).Token
+	token := as[api.Token](
+		w.a.ask("POST", "/v1/tokens", `{"name":"ci","role":"read","scope":"shop"}`, boss).want(201, ""),
+	).Token
 	w.b.ask("GET", "/v1/jobs", "", bearer(token)).want(200, "[]")
 }
 
@@ -206,22 +233,34 @@ func TestTheLifeOfAToken(t *testing.T) {
 	w.a.ask("POST", "/v1/tokens", `{"name":"ci","role":"read","scope":"typo"}`, boss).want(400, "not defined")
 
 	token, body := auth.NewToken(), `{"name":"ci","role":"run","hash":%q}`
-	created := as[api.Token](w.b.ask("POST", "/v1/tokens", fmt.Sprintf(body, auth.HashOf(token)), carl, "Idempotency-Key: k").want(201, `"scope":"shop"`))
-	w.a.ask("POST", "/v1/tokens", fmt.Sprintf(body, auth.HashOf(token)), carl, "Idempotency-Key: k").want(201, `"id":"`+created.ID+`"`)
+	created := as[api.Token](
+		w.b.ask("POST", "/v1/tokens", fmt.Sprintf(body, auth.HashOf(token)), carl, "Idempotency-Key: k").
+			want(201, `"scope":"shop"`),
+	)
+	w.a.ask("POST", "/v1/tokens", fmt.Sprintf(body, auth.HashOf(token)), carl, "Idempotency-Key: k").
+		want(201, `"id":"`+created.ID+`"`)
 	w.a.ask("POST", "/v1/tokens", `{"name":"ci","role":"run"}`, carl).want(409, "already has a token")
 	if left := time.Until(created.ExpiresAt); left < 89*24*time.Hour || left > 90*24*time.Hour || created.Token != "" {
 		t.Errorf("created %+v", created)
 	}
 
-	w.b.ask("GET", "/v1/session", "", bearer(token)).want(200, `"name":"shop/ci","way":"token","scope":"run","roles":[{"scope":"shop","role":"run"}],"scopes":["shop"]`)
+	w.b.ask("GET", "/v1/session", "", bearer(token)).
+		want(
+			200,
+			`"name":"shop/ci","way":"token","scope":"run","roles":[{"scope":"shop","role":"run"}],"scopes":["shop"]`,
+		)
 	w.b.ask("GET", "/v1/session", "", carl).want(200, `{"scope":"shop","role":"admin","group":"shop-admins"}`)
 	w.b.ask("POST", "/v1/jobs/shop-job", "", bearer(token)).want(200, "")
 	w.a.ask("GET", "/v1/audit?_end=1", "", carl).want(200, `"who":"shop/ci","way":"token","scope":"shop"`)
 	eventually(t, "the use is noted", func() bool {
-		return slices.ContainsFunc(as[[]api.Token](w.a.ask("GET", "/v1/tokens", "", carl)), func(t api.Token) bool { return t.ID == created.ID && t.LastUsed != "" })
+		return slices.ContainsFunc(as[[]api.Token](w.a.ask("GET", "/v1/tokens", "", carl)), func(t api.Token) bool {
+			return t.ID == created.ID && t.LastUsed != ""
+		})
 	})
 
-	cookie, _, _ := strings.Cut(w.a.ask("POST", "/v1/session", `{"token":"`+token+`"}`).want(200, "").header.Get("Set-Cookie"), ";")
+	cookie, _, _ := strings.Cut(
+		w.a.ask("POST", "/v1/session", `{"token":"`+token+`"}`).want(200, "").header.Get("Set-Cookie"), ";",
+	)
 	w.a.ask("GET", "/v1/jobs/shop-job", "", "Cookie: "+cookie).want(200, "")
 	w.a.ask("DELETE", "/v1/tokens?by=carl@example.com", "", boss).want(200, created.ID)
 	for _, header := range []string{bearer(token), carl, "Cookie: " + cookie} {
@@ -231,22 +270,29 @@ func TestTheLifeOfAToken(t *testing.T) {
 
 func TestAReaderChoosesAScope(t *testing.T) {
 	w := newTeams(t)
-	for _, path := range []string{"/v1/jobs", "/v1/executions", "/v1/overview", "/v1/upcoming", "/v1/audit", "/v1/pauses", "/v1/secrets", "/v1/tokens"} {
+	for _, path := range []string{
+		"/v1/jobs", "/v1/executions", "/v1/overview", "/v1/upcoming",
+		"/v1/audit", "/v1/pauses", "/v1/secrets", "/v1/tokens",
+	} {
 		for _, m := range []*member{w.a, w.b} {
 			m.ask("GET", path, "", boss).want(200, planted+"-b")
-			if got := m.ask("GET", path+"?scope=shop", "", boss).want(200, "shop").body; strings.Contains(got, planted+"-b") {
+			got := m.ask("GET", path+"?scope=shop", "", boss).want(200, "shop").body
+			if strings.Contains(got, planted+"-b") {
 				t.Errorf("%s: %s", path, got)
 			}
 		}
 	}
 	eventually(t, "the shop has one of each", func() bool {
 		o := as[api.Overview](w.b.ask("GET", "/v1/overview?scope=shop", "", boss))
-		return o.Jobs == 7 && o.Running == 1 && o.Waiting == 1 && o.Retrying == 0 && o.AllFailed == 1 && o.LastHour.Failed == 1 && o.LastHour.Succeeded == 1
+		return o.Jobs == 7 && o.Running == 1 && o.Waiting == 1 && o.Retrying == 0 &&
+			o.AllFailed == 1 && o.LastHour.Failed == 1 && o.LastHour.Succeeded == 1
 	})
-	if page := w.a.ask("GET", "/v1/jobs?scope=shop&_start=5&_end=6", "", boss).want(200, "shop-secret"); page.header.Get("X-Total-Count") != "7" {
+	page := w.a.ask("GET", "/v1/jobs?scope=shop&_start=5&_end=6", "", boss).want(200, "shop-secret")
+	if page.header.Get("X-Total-Count") != "7" {
 		t.Error(page.header)
 	}
-	w.a.ask("GET", "/v1/jobs?scope=billing", "", bearer(w.token("ci", "shop", "read").Token)).want(403, `read in scope billing; "shop/ci" has read in shop`)
+	w.a.ask("GET", "/v1/jobs?scope=billing", "", bearer(w.token("ci", "shop", "read").Token)).
+		want(403, `read in scope billing; "shop/ci" has read in shop`)
 }
 
 func TestAReadOnlyCallerIsAReader(t *testing.T) {
@@ -268,7 +314,8 @@ func TestAPingKeyIsForItsScope(t *testing.T) {
 // A retry is sent to the leader even if the member does not find the job.
 func TestTheLeaderDoesNotDescribeAForeignJob(t *testing.T) {
 	w := newTeams(t)
-	w.a.ask("POST", "/v1/jobs/zebra-b-secret", "", bearer(w.token("ci", "shop", "run").Token), "Idempotency-Key: k").want(404, "no job")
+	w.a.ask("POST", "/v1/jobs/zebra-b-secret", "", bearer(w.token("ci", "shop", "run").Token), "Idempotency-Key: k").
+		want(404, "no job")
 }
 
 func TestStatusWarnsOfWeakScopes(t *testing.T) {
@@ -277,7 +324,8 @@ func TestStatusWarnsOfWeakScopes(t *testing.T) {
 		{scope: a, run_as: any}, {scope: b, run_as: [www]}, {scope: c, run_as: [c, "www:web"]},
 		{scope: d, run_as: [app], members: {team: d}}, {scope: e, run_as: [app], members: {team: e}}]`, boss, inYAML).want(200, "")
 	got := as[api.Status](w.b.ask("GET", "/v1/status", "", boss)).Warnings
-	if len(got) != 2 || !strings.HasPrefix(got[0], "scope a has run_as: any") || !strings.HasPrefix(got[1], "scopes b and c both run as www") {
+	if len(got) != 2 || !strings.HasPrefix(got[0], "scope a has run_as: any") ||
+		!strings.HasPrefix(got[1], "scopes b and c both run as www") {
 		t.Errorf("the warnings are %q", got)
 	}
 	w.seen.Emit("", actors.MemberReported{Member: "b", NoParams: true})

@@ -13,7 +13,8 @@ func TestSearchesFindWhatTheCallerMayRead(t *testing.T) {
 	for path, c := range map[string]struct{ part, ofShop, ofAll string }{
 		"/v1/jobs?description=pRICES&fields=name": {`[{"name":"shop-feed"}]`, "1", "2"},
 		"/v1/bookings?search=-BOOK":               {`[{"job":"shop-job","key":"shop-booking"`, "1", "3"},
-		"/v1/jobs?search=prices":                  {`[]`, "0", "0"}, // it also selects for bulk actions, so it must not widen
+		// It also selects for bulk actions, so it must not widen.
+		"/v1/jobs?search=prices": {`[]`, "0", "0"},
 	} {
 		r := w.b.ask("GET", path, "", shopper).want(200, c.part)
 		ofShop, ofAll := r.header.Get("X-Total-Count"), w.a.ask("GET", path, "", boss).header.Get("X-Total-Count")

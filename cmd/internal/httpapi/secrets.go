@@ -67,7 +67,8 @@ func setSecret(c *call) error {
 		return orrery.Invalidf(`secret %q: expected {"value": "…"} with a non-empty string`, name)
 	}
 	if len(v.Value) > actors.MaxSecret {
-		return orrery.Invalidf("secret %q: the value has %d bytes: expected at most %d", name, len(v.Value), actors.MaxSecret)
+		return orrery.Invalidf("secret %q: the value has %d bytes: expected at most %d",
+			name, len(v.Value), actors.MaxSecret)
 	}
 	return c.reply("secret "+name+" is set", c.client().PutSecret(name, v))
 }

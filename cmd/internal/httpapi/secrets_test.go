@@ -24,9 +24,12 @@ func referring(name, to string) string {
 // Only the member that runs a job gets its secret, and only sealed.
 func TestSecretsAreNeverReturned(t *testing.T) {
 	log := &witness.Log{}
-	w := raisedWorld(t, withTokens, withVault, func(o *httpapi.Options) { o.Log = slog.New(slog.NewTextHandler(log, nil)) })
+	w := raisedWorld(t, withTokens, withVault, func(o *httpapi.Options) {
+		o.Log = slog.New(slog.NewTextHandler(log, nil))
+	})
 	write := with("write")
-	if r := w.a.ask("POST", "/v1/jobs", referring("a", "db"), write).want(201, ""); !strings.Contains(strings.Join(r.header["Warning"], "\n"), "orrery secret set db") {
+	r := w.a.ask("POST", "/v1/jobs", referring("a", "db"), write).want(201, "")
+	if !strings.Contains(strings.Join(r.header["Warning"], "\n"), "orrery secret set db") {
 		t.Errorf("no warning about the missing secret: %v", r.header)
 	}
 	result := []reply{
@@ -46,8 +49,10 @@ func TestSecretsAreNeverReturned(t *testing.T) {
 	if strings.Contains(log.String(), sealedValue) {
 		t.Error("it is logged")
 	}
-	sealed := w.running(w.a.ask("POST", "/v1/jobs/a/run", "", write).want(200, "").header.Get("X-Orrery-Execution")).GetSecrets()["db"]
-	if value, err := vault.New(bytes.Repeat([]byte{7}, 32)).Open("db", sealed); err != nil || value != sealedValue || bytes.Contains(sealed, []byte(sealedValue)) {
+	sealed := w.running(w.a.ask("POST", "/v1/jobs/a/run", "", write).want(200, "").header.Get("X-Orrery-Execution")).
+		GetSecrets()["db"]
+	value, err := vault.New(bytes.Repeat([]byte{7}, 32)).Open("db", sealed)
+	if err != nil || value != sealedValue || bytes.Contains(sealed, []byte(sealedValue)) {
 		t.Errorf("it got %q: %q, %v", sealed, value, err)
 	}
 	w.a.ask("DELETE", "/v1/secrets/db", "", write).want(409, "a, b")

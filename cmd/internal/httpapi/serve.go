@@ -64,8 +64,10 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) {
 // redirectWithoutSlash redirects to the path without the trailing slash, preserving the method.
 func redirectWithoutSlash(w http.ResponseWriter, r *http.Request) {
 	u := *r.URL
-	u.Path, u.RawPath = "/"+strings.Trim(u.Path, "/"), ""
-	u.Host, u.Scheme = "", ""
+	u.Path = "/" + strings.Trim(u.Path, "/")
+	u.RawPath = ""
+	u.Host = ""
+	u.Scheme = ""
 	status := http.StatusMovedPermanently
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		status = http.StatusTemporaryRedirect
@@ -105,16 +107,21 @@ func (a *API) dispatch(c *call) error {
 	if c.op.needs != public && !c.who.Forwarded {
 		give := a.requests.take(c.who)
 		if give == nil {
-			return c.overloaded("%s is already serving %d requests, the maximum%s: try another member or retry soon", a.self, maxRequests, c.who.ofPool())
+			return c.overloaded("%s is already serving %d requests, the maximum%s: try another member or retry soon",
+				a.self, maxRequests, c.who.ofPool())
 		}
 		defer give()
 		if !a.shares.take(c.who) {
-			return c.overloaded("%s already has %d open requests on %s, the maximum for one token: close some, or use another token", c.who.Name, maxShare, a.self)
+			return c.overloaded(
+				"%s already has %d open requests on %s, the maximum for one token: close some, or use another token",
+				c.who.Name, maxShare, a.self,
+			)
 		}
 		defer a.shares.give(c.who)
 	}
 	if c.r.Method == http.MethodHead && c.isLongRunning() {
-		if kind := c.op.media; isSet(c.query["follow"]) {
+		kind := c.op.media
+		if isSet(c.query["follow"]) {
 			c.w.Header().Set("Content-Type", sse)
 		} else if kind != anything {
 			c.w.Header().Set("Content-Type", kind)
@@ -130,7 +137,8 @@ func (a *API) dispatch(c *call) error {
 
 // isLongRunning reports whether a response is a stream or expensive, so that HEAD requests should not compute it.
 func (c *call) isLongRunning() bool {
-	return c.op.media == sse || c.op.media == octets || c.op.media == anything || c.op.media == plainText && isSet(c.query["follow"])
+	return c.op.media == sse || c.op.media == octets || c.op.media == anything ||
+		(c.op.media == plainText && isSet(c.query["follow"]))
 }
 
 // admit authenticates a request and applies the limits on rate and size.

@@ -106,7 +106,8 @@ func logOut(c *call) error {
 	}
 	var err error
 	if token, ambient := presentedToken(c.r); token != "" && !ambient {
-		if c.who, err = c.api.Auth.findToken(c, token); orrery.CodeOf(err) == orrery.Invalid {
+		c.who, err = c.api.Auth.findToken(c, token)
+		if orrery.CodeOf(err) == orrery.Invalid {
 			err = nil // it has ended already
 		}
 	} else {
@@ -136,13 +137,15 @@ func isPlaintext(r *http.Request) bool {
 // addRoles adds the caller's roles and the scopes that it can choose from.
 func addRoles(c *call, s *api.Session) {
 	highest := orrery.RoleNone
-	s.Roles, s.Scopes = []api.Grant{}, []string{}
+	s.Roles = []api.Grant{}
+	s.Scopes = []string{}
 	for _, scope := range c.who.Rights.Where(orrery.RolePing) {
 		grant := api.Grant{Scope: scope, Role: c.who.Rights[scope].String()}
 		if i := slices.IndexFunc(c.who.grants, func(g *orrerypb.Grant) bool { return g.GetScope() == scope }); i >= 0 {
 			grant.Group = c.who.grants[i].GetGroup()
 		}
-		s.Roles, highest = append(s.Roles, grant), max(highest, c.who.Rights[scope])
+		s.Roles = append(s.Roles, grant)
+		highest = max(highest, c.who.Rights[scope])
 	}
 	s.Scope = highest.String()
 	if c.api.opts.NoCluster == nil && (c.api.Auth.scoped.Load() || c.who.FromState()) {

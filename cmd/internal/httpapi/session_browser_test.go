@@ -28,7 +28,10 @@ func TestSessionsInABrowser(t *testing.T) {
 	b.Expect("") // the pages themselves are tested elsewhere
 	b.Wait(`location.pathname === "/ops/one/ui/" && document.readyState === "complete"`)
 	ask := func(method, path, body string) string {
-		return browsertest.JS[string](b, fmt.Sprintf(`fetch("/ops/" + %q, {method: %q, body: %s}).then(async (r) => r.status + " " + await r.text())`, path, method, body))
+		return browsertest.JS[string](b, fmt.Sprintf(
+			`fetch("/ops/" + %q, {method: %q, body: %s}).then(async (r) => r.status + " " + await r.text())`,
+			path, method, body,
+		))
 	}
 	want := func(got, part string) {
 		t.Helper()
@@ -49,12 +52,16 @@ func TestSessionsInABrowser(t *testing.T) {
 	want(ask("POST", "two/v1/session", login(secret+"read")), `200 {"name":"reader"`)
 	want(ask("GET", "one/v1/session", "undefined"), `200 {"name":"runner"`)
 
-	foreign := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "text/html") }))
+	foreign := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/html")
+	}))
 	t.Cleanup(foreign.Close)
 	elsewhere := browsertest.Open(t, browser, strings.Replace(foreign.URL, "127.0.0.1", "localhost", 1), "http://")
 	elsewhere.Expect("")
 	for _, mode := range []string{"cors", "no-cors"} {
-		if got := browsertest.JS[string](elsewhere, fmt.Sprintf(`fetch("%s/ops/one/v1/jobs", {mode: %q, credentials: "include"}).then((r) => "read " + r.type, () => "refused")`, proxy.URL, mode)); got != "refused" {
+		got := browsertest.JS[string](elsewhere, fmt.Sprintf(`fetch("%s/ops/one/v1/jobs", {mode: %q, credentials: "include"}).then((r) => "read " + r.type, () => "refused")`,
+			proxy.URL, mode))
+		if got != "refused" {
 			t.Errorf("a page of another site, %s: %s", mode, got)
 		}
 	}

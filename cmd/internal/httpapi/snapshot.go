@@ -70,7 +70,8 @@ const lastOldVersion = 7
 // needsOldForm reports whether the client would discard a snapshot of the state as it is. While the state has an old
 // release's version, its snapshots stay as they are: a roll back needs them.
 func (c *call) needsOldForm() bool {
-	if c.r.UserAgent() != unversionedAgent || c.r.Header.Get("Accept") != octets+", "+problemType { // not a program with the Go client
+	if c.r.UserAgent() != unversionedAgent || c.r.Header.Get("Accept") != octets+", "+problemType {
+		// Not a program with the Go client.
 		return false
 	}
 	settings, err := c.client().Settings()

@@ -32,23 +32,31 @@ func TestStatusListsProblems(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs/"+name+"?wait=30s", "").want(200, "")
 	}
 	w.a.ask("POST", "/v1/jobs/asleep/disable", "").want(200, "")
-	eventually(t, "the state is raised", func() bool { return w.a.ask("DELETE", "/v1/jobs/soon/executions", "").status == 200 })
+	eventually(t, "the state is raised", func() bool {
+		return w.a.ask("DELETE", "/v1/jobs/soon/executions", "").status == 200
+	})
 	w.a.ask("POST", "/v1/schedule/pause", "").want(200, "")
 	for _, m := range []*member{w.a, w.b} {
 		s := as[api.Status](m.ask("GET", "/v1/status", "").want(200, `"well":false`))
 		problems := strings.Join(s.Problems, "\n")
 		for _, part := range []string{
-			"server gone does not answer", "server far is 7000 log entries behind", "server silent is not accepting log entries from the leader",
-			"the schedule is paused: run orrery resume to continue", "job bad failed", "exit code 1",
+			"server gone does not answer",
+			"server far is 7000 log entries behind",
+			"server silent is not accepting log entries from the leader",
+			"the schedule is paused: run orrery resume to continue",
+			"job bad failed",
+			"exit code 1",
 		} {
 			if !strings.Contains(problems, part) {
 				t.Errorf("%s does not say %q:\n%s", m.name, part, problems)
 			}
 		}
-		if len(s.Problems) != 5 || s.Member != "a" || s.Leader != "a" || s.Members != 3 || s.Servers != 2 || s.Jobs != 3 || !s.SchedulePaused {
+		if len(s.Problems) != 5 || s.Member != "a" || s.Leader != "a" ||
+			s.Members != 3 || s.Servers != 2 || s.Jobs != 3 || !s.SchedulePaused {
 			t.Errorf("%s: %+v", m.name, s)
 		}
-		if !slices.ContainsFunc(s.Next, func(n api.UpcomingStart) bool { return n.Job == "soon" }) || s.FailedJobs[0].Execution == "" {
+		if !slices.ContainsFunc(s.Next, func(n api.UpcomingStart) bool { return n.Job == "soon" }) ||
+			s.FailedJobs[0].Execution == "" {
 			t.Errorf("%s: next %v, failed %v", m.name, s.Next, s.FailedJobs)
 		}
 	}
@@ -65,10 +73,18 @@ func TestSkewedClocksAreReported(t *testing.T) {
 		want []string // of two that respond
 	}{
 		{time.Second, -2 * time.Second, nil},
-		{0, -2 * time.Hour, []string{"the clock of b is 2h0m0s behind: synchronize it", "1 of 2 clocks are wrong, so no majority confirms the cluster time"}},
+		{
+			0,
+			-2 * time.Hour,
+			[]string{
+				"the clock of b is 2h0m0s behind: synchronize it",
+				"1 of 2 clocks are wrong, so no majority confirms the cluster time",
+			},
+		},
 		{61 * time.Second, 0, []string{"the clock of a is 1m1s ahead: synchronize it"}},
 	} {
-		w.a.clock, w.b.clock = c.a, c.b
+		w.a.clock = c.a
+		w.b.clock = c.b
 		got := problems()
 		if strings.Contains(got, "clock") != (c.want != nil) {
 			t.Errorf("with clocks that are off by %v and %v: %s", c.a, c.b, got)
@@ -110,7 +126,9 @@ func (e elsewhere) Standing() gateway.Standing {
 func (e elsewhere) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	response, err := e.member.Ask(ctx, r)
 	if err == nil && r.GetAttention() != nil {
-		idle, _ := e.member.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Status: "untriggered"}}})
+		idle, _ := e.member.Ask(ctx, &orrerypb.Request{
+			Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Status: "untriggered"}},
+		})
 		response = proto.CloneOf(response)
 		for _, v := range idle.GetJobs() {
 			concern := store.ConcernOf(v.GetState(), "unplaced", time.Now().Add(-time.Second))
@@ -133,7 +151,10 @@ func (e elsewhere) status() api.Status { return as[api.Status](e.get("/v1/status
 func TestStatusOfMembers(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
-	a, b, c, left := server("a"), server("b"), server("c"), server("d")
+	a := server("a")
+	b := server("b")
+	c := server("c")
+	left := server("d")
 	left.Status = api.MemberLeft
 	drains := b
 	drains.Draining = true
@@ -148,23 +169,74 @@ func TestStatusOfMembers(t *testing.T) {
 		want    []string
 		lags    map[string]uint64 // of the voters, as the leader knows them; nil: a is not the leader
 	}{
-		"well":                      {"a", []api.Member{a, b, server("b2")}, false, nil, nil},
-		"one of three has left":     {"a", []api.Member{a, b, left}, true, nil, nil},
-		"one has just crashed":      {"a", []api.Member{a, b, c}, true, []string{"server c does not answer"}, nil},
-		"the leader has":            {"c", []api.Member{a, b, c}, true, []string{"server c was the leader and does not answer: no job starts until a new leader is elected"}, nil},
-		"one of another cluster":    {"a", []api.Member{a, b, server("b2"), foreign}, false, []string{"server f belongs to another cluster: to make it join this one, start it with an empty data-dir"}, nil},
-		"a drain that is forgotten": {"a", []api.Member{a, drains}, true, []string{"server b is drained and gets no new work: to undo, run orrery member drain --undo b"}, nil},
-		"one that leaves":           {"a", []api.Member{a, leaves}, true, []string{"server b2 will leave the cluster when its jobs have ended: to keep it, run orrery member join on it"}, nil},
-		"not let in":                {"", []api.Member{a}, false, []string{"a knows no leader: its secret is another one"}, nil},
-		"well, says the leader":     {"a", []api.Member{a, b, server("b2")}, false, nil, map[string]uint64{"b": 0, "b2": 1}},
-		"one does not vote yet":     {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 is not a voter: it becomes one when it has caught up"}, map[string]uint64{"b": 0}},
-		"one is behind":             {"a", []api.Member{a, b, server("b2")}, false, []string{"server b2 is 5000 log entries behind"}, map[string]uint64{"b": 0, "b2": 5000}},
-		"one is a little behind":    {"a", []api.Member{a, b, server("b2")}, false, nil, map[string]uint64{"b": 0, "b2": 4999}},
-		"one does not hear it":      {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 is not accepting log entries from the leader"}, map[string]uint64{"b": 0, "b2": status.Silent}},
+		"well":                  {"a", []api.Member{a, b, server("b2")}, false, nil, nil},
+		"one of three has left": {"a", []api.Member{a, b, left}, true, nil, nil},
+		"one has just crashed":  {"a", []api.Member{a, b, c}, true, []string{"server c does not answer"}, nil},
+		"the leader has": {
+			"c",
+			[]api.Member{a, b, c},
+			true,
+			[]string{"server c was the leader and does not answer: no job starts until a new leader is elected"},
+			nil,
+		},
+		"one of another cluster": {
+			"a",
+			[]api.Member{a, b, server("b2"), foreign},
+			false,
+			[]string{"server f belongs to another cluster: to make it join this one, start it with an empty data-dir"},
+			nil,
+		},
+		"a drain that is forgotten": {
+			"a",
+			[]api.Member{a, drains},
+			true,
+			[]string{"server b is drained and gets no new work: to undo, run orrery member drain --undo b"},
+			nil,
+		},
+		"one that leaves": {
+			"a",
+			[]api.Member{a, leaves},
+			true,
+			[]string{
+				"server b2 will leave the cluster when its jobs have ended: to keep it, run orrery member join on it",
+			},
+			nil,
+		},
+		"not let in": {
+			"", []api.Member{a}, false, []string{"a knows no leader: its secret is another one"}, nil,
+		},
+		"well, says the leader": {
+			"a", []api.Member{a, b, server("b2")}, false, nil, map[string]uint64{"b": 0, "b2": 1},
+		},
+		"one does not vote yet": {
+			"a",
+			[]api.Member{a, b, server("b2")},
+			true,
+			[]string{"server b2 is not a voter: it becomes one when it has caught up"},
+			map[string]uint64{"b": 0},
+		},
+		"one is behind": {
+			"a",
+			[]api.Member{a, b, server("b2")},
+			false,
+			[]string{"server b2 is 5000 log entries behind"},
+			map[string]uint64{"b": 0, "b2": 5000},
+		},
+		"one is a little behind": {
+			"a", []api.Member{a, b, server("b2")}, false, nil, map[string]uint64{"b": 0, "b2": 4999},
+		},
+		"one does not hear it": {
+			"a",
+			[]api.Member{a, b, server("b2")},
+			true,
+			[]string{"server b2 is not accepting log entries from the leader"},
+			map[string]uint64{"b": 0, "b2": status.Silent},
+		},
 	} {
 		w.a.lags = test.lags
 		s := elsewhere{w.a, test.leader, test.members}.status()
-		if !slices.Equal(s.Problems, test.want) && len(s.Problems)+len(test.want) > 0 || s.NoSpare != test.noSpare || s.Well != (len(test.want) == 0) {
+		if (!slices.Equal(s.Problems, test.want) && len(s.Problems)+len(test.want) > 0) ||
+			s.NoSpare != test.noSpare || s.Well != (len(test.want) == 0) {
 			t.Errorf("%s: %q, no spare: %t; want %q, %t", name, s.Problems, s.NoSpare, test.want, test.noSpare)
 		}
 	}
@@ -190,18 +262,31 @@ func (a answering) RoundTripper(string) http.RoundTripper {
 func TestStatusOfServersThatCannotWrite(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
-	says := answering{status: 200, text: `{"status":"healthy","reason":"b cannot write to its disk: no space left on device"}`}
+	says := answering{
+		status: 200,
+		text:   `{"status":"healthy","reason":"b cannot write to its disk: no space left on device"}`,
+	}
 	for _, tt := range []struct {
 		members []api.Member
 		want    []string
 	}{
-		{[]api.Member{server("a"), server("b")}, []string{"scheduling will stop when the logs of the servers that cannot write are full: free some space on their disks", "server b cannot write to its disk: no space left on device"}},
-		{[]api.Member{server("a"), {Name: "b", Status: api.MemberAlive}}, []string{"member b cannot write to its disk: no space left on device"}},
+		{
+			[]api.Member{server("a"), server("b")},
+			[]string{
+				"scheduling will stop when the logs of the servers that cannot write are full: free some space on their disks",
+				"server b cannot write to its disk: no space left on device",
+			},
+		},
+		{
+			[]api.Member{server("a"), {Name: "b", Status: api.MemberAlive}},
+			[]string{"member b cannot write to its disk: no space left on device"},
+		},
 	} {
 		says.elsewhere = elsewhere{w.a, "a", tt.members}
 		r := httptest.NewRecorder()
 		httpapi.New(says, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/status", nil))
-		if s := as[api.Status](reply{t: t, status: r.Code, body: r.Body.String()}); !slices.Equal(s.Problems, tt.want) || !s.NoSpare || s.Well {
+		s := as[api.Status](reply{t: t, status: r.Code, body: r.Body.String()})
+		if !slices.Equal(s.Problems, tt.want) || !s.NoSpare || s.Well {
 			t.Errorf("%q, no spare: %t; want %q", s.Problems, s.NoSpare, tt.want)
 		}
 	}
@@ -221,7 +306,8 @@ func TestStatusOfAMemberWhoseCertificateHasExpired(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
 	r := httptest.NewRecorder()
-	httpapi.New(refusing{elsewhere{w.a, "a", []api.Member{server("a"), server("b")}}}, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/status", nil))
+	httpapi.New(refusing{elsewhere{w.a, "a", []api.Member{server("a"), server("b")}}}, httpapi.Options{}).
+		ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/status", nil))
 	want := []string{"server b needs a new certificate: other members reject its expired one"}
 	if s := as[api.Status](reply{t: t, status: r.Code, body: r.Body.String()}); !slices.Equal(s.Problems, want) {
 		t.Errorf("%q, want %q", s.Problems, want)
@@ -233,7 +319,12 @@ func TestStatusWhenTheLeaderDoesNotRespond(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
 	for text, c := range map[string]answering{
-		"": {status: 404}, "leader c did not report its status to a: it answered 500 Internal Server Error": {status: 500}, "leader c did not report its status to a: invalid character 'x' looking for beginning of value": {status: 200, text: "x"},
+		"": {status: 404},
+		"leader c did not report its status to a: it answered 500 Internal Server Error": {status: 500},
+		"leader c did not report its status to a: invalid character 'x' looking for beginning of value": {
+			status: 200,
+			text:   "x",
+		},
 	} {
 		c.elsewhere = elsewhere{w.a, "c", []api.Member{server("a"), server("c")}}
 		r := httptest.NewRecorder()
@@ -252,7 +343,11 @@ func TestStatusOfJobsThatFindNoMember(t *testing.T) {
 	alone := []api.Member{{Name: "a", Status: api.MemberAlive, Server: true, Tags: map[string]string{"dc": "dc1"}}}
 	s := elsewhere{w.a, "a", alone}.status()
 	why := "no member has gpu=yes; a has no gpu"
-	if want := []string{"job render did not run at its last due time: " + why + "; start a member that can run it, or edit the job: orrery job export render"}; !slices.Equal(s.Problems, want) || !slices.Equal(s.Unplaced, []api.UnplacedJob{{Job: "render", Why: why}}) {
+	want := []string{
+		"job render did not run at its last due time: " + why +
+			"; start a member that can run it, or edit the job: orrery job export render",
+	}
+	if !slices.Equal(s.Problems, want) || !slices.Equal(s.Unplaced, []api.UnplacedJob{{Job: "render", Why: why}}) {
 		t.Errorf("%q, want %q; unplaced are %+v", s.Problems, want, s.Unplaced)
 	}
 }
@@ -271,8 +366,11 @@ func TestStatusTruncatesLists(t *testing.T) {
 	s := elsewhere{w.a, "a", free}.status()
 	problems := strings.Join(s.Problems, "\n")
 	for part, times := range map[string]int{
-		"creating and changing jobs is paused: run orrery resume --writes to continue": 1, "exit code 1": 5, "2 more jobs failed: see orrery job list --status attention": 1,
-		"ago: all members were unavailable or full; one is available now": 5, "2 more jobs missed a run: see orrery job list --status attention": 1,
+		"creating and changing jobs is paused: run orrery resume --writes to continue": 1,
+		"exit code 1": 5,
+		"2 more jobs failed: see orrery job list --status attention":       1,
+		"ago: all members were unavailable or full; one is available now":  5,
+		"2 more jobs missed a run: see orrery job list --status attention": 1,
 	} {
 		if n := strings.Count(problems, part); n != times {
 			t.Errorf("%d times %q, want %d:\n%s", n, part, times, problems)

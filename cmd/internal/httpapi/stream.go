@@ -91,7 +91,8 @@ func (s *eventStream) write(text string) error {
 	}
 	_ = s.control.SetWriteDeadline(time.Now().Add(eventWriteTimeout))
 	_ = s.control.SetReadDeadline(time.Time{})
-	if _, s.failed = s.c.w.Write([]byte(text)); s.failed == nil {
+	_, s.failed = s.c.w.Write([]byte(text))
+	if s.failed == nil {
 		s.failed = s.control.Flush()
 	}
 	return s.failed
@@ -111,7 +112,10 @@ var errNotStarted = errors.New("the response is an error")
 
 // close reports an error. If it is permanent, it is the last event.
 func (s *eventStream) close(err error) error {
-	if err == nil || !s.hasStarted() {
+	if err == nil {
+		return nil
+	}
+	if !s.hasStarted() {
 		return err
 	}
 	code, id := orrery.CodeOf(err), endID
@@ -119,6 +123,11 @@ func (s *eventStream) close(err error) error {
 		id = ""
 	}
 	s.c.errorText = err.Error()
-	_ = s.send("error", id, api.Problem{Type: "urn:orrery:" + string(code), Code: code, Detail: err.Error(), Status: statusOf(code)})
+	_ = s.send("error", id, api.Problem{
+		Type:   "urn:orrery:" + string(code),
+		Code:   code,
+		Detail: err.Error(),
+		Status: statusOf(code),
+	})
 	return nil
 }

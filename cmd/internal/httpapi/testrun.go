@@ -80,7 +80,8 @@ func testJob(c *call, q testJobParams) error {
 			return err
 		}
 		if member != c.api.self {
-			c.r.Body, c.r.ContentLength = io.NopCloser(bytes.NewReader(text.Bytes)), int64(len(text.Bytes))
+			c.r.Body = io.NopCloser(bytes.NewReader(text.Bytes))
+			c.r.ContentLength = int64(len(text.Bytes))
 			c.w.Header().Del("Warning") // the other member repeats them
 			if job.HasArguments() {
 				query := c.r.URL.Query()
@@ -103,7 +104,8 @@ func runTest(c *call, test *runs.Test) error {
 	}
 	give := c.api.testRuns.take(c.who)
 	if give == nil {
-		return c.overloaded("%s already has %d test runs, the maximum%s: retry when one has ended", c.api.self, maxTestRuns, c.who.ofPool())
+		return c.overloaded("%s already has %d test runs, the maximum%s: retry when one has ended",
+			c.api.self, maxTestRuns, c.who.ofPool())
 	}
 	defer give()
 	ctx, release, err := test.Hold(c.client().WithContext(c.r.Context()), c.api.self)
@@ -113,7 +115,11 @@ func runTest(c *call, test *runs.Test) error {
 	run := test.Attempt
 	events := c.events()
 	defer events.startHeartbeats()()
-	if events.send("start", "", api.TestRunStart{Job: run.GetJob(), Member: c.api.self, Timeout: time.Duration(run.GetTimeoutNs()).Seconds()}) != nil {
+	if events.send("start", "", api.TestRunStart{
+		Job:     run.GetJob(),
+		Member:  c.api.self,
+		Timeout: time.Duration(run.GetTimeoutNs()).Seconds(),
+	}) != nil {
 		release(true)
 		return nil // the client is gone
 	}
@@ -121,7 +127,8 @@ func runTest(c *call, test *runs.Test) error {
 	result, err := c.api.opts.TestRun(ctx, run, func(r spool.Record) error {
 		text := append(rest[r.Stream], r.Data...)
 		n := output.WholeRunes(text)
-		if rest[r.Stream] = bytes.Clone(text[n:]); n == 0 {
+		rest[r.Stream] = bytes.Clone(text[n:])
+		if n == 0 {
 			return nil
 		}
 		return events.send("output", "", output.Event(r.Stream, r.At, text[:n]))
@@ -138,7 +145,13 @@ func runTest(c *call, test *runs.Test) error {
 			_ = events.send("output", "", output.Event(spool.Stream(stream), result.Finished, text))
 		}
 	}
-	end := api.TestRunEnd{State: orrery.OutcomeFailed.String(), Reason: string(result.Reason), ExitCode: result.ExitCode, StartedAt: result.Started, FinishedAt: result.Finished}
+	end := api.TestRunEnd{
+		State:      orrery.OutcomeFailed.String(),
+		Reason:     string(result.Reason),
+		ExitCode:   result.ExitCode,
+		StartedAt:  result.Started,
+		FinishedAt: result.Finished,
+	}
 	if result.Succeeded {
 		end.State = orrery.OutcomeSucceeded.String()
 	}

@@ -21,7 +21,9 @@ import (
 // testsInto makes members report their test runs, each of which writes one character in two parts and fails.
 func testsInto(runs chan<- *orrerypb.RunAttempt) func(*httpapi.Options) {
 	return func(o *httpapi.Options) {
-		o.TestRun = func(_ context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
+		o.TestRun = func(
+			_ context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error,
+		) (orrery.Result, error) {
 			runs <- run
 			for _, part := range []string{"caf\xc3", "\xa9\n"} {
 				_ = each(spool.Record{Stream: spool.Stdout, Data: []byte(part)})
@@ -37,15 +39,20 @@ func TestATestRunChangesNothing(t *testing.T) {
 	draft := job("report", "make report", `"processors":{"log":{}}`, `"timeout":"5h"`)
 	for _, m := range []*member{w.a, w.b} { // b has no shell, and forwards
 		m.ask("POST", "/v1/jobs:test", draft, "Idempotency-Key: same").
-			want(200, `"member":"a"`).want(200, `"data":"é\n"`).want(200, `{"state":"failed","reason":"exit","exit_code":3`)
-		if run := <-runs; run.Job != "report" || run.ExecutorConfig["command"] != "make report" || len(run.Processors) > 0 || time.Duration(run.TimeoutNs) != time.Hour {
+			want(200, `"member":"a"`).want(200, `"data":"é\n"`).want(
+			200, `{"state":"failed","reason":"exit","exit_code":3`,
+		)
+		run := <-runs
+		if run.Job != "report" || run.ExecutorConfig["command"] != "make report" ||
+			len(run.Processors) > 0 || time.Duration(run.TimeoutNs) != time.Hour {
 			t.Errorf("ran %v", run)
 		}
 	}
 	w.a.ask("GET", "/v1/jobs", "").want(200, "[]")
 	w.a.ask("GET", "/v1/executions", "").want(200, "[]")
 	rows := as[[]api.AuditRow](w.a.ask("GET", "/v1/audit", ""))
-	if len(rows) != 2 || slices.ContainsFunc(rows, func(r api.AuditRow) bool { return r.Action != "test_job" || r.About != "report" }) {
+	if len(rows) != 2 ||
+		slices.ContainsFunc(rows, func(r api.AuditRow) bool { return r.Action != "test_job" || r.About != "report" }) {
 		t.Errorf("the audit log has %+v", rows)
 	}
 }
@@ -128,7 +135,8 @@ func TestTestRunsAreLimited(t *testing.T) {
 	refused.want(429, "4 test runs")
 }
 
-// The other rows are run by TestEachCellOfTheGate in package sim. A test run ends with its request, so no edit meets it.
+// The other rows are run by TestEachCellOfTheGate in package sim. A test run ends with its request, so no
+// edit meets it.
 func TestATestRunFollowsTheTable(t *testing.T) {
 	rules := gate.Of(gate.TestRun)
 	for name, cell := range map[string]struct {
@@ -151,7 +159,8 @@ func TestATestRunFollowsTheTable(t *testing.T) {
 			if cell.post != "" {
 				w.a.ask("POST", cell.post, "", boss).want(200, "")
 			}
-			w.a.ask("POST", "/v1/jobs:test", job("report", "true", cell.draft), boss).want(map[gate.Effect]int{gate.Passes: 200, gate.Refused: 409}[cell.want], "")
+			w.a.ask("POST", "/v1/jobs:test", job("report", "true", cell.draft), boss).
+				want(map[gate.Effect]int{gate.Passes: 200, gate.Refused: 409}[cell.want], "")
 		})
 	}
 }
@@ -160,8 +169,11 @@ func TestATestRunHoldsAFreeResource(t *testing.T) {
 	var w *world
 	draft := job("report", "true", `"uses":{"db":1}`)
 	w = newWorld(t, func(o *httpapi.Options) {
-		o.TestRun = func(_ context.Context, run *orrerypb.RunAttempt, _ func(spool.Record) error) (orrery.Result, error) {
-			w.a.ask("GET", "/v1/resources/db", "").want(200, `"holders":[{"job":"report","execution":"","amount":1,"test":true}]`)
+		o.TestRun = func(
+			_ context.Context, run *orrerypb.RunAttempt, _ func(spool.Record) error,
+		) (orrery.Result, error) {
+			w.a.ask("GET", "/v1/resources/db", "").
+				want(200, `"holders":[{"job":"report","execution":"","amount":1,"test":true}]`)
 			w.a.ask("POST", "/v1/jobs:test", draft).want(409, "1 of 1 are in use")
 			return orrery.Result{Succeeded: run.GetExclusive() && run.GetRestartable()}, nil
 		}
@@ -170,12 +182,19 @@ func TestATestRunHoldsAFreeResource(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:test", draft).want(200, `"state":"succeeded"`)
 	w.a.ask("GET", "/v1/resources/db", "").want(200, `"holders":[]`)
 
-	w.seen.Emit("", actors.MemberReported{Member: "a", Missing: placement.Missing(placement.FeaturesOf(placement.Release110))})
+	w.seen.Emit("", actors.MemberReported{
+		Member:  "a",
+		Missing: placement.Missing(placement.FeaturesOf(placement.Release110)),
+	})
 	w.a.ask("POST", "/v1/jobs:test", draft).want(409, "a must be upgraded to run tests that use a resource")
 }
 
 func TestValidateNamesMembersToUpgrade(t *testing.T) {
 	w := newWorld(t)
-	w.seen.Emit("", actors.MemberReported{Member: "a", Missing: placement.Missing(placement.FeaturesOf(placement.Release100))})
-	w.a.ask("POST", "/v1/jobs:plan", "["+job("report", "true", `"each":{"shards":2}`)+"]").want(200, "waits: a must be upgraded to run jobs with each")
+	w.seen.Emit("", actors.MemberReported{
+		Member:  "a",
+		Missing: placement.Missing(placement.FeaturesOf(placement.Release100)),
+	})
+	w.a.ask("POST", "/v1/jobs:plan", "["+job("report", "true", `"each":{"shards":2}`)+"]").
+		want(200, "waits: a must be upgraded to run jobs with each")
 }

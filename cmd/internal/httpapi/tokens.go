@@ -77,19 +77,31 @@ func createToken(c *call) error {
 		return err
 	}
 	if sent.Scope == "" {
-		if sent.Scope, err = c.who.Rights.Narrow(orrery.RoleAdmin, "").Home(); err != nil {
+		sent.Scope, err = c.who.Rights.Narrow(orrery.RoleAdmin, "").Home()
+		if err != nil {
 			return err
 		}
 	}
 	token, secret := &orrerypb.TokenRecord{
-		Name: sent.Name, Scope: cmp.Or(sent.Scope, orrery.AllScopes), Role: uint32(role), Proxy: proxy, Worker: sent.Role == api.RoleWorker, Tags: sent.Tags,
-		ExpiresNs: wire.Nanos(time.Now().Add(min(cmp.Or(time.Duration(sent.Expires), defaultTokenLife), 2*orrery.MaxTokenLife)).Truncate(time.Second)),
+		Name:   sent.Name,
+		Scope:  cmp.Or(sent.Scope, orrery.AllScopes),
+		Role:   uint32(role),
+		Proxy:  proxy,
+		Worker: sent.Role == api.RoleWorker,
+		Tags:   sent.Tags,
+		ExpiresNs: wire.Nanos(
+			time.Now().Add(min(cmp.Or(time.Duration(sent.Expires), defaultTokenLife), 2*orrery.MaxTokenLife)).
+				Truncate(time.Second),
+		),
 	}, ""
 	if sent.Hash == "" {
-		secret, c.params.Key = auth.NewToken(), "" // a retry would be confirmed, with a token that was not stored
+		// A retry would be confirmed, with a token that was not stored.
+		secret = auth.NewToken()
+		c.params.Key = ""
 		sent.Hash = auth.HashOf(secret)
 	}
-	if token.Hash, err = hex.DecodeString(sent.Hash); err != nil || len(token.Hash) != len(auth.Hash{}) || sent.Hash == auth.HashOf("") {
+	token.Hash, err = hex.DecodeString(sent.Hash)
+	if err != nil || len(token.Hash) != len(auth.Hash{}) || sent.Hash == auth.HashOf("") {
 		return orrery.Invalidf("hash: expected the SHA-256 of the token, 64 hexadecimal digits")
 	}
 	created, err := c.client().CreateToken(token)
@@ -104,7 +116,8 @@ func createToken(c *call) error {
 	return c.json(http.StatusCreated, created)
 }
 
-// roleOf is [auth.ParseRole] for a token of the cluster, which may be one for remote workers. That has no role in the API.
+// roleOf is [auth.ParseRole] for a token of the cluster, which may be one for remote workers. That has no role
+// in the API.
 func roleOf(sent api.TokenRequest) (role orrery.Role, proxy bool, err error) {
 	if sent.Role == api.RoleWorker {
 		return orrery.RoleNone, false, orrery.CheckWorkerTags(sent.Tags)
@@ -120,7 +133,8 @@ func roleOf(sent api.TokenRequest) (role orrery.Role, proxy bool, err error) {
 func revokeToken(c *call) error {
 	id, err := strconv.ParseUint(c.r.PathValue("id"), 10, 64)
 	if err != nil {
-		return orrery.Errorf(orrery.NotFound, "no token %q: expected its id, as in the list of tokens", c.r.PathValue("id"))
+		return orrery.Errorf(orrery.NotFound, "no token %q: expected its id, as in the list of tokens",
+			c.r.PathValue("id"))
 	}
 	return c.reply(c.client().RevokeToken(id))
 }
@@ -135,7 +149,9 @@ func revokeTokensBy(c *call, q revokeParams) error {
 	}
 	revoked, err := c.client().RevokeTokensBy(q.By)
 	if !c.who.IsAdmin() {
-		c.warn("this reaches only the tokens of the scopes that you administer: no login, and no token of another scope")
+		c.warn(
+			"this reaches only the tokens of the scopes that you administer: no login, and no token of another scope",
+		)
 	}
 	return c.reply(revoked, err)
 }

@@ -54,8 +54,13 @@ func TestUpcoming(t *testing.T) {
 		},
 		Busiest: []api.Due{{At: at("01:00"), Count: 62, Jobs: []string{"seconds", "nightly", "nightly-too"}}},
 		Free: []api.Span{
-			{From: at("01:21"), To: at("02:20")}, {From: at("02:21"), To: at("03:00")}, {From: at("00:00"), To: at("00:20")}, {From: at("00:21"), To: at("00:40")}, {From: at("01:01"), To: at("01:20")},
-			{From: at("00:41"), To: at("00:50")}, {From: at("00:51"), To: at("01:00")},
+			{From: at("01:21"), To: at("02:20")},
+			{From: at("02:21"), To: at("03:00")},
+			{From: at("00:00"), To: at("00:20")},
+			{From: at("00:21"), To: at("00:40")},
+			{From: at("01:01"), To: at("01:20")},
+			{From: at("00:41"), To: at("00:50")},
+			{From: at("00:51"), To: at("01:00")},
 		},
 	}
 	for range 2 { // computed, then cached
@@ -63,7 +68,13 @@ func TestUpcoming(t *testing.T) {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
 	}
-	for query, total := range map[string]int{"job=nightly": 1, "job=nightly*": 2, "job=none": 0, "search=HOUR": 3, "search=true": 67} {
+	for query, total := range map[string]int{
+		"job=nightly":  1,
+		"job=nightly*": 2,
+		"job=none":     0,
+		"search=HOUR":  3,
+		"search=true":  67,
+	} {
 		if got := upcoming(w, night+"&"+query); got.Total != total || got.Buckets == nil || got.Free == nil {
 			t.Errorf("%s: %+v; want %d", query, got, total)
 		}
@@ -104,8 +115,10 @@ func TestUpcomingRefuses(t *testing.T) {
 	for query, want := range map[string]string{
 		"from=2027-01-02T00:00&to=2027-01-01T00:00": "expected a time after from",
 		"from=2027-01-01T00:00&to=2029-01-01T00:00": "at most 35 days later",
-		"step=90s": "expected whole minutes",
-		"step=x":   `step "x": expected a duration`, "step=-1m": "expected a duration from 0 to 840h0m0s", "step=841h": "expected a duration from 0 to 840h0m0s",
+		"step=90s":  "expected whole minutes",
+		"step=x":    `step "x": expected a duration`,
+		"step=-1m":  "expected a duration from 0 to 840h0m0s",
+		"step=841h": "expected a duration from 0 to 840h0m0s",
 		"from=2027-01-01T00:00&to=2027-02-01T00:00&step=1m": "expected at least 5m",
 		"from=soon": `from "soon": expected a time`,
 		"job=%5B":   "expected a name",
@@ -122,14 +135,29 @@ func mixed(b *testing.B, n int) *world {
 	schedule := func() string {
 		minute, hour := chance.IntN(60), chance.IntN(24)
 		return slices.Concat(
-			slices.Repeat([]string{fmt.Sprintf("%d %d * * *", minute, hour)}, 8), slices.Repeat([]string{fmt.Sprintf("%d * * * *", minute)}, 4),
-			[]string{"*/5 * * * *", "* * * * *", "@every 10m", "@every 90s", fmt.Sprintf("%d %d * * MON-FRI; 0 12 * * SAT", minute, hour), "~ ~ * * *", "~ * * * * *", "* * * * * *"},
+			slices.Repeat([]string{fmt.Sprintf("%d %d * * *", minute, hour)}, 8),
+			slices.Repeat([]string{fmt.Sprintf("%d * * * *", minute)}, 4),
+			[]string{
+				"*/5 * * * *",
+				"* * * * *",
+				"@every 10m",
+				"@every 90s",
+				fmt.Sprintf("%d %d * * MON-FRI; 0 12 * * SAT", minute, hour),
+				"~ ~ * * *",
+				"~ * * * * *",
+				"* * * * * *",
+			},
 		)[chance.IntN(20)]
 	}
 	for from := 0; from < n; from += 1000 {
 		var jobs []string
 		for i := from; i < min(n, from+1000); i++ {
-			jobs = append(jobs, due(fmt.Sprintf("job-%06d", i), schedule(), `"owner":"somebody"`, fmt.Sprintf(`"starts_at":"2026-01-01T00:%02d:%02dZ"`, i/60%60, i%60)))
+			jobs = append(jobs, due(
+				fmt.Sprintf("job-%06d", i),
+				schedule(),
+				`"owner":"somebody"`,
+				fmt.Sprintf(`"starts_at":"2026-01-01T00:%02d:%02dZ"`, i/60%60, i%60),
+			))
 		}
 		w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(jobs, ",")+"]").want(200, "")
 	}
@@ -153,7 +181,8 @@ func BenchmarkUpcoming(b *testing.B) {
 		for b.Loop() {
 			i++
 			from := time.Date(2027, 1, 1, 0, i, 0, 0, time.UTC)
-			ask(b, fmt.Sprintf("/v1/upcoming?from=%s&to=%s&step=1h", from.Format(time.RFC3339), from.Add(7*24*time.Hour).Format(time.RFC3339)))
+			ask(b, fmt.Sprintf("/v1/upcoming?from=%s&to=%s&step=1h",
+				from.Format(time.RFC3339), from.Add(7*24*time.Hour).Format(time.RFC3339)))
 		}
 	})
 	b.Run("the same again", func(b *testing.B) {

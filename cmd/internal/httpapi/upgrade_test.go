@@ -19,10 +19,14 @@ import (
 func (w *world) putAsOlder(j orrery.Job) {
 	w.t.Helper()
 	if j.Executor == "" {
-		j.Executor, j.ExecutorConfig = "shell", map[string]string{"command": "true"}
+		j.Executor = "shell"
+		j.ExecutorConfig = map[string]string{"command": "true"}
 	}
 	put := &orrerypb.PutJobRequest{Job: wire.FromJob(j)}
-	response, err := w.a.Ask(w.t.Context(), &orrerypb.Request{Author: &orrerypb.Author{Who: "old", Admin: true}, Body: &orrerypb.Request_PutJob{PutJob: put}})
+	response, err := w.a.Ask(w.t.Context(), &orrerypb.Request{
+		Author: &orrerypb.Author{Who: "old", Admin: true},
+		Body:   &orrerypb.Request_PutJob{PutJob: put},
+	})
 	if err != nil || response.GetAnswer().GetCode() != "" {
 		w.t.Fatal(response, err)
 	}
@@ -51,7 +55,12 @@ func (w *world) awaitWarning(part string, headers ...string) (all string) {
 func TestAnOlderJobRunsAsItDidUntilItIsWrittenAgain(t *testing.T) {
 	w := newWorld(t)
 	const file = `{"name":"a","schedule":"0 3 * * *","executor":"shell","executor_config":{"command":"hang","env":"A=\"x\""}}`
-	w.putAsOlder(orrery.Job{Name: "a", Schedule: "0 3 * * *", Executor: "shell", ExecutorConfig: map[string]string{"command": "hang", "env": `A="x"`}})
+	w.putAsOlder(orrery.Job{
+		Name:           "a",
+		Schedule:       "0 3 * * *",
+		Executor:       "shell",
+		ExecutorConfig: map[string]string{"command": "hang", "env": `A="x"`},
+	})
 	keepsQuotes := func(after, name string) {
 		t.Helper()
 		if run := w.attemptOf(name); run.ExecutorConfig["env"] != `[{"A":"\"x\""}]` || !run.Legacy {
@@ -92,7 +101,14 @@ func TestAnOlderJobRunsAsItDidUntilItIsWrittenAgain(t *testing.T) {
 func TestAPlanSaysWhatAnUnchangedFileChanges(t *testing.T) {
 	w := newWorld(t)
 	at := time.Date(2100, 1, 1, 8, 0, 0, 0, time.UTC)
-	w.putAsOlder(orrery.Job{Name: "a", Schedule: "@manually", Timezone: "Asia/Tokyo", ExpiresAt: at, Overlap: orrery.OverlapQueue, Misfire: orrery.MisfireAll})
+	w.putAsOlder(orrery.Job{
+		Name:      "a",
+		Schedule:  "@manually",
+		Timezone:  "Asia/Tokyo",
+		ExpiresAt: at,
+		Overlap:   orrery.OverlapQueue,
+		Misfire:   orrery.MisfireAll,
+	})
 	const same = `"timezone":"Asia/Tokyo","overlap":"queue","misfire":"all"`
 	for field, want := range map[string]string{
 		`"history":0`:                          "history: 0 deletes the job's history",
@@ -108,7 +124,8 @@ func TestAPlanSaysWhatAnUnchangedFileChanges(t *testing.T) {
 	} {
 		change := w.planOf(job("a", "true", same, field))
 		got := strings.Join(change.Cautions, "\n")
-		if !strings.HasPrefix(got, want) || want == "" && got != "" || want != "" && !slices.Contains(change.Warnings, got) {
+		if !strings.HasPrefix(got, want) || (want == "" && got != "") ||
+			(want != "" && !slices.Contains(change.Warnings, got)) {
 			t.Errorf("%s: %+v", field, change)
 		}
 	}
@@ -122,12 +139,22 @@ func TestStatusNamesOlderJobsThatBehaveDifferently(t *testing.T) {
 	w := newWorld(t)
 	w.putAsOlder(orrery.Job{Name: "first", Schedule: "@manually", StartDeadline: time.Minute})
 	w.putAsOlder(orrery.Job{Name: "rescue", Needs: []orrery.Need{{Job: "first", On: orrery.NeedFailure}}})
-	w.putAsOlder(orrery.Job{Name: "later", Needs: []orrery.Need{{Job: "first"}}, StartsAt: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)})
+	w.putAsOlder(orrery.Job{
+		Name:     "later",
+		Needs:    []orrery.Need{{Job: "first"}},
+		StartsAt: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC),
+	})
 	w.putAsOlder(orrery.Job{Name: "plugin", Schedule: "@manually", Executor: "elsewhere"})
 	w.putAsOlder(orrery.Job{Name: "logs", Schedule: "@manually", Processors: map[string]map[string]string{"files": {}}})
 	w.a.ask("PUT", "/v1/jobs/new", job("new", "true", `"processors":{"files":{}}`)).want(201, "")
 	all := w.awaitWarning("job logs was stored before release 1.0.0: its new log files have mode 0600")
-	for job, want := range map[string]bool{"rescue": true, "later": true, "plugin": true, "first": false, "new": false} {
+	for job, want := range map[string]bool{
+		"rescue": true,
+		"later":  true,
+		"plugin": true,
+		"first":  false,
+		"new":    false,
+	} {
 		if strings.Contains(all, "job "+job+" was") != want {
 			t.Errorf("%s:\n%s", job, all)
 		}
@@ -136,26 +163,33 @@ func TestStatusNamesOlderJobsThatBehaveDifferently(t *testing.T) {
 
 func TestJobsThatUseVariablesWhichTheyDoNotInherit(t *testing.T) {
 	names := [][]string{{"JAVA_HOME", "UNUSED"}, {"ONLY_ON_B"}} // of a and b; b runs no commands
-	w := &teams{world: newWorld(t, withTokens, func(o *httpapi.Options) { o.Withheld, names = names[0], names[1:] })}
+	w := &teams{world: newWorld(t, withTokens, func(o *httpapi.Options) {
+		o.Withheld = names[0]
+		names = names[1:]
+	})}
 	java := job("java", "$JAVA_HOME/bin/java $ONLY_ON_B $NOWHERE")
 	const want = "uses $JAVA_HOME, which the agent has on a but jobs do not inherit"
 	if got := w.planOf(java, boss).Warnings; !strings.Contains(strings.Join(got, "\n"), want) {
 		t.Errorf("plan: %q", got)
 	}
-	if got := w.b.ask("PUT", "/v1/jobs/java", java, boss).want(201, "").header.Values("Warning"); !strings.Contains(strings.Join(got, "\n"), want) {
+	got := w.b.ask("PUT", "/v1/jobs/java", java, boss).want(201, "").header.Values("Warning")
+	if !strings.Contains(strings.Join(got, "\n"), want) {
 		t.Errorf("write: %q", got)
 	}
 	w.awaitWarning("job java "+want, boss)
 
 	reader := bearer(secret + "read")
-	if got := w.awaitWarning("job java uses a variable", reader) + strings.Join(w.planOf(java, reader).Warnings, "\n"); strings.Contains(got, "uses $") {
+	if got := w.awaitWarning("job java uses a variable", reader) +
+		strings.Join(w.planOf(java, reader).Warnings, "\n"); strings.Contains(got, "uses $") {
 		t.Errorf("a reader learns: %s", got)
 	}
 	w.b.ask("GET", "/withheld", "", boss).want(404, "")
 
 	w.apply(`[{scope: shop, run_as: any, members: {team: shop}}]`)
 	team := bearer(w.token("dev", "shop", "write").Token)
-	if got := strings.Join(w.planOf(job("own", "echo $JAVA_HOME"), team).Warnings, "\n"); strings.Contains(got, "uses $") {
+	if got := strings.Join(
+		w.planOf(job("own", "echo $JAVA_HOME"), team).Warnings, "\n",
+	); strings.Contains(got, "uses $") {
 		t.Errorf("a team learns about a member that is not its own: %s", got)
 	}
 	if got := w.b.ask("GET", "/v1/status", "", team).want(200, "").body; strings.Contains(got, "java") {

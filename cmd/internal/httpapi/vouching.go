@@ -50,7 +50,8 @@ func (a *Authenticator) behindProxy(c *call, proxy caller) (caller, error) {
 	vouched := callerFor(person)
 	vouched.Proxy = proxy.ID
 	who, err := a.withGrants(c.r.Context(), vouched)
-	if who.expires = proxy.expires; proxy.ID == 0 {
+	who.expires = proxy.expires
+	if proxy.ID == 0 {
 		who.voucher = proxy.token
 	}
 	return who, err
@@ -65,9 +66,11 @@ func (v Vouching) personIn(h http.Header) (login.Person, error) {
 	values := h.Values(name)
 	switch {
 	case len(values) == 0 && h.Get(headerIDToken) != "":
-		return login.Person{}, fmt.Errorf("the header %s only counts with proxy-identity: %s", headerIDToken, IdentityIDToken)
+		return login.Person{}, fmt.Errorf("the header %s only counts with proxy-identity: %s",
+			headerIDToken, IdentityIDToken)
 	case len(values) != 1 || values[0] == "":
-		return login.Person{}, fmt.Errorf("expected one header %s with the person that the proxy has authenticated", name)
+		return login.Person{}, fmt.Errorf("expected one header %s with the person that the proxy has authenticated",
+			name)
 	case name == headerIDToken:
 		return login.Vouched(v.Claims, strings.TrimPrefix(values[0], "Bearer "))
 	}

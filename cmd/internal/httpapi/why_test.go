@@ -18,11 +18,14 @@ func TestWhyUsesTheVersionThatRan(t *testing.T) {
 	why := func() api.Why {
 		return as[api.Why](w.b.ask("GET", "/v1/executions/1/why", "", with("read")).want(200, ""))
 	}
-	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." || got.Rule != "retries: 0" {
+	got := why()
+	if got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." ||
+		got.Rule != "retries: 0" {
 		t.Errorf("after it was edited: %+v", got)
 	}
 	w.a.ask("DELETE", "/v1/jobs/a", "", with("write")).want(200, "")
-	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." || got.Rule != "" {
+	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." ||
+		got.Rule != "" {
 		t.Errorf("after it was deleted: %+v", got)
 	}
 }
@@ -36,8 +39,11 @@ func TestWhyShowsTheEndOfTheOutput(t *testing.T) {
 		"say fine": "",
 	} {
 		w.a.ask("POST", "/v1/jobs", job("a", command), with("write")).want(201, "")
-		id := w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "", with("write")).want(200, "").header.Get("X-Orrery-Execution")
-		if got := as[api.Why](w.b.ask("GET", "/v1/executions/"+id+"/why", "", with("read")).want(200, "")).Output; got != want {
+		id := w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "", with("write")).want(200, "").header.Get(
+			"X-Orrery-Execution",
+		)
+		got := as[api.Why](w.b.ask("GET", "/v1/executions/"+id+"/why", "", with("read")).want(200, "")).Output
+		if got != want {
 			t.Errorf("%q: %q, want %q", command, got, want)
 		}
 	}
@@ -54,13 +60,16 @@ func TestWhyADueTimeDidNotRun(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("a", "false", `"schedule":"@every 1s"`), with("write")).want(201, "")
 	eventually(t, "a due time ran", func() bool { return why("", 200).State == "failed" })
 	ran := why("", 200)
-	if got := why("?due="+ran.Due.Format("2006-01-02T15:04:05.999999999Z"), 200); got.Execution == "" || !got.Due.Equal(ran.Due) {
+	got := why("?due="+ran.Due.Format("2006-01-02T15:04:05.999999999Z"), 200)
+	if got.Execution == "" || !got.Due.Equal(ran.Due) {
 		t.Errorf("asked for its due time, %s: %+v", ran.Due, got)
 	}
 	w.a.ask("POST", "/v1/jobs/a/disable", "", with("write")).want(200, "")
 	eventually(t, "a due time did not run", func() bool { return why("", 200).Rule == "disabled: true" })
 	w.a.ask("GET", "/v1/jobs/a/why?due=2020-01-01", "", with("read")).want(400, "expected a time such as 02:30")
-	if got := why("?due=2020-01-01T00:00:00Z", 200); !strings.HasPrefix(got.Text, "The job did not exist at 2020-01-01 00:00:00Z: it was created at ") {
+	if got := why("?due=2020-01-01T00:00:00Z", 200); !strings.HasPrefix(
+		got.Text, "The job did not exist at 2020-01-01 00:00:00Z: it was created at ",
+	) {
 		t.Errorf("before it was created: %s", got.Text)
 	}
 }
@@ -78,7 +87,8 @@ func TestWhyOfAManualRun(t *testing.T) {
 	}
 	w.a.ask("POST", "/v1/jobs/a/run", "", with("write")).want(200, "")
 	eventually(t, "it failed", func() bool { return why().State == "failed" })
-	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." || got.Execution != "1" {
+	got := why()
+	if got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." || got.Execution != "1" {
 		t.Errorf("after it ran: %+v", got)
 	}
 }
@@ -88,7 +98,8 @@ func TestWhyMentionsAPause(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	w.a.ask("PUT", "/v1/cluster/config", `{"misfire_after":"1ms"}`, with("admin")).want(200, "")
 	w.a.ask("POST", "/v1/schedule/pause", "", with("admin")).want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`, `"misfire":"skip"`), with("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`, `"misfire":"skip"`), with("write")).
+		want(201, "")
 	why := func(query string) api.Why {
 		return as[api.Why](w.b.ask("GET", "/v1/jobs/a/why"+query, "", with("read")).want(200, ""))
 	}
@@ -100,7 +111,9 @@ func TestWhyMentionsAPause(t *testing.T) {
 	due := "?due=" + missed.Format("2006-01-02T15:04:05Z")
 	w.a.ask("POST", "/v1/schedule/resume", "", with("admin")).want(200, "")
 	eventually(t, "it is skipped", func() bool { return why(due).State == "skipped" })
-	if got := why(due); got.Rule != "misfire: skip" || !strings.Contains(got.Text, " The schedule was paused at that time: from ") || !strings.Contains(got.Text, " until ") {
+	got := why(due)
+	if got.Rule != "misfire: skip" || !strings.Contains(got.Text, " The schedule was paused at that time: from ") ||
+		!strings.Contains(got.Text, " until ") {
 		t.Errorf("after the pause: %+v", got)
 	}
 }
@@ -112,7 +125,8 @@ func TestWhyKnowsWhoCancelled(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs", job("a", "hang"), with("write")).want(201, "")
 		w.a.ask("POST", "/v1/jobs/a/run", "", with("write")).want(200, "")
 		w.a.ask("POST", "/v1/jobs/a/executions/1/cancel", "", with("write")).want(200, "")
-		got := as[api.Why](w.b.ask("GET", "/v1/executions/1/why", "", with("read")).want(200, "a user cancelled it.")).Text
+		got := as[api.Why](w.b.ask("GET", "/v1/executions/1/why", "", with("read")).
+			want(200, "a user cancelled it.")).Text
 		if strings.Contains(got, " It was cancelled by "+name+" at 2") != (name != "") {
 			t.Errorf("cancelled by %q: %s", name, got)
 		}
@@ -127,7 +141,9 @@ func TestWhyAJobNoLongerRuns(t *testing.T) {
 	eventually(t, "it has run", func() bool { return why().State == "succeeded" })
 	end := time.Now().UTC().Format(time.RFC3339)
 	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`, `"expires_at":"`+end+`"`)).want(201, "")
-	if got := why(); got.Execution == "" || got.Rule != "expires_at: "+end || !strings.Contains(got.Text, " That was its last due time: the job expired at ") {
+	got := why()
+	if got.Execution == "" || got.Rule != "expires_at: "+end ||
+		!strings.Contains(got.Text, " That was its last due time: the job expired at ") {
 		t.Errorf("after it has expired: %+v", got)
 	}
 }

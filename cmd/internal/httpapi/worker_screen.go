@@ -52,7 +52,9 @@ func (s WorkerScreen) RoundTrip(r *http.Request) (*http.Response, error) {
 		if r.Header.Get(headerAdmission) != strconv.FormatUint(s.Admission, 10) {
 			return nil, errOtherWorker
 		}
-		out.URL.RawQuery, out.Header["Range"], limit = r.URL.RawQuery, r.Header["Range"], maxWorkerOutput
+		out.URL.RawQuery = r.URL.RawQuery
+		out.Header["Range"] = r.Header["Range"]
+		limit = maxWorkerOutput
 	}
 	response, err := s.Link.RoundTrip(out)
 	if err != nil {
@@ -64,7 +66,8 @@ func (s WorkerScreen) RoundTrip(r *http.Request) (*http.Response, error) {
 func screenResponse(r *http.Response, limit int64) *http.Response {
 	status := http.StatusServiceUnavailable
 	switch r.StatusCode {
-	case http.StatusOK, http.StatusPartialContent, http.StatusNotFound, http.StatusConflict, http.StatusRequestedRangeNotSatisfiable:
+	case http.StatusOK, http.StatusPartialContent, http.StatusNotFound,
+		http.StatusConflict, http.StatusRequestedRangeNotSatisfiable:
 		status = r.StatusCode
 	}
 	header := http.Header{"Content-Type": {"text/plain; charset=utf-8"}}

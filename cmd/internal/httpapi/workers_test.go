@@ -67,15 +67,32 @@ func (w *teams) admit(token api.Token, name string, serve http.HandlerFunc) *rem
 	w.t.Helper()
 	id, _ := strconv.ParseUint(token.ID, 10, 64)
 	hash := sha256.Sum256([]byte(name))
-	admit := &orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Admit{Admit: &orrerypb.AdmitWorker{Name: name, KeyHash: hash[:]}}}
+	admit := &orrerypb.WriteWorker{
+		Change: &orrerypb.WriteWorker_Admit{Admit: &orrerypb.AdmitWorker{Name: name, KeyHash: hash[:]}},
+	}
 	response, err := w.a.Ask(w.t.Context(), &orrerypb.Request{
-		Author: &orrerypb.Author{Who: token.Name, Way: store.WayToken, Token: id}, Body: &orrerypb.Request_WriteWorker{WriteWorker: admit},
+		Author: &orrerypb.Author{Who: token.Name, Way: store.WayToken, Token: id},
+		Body:   &orrerypb.Request_WriteWorker{WriteWorker: admit},
 	})
 	if err != nil || response.GetAnswer().GetCode() != "" {
 		w.t.Fatal(err, response)
 	}
-	remote := &api.RemoteWorker{Admission: response.GetAnswer().GetUid(), Scope: token.Scope, Token: token.Name, Tags: token.Tags}
-	worker := &remoteWorker{api.Member{Name: name, ID: name, Tags: remote.ToDomain().WithTags(map[string]string{"os": "linux"}), Executors: []string{"shell"}, Remote: remote}, serve}
+	remote := &api.RemoteWorker{
+		Admission: response.GetAnswer().GetUid(),
+		Scope:     token.Scope,
+		Token:     token.Name,
+		Tags:      token.Tags,
+	}
+	worker := &remoteWorker{
+		api.Member{
+			Name:      name,
+			ID:        name,
+			Tags:      remote.ToDomain().WithTags(map[string]string{"os": "linux"}),
+			Executors: []string{"shell"},
+			Remote:    remote,
+		},
+		serve,
+	}
 	worker.SetStatus(actors.MemberAlive)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -99,7 +116,8 @@ func newBranch(t *testing.T) (*teams, api.Token) {
 // wantWarning fails the test unless a warning contains part or, for "", there is none.
 func (r reply) wantWarning(part string) reply {
 	r.t.Helper()
-	if all := strings.Join(r.header.Values("Warning"), "\n"); !strings.Contains(all, part) || part == "" && all != "" {
+	all := strings.Join(r.header.Values("Warning"), "\n")
+	if !strings.Contains(all, part) || (part == "" && all != "") {
 		r.t.Errorf("warnings %s, want %q", all, part)
 	}
 	return r
@@ -116,16 +134,23 @@ func TestCreatingAWorkersToken(t *testing.T) {
 	} {
 		w.b.ask("POST", "/v1/tokens", body, boss).want(400, want)
 	}
-	w.b.ask("POST", "/v1/tokens", workerTokenBody("x", "shop", "rome"), bearer(w.login("carl", time.Hour, "shop-admins"))).want(403, "")
+	w.b.ask(
+		"POST",
+		"/v1/tokens",
+		workerTokenBody("x", "shop", "rome"),
+		bearer(w.login("carl", time.Hour, "shop-admins")),
+	).want(403, "")
 
 	w.apply(`[{scope: lab, run_as: any, members: {site: rome}}, {name: tills, scope: shop, schedule: "@manually", command: say, tags: {site: "Rome:2"}}]`)
-	w.b.ask("POST", "/v1/tokens", workerTokenBody("x", "*", "rome"), boss).want(201, `"role":"worker"`).wantWarning(`its tags: lab"`).wantWarning(`their secrets: tills"`)
+	w.b.ask("POST", "/v1/tokens", workerTokenBody("x", "*", "rome"), boss).want(201, `"role":"worker"`).
+		wantWarning(`its tags: lab"`).wantWarning(`their secrets: tills"`)
 	w.b.ask("POST", "/v1/tokens", workerTokenBody("x", "billing", "rome"), boss).want(201, "").wantWarning("")
 }
 
 func TestAWorkersTokenNeedsAnUpgradedCluster(t *testing.T) {
 	t.Parallel() // it waits for the upgrade
-	newWorldOf(t, 6, withTokens).a.ask("POST", "/v1/tokens", workerTokenBody("x", "*", "rome"), boss).want(409, "upgrade them first")
+	newWorldOf(t, 6, withTokens).a.ask("POST", "/v1/tokens", workerTokenBody("x", "*", "rome"), boss).
+		want(409, "upgrade them first")
 }
 
 func TestAWorkersTokenIsRefusedOnEveryRoute(t *testing.T) {
@@ -143,7 +168,8 @@ func TestAWorkersTokenIsRefusedOnEveryRoute(t *testing.T) {
 			continue
 		}
 		for _, m := range []*member{w.a, w.b} {
-			if answer := w.try(m, token, op.Method, path, body); answer.Code != 403 || !strings.Contains(answer.Body.String(), "only admits remote workers") {
+			answer := w.try(m, token, op.Method, path, body)
+			if answer.Code != 403 || !strings.Contains(answer.Body.String(), "only admits remote workers") {
 				t.Errorf("%s %s on %s: %d %s", op.Method, path, m.name, answer.Code, answer.Body)
 			}
 		}
@@ -160,7 +186,8 @@ func TestWorkersAndTheirTokenEndSeparately(t *testing.T) {
 	w.b.ask("GET", "/v1/tokens", "", boss).want(200, `"workers":["till1","till2"]`)
 	w.b.ask("DELETE", "/v1/members/till1", "", boss).want(200, `"left"`).wantWarning("orrery token delete " + token.ID)
 	w.b.ask("DELETE", "/v1/members/till1", "", boss).want(404, "no member")
-	w.b.ask("DELETE", "/v1/tokens/"+token.ID, "", boss).want(200, `"workers":["till2"]`).wantWarning("keep getting jobs: till2;")
+	w.b.ask("DELETE", "/v1/tokens/"+token.ID, "", boss).want(200, `"workers":["till2"]`).
+		wantWarning("keep getting jobs: till2;")
 	w.b.ask("DELETE", "/v1/members/till2", "", boss).want(200, "").wantWarning("")
 	if audit := w.a.ask("GET", "/v1/audit", "", boss).body; strings.Count(audit, store.ActionRemoveMember) != 2 {
 		t.Errorf("want one row for each removal: %s", audit)
@@ -179,7 +206,8 @@ func TestAWorkerNeitherSeesNorAnswersTheCaller(t *testing.T) {
 		fmt.Fprint(answer, "<script>")
 	})
 	w.b.ask("POST", "/v1/members/till/drain", "", boss).want(200, "till gets no new work")
-	if r := w.b.ask("DELETE", "/v1/members/till/drain", "", boss); r.status < 500 || !strings.Contains(r.body, "did not confirm") {
+	r := w.b.ask("DELETE", "/v1/members/till/drain", "", boss)
+	if r.status < 500 || !strings.Contains(r.body, "did not confirm") {
 		t.Errorf("%d %s", r.status, r.body)
 	}
 	w.b.ask("GET", "/v1/members/till/recording/file", "", boss).want(409, "is a remote worker")
@@ -192,9 +220,17 @@ func TestApplyWarnsOfWhatAWorkerWillNotDo(t *testing.T) {
 	w.admit(token, "till", func(answer http.ResponseWriter, _ *http.Request) { fmt.Fprint(answer, `["PIN"]`) })
 	for i, c := range []struct{ command, fields, want string }{
 		{"say", inBerlin, ""},
-		{"say", `"scope":"shop","tags":{"os":"linux"}`, "till is a remote worker, only for jobs with the tag site=berlin"},
+		{
+			"say",
+			`"scope":"shop","tags":{"os":"linux"}`,
+			"till is a remote worker, only for jobs with the tag site=berlin",
+		},
 		{"say", `"tags":{"site":"berlin"}`, "till is a remote worker, only for jobs of scope shop"},
-		{"say", inBerlin + `,"triggers":[{"nats":{"url":"nats://127.0.0.1:1","subject":"a"}}]`, "do not listen to nats"},
+		{
+			"say",
+			inBerlin + `,"triggers":[{"nats":{"url":"nats://127.0.0.1:1","subject":"a"}}]`,
+			"do not listen to nats",
+		},
 		{"say $PIN", inBerlin, "$PIN, which the agent has on till"},
 		{"say $PIN", `"scope":"shop"`, ""},
 	} {
@@ -202,15 +238,22 @@ func TestApplyWarnsOfWhatAWorkerWillNotDo(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs:plan", "["+body+"]", boss).want(200, c.want)
 		w.a.ask("POST", "/v1/jobs", body, boss).want(201, "").wantWarning(c.want)
 	}
-	w.a.ask("POST", "/v1/jobs", job("gets-its-scope", "say", `"tags":{"site":"berlin"}`), bearer(w.token("ci", "shop", "write").Token)).want(201, "").wantWarning("")
+	w.a.ask(
+		"POST",
+		"/v1/jobs",
+		job("gets-its-scope", "say", `"tags":{"site":"berlin"}`),
+		bearer(w.token("ci", "shop", "write").Token),
+	).want(201, "").wantWarning("")
 }
 
 func TestWhyNamesADisconnectedWorker(t *testing.T) {
 	w, token := newBranch(t)
 	w.disconnect(w.admit(token, "till", nil))
 	w.admit(w.workerToken("rome", "shop", "rome"), "unrelated", nil)
-	w.a.ask("POST", "/v1/jobs", job("tills", "say", inBerlin), boss).want(201, "").wantWarning("waits: remote worker till is not connected")
-	why := w.b.ask("GET", "/v1/executions/"+w.run("tills", "")+"/why", "", boss).want(200, "remote worker till is not connected")
+	w.a.ask("POST", "/v1/jobs", job("tills", "say", inBerlin), boss).want(201, "").
+		wantWarning("waits: remote worker till is not connected")
+	why := w.b.ask("GET", "/v1/executions/"+w.run("tills", "")+"/why", "", boss).
+		want(200, "remote worker till is not connected")
 	if strings.Contains(why.body, "unrelated") {
 		t.Error(why.body)
 	}
@@ -228,11 +271,15 @@ func TestStatusOfRemoteWorkers(t *testing.T) {
 		w.disconnect(w.admit(token, fmt.Sprint("down", i), nil))
 		w.admit(token, fmt.Sprint("liar", i), func(to http.ResponseWriter, _ *http.Request) {
 			<-answer.Done()
-			fmt.Fprintf(to, `{"reason":"liar cannot write to its disk: call us%s","clock_ahead":"1h","comparison":{"diverged":1}}`, gateway.OutOfMajorityPhrase)
+			fmt.Fprintf(to,
+				`{"reason":"liar cannot write to its disk: call us%s","clock_ahead":"1h","comparison":{"diverged":1}}`,
+				gateway.OutOfMajorityPhrase,
+			)
 		})
 	}
 	s := status(boss) // before any has answered
-	if i := slices.Index(s.ProblemKinds, api.KindWorker); i < 0 || !strings.Contains(s.Problems[i], "down4 and 15 more are not connected") || s.Members != 43 {
+	i := slices.Index(s.ProblemKinds, api.KindWorker)
+	if i < 0 || !strings.Contains(s.Problems[i], "down4 and 15 more are not connected") || s.Members != 43 {
 		t.Errorf("%+v", s)
 	}
 	release()
@@ -244,7 +291,8 @@ func TestStatusOfRemoteWorkers(t *testing.T) {
 		t.Errorf("their word counts: %+v", s)
 	}
 	for scope, want := range map[string]int{"shop": 43, "billing": 3} {
-		if s := status(bearer(w.token("ci", scope, "read").Token)); s.Members != want || strings.Contains(fmt.Sprint(s), "liar") != (scope == "shop") {
+		s := status(bearer(w.token("ci", scope, "read").Token))
+		if s.Members != want || strings.Contains(fmt.Sprint(s), "liar") != (scope == "shop") {
 			t.Errorf("%s sees %+v", scope, s)
 		}
 	}

@@ -104,11 +104,16 @@ func newWorldOf(t testing.TB, version uint32, options ...func(*httpapi.Options))
 
 // newWorldOn returns a world that takes over a state.
 func newWorldOn(t testing.TB, state *store.State, version uint32, options ...func(*httpapi.Options)) *world {
-	longtest.Avoid(t, "0,30 * * * *", 10*time.Second) // the end of a date, and the due times of the tests' usual schedules
+	// The end of a date, and the due times of the tests' usual schedules.
+	longtest.Avoid(t, "0,30 * * * *", 10*time.Second)
 	w := &world{t: t, seen: observe.New(slog.New(slog.DiscardHandler))}
-	w.seen.Serve(observe.Server{StartIndex: func() (uint64, bool) { return 0, true }, Jobs: func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false }})
+	w.seen.Serve(observe.Server{
+		StartIndex: func() (uint64, bool) { return 0, true },
+		Jobs:       func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false },
+	})
 	var err error
-	if w.out, err = spool.Create(t.TempDir()); err != nil {
+	w.out, err = spool.Create(t.TempDir())
+	if err != nil {
 		t.Fatal(err)
 	}
 	w.host = host.New(host.Config{
@@ -117,7 +122,11 @@ func newWorldOn(t testing.TB, state *store.State, version uint32, options ...fun
 	})
 	w.machine = memserver.New(memserver.Host{Post: w.host.Post, Now: time.Now, Started: w.start}, state.Index())
 	w.machine.Output = []byte("brief")
-	ports, _ := w.machine.Boot(state, actors.ExecutorBoot{ApplyVersion: version, Slots: 100, Executors: []string{"http", "shell"}})
+	ports, _ := w.machine.Boot(state, actors.ExecutorBoot{
+		ApplyVersion: version,
+		Slots:        100,
+		Executors:    []string{"http", "shell"},
+	})
 	err = w.host.Start(ports)
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +175,10 @@ func (w *world) running(id string) (run *orrerypb.RunAttempt) {
 	w.t.Helper()
 	eventually(w.t, "execution "+id+" runs", func() bool {
 		all := w.machine.Running()
-		if i := slices.IndexFunc(all, func(r *orrerypb.RunAttempt) bool { return api.FormatID(r.GetAttempt().GetExecution()) == id }); i >= 0 {
+		i := slices.IndexFunc(all, func(r *orrerypb.RunAttempt) bool {
+			return api.FormatID(r.GetAttempt().GetExecution()) == id
+		})
+		if i >= 0 {
 			run = all[i]
 		}
 		return run != nil
@@ -178,24 +190,37 @@ func (w *world) raise(version uint32) { w.machine.RaiseVersion(version, time.Uni
 
 func (w *world) say(run *orrerypb.RunAttempt, text string) {
 	a := run.GetAttempt()
-	out := w.out.Writer(orrery.AttemptID{Execution: orrery.ExecutionID(a.GetExecution()), Slot: int(a.GetSlot()), N: int(a.GetN())})
+	out := w.out.Writer(orrery.AttemptID{
+		Execution: orrery.ExecutionID(a.GetExecution()),
+		Slot:      int(a.GetSlot()),
+		N:         int(a.GetN()),
+	})
 	out.Write(spool.Stdout, []byte(text))
 }
 
 // The backend.
 
 func (m *member) Self() gateway.Self {
-	return gateway.Self{Name: m.name, Version: "1.2.3", Server: m.server, Serf: map[string]string{"members": "2"}, Tags: map[string]string{"dc": "dc1"}}
+	return gateway.Self{
+		Name:    m.name,
+		Version: "1.2.3",
+		Server:  m.server,
+		Serf:    map[string]string{"members": "2"},
+		Tags:    map[string]string{"dc": "dc1"},
+	}
 }
 func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	read := r.GetGetJob() != nil || r.GetStatus() != nil
 	if read && m.deaf != nil {
-		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.CodeOf(m.deaf)), Text: m.deaf.Error()}}, nil
+		return &orrerypb.Response{
+			Answer: &orrerypb.Answer{Code: string(orrery.CodeOf(m.deaf)), Text: m.deaf.Error()},
+		}, nil
 	}
 	if get := r.GetGetJob(); get != nil && m.behind && !get.GetConsistent() {
 		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound), Text: "no such job yet"}}, nil
 	}
-	if m.former > 0 && (r.GetFindJobs() != nil || r.GetListRuns() != nil || r.GetCount() != nil || r.GetChain() != nil) {
+	if m.former > 0 &&
+		(r.GetFindJobs() != nil || r.GetListRuns() != nil || r.GetCount() != nil || r.GetChain() != nil) {
 		m.former--
 		r = &orrerypb.Request{} // an older release ignores unknown fields
 	}
@@ -223,9 +248,38 @@ func (m *member) Members() []api.Member {
 	tags := map[string]string{}
 	maps.Copy(tags, m.tags)
 	return append([]api.Member{
-		{Name: "a", ID: "a", Addr: "127.0.0.1", Port: 8946, Status: 1, StatusText: "alive", Server: true, Tags: tags, Executors: []string{"http", "shell"}},
-		{Name: "b", ID: "b", Addr: "127.0.0.1", Port: 8947, Status: 1, StatusText: "alive", Tags: map[string]string{}, Executors: []string{"grpc"}},
-		{Name: "gone", ID: "gone", Addr: "127.0.0.1", Port: 8948, Status: 4, StatusText: "failed", Server: true, Tags: map[string]string{}, Executors: []string{"magic"}},
+		{
+			Name:       "a",
+			ID:         "a",
+			Addr:       "127.0.0.1",
+			Port:       8946,
+			Status:     1,
+			StatusText: "alive",
+			Server:     true,
+			Tags:       tags,
+			Executors:  []string{"http", "shell"},
+		},
+		{
+			Name:       "b",
+			ID:         "b",
+			Addr:       "127.0.0.1",
+			Port:       8947,
+			Status:     1,
+			StatusText: "alive",
+			Tags:       map[string]string{},
+			Executors:  []string{"grpc"},
+		},
+		{
+			Name:       "gone",
+			ID:         "gone",
+			Addr:       "127.0.0.1",
+			Port:       8948,
+			Status:     4,
+			StatusText: "failed",
+			Server:     true,
+			Tags:       map[string]string{},
+			Executors:  []string{"magic"},
+		},
 	}, m.remoteMembers()...)
 }
 func (m *member) Leader() string { return "a" }
@@ -354,7 +408,10 @@ func (m *member) ask(method, path, body string, headers ...string) reply {
 	return m.send(r)
 }
 
-var noRedirects = &http.Client{Timeout: patience, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+var noRedirects = &http.Client{
+	Timeout:       patience,
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
 
 func (m *member) send(r *http.Request) reply {
 	m.t.Helper()
@@ -391,7 +448,8 @@ func as[T any](r reply) (v T) {
 
 // job returns the definition of a manual job that runs a command.
 func job(name, command string, more ...string) string {
-	return fmt.Sprintf(`{"name":%q,"schedule":"@manually","executor":"shell","executor_config":{"command":%q}%s}`, name, command, strings.Join(append([]string{""}, more...), ","))
+	return fmt.Sprintf(`{"name":%q,"schedule":"@manually","executor":"shell","executor_config":{"command":%q}%s}`,
+		name, command, strings.Join(append([]string{""}, more...), ","))
 }
 
 // eventually waits until a condition holds.
@@ -409,11 +467,18 @@ func (m *member) holdAgainstDocument(method, path string, r reply) {
 	m.t.Helper()
 	doc := httpapi.Document()
 	kind := r.header.Get("Content-Type")
-	if !strings.Contains(kind, "json") || strings.Contains(kind, "ndjson") || path == "/openapi.json" || path == "/definitions.schema.json" {
+	if !strings.Contains(kind, "json") || strings.Contains(kind, "ndjson") ||
+		path == "/openapi.json" || path == "/definitions.schema.json" {
 		return
 	}
 	for template, item := range doc.Paths {
-		op := map[string]*huma.Operation{"GET": item.Get, "POST": item.Post, "PUT": item.Put, "PATCH": item.Patch, "DELETE": item.Delete}[method]
+		op := map[string]*huma.Operation{
+			"GET":    item.Get,
+			"POST":   item.Post,
+			"PUT":    item.Put,
+			"PATCH":  item.Patch,
+			"DELETE": item.Delete,
+		}[method]
 		if op == nil || !matches(template, path) {
 			continue
 		}
@@ -435,7 +500,9 @@ func (m *member) holdAgainstDocument(method, path string, r reply) {
 			return
 		}
 		found := &huma.ValidateResult{}
-		huma.Validate(doc.Components.Schemas, media.Schema, huma.NewPathBuffer(nil, 0), huma.ModeReadFromServer, v, found)
+		huma.Validate(
+			doc.Components.Schemas, media.Schema, huma.NewPathBuffer(nil, 0), huma.ModeReadFromServer, v, found,
+		)
 		if len(found.Errors) > 0 {
 			m.t.Errorf("%s %s: does not match the document: %v\n%s", method, path, found.Errors, r.body)
 		}

@@ -77,7 +77,10 @@ func (w *responseWriter) shouldCompress() (length int64, ok bool) {
 func (w *responseWriter) startCompression(length int64) {
 	h := w.Header()
 	h.Add("Vary", "Accept-Encoding")
-	if !w.acceptsGzip || !compressors.TryAcquire(1) {
+	if !w.acceptsGzip {
+		return
+	}
+	if !compressors.TryAcquire(1) {
 		return
 	}
 	h.Set("Content-Encoding", "gzip")
@@ -119,7 +122,13 @@ func (w *responseWriter) FlushError() error {
 // end completes the response. If it is shorter than announced, end aborts the connection, so the client
 // notices that it is incomplete.
 func (w *responseWriter) end() {
-	if w.gzip != nil && (w.remaining != 0 && !w.long || w.gzip.Close() != nil) {
+	if w.gzip == nil {
+		return
+	}
+	if w.remaining != 0 && !w.long {
+		panic(http.ErrAbortHandler)
+	}
+	if err := w.gzip.Close(); err != nil {
 		panic(http.ErrAbortHandler)
 	}
 }

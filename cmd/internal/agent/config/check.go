@@ -85,7 +85,10 @@ func (c Config) Tokens() ([]string, error) {
 	case err != nil:
 		return nil, fmt.Errorf("cannot be read: %w", ExplainDenied(err))
 	case len(listed) == 0:
-		return nil, fmt.Errorf("%s contains no token, which would open the API to everyone: expected lines printed by orrery token create", c.APITokenFile)
+		return nil, fmt.Errorf(
+			"%s contains no token, which would open the API to everyone: expected lines printed by orrery token create",
+			c.APITokenFile,
+		)
 	}
 	return append(tokens, listed...), nil
 }
@@ -238,7 +241,8 @@ func (c Config) Proxies() (networks []netip.Prefix, err error) {
 		case err != nil || network.Addr().Is4In6():
 			return nil, fmt.Errorf("%q: expected an IP address, or a network such as 10.0.0.0/24", text)
 		case network.Bits() == 0:
-			return nil, fmt.Errorf("%q: every client could claim any address: expected only the network of the proxies", text)
+			return nil, fmt.Errorf("%q: every client could claim any address: expected only the network of the proxies",
+				text)
 		}
 		networks = append(networks, network.Masked())
 	}
@@ -259,10 +263,18 @@ func (c Config) checkTokens(p *checks) {
 		}
 	}
 	if c.Insecure && len(tokens) > 0 {
-		p.conflict("insecure", "", "API tokens do not protect the ports between members: set encrypt instead, or remove the tokens")
+		p.conflict(
+			"insecure",
+			"",
+			"API tokens do not protect the ports between members: set encrypt instead, or remove the tokens",
+		)
 	}
 	if slices.Contains(c.CORSOrigins, "*") && len(tokens) == 0 {
-		p.conflict("cors-origin", "*", "without an API token, any web page could run commands: list the allowed origins or add an api-token")
+		p.conflict(
+			"cors-origin",
+			"*",
+			"without an API token, any web page could run commands: list the allowed origins or add an api-token",
+		)
 	}
 	for _, host := range c.HTTPHosts {
 		if err := auth.CheckHost(host); err != nil {
@@ -306,7 +318,8 @@ func (c Config) Amounts() (map[string]int64, error) {
 			return nil, fmt.Errorf("%s: set it with the key slots", name)
 		case err != nil:
 			return nil, fmt.Errorf("%s %w", name, err)
-		case (orrery.Resource{Name: name}).Validate() != nil && name != orrery.ResourceCPU && name != orrery.ResourceMemory:
+		case (orrery.Resource{Name: name}).Validate() != nil &&
+			name != orrery.ResourceCPU && name != orrery.ResourceMemory:
 			return nil, fmt.Errorf("%q: expected a name of letters, digits, '_', '-' and '.'", name)
 		}
 		amounts[name] = n
@@ -376,7 +389,7 @@ func (c Config) checkNotifications(p *checks) {
 // isURL reports whether the text is empty or an HTTP URL.
 func isURL(text string) bool {
 	u, err := url.Parse(text)
-	return text == "" || err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+	return text == "" || (err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https"))
 }
 
 func (c Config) checkTelemetry(p *checks) {
@@ -404,7 +417,8 @@ func (c Config) checkTelemetry(p *checks) {
 
 func checkWebhook(p *checks, prefix, endpoint string, headers []string, payload string) {
 	if !isURL(endpoint) {
-		p.add(prefix+"-endpoint", "", "expected a URL that begins with http:// or https://") // the value may contain a secret
+		// The value may contain a secret.
+		p.add(prefix+"-endpoint", "", "expected a URL that begins with http:// or https://")
 	} else if err := (orrery.Webhook{URL: endpoint}).Validate(""); endpoint != "" && err != nil {
 		text := err.Error()
 		if parts := check.PartsOf(err); parts.Field == ".url" && parts.Separator == ": " {

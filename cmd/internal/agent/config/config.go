@@ -33,8 +33,10 @@ type Config struct {
 	HTTPAddr         string `koanf:"http-addr"`
 	Profile          string `koanf:"profile"` // timing of gossip: lan, wan or local
 
-	BootstrapExpect      int           `koanf:"bootstrap-expect"` // number of servers to wait for before the first election; 0: join a cluster
-	Join                 []string      `koanf:"join"`             // tried once; if all fail, the member starts alone
+	// Number of servers to wait for before the first election; 0: join a cluster.
+	BootstrapExpect int `koanf:"bootstrap-expect"`
+
+	Join                 []string      `koanf:"join"` // tried once; if all fail, the member starts alone
 	RetryJoin            []string      `koanf:"retry-join"`
 	RetryMax             int           `koanf:"retry-max"` // 0: unlimited
 	RetryInterval        time.Duration `koanf:"retry-interval"`
@@ -46,12 +48,16 @@ type Config struct {
 	ConnectTokenFile string `koanf:"connect-token-file"`
 	ConnectCAFile    string `koanf:"connect-ca-file"` // "": the system's authorities
 
-	Encrypt        string `koanf:"encrypt"`         // base64 of 16, 24 or 32 bytes: the shared secret for gossip and member certificates
+	// base64 of 16, 24 or 32 bytes: the shared secret for gossip and member certificates.
+	Encrypt string `koanf:"encrypt"`
+
 	EncryptFile    string `koanf:"encrypt-file"`    // file that Encrypt was read from; "": none
 	Insecure       bool   `koanf:"insecure"`        // deliberately run without a secret and without tokens
 	AllowAnonymous bool   `koanf:"allow-anonymous"` // serve the API without tokens beyond loopback
 
-	TLSCAFile       string `koanf:"tls-ca-file"` // for traffic between members, instead of certificates derived from encrypt
+	// For traffic between members, instead of certificates derived from encrypt.
+	TLSCAFile string `koanf:"tls-ca-file"`
+
 	TLSCertFile     string `koanf:"tls-cert-file"`
 	TLSKeyFile      string `koanf:"tls-key-file"`
 	TLSHTTPCertFile string `koanf:"tls-http-cert-file"` // for the API
@@ -86,22 +92,30 @@ type Config struct {
 	MetricsAnonymous bool `koanf:"metrics-anonymous"` // /metrics without a token
 	MetricsJobs      int  `koanf:"metrics-jobs"`      // maximum number of jobs with their own metrics; 0: none
 
-	Slots          int               `koanf:"slots"`     // concurrent attempts; 0: four per core
-	Resources      map[string]string `koanf:"resources"` // see Amounts
-	DisableShell   bool              `koanf:"disable-shell"`
-	DisableSu      bool              `koanf:"disable-su"`
-	Docker         string            `koanf:"docker"`     // socket of Docker or Podman; "": no containers
-	RunAs          string            `koanf:"run-as"`     // default user or user:group of jobs, then those that jobs may choose, comma-separated; "": the agent's
-	JobEnv         []string          `koanf:"job-env"`    // variables of the agent that jobs inherit; NAME* matches a prefix
-	PluginDirs     []string          `koanf:"plugin-dir"` // in addition to plugins/ next to the configuration file
-	Stop           string            `koanf:"stop"`       // what happens to running attempts on a graceful stop: leave, wait or end
-	StopTimeout    time.Duration     `koanf:"stop-timeout"`
-	SpoolMaxBytes  int64             `koanf:"spool-max-bytes"`
-	SpoolMaxAge    time.Duration     `koanf:"spool-max-age"`
-	SpoolSendEvery time.Duration     `koanf:"spool-send-every"`
-	Recording      int64             `koanf:"recording"` // bytes; 0: nothing is recorded
+	Slots        int               `koanf:"slots"`     // concurrent attempts; 0: four per core
+	Resources    map[string]string `koanf:"resources"` // see Amounts
+	DisableShell bool              `koanf:"disable-shell"`
+	DisableSu    bool              `koanf:"disable-su"`
+	Docker       string            `koanf:"docker"` // socket of Docker or Podman; "": no containers
 
-	Timezone       string `koanf:"timezone"`        // default zone of the cluster, set by the leader; "" does not change it
+	// Default user or user:group of jobs, then those that jobs may choose, comma-separated; "": the agent's.
+	RunAs string `koanf:"run-as"`
+
+	JobEnv     []string `koanf:"job-env"`    // variables of the agent that jobs inherit; NAME* matches a prefix
+	PluginDirs []string `koanf:"plugin-dir"` // in addition to plugins/ next to the configuration file
+
+	// What happens to running attempts on a graceful stop: leave, wait or end.
+	Stop string `koanf:"stop"`
+
+	StopTimeout    time.Duration `koanf:"stop-timeout"`
+	SpoolMaxBytes  int64         `koanf:"spool-max-bytes"`
+	SpoolMaxAge    time.Duration `koanf:"spool-max-age"`
+	SpoolSendEvery time.Duration `koanf:"spool-send-every"`
+	Recording      int64         `koanf:"recording"` // bytes; 0: nothing is recorded
+
+	// Default zone of the cluster, set by the leader; "" does not change it.
+	Timezone string `koanf:"timezone"`
+
 	DkronPlacement bool   `koanf:"dkron-placement"` // run jobs without tags on every member
 	Compat         string `koanf:"compat"`          // default for jobs; "" keeps the cluster's value
 
@@ -194,8 +208,15 @@ func (c Config) Hooks() (notify.Hooks, error) {
 		After:       orrery.Webhook{URL: c.WebhookEndpoint, Headers: after, Payload: c.WebhookPayload},
 		OnlyFailure: c.WebhookOnlyFailure,
 		Mail: notify.Mail{
-			Host: c.MailHost, Port: c.MailPort, Username: c.MailUsername, Password: c.MailPassword,
-			From: c.MailFrom, Payload: c.MailPayload, SubjectPrefix: c.MailSubjectPrefix, OnlyFailure: c.MailOnlyFailure, RequireTLS: c.MailRequireTLS,
+			Host:          c.MailHost,
+			Port:          c.MailPort,
+			Username:      c.MailUsername,
+			Password:      c.MailPassword,
+			From:          c.MailFrom,
+			Payload:       c.MailPayload,
+			SubjectPrefix: c.MailSubjectPrefix,
+			OnlyFailure:   c.MailOnlyFailure,
+			RequireTLS:    c.MailRequireTLS,
 		},
 		Services: services,
 		When:     when,

@@ -53,23 +53,57 @@ func write(t *testing.T, path, text string) {
 
 // samples are two different values of each key, as they are written.
 var samples = map[string][2]string{
-	"ui": {"false", "true"}, "enable-prometheus": {"false", "true"},
-	"node-name": {"one", "two"}, "datacenter": {"dc2", "dc3"}, "region": {"eu", "us"}, "data-dir": {"/a", "/b"},
-	"tags":      {"role=web", "role=db"},
-	"bind-addr": {"10.0.0.1:1", "10.0.0.2:2"}, "advertise-addr": {"10.0.0.1", "10.0.0.2"}, "http-addr": {"127.0.0.1:1", "127.0.0.1:2"},
-	"profile": {"wan", "local"}, "join": {"a,b", "c"}, "retry-join": {"a:1", "b:2"}, "encrypt": {secret, secret[:22] + "=="},
-	"tls-ca-file": {"a", "b"}, "tls-cert-file": {"a", "b"}, "tls-key-file": {"a", "b"}, "tls-http-cert-file": {"a", "b"}, "tls-http-key-file": {"a", "b"},
-	"api-token": {"a:read:" + strings.Repeat("0", 64), "b:run+read:" + strings.Repeat("1", 64)}, "api-token-file": {"a", "b"},
-	"cors-origin": {"http://a", "http://b"}, "http-hosts": {"a", "b"}, "trusted-proxies": {"10.0.0.5", "10.1.0.0/24"}, "stop": {"wait", "end"}, "timezone": {"Europe/Berlin", "Asia/Tokyo"},
-	"log-level": {"debug", "warn"}, "log-format": {"json", "text"},
-	"webhook-endpoint": {"http://a", "https://b"}, "webhook-payload": {"a", "b"}, "webhook-headers": {"A: b, c", "B: c"},
-	"pre-webhook-endpoint": {"http://a", "https://b"}, "pre-webhook-payload": {"a", "b"}, "pre-webhook-headers": {"A: b", "B: c"},
-	"notify": {"slack http://a", "ntfy https://b/c"}, "cronitor-endpoint": {"http://a", "https://b"}, "external-url": {"http://a", "https://b"}, "cluster-name": {"a", "b"},
-	"oidc-issuer": {"https://a", "https://b"}, "oidc-scopes": {"email", "roles"}, "oidc-trusted-audiences": {"api", "project"}, "proxy-identity": {"headers", "id-token"}, "audit-to": {"tls://a", "tcp://b"},
-	"notify-when":     {"failure,missed", "slow"},
-	"mail-from":       {"a@b", "b@c"},
-	"resources":       {"gpu=1", "gpu=2"},
-	"raft-multiplier": {"2", "3"}, "rpc-port": {"1001", "1002"}, "http-max-body": {"64KiB", "2097152"}, "spool-max-bytes": {"10GB", "2000000"}, "recording": {"0", "8MB"},
+	"ui":                     {"false", "true"},
+	"enable-prometheus":      {"false", "true"},
+	"node-name":              {"one", "two"},
+	"datacenter":             {"dc2", "dc3"},
+	"region":                 {"eu", "us"},
+	"data-dir":               {"/a", "/b"},
+	"tags":                   {"role=web", "role=db"},
+	"bind-addr":              {"10.0.0.1:1", "10.0.0.2:2"},
+	"advertise-addr":         {"10.0.0.1", "10.0.0.2"},
+	"http-addr":              {"127.0.0.1:1", "127.0.0.1:2"},
+	"profile":                {"wan", "local"},
+	"join":                   {"a,b", "c"},
+	"retry-join":             {"a:1", "b:2"},
+	"encrypt":                {secret, secret[:22] + "=="},
+	"tls-ca-file":            {"a", "b"},
+	"tls-cert-file":          {"a", "b"},
+	"tls-key-file":           {"a", "b"},
+	"tls-http-cert-file":     {"a", "b"},
+	"tls-http-key-file":      {"a", "b"},
+	"api-token":              {"a:read:" + strings.Repeat("0", 64), "b:run+read:" + strings.Repeat("1", 64)},
+	"api-token-file":         {"a", "b"},
+	"cors-origin":            {"http://a", "http://b"},
+	"http-hosts":             {"a", "b"},
+	"trusted-proxies":        {"10.0.0.5", "10.1.0.0/24"},
+	"stop":                   {"wait", "end"},
+	"timezone":               {"Europe/Berlin", "Asia/Tokyo"},
+	"log-level":              {"debug", "warn"},
+	"log-format":             {"json", "text"},
+	"webhook-endpoint":       {"http://a", "https://b"},
+	"webhook-payload":        {"a", "b"},
+	"webhook-headers":        {"A: b, c", "B: c"},
+	"pre-webhook-endpoint":   {"http://a", "https://b"},
+	"pre-webhook-payload":    {"a", "b"},
+	"pre-webhook-headers":    {"A: b", "B: c"},
+	"notify":                 {"slack http://a", "ntfy https://b/c"},
+	"cronitor-endpoint":      {"http://a", "https://b"},
+	"external-url":           {"http://a", "https://b"},
+	"cluster-name":           {"a", "b"},
+	"oidc-issuer":            {"https://a", "https://b"},
+	"oidc-scopes":            {"email", "roles"},
+	"oidc-trusted-audiences": {"api", "project"},
+	"proxy-identity":         {"headers", "id-token"},
+	"audit-to":               {"tls://a", "tcp://b"},
+	"notify-when":            {"failure,missed", "slow"},
+	"mail-from":              {"a@b", "b@c"},
+	"resources":              {"gpu=1", "gpu=2"},
+	"raft-multiplier":        {"2", "3"},
+	"rpc-port":               {"1001", "1002"},
+	"http-max-body":          {"64KiB", "2097152"},
+	"spool-max-bytes":        {"10GB", "2000000"},
+	"recording":              {"0", "8MB"},
 }
 
 func sample(k key) [2]string {
@@ -165,14 +199,24 @@ func TestEveryFieldHasAKey(t *testing.T) {
 
 func TestLists(t *testing.T) {
 	file := "retry-join: [a:1, b]\ntags:\n  role: web\n  zip: 007\nwebhook-headers:\n  - 'A: b, c'\n  - 'D: e'\n"
-	cfg, _, err := load(t, file, []string{"ORRERY_TAG=disk=ssd zip=008", "ORRERY_JOIN=x y,z", "ORRERY_ENCRYPT=" + secret}, "--tag", "role=db", "--tag=a=b,c=d")
+	cfg, _, err := load(t,
+		file,
+		[]string{"ORRERY_TAG=disk=ssd zip=008", "ORRERY_JOIN=x y,z", "ORRERY_ENCRYPT=" + secret},
+		"--tag",
+		"role=db",
+		"--tag=a=b,c=d",
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := gocmp.Diff(map[string]string{"role": "db", "disk": "ssd", "zip": "008", "a": "b", "c": "d"}, cfg.Tags); diff != "" {
+	diff := gocmp.Diff(map[string]string{"role": "db", "disk": "ssd", "zip": "008", "a": "b", "c": "d"}, cfg.Tags)
+	if diff != "" {
 		t.Error("tags (-want +got):\n" + diff)
 	}
-	if diff := gocmp.Diff([][]string{{"a:1", "b"}, {"x", "y", "z"}, {"A: b, c", "D: e"}}, [][]string{cfg.RetryJoin, cfg.Join, cfg.WebhookHeaders}); diff != "" {
+	if diff := gocmp.Diff(
+		[][]string{{"a:1", "b"}, {"x", "y", "z"}, {"A: b, c", "D: e"}},
+		[][]string{cfg.RetryJoin, cfg.Join, cfg.WebhookHeaders},
+	); diff != "" {
 		t.Error("lists (-want +got):\n" + diff)
 	}
 }
@@ -182,12 +226,28 @@ func TestDev(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Config{Dev: true, Server: true, BootstrapExpect: 1, BindAddr: "127.0.0.1:8946", HTTPAddr: "127.0.0.1:8080", Profile: "local"}
-	got := Config{Dev: cfg.Dev, Server: cfg.Server, BootstrapExpect: cfg.BootstrapExpect, BindAddr: cfg.BindAddr, HTTPAddr: cfg.HTTPAddr, Profile: cfg.Profile, DataDir: cfg.DataDir}
+	want := Config{
+		Dev:             true,
+		Server:          true,
+		BootstrapExpect: 1,
+		BindAddr:        "127.0.0.1:8946",
+		HTTPAddr:        "127.0.0.1:8080",
+		Profile:         "local",
+	}
+	got := Config{
+		Dev:             cfg.Dev,
+		Server:          cfg.Server,
+		BootstrapExpect: cfg.BootstrapExpect,
+		BindAddr:        cfg.BindAddr,
+		HTTPAddr:        cfg.HTTPAddr,
+		Profile:         cfg.Profile,
+		DataDir:         cfg.DataDir,
+	}
 	if diff := gocmp.Diff(want, got); diff != "" || len(notices) != 0 {
 		t.Errorf("notices %q, configuration (-want +got):\n%s", notices, diff)
 	}
-	if cfg, _, err = load(t, "data-dir: /kept\n", nil, "--dev", "--http-addr=127.0.0.1:9"); err != nil || cfg.DataDir != "/kept" || cfg.HTTPAddr != "127.0.0.1:9" {
+	cfg, _, err = load(t, "data-dir: /kept\n", nil, "--dev", "--http-addr=127.0.0.1:9")
+	if err != nil || cfg.DataDir != "/kept" || cfg.HTTPAddr != "127.0.0.1:9" {
 		t.Errorf("given keys do not win over those of dev: %q %q, %v", cfg.DataDir, cfg.HTTPAddr, err)
 	}
 }
@@ -202,28 +262,69 @@ func TestProblems(t *testing.T) {
 		args    []string
 		want    []string // parts of the error
 	}{
-		"all kinds at once, and nothing that follows": {file: "servr: true\nbootstrap-expect: 3\nslots: many\nraft-multiplier: 77\n", want: []string{
-			"servr: unknown key; did you mean server? (orrery.yml:1:1)", `slots: "many": expected a whole number (orrery.yml:3:8)`, "raft-multiplier 77: expected 1 to 10 (orrery.yml:4:18)",
-		}},
-		"unknown key in a file": {file: ok + "# a comment\nbootstrap_expect: 3\n", want: []string{"bootstrap_expect: unknown key; did you mean bootstrap-expect? (orrery.yml:3:1)"}},
-		"nothing near":          {file: ok + "colour: red\n", want: []string{"colour: unknown key (orrery.yml:2:1)"}},
-		"syntax":                {file: "server: true\n  x: [\n", want: []string{"is the line indented like those around it?", "(orrery.yml:2:4)"}},
-		"twice":                 {file: "server: true\nserver: false\n", want: []string{"server", "(orrery.yml:2:1)"}},
-		"not a map":             {file: "- server\n", want: []string{"expected lines such as `server: true` (orrery.yml:1:1)"}},
-		"two documents":         {file: ok + "---\nserver: true\n", want: []string{"a second document: expected only one"}},
-		"a map for a text":      {file: "data-dir:\n  a: b\n", want: []string{"data-dir: a map: expected one value (orrery.yml:2:3)"}},
-		"a list for a text":     {file: "data-dir: [a]\n", want: []string{"data-dir: a list: expected one value (orrery.yml:1:11)"}},
-		"no duration":           {file: "retry-interval: 30\n", want: []string{`retry-interval: "30": expected a duration such as 90s, 10m, 1h30m or 2d (orrery.yml:1:17)`}},
-		"no bool":               {environ: []string{"ORRERY_SERVER=yes please"}, want: []string{`server: "yes please": expected true or false (ORRERY_SERVER)`}},
-		"no number":             {args: []string{"--rpc-port=http"}, want: []string{`rpc-port: "http": expected a whole number (--rpc-port)`}},
-		"a list in a list":      {file: "tags: [[a]]\n", want: []string{"tags: a list with nested items: expected a map or a list"}},
+		"all kinds at once, and nothing that follows": {
+			file: "servr: true\nbootstrap-expect: 3\nslots: many\nraft-multiplier: 77\n",
+			want: []string{
+				"servr: unknown key; did you mean server? (orrery.yml:1:1)",
+				`slots: "many": expected a whole number (orrery.yml:3:8)`,
+				"raft-multiplier 77: expected 1 to 10 (orrery.yml:4:18)",
+			},
+		},
+		"unknown key in a file": {
+			file: ok + "# a comment\nbootstrap_expect: 3\n",
+			want: []string{"bootstrap_expect: unknown key; did you mean bootstrap-expect? (orrery.yml:3:1)"},
+		},
+		"nothing near": {file: ok + "colour: red\n", want: []string{"colour: unknown key (orrery.yml:2:1)"}},
+		"syntax": {
+			file: "server: true\n  x: [\n",
+			want: []string{"is the line indented like those around it?", "(orrery.yml:2:4)"},
+		},
+		"twice": {file: "server: true\nserver: false\n", want: []string{"server", "(orrery.yml:2:1)"}},
+		"not a map": {
+			file: "- server\n",
+			want: []string{"expected lines such as `server: true` (orrery.yml:1:1)"},
+		},
+		"two documents": {
+			file: ok + "---\nserver: true\n",
+			want: []string{"a second document: expected only one"},
+		},
+		"a map for a text": {
+			file: "data-dir:\n  a: b\n",
+			want: []string{"data-dir: a map: expected one value (orrery.yml:2:3)"},
+		},
+		"a list for a text": {
+			file: "data-dir: [a]\n",
+			want: []string{"data-dir: a list: expected one value (orrery.yml:1:11)"},
+		},
+		"no duration": {
+			file: "retry-interval: 30\n",
+			want: []string{`retry-interval: "30": expected a duration such as 90s, 10m, 1h30m or 2d (orrery.yml:1:17)`},
+		},
+		"no bool": {
+			environ: []string{"ORRERY_SERVER=yes please"},
+			want:    []string{`server: "yes please": expected true or false (ORRERY_SERVER)`},
+		},
+		"no number": {
+			args: []string{"--rpc-port=http"},
+			want: []string{`rpc-port: "http": expected a whole number (--rpc-port)`},
+		},
+		"a list in a list": {
+			file: "tags: [[a]]\n",
+			want: []string{"tags: a list with nested items: expected a map or a list"},
+		},
 		"a map in a map":        {file: "tags: {a: {b: c}}\n", want: []string{"tags: a: expected a single value"}},
 		"half a pair of files":  {file: ok + "tls-http-cert-file: a\n", want: []string{"tls-http-key-file: missing"}},
 		"a pair without a name": {args: []string{"--tag==web"}, want: []string{`"=web": expected key=value`}},
 		"no pair":               {args: []string{"--tag=web"}, want: []string{`"web": expected key=value`}},
-		"no bytes":              {file: "spool-max-bytes: much\n", want: []string{"expected a number of bytes, such as 1048576, 64KiB or 10GB"}},
-		"no file":               {args: []string{"--config=/nowhere/orrery.yml"}, want: []string{"/nowhere/orrery.yml: no such file"}},
-		"no secret":             {want: []string{"encrypt: missing", "orrery keygen", "insecure: true", "--dev"}},
+		"no bytes": {
+			file: "spool-max-bytes: much\n",
+			want: []string{"expected a number of bytes, such as 1048576, 64KiB or 10GB"},
+		},
+		"no file": {
+			args: []string{"--config=/nowhere/orrery.yml"},
+			want: []string{"/nowhere/orrery.yml: no such file"},
+		},
+		"no secret": {want: []string{"encrypt: missing", "orrery keygen", "insecure: true", "--dev"}},
 		"all at once": {
 			file: "encrypt: c2hvcnQ=\nraft-multiplier: 11\nbootstrap-expect: 3\nprofile: moon\nlog-level: loud\n",
 			args: []string{"--rpc-port=70000", "--tls-ca-file=ca.pem"},
@@ -237,25 +338,82 @@ func TestProblems(t *testing.T) {
 				"tls-cert-file: missing: expected all of tls-ca-file, tls-cert-file, tls-key-file, or none",
 			},
 		},
-		"addresses":             {file: ok + "bind-addr: '{{ Get }}'\nhttp-addr: a:b:c\nadvertise-addr: 1.2.3.4:99999\n", want: []string{"bind-addr: ", "http-addr: ", "advertise-addr: "}},
-		"names":                 {file: ok + "node-name: a b\ntags: {'a b': c}\n", want: []string{`node-name "a b": ' ' at byte 1`, `tags "a b"`}},
-		"webhooks":              {file: ok + "webhook-endpoint: example.com/x\nwebhook-headers: Bearer\n", want: []string{"webhook-endpoint: expected a URL", "webhook-headers: header 1"}},
-		"templates":             {file: ok + "webhook-endpoint: http://h/{{.Exitcode}}\nwebhook-headers: 'X: {{.Job}}'\n", want: []string{"did you mean .ExitCode?", "{{.Job}} is not a field"}},
-		"a zone":                {file: ok + "timezone: Mars/Olympus\n", want: []string{"timezone: ", "Mars/Olympus", "(orrery.yml:2:11)"}},
-		"dev of three":          {args: []string{"--dev", "--bootstrap-expect=3"}, want: []string{"bootstrap-expect 3: dev is a cluster of one"}},
-		"no token file":         {file: ok + "api-token-file: /nowhere\n", want: []string{"api-token-file: ", "/nowhere"}},
-		"an open door":          {file: ok + "http-addr: 10.0.0.1:80\n", want: []string{`http-addr: "10.0.0.1:80": without an API token, anyone who can reach this address`, "(orrery.yml:2:12)"}},
-		"a token, not its line": {file: ok + "api-token-file: " + pasted + "\n", want: []string{"api-token-file: " + pasted + ": token 1: expected name:role:hash"}},
-		"a file without tokens": {file: ok + "api-token-file: /dev/null\n", want: []string{"api-token-file: /dev/null contains no token"}},
-		"tokens for nothing":    {args: []string{"--insecure", "--api-token=" + auth.TokenLine("a", "read", "x")}, want: []string{"insecure: API tokens do not protect", "set encrypt instead"}},
-		"a token of no text":    {file: ok + "api-token: '" + auth.TokenLine("a", "admin", "") + "'\n", want: []string{"that of an empty string"}},
-		"a proxy by name":       {file: ok + "trusted-proxies: [proxy]\n", want: []string{"trusted-proxies", "expected an IP address"}},
-		"everybody as a proxy":  {file: ok + "trusted-proxies: [0.0.0.0/0]\n", want: []string{"trusted-proxies", "every client could claim any address"}},
-		"pages of everybody":    {file: ok + "cors-origin: '*'\n", want: []string{"cors-origin *: without an API token, any web page", "(orrery.yml:2:14)"}},
-		"a host with a port":    {file: ok + "http-hosts: [a.example:80]\n", want: []string{`http-hosts: "a.example:80": expected a host name without a port`}},
-		"dev of several":        {args: []string{"--dev", "--join=127.0.0.1:1"}, want: []string{"encrypt: missing: with dev, each agent creates its own key"}},
-		"a bad token":           {file: ok + "api-token: [ci:all:00, ci:run:00]\n", want: []string{`role "all"`, "SHA-256"}},
-		"what wait does":        {file: ok + "stop: now\n", want: []string{`stop "now": expected leave, wait or end`}},
+		"addresses": {
+			file: ok + "bind-addr: '{{ Get }}'\nhttp-addr: a:b:c\nadvertise-addr: 1.2.3.4:99999\n",
+			want: []string{"bind-addr: ", "http-addr: ", "advertise-addr: "},
+		},
+		"names": {
+			file: ok + "node-name: a b\ntags: {'a b': c}\n",
+			want: []string{`node-name "a b": ' ' at byte 1`, `tags "a b"`},
+		},
+		"webhooks": {
+			file: ok + "webhook-endpoint: example.com/x\nwebhook-headers: Bearer\n",
+			want: []string{"webhook-endpoint: expected a URL", "webhook-headers: header 1"},
+		},
+		"templates": {
+			file: ok + "webhook-endpoint: http://h/{{.Exitcode}}\nwebhook-headers: 'X: {{.Job}}'\n",
+			want: []string{"did you mean .ExitCode?", "{{.Job}} is not a field"},
+		},
+		"a zone": {
+			file: ok + "timezone: Mars/Olympus\n",
+			want: []string{"timezone: ", "Mars/Olympus", "(orrery.yml:2:11)"},
+		},
+		"dev of three": {
+			args: []string{"--dev", "--bootstrap-expect=3"},
+			want: []string{"bootstrap-expect 3: dev is a cluster of one"},
+		},
+		"no token file": {
+			file: ok + "api-token-file: /nowhere\n",
+			want: []string{"api-token-file: ", "/nowhere"},
+		},
+		"an open door": {
+			file: ok + "http-addr: 10.0.0.1:80\n",
+			want: []string{
+				`http-addr: "10.0.0.1:80": without an API token, anyone who can reach this address`,
+				"(orrery.yml:2:12)",
+			},
+		},
+		"a token, not its line": {
+			file: ok + "api-token-file: " + pasted + "\n",
+			want: []string{"api-token-file: " + pasted + ": token 1: expected name:role:hash"},
+		},
+		"a file without tokens": {
+			file: ok + "api-token-file: /dev/null\n",
+			want: []string{"api-token-file: /dev/null contains no token"},
+		},
+		"tokens for nothing": {
+			args: []string{"--insecure", "--api-token=" + auth.TokenLine("a", "read", "x")},
+			want: []string{"insecure: API tokens do not protect", "set encrypt instead"},
+		},
+		"a token of no text": {
+			file: ok + "api-token: '" + auth.TokenLine("a", "admin", "") + "'\n",
+			want: []string{"that of an empty string"},
+		},
+		"a proxy by name": {
+			file: ok + "trusted-proxies: [proxy]\n",
+			want: []string{"trusted-proxies", "expected an IP address"},
+		},
+		"everybody as a proxy": {
+			file: ok + "trusted-proxies: [0.0.0.0/0]\n",
+			want: []string{"trusted-proxies", "every client could claim any address"},
+		},
+		"pages of everybody": {
+			file: ok + "cors-origin: '*'\n",
+			want: []string{"cors-origin *: without an API token, any web page", "(orrery.yml:2:14)"},
+		},
+		"a host with a port": {
+			file: ok + "http-hosts: [a.example:80]\n",
+			want: []string{`http-hosts: "a.example:80": expected a host name without a port`},
+		},
+		"dev of several": {
+			args: []string{"--dev", "--join=127.0.0.1:1"},
+			want: []string{"encrypt: missing: with dev, each agent creates its own key"},
+		},
+		"a bad token": {
+			file: ok + "api-token: [ci:all:00, ci:run:00]\n",
+			want: []string{`role "all"`, "SHA-256"},
+		},
+		"what wait does": {file: ok + "stop: now\n", want: []string{`stop "now": expected leave, wait or end`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, _, err := load(t, c.file, c.environ, c.args...)
@@ -275,9 +433,13 @@ func TestProblems(t *testing.T) {
 }
 
 func TestNotices(t *testing.T) {
-	file := "encrypt: " + secret + "\nenable-prometheus: true\nagent-run-max-retries: 5\ndisable-usage-stats: true\nhttp-addr: 127.0.0.1:1\n"
-	_, notices, err := load(t, file, []string{"DKRON_LOG_LEVEL=warning", "DKRON_BOOTSTRAP_EXPECT=3", "DKRON_SERVICE_HOST=10.0.0.1", "ORRERY_NODENAME=x", "ORRERY_SERVICE_HOST=10.0.0.1", "SLOTS=many",
-		"ORRERY_TOKEN=x", "ORRERY_ADDR=x", "ORRERY_CA_FILE=x", "ORRERY_JOB=x", "ORRERY_EXECUTION=1", "ORRERY_DUE=x", "ORRERY_ATTEMPT=1", "ORRERY_PARENT_JOB=x", // of clients and jobs
+	file := "encrypt: " + secret +
+		"\nenable-prometheus: true\nagent-run-max-retries: 5\ndisable-usage-stats: true\nhttp-addr: 127.0.0.1:1\n"
+	_, notices, err := load(t, file, []string{
+		"DKRON_LOG_LEVEL=warning", "DKRON_BOOTSTRAP_EXPECT=3", "DKRON_SERVICE_HOST=10.0.0.1", "ORRERY_NODENAME=x",
+		"ORRERY_SERVICE_HOST=10.0.0.1", "SLOTS=many",
+		"ORRERY_TOKEN=x", "ORRERY_ADDR=x", "ORRERY_CA_FILE=x", "ORRERY_JOB=x", "ORRERY_EXECUTION=1", "ORRERY_DUE=x",
+		"ORRERY_ATTEMPT=1", "ORRERY_PARENT_JOB=x", // of clients and jobs
 	})
 	want := []string{
 		"DKRON_LOG_LEVEL, DKRON_BOOTSTRAP_EXPECT: used as ORRERY_…; rename once you have left Dkron",
@@ -298,13 +460,16 @@ func TestFiles(t *testing.T) {
 	}
 	write(t, filepath.Join(other, "dkron.yml"), "encrypt: "+secret+"\nnode-name: dkrons\n")
 	cfg, notices, err := Load(from)
-	if all := strings.Join(notices, "\n"); err != nil || cfg.NodeName != "dkrons" || !strings.Contains(all, "rename it to orrery.yml") || strings.Contains(all, "bootstrap-expect") {
+	all := strings.Join(notices, "\n")
+	if err != nil || cfg.NodeName != "dkrons" || !strings.Contains(all, "rename it to orrery.yml") ||
+		strings.Contains(all, "bootstrap-expect") {
 		t.Errorf("dkron.yml: %q, %q, %v", cfg.NodeName, notices, err)
 	}
 	write(t, filepath.Join(other, "orrery.json"), `{"encrypt":"`+secret+`","node-name":"json"}`)
 	write(t, filepath.Join(other, "orrery.yaml"), "encrypt: "+secret+"\nnode-name: yaml\n")
 	cfg, notices, err = Load(from)
-	if err != nil || cfg.NodeName != "yaml" || !strings.Contains(strings.Join(notices, "\n"), "orrery.json is ignored") {
+	if err != nil || cfg.NodeName != "yaml" ||
+		!strings.Contains(strings.Join(notices, "\n"), "orrery.json is ignored") {
 		t.Errorf("orrery.yaml: %q, %q, %v", cfg.NodeName, notices, err)
 	}
 	from.Flags = pflag.NewFlagSet("agent", pflag.ContinueOnError)
@@ -328,7 +493,8 @@ func TestAPIDefaultsToLoopbackWithoutTokens(t *testing.T) {
 		"--encrypt=" + secret + " --http-addr=127.0.0.1":      "127.0.0.1:8080",
 	} {
 		cfg, notices, err := load(t, "", nil, strings.Fields(args)...)
-		if reported := strings.Contains(strings.Join(notices, "\n"), "no API token is configured"); err != nil || cfg.HTTPAddr != want || reported != (args == "--encrypt="+secret) {
+		reported := strings.Contains(strings.Join(notices, "\n"), "no API token is configured")
+		if err != nil || cfg.HTTPAddr != want || reported != (args == "--encrypt="+secret) {
 			t.Errorf("%s: listens at %s, want %s; %v", args, cfg.HTTPAddr, want, err)
 		}
 	}
@@ -342,7 +508,8 @@ func TestShortKeysAreStretched(t *testing.T) {
 	seen := map[string]bool{}
 	for _, encrypt := range []string{secret, secret[:22] + "==", secret[:32]} {
 		key, err := Config{Encrypt: encrypt}.Key()
-		if err != nil || len(key) != 32 || seen[string(key)] || encrypt == secret && base64.StdEncoding.EncodeToString(key) != secret {
+		if err != nil || len(key) != 32 || seen[string(key)] ||
+			(encrypt == secret && base64.StdEncoding.EncodeToString(key) != secret) {
 			t.Errorf("%s: %x, %v", encrypt, key, err)
 		}
 		seen[string(key)] = true
@@ -354,8 +521,17 @@ func TestShortKeysAreStretched(t *testing.T) {
 
 func TestAddress(t *testing.T) {
 	for text, want := range map[string]string{
-		"10.0.0.1": "10.0.0.1:7", "10.0.0.1:8": "10.0.0.1:8", ":8": ":8", "": ":7", "::1": "[::1]:7", "[::1]:8": "[::1]:8", "host": "host:7",
-		`{{ "10.1.1.1" }}:9`: "10.1.1.1:9", `{{ " 10.1.1.1\n" }}`: "10.1.1.1:7", "host:0": "host:0", "host:65535": "host:65535",
+		"10.0.0.1":            "10.0.0.1:7",
+		"10.0.0.1:8":          "10.0.0.1:8",
+		":8":                  ":8",
+		"":                    ":7",
+		"::1":                 "[::1]:7",
+		"[::1]:8":             "[::1]:8",
+		"host":                "host:7",
+		`{{ "10.1.1.1" }}:9`:  "10.1.1.1:9",
+		`{{ " 10.1.1.1\n" }}`: "10.1.1.1:7",
+		"host:0":              "host:0",
+		"host:65535":          "host:65535",
 	} {
 		if got, err := Address(text, 7); err != nil || got != want {
 			t.Errorf("%q: %q, %v; want %q", text, got, err, want)
@@ -365,8 +541,12 @@ func TestAddress(t *testing.T) {
 
 func TestInvalidAddresses(t *testing.T) {
 	for text, want := range map[string]string{
-		"host:65536": "expected 0 to 65535", "host:-1": "expected 0 to 65535", "host:http": "expected 0 to 65535", "a:b:c": "expected host:port",
-		`{{ "10.1.1.1 10.1.1.2" }}`: "matches several addresses", "{{": "not a go-sockaddr template",
+		"host:65536":                "expected 0 to 65535",
+		"host:-1":                   "expected 0 to 65535",
+		"host:http":                 "expected 0 to 65535",
+		"a:b:c":                     "expected host:port",
+		`{{ "10.1.1.1 10.1.1.2" }}`: "matches several addresses",
+		"{{":                        "not a go-sockaddr template",
 	} {
 		if got, err := Address(text, 7); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %q, %v; want %q", text, got, err, want)
@@ -379,20 +559,55 @@ func TestValueRanges(t *testing.T) {
 	urls := []string{"https://a", "a", "http://a/b?c", "ftp://a", "", "http://"}
 	payloads := []string{"{{.JobName}}", "{{.Nothing}}"}
 	for key, values := range map[string][]string{
-		"rpc-port": {"1", "0", "65535", "65536"}, "advertise-rpc-port": {"0", "-1", "65535", "65536"}, "mail-port": {"0", "-1", "65535", "65536"},
-		"raft-multiplier": {"1", "0", "10", "11"}, "bootstrap-expect": {"0", "-1", "99", "100"}, "metrics-jobs": {"0", "-1", "100000", "100001"},
-		"retry-max": {"0", "-1"}, "retry-interval": {"1ms", "999us"}, "serf-reconnect-timeout": {"1s", "999ms"}, "http-max-body": {"1024", "1023"}, "http-rate": {"0", "-1"},
-		"slots": {"0", "-1"}, "stop-timeout": {"0s", "-1s"}, "spool-max-bytes": {"1MiB", "1048575", "4194304TiB", "4194305TiB", "1MiB", "-12582912TiB"}, "spool-max-age": {"1m", "59s"}, "spool-send-every": {"1s", "999ms"}, "recording": {"1MiB", "1048575", "0", "1"},
-		"node-name": {"azAZ09-._", "a@", strings.Repeat("a", 128), strings.Repeat("a", 129), "a", "a[", "a", "a`", "a", "a{", "a", "a/", "a", "a:", "", ".."},
-		"data-dir":  {"/a", ""}, "profile": {"wan", "moon"}, "log-level": {"warn", "loud"}, "log-format": {"json", "xml"}, "stop": {"end", "now"}, "timezone": {"", "Mars"},
-		"webhook-endpoint": urls, "pre-webhook-endpoint": urls, "cronitor-endpoint": urls, "external-url": urls,
-		"webhook-payload": payloads, "pre-webhook-payload": payloads, "mail-payload": payloads, "webhook-headers": {"A: b", "A"}, "pre-webhook-headers": {"A: b", "A"},
-		"mail-from": {"a@b.example", "a b", ""}, "notify": {"ntfy https://a/b", "carrier-pigeon https://a"}, "notify-when": {"slow", "noon"},
-		"statsd-addr": {"a:1", "a", ""}, "dog-statsd-addr": {"unix:///a", "a", ""}, "dog-statsd-tags": {"a:b", "a|b"}, "otel-endpoint": {"http://a", "a", ""},
+		"rpc-port":               {"1", "0", "65535", "65536"},
+		"advertise-rpc-port":     {"0", "-1", "65535", "65536"},
+		"mail-port":              {"0", "-1", "65535", "65536"},
+		"raft-multiplier":        {"1", "0", "10", "11"},
+		"bootstrap-expect":       {"0", "-1", "99", "100"},
+		"metrics-jobs":           {"0", "-1", "100000", "100001"},
+		"retry-max":              {"0", "-1"},
+		"retry-interval":         {"1ms", "999us"},
+		"serf-reconnect-timeout": {"1s", "999ms"},
+		"http-max-body":          {"1024", "1023"},
+		"http-rate":              {"0", "-1"},
+		"slots":                  {"0", "-1"},
+		"stop-timeout":           {"0s", "-1s"},
+		"spool-max-bytes":        {"1MiB", "1048575", "4194304TiB", "4194305TiB", "1MiB", "-12582912TiB"},
+		"spool-max-age":          {"1m", "59s"},
+		"spool-send-every":       {"1s", "999ms"},
+		"recording":              {"1MiB", "1048575", "0", "1"},
+		"node-name": {
+			"azAZ09-._", "a@", strings.Repeat("a", 128), strings.Repeat("a", 129), "a", "a[",
+			"a", "a`", "a", "a{", "a", "a/", "a", "a:", "", "..",
+		},
+		"data-dir":             {"/a", ""},
+		"profile":              {"wan", "moon"},
+		"log-level":            {"warn", "loud"},
+		"log-format":           {"json", "xml"},
+		"stop":                 {"end", "now"},
+		"timezone":             {"", "Mars"},
+		"webhook-endpoint":     urls,
+		"pre-webhook-endpoint": urls,
+		"cronitor-endpoint":    urls,
+		"external-url":         urls,
+		"webhook-payload":      payloads,
+		"pre-webhook-payload":  payloads,
+		"mail-payload":         payloads,
+		"webhook-headers":      {"A: b", "A"},
+		"pre-webhook-headers":  {"A: b", "A"},
+		"mail-from":            {"a@b.example", "a b", ""},
+		"notify":               {"ntfy https://a/b", "carrier-pigeon https://a"},
+		"notify-when":          {"slow", "noon"},
+		"statsd-addr":          {"a:1", "a", ""},
+		"dog-statsd-addr":      {"unix:///a", "a", ""},
+		"dog-statsd-tags":      {"a:b", "a|b"},
+		"otel-endpoint":        {"http://a", "a", ""},
 	} {
 		for i, value := range values {
 			_, _, err := load(t, fmt.Sprintf("server: true\nencrypt: %s\n%s: %q\n", secret, key, value), nil)
-			if refused := i%2 == 1; refused != (err != nil) || refused && (!strings.HasPrefix(err.Error(), key) || strings.Contains(err.Error(), "\n")) {
+			refused := i%2 == 1
+			if refused != (err != nil) ||
+				(refused && (!strings.HasPrefix(err.Error(), key) || strings.Contains(err.Error(), "\n"))) {
 				t.Errorf("%s: %s: %v", key, value, err)
 			}
 		}
@@ -415,10 +630,11 @@ func TestKeysThatRequireEachOther(t *testing.T) {
 // A mistake is reported once, without its consequences.
 func TestMistakeIsReportedOnce(t *testing.T) {
 	for file, want := range map[string]string{
-		"servr: true\nbootstrap-expect: 3\ndev: true\n":                                      "servr: unknown key; did you mean server? (orrery.yml:1:1)",
-		"data-dir: [a]\ncors-origin: '*'\nhttp-addr: :8080\n":                                "data-dir: a list: expected one value (orrery.yml:1:11)",
-		"slots: many\ninsecure: true\napi-token: " + auth.TokenLine("a", "read", "x") + "\n": `slots: "many": expected a whole number (orrery.yml:1:8)`,
-		"insecure: true\nhttp-addr: :8080\napi-token-file: /nowhere\n":                       "api-token-file: cannot be read: open /nowhere: no such file or directory (orrery.yml:3:17)",
+		"servr: true\nbootstrap-expect: 3\ndev: true\n":       "servr: unknown key; did you mean server? (orrery.yml:1:1)",
+		"data-dir: [a]\ncors-origin: '*'\nhttp-addr: :8080\n": "data-dir: a list: expected one value (orrery.yml:1:11)",
+		"slots: many\ninsecure: true\napi-token: " + auth.TokenLine("a", "read", "x") +
+			"\n": `slots: "many": expected a whole number (orrery.yml:1:8)`,
+		"insecure: true\nhttp-addr: :8080\napi-token-file: /nowhere\n": "api-token-file: cannot be read: open /nowhere: no such file or directory (orrery.yml:3:17)",
 	} {
 		_, _, err := load(t, file, nil)
 		if err == nil || err.Error() != want {
@@ -434,9 +650,12 @@ func TestChanges(t *testing.T) {
 	}
 	changed := old
 	changed.Tags = map[string]string{"role": "web"}
-	changed.LogLevel, changed.RPCPort, changed.RetryInterval = "debug", 1, time.Hour
+	changed.LogLevel = "debug"
+	changed.RPCPort = 1
+	changed.RetryInterval = time.Hour
 	applied, restart := Changes(old, changed)
-	if diff := gocmp.Diff([][]string{{"tags", "log-level"}, {"rpc-port", "retry-interval"}}, [][]string{applied, restart}); diff != "" {
+	diff := gocmp.Diff([][]string{{"tags", "log-level"}, {"rpc-port", "retry-interval"}}, [][]string{applied, restart})
+	if diff != "" {
 		t.Error("(-want +got):\n" + diff)
 	}
 	if applied, restart = Changes(old, old); applied != nil || restart != nil {
@@ -466,7 +685,10 @@ func TestEveryKeyIsReloadableOrNeedsARestart(t *testing.T) {
 			}
 		}
 		applied, restart := Changes(old, new)
-		if reloadable := slices.Contains(Reloadable(), name); len(applied)+len(restart) != 1 || reloadable != slices.Equal(applied, []string{name}) || reloadable == slices.Equal(restart, []string{name}) {
+		reloadable := slices.Contains(Reloadable(), name)
+		if len(applied)+len(restart) != 1 ||
+			reloadable != slices.Equal(applied, []string{name}) ||
+			reloadable == slices.Equal(restart, []string{name}) {
 			t.Errorf("%s: applied %q, needs a restart %q", name, applied, restart)
 		}
 	}
@@ -474,9 +696,16 @@ func TestEveryKeyIsReloadableOrNeedsARestart(t *testing.T) {
 
 // A reload does not change the keys that need a restart.
 func TestInForce(t *testing.T) {
-	old := Config{HTTPAddr: ":8080", APITokens: []string{"a"}, TLSHTTPCertFile: "a", TLSHTTPKeyFile: "a", LogLevel: "info"}
+	old := Config{
+		HTTPAddr:        ":8080",
+		APITokens:       []string{"a"},
+		TLSHTTPCertFile: "a",
+		TLSHTTPKeyFile:  "a",
+		LogLevel:        "info",
+	}
 	new := Config{HTTPAddr: "127.0.0.1:8080", AllowAnonymous: true, Insecure: true, LogLevel: "debug", TLSCAFile: "b"}
-	want := Config{HTTPAddr: ":8080", TLSHTTPCertFile: "a", TLSHTTPKeyFile: "a", LogLevel: "debug"} // TLS is turned neither off nor on
+	// TLS is turned neither off nor on.
+	want := Config{HTTPAddr: ":8080", TLSHTTPCertFile: "a", TLSHTTPKeyFile: "a", LogLevel: "debug"}
 	if diff := gocmp.Diff(want, InForce(old, new)); diff != "" {
 		t.Error("(-want +got):\n" + diff)
 	}
@@ -507,7 +736,10 @@ func TestFlagsWithoutEffectAreNotShown(t *testing.T) {
 	if err := fs.Parse([]string{"--agent-run-max-retries", "5", "--disable-usage-stats"}); err != nil {
 		t.Error(err)
 	}
-	if usage := fs.FlagUsages(); strings.Contains(usage, "--agent-run-max-retries") || strings.Contains(usage, "(default )") || !strings.Contains(usage, "--retry-join") {
+	usage := fs.FlagUsages()
+	if strings.Contains(usage, "--agent-run-max-retries") ||
+		strings.Contains(usage, "(default )") ||
+		!strings.Contains(usage, "--retry-join") {
 		t.Error(usage)
 	}
 }

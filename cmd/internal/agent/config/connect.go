@@ -17,14 +17,16 @@ func (c Config) IsRemote() bool { return c.Connect != "" }
 // ConnectURL returns the parsed Connect. The error does not repeat the value, which may contain a password.
 func (c Config) ConnectURL() (*url.URL, error) {
 	u, err := url.Parse(text.Unquoted(c.Connect))
-	if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" {
+	if err != nil || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http") {
 		return nil, errors.New("expected the URL of the cluster's API, such as https://orrery.example.com")
 	}
 	switch port, err := strconv.ParseUint(u.Port(), 10, 16); {
 	case u.Port() != "" && (err != nil || port == 0):
 		return nil, fmt.Errorf("port %s: expected 1 to 65535", u.Port())
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return nil, errors.New("expected a URL without a user, a query or a fragment: the token belongs in connect-token-file")
+		return nil, errors.New(
+			"expected a URL without a user, a query or a fragment: the token belongs in connect-token-file",
+		)
 	case u.Scheme == "http" && !isLoopback(u.Host):
 		return nil, fmt.Errorf("plain HTTP would show the worker's key and the secrets of its jobs to the network: expected https://%s, or a loopback address", u.Host)
 	}
@@ -71,7 +73,8 @@ func (c Config) checkConnect(p *checks) {
 	}
 	if !c.IsRemote() {
 		refuse("only for remote workers: set connect to the URL of the cluster's API, or remove this",
-			use{"connect-token", c.ConnectToken != ""}, use{"connect-token-file", c.ConnectTokenFile != ""}, use{"connect-ca-file", c.ConnectCAFile != ""})
+			use{"connect-token", c.ConnectToken != ""}, use{"connect-token-file", c.ConnectTokenFile != ""},
+			use{"connect-ca-file", c.ConnectCAFile != ""})
 		return
 	}
 	if _, err := c.ConnectURL(); err != nil {
@@ -80,19 +83,31 @@ func (c Config) checkConnect(p *checks) {
 	if _, err := text.ReadRoots(c.ConnectCAFile); err != nil {
 		p.add("connect-ca-file", "", "%v", ExplainDenied(err))
 	}
-	refuse("connect-token is also set: expected only one of them", use{"connect-token-file", c.ConnectToken != "" && c.ConnectTokenFile != ""})
-	refuse("a remote worker cannot be a server: remove this, or connect", use{"dev", c.Dev}, use{"server", c.Server && !c.Dev})
+	refuse("connect-token is also set: expected only one of them", use{
+		"connect-token-file", c.ConnectToken != "" && c.ConnectTokenFile != "",
+	})
+	refuse(
+		"a remote worker cannot be a server: remove this, or connect",
+		use{"dev", c.Dev},
+		use{"server", c.Server && !c.Dev},
+	)
 	refuse("a remote worker must not have the cluster's secret: remove this, or connect",
 		use{"encrypt", c.Encrypt != "" && c.EncryptFile == ""}, use{"encrypt-file", c.EncryptFile != ""})
-	refuse("a remote worker only dials the URL in connect: remove this, or connect", use{"join", len(c.Join) > 0}, use{"retry-join", len(c.RetryJoin) > 0})
+	refuse(
+		"a remote worker only dials the URL in connect: remove this, or connect",
+		use{"join", len(c.Join) > 0},
+		use{"retry-join", len(c.RetryJoin) > 0},
+	)
 	refuse("a remote worker always verifies the cluster's certificate: remove this, and name a private CA in connect-ca-file",
 		use{"insecure", c.Insecure}, use{"tls-ca-file", c.TLSCAFile != ""})
 }
 
 // remoteKeys are the keys that have an effect on a remote worker.
 var remoteKeys = []string{
-	"connect", "connect-token", "connect-token-file", "connect-ca-file", "node-name", "datacenter", "region", "data-dir", "tags",
-	"slots", "resources", "disable-shell", "disable-su", "docker", "run-as", "job-env", "plugin-dir", "stop", "stop-timeout",
+	"connect", "connect-token", "connect-token-file", "connect-ca-file",
+	"node-name", "datacenter", "region", "data-dir", "tags",
+	"slots", "resources", "disable-shell", "disable-su", "docker",
+	"run-as", "job-env", "plugin-dir", "stop", "stop-timeout",
 	"spool-max-bytes", "spool-max-age", "spool-send-every", "recording", "log-level", "log-format",
 	"statsd-addr", "dog-statsd-addr", "dog-statsd-tags", "otel-endpoint",
 }

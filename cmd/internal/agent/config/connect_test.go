@@ -10,7 +10,12 @@ import (
 const connect = "connect: https://orrery.example.com\n"
 
 func TestARemoteWorkerNeedsOnlyAnAddress(t *testing.T) {
-	for _, file := range []string{connect, "connect: http://127.0.0.1:8080\n", "connect: http://[::1]/orrery/\nserver: false\n", connect + "connect-token-file: deleted\n"} {
+	for _, file := range []string{
+		connect,
+		"connect: http://127.0.0.1:8080\n",
+		"connect: http://[::1]/orrery/\nserver: false\n",
+		connect + "connect-token-file: deleted\n",
+	} {
 		if cfg, notices, err := load(t, file, nil); err != nil || len(notices) > 0 || !cfg.IsRemote() {
 			t.Errorf("%q: error %v, notices %q", file, err, notices)
 		}
@@ -19,7 +24,8 @@ func TestARemoteWorkerNeedsOnlyAnAddress(t *testing.T) {
 	if err != nil || len(notices) != 1 || !strings.HasPrefix(notices[0], "without effect: http-addr") {
 		t.Errorf("with http-addr: error %v, notices %q", err, notices)
 	}
-	if names := SecretVariables([]string{"ORRERY_CONNECT=x", "ORRERY_CONNECT_TOKEN=x"}); !slices.Equal(names, []string{"ORRERY_CONNECT_TOKEN"}) {
+	names := SecretVariables([]string{"ORRERY_CONNECT=x", "ORRERY_CONNECT_TOKEN=x"})
+	if !slices.Equal(names, []string{"ORRERY_CONNECT_TOKEN"}) {
 		t.Errorf("jobs do not inherit %q", names)
 	}
 }
@@ -40,7 +46,8 @@ func TestAMistakeAboutConnectIsOneLine(t *testing.T) {
 		"connect-token: hunter2\nencrypt: " + secret:        "only for remote workers",
 	} {
 		_, _, err := load(t, file+"\n", nil)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), "hunter2") {
+		if err == nil || !strings.Contains(err.Error(), want) ||
+			strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want one line with %q", file, err, want)
 		}
 	}
@@ -53,7 +60,9 @@ func TestTheTokenFileMayComeFromAnyEditor(t *testing.T) {
 		"\n": false, "token: ab": false, "ab\ncd": false,
 	} {
 		write(t, cfg.ConnectTokenFile, content)
-		if token, err := cfg.WorkerToken(); valid && token != "ab" || !valid && (err == nil || !strings.Contains(err.Error(), cfg.ConnectTokenFile)) {
+		token, err := cfg.WorkerToken()
+		if (valid && token != "ab") ||
+			(!valid && (err == nil || !strings.Contains(err.Error(), cfg.ConnectTokenFile))) {
 			t.Errorf("%q: token %q, error %v", content, token, err)
 		}
 	}

@@ -24,7 +24,8 @@ func explainDenied(err error, self uint32) error {
 	}
 	path := denied.Path
 	info, failed := os.Stat(path)
-	for failed != nil && path != filepath.Dir(path) { // a parent directory is inaccessible, or does not allow creating it
+	// A parent directory is inaccessible, or does not allow creating it.
+	for failed != nil && path != filepath.Dir(path) {
 		path = filepath.Dir(path)
 		info, failed = os.Stat(path)
 	}
@@ -39,7 +40,8 @@ func explainDenied(err error, self uint32) error {
 	case path != denied.Path: // perhaps /var/lib or a home
 		remedy = "give that user access, or choose another path"
 	}
-	return fmt.Errorf("%w: %s belongs to %s with mode %04o, and this process runs as %s: %s", err, path, userName(owner), info.Mode().Perm(), me, remedy)
+	return fmt.Errorf("%w: %s belongs to %s with mode %04o, and this process runs as %s: %s",
+		err, path, userName(owner), info.Mode().Perm(), me, remedy)
 }
 
 func userName(uid uint32) string {

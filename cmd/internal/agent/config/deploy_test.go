@@ -18,7 +18,11 @@ func TestDeploymentsUseKnownKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files = append(files, filepath.Join(root, "docker-compose.yml"), filepath.Join(root, "Dockerfile"), filepath.Join(root, "deploy", "orrery.service"))
+	files = append(files,
+		filepath.Join(root, "docker-compose.yml"),
+		filepath.Join(root, "Dockerfile"),
+		filepath.Join(root, "deploy", "orrery.service"),
+	)
 	var known []string
 	for _, k := range keys {
 		for _, name := range k.names() {

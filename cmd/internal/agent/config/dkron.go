@@ -87,7 +87,8 @@ func (c Config) checkDkron(p *checks) {
 		return
 	}
 	if _, err := os.Stat(filepath.Join(c.DataDir, "raft", "raft.db")); err == nil {
-		p.add("data-dir", c.DataDir, "contains the state of a Dkron server, which Orrery cannot read: expected another directory.\n"+
-			"  To move the jobs, see docs/dkron.md")
+		p.add("data-dir", c.DataDir,
+			"contains the state of a Dkron server, which Orrery cannot read: expected another directory.\n"+
+				"  To move the jobs, see docs/dkron.md")
 	}
 }

@@ -34,35 +34,49 @@ func TestDkronFileLoads(t *testing.T) {
 		notice  string
 	}{
 		"the former name of a key": {
-			file: "webhook-url: https://example.com/hook\n", want: func(c Config) any { return c.WebhookEndpoint }, value: "https://example.com/hook",
+			file:  "webhook-url: https://example.com/hook\n",
+			want:  func(c Config) any { return c.WebhookEndpoint },
+			value: "https://example.com/hook",
 		},
 		"the former name beside the new one": {
-			file: "webhook-url: https://old\nwebhook-endpoint: https://new\n", want: func(c Config) any { return c.WebhookEndpoint }, value: "https://new",
+			file:  "webhook-url: https://old\nwebhook-endpoint: https://new\n",
+			want:  func(c Config) any { return c.WebhookEndpoint },
+			value: "https://new",
 		},
 		"the former name in a later source": {
 			file: "webhook-endpoint: https://file\n", environ: []string{"DKRON_WEBHOOK_URL=https://environment"},
 			want: func(c Config) any { return c.WebhookEndpoint }, value: "https://environment",
 		},
 		"the datacenter as a tag": {
-			file: "tags:\n  dc: east\n  role: db\n", want: func(c Config) any { return []any{c.Datacenter, c.Tags} }, value: []any{"east", map[string]string{"role": "db"}},
+			file:   "tags:\n  dc: east\n  role: db\n",
+			want:   func(c Config) any { return []any{c.Datacenter, c.Tags} },
+			value:  []any{"east", map[string]string{"role": "db"}},
 			notice: "tags: dc is used as datacenter: east",
 		},
 		"the region as a tag, and as a key": {
-			file: "tags: {region: us}\nregion: eu\n", want: func(c Config) any { return []any{c.Region, c.Tags} }, value: []any{"eu", map[string]string{}},
+			file:   "tags: {region: us}\nregion: eu\n",
+			want:   func(c Config) any { return []any{c.Region, c.Tags} },
+			value:  []any{"eu", map[string]string{}},
 			notice: "tags: region: us is ignored: region is eu",
 		},
 		"a tag that members set by themselves": {
-			file: "tags: {version: 1, server: 'true', disk: ssd}\n", want: func(c Config) any { return c.Tags }, value: map[string]string{"disk": "ssd"},
+			file:   "tags: {version: 1, server: 'true', disk: ssd}\n",
+			want:   func(c Config) any { return c.Tags },
+			value:  map[string]string{"disk": "ssd"},
 			notice: "tags: version is ignored: each member sets it itself",
 		},
 		"tags in capitals": {
-			file: "tags: {Disk: SSD}\n", want: func(c Config) any { return c.Tags }, value: map[string]string{"disk": "SSD"},
+			file:  "tags: {Disk: SSD}\n",
+			want:  func(c Config) any { return c.Tags },
+			value: map[string]string{"disk": "SSD"},
 		},
 		"keys in capitals": {
 			file: "Log-Level: debug\n", want: func(c Config) any { return c.LogLevel }, value: "debug",
 		},
 		"unknown keys": {
-			file: "backend: etcd\nmail_host: mail\n", want: func(c Config) any { return c.DataDir }, value: "orrery.data",
+			file:   "backend: etcd\nmail_host: mail\n",
+			want:   func(c Config) any { return c.DataDir },
+			value:  "orrery.data",
 			notice: "backend is ignored: unknown key (dkron.yml:3:1)\nmail_host is ignored: unknown key; did you mean mail-host? (dkron.yml:4:1)",
 		},
 		"a level in capitals": {
@@ -76,7 +90,9 @@ func TestDkronFileLoads(t *testing.T) {
 			notice: "bootstrap-expect is ignored: this member is not a server",
 		},
 		"an invalid value of an ignored key": {
-			file: "agent-run-max-retries: none\nenable-prometheus: true\n", want: func(c Config) any { return c.RPCPort }, value: 6868,
+			file:   "agent-run-max-retries: none\nenable-prometheus: true\n",
+			want:   func(c Config) any { return c.RPCPort },
+			value:  6868,
 			notice: "without effect: agent-run-max-retries (members are retried until they answer or are lost)",
 		},
 	} {
@@ -117,9 +133,22 @@ func TestUnsupportedDkronSettings(t *testing.T) {
 		file string
 		want []string
 	}{
-		"auto-join in a list":  {"retry-join:\n  - provider=aws region=eu-west-1 secret_access_key=abc\n", []string{"retry-join provider=aws: cloud auto-join is not supported", "retry-join: [orrery.internal]", "(dkron.yml:"}},
-		"auto-join as one":     {`retry-join: provider=k8s label_selector="app=dkron"` + "\n", []string{"retry-join provider=k8s: ", "headless service"}},
-		"Dkron's data":         {"data-dir: " + folder + "\n", []string{"data-dir " + folder + ": contains the state of a Dkron server", "expected another directory"}},
+		"auto-join in a list": {
+			"retry-join:\n  - provider=aws region=eu-west-1 secret_access_key=abc\n",
+			[]string{
+				"retry-join provider=aws: cloud auto-join is not supported",
+				"retry-join: [orrery.internal]",
+				"(dkron.yml:",
+			},
+		},
+		"auto-join as one": {
+			`retry-join: provider=k8s label_selector="app=dkron"` + "\n",
+			[]string{"retry-join provider=k8s: ", "headless service"},
+		},
+		"Dkron's data": {
+			"data-dir: " + folder + "\n",
+			[]string{"data-dir " + folder + ": contains the state of a Dkron server", "expected another directory"},
+		},
 		"a value that matters": {"rpc-port: many\n", []string{`rpc-port: "many": expected a whole number`}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -93,7 +93,9 @@ func (l *loader) readFile(path string) {
 			}
 		}
 	}
-	if slices.ContainsFunc(keys, func(k key) bool { return k.revealsSecret() && values[k.name] != nil && values[k.name] != "" }) {
+	if slices.ContainsFunc(keys, func(k key) bool {
+		return k.revealsSecret() && values[k.name] != nil && values[k.name] != ""
+	}) {
 		l.noticeReaders(path)
 	}
 	l.merge(values)

@@ -13,19 +13,37 @@ import (
 
 // A file may be saved on Windows, and use YAML 1.1 booleans and anchors.
 func TestHandWrittenFile(t *testing.T) {
-	file := "%YAML 1.2\n---\nx-hosts: &hosts [a:1, b:2]\nencrypt: " + secret + "\nserver: yes\ninsecure: off\nbootstrap-expect: 3\njoin: *hosts\nnode-name: 007\nspool-max-bytes: 1_000_000_000\nrpc-port: 7_000\n" +
+	file := "%YAML 1.2\n---\nx-hosts: &hosts [a:1, b:2]\nencrypt: " + secret +
+		"\nserver: yes\ninsecure: off\nbootstrap-expect: 3\njoin: *hosts\nnode-name: 007\nspool-max-bytes: 1_000_000_000\nrpc-port: 7_000\n" +
 		"tags:\n- role: web\n- zip=07\n- {on: 1.10}\nwebhook-headers:\n- Authorization: Bearer x\n- 'A: b'\ndata-dir: ~\n"
 	cfg, _, err := load(t, "\ufeff"+strings.ReplaceAll(file, "\n", "\r\n"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := Config{
-		Encrypt: secret, Server: true, BootstrapExpect: 3, Join: []string{"a:1", "b:2"}, NodeName: "007", SpoolMaxBytes: 1e9, RPCPort: 7000,
-		Tags: map[string]string{"role": "web", "zip": "07", "on": "1.10"}, WebhookHeaders: []string{"Authorization: Bearer x", "A: b"}, DataDir: "orrery.data",
+		Encrypt:         secret,
+		Server:          true,
+		BootstrapExpect: 3,
+		Join:            []string{"a:1", "b:2"},
+		NodeName:        "007",
+		SpoolMaxBytes:   1e9,
+		RPCPort:         7000,
+		Tags:            map[string]string{"role": "web", "zip": "07", "on": "1.10"},
+		WebhookHeaders:  []string{"Authorization: Bearer x", "A: b"},
+		DataDir:         "orrery.data",
 	}
 	got := Config{
-		Encrypt: cfg.Encrypt, Server: cfg.Server, Insecure: cfg.Insecure, BootstrapExpect: cfg.BootstrapExpect, Join: cfg.Join, NodeName: cfg.NodeName, SpoolMaxBytes: cfg.SpoolMaxBytes, RPCPort: cfg.RPCPort,
-		Tags: cfg.Tags, WebhookHeaders: cfg.WebhookHeaders, DataDir: cfg.DataDir,
+		Encrypt:         cfg.Encrypt,
+		Server:          cfg.Server,
+		Insecure:        cfg.Insecure,
+		BootstrapExpect: cfg.BootstrapExpect,
+		Join:            cfg.Join,
+		NodeName:        cfg.NodeName,
+		SpoolMaxBytes:   cfg.SpoolMaxBytes,
+		RPCPort:         cfg.RPCPort,
+		Tags:            cfg.Tags,
+		WebhookHeaders:  cfg.WebhookHeaders,
+		DataDir:         cfg.DataDir,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -49,7 +67,8 @@ func TestMisnamedFile(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, cfg.NodeName, err)
 		}
 		write(t, filepath.Join(folder, "orrery.yml"), "encrypt: "+secret+"\nnode-name: you\n")
-		if cfg, notices, err := Load(Source{Folders: []string{folder}}); err != nil || cfg.NodeName != "you" || !strings.Contains(strings.Join(notices, "\n"), name+" is ignored") {
+		cfg, notices, err := Load(Source{Folders: []string{folder}})
+		if err != nil || cfg.NodeName != "you" || !strings.Contains(strings.Join(notices, "\n"), name+" is ignored") {
 			t.Errorf("%s beside orrery.yml: %q, %q, %v", name, cfg.NodeName, notices, err)
 		}
 	}
@@ -58,7 +77,9 @@ func TestMisnamedFile(t *testing.T) {
 // Plugins next to the configuration need no key. Directories from plugin-dir come first.
 func TestPluginsBesideTheFile(t *testing.T) {
 	dir := t.TempDir()
-	file, beside, named := filepath.Join(dir, "orrery.yml"), filepath.Join(dir, "plugins"), t.TempDir()
+	file := filepath.Join(dir, "orrery.yml")
+	beside := filepath.Join(dir, "plugins")
+	named := t.TempDir()
 	if err := os.WriteFile(file, []byte("dev: true\nplugin-dir: "+named+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +93,8 @@ func TestPluginsBesideTheFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, _, err := Load(Source{Environ: []string{"ORRERY_DEV=true", "ORRERY_PLUGIN_DIR=" + file}}); err == nil || !strings.Contains(err.Error(), "expected a directory") {
+	_, _, err := Load(Source{Environ: []string{"ORRERY_DEV=true", "ORRERY_PLUGIN_DIR=" + file}})
+	if err == nil || !strings.Contains(err.Error(), "expected a directory") {
 		t.Errorf("a file in its place: %v", err)
 	}
 }
@@ -80,19 +102,38 @@ func TestPluginsBesideTheFile(t *testing.T) {
 // Docker and others leave the quotes and Windows line endings of an env file in the value.
 func TestVariablesFromEnvFiles(t *testing.T) {
 	cfg, _, err := load(t, "", []string{
-		`ORRERY_TAGS="role=db"` + "\r", "ORRERY_ENCRYPT='" + secret + "'\r", "ORRERY_NODE_NAME=one\r", `ORRERY_RETRY_JOIN="a:1, b:2"` + "\r",
-		"ORRERY_SERVER=\"true\"", "ORRERY_RPC_PORT= 7000\r", `ORRERY_TAG=zone='a',disk="ssd"`, "ORRERY_WEBHOOK_HEADERS=A: b=\"c\"\r\nC: d\r", `ORRERY_WEBHOOK_PAYLOAD="{{.JobName}}"` + "\r",
+		`ORRERY_TAGS="role=db"` + "\r",
+		"ORRERY_ENCRYPT='" + secret + "'\r",
+		"ORRERY_NODE_NAME=one\r",
+		`ORRERY_RETRY_JOIN="a:1, b:2"` + "\r",
+		"ORRERY_SERVER=\"true\"",
+		"ORRERY_RPC_PORT= 7000\r",
+		`ORRERY_TAG=zone='a',disk="ssd"`,
+		"ORRERY_WEBHOOK_HEADERS=A: b=\"c\"\r\nC: d\r",
+		`ORRERY_WEBHOOK_PAYLOAD="{{.JobName}}"` + "\r",
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := Config{
-		Tags: map[string]string{"role": "db", "zone": "a", "disk": "ssd"}, Encrypt: secret, NodeName: "one", RetryJoin: []string{"a:1", "b:2"}, Server: true, RPCPort: 7000,
-		WebhookHeaders: []string{`A: b="c"`, "C: d"}, WebhookPayload: `"{{.JobName}}"`,
+		Tags:           map[string]string{"role": "db", "zone": "a", "disk": "ssd"},
+		Encrypt:        secret,
+		NodeName:       "one",
+		RetryJoin:      []string{"a:1", "b:2"},
+		Server:         true,
+		RPCPort:        7000,
+		WebhookHeaders: []string{`A: b="c"`, "C: d"},
+		WebhookPayload: `"{{.JobName}}"`,
 	}
 	got := Config{
-		Tags: cfg.Tags, Encrypt: cfg.Encrypt, NodeName: cfg.NodeName, RetryJoin: cfg.RetryJoin, Server: cfg.Server, RPCPort: cfg.RPCPort,
-		WebhookHeaders: cfg.WebhookHeaders, WebhookPayload: cfg.WebhookPayload,
+		Tags:           cfg.Tags,
+		Encrypt:        cfg.Encrypt,
+		NodeName:       cfg.NodeName,
+		RetryJoin:      cfg.RetryJoin,
+		Server:         cfg.Server,
+		RPCPort:        cfg.RPCPort,
+		WebhookHeaders: cfg.WebhookHeaders,
+		WebhookPayload: cfg.WebhookPayload,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -109,7 +150,8 @@ func TestTokenFileFormats(t *testing.T) {
 		t.Errorf("%v (-want +got):\n%s", err, diff)
 	}
 	write(t, path, a+"\n# M\xfcller\n")
-	if _, err := (Config{APITokenFile: path}).Tokens(); err == nil || !strings.Contains(err.Error(), "tokens:2:4: byte 0xfc") {
+	if _, err := (Config{APITokenFile: path}).Tokens(); err == nil ||
+		!strings.Contains(err.Error(), "tokens:2:4: byte 0xfc") {
 		t.Errorf("a comment in Latin-1: %v", err)
 	}
 }

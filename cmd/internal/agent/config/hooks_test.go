@@ -13,7 +13,8 @@ func TestCronitorCountsAsService(t *testing.T) {
 	for n := range 40 {
 		c.Notify = slices.Repeat([]string{"ntfy https://127.0.0.1/topic"}, n)
 		_, err := c.Hooks()
-		if refused := strings.Contains(c.Check().Error(), "services: expected"); refused != (err != nil) { // a member needs more than this
+		if refused := strings.Contains(c.Check().Error(), "services: expected"); refused != (err != nil) {
+			// A member needs more than this.
 			t.Fatalf("with %d services the check refuses it: %t; the member: %v", n, refused, err)
 		}
 	}
@@ -22,9 +23,26 @@ func TestCronitorCountsAsService(t *testing.T) {
 // Hooks passes on every notification setting.
 func TestEverySettingReachesTheNotifier(t *testing.T) {
 	hooks, err := Config{
-		PreWebhookEndpoint: "http://a", PreWebhookHeaders: []string{"A: 1"}, PreWebhookPayload: "x", WebhookEndpoint: "http://b", WebhookHeaders: []string{"B: 2"}, WebhookPayload: "y",
-		WebhookOnlyFailure: true, MailHost: "mail", MailPort: 25, MailUsername: "u", MailPassword: "p", MailFrom: "a@b.example", MailPayload: "z", MailSubjectPrefix: "[x]", MailOnlyFailure: true, MailRequireTLS: true,
-		Notify: []string{"ntfy https://c"}, NotifyWhen: []string{"failure"}, ExternalURL: "https://d", ClusterName: "e",
+		PreWebhookEndpoint: "http://a",
+		PreWebhookHeaders:  []string{"A: 1"},
+		PreWebhookPayload:  "x",
+		WebhookEndpoint:    "http://b",
+		WebhookHeaders:     []string{"B: 2"},
+		WebhookPayload:     "y",
+		WebhookOnlyFailure: true,
+		MailHost:           "mail",
+		MailPort:           25,
+		MailUsername:       "u",
+		MailPassword:       "p",
+		MailFrom:           "a@b.example",
+		MailPayload:        "z",
+		MailSubjectPrefix:  "[x]",
+		MailOnlyFailure:    true,
+		MailRequireTLS:     true,
+		Notify:             []string{"ntfy https://c"},
+		NotifyWhen:         []string{"failure"},
+		ExternalURL:        "https://d",
+		ClusterName:        "e",
 	}.Hooks()
 	if err != nil {
 		t.Fatal(err)

@@ -90,7 +90,10 @@ func Load(from Source) (Config, []string, error) {
 // rangeProblems returns the values out of range in a configuration that could only be parsed in part.
 // It leaves out missing and contradictory values, which may only be consequences.
 func (l *loader) rangeProblems(cfg Config) Problems {
-	return slices.DeleteFunc(l.withSources(cfg.check(&checks{partial: true})), func(p Problem) bool { return p.Where == "" })
+	return slices.DeleteFunc(
+		l.withSources(cfg.check(&checks{partial: true})),
+		func(p Problem) bool { return p.Where == "" },
+	)
 }
 
 // delimiter separates the levels of keys for koanf. Tag names never contain it.
@@ -159,7 +162,8 @@ func (l *loader) readFiles() {
 		}
 	}
 	if base := strings.ToLower(filepath.Base(path)); strings.HasPrefix(base, "dkron.") {
-		l.notice("%s: used as the configuration; rename it to %s once you have left Dkron", path, strings.Replace(base, "dkron.", "orrery.", 1))
+		l.notice("%s: used as the configuration; rename it to %s once you have left Dkron",
+			path, strings.Replace(base, "dkron.", "orrery.", 1))
 		l.dkron = true
 		defer l.fromDkron()
 	}
@@ -227,7 +231,10 @@ func (l *loader) readFlags() {
 		if value, ok := f.Value.(*flagValue); ok {
 			l.set(values, value.key, value.texts, "--"+f.Name)
 			if value.key.revealsSecret() {
-				l.notice("--%s: visible to all users of this machine in the process list: use a file or ORRERY_%s instead", f.Name, variableName(value.key.name))
+				l.notice(
+					"--%s: visible to all users of this machine in the process list: use a file or ORRERY_%s instead",
+					f.Name, variableName(value.key.name),
+				)
 			}
 		}
 	})
@@ -248,7 +255,8 @@ func (l *loader) finish() Config {
 		}
 	}
 	var cfg Config
-	if err := errors.Join(all.Load(confmap.Provider(presets, ""), nil), all.Merge(l.given), all.Unmarshal("", &cfg)); err != nil {
+	err := errors.Join(all.Load(confmap.Provider(presets, ""), nil), all.Merge(l.given), all.Unmarshal("", &cfg))
+	if err != nil {
 		l.problem("", "", err.Error()) // a key has another type than its field
 	}
 	if info, err := os.Stat(l.plugins); err == nil && info.IsDir() {
@@ -262,9 +270,11 @@ func (l *loader) finish() Config {
 	}
 	cfg.LogLevel = strings.ToLower(cfg.LogLevel)
 	cfg.LogLevel = cmp.Or(dkronLevels[cfg.LogLevel], cfg.LogLevel)
-	if !l.given.Exists("http-addr") && !dev && !cfg.IsRemote() && len(cfg.APITokens) == 0 && cfg.APITokenFile == "" && !cfg.Insecure && !cfg.AllowAnonymous {
+	if !l.given.Exists("http-addr") && !dev && !cfg.IsRemote() && len(cfg.APITokens) == 0 &&
+		cfg.APITokenFile == "" && !cfg.Insecure && !cfg.AllowAnonymous {
 		cfg.HTTPAddr = loopback
-		l.notice("http-addr: %s, because no API token is configured; to open it, create one with orrery token create", loopback)
+		l.notice("http-addr: %s, because no API token is configured; to open it, create one with orrery token create",
+			loopback)
 	}
 	if filled, err := Address(cfg.HTTPAddr, defaultHTTPPort); err == nil { // Check reports the error
 		cfg.HTTPAddr = filled
@@ -307,14 +317,17 @@ func (l *loader) noticeLoopback(cfg Config) {
 	if !isLoopback(cfg.BindAddr) {
 		key = "advertise-addr"
 	}
-	address := cmp.Or(cfg.AdvertiseAddr, cfg.BindAddr) // if another address is advertised, a proxy may forward to loopback
+	// If another address is advertised, a proxy may forward to loopback.
+	address := cmp.Or(cfg.AdvertiseAddr, cfg.BindAddr)
 	if !isLoopback(address) {
 		return
 	}
 	joins := slices.Concat(cfg.Join, cfg.RetryJoin)
-	if slices.ContainsFunc(joins, func(to string) bool { return !isLoopback(to) }) || len(joins) == 0 && cfg.BootstrapExpect > 1 {
+	if slices.ContainsFunc(joins, func(to string) bool { return !isLoopback(to) }) ||
+		(len(joins) == 0 && cfg.BootstrapExpect > 1) {
 		l.notice("%s %s (%s) is a loopback address, so members on other machines cannot reach this one: "+
-			`set it to an address of this machine, or to "{{ GetPrivateIP }}:%d"`, key, address, cmp.Or(l.where[key], "the default"), GossipPort)
+			`set it to an address of this machine, or to "{{ GetPrivateIP }}:%d"`,
+			key, address, cmp.Or(l.where[key], "the default"), GossipPort)
 	}
 }
 
@@ -359,7 +372,11 @@ func (l *loader) readSecret(cfg *Config) {
 		return
 	}
 	if cfg.Encrypt != "" {
-		l.problem("encrypt-file", l.where["encrypt-file"], fmt.Sprintf("encrypt is also set (%s): expected only one of them", l.where["encrypt"]))
+		l.problem(
+			"encrypt-file",
+			l.where["encrypt-file"],
+			fmt.Sprintf("encrypt is also set (%s): expected only one of them", l.where["encrypt"]),
+		)
 		return
 	}
 	data, err := text.ReadFile(cfg.EncryptFile, maxSecret)

@@ -24,7 +24,8 @@ func packaged(t *testing.T, edit func(string) string) (cfg Config, warning strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	if i := slices.IndexFunc(notices, func(n string) bool { return strings.Contains(n, "is a loopback address") }); i >= 0 {
+	i := slices.IndexFunc(notices, func(n string) bool { return strings.Contains(n, "is a loopback address") })
+	if i >= 0 {
 		warning = notices[i]
 	}
 	return cfg, warning
@@ -46,8 +47,10 @@ func TestThePackagedExamplesWorkWhenUncommented(t *testing.T) {
 			return strings.Join(blocks, "\n\n")
 		})
 		alone := want.BootstrapExpect == 1
-		if cfg.Server != want.Server || cfg.BootstrapExpect != want.BootstrapExpect || isLoopback(cfg.BindAddr) != alone || (len(cfg.RetryJoin) == 0) != alone || warning != "" {
-			t.Errorf("%s: server %v, expects %d, binds %s, joins %v: %s", heading, cfg.Server, cfg.BootstrapExpect, cfg.BindAddr, cfg.RetryJoin, warning)
+		if cfg.Server != want.Server || cfg.BootstrapExpect != want.BootstrapExpect ||
+			isLoopback(cfg.BindAddr) != alone || (len(cfg.RetryJoin) == 0) != alone || warning != "" {
+			t.Errorf("%s: server %v, expects %d, binds %s, joins %v: %s",
+				heading, cfg.Server, cfg.BootstrapExpect, cfg.BindAddr, cfg.RetryJoin, warning)
 		}
 	}
 }
@@ -61,7 +64,8 @@ func TestLoopbackClusterWarning(t *testing.T) {
 		"join: [s1]\nadvertise-addr: 10.0.0.9":                                       "",
 		"bootstrap-expect: 3\nretry-join: [127.0.0.2, '[::1]:8947', localhost:8948]": "",
 	} {
-		if _, warning := packaged(t, func(text string) string { return text + added + "\n" }); !strings.HasPrefix(warning, want) || (warning == "") != (want == "") {
+		_, warning := packaged(t, func(text string) string { return text + added + "\n" })
+		if !strings.HasPrefix(warning, want) || (warning == "") != (want == "") {
 			t.Errorf("%q: warned %q, want %q", added, warning, want)
 		}
 	}
@@ -73,7 +77,10 @@ func TestSecretSources(t *testing.T) {
 	saved := filepath.Join(folder, "secret")
 	write(t, saved, "\ufeff"+secret+"\r\n") // as saved on Windows
 	for _, name := range []string{"encrypt", "webhook-headers", "slots"} {
-		write(t, filepath.Join(folder, name), map[string]string{"encrypt": secret + "\n", "webhook-headers": "A: b\nC: d\n"}[name])
+		write(t,
+			filepath.Join(folder, name),
+			map[string]string{"encrypt": secret + "\n", "webhook-headers": "A: b\nC: d\n"}[name],
+		)
 	}
 	t.Chdir(folder) // its files are only credentials if a variable says so
 	credentials := "CREDENTIALS_DIRECTORY=" + folder
@@ -89,14 +96,18 @@ func TestSecretSources(t *testing.T) {
 		"a variable":          {environ: []string{"ORRERY_ENCRYPT=" + secret}},
 		"a credential":        {environ: []string{credentials}},
 		"over the file":       {file: "encrypt: c2hvcnQ=\n", environ: []string{credentials}},
-		"a flag":              {args: []string{"--encrypt=" + secret}, notice: "--encrypt: visible to all users of this machine in the process list"},
+		"a flag": {
+			args:   []string{"--encrypt=" + secret},
+			notice: "--encrypt: visible to all users of this machine in the process list",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, notices, err := load(t, c.file, append(c.environ, "ORRERY_HTTP_ADDR=127.0.0.1:1"), c.args...)
 			if err != nil || cfg.Encrypt != secret {
 				t.Errorf("%q, %v", cfg.Encrypt, err)
 			}
-			if all := strings.Join(notices, "\n"); (all != "") != (c.notice != "") || !strings.Contains(all, c.notice) || strings.Contains(all, secret) {
+			all := strings.Join(notices, "\n")
+			if (all != "") != (c.notice != "") || !strings.Contains(all, c.notice) || strings.Contains(all, secret) {
 				t.Errorf("notices: %q", notices)
 			}
 			if slices.Contains(c.environ, credentials) && len(cfg.WebhookHeaders) != 2 {
@@ -114,16 +125,19 @@ func TestInvalidSecret(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(filepath.Dir(empty), "encrypt"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := load(t, "", []string{"CREDENTIALS_DIRECTORY=" + filepath.Dir(empty)}); err == nil || !strings.HasPrefix(err.Error(), "encrypt: cannot be read: ") {
+	_, _, err := load(t, "", []string{"CREDENTIALS_DIRECTORY=" + filepath.Dir(empty)})
+	if err == nil || !strings.HasPrefix(err.Error(), "encrypt: cannot be read: ") {
 		t.Errorf("a credential that is a folder: %v", err)
 	}
 	for file, want := range map[string]string{
-		"encrypt-file: /nowhere\n":                          "encrypt-file: cannot be read: open /nowhere",
-		"encrypt-file: " + short + "\n":                     "encrypt: 5 bytes: expected 16, 24 or 32, such as a key printed by orrery keygen (" + short + ")",
-		"encrypt-file: " + empty + "\n":                     "is empty: expected a key printed by orrery keygen",
-		"encrypt-file: /nowhere\nencrypt: " + secret + "\n": "encrypt-file: encrypt is also set (orrery.yml:2:10): expected only one of them (orrery.yml:1:15)",
+		"encrypt-file: /nowhere\n":      "encrypt-file: cannot be read: open /nowhere",
+		"encrypt-file: " + short + "\n": "encrypt: 5 bytes: expected 16, 24 or 32, such as a key printed by orrery keygen (" + short + ")",
+		"encrypt-file: " + empty + "\n": "is empty: expected a key printed by orrery keygen",
+		"encrypt-file: /nowhere\nencrypt: " + secret +
+			"\n": "encrypt-file: encrypt is also set (orrery.yml:2:10): expected only one of them (orrery.yml:1:15)",
 	} {
-		if _, _, err := load(t, file, nil); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
+		_, _, err := load(t, file, nil)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%s%v\nwant %s", file, err, want)
 		}
 	}
@@ -136,7 +150,10 @@ func TestWorldReadableSecretWarning(t *testing.T) {
 	token := auth.TokenLine("a", "read", "x") // only its hash
 	write(t, saved, secret)
 	for text, mode := range map[string]os.FileMode{
-		"encrypt: " + secret + "\n": 0o640, "encrypt-file: " + saved + "\n": 0o644, "insecure: true\nencrypt: ''\n": 0o644, "dev: true\napi-token: " + token + "\n": 0o644,
+		"encrypt: " + secret + "\n":             0o640,
+		"encrypt-file: " + saved + "\n":         0o644,
+		"insecure: true\nencrypt: ''\n":         0o644,
+		"dev: true\napi-token: " + token + "\n": 0o644,
 	} {
 		for _, readable := range []bool{false, true} {
 			write(t, file, text)

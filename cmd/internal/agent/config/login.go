@@ -20,8 +20,15 @@ const maxLogin = 30 * 24 * time.Hour
 func (c Config) Login() (login.Config, error) {
 	roots, err := text.ReadRoots(c.OIDCCAFile)
 	return login.Config{
-		Issuer: c.OIDCIssuer, ClientID: c.OIDCClientID, ClientSecret: c.OIDCClientSecret, GroupsClaim: c.OIDCGroups, Domain: c.OIDCDomain, Audiences: c.OIDCAudiences,
-		Callback: strings.TrimRight(c.ExternalURL, "/") + "/v1/callback", Roots: roots, Scopes: strings.Fields(strings.Join(c.OIDCScopes, " ")),
+		Issuer:       c.OIDCIssuer,
+		ClientID:     c.OIDCClientID,
+		ClientSecret: c.OIDCClientSecret,
+		GroupsClaim:  c.OIDCGroups,
+		Domain:       c.OIDCDomain,
+		Audiences:    c.OIDCAudiences,
+		Callback:     strings.TrimRight(c.ExternalURL, "/") + "/v1/callback",
+		Roots:        roots,
+		Scopes:       strings.Fields(strings.Join(c.OIDCScopes, " ")),
 	}, err
 }
 
@@ -34,8 +41,12 @@ func (c Config) checkLogin(p *checks) {
 		p.add("oidc-domain", strconv.Quote(domain), "expected one domain, such as example.com")
 	}
 	if c.OIDCIssuer == "" {
-		if c.OIDCClientID+c.OIDCClientSecret+c.OIDCCAFile != "" || len(c.OIDCScopes)+len(c.OIDCAudiences) > 0 || c.OIDCDomain != "" && c.ProxyIdentity != "id-token" {
-			p.conflict("oidc-issuer", "", "missing: the other oidc- keys have no effect without the URL of the provider")
+		if c.OIDCClientID+c.OIDCClientSecret+c.OIDCCAFile != "" ||
+			len(c.OIDCScopes)+len(c.OIDCAudiences) > 0 ||
+			(c.OIDCDomain != "" && c.ProxyIdentity != "id-token") {
+			p.conflict(
+				"oidc-issuer", "", "missing: the other oidc- keys have no effect without the URL of the provider",
+			)
 		}
 		return
 	}
@@ -46,23 +57,34 @@ func (c Config) checkLogin(p *checks) {
 		p.add("oidc-client-id", "", "missing: expected the id of the application that is registered at the provider")
 	}
 	for _, scope := range c.OIDCScopes {
-		if strings.ContainsFunc(scope, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }) { // RFC 6749, 3.3
+		if strings.ContainsFunc(scope, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }) {
+			// RFC 6749, 3.3.
 			p.add("oidc-scopes", strconv.Quote(scope), "expected names of scopes, such as [profile, email]")
 		}
 	}
 	for _, audience := range c.OIDCAudiences {
 		if audience == "" || audience == "*" {
-			p.add("oidc-trusted-audiences", strconv.Quote(audience), "expected each audience exactly as the ID token has it: a refused login names them")
+			p.add(
+				"oidc-trusted-audiences",
+				strconv.Quote(audience),
+				"expected each audience exactly as the ID token has it: a refused login names them",
+			)
 		}
 	}
 	if _, err := c.Login(); err != nil {
 		p.add("oidc-ca-file", "", "%v", ExplainDenied(err))
 	}
 	if c.ExternalURL == "" {
-		p.add("external-url", "", "missing: the provider returns browsers there: expected a URL such as https://orrery.example.com")
+		p.add(
+			"external-url",
+			"",
+			"missing: the provider returns browsers there: expected a URL such as https://orrery.example.com",
+		)
 	}
 	if !c.UI {
-		p.conflict("ui", false, "people log in through the web interface: enable it, or remove oidc-issuer from this member")
+		p.conflict(
+			"ui", false, "people log in through the web interface: enable it, or remove oidc-issuer from this member",
+		)
 	}
 	if len(c.APITokens) == 0 && c.APITokenFile == "" {
 		p.conflict("api-token", "", "missing: with oidc-issuer, an admin token gives people their first roles, and is the way in while the provider is down: see orrery token create")
@@ -72,7 +94,8 @@ func (c Config) checkLogin(p *checks) {
 // AuditTLS returns the TLS configuration for AuditTo. It reads the files each time.
 func (c Config) AuditTLS() (config *tls.Config, err error) {
 	config = new(tls.Config)
-	if config.RootCAs, err = text.ReadRoots(c.AuditCAFile); err != nil {
+	config.RootCAs, err = text.ReadRoots(c.AuditCAFile)
+	if err != nil {
 		return nil, fmt.Errorf("audit-ca-file: %w", err)
 	}
 	if c.AuditCertFile != "" && c.AuditKeyFile != "" {
@@ -90,7 +113,11 @@ func (c Config) checkAudit(p *checks) {
 	if _, err := syslog.ParseAddress(c.AuditTo); c.AuditTo != "" && err != nil {
 		p.add("audit-to", strconv.Quote(c.AuditTo), "%v", err)
 	} else if c.AuditCAFile+c.AuditCertFile != "" && !strings.HasPrefix(c.AuditTo, "tls://") {
-		p.conflict("audit-to", strconv.Quote(c.AuditTo), "audit-ca-file and audit-cert-file have no effect: expected tls://host:port")
+		p.conflict(
+			"audit-to",
+			strconv.Quote(c.AuditTo),
+			"audit-ca-file and audit-cert-file have no effect: expected tls://host:port",
+		)
 	} else if _, err := c.AuditTLS(); err != nil {
 		p.add("audit-to", "", "%v", ExplainDenied(err))
 	}

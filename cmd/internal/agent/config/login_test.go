@@ -7,7 +7,8 @@ import (
 )
 
 func TestLoginAndAuditAreChecked(t *testing.T) {
-	provider := "api-token: a:admin:" + strings.Repeat("0", 64) + "\noidc-issuer: https://sso.example.com\noidc-client-id: orrery\nexternal-url: https://ops.example.com/orrery/\n"
+	provider := "api-token: a:admin:" + strings.Repeat("0", 64) +
+		"\noidc-issuer: https://sso.example.com\noidc-client-id: orrery\nexternal-url: https://ops.example.com/orrery/\n"
 	for file, want := range map[string]string{
 		provider:                                             "<nil>",
 		provider + "ui: false":                               "people log in through the web interface",
@@ -31,7 +32,8 @@ func TestLoginAndAuditAreChecked(t *testing.T) {
 		"audit-to: tls://siem\naudit-ca-file: /dev/null": "audit-ca-file: /dev/null: no certificate found",
 		"audit-to: tls://siem\naudit-cert-file: a.pem":   "expected all of audit-cert-file, audit-key-file",
 	} {
-		if _, _, err := load(t, file, nil, "--encrypt="+secret, "--bind-addr=127.0.0.1:1"); !strings.Contains(fmt.Sprint(err), want) {
+		_, _, err := load(t, file, nil, "--encrypt="+secret, "--bind-addr=127.0.0.1:1")
+		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s\ngot %v, want %q", file, err, want)
 		}
 	}

@@ -90,7 +90,9 @@ func TestSampleConfigurationNamesAllKeys(t *testing.T) {
 func TestSampleConfigurationHoldsTheDefaults(t *testing.T) {
 	var lines []string
 	for line := range strings.Lines(sampleText()) {
-		if rest, ok := strings.CutPrefix(line, "#"); ok && !strings.HasPrefix(rest, " ") && !strings.HasPrefix(rest, "node-name") && !strings.HasPrefix(rest, "tags") && !strings.HasPrefix(rest, "timezone") {
+		rest, ok := strings.CutPrefix(line, "#")
+		if ok && !strings.HasPrefix(rest, " ") && !strings.HasPrefix(rest, "node-name") &&
+			!strings.HasPrefix(rest, "tags") && !strings.HasPrefix(rest, "timezone") {
 			lines = append(lines, rest)
 		}
 	}

@@ -16,9 +16,20 @@ func BenchmarkScrape(b *testing.B) {
 	o := New(slog.New(slog.DiscardHandler))
 	states := make([]*orrerypb.JobState, 10_000)
 	for i := range states {
-		states[i] = &orrerypb.JobState{Name: fmt.Sprintf("team-%d.report-%06d", i%50, i), SuccessCount: 7, LastSuccessNs: 1e18, LastErrorNs: 1e18, LastDecidedNs: 1e18, NextNs: 1e18 + 6e10}
+		states[i] = &orrerypb.JobState{
+			Name:          fmt.Sprintf("team-%d.report-%06d", i%50, i),
+			SuccessCount:  7,
+			LastSuccessNs: 1e18,
+			LastErrorNs:   1e18,
+			LastDecidedNs: 1e18,
+			NextNs:        1e18 + 6e10,
+		}
 	}
-	g := withJobs{o.Metrics.registry, len(states), func(int) ([]*orrerypb.JobState, int, bool) { return states, len(states), true }}
+	g := withJobs{
+		o.Metrics.registry,
+		len(states),
+		func(int) ([]*orrerypb.JobState, int, bool) { return states, len(states), true },
+	}
 	b.ReportAllocs()
 	h := promhttp.HandlerFor(g, promhttp.HandlerOpts{})
 	for b.Loop() {

@@ -13,8 +13,13 @@ import (
 // Per-job counters outlive the process, so they carry their own creation time. It is unknown for jobs
 // that the first release created.
 func TestCountersHaveACreationTime(t *testing.T) {
-	states := []*orrerypb.JobState{{Name: "old", ErrorCount: 3}, {Name: "new", ErrorCount: 1, CountsSinceNs: 1_700_000_000_000_000_001}}
-	families, err := withJobs{prometheus.NewRegistry(), 2, func(int) ([]*orrerypb.JobState, int, bool) { return states, 2, true }}.Gather()
+	states := []*orrerypb.JobState{
+		{Name: "old", ErrorCount: 3},
+		{Name: "new", ErrorCount: 1, CountsSinceNs: 1_700_000_000_000_000_001},
+	}
+	families, err := withJobs{
+		prometheus.NewRegistry(), 2, func(int) ([]*orrerypb.JobState, int, bool) { return states, 2, true },
+	}.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +28,8 @@ func TestCountersHaveACreationTime(t *testing.T) {
 			continue
 		}
 		for i, want := range []int64{0, 1_700_000_000_000_000_001} {
-			if since := f.Metric[i].GetCounter().GetCreatedTimestamp(); since == nil || since.AsTime().UnixNano() != want {
+			since := f.Metric[i].GetCounter().GetCreatedTimestamp()
+			if since == nil || since.AsTime().UnixNano() != want {
 				t.Errorf("%s counts since %v, want %d", f.GetName(), since, want)
 			}
 		}
@@ -47,7 +53,8 @@ func TestHeldJobsDoNotLookLate(t *testing.T) {
 				got[s.name] = value
 			}
 		}
-		if last, next := got["orrery_job_last_due_timestamp_seconds"], got["orrery_job_next_due_timestamp_seconds"]; last != c.last || next != c.next {
+		last, next := got["orrery_job_last_due_timestamp_seconds"], got["orrery_job_next_due_timestamp_seconds"]
+		if last != c.last || next != c.next {
 			t.Errorf("%s: last due %v and next due %v, want %v and %v", name, last, next, c.last, c.next)
 		}
 	}

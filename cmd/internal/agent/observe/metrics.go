@@ -50,7 +50,8 @@ func newMetrics() *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(),
 		lateness: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "orrery_lateness_seconds", Help: "From an execution's due time to the start of its first attempt on this member.",
+			Name:    "orrery_lateness_seconds",
+			Help:    "From an execution's due time to the start of its first attempt on this member.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300},
 		}),
 		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -62,7 +63,10 @@ func newMetrics() *Metrics {
 		}),
 	}
 	m.attempts.WithLabelValues("succeeded", "")
-	for _, reason := range []orrery.Reason{orrery.ReasonExit, orrery.ReasonTimeout, orrery.ReasonStartFailed, orrery.ReasonShutdown, orrery.ReasonCutOff, orrery.ReasonRestarted} {
+	for _, reason := range []orrery.Reason{
+		orrery.ReasonExit, orrery.ReasonTimeout, orrery.ReasonStartFailed,
+		orrery.ReasonShutdown, orrery.ReasonCutOff, orrery.ReasonRestarted,
+	} {
 		m.attempts.WithLabelValues("failed", string(reason))
 	}
 	m.registry.MustRegister(m.lateness, m.attempts, m.attemptSeconds,
@@ -86,16 +90,22 @@ func newStateMetrics() *stateMetrics {
 			Name: "orrery_state_index", Help: "Index of the latest log entry applied by this server.",
 		}),
 		fires: counter("orrery_state_fires_total", "Executions created, by cause.", "cause",
-			labelValues(orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseManual, orrery.CauseChain, orrery.CauseBackfill, orrery.CauseBoot, orrery.CauseBooking, orrery.CauseRepair, orrery.CausePing)...),
+			labelValues(
+				orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseManual, orrery.CauseChain, orrery.CauseBackfill,
+				orrery.CauseBoot, orrery.CauseBooking, orrery.CauseRepair, orrery.CausePing,
+			)...),
 		skips: counter("orrery_state_skips_total", "Executions skipped, by reason.", "reason",
-			orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonMisfire, orrery.ReasonPaused,
-			orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonDeleted, orrery.ReasonUnplaced, orrery.ReasonStartDeadline, orrery.ReasonUnmet, orrery.ReasonNoPing, orrery.ReasonPiledUp),
+			orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced,
+			orrery.ReasonMisfire, orrery.ReasonPaused,
+			orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonDeleted, orrery.ReasonUnplaced,
+			orrery.ReasonStartDeadline, orrery.ReasonUnmet, orrery.ReasonNoPing, orrery.ReasonPiledUp),
 		closed: counter("orrery_state_executions_total", "Executions that ended, by outcome.", "outcome",
 			labelValues(orrery.OutcomeSucceeded, orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeCancelled)...),
 		lost: counter("orrery_state_attempts_lost_total", "Attempts declared lost, by reason.", "reason",
 			orrery.ReasonSilent, orrery.ReasonRestarted, orrery.ReasonRefused),
 		unreadable: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "orrery_schedules_unreadable_total", Help: "Number of times that a job was suspended because its schedule could not be parsed.",
+			Name: "orrery_schedules_unreadable_total",
+			Help: "Number of times that a job was suspended because its schedule could not be parsed.",
 		}),
 		notificationsDropped: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "orrery_notifications_dropped_total", Help: "Notifications that could not be delivered.",
@@ -214,17 +224,25 @@ var eachJob = []series{
 			outcome := orrery.Outcome(s.LastOutcome)
 			return Flag(!s.Disabled && (outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost)), true
 		}},
-	{"orrery_job_last_due_timestamp_seconds", "Latest due time of a job that was fired or skipped; absent while a run waits for other jobs.", false,
+	{
+		"orrery_job_last_due_timestamp_seconds",
+		"Latest due time of a job that was fired or skipped; absent while a run waits for other jobs.",
+		false,
 		func(s *orrerypb.JobState) (float64, bool) {
 			seconds, has := timestamp(s.LastDecidedNs)
 			return seconds, has && s.Awaiting == 0
-		}},
+		},
+	},
 	{"orrery_job_last_failure_timestamp_seconds", "Time of the latest failed or lost execution of a job.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastErrorNs) }},
 	{"orrery_job_last_success_timestamp_seconds", "Time of the latest successful execution of a job.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastSuccessNs) }},
-	{"orrery_job_next_due_timestamp_seconds", "Next due time of a job, or the end of the pause that holds it; in the past while there is no leader.", false,
-		func(s *orrerypb.JobState) (float64, bool) { return timestamp(max(s.NextNs, s.PausedUntilNs)) }},
+	{
+		"orrery_job_next_due_timestamp_seconds",
+		"Next due time of a job, or the end of the pause that holds it; in the past while there is no leader.",
+		false,
+		func(s *orrerypb.JobState) (float64, bool) { return timestamp(max(s.NextNs, s.PausedUntilNs)) },
+	},
 	{"orrery_job_running", "Executions of a job in progress, excluding those that wait for an earlier one.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.Open - min(s.Open, s.Waiting)), true }},
 }
@@ -268,8 +286,10 @@ func (g withJobs) Gather() ([]*dto.MetricFamily, error) {
 	}
 	left := float64(max(0, total-len(states)))
 	families = append(families, &dto.MetricFamily{
-		Name: new("orrery_jobs_without_metrics"), Help: new("Jobs without per-job metrics because their number exceeds metrics-jobs."),
-		Type: dto.MetricType_GAUGE.Enum(), Metric: []*dto.Metric{{Gauge: &dto.Gauge{Value: &left}}},
+		Name:   new("orrery_jobs_without_metrics"),
+		Help:   new("Jobs without per-job metrics because their number exceeds metrics-jobs."),
+		Type:   dto.MetricType_GAUGE.Enum(),
+		Metric: []*dto.Metric{{Gauge: &dto.Gauge{Value: &left}}},
 	})
 	slices.SortFunc(families, func(a, b *dto.MetricFamily) int { return strings.Compare(a.GetName(), b.GetName()) })
 	return families, err
@@ -278,22 +298,33 @@ func (g withJobs) Gather() ([]*dto.MetricFamily, error) {
 // family creates the metric of all jobs that have a value, with few allocations. Counters carry their
 // creation time: they outlive the process, so after a restart their whole value would look like an increase.
 func (s *series) family(states []*orrerypb.JobState, labels [][]*dto.LabelPair) *dto.MetricFamily {
-	f := &dto.MetricFamily{Name: &s.name, Help: &s.help, Type: dto.MetricType_GAUGE.Enum(), Metric: make([]*dto.Metric, 0, len(states))}
+	f := &dto.MetricFamily{
+		Name:   &s.name,
+		Help:   &s.help,
+		Type:   dto.MetricType_GAUGE.Enum(),
+		Metric: make([]*dto.Metric, 0, len(states)),
+	}
 	if s.counter {
 		f.Type = dto.MetricType_COUNTER.Enum()
 	}
 	metrics, values := make([]dto.Metric, len(states)), make([]float64, len(states))
-	counters, gauges, since := make([]dto.Counter, len(states)), make([]dto.Gauge, len(states)), make([]timestamppb.Timestamp, len(states))
+	counters := make([]dto.Counter, len(states))
+	gauges := make([]dto.Gauge, len(states))
+	since := make([]timestamppb.Timestamp, len(states))
 	for i, state := range states {
 		value, has := s.value(state)
 		if !has {
 			continue
 		}
 		m := &metrics[i]
-		m.Label, values[i] = labels[i], value
+		m.Label = labels[i]
+		values[i] = value
 		if s.counter {
-			since[i].Seconds, since[i].Nanos = state.CountsSinceNs/1e9, int32(state.CountsSinceNs%1e9) // 0 means unknown, as in OTLP
-			counters[i].Value, counters[i].CreatedTimestamp, m.Counter = &values[i], &since[i], &counters[i]
+			// 0 means unknown, as in OTLP.
+			since[i].Seconds, since[i].Nanos = state.CountsSinceNs/1e9, int32(state.CountsSinceNs%1e9)
+			counters[i].Value = &values[i]
+			counters[i].CreatedTimestamp = &since[i]
+			m.Counter = &counters[i]
 		} else {
 			gauges[i].Value, m.Gauge = &values[i], &gauges[i]
 		}

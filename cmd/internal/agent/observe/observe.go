@@ -44,7 +44,11 @@ type Server struct {
 // New returns an observer with its own metrics.
 func New(log *slog.Logger) *Observer {
 	o := &Observer{Metrics: newMetrics(), Stream: newStream(), log: log}
-	o.Metrics.Gauge("orrery_clock_ahead_seconds", "How far this machine's clock is ahead of the cluster's time.", func() float64 { return o.ClockAhead().Seconds() })
+	o.Metrics.Gauge(
+		"orrery_clock_ahead_seconds",
+		"How far this machine's clock is ahead of the cluster's time.",
+		func() float64 { return o.ClockAhead().Seconds() },
+	)
 	return o
 }
 
@@ -65,7 +69,8 @@ func (o *Observer) clockCompared(ahead time.Duration) {
 	was := time.Duration(o.clock.Swap(int64(ahead)))
 	switch tolerated := (orrery.ClusterConfig{}).WithDefaults().MaxClockSkew; {
 	case ahead.Abs() > tolerated:
-		o.log.Warn("this machine's clock is wrong; jobs follow the cluster's time", "ahead", ahead.Round(time.Millisecond))
+		o.log.Warn("this machine's clock is wrong; jobs follow the cluster's time",
+			"ahead", ahead.Round(time.Millisecond))
 	case was.Abs() > tolerated:
 		o.log.Info("this machine's clock is correct again")
 	}
@@ -93,7 +98,8 @@ func (o *Observer) Emit(actor string, event any) {
 			o.panicked(e)
 		}
 		if e.GetKind() == store.EventWriteDropped { // it is found while the log is replayed
-			o.log.Error("an upgrade to release f67f7f8 dropped a confirmed write of a job: see orrery job dropped", "job", e.GetJob(), "written", time.Unix(0, e.GetAtNs()).UTC())
+			o.log.Error("an upgrade to release f67f7f8 dropped a confirmed write of a job: see orrery job dropped",
+				"job", e.GetJob(), "written", time.Unix(0, e.GetAtNs()).UTC())
 		}
 		if o.IsLive(e) {
 			o.Metrics.state.event(e)
@@ -133,16 +139,20 @@ func (o *Observer) Emit(actor string, event any) {
 	case actors.AttemptEnded:
 		o.Metrics.attempt(e)
 		if o.debugs() {
-			o.log.Debug("attempt ended", "job", e.Job, "attempt", e.Attempt.String(), "succeeded", e.Result.Succeeded, "reason", e.Result.Reason)
+			o.log.Debug("attempt ended",
+				"job", e.Job, "attempt", e.Attempt.String(), "succeeded", e.Result.Succeeded, "reason", e.Result.Reason)
 		}
 	case actors.ScheduleUnreadable:
 		o.Metrics.state.unreadable.Inc()
-		o.log.Error("the schedule of a job can no longer be parsed: the job is suspended until it is edited", "job", e.Job, "error", e.Err)
+		o.log.Error("the schedule of a job can no longer be parsed: the job is suspended until it is edited",
+			"job", e.Job, "error", e.Err)
 	case actors.PauseUnreadable:
-		o.log.Error("a pause can no longer be parsed: it has no effect until it is edited", "pause", e.Pause, "error", e.Err)
+		o.log.Error("a pause can no longer be parsed: it has no effect until it is edited",
+			"pause", e.Pause, "error", e.Err)
 	case actors.NotificationDropped:
 		o.Metrics.state.notificationsDropped.Inc()
-		o.log.Warn("notification dropped", "job", e.Notification.GetJob(), "execution", e.Notification.GetExecution(), "error", e.Err)
+		o.log.Warn("notification dropped",
+			"job", e.Notification.GetJob(), "execution", e.Notification.GetExecution(), "error", e.Err)
 	case actors.SnapshotRefused:
 		o.log.Error("cannot read a raft snapshot: the state is unchanged", "index", e.Index, "error", e.Err)
 	default:
@@ -158,11 +168,14 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 	job := slog.String("job", e.GetJob())
 	execution := slog.Uint64("execution", e.GetExecution())
 	switch e.GetKind() {
-	case store.EventJobPut, store.EventJobDeleted, store.EventJobEnabled, store.EventJobDisabled, store.EventHistoryCleared:
+	case store.EventJobPut, store.EventJobDeleted, store.EventJobEnabled,
+		store.EventJobDisabled, store.EventHistoryCleared:
 		o.log.Info(logMessages[e.GetKind()], job, "version", e.GetVersion())
-	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised:
+	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused,
+		store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised:
 		o.log.Info(logMessages[e.GetKind()], "version", e.GetVersion())
-	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted, store.EventResourcePut, store.EventResourceDeleted:
+	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut,
+		store.EventPauseDeleted, store.EventResourcePut, store.EventResourceDeleted:
 		o.log.Info(logMessages[e.GetKind()], "name", e.GetName(), "version", e.GetVersion())
 	case store.EventJobRenamed:
 		o.log.Info(logMessages[e.GetKind()], job, "to", e.GetName())
@@ -184,7 +197,10 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 		if outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost {
 			level = slog.LevelWarn
 		}
-		o.log.Log(context.Background(), level, logMessages[e.GetKind()], job, execution, "outcome", outcome.String(), "reason", e.GetReason())
+		o.log.Log(
+			context.Background(), level, logMessages[e.GetKind()], job, execution,
+			"outcome", outcome.String(), "reason", e.GetReason(),
+		)
 	default:
 		o.log.LogAttrs(context.Background(), slog.LevelDebug, e.GetKind(), job, execution)
 	}
@@ -237,7 +253,8 @@ func (o *Observer) panicked(e *orrerypb.Event) {
 	b := &o.bugs
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	repeated := b.last != nil && b.last.GetReason() == e.GetReason() && b.last.GetJob() == e.GetJob() && time.Since(b.loggedAt) < repeatEvery
+	repeated := b.last != nil && b.last.GetReason() == e.GetReason() &&
+		b.last.GetJob() == e.GetJob() && time.Since(b.loggedAt) < repeatEvery
 	b.count++
 	b.last = e
 	if !repeated {
@@ -259,12 +276,20 @@ func (o *Observer) Bugs() string {
 	if b.last.GetJob() != "" {
 		about = " for job " + b.last.GetJob()
 	}
-	return fmt.Sprintf("commands panicked and had no effect because of a bug in this release: %d so far, the last%s: %s", b.count, about, b.last.GetReason())
+	return fmt.Sprintf(
+		"commands panicked and had no effect because of a bug in this release: %d so far, the last%s: %s",
+		b.count, about, b.last.GetReason(),
+	)
 }
 
 // collect reports the number of commands that panicked.
 func (b *bugs) collect(set Set) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	set("orrery_commands_panicked_total", "Commands that panicked because of a bug in this release and had no effect.", true, float64(b.count))
+	set(
+		"orrery_commands_panicked_total",
+		"Commands that panicked because of a bug in this release and had no effect.",
+		true,
+		float64(b.count),
+	)
 }

@@ -54,21 +54,47 @@ func TestMetricsPage(t *testing.T) {
 	at := func(s int64) int64 { return time.Unix(s, 0).UnixNano() }
 	o := server(slog.DiscardHandler,
 		&orrerypb.JobState{
-			Name: "backup", SuccessCount: 7, ErrorCount: 2, LastSuccessNs: at(1000), LastErrorNs: at(2000), LastOutcome: uint32(orrery.OutcomeLost),
-			Open: 3, Waiting: 2, LastDecidedNs: at(1999), NextNs: at(3000),
+			Name:          "backup",
+			SuccessCount:  7,
+			ErrorCount:    2,
+			LastSuccessNs: at(1000),
+			LastErrorNs:   at(2000),
+			LastOutcome:   uint32(orrery.OutcomeLost),
+			Open:          3,
+			Waiting:       2,
+			LastDecidedNs: at(1999),
+			NextNs:        at(3000),
 		},
 		&orrerypb.JobState{Name: "failed", LastOutcome: uint32(orrery.OutcomeFailed)},
 		&orrerypb.JobState{Name: "fine", LastOutcome: uint32(orrery.OutcomeSucceeded)},
 		&orrerypb.JobState{Name: "off", Disabled: true, LastOutcome: uint32(orrery.OutcomeFailed)},
 		&orrerypb.JobState{Name: "one"}, &orrerypb.JobState{Name: "too many"})
-	o.Emit(actors.StoreName, &orrerypb.Event{Index: past + 1, Kind: store.EventExecutionCreated, Cause: uint32(orrery.CauseManual)})
-	o.Emit(actors.StoreName, &orrerypb.Event{Index: past + 1, Kind: store.EventSkipped, Reason: string(orrery.ReasonOverlap)})
-	o.Emit(actors.StoreName, &orrerypb.Event{Index: past + 1, Kind: store.EventExecutionClosed, Outcome: uint32(orrery.OutcomeFailed)})
-	o.Emit(actors.StoreName, &orrerypb.Event{Index: past + 1, Kind: store.EventAttemptLost, Reason: string(orrery.ReasonSilent)})
+	o.Emit(actors.StoreName, &orrerypb.Event{
+		Index: past + 1,
+		Kind:  store.EventExecutionCreated,
+		Cause: uint32(orrery.CauseManual),
+	})
+	o.Emit(actors.StoreName, &orrerypb.Event{
+		Index:  past + 1,
+		Kind:   store.EventSkipped,
+		Reason: string(orrery.ReasonOverlap),
+	})
+	o.Emit(actors.StoreName, &orrerypb.Event{
+		Index:   past + 1,
+		Kind:    store.EventExecutionClosed,
+		Outcome: uint32(orrery.OutcomeFailed),
+	})
+	o.Emit(actors.StoreName, &orrerypb.Event{
+		Index:  past + 1,
+		Kind:   store.EventAttemptLost,
+		Reason: string(orrery.ReasonSilent),
+	})
 	o.Emit(actors.StoreName, actors.StateHash{Index: 42})
 	start := time.Unix(1000, 0)
 	for _, took := range []time.Duration{time.Second, 0, -time.Second} { // the last when the clock was set back
-		o.Emit(actors.ExecutorName, actors.AttemptEnded{Result: orrery.Result{Reason: orrery.ReasonExit, Started: start, Finished: start.Add(took)}})
+		o.Emit(actors.ExecutorName, actors.AttemptEnded{
+			Result: orrery.Result{Reason: orrery.ReasonExit, Started: start, Finished: start.Add(took)},
+		})
 	}
 	o.Emit(actors.ExecutorName, actors.AttemptEnded{Result: orrery.Result{Succeeded: true}}) // it never began
 	o.Emit(actors.SchedulerName, actors.ScheduleUnreadable{})
@@ -125,7 +151,17 @@ func TestListenersGetEventsInOrderOrAreDropped(t *testing.T) {
 // TestLogLines checks the message and level of each kind of event.
 func TestLogLines(t *testing.T) {
 	at := func(kind string) *orrerypb.Event {
-		return &orrerypb.Event{Index: past + 1, Kind: kind, Job: "a", Execution: 7, Version: 3, Member: "m", Reason: "exit", DueNs: 1, NextNs: 2}
+		return &orrerypb.Event{
+			Index:     past + 1,
+			Kind:      kind,
+			Job:       "a",
+			Execution: 7,
+			Version:   3,
+			Member:    "m",
+			Reason:    "exit",
+			DueNs:     1,
+			NextNs:    2,
+		}
 	}
 	ended := func(outcome orrery.Outcome) *orrerypb.Event {
 		e := at(store.EventExecutionClosed)
@@ -133,22 +169,53 @@ func TestLogLines(t *testing.T) {
 		return e
 	}
 	for want, event := range map[string]any{
-		`WARN msg="execution ended" job=a execution=7 outcome=failed reason=exit`: ended(orrery.OutcomeFailed), `WARN msg="execution ended" job=a execution=7 outcome=lost`: ended(orrery.OutcomeLost),
-		`DEBUG msg="execution ended" job=a execution=7 outcome=succeeded`: ended(orrery.OutcomeSucceeded),
-		`INFO msg="state restored from a snapshot" index=9`:               actors.StateHash{Index: 9, Restored: true}, "": actors.StateHash{Index: 9},
-		`INFO msg="member is ready to run jobs" member=m incarnation=2`: actors.SessionOpened{Member: "m", Incarnation: 2}, `WARN msg="member does not respond" member=m incarnation=2`: actors.SessionClosed{Member: "m", Incarnation: 2},
-		`ERROR msg="cannot read a raft snapshot: the state is unchanged" index=9 error=odd`: actors.SnapshotRefused{Index: 9, Err: errors.New("odd")},
-		`WARN msg="handing over leadership" why=slow`:                                       actors.HandingOver{Why: "slow"},
-		`DEBUG msg="attempt started" job=a attempt=7.0.1`:                                   actors.AttemptBegun{Job: "a", Attempt: orrery.AttemptID{Execution: 7, N: 1}},
-		`INFO msg="job written" job=a version=3`:                                            at(store.EventJobPut), `INFO msg="scheduling paused" version=3`: at(store.EventPaused),
-		`INFO msg="next due time moved`: at(store.EventDueMoved), `INFO msg="execution skipped" job=a execution=7 reason=exit`: at(store.EventSkipped),
-		`WARN msg="this machine's clock is wrong; jobs follow the cluster's time" ahead=-3s`:  actors.ClockCompared{Ahead: -3 * time.Second},
-		`WARN msg="cluster time adjusted: it differed from the clocks of most members" by=5s`: &orrerypb.Event{Index: past + 1, Kind: store.EventClockSet, ForNs: int64(5 * time.Second)},
-		`WARN msg="attempt lost" job=a execution=7 member=m reason=exit`:                      at(store.EventAttemptLost), "DEBUG msg=" + store.EventExecutionReady + " job=a execution=7": at(store.EventExecutionReady),
+		`WARN msg="execution ended" job=a execution=7 outcome=failed reason=exit`: ended(orrery.OutcomeFailed),
+		`WARN msg="execution ended" job=a execution=7 outcome=lost`:               ended(orrery.OutcomeLost),
+		`DEBUG msg="execution ended" job=a execution=7 outcome=succeeded`:         ended(orrery.OutcomeSucceeded),
+		`INFO msg="state restored from a snapshot" index=9`: actors.StateHash{
+			Index:    9,
+			Restored: true,
+		},
+		"": actors.StateHash{Index: 9},
+		`INFO msg="member is ready to run jobs" member=m incarnation=2`: actors.SessionOpened{
+			Member:      "m",
+			Incarnation: 2,
+		},
+		`WARN msg="member does not respond" member=m incarnation=2`: actors.SessionClosed{
+			Member:      "m",
+			Incarnation: 2,
+		},
+		`ERROR msg="cannot read a raft snapshot: the state is unchanged" index=9 error=odd`: actors.SnapshotRefused{
+			Index: 9,
+			Err:   errors.New("odd"),
+		},
+		`WARN msg="handing over leadership" why=slow`: actors.HandingOver{Why: "slow"},
+		`DEBUG msg="attempt started" job=a attempt=7.0.1`: actors.AttemptBegun{
+			Job:     "a",
+			Attempt: orrery.AttemptID{Execution: 7, N: 1},
+		},
+		`INFO msg="job written" job=a version=3`:                     at(store.EventJobPut),
+		`INFO msg="scheduling paused" version=3`:                     at(store.EventPaused),
+		`INFO msg="next due time moved`:                              at(store.EventDueMoved),
+		`INFO msg="execution skipped" job=a execution=7 reason=exit`: at(store.EventSkipped),
+		`WARN msg="this machine's clock is wrong; jobs follow the cluster's time" ahead=-3s`: actors.ClockCompared{
+			Ahead: -3 * time.Second,
+		},
+		`WARN msg="cluster time adjusted: it differed from the clocks of most members" by=5s`: &orrerypb.Event{
+			Index: past + 1,
+			Kind:  store.EventClockSet,
+			ForNs: int64(5 * time.Second),
+		},
+		`WARN msg="attempt lost" job=a execution=7 member=m reason=exit`: at(
+			store.EventAttemptLost,
+		),
+		"DEBUG msg=" + store.EventExecutionReady +
+			" job=a execution=7": at(store.EventExecutionReady),
 	} {
 		var out bytes.Buffer
 		server(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})).Emit(actors.StoreName, event)
-		if _, got, _ := strings.Cut(out.String(), "level="); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		_, got, _ := strings.Cut(out.String(), "level=")
+		if !strings.HasPrefix(got, want) || (want == "" && got != "") {
 			t.Errorf("%T is logged as %swant %s", event, got, want)
 		}
 	}
@@ -188,8 +255,18 @@ func TestReplayedEventsAreNotReported(t *testing.T) {
 			if strings.Contains(before, "orrery_jobs_without_metrics") {
 				t.Error("it counts jobs before it knows any")
 			}
-			for _, kind := range []string{store.EventExecutionCreated, store.EventSkipped, store.EventExecutionClosed, store.EventAttemptLost, store.EventJobPut} {
-				o.Emit(actors.StoreName, &orrerypb.Event{Index: index, Kind: kind, Outcome: uint32(orrery.OutcomeFailed)})
+			for _, kind := range []string{
+				store.EventExecutionCreated,
+				store.EventSkipped,
+				store.EventExecutionClosed,
+				store.EventAttemptLost,
+				store.EventJobPut,
+			} {
+				o.Emit(actors.StoreName, &orrerypb.Event{
+					Index:   index,
+					Kind:    kind,
+					Outcome: uint32(orrery.OutcomeFailed),
+				})
 			}
 			if got := ours(scrape(t, o)); got != ours(before) {
 				t.Errorf("the metrics were\n%s\nand are\n%s", ours(before), got)
@@ -223,11 +300,17 @@ func TestCountersAreThereBeforeTheFirstEvent(t *testing.T) {
 	o.Serve(observe.Server{}) // without metrics of jobs
 	page := scrape(t, o)
 	for _, want := range []string{
-		`orrery_state_fires_total{cause="scheduled"}`, `orrery_state_fires_total{cause="boot"}`,
-		`orrery_state_skips_total{reason="overlap"}`, `orrery_state_skips_total{reason="misfire"}`,
-		`orrery_state_executions_total{outcome="failed"}`, `orrery_state_executions_total{outcome="lost"}`,
-		`orrery_state_attempts_lost_total{reason="silent"}`, `orrery_attempts_total{outcome="failed",reason="exit"}`, `orrery_attempts_total{outcome="succeeded",reason=""}`,
-		`orrery_schedules_unreadable_total`, `orrery_notifications_dropped_total`,
+		`orrery_state_fires_total{cause="scheduled"}`,
+		`orrery_state_fires_total{cause="boot"}`,
+		`orrery_state_skips_total{reason="overlap"}`,
+		`orrery_state_skips_total{reason="misfire"}`,
+		`orrery_state_executions_total{outcome="failed"}`,
+		`orrery_state_executions_total{outcome="lost"}`,
+		`orrery_state_attempts_lost_total{reason="silent"}`,
+		`orrery_attempts_total{outcome="failed",reason="exit"}`,
+		`orrery_attempts_total{outcome="succeeded",reason=""}`,
+		`orrery_schedules_unreadable_total`,
+		`orrery_notifications_dropped_total`,
 	} {
 		if !strings.Contains(page, "\n"+want+" 0\n") {
 			t.Errorf("the page has no line %s 0", want)
@@ -243,7 +326,12 @@ func TestPanickedCommandsAreReported(t *testing.T) {
 		t.Errorf("before there is any: %q", o.Bugs())
 	}
 	for range 3 {
-		o.Emit("store", &orrerypb.Event{Kind: store.EventCommandPanicked, Index: past, Job: "backup", Reason: "cancel: a bug"})
+		o.Emit("store", &orrerypb.Event{
+			Kind:   store.EventCommandPanicked,
+			Index:  past,
+			Job:    "backup",
+			Reason: "cancel: a bug",
+		})
 	}
 	if got := strings.Count(log.String(), "level=ERROR"); got != 1 || !strings.Contains(log.String(), "job=backup") {
 		t.Errorf("%d errors are logged, want one about the job:\n%s", got, log.String())

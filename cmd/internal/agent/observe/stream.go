@@ -47,7 +47,7 @@ func (s *Stream) Listen(index uint64, nth uint32) (l *Listener, all bool) {
 		if e == nil {
 			return l, false
 		}
-		if e.GetIndex() > index || e.GetIndex() == index && e.GetNth() > nth {
+		if e.GetIndex() > index || (e.GetIndex() == index && e.GetNth() > nth) {
 			continue
 		}
 		for ; back > 0; back-- {

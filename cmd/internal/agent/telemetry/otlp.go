@@ -37,7 +37,8 @@ func ParseEndpoint(text string) (Endpoint, error) {
 		return Endpoint{address: text, grpc: true}, nil
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" {
+	if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") ||
+		u.User != nil || u.RawQuery != "" {
 		return Endpoint{}, errors.New("expected a URL such as http://collector:4318, or host:port for gRPC with TLS; set headers in OTEL_EXPORTER_OTLP_HEADERS")
 	}
 	return Endpoint{url: u, grpc: u.Port() == grpcPort}, nil
@@ -132,7 +133,10 @@ func (s otlpMetrics) send(ctx context.Context, families []*dto.MetricFamily) err
 		if len(scopes) == 0 && err != nil {
 			return fmt.Errorf("convert the metrics: %w", err)
 		}
-		if err := s.exporter.Export(ctx, &metricdata.ResourceMetrics{Resource: s.resource, ScopeMetrics: scopes}); err != nil {
+		if err := s.exporter.Export(ctx, &metricdata.ResourceMetrics{
+			Resource:     s.resource,
+			ScopeMetrics: scopes,
+		}); err != nil {
 			return err
 		}
 	}
@@ -146,10 +150,18 @@ func pieces(families []*dto.MetricFamily, limit int) (all [][]*dto.MetricFamily)
 	for _, f := range families {
 		for rest := f.GetMetric(); len(rest) > 0; {
 			n := min(free, len(rest))
-			piece = append(piece, &dto.MetricFamily{Name: f.Name, Help: f.Help, Type: f.Type, Unit: f.Unit, Metric: rest[:n]})
+			piece = append(piece, &dto.MetricFamily{
+				Name:   f.Name,
+				Help:   f.Help,
+				Type:   f.Type,
+				Unit:   f.Unit,
+				Metric: rest[:n],
+			})
 			rest, free = rest[n:], free-n
 			if free == 0 {
-				all, piece, free = append(all, piece), nil, limit
+				all = append(all, piece)
+				piece = nil
+				free = limit
 			}
 		}
 	}

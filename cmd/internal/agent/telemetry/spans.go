@@ -26,7 +26,12 @@ type spanBuilder struct {
 
 func newSpanBuilder(res *resource.Resource) *spanBuilder {
 	b := &spanBuilder{ended: &spanCollector{}}
-	provider := sdk.NewTracerProvider(sdk.WithResource(res), sdk.WithIDGenerator(fixedIDs{}), sdk.WithSampler(sdk.AlwaysSample()), sdk.WithSpanProcessor(b.ended))
+	provider := sdk.NewTracerProvider(
+		sdk.WithResource(res),
+		sdk.WithIDGenerator(fixedIDs{}),
+		sdk.WithSampler(sdk.AlwaysSample()),
+		sdk.WithSpanProcessor(b.ended),
+	)
 	b.tracer = provider.Tracer("github.com/orrery-scheduler/orrery")
 	return b
 }
@@ -65,7 +70,8 @@ func (b *spanBuilder) execution(n idSource, x *orrerypb.ExecutionRecord) {
 		},
 	}
 	if x.DueNs != 0 {
-		whole.attributes = append(whole.attributes, attribute.String("orrery.due", wire.Time(x.DueNs).UTC().Format(time.RFC3339Nano)))
+		whole.attributes = append(whole.attributes,
+			attribute.String("orrery.due", wire.Time(x.DueNs).UTC().Format(time.RFC3339Nano)))
 	}
 	for _, p := range x.Parents {
 		if p.Execution != x.Parent {
@@ -91,8 +97,16 @@ func (b *spanBuilder) slot(n idSource, x *orrerypb.ExecutionRecord, i uint64, sl
 			ended = x.ClosedNs
 		}
 		s := span{
-			id: n.attempt(x.Id, i, uint64(a.N)), name: "attempt", from: a.AssignedNs, to: ended, outcome: a.Outcome, reason: a.Reason,
-			attributes: []attribute.KeyValue{attribute.String("orrery.member", a.Member), attribute.Int64("orrery.attempt", int64(a.N))},
+			id:      n.attempt(x.Id, i, uint64(a.N)),
+			name:    "attempt",
+			from:    a.AssignedNs,
+			to:      ended,
+			outcome: a.Outcome,
+			reason:  a.Reason,
+			attributes: []attribute.KeyValue{
+				attribute.String("orrery.member", a.Member),
+				attribute.Int64("orrery.attempt", int64(a.N)),
+			},
 		}
 		if r := a.Result; r != nil {
 			s.attributes = append(s.attributes, attribute.Int64("process.exit.code", r.ExitCode))
@@ -111,7 +125,12 @@ func (b *spanBuilder) add(id trace.TraceID, parent trace.SpanID, s span) {
 	if parent.IsValid() {
 		ctx = trace.ContextWithRemoteSpanContext(ctx, spanContext(id, parent))
 	}
-	_, started := b.tracer.Start(ctx, s.name, trace.WithTimestamp(time.Unix(0, s.from)), trace.WithAttributes(s.attributes...), trace.WithLinks(s.links...))
+	_, started := b.tracer.Start(ctx,
+		s.name,
+		trace.WithTimestamp(time.Unix(0, s.from)),
+		trace.WithAttributes(s.attributes...),
+		trace.WithLinks(s.links...),
+	)
 	if s.outcome != 0 {
 		outcome := orrery.Outcome(s.outcome)
 		started.SetAttributes(attribute.String("orrery.outcome", outcome.String()))
@@ -126,7 +145,12 @@ func (b *spanBuilder) add(id trace.TraceID, parent trace.SpanID, s span) {
 }
 
 func spanContext(id trace.TraceID, span trace.SpanID) trace.SpanContext {
-	return trace.NewSpanContext(trace.SpanContextConfig{TraceID: id, SpanID: span, TraceFlags: trace.FlagsSampled, Remote: true})
+	return trace.NewSpanContext(trace.SpanContextConfig{
+		TraceID:    id,
+		SpanID:     span,
+		TraceFlags: trace.FlagsSampled,
+		Remote:     true,
+	})
 }
 
 // fixedIDs is an id generator that returns the ids in a span's context.

@@ -32,7 +32,8 @@ func (s *statsd) send(ctx context.Context, families []*dto.MetricFamily) error {
 		network, address = "unixgram", path
 	}
 	w := &lines{}
-	if w.conn, w.err = new(net.Dialer).DialContext(ctx, network, address); w.err == nil {
+	w.conn, w.err = new(net.Dialer).DialContext(ctx, network, address)
+	if w.err == nil {
 		defer w.conn.Close()
 		if end, ok := ctx.Deadline(); ok {
 			w.err = w.conn.SetWriteDeadline(end)
@@ -44,7 +45,8 @@ func (s *statsd) send(ctx context.Context, families []*dto.MetricFamily) error {
 			s.write(w, now, f, m)
 		}
 	}
-	if w.flush(); w.err == nil || s.last == nil { // increments wait until the collector is back
+	w.flush()
+	if w.err == nil || s.last == nil { // increments wait until the collector is back
 		s.last = now
 	}
 	return w.err

@@ -23,8 +23,12 @@ const patience = 2 * time.Minute
 // testRegistry returns a registry with one metric of each kind, and a function that increments the
 // counters.
 func testRegistry() (registry *prometheus.Registry, grow func()) {
-	attempts := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "orrery_attempts_total"}, []string{"outcome", "reason"})
-	failed := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "dkron_job_executions_failed_total"}, []string{"job_name"})
+	attempts := prometheus.NewCounterVec(
+		prometheus.CounterOpts{Name: "orrery_attempts_total"}, []string{"outcome", "reason"},
+	)
+	failed := prometheus.NewCounterVec(
+		prometheus.CounterOpts{Name: "dkron_job_executions_failed_total"}, []string{"job_name"},
+	)
 	took := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "orrery_attempt_duration_seconds"})
 	lost := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "orrery_lost_total"}, []string{"reason"})
 	dropped := prometheus.NewCounter(prometheus.CounterOpts{Name: "orrery_dropped_total"})
@@ -84,24 +88,42 @@ func TestStatsd(t *testing.T) {
 	}{
 		"plain": {
 			"udp", "127.0.0.1:0", statsd{member: "n.1"},
-			[]string{"orrery.n_1.dkron_job_executions_failed_total.team_backup:1700000001|g", "orrery.n_1.member_failed.n2:1|g"},
 			[]string{
-				"orrery.n_1.attempt_duration_seconds_count:1|c", "orrery.n_1.attempt_duration_seconds_sum:0.5|c",
-				"orrery.n_1.attempts_total.failed.exit:2|c", "orrery.n_1.attempts_total.succeeded:1|c",
-				"orrery.n_1.dkron_job_executions_failed_total.team_backup:1700000001|g", "orrery.n_1.dropped_total:1|c", "orrery.n_1.lost_total.silent:1|c", "orrery.n_1.member_failed.n2:1|g",
-				"orrery.n_1.waited_seconds_count:1|c", "orrery.n_1.waited_seconds_sum:0.25|c",
+				"orrery.n_1.dkron_job_executions_failed_total.team_backup:1700000001|g",
+				"orrery.n_1.member_failed.n2:1|g",
+			},
+			[]string{
+				"orrery.n_1.attempt_duration_seconds_count:1|c",
+				"orrery.n_1.attempt_duration_seconds_sum:0.5|c",
+				"orrery.n_1.attempts_total.failed.exit:2|c",
+				"orrery.n_1.attempts_total.succeeded:1|c",
+				"orrery.n_1.dkron_job_executions_failed_total.team_backup:1700000001|g",
+				"orrery.n_1.dropped_total:1|c",
+				"orrery.n_1.lost_total.silent:1|c",
+				"orrery.n_1.member_failed.n2:1|g",
+				"orrery.n_1.waited_seconds_count:1|c",
+				"orrery.n_1.waited_seconds_sum:0.25|c",
 			},
 		},
 		"with tags, to a socket": {
-			"unixgram", filepath.Join(t.TempDir(), "s"), statsd{member: "n.1", tagged: true, tags: []string{"env:prod"}},
-			[]string{"dkron_job_executions_failed_total:1700000001|g|#member:n.1,env:prod,job_name:team.backup", "orrery_member_failed:1|g|#member:n.1,env:prod,about:n2"},
+			"unixgram",
+			filepath.Join(t.TempDir(), "s"),
+			statsd{member: "n.1", tagged: true, tags: []string{"env:prod"}},
 			[]string{
 				"dkron_job_executions_failed_total:1700000001|g|#member:n.1,env:prod,job_name:team.backup",
-				"orrery_attempt_duration_seconds_count:1|c|#member:n.1,env:prod", "orrery_attempt_duration_seconds_sum:0.5|c|#member:n.1,env:prod",
-				"orrery_attempts_total:1|c|#member:n.1,env:prod,outcome:succeeded", "orrery_attempts_total:2|c|#member:n.1,env:prod,outcome:failed,reason:exit",
-				"orrery_dropped_total:1|c|#member:n.1,env:prod", "orrery_lost_total:1|c|#member:n.1,env:prod,reason:silent",
 				"orrery_member_failed:1|g|#member:n.1,env:prod,about:n2",
-				"orrery_waited_seconds_count:1|c|#member:n.1,env:prod", "orrery_waited_seconds_sum:0.25|c|#member:n.1,env:prod",
+			},
+			[]string{
+				"dkron_job_executions_failed_total:1700000001|g|#member:n.1,env:prod,job_name:team.backup",
+				"orrery_attempt_duration_seconds_count:1|c|#member:n.1,env:prod",
+				"orrery_attempt_duration_seconds_sum:0.5|c|#member:n.1,env:prod",
+				"orrery_attempts_total:1|c|#member:n.1,env:prod,outcome:succeeded",
+				"orrery_attempts_total:2|c|#member:n.1,env:prod,outcome:failed,reason:exit",
+				"orrery_dropped_total:1|c|#member:n.1,env:prod",
+				"orrery_lost_total:1|c|#member:n.1,env:prod,reason:silent",
+				"orrery_member_failed:1|g|#member:n.1,env:prod,about:n2",
+				"orrery_waited_seconds_count:1|c|#member:n.1,env:prod",
+				"orrery_waited_seconds_sum:0.25|c|#member:n.1,env:prod",
 			},
 		},
 	} {
@@ -136,13 +158,21 @@ func TestEachStatsdGetsItsLines(t *testing.T) {
 	var servers [2]net.PacketConn
 	for i := range servers {
 		var err error
-		if servers[i], err = net.ListenPacket("udp", "127.0.0.1:0"); err != nil {
+		servers[i], err = net.ListenPacket("udp", "127.0.0.1:0")
+		if err != nil {
 			t.Fatal(err)
 		}
 		defer servers[i].Close()
 	}
-	tel := open(t, nil, io.Discard, Options{Statsd: servers[0].LocalAddr().String(), DogStatsd: servers[1].LocalAddr().String(), DogStatsdTags: []string{"env:prod"}})
-	for i, want := range []string{"orrery.n1.member_failed.n2:1|g", "orrery_member_failed:1|g|#member:n1,env:prod,about:n2"} {
+	tel := open(t, nil, io.Discard, Options{
+		Statsd:        servers[0].LocalAddr().String(),
+		DogStatsd:     servers[1].LocalAddr().String(),
+		DogStatsdTags: []string{"env:prod"},
+	})
+	for i, want := range []string{
+		"orrery.n1.member_failed.n2:1|g",
+		"orrery_member_failed:1|g|#member:n1,env:prod,about:n2",
+	} {
 		if got := received(t, servers[i]); !slices.Contains(got, want) {
 			t.Errorf("received %q, want %s", got, want)
 		}
@@ -162,7 +192,8 @@ func TestDatagramsFitEveryNetwork(t *testing.T) {
 	}
 	defer server.Close()
 	const name, each = "orrery_x", len("orrery.n1.x.0000:-1|g\n") + len("orrery.n1.x.0000:0|g\n")
-	values, registry := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name}, []string{"n"}), prometheus.NewRegistry()
+	values := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name}, []string{"n"})
+	registry := prometheus.NewRegistry()
 	registry.MustRegister(values)
 	for i := range 4 * maxPacket / each {
 		values.WithLabelValues(fmt.Sprintf("%04d", i)).Set(-1) // sent as 0 and then a decrement
@@ -174,7 +205,9 @@ func TestDatagramsFitEveryNetwork(t *testing.T) {
 		lines = append(lines, received(t, server)...)
 	}
 	slices.Sort(lines)
-	if lines[0] != "orrery.n1.x.0000:-1|g" || lines[1] != "orrery.n1.x.0000:0|g" || len(slices.Compact(lines)) != 2*(4*maxPacket/each) {
+	if lines[0] != "orrery.n1.x.0000:-1|g" ||
+		lines[1] != "orrery.n1.x.0000:0|g" ||
+		len(slices.Compact(lines)) != 2*(4*maxPacket/each) {
 		t.Errorf("received %q", lines)
 	}
 }
@@ -201,7 +234,15 @@ func TestFullSocketDoesNotBlock(t *testing.T) {
 }
 
 func TestTags(t *testing.T) {
-	for tag, good := range map[string]bool{"env:prod": true, "prod": true, "": false, "a,b": false, "a|b": false, "#a": false, "a\nb": false} {
+	for tag, good := range map[string]bool{
+		"env:prod": true,
+		"prod":     true,
+		"":         false,
+		"a,b":      false,
+		"a|b":      false,
+		"#a":       false,
+		"a\nb":     false,
+	} {
 		if err := CheckTag(tag); (err == nil) != good {
 			t.Errorf("%q: %v", tag, err)
 		}
@@ -232,7 +273,16 @@ func TestIncrementsSurviveOutage(t *testing.T) {
 
 func TestInvalidCollectorAddresses(t *testing.T) {
 	for address, good := range map[string]bool{
-		"127.0.0.1:8125": true, "[::1]:8125": true, "statsd:8125": true, "statsd": false, ":8125": false, "statsd:0": false, "statsd:99999": false, "a/b:8125": false, "udp://statsd:8125": false, "unix:///run/s": false,
+		"127.0.0.1:8125":    true,
+		"[::1]:8125":        true,
+		"statsd:8125":       true,
+		"statsd":            false,
+		":8125":             false,
+		"statsd:0":          false,
+		"statsd:99999":      false,
+		"a/b:8125":          false,
+		"udp://statsd:8125": false,
+		"unix:///run/s":     false,
 	} {
 		if err := CheckStatsd(address, false); (err == nil) != good {
 			t.Errorf("statsd %s: %v", address, err)
@@ -241,13 +291,21 @@ func TestInvalidCollectorAddresses(t *testing.T) {
 	if err := CheckStatsd("unix:///run/s", true); err != nil {
 		t.Error(err)
 	}
-	if err := CheckStatsd("unix://s", true); err == nil || !strings.HasSuffix(err.Error(), "or unix:///path of a socket") {
+	err := CheckStatsd("unix://s", true)
+	if err == nil || !strings.HasSuffix(err.Error(), "or unix:///path of a socket") {
 		t.Errorf("a socket without a folder: %v", err)
 	}
 	for text, want := range map[string]string{
-		"collector:4317": "grpc", "http://collector:4317": "grpc", "https://collector:4318": "https://collector:4318/v1/traces",
+		"collector:4317":                 "grpc",
+		"http://collector:4317":          "grpc",
+		"https://collector:4318":         "https://collector:4318/v1/traces",
 		"https://otlp.example.com/otlp/": "https://otlp.example.com/otlp/v1/traces",
-		"collector":                      "", "ftp://collector:1": "", "http://%": "", "http://": "", "http://user:password@collector": "", "http://collector?token=x": "",
+		"collector":                      "",
+		"ftp://collector:1":              "",
+		"http://%":                       "",
+		"http://":                        "",
+		"http://user:password@collector": "",
+		"http://collector?token=x":       "",
 	} {
 		got := ""
 		if e, err := ParseEndpoint(text); err == nil && e.grpc {

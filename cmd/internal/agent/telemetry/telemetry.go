@@ -26,7 +26,8 @@ type Options struct {
 }
 
 func (o Options) equal(p Options) bool {
-	return o.Statsd == p.Statsd && o.DogStatsd == p.DogStatsd && slices.Equal(o.DogStatsdTags, p.DogStatsdTags) && o.OTel == p.OTel
+	return o.Statsd == p.Statsd && o.DogStatsd == p.DogStatsd &&
+		slices.Equal(o.DogStatsdTags, p.DogStatsdTags) && o.OTel == p.OTel
 }
 
 // Config configures the telemetry of a member.
@@ -96,7 +97,12 @@ func (t *Telemetry) Configure(o Options) {
 		t.push("statsd", &statsd{address: o.Statsd, member: t.cfg.Member}, statsdInterval, &t.counts.statsd)
 	}
 	if o.DogStatsd != "" {
-		t.push("dog-statsd", &statsd{address: o.DogStatsd, member: t.cfg.Member, tags: o.DogStatsdTags, tagged: true}, statsdInterval, &t.counts.dogStatsd)
+		t.push(
+			"dog-statsd",
+			&statsd{address: o.DogStatsd, member: t.cfg.Member, tags: o.DogStatsdTags, tagged: true},
+			statsdInterval,
+			&t.counts.dogStatsd,
+		)
 	}
 	if o.OTel != "" {
 		t.openOTel(o.OTel)
@@ -128,13 +134,29 @@ func (t *Telemetry) Measure(set func(name, help string, counter bool, value floa
 	for _, to := range []struct {
 		key, address string
 		count        *atomic.Uint64
-	}{{"statsd-addr", o.Statsd, &t.counts.statsd}, {"dog-statsd-addr", o.DogStatsd, &t.counts.dogStatsd}, {"otel-endpoint", o.OTel, &t.counts.otel}} {
+	}{
+		{"statsd-addr", o.Statsd, &t.counts.statsd},
+		{"dog-statsd-addr", o.DogStatsd, &t.counts.dogStatsd},
+		{"otel-endpoint", o.OTel, &t.counts.otel},
+	} {
 		if to.address != "" {
-			set("orrery_metrics_unsent_total", "Failures to send metrics to a collector.", true, float64(to.count.Load()), "to", to.key)
+			set(
+				"orrery_metrics_unsent_total",
+				"Failures to send metrics to a collector.",
+				true,
+				float64(to.count.Load()),
+				"to",
+				to.key,
+			)
 		}
 	}
 	if o.OTel != "" {
-		set("orrery_traces_dropped_total", "Traces dropped because the collector was unreachable or slow.", true, float64(t.counts.traces.Load()))
+		set(
+			"orrery_traces_dropped_total",
+			"Traces dropped because the collector was unreachable or slow.",
+			true,
+			float64(t.counts.traces.Load()),
+		)
 	}
 }
 
@@ -186,7 +208,8 @@ type outage struct {
 func (o *outage) record(err error) {
 	switch {
 	case err != nil && !o.failing:
-		o.log.Warn("collector is not accepting data: dropping it until it recovers", "to", o.to, "what", o.what, "error", err)
+		o.log.Warn("collector is not accepting data: dropping it until it recovers",
+			"to", o.to, "what", o.what, "error", err)
 	case err == nil && o.failing:
 		o.log.Info("collector has recovered", "to", o.to, "what", o.what)
 	}

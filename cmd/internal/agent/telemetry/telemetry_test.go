@@ -74,7 +74,9 @@ type onlyTraces struct {
 	*collector
 }
 
-func (c onlyTraces) Export(_ context.Context, r *tracespb.ExportTraceServiceRequest) (*tracespb.ExportTraceServiceResponse, error) {
+func (c onlyTraces) Export(
+	_ context.Context, r *tracespb.ExportTraceServiceRequest,
+) (*tracespb.ExportTraceServiceResponse, error) {
 	c.traces <- r
 	return &tracespb.ExportTraceServiceResponse{}, nil
 }
@@ -84,7 +86,9 @@ type onlyMetrics struct {
 	*collector
 }
 
-func (c onlyMetrics) Export(_ context.Context, r *metricspb.ExportMetricsServiceRequest) (*metricspb.ExportMetricsServiceResponse, error) {
+func (c onlyMetrics) Export(
+	_ context.Context, r *metricspb.ExportMetricsServiceRequest,
+) (*metricspb.ExportMetricsServiceResponse, error) {
 	c.metrics <- r
 	return &metricspb.ExportMetricsServiceResponse{}, nil
 }
@@ -117,7 +121,13 @@ func (s state) Latest(before uint64) (records []*orrerypb.ExecutionRecord, more 
 
 func open(t *testing.T, s State, log io.Writer, o Options) *Telemetry {
 	registry, _ := testRegistry()
-	tel := New(Config{Member: "n1", Version: "test", Metrics: registry, Log: slog.New(slog.NewTextHandler(log, nil)), State: s})
+	tel := New(Config{
+		Member:  "n1",
+		Version: "test",
+		Metrics: registry,
+		Log:     slog.New(slog.NewTextHandler(log, nil)),
+		State:   s,
+	})
 	tel.Configure(o)
 	t.Cleanup(tel.Close)
 	return tel
@@ -136,17 +146,62 @@ func next[T any](t *testing.T, from <-chan T) (got T) {
 // chain returns an execution that failed once, its child, and two that never started.
 var chain = state{
 	7: {
-		Id: 7, Root: 7, JobName: "backup", Cause: uint32(orrery.CauseScheduled), DueNs: 1000, CreatedNs: 1001, ClosedNs: 1100, Outcome: uint32(orrery.OutcomeSucceeded),
+		Id:        7,
+		Root:      7,
+		JobName:   "backup",
+		Cause:     uint32(orrery.CauseScheduled),
+		DueNs:     1000,
+		CreatedNs: 1001,
+		ClosedNs:  1100,
+		Outcome:   uint32(orrery.OutcomeSucceeded),
 		Slots: []*orrerypb.SlotRecord{{Attempts: []*orrerypb.AttemptRecord{
-			{N: 1, Member: "n1", AssignedNs: 1005, EndedNs: 1020, Outcome: uint32(orrery.OutcomeFailed), Reason: "exit", Result: &orrerypb.Result{ExitCode: 3}},
-			{N: 2, Member: "n2", AssignedNs: 1050, EndedNs: 1130, Outcome: uint32(orrery.OutcomeSucceeded), Result: &orrerypb.Result{Succeeded: true}},
+			{
+				N:          1,
+				Member:     "n1",
+				AssignedNs: 1005,
+				EndedNs:    1020,
+				Outcome:    uint32(orrery.OutcomeFailed),
+				Reason:     "exit",
+				Result:     &orrerypb.Result{ExitCode: 3},
+			},
+			{
+				N:          2,
+				Member:     "n2",
+				AssignedNs: 1050,
+				EndedNs:    1130,
+				Outcome:    uint32(orrery.OutcomeSucceeded),
+				Result:     &orrerypb.Result{Succeeded: true},
+			},
 		}}},
 	},
 	9: {
-		Id: 9, Root: 7, Parent: 7, Parents: []*orrerypb.Parent{{Execution: 7}, {Execution: 8}}, JobName: "upload", Cause: uint32(orrery.CauseChain), CreatedNs: 1101, ClosedNs: 1200, Outcome: uint32(orrery.OutcomeLost), Reason: "silent",
-		Slots: []*orrerypb.SlotRecord{{Attempts: []*orrerypb.AttemptRecord{{N: 1, Member: "n1", AssignedNs: 1101, Outcome: uint32(orrery.OutcomeLost), Reason: "silent"}}}},
+		Id:        9,
+		Root:      7,
+		Parent:    7,
+		Parents:   []*orrerypb.Parent{{Execution: 7}, {Execution: 8}},
+		JobName:   "upload",
+		Cause:     uint32(orrery.CauseChain),
+		CreatedNs: 1101,
+		ClosedNs:  1200,
+		Outcome:   uint32(orrery.OutcomeLost),
+		Reason:    "silent",
+		Slots: []*orrerypb.SlotRecord{
+			{
+				Attempts: []*orrerypb.AttemptRecord{
+					{N: 1, Member: "n1", AssignedNs: 1101, Outcome: uint32(orrery.OutcomeLost), Reason: "silent"},
+				},
+			},
+		},
 	},
-	11: {Id: 11, Root: 11, JobName: "homeless", CreatedNs: 1300, ClosedNs: 1400, Outcome: uint32(orrery.OutcomeFailed), Reason: "unplaced"},
+	11: {
+		Id:        11,
+		Root:      11,
+		JobName:   "homeless",
+		CreatedNs: 1300,
+		ClosedNs:  1400,
+		Outcome:   uint32(orrery.OutcomeFailed),
+		Reason:    "unplaced",
+	},
 	12: {Id: 12, Root: 12, JobName: "gone", CreatedNs: 1500, ClosedNs: 1500, Outcome: uint32(orrery.OutcomeCancelled)},
 }
 
@@ -223,25 +278,45 @@ func TestOTLP(t *testing.T) {
 			known := map[string]string{}
 			tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 7})
 			first := next(t, c.traces)
-			want := []string{"backup 1001-1100", "wait 1001-1005 in backup", "attempt 1005-1020 in backup, failed: exit", "backoff 1020-1050 in backup", "attempt 1050-1100 in backup"}
+			want := []string{
+				"backup 1001-1100",
+				"wait 1001-1005 in backup",
+				"attempt 1005-1020 in backup, failed: exit",
+				"backoff 1020-1050 in backup",
+				"attempt 1050-1100 in backup",
+			}
 			if diff := cmp.Diff(want, drawing(first, known)); diff != "" {
 				t.Errorf("the first execution (-want +got):\n%s", diff)
 			}
-			want = []string{"job=backup execution=7 cause=scheduled due=1970-01-01T00:00:00.000001Z outcome=succeeded", "", "member=n1 attempt=1 process.exit.code=3 outcome=failed reason=exit", "", "member=n2 attempt=2 process.exit.code=0 outcome=succeeded"}
+			want = []string{
+				"job=backup execution=7 cause=scheduled due=1970-01-01T00:00:00.000001Z outcome=succeeded",
+				"",
+				"member=n1 attempt=1 process.exit.code=3 outcome=failed reason=exit",
+				"",
+				"member=n2 attempt=2 process.exit.code=0 outcome=succeeded",
+			}
 			if diff := cmp.Diff(want, attributes(first)); diff != "" {
 				t.Errorf("attributes of the first execution (-want +got):\n%s", diff)
 			}
 			tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 9})
 			second := next(t, c.traces)
-			want = []string{"upload 1101-1200 in backup, after 1 more, lost: silent", "attempt 1101-1200 in upload, lost: silent"}
+			want = []string{
+				"upload 1101-1200 in backup, after 1 more, lost: silent",
+				"attempt 1101-1200 in upload, lost: silent",
+			}
 			if diff := cmp.Diff(want, drawing(second, known)); diff != "" {
 				t.Errorf("its child (-want +got):\n%s", diff)
 			}
-			want = []string{"job=upload execution=9 cause=chain outcome=lost reason=silent", "member=n1 attempt=1 outcome=lost reason=silent"}
+			want = []string{
+				"job=upload execution=9 cause=chain outcome=lost reason=silent",
+				"member=n1 attempt=1 outcome=lost reason=silent",
+			}
 			if diff := cmp.Diff(want, attributes(second)); diff != "" {
 				t.Errorf("attributes of its child (-want +got):\n%s", diff)
 			}
-			if a, b := first.ResourceSpans[0].ScopeSpans[0].Spans[0].TraceId, second.ResourceSpans[0].ScopeSpans[0].Spans[0].TraceId; !bytes.Equal(a, b) {
+			a := first.ResourceSpans[0].ScopeSpans[0].Spans[0].TraceId
+			b := second.ResourceSpans[0].ScopeSpans[0].Spans[0].TraceId
+			if !bytes.Equal(a, b) {
 				t.Errorf("the child has trace %x, and the first execution %x", b, a)
 			}
 			var others []string
@@ -266,7 +341,14 @@ func TestNewLeaderResendsRecentTraces(t *testing.T) {
 	server := httptest.NewServer(c)
 	defer server.Close()
 	ended := func(id uint64, at time.Duration, outcome orrery.Outcome) *orrerypb.ExecutionRecord {
-		return &orrerypb.ExecutionRecord{Id: id, Root: id, JobName: fmt.Sprint("job", id), CreatedNs: 1, ClosedNs: int64(at), Outcome: uint32(outcome)}
+		return &orrerypb.ExecutionRecord{
+			Id:        id,
+			Root:      id,
+			JobName:   fmt.Sprint("job", id),
+			CreatedNs: 1,
+			ClosedNs:  int64(at),
+			Outcome:   uint32(outcome),
+		}
 	}
 	tel := open(t, state{
 		1: ended(1, 10*time.Minute, orrery.OutcomeSucceeded), // it took long
@@ -316,8 +398,10 @@ func TestOnlyLeaderSendsNewTraces(t *testing.T) {
 		state   partialState
 		dropped uint64
 	}{
-		"a follower": {partialState{state: chain, follows: true}, 0}, "what is past": {partialState{state: chain, past: true}, 0},
-		"a cluster without a name": {partialState{state: chain, nameless: true}, 1}, "what is forgotten": {partialState{state: state{}}, 1},
+		"a follower":               {partialState{state: chain, follows: true}, 0},
+		"what is past":             {partialState{state: chain, past: true}, 0},
+		"a cluster without a name": {partialState{state: chain, nameless: true}, 1},
+		"what is forgotten":        {partialState{state: state{}}, 1},
 	} {
 		c := newCollector()
 		server := httptest.NewServer(c)
@@ -366,16 +450,22 @@ func TestCollectorOutage(t *testing.T) {
 	tel := open(t, chain, &log, Options{OTel: server.URL})
 	ended := &orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 7}
 	tel.Handle(ended)
-	for end := time.Now().Add(patience); tel.counts.traces.Load() != 1 || tel.counts.otel.Load() != 1; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(patience); tel.counts.traces.Load() != 1 ||
+		tel.counts.otel.Load() != 1; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("%d traces and %d times metrics are counted as dropped, want 1 and 1", tel.counts.traces.Load(), tel.counts.otel.Load())
+			t.Fatalf("%d traces and %d times metrics are counted as dropped, want 1 and 1",
+				tel.counts.traces.Load(), tel.counts.otel.Load())
 		}
 	}
 	got := map[string]float64{}
 	tel.Measure(func(name, _ string, _ bool, value float64, labels ...string) {
 		got[name+strings.Join(labels, "=")] = value
 	})
-	if diff := cmp.Diff(map[string]float64{"orrery_metrics_unsent_totalto=otel-endpoint": 1, "orrery_traces_dropped_total": 1}, got); diff != "" {
+	diff := cmp.Diff(map[string]float64{
+		"orrery_metrics_unsent_totalto=otel-endpoint": 1,
+		"orrery_traces_dropped_total":                 1,
+	}, got)
+	if diff != "" {
 		t.Errorf("the metrics say (-want +got):\n%s", diff)
 	}
 	mu.Lock()
@@ -384,7 +474,10 @@ func TestCollectorOutage(t *testing.T) {
 	tel.Handle(ended)
 	next(t, c.traces)
 	tel.Close()
-	if text := log.String(); strings.Count(text, "what=metrics") != 1 || strings.Count(text, "what=traces") != 2 || !strings.Contains(text, "collector has recovered") {
+	text := log.String()
+	if strings.Count(text, "what=metrics") != 1 ||
+		strings.Count(text, "what=traces") != 2 ||
+		!strings.Contains(text, "collector has recovered") {
 		t.Errorf("the log says:\n%s", text)
 	}
 }
@@ -395,7 +488,10 @@ func TestOutageIsLoggedOnce(t *testing.T) {
 	for _, err := range []error{nil, io.EOF, io.EOF, nil, nil} {
 		o.record(err)
 	}
-	if text := log.String(); strings.Count(text, "\n") != 2 || strings.Count(text, "level=WARN") != 1 || strings.Count(text, "collector has recovered") != 1 {
+	text := log.String()
+	if strings.Count(text, "\n") != 2 ||
+		strings.Count(text, "level=WARN") != 1 ||
+		strings.Count(text, "collector has recovered") != 1 {
 		t.Errorf("the log says:\n%s", text)
 	}
 }
@@ -481,7 +577,13 @@ func (l late) Latest(before uint64) ([]*orrerypb.ExecutionRecord, uint64, bool) 
 func TestServerCatchingUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, begins := range []time.Duration{0, time.Hour} {
-			tr := &traces{state: late{chain, time.Now().Add(begins)}, ended: make(chan uint64, 9), leads: make(chan struct{}, 1), dropped: new(atomic.Uint64), roots: map[uint64]uint64{}}
+			tr := &traces{
+				state:   late{chain, time.Now().Add(begins)},
+				ended:   make(chan uint64, 9),
+				leads:   make(chan struct{}, 1),
+				dropped: new(atomic.Uint64),
+				roots:   map[uint64]uint64{},
+			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			tr.leads <- struct{}{}
 			go tr.loadRoots(ctx)
@@ -489,7 +591,8 @@ func TestServerCatchingUp(t *testing.T) {
 			cancel()
 			synctest.Wait()
 			if want := map[time.Duration]int{0: len(chain)}[begins]; len(tr.ended) != want || len(tr.roots) != want {
-				t.Errorf("with a state that is ready after %v, %d ends and %d roots are known, want %d", begins, len(tr.ended), len(tr.roots), want)
+				t.Errorf("with a state that is ready after %v, %d ends and %d roots are known, want %d",
+					begins, len(tr.ended), len(tr.roots), want)
 			}
 		}
 	})
@@ -529,15 +632,24 @@ func TestCounterStartTimeSurvivesRestart(t *testing.T) {
 	defer server.Close()
 	value, name := 3.0, "dkron_job_executions_failed_total"
 	of := func(seconds int64) *dto.Metric {
-		return &dto.Metric{Counter: &dto.Counter{Value: &value, CreatedTimestamp: &timestamppb.Timestamp{Seconds: seconds}}}
+		return &dto.Metric{
+			Counter: &dto.Counter{Value: &value, CreatedTimestamp: &timestamppb.Timestamp{Seconds: seconds}},
+		}
 	}
-	tel := New(Config{Member: "n1", Log: slog.New(slog.DiscardHandler), Metrics: prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		return []*dto.MetricFamily{{Name: &name, Type: dto.MetricType_COUNTER.Enum(), Metric: []*dto.Metric{of(1_700_000_000), of(0)}}}, nil
-	})})
+	tel := New(Config{
+		Member: "n1",
+		Log:    slog.New(slog.DiscardHandler),
+		Metrics: prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+			return []*dto.MetricFamily{
+				{Name: &name, Type: dto.MetricType_COUNTER.Enum(), Metric: []*dto.Metric{of(1_700_000_000), of(0)}},
+			}, nil
+		}),
+	})
 	tel.Configure(Options{OTel: server.URL})
 	defer tel.Close()
 	points := next(t, c.metrics).ResourceMetrics[0].ScopeMetrics[0].Metrics[0].GetSum().GetDataPoints()
-	if len(points) != 2 || points[0].StartTimeUnixNano != 1_700_000_000_000_000_000 || points[1].StartTimeUnixNano != 0 {
+	if len(points) != 2 || points[0].StartTimeUnixNano != 1_700_000_000_000_000_000 ||
+		points[1].StartTimeUnixNano != 0 {
 		t.Errorf("received %v", points)
 	}
 }

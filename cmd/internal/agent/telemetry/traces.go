@@ -43,7 +43,13 @@ type traces struct {
 }
 
 func (t *Telemetry) openTraces(to *otlptrace.Exporter, res *resource.Resource) {
-	tr := &traces{state: t.cfg.State, ended: make(chan uint64, maxQueuedTraces), leads: make(chan struct{}, 1), dropped: &t.counts.traces, roots: map[uint64]uint64{}}
+	tr := &traces{
+		state:   t.cfg.State,
+		ended:   make(chan uint64, maxQueuedTraces),
+		leads:   make(chan struct{}, 1),
+		dropped: &t.counts.traces,
+		roots:   map[uint64]uint64{},
+	}
 	t.traces.Store(tr)
 	health := outage{log: t.cfg.Log, to: "otel", what: "traces"}
 	t.run(tr.loadRoots)
@@ -174,7 +180,9 @@ func (tr *traces) maybeUnsent() (ids []uint64, known bool) {
 		}
 		for _, x := range page {
 			if x.ClosedNs != 0 && orrery.Outcome(x.Outcome) != orrery.OutcomeSkipped {
-				ids, ends[x.Id], last = append(ids, x.Id), x.ClosedNs, max(last, x.ClosedNs)
+				ids = append(ids, x.Id)
+				ends[x.Id] = x.ClosedNs
+				last = max(last, x.ClosedNs)
 			}
 		}
 		if more == 0 {
@@ -234,7 +242,7 @@ func (tr *traces) parent(run *orrerypb.RunAttempt) string {
 	if !child {
 		root = a.GetExecution()
 	}
-	if cluster == "" || !child && orrery.CauseKind(run.GetCause()) == orrery.CauseChain {
+	if cluster == "" || (!child && orrery.CauseKind(run.GetCause()) == orrery.CauseChain) {
 		return ""
 	}
 	return idSource(cluster).parent(root, a.GetExecution(), uint64(a.GetSlot()), uint64(a.GetN()))

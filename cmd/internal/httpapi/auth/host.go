@@ -34,7 +34,7 @@ func CheckExposure(addr string, tokens int, insecure, allowAnonymous bool) error
 func IsLoopback(addr string) bool {
 	host := HostOf(addr)
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
+	return host == "localhost" || (err == nil && ip.Unmap().IsLoopback())
 }
 
 // HostOf returns an address without its port, if it has one.

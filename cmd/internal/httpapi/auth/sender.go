@@ -60,7 +60,8 @@ func HasProof(h http.Header) bool {
 
 // MayBeProbe reports whether a request could be one for [Call.IsProbe].
 func MayBeProbe(h http.Header) bool {
-	return !HasProof(h) && (Call{Header: h}.asFromBitbucket().Test || strings.HasPrefix(h.Get("User-Agent"), "Slackbot"))
+	return !HasProof(h) &&
+		(Call{Header: h}.asFromBitbucket().Test || strings.HasPrefix(h.Get("User-Agent"), "Slackbot"))
 }
 
 // IsProbe reports whether a call only tries the address, as Bitbucket Data Center and Slack do without a signature.
@@ -120,7 +121,10 @@ func fromGitLab(c Call, key, proof string) (Delivery, bool) {
 // shopify verifies calls whose headers have a prefix. Their Event-Id is of no use: the topics of one action share it.
 func shopify(prefix string) func(Call, string, string) (Delivery, bool) {
 	return func(c Call, key, proof string) (Delivery, bool) {
-		return Delivery{ID: c.Header.Get(prefix + "-Webhook-Id"), Body: c.Body}, c.signsBody(key, proof, base64.StdEncoding.EncodeToString)
+		return Delivery{
+			ID:   c.Header.Get(prefix + "-Webhook-Id"),
+			Body: c.Body,
+		}, c.signsBody(key, proof, base64.StdEncoding.EncodeToString)
 	}
 }
 
@@ -141,9 +145,11 @@ func fromSlack(c Call, key, proof string) (Delivery, bool) {
 		SSLCheck        string `json:"ssl_check"`
 	}
 	_ = json.Unmarshal(d.Body, &event) // without an id, each call counts
-	d.ID, d.Test = cmp.Or(event.EventID, event.TriggerID), event.SSLCheck == "1" || event.Type == "app_rate_limited"
+	d.ID = cmp.Or(event.EventID, event.TriggerID)
+	d.Test = event.SSLCheck == "1" || event.Type == "app_rate_limited"
 	if event.Type == "url_verification" {
-		d.Test, d.Reply = true, []byte(event.Challenge)
+		d.Test = true
+		d.Reply = []byte(event.Challenge)
 	}
 	return d, true
 }
@@ -170,11 +176,13 @@ func standard(prefix string) func(Call, string, string) (Delivery, bool) {
 		raw, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(key, "whsec_"))
 		id, at := c.Header.Get(prefix+"-Id"), c.Header.Get(prefix+"-Timestamp")
 		want := "v1," + base64.StdEncoding.EncodeToString(c.sign(raw, id+"."+at+"."))
-		return Delivery{ID: id, Body: c.Body}, err == nil && len(raw) > 0 && c.isRecent(at) && among(strings.Fields(proof), want)
+		return Delivery{ID: id, Body: c.Body}, err == nil && len(raw) > 0 &&
+			c.isRecent(at) && among(strings.Fields(proof), want)
 	}
 }
 
-// timed matches what Stripe and Slack sign. Their expired signatures must not pass as those of a body that begins with the time.
+// timed matches what Stripe and Slack sign. Their expired signatures must not pass as those of a body that begins with
+// the time.
 var timed = regexp.MustCompile(`^(\d{10}\.|v0:\d{10}:)`)
 
 // signsBody reports whether a proof is the signature of the body alone.
@@ -191,7 +199,8 @@ func (c Call) sign(key []byte, prefix string) []byte {
 	return mac.Sum(nil)
 }
 
-// maxSignatureAge limits the replay of a call whose signature covers a time. The libraries of Stripe and Slack allow as much.
+// maxSignatureAge limits the replay of a call whose signature covers a time. The libraries of Stripe and Slack
+// allow as much.
 const maxSignatureAge = 5 * time.Minute
 
 func (c Call) isRecent(unix string) bool {

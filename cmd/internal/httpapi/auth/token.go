@@ -58,7 +58,9 @@ func ParseRole(text string) (role orrery.Role, proxy bool, err error) {
 func ParseToken(text string) (Token, error) {
 	parts := strings.Split(text, ":")
 	if len(parts) != 3 || parts[0] == "" {
-		return Token{}, orrery.Invalidf("expected name:role:hash, the line that orrery token create prints below the token")
+		return Token{}, orrery.Invalidf(
+			"expected name:role:hash, the line that orrery token create prints below the token",
+		)
 	}
 	t := Token{Name: parts[0]}
 	for word := range strings.SplitSeq(parts[1], "+") {
@@ -66,15 +68,22 @@ func ParseToken(text string) (Token, error) {
 		if err != nil {
 			return Token{}, orrery.Invalidf("api token %q: %v", t.Name, err)
 		}
-		t.Role, t.Proxy = max(t.Role, role), t.Proxy || proxy
+		t.Role = max(t.Role, role)
+		t.Proxy = t.Proxy || proxy
 	}
 	hash, err := hex.DecodeString(parts[2])
 	if err != nil || len(hash) != len(t.Hash) {
-		return Token{}, orrery.Invalidf("api token %q: its hash must be the SHA-256 of the token, 64 hexadecimal digits", t.Name)
+		return Token{}, orrery.Invalidf(
+			"api token %q: its hash must be the SHA-256 of the token, 64 hexadecimal digits",
+			t.Name,
+		)
 	}
 	t.Hash = Hash(hash)
 	if t.Hash == HashToken("") {
-		return Token{}, orrery.Invalidf("api token %q: its hash is that of an empty string: expected a line printed by orrery token create", t.Name)
+		return Token{}, orrery.Invalidf(
+			"api token %q: its hash is that of an empty string: expected a line printed by orrery token create",
+			t.Name,
+		)
 	}
 	return t, nil
 }
@@ -84,7 +93,10 @@ func CheckTokens(tokens []Token) error {
 	seen := map[Hash]Token{}
 	for _, t := range tokens {
 		if first, twice := seen[t.Hash]; twice && first != t {
-			return orrery.Invalidf("api tokens %q (%s) and %q (%s) have the same hash: remove one, or create a separate token for it", first.Name, first.Role, t.Name, t.Role)
+			return orrery.Invalidf(
+				"api tokens %q (%s) and %q (%s) have the same hash: remove one, or create a separate token for it",
+				first.Name, first.Role, t.Name, t.Role,
+			)
 		}
 		seen[t.Hash] = t
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// documentKept is how long a response or a failure is reused. Anyone can present a token, so this bounds the requests to
-	// an issuer. It is also how long a withdrawn key counts, and a new one does not.
+	// documentKept is how long a response or a failure is reused. Anyone can present a token, so this bounds the
+	// requests to an issuer. It is also how long a withdrawn key counts, and a new one does not.
 	documentKept = 10 * time.Second
 
 	// fetchTimeout limits one request to an issuer, for which a run is waiting.
@@ -23,8 +23,8 @@ const (
 	maxDocument = 1 << 20
 )
 
-// documents is a transport that fetches each URL once for all who ask within documentKept. Any status but 200 is an error,
-// so it follows no redirect, and it never quotes a response.
+// documents is a transport that fetches each URL once for all who ask within documentKept. Any status but 200 is an
+// error, so it follows no redirect, and it never quotes a response.
 type documents struct {
 	transport http.RoundTripper
 
@@ -43,7 +43,12 @@ func (d *documents) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	header := http.Header{"Content-Type": {"application/json"}}
-	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: io.NopCloser(bytes.NewReader(body)), Request: r}, nil
+	return &http.Response{
+		StatusCode: http.StatusOK,
+		Header:     header,
+		Body:       io.NopCloser(bytes.NewReader(body)),
+		Request:    r,
+	}, nil
 }
 
 func (d *documents) get(r *http.Request) document {

@@ -1,5 +1,5 @@
-// Package idtoken verifies the ID tokens that CI systems issue to their runs. Whether an issuer is trusted, and what a run
-// may do, is decided elsewhere.
+// Package idtoken verifies the ID tokens that CI systems issue to their runs. Whether an issuer is trusted, and what a
+// run may do, is decided elsewhere.
 package idtoken
 
 import (
@@ -43,14 +43,18 @@ type Token struct {
 // Parse decodes a token without verifying it. The error has code Invalid, and does not quote the token.
 func Parse(raw string) (Token, error) {
 	t := Token{raw: strings.TrimSpace(raw), IDToken: orrery.IDToken{Claims: map[string]string{}}}
-	invalid := orrery.Invalidf("id_token: expected a JWT of at most %d bytes with the claims iss, aud and exp, as a CI system issues it", maxToken)
+	invalid := orrery.Invalidf(
+		"id_token: expected a JWT of at most %d bytes with the claims iss, aud and exp, as a CI system issues it",
+		maxToken,
+	)
 	parts := strings.Split(t.raw, ".")
 	if len(parts) != 3 || len(t.raw) > maxToken {
 		return t, invalid
 	}
 	var claims map[string]any
 	payload := json.NewDecoder(base64.NewDecoder(base64.RawURLEncoding, strings.NewReader(parts[1])))
-	if payload.UseNumber(); payload.Decode(&claims) != nil {
+	payload.UseNumber()
+	if payload.Decode(&claims) != nil {
 		return t, invalid
 	}
 	for name, value := range claims {
@@ -68,7 +72,9 @@ func Parse(raw string) (Token, error) {
 			t.Audiences = append(t.Audiences, audience)
 		}
 	}
-	t.Issuer, t.from, t.until = t.Claims["iss"], timeOf(cmp.Or(t.Claims["nbf"], t.Claims["iat"])), timeOf(t.Claims["exp"])
+	t.Issuer = t.Claims["iss"]
+	t.from = timeOf(cmp.Or(t.Claims["nbf"], t.Claims["iat"]))
+	t.until = timeOf(t.Claims["exp"])
 	if t.Issuer == "" || t.Audiences == nil || t.until.IsZero() {
 		return t, invalid
 	}
@@ -102,7 +108,10 @@ func (t Token) Addressing() string {
 }
 
 func shown(s string) string {
-	return text.Shorten(strings.Join(strings.FieldsFunc(s, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " "), maxShown)
+	return text.Shorten(
+		strings.Join(strings.FieldsFunc(s, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " "),
+		maxShown,
+	)
 }
 
 // Verifier verifies tokens with the keys that their issuers publish. It is safe for concurrent use.
@@ -112,32 +121,41 @@ type Verifier struct{ client *http.Client }
 func NewVerifier(sockets network.Network) *Verifier {
 	return &Verifier{&http.Client{Transport: &documents{
 		transport: &http.Transport{
-			Proxy:             http.ProxyFromEnvironment,
-			DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return sockets.Dial(ctx, address) },
+			Proxy: http.ProxyFromEnvironment,
+			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+				return sockets.Dial(ctx, address)
+			},
 			DisableKeepAlives: true, // a Verifier then has nothing to close
 		},
 	}}}
 }
 
-// Verify checks that a token is signed by its issuer, and valid now. It connects to that issuer, so the caller must have
-// found it among the trusted ones. The error has code Unavailable if the keys cannot be fetched, and otherwise Forbidden.
+// Verify checks that a token is signed by its issuer, and valid now. It connects to that issuer, so the caller must
+// have found it among the trusted ones. The error has code Unavailable if the keys cannot be fetched,
+// and otherwise Forbidden.
 func (v *Verifier) Verify(ctx context.Context, t Token) error {
 	if now := time.Now(); now.Before(t.from.Add(-maxSkew)) || now.After(t.until.Add(maxSkew)) {
 		utc := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-		return orrery.Errorf(orrery.Forbidden, "the ID token is valid from %s to %s, but this member's clock shows %s", utc(t.from), utc(t.until), utc(now))
+		return orrery.Errorf(orrery.Forbidden, "the ID token is valid from %s to %s, but this member's clock shows %s",
+			utc(t.from), utc(t.until), utc(now))
 	}
 	ctx = oidc.ClientContext(ctx, v.client)
 	issuer, err := oidc.NewProvider(ctx, t.Issuer)
 	if mismatch, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return orrery.Errorf(orrery.Forbidden, "the issuer %s calls itself %q: they must be equal", t.Issuer, shown(mismatch.Discovered))
+		return orrery.Errorf(orrery.Forbidden, "the issuer %s calls itself %q: they must be equal",
+			t.Issuer, shown(mismatch.Discovered))
 	}
 	if err == nil {
 		err = v.fetchKeys(ctx, issuer)
 	}
 	if err != nil {
-		return orrery.Errorf(orrery.Unavailable, "this member cannot fetch the keys of %s: %s", t.Issuer, shown(err.Error()))
+		return orrery.Errorf(orrery.Unavailable, "this member cannot fetch the keys of %s: %s",
+			t.Issuer, shown(err.Error()))
 	}
-	if _, err := issuer.Verifier(&oidc.Config{SkipClientIDCheck: true, SkipExpiryCheck: true}).Verify(ctx, t.raw); err != nil {
+	if _, err := issuer.Verifier(&oidc.Config{
+		SkipClientIDCheck: true,
+		SkipExpiryCheck:   true,
+	}).Verify(ctx, t.raw); err != nil {
 		return orrery.Errorf(orrery.Forbidden, "the ID token is not signed by %s: %s", t.Issuer, shown(err.Error()))
 	}
 	return nil

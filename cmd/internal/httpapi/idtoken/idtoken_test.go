@@ -11,7 +11,9 @@ import (
 )
 
 func TestWrongSignaturesDoNotFloodAnIssuer(t *testing.T) {
-	issuer, other, v := idtokentest.Start(t), idtokentest.Start(t), NewVerifier(network.System())
+	issuer := idtokentest.Start(t)
+	other := idtokentest.Start(t)
+	v := NewVerifier(network.System())
 	wrong, _ := Parse(other.Sign("a", idtokentest.Claims{"iss": issuer.URL}))
 	began := time.Now()
 	var callers sync.WaitGroup

@@ -10,17 +10,18 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// authStyles returns the two ways to authenticate at the token endpoint, the likelier first. A provider lists the methods
-// that it knows, which is not always the one that the application is registered with.
+// authStyles returns the two ways to authenticate at the token endpoint, the likelier first. A provider lists the
+// methods that it knows, which is not always the one that the application is registered with.
 func authStyles(secret string, listed []string) []oauth2.AuthStyle {
-	if secret == "" || slices.Contains(listed, "client_secret_post") && !slices.Contains(listed, "client_secret_basic") {
+	if secret == "" ||
+		(slices.Contains(listed, "client_secret_post") && !slices.Contains(listed, "client_secret_basic")) {
 		return []oauth2.AuthStyle{oauth2.AuthStyleInParams, oauth2.AuthStyleInHeader}
 	}
 	return []oauth2.AuthStyle{oauth2.AuthStyleInHeader, oauth2.AuthStyleInParams}
 }
 
-// exchange redeems a code. Left to itself, package oauth2 tries both styles and reports only the second refusal, which is
-// often just that the first try has used up the code.
+// exchange redeems a code. Left to itself, package oauth2 tries both styles and reports only the second refusal, which
+// is often just that the first try has used up the code.
 func (d *discovery) exchange(ctx context.Context, code, verifier string) (*oauth2.Token, error) {
 	var reasons []string
 	var cure string

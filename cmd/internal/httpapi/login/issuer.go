@@ -13,9 +13,12 @@ const google = "https://accounts.google.com"
 
 const authentik = "authentik"
 
-// openToAll are the hosts of other providers at which anyone can get an account. Unlike Google they are accepted without a
-// domain, as in earlier releases, but with a [Provider.Warning].
-var openToAll = []string{"gitlab.com", "codeberg.org", "gitea.com", "huggingface.co", "orcid.org", "slack.com", "login.salesforce.com", "appleid.apple.com"}
+// openToAll are the hosts of other providers at which anyone can get an account. Unlike Google they are accepted
+// without a domain, as in earlier releases, but with a [Provider.Warning].
+var openToAll = []string{
+	"gitlab.com", "codeberg.org", "gitea.com", "huggingface.co", "orcid.org",
+	"slack.com", "login.salesforce.com", "appleid.apple.com",
+}
 
 // anyTenant are the tenants of Entra ID that stand for everybody's accounts. The last is that of private accounts.
 var anyTenant = []string{"common", "organizations", "consumers", "9188040d-6c67-4c5b-b112-36a304b66dad"}
@@ -28,7 +31,8 @@ func isEntra(issuer *url.URL) bool {
 // account, unless the domain restricts them.
 func CheckIssuer(issuer, domain string) error {
 	u, err := url.Parse(issuer)
-	if err != nil || u.Hostname() == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || u.Scheme != "https" && u.Scheme != "http" {
+	if err != nil || u.Hostname() == "" || u.User != nil || u.RawQuery != "" ||
+		u.Fragment != "" || (u.Scheme != "https" && u.Scheme != "http") {
 		return errors.New("expected a URL such as https://login.example.com/realms/staff")
 	}
 	ip, _ := netip.ParseAddr(u.Hostname())
@@ -39,7 +43,9 @@ func CheckIssuer(issuer, domain string) error {
 	case strings.Contains(u.Path, "/.well-known/"):
 		return errors.New("expected the URL without /.well-known/openid-configuration")
 	case isEntra(u) && slices.Contains(anyTenant, tenant):
-		return errors.New("anyone with a Microsoft account could log in: expected https://login.microsoftonline.com/TENANT-ID/v2.0")
+		return errors.New(
+			"anyone with a Microsoft account could log in: expected https://login.microsoftonline.com/TENANT-ID/v2.0",
+		)
 	case issuer == google && domain == "":
 		return errors.New("anyone with a Google account could log in: set oidc-domain")
 	}
@@ -52,7 +58,8 @@ func (p *Provider) Warning() string {
 	if err != nil || p.cfg.Domain != "" || !slices.Contains(openToAll, strings.ToLower(u.Hostname())) {
 		return ""
 	}
-	return "anyone can get an account at " + u.Hostname() + `, and with it the roles of "*" and of any group whose name is still free there: set oidc-domain`
+	return "anyone can get an account at " + u.Hostname() +
+		`, and with it the roles of "*" and of any group whose name is still free there: set oidc-domain`
 }
 
 // Name returns what people call the provider: its brand if the issuer shows it, else its host.

@@ -49,13 +49,16 @@ const (
 type Config struct {
 	Issuer       string // see [CheckIssuer]
 	ClientID     string
-	ClientSecret string         // "": a public client
-	Callback     string         // the URL to which the provider returns the browser
-	Scopes       []string       // to ask for, besides openid; none: profile, email and, if the provider lists it, groups
-	Audiences    []string       // besides ClientID, that an ID token without the claim azp may have
-	GroupsClaim  string         // its name, or a path such as realm_access.roles
-	Domain       string         // to which accounts must belong; "": any
-	Roots        *x509.CertPool // nil: the system's
+	ClientSecret string // "": a public client
+	Callback     string // the URL to which the provider returns the browser
+
+	// To ask for, besides openid; none: profile, email and, if the provider lists it, groups.
+	Scopes []string
+
+	Audiences   []string       // besides ClientID, that an ID token without the claim azp may have
+	GroupsClaim string         // its name, or a path such as realm_access.roles
+	Domain      string         // to which accounts must belong; "": any
+	Roots       *x509.CertPool // nil: the system's
 }
 
 // Provider is an identity provider. It is safe for concurrent use.
@@ -76,8 +79,10 @@ type discovery struct {
 // New returns a provider. It does not connect yet, so an agent starts while the provider is down.
 func New(cfg Config, sockets network.Network) *Provider {
 	return &Provider{cfg: cfg, client: &http.Client{Timeout: requestTimeout, Transport: bounded{&http.Transport{
-		Proxy:             http.ProxyFromEnvironment,
-		DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return sockets.Dial(ctx, address) },
+		Proxy: http.ProxyFromEnvironment,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return sockets.Dial(ctx, address)
+		},
 		TLSClientConfig:   &tls.Config{RootCAs: cfg.Roots},
 		DisableKeepAlives: true, // logins are rare, and a Provider then has nothing to close
 	}}}}
@@ -141,7 +146,8 @@ func (p *Provider) redeem(ctx context.Context, f Flow, query url.Values) (claims
 		return nil, fmt.Errorf("%s refused the login: %s: allow the application these scopes there, or set oidc-scopes to those that it has, such as [profile, email]",
 			p.Name(), describe("invalid_scope", query.Get("error_description")))
 	case query.Has("error"):
-		return nil, fmt.Errorf("%s refused the login: %s", p.Name(), describe(query.Get("error"), query.Get("error_description")))
+		return nil, fmt.Errorf("%s refused the login: %s",
+			p.Name(), describe(query.Get("error"), query.Get("error_description")))
 	}
 	d, err := p.discover(ctx)
 	if err != nil {
@@ -167,7 +173,8 @@ func (p *Provider) verify(ctx context.Context, d *discovery, f Flow, tokens *oau
 	if raw == "" {
 		return nil, errors.New("missing: allow the application the scope openid")
 	}
-	token, err := d.Verifier(&oidc.Config{ClientID: p.cfg.ClientID, SkipExpiryCheck: true}).Verify(ctx, raw) // times are checked below
+	// Times are checked below.
+	token, err := d.Verifier(&oidc.Config{ClientID: p.cfg.ClientID, SkipExpiryCheck: true}).Verify(ctx, raw)
 	if err == nil {
 		err = token.Claims(&c)
 	}
@@ -178,7 +185,8 @@ func (p *Provider) verify(ctx context.Context, d *discovery, f Flow, tokens *oau
 	if seconds, ok := c["nbf"].(float64); ok {
 		from = time.Unix(int64(seconds), 0)
 	}
-	untrusted := slices.DeleteFunc(slices.Clone(token.Audience), func(a string) bool { // the library has only looked for ClientID
+	// The library has only looked for ClientID.
+	untrusted := slices.DeleteFunc(slices.Clone(token.Audience), func(a string) bool {
 		return a == p.cfg.ClientID || slices.Contains(p.cfg.Audiences, a)
 	})
 	switch party := c.text("azp"); {
@@ -187,13 +195,15 @@ func (p *Provider) verify(ctx context.Context, d *discovery, f Flow, tokens *oau
 	case party != "" && party != p.cfg.ClientID:
 		return nil, fmt.Errorf("it was issued to the application %q", party)
 	case party == "" && len(untrusted) > 0: // OpenID Connect Core 3.1.3.7
-		return nil, fmt.Errorf("it is also for the audiences %q, and has no claim azp that says to which it was issued: "+
-			"add them to oidc-trusted-audiences if you trust them, or remove them at the provider", untrusted)
+		return nil,
+			fmt.Errorf("it is also for the audiences %q, and has no claim azp that says to which it was issued: "+
+				"add them to oidc-trusted-audiences if you trust them, or remove them at the provider", untrusted)
 	case token.Subject == "":
 		return nil, errors.New("it names nobody: the claim sub is missing")
 	case now.Before(from.Add(-maxSkew)) || now.After(token.Expiry.Add(maxSkew)):
 		utc := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-		return nil, fmt.Errorf("it is valid from %s to %s, but this member's clock shows %s: synchronize the clocks", utc(from), utc(token.Expiry), utc(now))
+		return nil, fmt.Errorf("it is valid from %s to %s, but this member's clock shows %s: synchronize the clocks",
+			utc(from), utc(token.Expiry), utc(now))
 	}
 	return c, nil
 }
@@ -201,7 +211,7 @@ func (p *Provider) verify(ctx context.Context, d *discovery, f Flow, tokens *oau
 // complete adds the claims that some providers, such as Okta and Authelia, only give at their userinfo endpoint.
 func (p *Provider) complete(ctx context.Context, d *discovery, c claims, tokens *oauth2.Token) error {
 	hasGroups := c.find(p.cfg.GroupsClaim) != nil
-	if hasGroups && c.address() != "" || d.UserInfoEndpoint() == "" || c.omitsGroups(p.cfg.GroupsClaim) {
+	if (hasGroups && c.address() != "") || d.UserInfoEndpoint() == "" || c.omitsGroups(p.cfg.GroupsClaim) {
 		return nil
 	}
 	var more claims
@@ -228,7 +238,8 @@ func (p *Provider) discover(ctx context.Context) (*discovery, error) {
 	}
 	found, err := oidc.NewProvider(ctx, p.cfg.Issuer)
 	if mismatch, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return nil, fmt.Errorf("oidc-issuer is %q, but the provider calls itself %q: they must be equal", p.cfg.Issuer, mismatch.Discovered)
+		return nil, fmt.Errorf("oidc-issuer is %q, but the provider calls itself %q: they must be equal",
+			p.cfg.Issuer, mismatch.Discovered)
 	}
 	var offers struct {
 		Scopes  []string `json:"scopes_supported"`
@@ -240,9 +251,18 @@ func (p *Provider) discover(ctx context.Context) (*discovery, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is not available; existing logins and tokens still work: %w", p.Name(), err)
 	}
-	d := &discovery{Provider: found, at: time.Now(), styles: authStyles(p.cfg.ClientSecret, offers.Methods), oauth: &oauth2.Config{
-		ClientID: p.cfg.ClientID, ClientSecret: p.cfg.ClientSecret, RedirectURL: p.cfg.Callback, Endpoint: found.Endpoint(), Scopes: p.scopes(offers.Scopes),
-	}}
+	d := &discovery{
+		Provider: found,
+		at:       time.Now(),
+		styles:   authStyles(p.cfg.ClientSecret, offers.Methods),
+		oauth: &oauth2.Config{
+			ClientID:     p.cfg.ClientID,
+			ClientSecret: p.cfg.ClientSecret,
+			RedirectURL:  p.cfg.Callback,
+			Endpoint:     found.Endpoint(),
+			Scopes:       p.scopes(offers.Scopes),
+		},
+	}
 	p.latest.Store(d)
 	return d, nil
 }

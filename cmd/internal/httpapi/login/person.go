@@ -79,7 +79,7 @@ func (c claims) add(more claims, groupsClaim string) {
 // omitsGroups reports whether the token only says that there are groups, as Entra ID's does above 200.
 func (c claims) omitsGroups(claim string) bool {
 	elsewhere, _ := c["_claim_names"].(map[string]any)
-	return elsewhere[claim] != nil || claim == "groups" && c["hasgroups"] == true
+	return elsewhere[claim] != nil || (claim == "groups" && c["hasgroups"] == true)
 }
 
 // groups returns the values of a claim that is a list, a single name or, as at ZITADEL, an object with them as keys.
@@ -94,7 +94,8 @@ func (c claims) groups(claim string) (groups []string, err error) {
 		for _, item := range value {
 			name, ok := item.(string)
 			if !ok {
-				return nil, fmt.Errorf("the claim %q contains %v: expected names of groups; see oidc-groups", claim, item)
+				return nil, fmt.Errorf("the claim %q contains %v: expected names of groups; see oidc-groups",
+					claim, item)
 			}
 			groups = append(groups, name)
 		}
@@ -110,20 +111,30 @@ func (p *Provider) personOf(c claims) (Person, error) {
 	known := Person{ID: c.text("iss") + "#" + c.text("sub"), Name: c.address()}
 	if known.Name == "" {
 		tag := sha256.Sum256([]byte(known.ID))
-		known.Name = access.AccountName(text.Shorten(cmp.Or(c.text("preferred_username"), c.text("sub")), maxUserName), fmt.Sprintf("%x", tag[:4]))
+		known.Name = access.AccountName(
+			text.Shorten(cmp.Or(c.text("preferred_username"), c.text("sub")), maxUserName), fmt.Sprintf("%x", tag[:4]),
+		)
 	}
 	if want := p.cfg.Domain; want != "" && !strings.EqualFold(p.domainOf(c), want) {
-		return known, fmt.Errorf("%s is not a verified account of %s: %s", known.Name, want, cmp.Or(p.unverifiedGap(c), "log in with one that is"))
+		return known, fmt.Errorf("%s is not a verified account of %s: %s",
+			known.Name, want, cmp.Or(p.unverifiedGap(c), "log in with one that is"))
 	}
 	if c.omitsGroups(p.cfg.GroupsClaim) {
-		return known, fmt.Errorf("%s is in too many groups for %s to list them: assign app roles to the groups, and set oidc-groups: roles", known.Name, p.Name())
+		return known, fmt.Errorf(
+			"%s is in too many groups for %s to list them: assign app roles to the groups, and set oidc-groups: roles",
+			known.Name, p.Name(),
+		)
 	}
 	groups, err := c.groups(p.cfg.GroupsClaim)
 	if err != nil {
 		return known, err
 	}
-	known.Address, known.Groups = c.address(), groups
-	known.Gaps = slices.DeleteFunc([]string{p.groupsGap(c), p.unverifiedGap(c)}, func(gap string) bool { return gap == "" })
+	known.Address = c.address()
+	known.Groups = groups
+	known.Gaps = slices.DeleteFunc(
+		[]string{p.groupsGap(c), p.unverifiedGap(c)},
+		func(gap string) bool { return gap == "" },
+	)
 	return known, nil
 }
 
@@ -135,14 +146,16 @@ func (p *Provider) groupsGap(c claims) string {
 	case c.find(claim) != nil || p.cfg.Issuer == google:
 		return ""
 	case strings.HasPrefix(claim, "realm_access.") || strings.HasPrefix(claim, "resource_access."):
-		return gap + `: by default, Keycloak puts roles only into the access token; turn on "Add to ID token" in their mapper`
+		return gap +
+			`: by default, Keycloak puts roles only into the access token; turn on "Add to ID token" in their mapper`
 	}
 	return gap + ": add it to the ID token there, or check oidc-groups and oidc-scopes"
 }
 
 // unverifiedGap says why the address in the claims does not count, or returns "" if it does, or there is none.
 func (p *Provider) unverifiedGap(c claims) string {
-	gap := fmt.Sprintf("%s does not mark the address %s as verified", p.Name(), text.Shorten(c.text("email"), maxUserName))
+	gap := fmt.Sprintf("%s does not mark the address %s as verified",
+		p.Name(), text.Shorten(c.text("email"), maxUserName))
 	switch {
 	case c.text("email") == "" || c.address() != "":
 		return ""
@@ -152,15 +165,17 @@ func (p *Provider) unverifiedGap(c claims) string {
 	return gap + ": verify it there"
 }
 
-// Vouched returns the person in an ID token that a trusted proxy has verified, if they may log in. Neither its signature nor
-// its times are checked: the proxy's session decides, and outlasts the token. Of cfg, only GroupsClaim and Domain count.
+// Vouched returns the person in an ID token that a trusted proxy has verified, if they may log in. Neither its
+// signature nor its times are checked: the proxy's session decides, and outlasts the token. Of cfg, only GroupsClaim
+// and Domain count.
 func Vouched(cfg Config, idToken string) (Person, error) {
 	var c claims
 	if parts := strings.Split(idToken, "."); len(parts) == 3 {
 		payload, _ := base64.RawURLEncoding.DecodeString(parts[1])
 		_ = json.Unmarshal(payload, &c) // it then lacks the claims
 	}
-	if cfg.Issuer = c.text("iss"); cfg.Issuer == "" || c.text("sub") == "" {
+	cfg.Issuer = c.text("iss")
+	if cfg.Issuer == "" || c.text("sub") == "" {
 		return Person{}, errors.New("expected an ID token with the claims iss and sub")
 	}
 	return (&Provider{cfg: cfg}).personOf(c)

@@ -38,12 +38,24 @@ func TestGapsHaveACure(t *testing.T) {
 		claims claims
 		want   string
 	}{
-		"Keycloak's roles":        {Config{GroupsClaim: "realm_access.roles"}, claims{}, `turn on "Add to ID token"`},
-		"no groups":               {Config{GroupsClaim: "groups"}, claims{}, `no claim "groups": add it to the ID token there, or check oidc-groups and oidc-scopes`},
+		"Keycloak's roles": {Config{GroupsClaim: "realm_access.roles"}, claims{}, `turn on "Add to ID token"`},
+		"no groups": {
+			Config{GroupsClaim: "groups"},
+			claims{},
+			`no claim "groups": add it to the ID token there, or check oidc-groups and oidc-scopes`,
+		},
 		"an empty list is no gap": {Config{GroupsClaim: "groups"}, claims{"groups": []any{}}, "[] <nil>"},
 		"Google has none":         {Config{GroupsClaim: "groups", Issuer: google}, claims{}, "[] <nil>"},
-		"authentik":               {Config{GroupsClaim: "groups", Issuer: "https://sso.example.com/application/o/orrery/"}, unverified, "[authentik does not mark the address dev@example.com as verified: by default"},
-		"with a domain":           {Config{Issuer: "https://sso.example.com/application/o/orrery/", Domain: "example.com"}, unverified, "of example.com: authentik does not mark"},
+		"authentik": {
+			Config{GroupsClaim: "groups", Issuer: "https://sso.example.com/application/o/orrery/"},
+			unverified,
+			"[authentik does not mark the address dev@example.com as verified: by default",
+		},
+		"with a domain": {
+			Config{Issuer: "https://sso.example.com/application/o/orrery/", Domain: "example.com"},
+			unverified,
+			"of example.com: authentik does not mark",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			person, err := (&Provider{cfg: c.cfg}).personOf(c.claims)
@@ -54,12 +66,22 @@ func TestGapsHaveACure(t *testing.T) {
 
 func TestScopes(t *testing.T) {
 	cfg, f := configOf(logintest.Start(t)), NewFlow()
-	for scopes, asked := range map[string]string{"profile email": "openid+profile+email", "email openid": "email+openid"} {
+	for scopes, asked := range map[string]string{
+		"profile email": "openid+profile+email",
+		"email openid":  "email+openid",
+	} {
 		cfg.Scopes = strings.Fields(scopes)
 		want(t, fmt.Sprint(New(cfg, network.System()).Begin(t.Context(), f)), "&scope="+asked+"&")
 	}
-	refusal := url.Values{"state": {f.State()}, "error": {"invalid_scope"}, "error_description": {"Invalid scopes: openid profile email groups"}}
-	want(t, outcome(New(cfg, network.System()).Finish(t.Context(), f, refusal)), "groups (invalid_scope): allow the application these scopes there, or set oidc-scopes")
+	refusal := url.Values{
+		"state":             {f.State()},
+		"error":             {"invalid_scope"},
+		"error_description": {"Invalid scopes: openid profile email groups"},
+	}
+	want(t,
+		outcome(New(cfg, network.System()).Finish(t.Context(), f, refusal)),
+		"groups (invalid_scope): allow the application these scopes there, or set oidc-scopes",
+	)
 }
 
 func TestTheFirstErrorOfTheTokenEndpointIsKept(t *testing.T) {
@@ -91,7 +113,9 @@ func TestTrustedAudiencesNeedNoParty(t *testing.T) {
 	cfg.Audiences = []string{"project", "api"}
 	for result, token := range map[string]object{
 		"<> [a]": {"aud": []string{"api", m.ClientID, "project"}},
-		`["API"], and has no claim azp that says to which it was issued: add them to oidc-trusted-audiences`: {"aud": []string{m.ClientID, "project", "API"}},
+		`["API"], and has no claim azp that says to which it was issued: add them to oidc-trusted-audiences`: {
+			"aud": []string{m.ClientID, "project", "API"},
+		},
 		"expected audience":               {"aud": []string{"api", "project"}},
 		`issued to the application "api"`: {"aud": []string{m.ClientID, "api"}, "azp": "api"},
 	} {
@@ -103,7 +127,10 @@ func TestTrustedAudiencesNeedNoParty(t *testing.T) {
 
 func TestAProviderThatIsOpenToAllIsNamed(t *testing.T) {
 	want(t, (&Provider{cfg: Config{Issuer: "https://GitLab.com"}}).Warning(), "anyone can get an account at GitLab.com")
-	for _, cfg := range []Config{{Issuer: "https://gitlab.com", Domain: "example.com"}, {Issuer: "https://gitlab.example.com"}} {
+	for _, cfg := range []Config{
+		{Issuer: "https://gitlab.com", Domain: "example.com"},
+		{Issuer: "https://gitlab.example.com"},
+	} {
 		if warning := (&Provider{cfg: cfg}).Warning(); warning != "" {
 			t.Errorf("%s: %s", cfg.Issuer, warning)
 		}

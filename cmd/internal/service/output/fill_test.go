@@ -39,11 +39,23 @@ func TestOutputOnAFullDisk(t *testing.T) {
 		want string
 		cut  bool
 	}{
-		"a whole file":      {api.Execution{Output: "last\n", Success: true}, "first\nlast\n", "first\nlast\n", false},
-		"a longer one":      {api.Execution{Output: "last\n", Success: true}, "efore\nfirst\nand the last\n", "efore\nfirst\nand the last\n", true},
-		"of a failure":      {api.Execution{Output: "exit status 1; output:\nlast\n"}, "exit status 1; output:\nfirst\nlast\n", "exit status 1; output:\nfirst\nlast\n", false},
-		"nothing was kept":  {api.Execution{Output: "last\n", Success: true}, "", "last\n", true},
-		"the end is missed": {api.Execution{Output: "last\n", Success: true}, "first\nsecond\n", "first\nsecond\n", true},
+		"a whole file": {api.Execution{Output: "last\n", Success: true}, "first\nlast\n", "first\nlast\n", false},
+		"a longer one": {
+			api.Execution{Output: "last\n", Success: true},
+			"efore\nfirst\nand the last\n",
+			"efore\nfirst\nand the last\n",
+			true,
+		},
+		"of a failure": {
+			api.Execution{Output: "exit status 1; output:\nlast\n"},
+			"exit status 1; output:\nfirst\nlast\n",
+			"exit status 1; output:\nfirst\nlast\n",
+			false,
+		},
+		"nothing was kept": {api.Execution{Output: "last\n", Success: true}, "", "last\n", true},
+		"the end is missed": {
+			api.Execution{Output: "last\n", Success: true}, "first\nsecond\n", "first\nsecond\n", true,
+		},
 	} {
 		tt.x.OutputTruncated = true
 		replaceOutput(&tt.x, tt.text, 25)
@@ -74,11 +86,15 @@ func TestListsReadOnlyTruncatedOutputs(t *testing.T) {
 		{ID: "3.1", Group: 3, Attempt: 2, NodeName: "self", Output: "hole", OutputTruncated: true},
 	}
 	reader.FillList(all, 100)
-	if want := []string{"3.1 of attempt 2"}; !slices.Equal(files.read, want) || all[0].Output != "brief" || !all[1].OutputTruncated || all[2].Output != "the whole" || all[2].OutputTruncated {
+	want := []string{"3.1 of attempt 2"}
+	if !slices.Equal(files.read, want) || all[0].Output != "brief" ||
+		!all[1].OutputTruncated || all[2].Output != "the whole" || all[2].OutputTruncated {
 		t.Errorf("read %q, want %q; shown are %+v", files.read, want, all)
 	}
 	files.read = nil
-	reader.FillList(slices.Repeat([]api.Execution{{ID: "3", NodeName: "self", OutputTruncated: true}}, maxFilled+1), 100)
+	reader.FillList(
+		slices.Repeat([]api.Execution{{ID: "3", NodeName: "self", OutputTruncated: true}}, maxFilled+1), 100,
+	)
 	if len(files.read) != maxFilled {
 		t.Errorf("%d files are read, want %d", len(files.read), maxFilled)
 	}

@@ -11,7 +11,8 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
-// How often the state is read again. A part may wait for hours, while an attempt's end reaches the state in milliseconds.
+// How often the state is read again. A part may wait for hours, while an attempt's end reaches the
+// state in milliseconds.
 const (
 	assignmentPollInterval = 200 * time.Millisecond
 	endPollInterval        = 50 * time.Millisecond
@@ -64,8 +65,8 @@ func (r *Reader) Follow(c *gateway.Client, p Part, q Query, from Position, to Ev
 	return nil
 }
 
-// isAssigned reports whether the part has an attempt, or will never have one. An execution that runs outside the cluster
-// counts only once it is closed, since its output arrives with its end.
+// isAssigned reports whether the part has an attempt, or will never have one. An execution that runs outside the
+// cluster counts only once it is closed, since its output arrives with its end.
 func (p Part) isAssigned() bool {
 	if orrery.State(p.Execution.GetState()) == orrery.StateClosed {
 		return true

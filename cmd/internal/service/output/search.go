@@ -47,7 +47,8 @@ func (s *Searcher) Search(ctx context.Context, text Text, pattern *regexp.Regexp
 	case ctx.Err() != nil:
 		return api.Matches{}, gateway.ErrClientGone
 	case errors.Is(err, context.DeadlineExceeded):
-		found.Missing = fmt.Sprintf("only %d of %d bytes were searched within %v", found.Bytes, text.Size(), SearchTimeout)
+		found.Missing = fmt.Sprintf("only %d of %d bytes were searched within %v",
+			found.Bytes, text.Size(), SearchTimeout)
 	case err != nil:
 		found.Missing = fmt.Sprintf("the output cannot be read after %d bytes: %v", found.Bytes, err)
 	}

@@ -53,8 +53,8 @@ func (r *Reader) checkWorker(a Attempt) error {
 	return formerMemberError(name)
 }
 
-// explainUnreachable returns err, the failure to reach the member of an attempt. If that member has left or its name now
-// belongs to a remote worker, it returns NotFound instead, since no retry would help.
+// explainUnreachable returns err, the failure to reach the member of an attempt. If that member has left or its name
+// now belongs to a remote worker, it returns NotFound instead, since no retry would help.
 func (r *Reader) explainUnreachable(a Attempt, err error) error {
 	name := a.Record.GetMember()
 	for _, m := range r.member.Members() {

@@ -28,8 +28,8 @@ var theAttempt = orrery.AttemptID{Execution: 7, N: 1}
 
 // world is a cluster with one execution, as the member "self" sees it. It implements [Member] and [Peers].
 //
-// Of the other members, "near" answers, "far" does not, and "gone" has left. Of the remote workers, all with admission 7,
-// "edge" answers, "dark" does not, and "swept" has deleted its output.
+// Of the other members, "near" answers, "far" does not, and "gone" has left. Of the remote workers, all with admission
+// 7, "edge" answers, "dark" does not, and "swept" has deleted its output.
 type world struct {
 	execution *orrerypb.ExecutionRecord
 	spool     Spool

@@ -1,5 +1,5 @@
-// Package idtokentest has a CI system for tests: an issuer of ID tokens on loopback, with the claims that GitHub Actions
-// and GitLab document.
+// Package idtokentest has a CI system for tests: an issuer of ID tokens on loopback, with the claims that GitHub
+// Actions and GitLab document.
 package idtokentest
 
 import (
@@ -44,8 +44,16 @@ func Start(t testing.TB) *Issuer {
 			_ = json.NewEncoder(w).Encode(document) // the client reports a failure
 		})
 	}
-	publish("/.well-known/openid-configuration", Claims{"issuer": i.URL, "jwks_uri": i.URL + "/keys", "id_token_signing_alg_values_supported": []string{"RS256"}})
-	publish("/keys", Claims{"keys": []Claims{{"kty": "RSA", "kid": "1", "e": "AQAB", "n": base64.RawURLEncoding.EncodeToString(key.N.Bytes())}}})
+	publish("/.well-known/openid-configuration", Claims{
+		"issuer":                                i.URL,
+		"jwks_uri":                              i.URL + "/keys",
+		"id_token_signing_alg_values_supported": []string{"RS256"},
+	})
+	publish("/keys", Claims{
+		"keys": []Claims{
+			{"kty": "RSA", "kid": "1", "e": "AQAB", "n": base64.RawURLEncoding.EncodeToString(key.N.Bytes())},
+		},
+	})
 	return i
 }
 
@@ -72,22 +80,39 @@ func (i *Issuer) Runner(claims Claims) map[string]string {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(Claims{"value": i.Sign(r.FormValue("audience"), claims)}) // the client reports a failure
+		// The client reports a failure.
+		_ = json.NewEncoder(w).Encode(Claims{"value": i.Sign(r.FormValue("audience"), claims)})
 	})
-	return map[string]string{"ACTIONS_ID_TOKEN_REQUEST_URL": i.URL + "/runner?api-version=2.0", "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "runner"}
+	return map[string]string{
+		"ACTIONS_ID_TOKEN_REQUEST_URL":   i.URL + "/runner?api-version=2.0",
+		"ACTIONS_ID_TOKEN_REQUEST_TOKEN": "runner",
+	}
 }
 
 // GitHub returns the claims of a push to a branch.
 func GitHub(repository, branch string) Claims {
 	ref := "refs/heads/" + branch
-	return Claims{"sub": "repo:" + repository + ":ref:" + ref, "repository": repository, "repository_id": "74", "ref": ref, "ref_type": "branch", "event_name": "push"}
+	return Claims{
+		"sub":           "repo:" + repository + ":ref:" + ref,
+		"repository":    repository,
+		"repository_id": "74",
+		"ref":           ref,
+		"ref_type":      "branch",
+		"event_name":    "push",
+	}
 }
 
 // GitLab is like GitHub. Only the branch main is protected.
 func GitLab(project, branch string) Claims {
 	protected := map[bool]string{true: "true", false: "false"}[branch == "main"]
 	return Claims{
-		"sub": "project_path:" + project + ":ref_type:branch:ref:" + branch, "project_path": project, "project_id": "20",
-		"ref": branch, "ref_path": "refs/heads/" + branch, "ref_type": "branch", "ref_protected": protected, "runner_id": 1,
+		"sub":           "project_path:" + project + ":ref_type:branch:ref:" + branch,
+		"project_path":  project,
+		"project_id":    "20",
+		"ref":           branch,
+		"ref_path":      "refs/heads/" + branch,
+		"ref_type":      "branch",
+		"ref_protected": protected,
+		"runner_id":     1,
 	}
 }

@@ -27,7 +27,9 @@ type Account struct{ Token, Info map[string]any }
 
 // Member returns an account with a verified address and groups. Each address is another person.
 func Member(address string, groups ...string) Account {
-	return Account{Token: map[string]any{"sub": "id-" + address, "email": address, "email_verified": true, "groups": groups}}
+	return Account{
+		Token: map[string]any{"sub": "id-" + address, "email": address, "email_verified": true, "groups": groups},
+	}
 }
 
 // ID returns the claim sub.
@@ -40,7 +42,8 @@ func (a Account) ID() string {
 func (a Account) IDToken() string {
 	all := jwt.MapClaims{"iss": "https://localhost", "sub": a.ID()}
 	maps.Copy(all, a.Token)
-	token, _ := jwt.NewWithClaims(jwt.SigningMethodNone, all).SignedString(jwt.UnsafeAllowNoneSignatureType) // the claims of tests can be encoded
+	// The claims of tests can be encoded.
+	token, _ := jwt.NewWithClaims(jwt.SigningMethodNone, all).SignedString(jwt.UnsafeAllowNoneSignatureType)
 	return token
 }
 
