@@ -115,10 +115,15 @@ func (a *Archiver) Receive(msg any) {
 	case Start:
 	case LeadershipGained:
 		a.begin(archiverWaiting)
-		a.term, a.clock, a.work, a.file, a.failures = m.Term, newLeaderClock(a.env, m), store.ArchiveWork{}, nil, 0
+		a.clock = newLeaderClock(a.env, m)
+		a.term = m.Term
+		a.work = store.ArchiveWork{}
+		a.file = nil
+		a.failures = 0
 	case LeadershipLost:
 		a.begin(archiverWaiting)
-		a.term, a.hasSealed = 0, false
+		a.term = 0
+		a.hasSealed = false
 	case ClockSet:
 		a.clock.Clock = m.Clock
 	case ArchiveWorkChanged:
@@ -169,10 +174,11 @@ func (a *Archiver) wakeAfter(d time.Duration) { a.stop = a.env.After(d, archiver
 func (a *Archiver) workChanged(w store.ArchiveWork) {
 	moved := w.URL != a.work.URL || w.Endpoint != a.work.Endpoint || w.Region != a.work.Region
 	flushed := w.Flush > a.work.Flush
-	if a.work = w; moved {
+	a.work = w
+	if moved {
 		a.failures = 0
 	}
-	if a.step == archiverWaiting || a.step == archiverPausing && flushed || a.step != archiverProposing && moved {
+	if a.step == archiverWaiting || (a.step == archiverPausing && flushed) || (a.step != archiverProposing && moved) {
 		a.decide()
 	}
 }
@@ -188,7 +194,8 @@ func (a *Archiver) wake() {
 // decide takes the next step. The history is copied first, as it expires.
 func (a *Archiver) decide() {
 	w, age := a.work, a.clock.now().Sub(a.work.Waiting)
-	switch a.file = nil; {
+	a.file = nil
+	switch {
 	case w.Copy:
 		a.propose(&orrerypb.Command{Body: &orrerypb.Command_CopyHistory{CopyHistory: &orrerypb.CopyHistory{}}})
 	case w.Sealed != "" && (a.hasSealed || !a.env.Knob(KnobSealAgain)):
@@ -214,7 +221,12 @@ func (a *Archiver) write(m SealedRead) {
 	a.begin(archiverWriting)
 	a.wakeAfter(ArchiveTimeout)
 	a.file = &orrerypb.Archived{Name: w.Sealed, Url: w.URL}
-	a.port.Write(WriteArchive{Ref: a.turn, Location: &orrerypb.ArchiveLocation{Url: w.URL, Endpoint: w.Endpoint, Region: w.Region}, Name: w.Sealed, Rows: m.Rows})
+	a.port.Write(WriteArchive{
+		Ref:      a.turn,
+		Location: &orrerypb.ArchiveLocation{Url: w.URL, Endpoint: w.Endpoint, Region: w.Region},
+		Name:     w.Sealed,
+		Rows:     m.Rows,
+	})
 	if a.env.Knob(KnobDropBeforeWrite) {
 		a.written("")
 	}
@@ -229,7 +241,12 @@ func (a *Archiver) written(err string) {
 func (a *Archiver) propose(command *orrerypb.Command) {
 	a.begin(archiverProposing)
 	command.AtNs = wire.Nanos(a.clock.now())
-	a.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: ArchiverName, Ref: a.turn, Term: a.term, Command: command})
+	a.env.Send(Address{Actor: ProposerName}, Propose{
+		ReplyTo: ArchiverName,
+		Ref:     a.turn,
+		Term:    a.term,
+		Command: command,
+	})
 }
 
 // proposed continues after a command. The Store has reported its effect on the work before.

@@ -53,7 +53,8 @@ func TestArchiverSealsWhatIsOldManyOrFlushed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newTestArchiver(c.work)
 			if c.after > 0 {
-				if env.pass(c.after - 1); len(env.taken()) > 0 {
+				env.pass(c.after - 1)
+				if len(env.taken()) > 0 {
 					t.Fatal("it did not wait")
 				}
 				env.pass(1)
@@ -70,11 +71,13 @@ func TestANewLeaderWritesTheSealedFile(t *testing.T) {
 	former := port.beginWrite(t, env, sealedWork)
 	env.give(LeadershipLost{1}, gained(env, 3, time.Time{}), ArchiveWorkChanged{sealedWork})
 	write := port.beginWrite(t, env, sealedWork)
-	if env.give(ArchiveWritten{Ref: former.Ref, Err: "late"}); len(env.taken()) > 0 {
+	env.give(ArchiveWritten{Ref: former.Ref, Err: "late"})
+	if len(env.taken()) > 0 {
 		t.Fatal("it acted on the answer to a former leadership")
 	}
 	env.give(ArchiveWritten{Ref: write.Ref}, ArchiveWritten{Ref: write.Ref})
-	if got := commitResult(t, env); write.Name != "runs/file" || got.GetName() != write.Name || got.Url != "s3://one" || got.Error != "" {
+	got := commitResult(t, env)
+	if write.Name != "runs/file" || got.GetName() != write.Name || got.Url != "s3://one" || got.Error != "" {
 		t.Errorf("it wrote %s, and reported %v", write.Name, got)
 	}
 }
@@ -91,7 +94,8 @@ func TestArchiverRepeatsAFailedWrite(t *testing.T) {
 		if got := commitResult(t, env); got.GetError() == "" {
 			t.Fatalf("a failure was reported as %v", got)
 		}
-		if env.pass(pause*time.Second - 1); len(env.taken()) > 0 {
+		env.pass(pause*time.Second - 1)
+		if len(env.taken()) > 0 {
 			t.Fatalf("it did not pause for %d s", pause)
 		}
 		env.pass(1)
@@ -102,9 +106,9 @@ func TestArchiverRepeatsAFailedWrite(t *testing.T) {
 	work.Flush = 1
 	env.give(ArchiveWorkChanged{work})
 	port.beginWrite(t, env, work) // a flush ends the pause
-	work.Endpoint = "https://other"
+	work.Endpoint = "https://other" // a new address ends a write that hangs
 	env.give(ArchiveWorkChanged{work})
-	if write := port.beginWrite(t, env, work); write.Location.Endpoint != work.Endpoint { // and a new address a write that hangs
+	if write := port.beginWrite(t, env, work); write.Location.Endpoint != work.Endpoint {
 		t.Errorf("it wrote to %v", write.Location)
 	}
 }

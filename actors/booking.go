@@ -30,7 +30,8 @@ func (e jobEdit) book(r *orrerypb.Request, env Env) (*orrerypb.Command_Book, err
 	case request.AtNs < 0 || at.Year() >= 2200:
 		return nil, orrery.Invalidf("at %s: expected a time from 1970 to 2199", at.Format(time.RFC3339))
 	case len(request.Source)+len(request.Member) > maxSource:
-		return nil, orrery.Invalidf("source: %d bytes: expected at most %d", len(request.Source)+len(request.Member), maxSource)
+		return nil, orrery.Invalidf("source: %d bytes: expected at most %d",
+			len(request.Source)+len(request.Member), maxSource)
 	}
 	command := &orrerypb.Book{Request: request, Base: e.Base()}
 	if e.Definition == nil {
@@ -66,8 +67,15 @@ func (s *Scheduler) booked(jobs []store.BookedJob) (items []DueItem, holds []*or
 		switch pauses := holdingPauses(s.env, inForce, &job.Job); {
 		case pauses == nil:
 			s.env.Emit(ProbeBookingWaited)
-			items = append(items, DueItem{Item: &orrerypb.FireItem{Uid: job.Record.GetUid(), Version: job.Record.GetVersion(), Bookings: uint32(job.Due)}})
-		case job.Head.IsZero() || job.Head.After(now): // otherwise it is held for its due time, unless that may still fire
+			items = append(items, DueItem{
+				Item: &orrerypb.FireItem{
+					Uid:      job.Record.GetUid(),
+					Version:  job.Record.GetVersion(),
+					Bookings: uint32(job.Due),
+				},
+			})
+		case job.Head.IsZero() || job.Head.After(now):
+			// A job whose due time has come is held for that instead, unless it may still fire.
 			_, next := s.timeline(job.Definition, job.Head, job.State)
 			holds = append(holds, heldBy(pauses, now, movedTo(job.Definition, job.Head, next)))
 		}

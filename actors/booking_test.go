@@ -69,7 +69,10 @@ func TestBookingsWaitForRoom(t *testing.T) {
 }
 
 func TestPausesHoldBookingsBack(t *testing.T) {
-	for knob, want := range map[string]string{"": "dated 2 16:30, now 2 16:30", KnobBookInPause: "dated 2 14:00, now 2 15:00"} {
+	for knob, want := range map[string]string{
+		"":              "dated 2 16:30, now 2 16:30",
+		KnobBookInPause: "dated 2 14:00, now 2 15:00",
+	} {
 		w := newWeekHarness(t, knob)
 		w.do(putJob(shell("a", "@manually")), putPause(afternoon(orrery.MissedSkip)), bookAt("dated", "2 14:00"))
 		w.until("2 15:00")
@@ -78,7 +81,12 @@ func TestPausesHoldBookingsBack(t *testing.T) {
 		w.wantBooked(want)
 	}
 	w := newWeekHarness(t)
-	w.do(putJob(shell("a", "0 0 9 * *")), putPause(afternoon(orrery.MissedSkip)), bookAt("resumed", "2 14:00"), bookAt("global", "2 15:30"))
+	w.do(
+		putJob(shell("a", "0 0 9 * *")),
+		putPause(afternoon(orrery.MissedSkip)),
+		bookAt("resumed", "2 14:00"),
+		bookAt("global", "2 15:30"),
+	)
 	w.until("2 15:00")
 	w.do(resumePause("p", orrery.MissedDefault), pause(true))
 	w.until("2 16:00")
@@ -121,7 +129,8 @@ func TestDoneKeysAreForgottenAfterAWeek(t *testing.T) {
 func bookRun(draw func(int) int, n int, knob string) error {
 	c := newServerHarness(draw)
 	defer c.state.Close()
-	if c.raise(); knob != "" {
+	c.raise()
+	if knob != "" {
 		c.state.Mutate(knob)
 	}
 	job := shell("a", "@every 20s")
@@ -144,7 +153,12 @@ func bookRun(draw func(int) int, n int, knob string) error {
 		case 2:
 			end()
 		case 3:
-			c.ask("m1", putPause(orrery.Pause{Name: "p", From: c.now(), Until: c.now().Add(5 * time.Second), Jobs: []string{"a"}}))
+			c.ask("m1", putPause(orrery.Pause{
+				Name:  "p",
+				From:  c.now(),
+				Until: c.now().Add(5 * time.Second),
+				Jobs:  []string{"a"},
+			}))
 		default:
 			c.act()
 		}
@@ -156,7 +170,8 @@ func bookRun(draw func(int) int, n int, knob string) error {
 	runs := map[string]int{}
 	for _, e := range c.effects {
 		if e.Kind == store.EventExecutionCreated && e.Name != "" {
-			if runs[e.Name]++; runs[e.Name] > 1 || e.AtNs < e.DueNs {
+			runs[e.Name]++
+			if runs[e.Name] > 1 || e.AtNs < e.DueNs {
 				c.breach("booking %s runs again, or early: %v", e.Name, e)
 			}
 		}
@@ -174,7 +189,8 @@ func bookRun(draw func(int) int, n int, knob string) error {
 
 func TestEachBookingMakesOneExecution(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		if err := bookRun(seeded(rapid.Uint64().Draw(t, "seed")), rapid.IntRange(0, 200).Draw(t, "things"), ""); err != nil {
+		err := bookRun(seeded(rapid.Uint64().Draw(t, "seed")), rapid.IntRange(0, 200).Draw(t, "things"), "")
+		if err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -64,7 +64,9 @@ func (c *Chain) Receive(msg any) {
 	case Start:
 	case LeadershipGained:
 		c.enter(chainIdle)
-		c.term, c.clock, c.fresh = m.Term, newLeaderClock(c.env, m), true
+		c.clock = newLeaderClock(c.env, m)
+		c.term = m.Term
+		c.fresh = true
 		c.read()
 	case LeadershipLost:
 		c.enter(chainIdle)
@@ -72,7 +74,8 @@ func (c *Chain) Receive(msg any) {
 	case ClockSet:
 		c.clock.Clock = m.Clock
 	case Happened:
-		if c.progress = true; c.step == chainEmpty || c.step == chainPausing { // otherwise it reads again anyway
+		c.progress = true
+		if c.step == chainEmpty || c.step == chainPausing { // otherwise it reads again anyway
 			c.read()
 		}
 	case OutboxRead:
@@ -137,7 +140,8 @@ func (c *Chain) propose(rows []*orrerypb.OutboxRow) {
 		return
 	}
 	c.enter(chainProposing)
-	c.open, c.progress = len(rows), false
+	c.open = len(rows)
+	c.progress = false
 	at := wire.Nanos(c.clock.now())
 	for _, row := range rows {
 		c.env.Send(Address{Actor: ProposerName}, Propose{
@@ -152,7 +156,7 @@ func (c *Chain) propose(rows []*orrerypb.OutboxRow) {
 // proposed handles one outcome. After the last of a round, the outbox is read again.
 func (c *Chain) proposed(m Proposed) {
 	c.open--
-	c.progress = c.progress || m.Fate == FateApplied && m.Answer.GetChanged()
+	c.progress = c.progress || (m.Fate == FateApplied && m.Answer.GetChanged())
 	switch {
 	case m.Fate != FateApplied:
 		c.env.Emit(ProbeTriggerLost)

@@ -41,7 +41,9 @@ func chainRun(draw func(int) int, n int, knobs ...string) error {
 // cancel ends the execution that a run created, if it is known.
 func (c *serverHarness) cancel(run uint64) {
 	if answer := c.answer(run); answer.GetExecution() != 0 {
-		c.ask("m1", &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: answer.GetExecution()}}})
+		c.ask("m1", &orrerypb.Request{
+			Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: answer.GetExecution()}},
+		})
 	}
 }
 
@@ -103,7 +105,8 @@ func TestChainDrainsUntilEmpty(t *testing.T) {
 	}
 	for i, p := range proposed {
 		key := p.Command.GetTrigger().GetChain()
-		if p.Term != 1 || key.GetParent() != uint64(i+1) || key.GetChild() != 9 || p.Command.GetAtNs() != env.wall.UnixNano() {
+		if p.Term != 1 || key.GetParent() != uint64(i+1) ||
+			key.GetChild() != 9 || p.Command.GetAtNs() != env.wall.UnixNano() {
 			t.Fatalf("proposed %v", p)
 		}
 	}
@@ -146,7 +149,8 @@ func TestANewRowEndsTheChainsPause(t *testing.T) {
 	for _, during := range []bool{true, false} {
 		env := newTestChain()
 		env.give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(1)})
-		if unknown := (Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateUnknown}); during {
+		unknown := Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateUnknown}
+		if during {
 			env.give(Happened{}, unknown)
 		} else {
 			env.give(unknown, Happened{})

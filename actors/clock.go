@@ -120,13 +120,21 @@ func (c *memberClock) observe(h *orrerypb.Heartbeat, boot, every time.Duration) 
 	offset := boot - time.Duration(h.GetSentNs())
 	switch {
 	case !c.known:
-		c.known, c.minOffset, c.prevMinOffset, c.since = true, offset, offset, boot
+		c.known = true
+		c.minOffset = offset
+		c.prevMinOffset = offset
+		c.since = boot
 	case boot-c.since >= clockWindow:
-		c.prevMinOffset, c.minOffset, c.since = c.minOffset, offset, boot
+		c.prevMinOffset = c.minOffset
+		c.minOffset = offset
+		c.since = boot
 	}
 	c.minOffset = min(c.minOffset, offset)
-	c.wall, c.at, c.uptime = wire.Time(h.GetWallNs()).Add(offset-min(c.minOffset, c.prevMinOffset)), boot, time.Duration(h.GetSentNs())
-	if c.delay = sinceGranted(h); c.delay < every+minOffsetChange {
+	c.wall = wire.Time(h.GetWallNs()).Add(offset - min(c.minOffset, c.prevMinOffset))
+	c.at = boot
+	c.uptime = time.Duration(h.GetSentNs())
+	c.delay = sinceGranted(h)
+	if c.delay < every+minOffsetChange {
 		c.delay = 0
 	}
 }
@@ -180,10 +188,12 @@ func (d *Dispatcher) findTime() {
 		d.setClock(Clock{Wall: d.lastAt, Boot: d.env.Boot()})
 		return
 	}
-	slices.SortStableFunc(all, func(a, b reading) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.uptime, b.uptime)) })
+	slices.SortStableFunc(all, func(a, b reading) int {
+		return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.uptime, b.uptime))
+	})
 	median, other := all[(len(all)-1)/2], all[len(all)/2]
 	decided := median.at.Sub(d.lastAt) <= nearStamp && other.at.Sub(d.lastAt) > nearStamp
-	if median.at.Before(d.lastAt.Add(-d.config.MaxClockSkew)) || !decided && median.uptime < other.uptime {
+	if median.at.Before(d.lastAt.Add(-d.config.MaxClockSkew)) || (!decided && median.uptime < other.uptime) {
 		median = other
 	}
 	median.clock.agreed = true // if it is set back, that is a correction
@@ -193,7 +203,7 @@ func (d *Dispatcher) findTime() {
 func (d *Dispatcher) heardMajority() bool {
 	servers, heard := d.log.Servers(), 0
 	for _, name := range servers {
-		if m := d.members[name]; name == d.env.Self() || m != nil && m.confirmed {
+		if m := d.members[name]; name == d.env.Self() || (m != nil && m.confirmed) {
 			heard++
 		}
 	}
@@ -272,7 +282,7 @@ func (d *Dispatcher) medianOffset() time.Duration {
 		off = append(off, r.at.Sub(now))
 	}
 	for _, m := range d.members {
-		votes := m.roster.Status <= MemberSuspect || m.roster.Status == MemberFailed && d.env.Boot() < m.deadline
+		votes := m.roster.Status <= MemberSuspect || (m.roster.Status == MemberFailed && d.env.Boot() < m.deadline)
 		if d.clockCounts(m) && m.known && votes && !(m.confirmed && m.clock.known) {
 			off = append(off, 0)
 		}
@@ -300,7 +310,9 @@ func (d *Dispatcher) stepClock(by time.Duration) {
 		return
 	}
 	d.stepping = true
-	d.propose(&orrerypb.Command{Body: &orrerypb.Command_SetClock{SetClock: &orrerypb.SetClock{ByNs: int64(by), ClockSet: d.clockSet}}}, clockProposed{})
+	d.propose(&orrerypb.Command{
+		Body: &orrerypb.Command_SetClock{SetClock: &orrerypb.SetClock{ByNs: int64(by), ClockSet: d.clockSet}},
+	}, clockProposed{})
 }
 
 type clockProposed struct{}

@@ -20,7 +20,9 @@ func TestTimeNeverRunsBackwards(t *testing.T) {
 		owed := time.Duration(rapid.Int64Range(-int64(time.Minute), int64(time.Minute)).Draw(t, "owed"))
 		c := Clock{Wall: fakeEpoch, Boot: time.Hour, Owed: owed}
 		last := time.Time{}
-		for boot := 59 * time.Minute; !c.corrected(boot); boot += time.Duration(rapid.Int64Range(1, int64(time.Minute)).Draw(t, "passes")) {
+		for boot := 59 * time.Minute; !c.corrected(boot); boot += time.Duration(
+			rapid.Int64Range(1, int64(time.Minute)).Draw(t, "passes"),
+		) {
 			if now := c.At(boot); now.Before(last) {
 				t.Fatalf("it is %v, after %v", now, last)
 			} else {
@@ -64,9 +66,13 @@ func TestLeaderActorsGetOneClock(t *testing.T) {
 	}
 	env.give(SetClock{2, Clock{Wall: fakeEpoch, Boot: env.boot}})
 	wantSet("set by the Dispatcher", fakeEpoch)
-	env.give(committed(1, 2, nil, &orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}}))
+	env.give(committed(1, 2, nil, &orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	}))
 	env.taken()
-	env.give(committed(2, 2, nil, &orrerypb.Command{Body: &orrerypb.Command_SetClock{SetClock: &orrerypb.SetClock{ByNs: int64(time.Hour)}}}))
+	env.give(committed(2, 2, nil, &orrerypb.Command{
+		Body: &orrerypb.Command_SetClock{SetClock: &orrerypb.SetClock{ByNs: int64(time.Hour)}},
+	}))
 	wantSet("set through the log", fakeEpoch.Add(time.Hour))
 }
 
@@ -75,12 +81,15 @@ func TestLeaderActorsWaitForTheTime(t *testing.T) {
 	env, _, _ := newTestStore(t)
 	env.give(ClockHeard{}, store.LeadershipGained{Term: 2})
 	sent := env.taken()
-	if gained := ofType[LeadershipGained](sent); len(gained) != 2 || !gained[0].Wall.IsZero() || sent[0].To.Actor != ProposerName || sent[1].To.Actor != DispatcherName {
+	gained := ofType[LeadershipGained](sent)
+	if len(gained) != 2 || !gained[0].Wall.IsZero() ||
+		sent[0].To.Actor != ProposerName || sent[1].To.Actor != DispatcherName {
 		t.Fatalf("sent %v", sent)
 	}
 	env.give(SetClock{2, Clock{Wall: fakeEpoch, Boot: env.boot}})
 	sent = env.taken()
-	if gained := ofType[LeadershipGained](sent); len(gained) != len(leaderActors)-2 || !gained[0].Wall.Equal(fakeEpoch) {
+	if gained := ofType[LeadershipGained](sent); len(gained) != len(leaderActors)-2 ||
+		!gained[0].Wall.Equal(fakeEpoch) {
 		t.Fatalf("sent %v", sent)
 	}
 	env.give(store.LeadershipLost{Term: 2})
@@ -102,10 +111,16 @@ func TestAGrantCarriesTheTime(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newFakeEnv("m1")
-			x := NewExecutor(env, nil, newFakeSupervisor(func() time.Duration { return env.boot }), ExecutorBoot{Server: true})
+			x := NewExecutor(
+				env, nil, newFakeSupervisor(func() time.Duration { return env.boot }), ExecutorBoot{Server: true},
+			)
 			env.actor = x
 			grant := func(took time.Duration, at time.Time, set uint64) {
-				x.adoptTime(&orrerypb.HeartbeatGranted{SentNs: int64(env.boot - took), TimeNs: at.UnixNano(), ClockSet: set})
+				x.adoptTime(&orrerypb.HeartbeatGranted{
+					SentNs:   int64(env.boot - took),
+					TimeNs:   at.UnixNano(),
+					ClockSet: set,
+				})
 			}
 			grant(time.Second, fakeEpoch, 0)
 			grant(c.took, fakeEpoch.Add(time.Minute), c.set)
@@ -115,7 +130,8 @@ func TestAGrantCarriesTheTime(t *testing.T) {
 				t.Errorf("it sent the Store %v, want %v", last, want)
 			}
 			emitted := env.takenEvents()
-			if c.want != 0 && !slices.Equal(emitted, []any{ClockCompared{Ahead: -c.want}}) || c.want == 0 && len(emitted) != 0 {
+			if (c.want != 0 && !slices.Equal(emitted, []any{ClockCompared{Ahead: -c.want}})) ||
+				(c.want == 0 && len(emitted) != 0) {
 				t.Errorf("it reports %v, and its clock is %v ahead", emitted, -c.want)
 			}
 		})
@@ -152,7 +168,8 @@ func (k *skewedHarness) hear() {
 			k.session[name] = g.GetSession()
 		}
 		h := k.heartbeat(name)
-		h.WallNs, h.SentNs = wire.Nanos(k.wall.Add(k.off[name]-k.late)), int64(k.boot-k.late)
+		h.WallNs = wire.Nanos(k.wall.Add(k.off[name] - k.late))
+		h.SentNs = int64(k.boot - k.late)
 		if up := k.up[name]; up != 0 {
 			h.SentNs = int64(up)
 			k.up[name] += time.Second
@@ -171,22 +188,49 @@ func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
 		want time.Duration // how far the time is ahead of the leader's clock in the end
 		step bool          // through the log
 	}{
-		"all agree":                                   {off: map[string]time.Duration{"s2": 0, "s3": 0}},
-		"one is off":                                  {off: map[string]time.Duration{"s2": h, "s3": 0}},
-		"a little":                                    {off: map[string]time.Duration{"s2": s, "s3": s}, want: s},
-		"the two others are ahead":                    {off: map[string]time.Duration{"s2": 3 * s, "s3": h}, want: 3 * s, step: true},
-		"the two others are behind":                   {off: map[string]time.Duration{"s2": -3 * s, "s3": -h}, want: -3 * s, step: true},
-		"the two others are off, either side":         {off: map[string]time.Duration{"s2": 3 * s, "s3": -h}},
-		"one against one":                             {off: map[string]time.Duration{"s2": h}},
-		"agents count, too":                           {off: map[string]time.Duration{"m2": h, "m3": h}, want: h, step: true},
+		"all agree":  {off: map[string]time.Duration{"s2": 0, "s3": 0}},
+		"one is off": {off: map[string]time.Duration{"s2": h, "s3": 0}},
+		"a little":   {off: map[string]time.Duration{"s2": s, "s3": s}, want: s},
+		"the two others are ahead": {
+			off:  map[string]time.Duration{"s2": 3 * s, "s3": h},
+			want: 3 * s,
+			step: true,
+		},
+		"the two others are behind": {
+			off:  map[string]time.Duration{"s2": -3 * s, "s3": -h},
+			want: -3 * s,
+			step: true,
+		},
+		"the two others are off, either side": {off: map[string]time.Duration{"s2": 3 * s, "s3": -h}},
+		"one against one":                     {off: map[string]time.Duration{"s2": h}},
+		"agents count, too": {
+			off:  map[string]time.Duration{"m2": h, "m3": h},
+			want: h,
+			step: true,
+		},
 		"slow heartbeats do not count as slow clocks": {off: map[string]time.Duration{"s2": 0, "s3": 0}, late: 5 * s},
-		"a clock that is behind may not be set":       {off: map[string]time.Duration{"s2": -2 * h, "s3": -h}, up: map[string]time.Duration{"s2": s}},
-		"but so many are not wrong by the same":       {off: map[string]time.Duration{"s2": -h, "s3": -h}, up: map[string]time.Duration{"s2": s, "s3": s}, want: -h, step: true},
-		"and one that is ahead, or long behind is":    {off: map[string]time.Duration{"s2": h, "s3": h}, up: map[string]time.Duration{"s2": s}, want: h, step: true},
+		"a clock that is behind may not be set": {
+			off: map[string]time.Duration{"s2": -2 * h, "s3": -h},
+			up:  map[string]time.Duration{"s2": s},
+		},
+		"but so many are not wrong by the same": {
+			off:  map[string]time.Duration{"s2": -h, "s3": -h},
+			up:   map[string]time.Duration{"s2": s, "s3": s},
+			want: -h,
+			step: true,
+		},
+		"and one that is ahead, or long behind is": {
+			off:  map[string]time.Duration{"s2": h, "s3": h},
+			up:   map[string]time.Duration{"s2": s},
+			want: h,
+			step: true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newSkewedHarness(t, c.off)
-			k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+			k.apply(&orrerypb.Command{
+				Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+			})
 			k.lead()
 			maps.Copy(k.up, c.up)
 			k.beats()
@@ -198,7 +242,7 @@ func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
 				t.Errorf("the time is off by %v", off)
 			}
 			stepped := slices.ContainsFunc(k.decided, func(c *orrerypb.Command) bool { return c.GetSetClock() != nil })
-			if stepped != c.step || !c.step && (len(k.clocks) > 0) != (c.want != 0) {
+			if stepped != c.step || (!c.step && (len(k.clocks) > 0) != (c.want != 0)) {
 				t.Errorf("it was set %v, and through the log: %v", k.clocks, stepped)
 			}
 			if c.step && k.probes[ProbeClockOff] == 0 {
@@ -226,7 +270,9 @@ func TestAStepWaitsUntilTheOffsetHasLasted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newSkewedHarness(t, map[string]time.Duration{"s2": 0, "s3": 0})
-			k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+			k.apply(&orrerypb.Command{
+				Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+			})
 			k.lead()
 			for _, p := range append([]period{{0, 3}}, c.periods...) {
 				k.off["s2"], k.off["s3"] = p.off, p.off
@@ -234,7 +280,8 @@ func TestAStepWaitsUntilTheOffsetHasLasted(t *testing.T) {
 					k.beats()
 				}
 			}
-			if steps := slices.DeleteFunc(k.decided, func(c *orrerypb.Command) bool { return c.GetSetClock() == nil }); len(steps) != c.steps {
+			steps := slices.DeleteFunc(k.decided, func(c *orrerypb.Command) bool { return c.GetSetClock() == nil })
+			if len(steps) != c.steps {
 				t.Errorf("the steps are %v, want %d", steps, c.steps)
 			}
 		})
@@ -245,7 +292,9 @@ func TestAStepWaitsUntilTheOffsetHasLasted(t *testing.T) {
 func TestAClockThatWasRightCountsAgain(t *testing.T) {
 	k := newSkewedHarness(t, nil)
 	k.boot = time.Minute
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	k.lead()
 	for _, ahead := range []time.Duration{0, time.Hour, -time.Hour} {
 		k.wall = k.wall.Add(ahead)
@@ -261,8 +310,13 @@ func TestAClockThatWasRightCountsAgain(t *testing.T) {
 // Members that are alive but not heard yet count toward the majority.
 func TestAMinorityThatIsHeardDoesNotSetTheTime(t *testing.T) {
 	k := newSkewedHarness(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
-	k.roster = append(k.roster, Member{Name: "s4", Incarnation: 1, Server: true}, Member{Name: "s5", Incarnation: 1, Server: true})
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.roster = append(k.roster,
+		Member{Name: "s4", Incarnation: 1, Server: true},
+		Member{Name: "s5", Incarnation: 1, Server: true},
+	)
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	k.lead()
 	for range 5 {
 		k.beats()
@@ -282,13 +336,28 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 		own  time.Duration // since the start of the leader's machine; 0: an hour
 		want time.Duration // the time, after the leader's clock
 	}{
-		"it is alone":                                  {off: map[string]time.Duration{}},
-		"the median of three":                          {off: map[string]time.Duration{"s2": h, "s3": 5 * s}, want: 5 * s},
-		"agents count, too":                            {off: map[string]time.Duration{"m2": h, "m3": h}, want: h},
-		"of two, not the one behind the last stamp":    {off: map[string]time.Duration{"s2": h}, last: 50 * m, want: h},
-		"of two, the one shortly after the last stamp": {off: map[string]time.Duration{"s2": h}, up: map[string]time.Duration{"s2": 2 * h}, last: -30 * s},
-		"of two, that of the machine that runs long":   {off: map[string]time.Duration{"s2": h}, up: map[string]time.Duration{"s2": 2 * h}, last: -30 * m, want: h},
-		"of two, not that of a machine that is new":    {off: map[string]time.Duration{"s2": h}, up: map[string]time.Duration{"s2": m}},
+		"it is alone": {off: map[string]time.Duration{}},
+		"the median of three": {
+			off:  map[string]time.Duration{"s2": h, "s3": 5 * s},
+			want: 5 * s,
+		},
+		"agents count, too":                         {off: map[string]time.Duration{"m2": h, "m3": h}, want: h},
+		"of two, not the one behind the last stamp": {off: map[string]time.Duration{"s2": h}, last: 50 * m, want: h},
+		"of two, the one shortly after the last stamp": {
+			off:  map[string]time.Duration{"s2": h},
+			up:   map[string]time.Duration{"s2": 2 * h},
+			last: -30 * s,
+		},
+		"of two, that of the machine that runs long": {
+			off:  map[string]time.Duration{"s2": h},
+			up:   map[string]time.Duration{"s2": 2 * h},
+			last: -30 * m,
+			want: h,
+		},
+		"of two, not that of a machine that is new": {
+			off: map[string]time.Duration{"s2": h},
+			up:  map[string]time.Duration{"s2": m},
+		},
 		"alone, and not set since its machine's start": {off: map[string]time.Duration{}, last: h, own: m, want: h},
 		"alone, and long set back":                     {off: map[string]time.Duration{}, last: h},
 	} {
@@ -320,12 +389,22 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 		k := newSkewedHarness(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
 		k.give(LeadershipGained{Term: 1, Boot: k.boot, ClockSet: 7})
 		k.settle()
-		k.give(&orrerypb.Heartbeat{Member: "m1", Incarnation: 1, Term: 1, Seq: 1, TimeNs: wire.Nanos(k.wall), ClockSet: 7})
+		k.give(&orrerypb.Heartbeat{
+			Member:      "m1",
+			Incarnation: 1,
+			Term:        1,
+			Seq:         1,
+			TimeNs:      wire.Nanos(k.wall),
+			ClockSet:    7,
+		})
 		for _, set := range []uint64{6, 7} {
 			h := k.heartbeat("s2")
-			h.Server, h.TimeNs, h.ClockSet = true, wire.Nanos(k.wall.Add(time.Minute)), set
+			h.TimeNs = wire.Nanos(k.wall.Add(time.Minute))
+			h.Server = true
+			h.ClockSet = set
 			k.give(h)
-			if known := k.d.clock.Known(); known != (set == 7) || known && !k.d.clock.now().Equal(k.wall.Add(time.Minute)) {
+			known := k.d.clock.Known()
+			if known != (set == 7) || (known && !k.d.clock.now().Equal(k.wall.Add(time.Minute))) {
 				t.Errorf("with ClockSet %d the clock is %v", set, k.d.clock)
 			}
 		}
@@ -358,9 +437,17 @@ func TestNothingFiresDuringAStep(t *testing.T) {
 
 func TestFutureStampsStepTheClock(t *testing.T) {
 	k := newSkewedHarness(t, map[string]time.Duration{"s2": 0, "s3": 0})
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	k.apply(&orrerypb.Command{AtNs: wire.Nanos(k.wall.Add(time.Hour)), Body: setPaused(false, false)})
-	k.give(LeadershipGained{Term: 1, Wall: k.wall, Boot: k.boot, LastAt: wire.Time(k.state.Meta().GetLastAtNs()), Version: store.Version})
+	k.give(LeadershipGained{
+		Term:    1,
+		Wall:    k.wall,
+		Boot:    k.boot,
+		LastAt:  wire.Time(k.state.Meta().GetLastAtNs()),
+		Version: store.Version,
+	})
 	k.settle()
 	for range 3 {
 		k.beats()

@@ -116,7 +116,9 @@ func newClusterHarness(draw func(int) int, knobs ...string) *clusterHarness {
 func (f *clusterHarness) spawn(member, name string, incarnation uint64, knobs []string, build func(Env) Actor) {
 	at := Address{member, name}
 	env := newFakeEnv(member)
-	env.incarnation, env.boot, env.wall = incarnation, time.Hour+f.now, fakeEpoch.Add(f.now)
+	env.wall = fakeEpoch.Add(f.now)
+	env.incarnation = incarnation
+	env.boot = time.Hour + f.now
 	for _, k := range knobs {
 		env.knobs[k] = true
 	}
@@ -148,7 +150,11 @@ func (f *clusterHarness) birth(name string, knobs []string) {
 		return m.x
 	})
 	for _, s := range f.servers {
-		f.net = append(f.net, netMessage{from: "gossip", to: Address{s.name, DispatcherName}, msg: MemberChanged{m.Member}})
+		f.net = append(f.net, netMessage{
+			from: "gossip",
+			to:   Address{s.name, DispatcherName},
+			msg:  MemberChanged{m.Member},
+		})
 	}
 }
 
@@ -216,7 +222,8 @@ func (f *clusterHarness) refuses(member string, fence orrery.Fence) {
 // begins judges the start of a process.
 func (f *clusterHarness) begins(m *clusterMember, p *fakeProcess) {
 	run := p.start.Run
-	if f.started[p.fence]++; f.started[p.fence] > 1 {
+	f.started[p.fence]++
+	if f.started[p.fence] > 1 {
 		f.breach("fence %d was started twice", p.fence)
 	}
 	job := clusterJobs()[slices.IndexFunc(clusterJobs(), func(j orrery.Job) bool { return j.Name == run.GetJob() })]
@@ -225,7 +232,8 @@ func (f *clusterHarness) begins(m *clusterMember, p *fakeProcess) {
 	}
 	for _, other := range f.running {
 		o := other.start.Run
-		twin := o.GetAttempt().GetExecution() == run.GetAttempt().GetExecution() && o.GetAttempt().GetSlot() == run.GetAttempt().GetSlot()
+		twin := o.GetAttempt().GetExecution() == run.GetAttempt().GetExecution() &&
+			o.GetAttempt().GetSlot() == run.GetAttempt().GetSlot()
 		if twin && run.GetExclusive() {
 			f.breach("attempts %v and %v of %s run at once", o.GetAttempt(), run.GetAttempt(), job.Name)
 		}
@@ -252,7 +260,9 @@ func (f *clusterHarness) acknowledges(fence orrery.Fence) {
 
 // record is an attempt as the server that is ahead knows it.
 func (f *clusterHarness) record(fence orrery.Fence) *orrerypb.AttemptRecord {
-	ahead := slices.MaxFunc(f.servers, func(a, b *clusterServer) int { return int(a.state.Index()) - int(b.state.Index()) })
+	ahead := slices.MaxFunc(f.servers, func(a, b *clusterServer) int {
+		return int(a.state.Index()) - int(b.state.Index())
+	})
 	return attemptsOf(ahead)[fence]
 }
 
@@ -385,9 +395,12 @@ func (f *clusterHarness) propose() {
 	f.asked++
 	f.post(Address{f.servers[f.log.leader].name, ProposerName}, Propose{
 		ReplyTo: "test", Ref: f.asked, Term: f.log.term,
-		Command: &orrerypb.Command{AtNs: wire.Nanos(fakeEpoch.Add(f.now)), Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
-			Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: jobs[f.draw(len(jobs))].Name}},
-		}}},
+		Command: &orrerypb.Command{
+			AtNs: wire.Nanos(fakeEpoch.Add(f.now)),
+			Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
+				Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: jobs[f.draw(len(jobs))].Name}},
+			}},
+		},
 	})
 }
 
@@ -401,9 +414,11 @@ func (f *clusterHarness) fault() {
 	case 1, 8: // a member stays with the leader that was deposed
 		f.elect(1 - f.log.leader)
 		s = f.servers[f.log.leader]
-		f.cut[[2]string{m.Name, s.name}], f.cut[[2]string{s.name, m.Name}] = until, until
+		f.cut[[2]string{m.Name, s.name}] = until
+		f.cut[[2]string{s.name, m.Name}] = until
 	case 2:
-		f.cut[[2]string{m.Name, s.name}], f.cut[[2]string{s.name, m.Name}] = until, until
+		f.cut[[2]string{m.Name, s.name}] = until
+		f.cut[[2]string{s.name, m.Name}] = until
 	case 3:
 		f.cut[[2]string{m.Name, s.name}] = until
 	case 4:
@@ -431,7 +446,8 @@ func (f *clusterHarness) elect(i int) {
 	}
 	f.depose(s)
 	f.log.term++
-	f.log.leader, s.term = i, f.log.term
+	f.log.leader = i
+	s.term = f.log.term
 	f.post(Address{s.name, StoreName}, store.LeadershipGained{Term: s.term})
 }
 
@@ -483,10 +499,14 @@ type clusterEntry struct {
 // setUp writes the jobs, before anybody leads.
 func (l *clusterLog) setUp() {
 	entry := &orrerypb.Entry{Commands: []*orrerypb.Command{{Body: &orrerypb.Command_SetClusterConfig{
-		SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(orrery.ClusterConfig{LostAfter: clusterLostAfter})},
+		SetClusterConfig: &orrerypb.SetClusterConfig{
+			Config: wire.FromConfig(orrery.ClusterConfig{LostAfter: clusterLostAfter}),
+		},
 	}}}}
 	for _, job := range clusterJobs() {
-		job.Executor, job.KillGrace, job.History = "shell", clusterGrace, 100_000
+		job.Executor = "shell"
+		job.KillGrace = clusterGrace
+		job.History = 100_000
 		put := &orrerypb.PutJob{Job: wire.FromJob(job), Base: &orrerypb.JobBase{}}
 		if job.Schedule != "" {
 			put.NextNs = wire.Nanos(fakeEpoch.Add(3 * time.Second))
@@ -572,7 +592,8 @@ func (l *serverLog) checkEntry(term uint64, entry *orrerypb.Entry) {
 	}
 	for _, p := range places {
 		if !l.f.granted[term][p.GetMember()] {
-			l.f.breach("the leader of term %d placed an attempt on %s, which has no session with it", term, p.GetMember())
+			l.f.breach("the leader of term %d placed an attempt on %s, which has no session with it",
+				term, p.GetMember())
 		}
 	}
 }
@@ -645,7 +666,8 @@ func (f *clusterHarness) unrest() string {
 
 func (f *clusterHarness) play(steps int) error {
 	for range steps {
-		if f.step(); f.broken != nil {
+		f.step()
+		if f.broken != nil {
 			break
 		}
 	}
@@ -686,7 +708,10 @@ func TestNoFaultMakesTwoLeadersBreakARule(t *testing.T) {
 }
 
 func TestEveryRuleOfTheDispatcherThatIsBrokenIsNoticed(t *testing.T) {
-	for _, knob := range []string{KnobLostAtOnce, KnobAckBeforeCommit, KnobIgnoreTags, KnobNeverRedeliver, KnobAssignWithoutSession, KnobRaiseFloorEarly} {
+	for _, knob := range []string{
+		KnobLostAtOnce, KnobAckBeforeCommit, KnobIgnoreTags, KnobNeverRedeliver,
+		KnobAssignWithoutSession, KnobRaiseFloorEarly,
+	} {
 		t.Run(knob, func(t *testing.T) {
 			for seed := range uint64(100) { // the rarest shows under one of twenty
 				if newClusterHarness(seeded(seed), knob).playOut(5000) != nil {
@@ -710,7 +735,8 @@ func TestADeposedLeaderCannotKeepALeaseAlive(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newClusterHarness(seeded(1), tt.knobs...)
-			f.cooled, f.endless = true, true
+			f.cooled = true
+			f.endless = true
 			var held *fakeProcess
 			started := f.until(func() bool {
 				held = nil
@@ -724,14 +750,18 @@ func TestADeposedLeaderCannotKeepALeaseAlive(t *testing.T) {
 			if !started {
 				t.Fatal("no process was started")
 			}
-			where := f.members[slices.IndexFunc(f.members, func(m *clusterMember) bool { return m.sup.processes[held.fence] == held })]
+			where := f.members[slices.IndexFunc(f.members, func(m *clusterMember) bool {
+				return m.sup.processes[held.fence] == held
+			})]
 			f.elect(1 - f.log.leader)
 			leader := f.servers[f.log.leader].name
-			f.cut[[2]string{leader, where.Name}], f.cut[[2]string{where.Name, leader}] = f.now+time.Hour, f.now+time.Hour
+			f.cut[[2]string{leader, where.Name}] = f.now + time.Hour
+			f.cut[[2]string{where.Name, leader}] = f.now + time.Hour
 			again := f.until(func() bool {
 				n := 0
 				for _, p := range f.running {
-					if p.start.Run.GetAttempt().GetExecution() == held.start.Run.GetAttempt().GetExecution() && p != held {
+					if p.start.Run.GetAttempt().GetExecution() == held.start.Run.GetAttempt().GetExecution() &&
+						p != held {
 						n++
 					}
 				}

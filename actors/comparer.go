@@ -34,7 +34,11 @@ const (
 
 var comparerKnobs = orrery.Knobs{
 	{Name: KnobSkipWrite, Component: "Store", Breaks: "the server m1 does not apply the writing of a job named skipped-by-m1, and the leader that of skipped-by-leader"},
-	{Name: KnobIgnoreDivergence, Component: "Comparer", Breaks: "a server whose state differs from the majority's continues to use it"},
+	{
+		Name:      KnobIgnoreDivergence,
+		Component: "Comparer",
+		Breaks:    "a server whose state differs from the majority's continues to use it",
+	},
 }
 
 // Replica is the interface to a server's stored copy of the state.
@@ -158,7 +162,9 @@ func (c *Comparer) nextStep() {
 	if c.stop != nil {
 		c.stop()
 	}
-	c.turn, c.stop, c.round = c.turn+1, nil, nil
+	c.turn = c.turn + 1
+	c.stop = nil
+	c.round = nil
 }
 
 func (c *Comparer) wait(d time.Duration) {
@@ -185,18 +191,22 @@ func (c *Comparer) ask(own HashRead) {
 		c.log.TransferLeadership() // the Store's own transfer had no effect
 	}
 	voters := c.log.Servers()
-	if len(voters) == 0 || own.Index < c.diverged || !own.Compares && c.diverged == 0 {
+	if len(voters) == 0 || own.Index < c.diverged || (!own.Compares && c.diverged == 0) {
 		c.wait(compareSoon)
 		return
 	}
 	if c.choosing {
-		c.choosing, c.chosen = false, own.Index
+		c.choosing = false
+		c.chosen = own.Index
 	}
 	c.wait(answerWithin)
 	c.round = &comparison{own: own, voters: voters, answers: map[string]*orrerypb.HashKnown{}}
 	for _, name := range voters {
 		if name != c.env.Self() {
-			c.env.Send(Address{Member: name, Actor: ComparerName}, &orrerypb.AskHash{Member: c.env.Self(), Round: c.turn, Index: own.Index, Term: own.Term})
+			c.env.Send(
+				Address{Member: name, Actor: ComparerName},
+				&orrerypb.AskHash{Member: c.env.Self(), Round: c.turn, Index: own.Index, Term: own.Term},
+			)
 		}
 	}
 	c.answered(c.hashKnown(c.turn, own))
@@ -211,7 +221,8 @@ func (c *Comparer) answered(m *orrerypb.HashKnown) {
 	if r == nil || m.GetRound() != c.turn || m.GetIndex() != r.own.Index || !slices.Contains(r.voters, m.GetMember()) {
 		return
 	}
-	if r.answers[m.GetMember()] = m; len(r.answers) == len(r.voters) {
+	r.answers[m.GetMember()] = m
+	if len(r.answers) == len(r.voters) {
 		c.conclude()
 	}
 }
@@ -225,7 +236,8 @@ func (c *Comparer) conclude() {
 		return
 	}
 	if verdict == VerdictDiverged || r.isMajority(r.own.Hash) {
-		c.choosing, c.chosen = false, 0
+		c.choosing = false
+		c.chosen = 0
 	}
 	c.verdict = verdict
 	if verdict == VerdictDiverged && c.diverged == 0 {
@@ -279,7 +291,8 @@ func (r *comparison) decide() (verdict Verdict, source string) {
 // chosen returns the answer of the server that was chosen last, or nil.
 func (r *comparison) chosen() (last *orrerypb.HashKnown) {
 	for _, a := range r.answers {
-		if a.GetChosen() != 0 && cmp.Or(cmp.Compare(a.GetChosen(), last.GetChosen()), cmp.Compare(a.GetMember(), last.GetMember())) > 0 {
+		if a.GetChosen() != 0 &&
+			cmp.Or(cmp.Compare(a.GetChosen(), last.GetChosen()), cmp.Compare(a.GetMember(), last.GetMember())) > 0 {
 			last = a
 		}
 	}
@@ -300,7 +313,9 @@ func (r *comparison) isMajority(hash uint64) bool {
 // groups returns the servers that answered, by state, in the order of their names.
 func (r *comparison) groups() (groups [][]string) {
 	for _, name := range slices.Sorted(maps.Keys(r.answers)) {
-		i := slices.IndexFunc(groups, func(g []string) bool { return r.answers[g[0]].GetHash() == r.answers[name].GetHash() })
+		i := slices.IndexFunc(groups, func(g []string) bool {
+			return r.answers[g[0]].GetHash() == r.answers[name].GetHash()
+		})
 		if i < 0 {
 			i, groups = len(groups), append(groups, nil)
 		}
@@ -311,5 +326,7 @@ func (r *comparison) groups() (groups [][]string) {
 
 // silent returns the voters that did not answer, by name.
 func (r *comparison) silent() []string {
-	return slices.DeleteFunc(slices.Sorted(slices.Values(r.voters)), func(name string) bool { return r.answers[name] != nil })
+	return slices.DeleteFunc(slices.Sorted(slices.Values(r.voters)), func(name string) bool {
+		return r.answers[name] != nil
+	})
 }

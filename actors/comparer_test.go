@@ -56,7 +56,8 @@ func (c *comparerHarness) round(answers string) (verdict Verdict) {
 	asked := c.ask()
 	for i, word := range strings.Fields(answers) {
 		q := asked[i].Msg.(*orrerypb.AskHash)
-		if known := (&orrerypb.HashKnown{Member: asked[i].To.Member, Round: q.Round, Index: q.Index, Hash: uint64(word[0])}); word != "-" {
+		known := &orrerypb.HashKnown{Member: asked[i].To.Member, Round: q.Round, Index: q.Index, Hash: uint64(word[0])}
+		if word != "-" {
 			if len(word) > 1 {
 				known.Chosen = uint64(word[1] - '0')
 			}
@@ -101,8 +102,10 @@ func TestVerdictsOfAComparison(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newComparerHarness(test.voters, 0)
 			got := c.round(test.answers)
-			if got != test.want || strings.Join(c.rebuilds, " ") != test.from || (c.diverged == 50) != (got == VerdictDiverged) {
-				t.Errorf("verdict %d, diverged at %d, rebuilt from %v; want %d and %q", got, c.diverged, c.rebuilds, test.want, test.from)
+			if got != test.want || strings.Join(c.rebuilds, " ") != test.from ||
+				(c.diverged == 50) != (got == VerdictDiverged) {
+				t.Errorf("verdict %d, diverged at %d, rebuilt from %v; want %d and %q",
+					got, c.diverged, c.rebuilds, test.want, test.from)
 			}
 		})
 	}
@@ -124,7 +127,8 @@ func TestAnswersOfEarlierRoundsDoNotCount(t *testing.T) {
 	for _, name := range []string{"m2", "m3"} {
 		c.give(&orrerypb.HashKnown{Member: name, Round: old.Round, Index: old.Index, Hash: 'b'})
 	}
-	if c.pass(answerWithin); c.diverged != 0 {
+	c.pass(answerWithin)
+	if c.diverged != 0 {
 		t.Error("it has diverged")
 	}
 }
@@ -136,11 +140,13 @@ func TestOnlyAgreementPutsAStateBackInUse(t *testing.T) {
 	}
 	c.own.Index = 60
 	for _, answers := range []string{"- -", "b -", "b c"} {
-		if c.round(answers); c.diverged != 60 {
+		c.round(answers)
+		if c.diverged != 60 {
 			t.Fatalf("in use after %q", answers)
 		}
 	}
-	if c.round("a -"); c.diverged != 0 || !slices.Contains(c.taken(), sentMessage{Address{Actor: StoreName}, SetDiverged{}}) {
+	c.round("a -")
+	if c.diverged != 0 || !slices.Contains(c.taken(), sentMessage{Address{Actor: StoreName}, SetDiverged{}}) {
 		t.Error("not in use")
 	}
 }
@@ -179,7 +185,8 @@ func TestAChoiceLastsFromASplitToAMajority(t *testing.T) {
 	if c.round("b c") != VerdictAgrees || !offered() {
 		t.Fatal("the choice has no effect")
 	}
-	if c.round("a c"); offered() {
+	c.round("a c")
+	if offered() {
 		t.Error("the choice lasts")
 	}
 }
@@ -197,7 +204,10 @@ func TestADivergedStoreNeitherAnswersNorLeads(t *testing.T) {
 	env, log := newDivergedStore(t, "m1 m2 m3")
 	refused := func() bool {
 		env.taken()
-		env.give(Read{ReplyTo: GatewayName, Request: &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}}})
+		env.give(Read{
+			ReplyTo: GatewayName,
+			Request: &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
+		})
 		return env.taken()[0].Msg.(ReadDone).Response.GetAnswer().GetCode() == string(orrery.Unavailable)
 	}
 	env.give(store.LeadershipGained{Term: 2})
@@ -211,7 +221,8 @@ func TestADivergedStoreNeitherAnswersNorLeads(t *testing.T) {
 	env.give(store.LeadershipGained{Term: 3})
 	env.taken()
 	env.give(SetDiverged{true})
-	if sent := env.taken(); len(sent) != len(leaderActors) || sent[0].Msg != (LeadershipLost{3}) || log.transfers != 2 || !refused() {
+	sent := env.taken()
+	if len(sent) != len(leaderActors) || sent[0].Msg != (LeadershipLost{3}) || log.transfers != 2 || !refused() {
 		t.Fatalf("as the leader: sent %v, %d transfers", sent, log.transfers)
 	}
 }

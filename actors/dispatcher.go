@@ -58,11 +58,16 @@ type Dispatcher struct {
 	inDoubt   map[int64][]reservation    // of proposals whose fate is unknown, by their stamps
 
 	// Members and their sessions.
-	members         map[string]*member
-	sorted          []*member       // by name; nil: they have changed
-	haveRoster      bool            // the Roster has been read
-	prevLeader      string          // the previous leader, which has probably failed: its session is awaited only once it was heard
-	heardEarly      map[string]bool // members whose heartbeats for earlyTerm arrived before this server knew that it leads
+	members    map[string]*member
+	sorted     []*member // by name; nil: they have changed
+	haveRoster bool      // the Roster has been read
+
+	// The previous leader, which has probably failed: its session is awaited only once it was heard.
+	prevLeader string
+
+	// Members whose heartbeats for earlyTerm arrived before this server knew that it leads.
+	heardEarly map[string]bool
+
 	earlyTerm       uint64
 	sessions        uint64 // latest one issued
 	checks          checks
@@ -145,16 +150,22 @@ func (d *Dispatcher) Receive(msg any) {
 		d.reset()
 	case ClockSet:
 		if m.Index != d.clockSet {
-			d.clockSet, d.lastAt, d.offset = m.Index, time.Time{}, lastingOffset{}
+			d.clockSet = m.Index
+			d.lastAt = time.Time{}
+			d.offset = lastingOffset{}
 		}
-		d.clock.Clock, d.holds.told = m.Clock, false
+		d.clock.Clock = m.Clock
+		d.holds.told = false
 		d.advance()
 	case StampedAhead:
 		d.lastAt = m.At
 	case CatalogChanged:
-		d.catalog, d.capacityFreed, d.holds.told = m.Catalog, true, false
+		d.catalog = m.Catalog
+		d.capacityFreed = true
+		d.holds.told = false
 	case pausesTurn:
-		d.holds.told, d.holds.failed = false, false
+		d.holds.told = false
+		d.holds.failed = false
 	case dispatcherTick:
 		d.tick()
 	case collected:
@@ -299,16 +310,24 @@ func (d *Dispatcher) stale(msg any) bool {
 
 func (d *Dispatcher) lead(m LeadershipGained) {
 	d.reset()
-	d.phase, d.term, d.ledAt = dispatcherTakingOver, m.Term, d.env.Boot()
+	d.phase = dispatcherTakingOver
+	d.term = m.Term
+	d.ledAt = d.env.Boot()
 	d.fitness = fitness{tickedAt: d.ledAt, reachedAt: d.ledAt, fitAt: d.ledAt}
-	d.config, d.version, d.dropped = m.Config.WithDefaults(), m.Version, m.Report.GetDropped()
+	d.config = m.Config.WithDefaults()
+	d.version = m.Version
+	d.dropped = m.Report.GetDropped()
 	d.archives = m.Archives
-	d.clock, d.clockSet, d.lastAt = newLeaderClock(d.env, m), m.ClockSet, m.LastAt
+	d.clock = newLeaderClock(d.env, m)
+	d.clockSet = m.ClockSet
+	d.lastAt = m.LastAt
 	if m.Silence > d.config.LostAfter {
 		d.oldLeasesEnd = m.Boot + m.Silence
 	}
 	d.env.Send(Address{Actor: RosterName}, RosterWanted{ReplyTo: DispatcherName})
-	d.lines.mustRead, d.watches.stale, d.holds.stored = m.Lined, m.Watches, m.Holds
+	d.lines.mustRead = m.Lined
+	d.watches.stale = m.Watches
+	d.holds.stored = m.Holds
 	for _, h := range m.Tests.GetTestHolds() {
 		d.testHolds(h)
 	}
@@ -342,11 +361,15 @@ func (d *Dispatcher) reset() {
 		offers:      offers{unanswered: make(map[orrery.ExecutionID]int)},
 		ready:       readySweep{placed: make(map[orrery.ExecutionID]bool)},
 		unplaced: unplaced{
-			checkAt: make(map[orrery.ExecutionID]time.Duration), expired: make(map[orrery.ExecutionID]bool), calls: make(map[orrery.ExecutionID]bool),
+			checkAt: make(map[orrery.ExecutionID]time.Duration),
+			expired: make(map[orrery.ExecutionID]bool),
+			calls:   make(map[orrery.ExecutionID]bool),
 		},
 		edits: edits{jobs: make(map[string]bool)},
 		lines: lines{
-			byShape: make(map[string]*line), waiting: make(map[orrery.ExecutionID]inLine), grants: make(map[orrery.ExecutionID][]*grant),
+			byShape: make(map[string]*line),
+			waiting: make(map[orrery.ExecutionID]inLine),
+			grants:  make(map[orrery.ExecutionID][]*grant),
 		},
 	}
 }
@@ -360,7 +383,7 @@ func (d *Dispatcher) advance() {
 	if !d.clock.Known() && d.othersConfirmed() {
 		d.findTime()
 	}
-	if !d.clock.Known() || !d.mirrored || d.stopCollect != nil && !d.allConfirmed() {
+	if !d.clock.Known() || !d.mirrored || (d.stopCollect != nil && !d.allConfirmed()) {
 		return
 	}
 	if d.stopCollect != nil {
@@ -461,7 +484,9 @@ func (d *Dispatcher) stamp(command *orrerypb.Command) *orrerypb.Command {
 func (d *Dispatcher) submit(m Propose, handler proposalHandler) {
 	d.ref++
 	d.proposals[d.ref] = handler
-	m.ReplyTo, m.Ref, m.Term = DispatcherName, d.ref, d.term
+	m.ReplyTo = DispatcherName
+	m.Ref = d.ref
+	m.Term = d.term
 	d.env.Send(Address{Actor: ProposerName}, m)
 }
 
@@ -499,7 +524,9 @@ func (d *Dispatcher) batchSize() int {
 // membersByName returns all members. The slice must not be modified.
 func (d *Dispatcher) membersByName() []*member {
 	if d.sorted == nil {
-		d.sorted = slices.SortedFunc(maps.Values(d.members), func(a, b *member) int { return cmp.Compare(a.name, b.name) })
+		d.sorted = slices.SortedFunc(maps.Values(d.members), func(a, b *member) int {
+			return cmp.Compare(a.name, b.name)
+		})
 	}
 	return d.sorted
 }

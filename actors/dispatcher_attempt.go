@@ -57,7 +57,8 @@ func (d *Dispatcher) advanceAttempt(a *attempt) {
 	if a.losing || a.ended || a.job == nil || m.unreconciled {
 		return // it is ending, or too little is known yet
 	}
-	switch d.recordOrphan(a); {
+	d.recordOrphan(a)
+	switch {
 	case a.maybeLost:
 		d.markLost(a, orrery.ReasonSilent)
 	case a.orphan:
@@ -77,7 +78,12 @@ func (d *Dispatcher) advanceAttempt(a *attempt) {
 	case a.offer != 0 && m.offers.absent && a.unstarted():
 		d.withdrawOffered(a)
 	case a.cancelling != "":
-		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(a.cancelling), Incarnation: a.incarnation})
+		d.send(m, &orrerypb.CancelAttempt{
+			Term:        d.term,
+			Attempt:     a.ref(),
+			Reason:      string(a.cancelling),
+			Incarnation: a.incarnation,
+		})
 	case !a.held:
 		d.run(a, m)
 	case a.updated:
@@ -111,7 +117,12 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 		}
 		return
 	case d.tooOld(m, a): // an older leader has placed it, or its scope or a job after it was defined since
-		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(orrery.ReasonRefused), Incarnation: a.incarnation})
+		d.send(m, &orrerypb.CancelAttempt{
+			Term:        d.term,
+			Attempt:     a.ref(),
+			Reason:      string(orrery.ReasonRefused),
+			Incarnation: a.incarnation,
+		})
 		return
 	case a.offer != 0, a.id.N == 1 && !a.alone && d.offers.unanswered[a.id.Execution] > 0:
 		return
@@ -129,7 +140,11 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	}
 	if names := a.record.GetSecrets(); len(names) > 0 {
 		d.env.Send(Address{Actor: StoreName}, ReadSecrets{
-			ReplyTo: DispatcherName, Ref: uint64(a.fence), Names: names, Admin: a.record.GetAdmin(), Scope: a.job.Scope(),
+			ReplyTo: DispatcherName,
+			Ref:     uint64(a.fence),
+			Names:   names,
+			Admin:   a.record.GetAdmin(),
+			Scope:   a.job.Scope(),
 		})
 		return
 	}
@@ -198,7 +213,8 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		ArchivesOutput: d.archives && a.job.History != orrery.NoHistory,
 	}
 	run.Index, run.Total = store.PositionOf(x, a.id.Slot, a.item)
-	if m.missing&placement.Params == 0 { // 1.0.0 does not know Legacy; older members read the options as they were meant
+	if m.missing&placement.Params == 0 {
+		// 1.0.0 does not know Legacy; older members read the options as they were meant.
 		run = wire.TranslateLegacy(run)
 	}
 	d.send(m, run)
@@ -209,7 +225,8 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 // that heartbeat's delay.
 func (d *Dispatcher) startBy(a *attempt, m *member) int64 {
 	limit := a.job.StartDeadline
-	if limit == 0 || a.id.N > 1 || a.execution.GetBackfill() != 0 || a.execution.GetProgress() != nil || !m.clock.known {
+	if limit == 0 || a.id.N > 1 || a.execution.GetBackfill() != 0 ||
+		a.execution.GetProgress() != nil || !m.clock.known {
 		return 0
 	}
 	from := wire.Time(a.execution.GetCreatedNs())
@@ -259,7 +276,8 @@ func (d *Dispatcher) reconcile(m *member) {
 			d.addStray(m, h.GetAttempt())
 		}
 	}
-	m.inventory, m.unreconciled = nil, false
+	m.inventory = nil
+	m.unreconciled = false
 	for _, a := range m.byFence() {
 		d.setHeld(a, held[a.fence] && a.admission == m.admission())
 		d.checkOrphan(a, m)
@@ -268,7 +286,7 @@ func (d *Dispatcher) reconcile(m *member) {
 }
 
 // unstarted reports whether an attempt certainly never started and never will.
-func (a *attempt) unstarted() bool { return a.refused || a.assignedHere && !a.sent && !a.held }
+func (a *attempt) unstarted() bool { return a.refused || (a.assignedHere && !a.sent && !a.held) }
 
 // markLost declares an attempt lost.
 func (d *Dispatcher) markLost(a *attempt, reason orrery.Reason) {
@@ -293,7 +311,11 @@ func (d *Dispatcher) proposeLosses() {
 	for batch := range slices.Chunk(losses, d.batchSize()) {
 		command := &orrerypb.Lost{}
 		for _, l := range batch {
-			command.Items = append(command.Items, &orrerypb.LostItem{Attempt: l.attempt.ref(), Reason: string(l.reason), Unstarted: l.attempt.unstarted()})
+			command.Items = append(command.Items, &orrerypb.LostItem{
+				Attempt:   l.attempt.ref(),
+				Reason:    string(l.reason),
+				Unstarted: l.attempt.unstarted(),
+			})
 		}
 		d.propose(&orrerypb.Command{Body: &orrerypb.Command_Lost{Lost: command}}, lossesProposed{batch})
 	}
@@ -342,8 +364,11 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 		return
 	}
 	a.refused = true
-	if m := d.member(a.member); a.cancelling == "" && (a.job == nil || d.catalog.Confinement(a.job).Admits(m.candidate()) && d.takes(m, a.job) && !d.tooOld(m, a)) { // otherwise the refusal was justified
-		m.refused, m.refusedAt = true, d.env.Boot()
+	if m := d.member(a.member); a.cancelling == "" &&
+		(a.job == nil || (d.catalog.Confinement(a.job).Admits(m.candidate()) && d.takes(m, a.job) && !d.tooOld(m, a))) {
+		// In any other case the refusal was justified.
+		m.refused = true
+		m.refusedAt = d.env.Boot()
 	}
 	d.markLost(a, orrery.ReasonRefused)
 }

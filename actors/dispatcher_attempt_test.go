@@ -12,7 +12,8 @@ func TestRunAttemptIsRepeatedUntilAnswered(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{Timeout: time.Minute}, "m1")
 	k.trigger()
 	r := k.theRun("m1")
-	if r.GetSession() != k.session["m1"] || r.GetTerm() != 1 || r.GetIncarnation() != 1 || r.GetTimeoutNs() != int64(time.Minute) || r.GetKillGraceNs() != int64(10*time.Second) {
+	if r.GetSession() != k.session["m1"] || r.GetTerm() != 1 || r.GetIncarnation() != 1 ||
+		r.GetTimeoutNs() != int64(time.Minute) || r.GetKillGraceNs() != int64(10*time.Second) {
 		t.Errorf("it received %v", r)
 	}
 	k.forget()
@@ -36,7 +37,9 @@ func TestTheNextLeaderResumesAssignedAttempts(t *testing.T) {
 	k.starts("m1", runs[0])
 	k.depose()
 	k.open("m1", &orrerypb.HeldAttempt{Attempt: runs[0].GetAttempt()})
-	if r := k.theRun("m1"); r.GetAttempt().GetFence() != runs[1].GetAttempt().GetFence() || r.GetTerm() != 2 || r.GetSession() != k.session["m1"] {
+	r := k.theRun("m1")
+	if r.GetAttempt().GetFence() != runs[1].GetAttempt().GetFence() ||
+		r.GetTerm() != 2 || r.GetSession() != k.session["m1"] {
 		t.Errorf("it received %v", r)
 	}
 }
@@ -49,7 +52,11 @@ func (k *dispatcherHarness) refuses(name string, reason orrery.Reason) {
 		k.t.Fatalf("%s received no attempt", name)
 	}
 	k.give(&orrerypb.AttemptRefused{
-		Term: k.term, Attempt: runs[len(runs)-1].GetAttempt(), Member: name, Incarnation: k.incarnationOf(name), Reason: string(reason),
+		Term:        k.term,
+		Attempt:     runs[len(runs)-1].GetAttempt(),
+		Member:      name,
+		Incarnation: k.incarnationOf(name),
+		Reason:      string(reason),
 	})
 	k.settle()
 }
@@ -63,7 +70,8 @@ func TestAnAttemptOfAnotherIncarnationIsLostAndNotRestarted(t *testing.T) {
 	k.roster[0].Incarnation = 2
 	k.forget()
 	k.open("m1", &orrerypb.HeldAttempt{Attempt: runs[0].GetAttempt()})
-	if reported := k.theRun("m1"); reported.GetIncarnation() != 1 || reported.GetAttempt().GetExecution() != uint64(gone) {
+	reported := k.theRun("m1")
+	if reported.GetIncarnation() != 1 || reported.GetAttempt().GetExecution() != uint64(gone) {
 		t.Errorf("it received %v, which it could start", reported)
 	}
 	k.refuses("m1", orrery.ReasonRestarted)
@@ -91,7 +99,13 @@ func TestARefusedAttemptIsLostImmediately(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
-	refused := &orrerypb.AttemptRefused{Term: 1, Attempt: r.GetAttempt(), Member: "m2", Incarnation: 1, Reason: "refused"}
+	refused := &orrerypb.AttemptRefused{
+		Term:        1,
+		Attempt:     r.GetAttempt(),
+		Member:      "m2",
+		Incarnation: 1,
+		Reason:      "refused",
+	}
 	k.give(refused)
 	k.settle()
 	k.wantLost(id, "") // it was not m2's to refuse
@@ -112,11 +126,17 @@ func TestUnstartedAttemptsArePlacedAgain(t *testing.T) {
 			k.restart("m1")
 			k.refuses("m1", orrery.ReasonRefused)
 		}},
-		"its member has restarted, and does not know": {lost: orrery.ReasonRestarted, before: func(k *dispatcherHarness) {
-			k.restart("m1")
-			k.refuses("m1", orrery.ReasonRestarted)
-		}},
-		"it was sent, and its member is silent": {lost: orrery.ReasonSilent, before: func(k *dispatcherHarness) { k.passing(31*time.Second, "m2") }},
+		"its member has restarted, and does not know": {
+			lost: orrery.ReasonRestarted,
+			before: func(k *dispatcherHarness) {
+				k.restart("m1")
+				k.refuses("m1", orrery.ReasonRestarted)
+			},
+		},
+		"it was sent, and its member is silent": {
+			lost:   orrery.ReasonSilent,
+			before: func(k *dispatcherHarness) { k.passing(31*time.Second, "m2") },
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := upToDate(t, orrery.Job{}, "m1")
@@ -205,12 +225,16 @@ func TestAResultIsAcknowledgedOnlyFromACommittedFinish(t *testing.T) {
 		outcome Proposed
 		acked   bool
 	}{
-		"it changed the state":                {Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}}, true},
-		"it changed nothing":                  {Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{}}, true},
-		"the entry was of another leadership": {Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Unavailable)}}, false},
-		"it was refused":                      {Proposed{Fate: FateRefused}, false},
-		"the outcome is unknown":              {Proposed{Fate: FateUnknown}, false},
-		"it was proposed and is not decided":  {Proposed{Ref: 1 << 40}, false},
+		"it changed the state": {
+			Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}}, true,
+		},
+		"it changed nothing": {Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{}}, true},
+		"the entry was of another leadership": {
+			Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Unavailable)}}, false,
+		},
+		"it was refused":                     {Proposed{Fate: FateRefused}, false},
+		"the outcome is unknown":             {Proposed{Fate: FateUnknown}, false},
+		"it was proposed and is not decided": {Proposed{Ref: 1 << 40}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := harnessWithSessions(t, orrery.Job{}, "m1")
@@ -227,10 +251,12 @@ func TestAResultIsAcknowledgedOnlyFromACommittedFinish(t *testing.T) {
 				p.Ref = k.waiting[0].Ref
 			}
 			k.give(p)
-			if acks := heardBy[*orrerypb.AttemptDoneAck](k, "m1"); (len(acks) == 1 && acks[0].GetFence() == r.GetAttempt().GetFence()) != tt.acked {
+			acks := heardBy[*orrerypb.AttemptDoneAck](k, "m1")
+			if (len(acks) == 1 && acks[0].GetFence() == r.GetAttempt().GetFence()) != tt.acked {
 				t.Errorf("acknowledged: %v", acks)
 			}
-			k.waiting, k.held = nil, false
+			k.waiting = nil
+			k.held = false
 			if p.Ref != 1<<40 && !tt.acked {
 				k.passing(time.Second, "m1")
 				if len(heardBy[*orrerypb.AttemptDoneAck](k, "m1")) != 1 {
@@ -248,7 +274,8 @@ func TestALateResultIsAttachedAndAcknowledged(t *testing.T) {
 	k.passing(40 * time.Second)
 	k.finishes("m1", r, orrery.Result{Succeeded: true})
 	x := k.execution(id)
-	if a := x.GetSlots()[0].GetAttempts()[0]; !a.GetLate() || !a.GetResult().GetSucceeded() || orrery.Outcome(x.GetOutcome()) != orrery.OutcomeLost {
+	a := x.GetSlots()[0].GetAttempts()[0]
+	if !a.GetLate() || !a.GetResult().GetSucceeded() || orrery.Outcome(x.GetOutcome()) != orrery.OutcomeLost {
 		t.Errorf("the execution is %v", x)
 	}
 	if len(heardBy[*orrerypb.AttemptDoneAck](k, "m1")) != 1 {
@@ -283,7 +310,12 @@ func TestAWaitingResultTravelsWithTheNextFire(t *testing.T) {
 	k.trigger()
 	k.trigger()
 	for _, r := range k.runs("m1") {
-		k.give(&orrerypb.AttemptDone{Member: "m1", Incarnation: k.incarnationOf("m1"), Attempt: r.GetAttempt(), Result: &orrerypb.Result{}})
+		k.give(&orrerypb.AttemptDone{
+			Member:      "m1",
+			Incarnation: k.incarnationOf("m1"),
+			Attempt:     r.GetAttempt(),
+			Result:      &orrerypb.Result{},
+		})
 		k.settle()
 		k.held = true
 	}
@@ -311,14 +343,20 @@ func TestAResultTravelsWithTheNextAssign(t *testing.T) {
 	}
 	k.held = true
 	for _, r := range k.runs("m1") {
-		k.give(&orrerypb.AttemptDone{Member: "m1", Incarnation: k.incarnationOf("m1"), Attempt: r.GetAttempt(), Result: &orrerypb.Result{}})
+		k.give(&orrerypb.AttemptDone{
+			Member:      "m1",
+			Incarnation: k.incarnationOf("m1"),
+			Attempt:     r.GetAttempt(),
+			Result:      &orrerypb.Result{},
+		})
 	}
 	k.settle()
 	first := k.waiting[0]
 	k.waiting = nil
 	k.commit(first, FateApplied)
 	k.settle()
-	if len(k.waiting) != 2 || k.waiting[0].Command.GetFinish() == nil || !k.waiting[0].More || k.waiting[1].Command.GetAssign() == nil {
+	if len(k.waiting) != 2 || k.waiting[0].Command.GetFinish() == nil ||
+		!k.waiting[0].More || k.waiting[1].Command.GetAssign() == nil {
 		t.Errorf("got %v, want the second result, and in its entry the attempt for the first one's slot", k.waiting)
 	}
 }
@@ -329,7 +367,9 @@ func TestACancelIsRepeatedUntilTheAttemptEnds(t *testing.T) {
 	r := k.theRun("m1")
 	k.starts("m1", r)
 	k.forget()
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}},
+	})
 	k.settle()
 	k.passing(2*time.Second, "m1")
 	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 3 || reported[0].GetReason() != "user" {
@@ -363,9 +403,15 @@ func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
 		"no other start can follow":    {orrery.Job{}, nil, false},
 		"two at once do no harm":       {atLeastOnce, nil, false},
 		"its execution was cancelled": {atLeastOnce, func(k *dispatcherHarness, id orrery.ExecutionID) {
-			k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}}})
+			k.apply(&orrerypb.Command{
+				Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}},
+			})
 		}, true},
-		"its version is forgotten": {orrery.Job{}, func(k *dispatcherHarness, id orrery.ExecutionID) { k.put(orrery.Job{DisplayName: "another"}) }, true},
+		"its version is forgotten": {
+			orrery.Job{},
+			func(k *dispatcherHarness, id orrery.ExecutionID) { k.put(orrery.Job{DisplayName: "another"}) },
+			true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := harnessWithSessions(t, tt.job, "m1")

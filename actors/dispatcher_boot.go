@@ -24,17 +24,20 @@ func (d *Dispatcher) checkBoots() {
 			starts[m.name] = m.bootID
 		}
 		m.bootIDRemoved = m.bootIDRemoved && m.roster.Status == MemberLeft
-		left = left || m.roster.Status == MemberLeft && !m.bootIDRemoved
+		left = left || (m.roster.Status == MemberLeft && !m.bootIDRemoved)
 	}
 	if len(starts) > 0 || left {
-		d.bootsRef = d.query(func(ref uint64) any { return ReadStarts{ReplyTo: DispatcherName, Ref: ref, Starts: starts} })
+		d.bootsRef = d.query(func(ref uint64) any {
+			return ReadStarts{ReplyTo: DispatcherName, Ref: ref, Starts: starts}
+		})
 		d.bootsAsked = starts
 	}
 }
 
 func (d *Dispatcher) startsRead(m StartsRead) {
 	asked := d.bootsAsked
-	d.bootsRef, d.bootsAsked = 0, nil
+	d.bootsRef = 0
+	d.bootsAsked = nil
 	due := d.dueOnBoot(m.Jobs)
 	for _, member := range d.membersByName() {
 		start, noted := asked[member.name], slices.Contains(m.Noted, member.name)
@@ -71,13 +74,22 @@ func (d *Dispatcher) inForce(job *orrery.Job) bool {
 // recordBoot records a boot id, and runs those of the due jobs that may run on the member, however
 // busy it is.
 func (d *Dispatcher) recordBoot(m *member, start string, due []*store.Definition) {
-	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation, Admission: m.admission()}, Boot: start}
+	boot := &orrerypb.Boot{
+		Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation, Admission: m.admission()},
+		Boot:  start,
+	}
 	for _, def := range due {
 		if d.placement(&def.Job).Suits(m.candidate()) {
-			boot.Jobs, boot.Dates = append(boot.Jobs, def.Base()), append(boot.Dates, int32(def.Job.DateAt(d.config, d.clock.now())))
+			boot.Jobs, boot.Dates = append(boot.Jobs, def.Base()), append(boot.Dates,
+				int32(def.Job.DateAt(d.config, d.clock.now())))
 		}
 	}
-	d.propose(&orrerypb.Command{Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Boot{Boot: boot}}}}, startProposed{m, start})
+	d.propose(
+		&orrerypb.Command{
+			Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Boot{Boot: boot}}},
+		},
+		startProposed{m, start},
+	)
 }
 
 type startProposed struct {
@@ -88,7 +100,8 @@ type startProposed struct {
 func (s startProposed) settle(_ *Dispatcher, p Proposed) {
 	switch done := tookEffect(p) && p.Answer.GetCode() == ""; {
 	case s.start == "":
-		s.member.recordedBootID, s.member.bootIDRemoved = "", done
+		s.member.recordedBootID = ""
+		s.member.bootIDRemoved = done
 	case done:
 		s.member.recordedBootID = s.start
 	}

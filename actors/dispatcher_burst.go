@@ -73,7 +73,8 @@ func (d *Dispatcher) burstRead(m BurstRead) {
 			d.forecastCall(due)
 		}
 	}
-	if f.examined += len(m.Jobs); len(m.Jobs) == burstPage && f.examined < maxForecast && hasCapacity(f.candidates) {
+	f.examined += len(m.Jobs)
+	if len(m.Jobs) == burstPage && f.examined < maxForecast && hasCapacity(f.candidates) {
 		d.readBurst(orrery.UID(m.Jobs[burstPage-1].Record.GetUid()))
 		return
 	}
@@ -99,7 +100,9 @@ func (d *Dispatcher) forecastCall(due store.DueJob) {
 		}
 		if f.calls[name][key] == nil {
 			f.calls[name][key] = &orrerypb.ExpectedCalls{
-				Executor: job.Executor, Options: options, Confinement: wire.FromConfinement(d.catalog.Confinement(job).On(*c)),
+				Executor:    job.Executor,
+				Options:     options,
+				Confinement: wire.FromConfinement(d.catalog.Confinement(job).On(*c)),
 			}
 		}
 		f.calls[name][key].Count++

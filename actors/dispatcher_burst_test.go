@@ -15,7 +15,8 @@ import (
 func (k *dispatcherHarness) putDue(n int, name string, job orrery.Job, at time.Time) {
 	k.t.Helper()
 	for i := range n {
-		job.Name, job.Schedule = fmt.Sprint(name, i), "* * * * * *"
+		job.Name = fmt.Sprint(name, i)
+		job.Schedule = "* * * * * *"
 		put := &orrerypb.PutJob{Job: wire.FromJob(job), Base: &orrerypb.JobBase{}, NextNs: wire.Nanos(at)}
 		if a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: put}}); a.GetCode() != "" {
 			k.t.Fatal(a)
@@ -170,13 +171,25 @@ func TestAMemberExpectsOnlyCallsThatItWouldAccept(t *testing.T) {
 	b.lead(benchTerm)
 	b.takenEvents()
 	calls := []*orrerypb.ExpectedCalls{
-		{Executor: "http", Count: 1, Confinement: &orrerypb.Confinement{Scope: "shop", Members: map[string]string{"team": "shop"}}},
-		{Executor: "http", Count: 2, Confinement: &orrerypb.Confinement{Scope: "bank", Members: map[string]string{"team": "bank"}}},
+		{
+			Executor:    "http",
+			Count:       1,
+			Confinement: &orrerypb.Confinement{Scope: "shop", Members: map[string]string{"team": "shop"}},
+		},
+		{
+			Executor:    "http",
+			Count:       2,
+			Confinement: &orrerypb.Confinement{Scope: "bank", Members: map[string]string{"team": "bank"}},
+		},
 		{Executor: "grpc", Count: 3},
 	}
-	b.give(&orrerypb.ExpectCalls{Term: benchTerm - 1, Session: benchSession, Calls: calls}, &orrerypb.ExpectCalls{Term: benchTerm, Session: benchSession, InNs: 5, Calls: calls})
+	b.give(
+		&orrerypb.ExpectCalls{Term: benchTerm - 1, Session: benchSession, Calls: calls},
+		&orrerypb.ExpectCalls{Term: benchTerm, Session: benchSession, InNs: 5, Calls: calls},
+	)
 	events := b.takenEvents()
-	if len(events) != 1 || events[0].(CallsExpected).In != 5 || fmt.Sprint(events[0].(CallsExpected).Calls) != fmt.Sprint(calls[:1]) {
+	if len(events) != 1 || events[0].(CallsExpected).In != 5 ||
+		fmt.Sprint(events[0].(CallsExpected).Calls) != fmt.Sprint(calls[:1]) {
 		t.Errorf("it emitted %v", events)
 	}
 }

@@ -48,7 +48,9 @@ func (d *Dispatcher) readEdited() {
 	}
 	d.edits.name = slices.Min(slices.Collect(maps.Keys(d.edits.jobs)))
 	delete(d.edits.jobs, d.edits.name)
-	d.edits.ref = d.query(func(ref uint64) any { return ReadJob{ReplyTo: DispatcherName, Ref: ref, Name: d.edits.name} })
+	d.edits.ref = d.query(func(ref uint64) any {
+		return ReadJob{ReplyTo: DispatcherName, Ref: ref, Name: d.edits.name}
+	})
 }
 
 func (d *Dispatcher) jobRead(m JobRead) {
@@ -73,7 +75,8 @@ func (d *Dispatcher) applyEdit(def *store.Definition) {
 		}
 		if now != a.restartable {
 			d.env.Emit(ProbeRestartableAfter)
-			a.restartable, a.updated = now, true
+			a.restartable = now
+			a.updated = true
 			d.advanceAttempt(a)
 		}
 	}

@@ -26,7 +26,8 @@ func TestTheReleaseOfAnOlderMemberIsInferred(t *testing.T) {
 // downgrade makes a member one of release 1.0.0, until its next heartbeat.
 func (k *dispatcherHarness) downgrade(name string) {
 	older := k.heartbeat(name)
-	older.KnowsItems, older.Features = false, 0
+	older.KnowsItems = false
+	older.Features = 0
 	k.give(older)
 }
 

@@ -29,7 +29,8 @@ func (h fileHome) excludes(c orrery.Candidate) bool {
 // choose returns only the first of the members that suits. Without one, it returns the candidates that may stand in.
 func (h fileHome) choose(candidates []orrery.Candidate, p orrery.Placement) []orrery.Candidate {
 	for _, member := range h.members {
-		if i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == member && p.Suits(c) }); i >= 0 {
+		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == member && p.Suits(c) })
+		if i >= 0 {
 			return candidates[i : i+1]
 		}
 	}

@@ -28,7 +28,8 @@ type finishes struct {
 // countTick updates the rate of results.
 func (f *finishes) countTick(now time.Duration) {
 	f.perSecond = int(time.Duration(f.arrived) * time.Second / max(now-f.countedAt, 1))
-	f.arrived, f.countedAt = 0, now
+	f.arrived = 0
+	f.countedAt = now
 }
 
 // finishTurn is a timer of the Dispatcher: the next Finish may be proposed.
@@ -68,7 +69,8 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 		d.setHeld(a, true)
 		p := a.execution.GetProgress()
 		d.finishes.urgent = d.finishes.urgent || p.GetWaiting()+p.GetDue() > 0
-	} else if sender := d.members[m.GetMember()]; fromRemote(m) && (sender == nil || !sender.mayClaim() || len(d.finishes.known) >= maxItems) {
+	} else if sender := d.members[m.GetMember()]; fromRemote(m) &&
+		(sender == nil || !sender.mayClaim() || len(d.finishes.known) >= maxItems) {
 		return // it is repeated; results that are known to be due come first
 	} else if d.mirrored {
 		d.env.Emit(ProbeResultLate)
@@ -88,7 +90,7 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 // has passed share the next one. more says that a Fire or an Assign follows at once, in the same entry.
 func (d *Dispatcher) proposeFinish(more bool) {
 	f := &d.finishes
-	if f.busy || len(f.queue) == 0 || f.stopDelay != nil && !more && !f.urgent && !d.ready.backlogged {
+	if f.busy || len(f.queue) == 0 || (f.stopDelay != nil && !more && !f.urgent && !d.ready.backlogged) {
 		return
 	}
 	if f.stopDelay != nil {
@@ -96,14 +98,20 @@ func (d *Dispatcher) proposeFinish(more bool) {
 		f.stopDelay = nil
 	}
 	n := 0
-	for most, size := min(d.batchSize(), len(f.queue)), 0; n < most && size < maxBatchBytes; n++ { // results may hold long lists
+	// Results may hold long lists.
+	for most, size := min(d.batchSize(), len(f.queue)), 0; n < most && size < maxBatchBytes; n++ {
 		size += proto.Size(f.queue[n])
 	}
 	batch := f.queue[:n:n]
-	f.queue, f.busy, f.since = f.queue[n:], true, d.env.Boot()
+	f.queue = f.queue[n:]
+	f.busy = true
+	f.since = d.env.Boot()
 	f.urgent = f.urgent && len(f.queue) > 0
 	command := &orrerypb.Finish{Items: batch}
-	d.submit(Propose{Command: d.stamp(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: command}}), More: more}, finishProposed{batch})
+	d.submit(Propose{
+		Command: d.stamp(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: command}}),
+		More:    more,
+	}, finishProposed{batch})
 }
 
 type finishProposed struct{ batch []*orrerypb.FinishItem }

@@ -49,7 +49,8 @@ func (d *Dispatcher) fireDue(m FireDue) {
 		d.env.Emit(ProbeFireHeldBack)
 	}
 	slices.SortStableFunc(m.Items, func(a, b DueItem) int { return b.Priority - a.Priority })
-	if d.fire(&firing{due: m}); d.firing != nil {
+	d.fire(&firing{due: m})
+	if d.firing != nil {
 		d.env.After(maxFireWait, fireOverdue{m.Ref})
 	}
 }
@@ -60,7 +61,8 @@ func (d *Dispatcher) fireRest() {
 	if f == nil {
 		return
 	}
-	if f.tryAgain = f.tryAgain || d.capacityFreed; !f.proposed && (f.overdue || f.tryAgain && d.ready.ref == 0) {
+	f.tryAgain = f.tryAgain || d.capacityFreed
+	if !f.proposed && (f.overdue || (f.tryAgain && d.ready.ref == 0)) {
 		d.fire(f)
 	}
 }
@@ -69,7 +71,8 @@ func (d *Dispatcher) fireRest() {
 // older executions wait for capacity, new ones queue behind them.
 func (d *Dispatcher) fire(f *firing) {
 	m := f.due
-	if d.firing = nil; d.stepping || m.At.Sub(d.clock.now()) > d.config.MaxClockSkew { // decided by a time that is known to be wrong
+	d.firing = nil
+	if d.stepping || m.At.Sub(d.clock.now()) > d.config.MaxClockSkew { // decided by a time that is known to be wrong
 		fireProposed{ref: m.Ref}.settle(d, Proposed{Fate: FateRefused})
 		return
 	}
@@ -81,25 +84,43 @@ func (d *Dispatcher) fire(f *firing) {
 	if !f.overdue && d.finishes.perSecond >= busyResults {
 		unloaded = idle(candidates)
 	}
-	f.due.Items, f.tryAgain = nil, false
+	f.due.Items = nil
+	f.tryAgain = false
 	for _, due := range m.Items {
 		item := due.Item
 		if unloaded != nil && d.waitsForRoom(due, candidates, unloaded) {
-			f.due.Items, f.waited, d.firing = append(f.due.Items, due), true, f
+			d.firing = f
+			f.due.Items = append(f.due.Items, due)
+			f.waited = true
 			continue
 		}
 		if due.Start && !d.ready.backlogged && len(places) < maxPlaces && !d.awaitsWorker(due.Placement) {
 			round.serve(store.LastTurn(due.Priority))
 			if chosen := d.choose(due.Placement, candidates, due.Key); chosen != nil {
-				item = &orrerypb.FireItem{Uid: item.GetUid(), Version: item.GetVersion(), Decision: item.GetDecision(), Members: placesOf(chosen)}
+				item = &orrerypb.FireItem{
+					Uid:      item.GetUid(),
+					Version:  item.GetVersion(),
+					Decision: item.GetDecision(),
+					Members:  placesOf(chosen),
+				}
 				places = append(places, chosen...)
 			}
 		}
 		command.Items = append(command.Items, item)
 	}
-	if f.proposed = len(command.Items) > 0 || d.firing == nil; f.proposed {
+	f.proposed = len(command.Items) > 0 || d.firing == nil
+	if f.proposed {
 		d.proposeFinish(true)
-		d.submit(Propose{Command: &orrerypb.Command{AtNs: wire.Nanos(m.At), Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: command}}}, fireProposed{m.Ref, wire.Nanos(m.At), places, f.waited})
+		d.submit(
+			Propose{
+				Command: &orrerypb.Command{
+					AtNs:     wire.Nanos(m.At),
+					Revision: m.Revision,
+					Body:     &orrerypb.Command_Fire{Fire: command},
+				},
+			},
+			fireProposed{m.Ref, wire.Nanos(m.At), places, f.waited},
+		)
 	}
 }
 
@@ -110,7 +131,8 @@ func (d *Dispatcher) waitsForRoom(due DueItem, candidates, unloaded []orrery.Can
 		return false
 	}
 	queues := d.ready.backlogged && len(d.unplaced.calls) >= manyCalls
-	return (queues || due.Placement.Choose(candidates, due.Key) == nil) && due.Placement.Choose(unloaded, due.Key) != nil
+	return (queues || due.Placement.Choose(candidates, due.Key) == nil) &&
+		due.Placement.Choose(unloaded, due.Key) != nil
 }
 
 type fireProposed struct {
@@ -120,7 +142,8 @@ type fireProposed struct {
 	waited bool
 }
 
-// settle answers the Scheduler, unless more is to be proposed. After a part that was not applied, it decides the rest again.
+// settle answers the Scheduler, unless more is to be proposed. After a part that was not applied, it decides
+// the rest again.
 func (f fireProposed) settle(d *Dispatcher, p Proposed) {
 	d.settleReservations(p.Fate, f.stamp, f.places)
 	if rest := d.firing; rest != nil && rest.due.Ref == f.ref {
@@ -130,5 +153,10 @@ func (f fireProposed) settle(d *Dispatcher, p Proposed) {
 		}
 		d.firing = nil
 	}
-	d.env.Send(Address{Actor: SchedulerName}, Proposed{Ref: f.ref, Fate: p.Fate, Answer: p.Answer, Overloaded: f.waited})
+	d.env.Send(Address{Actor: SchedulerName}, Proposed{
+		Ref:        f.ref,
+		Fate:       p.Fate,
+		Answer:     p.Answer,
+		Overloaded: f.waited,
+	})
 }

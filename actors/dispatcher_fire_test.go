@@ -30,8 +30,10 @@ func overloaded(t *testing.T, perSecond int) *dispatcherHarness {
 
 func (k *dispatcherHarness) wantFired(executions, sent, answers int) {
 	k.t.Helper()
-	if got := [3]int{int(k.state.Meta().GetLastExecution()), len(k.runs("m1")), len(k.toSched)}; got != [3]int{executions, sent, answers} {
-		k.t.Fatalf("executions, attempts sent, answers to the Scheduler: got %v, want %d %d %d", got, executions, sent, answers)
+	got := [3]int{int(k.state.Meta().GetLastExecution()), len(k.runs("m1")), len(k.toSched)}
+	if got != [3]int{executions, sent, answers} {
+		k.t.Fatalf("executions, attempts sent, answers to the Scheduler: got %v, want %d %d %d",
+			got, executions, sent, answers)
 	}
 }
 
@@ -82,7 +84,8 @@ func TestTheSchedulerDecidesAgainIfAPartIsRefused(t *testing.T) {
 	k.fate = FateApplied
 	k.pass(maxFireWait)
 	k.settle()
-	if k.wantFired(callsOfAMember+1, callsOfAMember, 1); k.toSched[0].(Proposed).Fate != FateRefused {
+	k.wantFired(callsOfAMember+1, callsOfAMember, 1)
+	if k.toSched[0].(Proposed).Fate != FateRefused {
 		t.Errorf("the answer is %v", k.toSched[0])
 	}
 }
@@ -109,11 +112,17 @@ func TestTheRateOfResultsIsCountedAtEachTick(t *testing.T) {
 	k.passing(time.Second, "m1")
 	for _, r := range k.runs("m1")[:7] {
 		for range 2 {
-			k.give(&orrerypb.AttemptDone{Member: "m1", Incarnation: 1, Attempt: r.GetAttempt(), Result: &orrerypb.Result{}})
+			k.give(&orrerypb.AttemptDone{
+				Member:      "m1",
+				Incarnation: 1,
+				Attempt:     r.GetAttempt(),
+				Result:      &orrerypb.Result{},
+			})
 		}
 	}
 	for _, want := range []int{7, 0} {
-		if k.passing(time.Second, "m1"); k.d.finishes.perSecond != want {
+		k.passing(time.Second, "m1")
+		if k.d.finishes.perSecond != want {
 			t.Errorf("%d results a second, want %d", k.d.finishes.perSecond, want)
 		}
 	}
@@ -139,11 +148,17 @@ func TestCommandsAndUrgentCallsOvertakeUnderOverload(t *testing.T) {
 		due := asked[FireDue](t, env)
 		fire := &orrerypb.Fire{}
 		for _, item := range due.Items {
-			if fire.Items = append(fire.Items, item.Item); !store.Yields(item.Placement.Executor, item.Priority) {
+			fire.Items = append(fire.Items, item.Item)
+			if !store.Yields(item.Placement.Executor, item.Priority) {
 				overtook = append(overtook, fmt.Sprint(entry, " ", item.Placement.Executor))
 			}
 		}
-		env.give(Proposed{Ref: due.Ref, Fate: FateApplied, Overloaded: entry == 0, Answer: k.apply(&orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: fire}})})
+		env.give(Proposed{
+			Ref:        due.Ref,
+			Fate:       FateApplied,
+			Overloaded: entry == 0,
+			Answer:     k.apply(&orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: fire}}),
+		})
 		read = asked[ReadDue](t, env)
 	}
 	if got := fmt.Sprint(overtook); got != "[2 http 2 shell]" { // the first search ends before it reaches them

@@ -42,14 +42,17 @@ type fitness struct {
 
 // checkFitness hands over if there is a reason. Each tick repeats that, as a transfer may have no effect.
 func (d *Dispatcher) checkFitness() {
-	now, f, h := d.env.Boot(), &d.fitness, &d.handovers
+	now := d.env.Boot()
+	f := &d.fitness
+	h := &d.handovers
 	if !d.cutOffFromWorkers() {
 		f.reachedAt = now
 	}
 	var toMajority bool
 	f.linksPoor, toMajority = d.ownLinksPoor()
 	probe, why := d.unfit(now, f.linksPoor && toMajority)
-	f.messages, f.tickedAt = 0, now
+	f.messages = 0
+	f.tickedAt = now
 	if why == "" {
 		f.fitAt = now
 		return
@@ -103,7 +106,8 @@ func (d *Dispatcher) cutOffFromWorkers() bool {
 	alive, unreached := 0, 0
 	for _, m := range d.members {
 		if m.known && !m.roster.Server && !m.remote() && m.roster.Status <= MemberSuspect {
-			if alive++; !d.inTouch(m) {
+			alive++
+			if !d.inTouch(m) {
 				unreached++
 			}
 		}

@@ -36,7 +36,9 @@ func TestALeaderThatLagsHandsOver(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			k, others := serversHarness(t)
-			alive := append(slices.DeleteFunc(others, func(s string) bool { return slices.Contains(c.silent, s) }), "s1")
+			alive := append(slices.DeleteFunc(others, func(s string) bool {
+				return slices.Contains(c.silent, s)
+			}), "s1")
 			k.passing(freshBeats*time.Second, alive...)
 			k.lagging = c.lagging
 			for range 5 {
@@ -45,7 +47,7 @@ func TestALeaderThatLagsHandsOver(t *testing.T) {
 				}
 				k.passing(time.Second, alive...)
 			}
-			if c.handsOver && k.transfers < 2 || !c.handsOver && k.transfers > 0 {
+			if (c.handsOver && k.transfers < 2) || (!c.handsOver && k.transfers > 0) {
 				t.Errorf("%d transfers were begun; want repeated ones: %v", k.transfers, c.handsOver)
 			}
 		})
@@ -103,10 +105,12 @@ func TestALeaderThatIsCutOffFromTheWorkersHandsOver(t *testing.T) {
 				k.give(MemberChanged{Member{Name: name, Incarnation: 1, Status: c.status}})
 			}
 			alive := slices.Concat([]string{"s1"}, others, c.heard)
-			if k.passing(k.d.config.LostAfter-time.Second, alive...); k.transfers > 0 {
+			k.passing(k.d.config.LostAfter-time.Second, alive...)
+			if k.transfers > 0 {
 				t.Error("it handed over before lost_after")
 			}
-			if k.passing(time.Second, alive...); k.transfers > 0 != c.handsOver {
+			k.passing(time.Second, alive...)
+			if k.transfers > 0 != c.handsOver {
 				t.Errorf("%d transfers were begun; want one: %v", k.transfers, c.handsOver)
 			}
 		})

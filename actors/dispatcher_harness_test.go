@@ -77,7 +77,14 @@ func newDispatcherHarness(t testing.TB, members ...string) *dispatcherHarness {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := &dispatcherHarness{fakeEnv: newFakeEnv("s1"), t: t, state: state, term: 1, seqs: make(map[string]uint64), session: make(map[string]uint64)}
+	k := &dispatcherHarness{
+		fakeEnv: newFakeEnv("s1"),
+		t:       t,
+		state:   state,
+		term:    1,
+		seqs:    make(map[string]uint64),
+		session: make(map[string]uint64),
+	}
 	for _, name := range members {
 		k.roster = append(k.roster, Member{Name: name, Incarnation: 1})
 	}
@@ -94,7 +101,7 @@ func (k *dispatcherHarness) route(s sentMessage) {
 	switch {
 	case s.To.Member != "":
 		k.said = append(k.said, s)
-	case s.To.Actor == ExecutorName || s.To.Actor == RosterName && s.Msg != (RosterWanted{DispatcherName}):
+	case s.To.Actor == ExecutorName || (s.To.Actor == RosterName && s.Msg != (RosterWanted{DispatcherName})):
 		s.To.Member = k.self
 		k.said = append(k.said, s)
 	case s.To.Actor == SchedulerName:
@@ -106,7 +113,7 @@ func (k *dispatcherHarness) route(s sentMessage) {
 
 // settle answers the local questions until there are none.
 func (k *dispatcherHarness) settle() {
-	for len(k.sent) > 0 || !k.slow && len(k.checks) > 0 {
+	for len(k.sent) > 0 || (!k.slow && len(k.checks) > 0) {
 		for _, s := range k.taken() {
 			k.answer(s)
 		}
@@ -159,7 +166,10 @@ func (k *dispatcherHarness) apply(c *orrerypb.Command) *orrerypb.Answer {
 	if c.AtNs == 0 {
 		c.AtNs = wire.Nanos(k.wall)
 	}
-	answers, events := k.state.Apply(k.state.Index()+1, k.term, &orrerypb.Entry{Term: k.term, Commands: []*orrerypb.Command{c}})
+	answers, events := k.state.Apply(k.state.Index()+1, k.term, &orrerypb.Entry{
+		Term:     k.term,
+		Commands: []*orrerypb.Command{c},
+	})
 	for _, e := range events {
 		if e.GetKind() == store.EventClockSet {
 			k.give(ClockSet{k.d.clock.stepped(time.Duration(e.GetForNs())), k.state.Meta().GetClockSet()})
@@ -177,9 +187,12 @@ func (k *dispatcherHarness) apply(c *orrerypb.Command) *orrerypb.Answer {
 // put writes a job.
 func (k *dispatcherHarness) put(job orrery.Job) {
 	k.t.Helper()
-	job.Name, job.Executor = cmp.Or(job.Name, "job"), cmp.Or(job.Executor, orrery.ExecutorShell)
+	job.Name = cmp.Or(job.Name, "job")
+	job.Executor = cmp.Or(job.Executor, orrery.ExecutorShell)
 	former, _ := k.state.InForce(job.Name)
-	a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(job), Base: former.Base()}}})
+	a := k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(job), Base: former.Base()}},
+	})
 	if a.GetCode() != "" {
 		k.t.Fatal(a)
 	}
@@ -203,7 +216,14 @@ func (k *dispatcherHarness) triggerJob(name string) orrery.ExecutionID {
 
 // lead gives the leadership, and the time of one heartbeat when wait is set.
 func (k *dispatcherHarness) lead() {
-	gained := LeadershipGained{Term: k.term, Wall: k.wall, Boot: k.boot, Config: k.state.Config(), Version: k.state.Meta().GetVersion(), Silence: k.state.Silence(k.wall)}
+	gained := LeadershipGained{
+		Term:    k.term,
+		Wall:    k.wall,
+		Boot:    k.boot,
+		Config:  k.state.Config(),
+		Version: k.state.Meta().GetVersion(),
+		Silence: k.state.Silence(k.wall),
+	}
 	gained.Lined, gained.Watches = k.state.Pending()
 	gained.Tests = &orrerypb.StateMeta{TestHolds: k.state.Meta().GetTestHolds()}
 	k.give(gained, CatalogChanged{k.state.Catalog()})
@@ -215,7 +235,9 @@ func (k *dispatcherHarness) depose() {
 	k.give(LeadershipLost{k.term})
 	k.term++
 	k.session = make(map[string]uint64)
-	k.said, k.waiting, k.checks = nil, nil, nil
+	k.said = nil
+	k.waiting = nil
+	k.checks = nil
 	k.lead()
 }
 
@@ -229,10 +251,24 @@ func (k *dispatcherHarness) listed(name string) *Member {
 func (k *dispatcherHarness) heartbeat(name string) *orrerypb.Heartbeat {
 	k.seqs[name]++
 	h := &orrerypb.Heartbeat{
-		Member: name, Incarnation: k.incarnationOf(name), Term: k.term, Session: k.session[name], Seq: k.seqs[name],
-		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, KnowsItems: true, Features: uint64(placement.FeaturesOf(placement.ThisRelease)), Resources: k.has[name], RunAs: k.runAs[name],
+		Member:      name,
+		Incarnation: k.incarnationOf(name),
+		Term:        k.term,
+		Session:     k.session[name],
+		Seq:         k.seqs[name],
+		SentNs:      int64(k.boot) - 5,
+		WallNs:      wire.Nanos(k.wall),
+		Slots:       2,
+		Boot:        k.machine[name],
+		KnowsParams: true,
+		KnowsItems:  true,
+		Features:    uint64(placement.FeaturesOf(placement.ThisRelease)),
+		Resources:   k.has[name],
+		RunAs:       k.runAs[name],
 	}
-	h.Inventory, h.Lineage, h.AcceptsOffers = h.GetSession() == 0, k.lineage[name], k.offers
+	h.Inventory = h.GetSession() == 0
+	h.Lineage = k.lineage[name]
+	h.AcceptsOffers = k.offers
 	h.Lags, h.Admission = slices.Contains(k.lagging, name), k.listed(name).Remote.Admission
 	return h
 }
@@ -280,7 +316,11 @@ func heardBy[M any](k *dispatcherHarness, name string) []M {
 }
 
 // forget drops what was said so far.
-func (k *dispatcherHarness) forget() { k.said, k.toSched, k.decided = nil, nil, nil }
+func (k *dispatcherHarness) forget() {
+	k.said = nil
+	k.toSched = nil
+	k.decided = nil
+}
 
 // runs returns the distinct attempts that were sent to a member.
 func (k *dispatcherHarness) runs(name string) []*orrerypb.RunAttempt {
@@ -304,12 +344,24 @@ func (k *dispatcherHarness) theRun(name string) *orrerypb.RunAttempt {
 }
 
 func (k *dispatcherHarness) starts(name string, r *orrerypb.RunAttempt) {
-	k.give(&orrerypb.AttemptStarted{Term: k.term, Attempt: r.GetAttempt(), Member: name, Incarnation: k.incarnationOf(name), Admission: k.listed(name).Remote.Admission})
+	k.give(&orrerypb.AttemptStarted{
+		Term:        k.term,
+		Attempt:     r.GetAttempt(),
+		Member:      name,
+		Incarnation: k.incarnationOf(name),
+		Admission:   k.listed(name).Remote.Admission,
+	})
 	k.settle()
 }
 
 func (k *dispatcherHarness) finishes(name string, r *orrerypb.RunAttempt, result orrery.Result) {
-	k.give(&orrerypb.AttemptDone{Member: name, Incarnation: k.incarnationOf(name), Attempt: r.GetAttempt(), Result: wire.FromResult(result), Admission: k.listed(name).Remote.Admission})
+	k.give(&orrerypb.AttemptDone{
+		Member:      name,
+		Incarnation: k.incarnationOf(name),
+		Attempt:     r.GetAttempt(),
+		Result:      wire.FromResult(result),
+		Admission:   k.listed(name).Remote.Admission,
+	})
 	k.settle()
 	k.pass(finishEvery)
 	k.settle()

@@ -25,7 +25,8 @@ type pausesTurn struct{ term uint64 }
 // tellHolds proposes the pauses that are in force at a time, unless the state knows them.
 func (d *Dispatcher) tellHolds(at time.Time) {
 	h := &d.holds
-	if d.catalog == nil || !feature.Has(d.version, feature.Holds) || h.told && (h.until.IsZero() || at.Before(h.until)) {
+	if d.catalog == nil || !feature.Has(d.version, feature.Holds) ||
+		(h.told && (h.until.IsZero() || at.Before(h.until))) {
 		return
 	}
 	list, until := d.catalog.Holds(at)
@@ -37,7 +38,11 @@ func (d *Dispatcher) tellHolds(at time.Time) {
 		h.stop = d.env.After(min(until.Sub(d.clock.now()), maxWait), pausesTurn{d.term})
 	}
 	if h.stored {
-		command := &orrerypb.Command{AtNs: wire.Nanos(at), Revision: d.catalog.Revision(), Body: &orrerypb.Command_Holds{Holds: list}}
+		command := &orrerypb.Command{
+			AtNs:     wire.Nanos(at),
+			Revision: d.catalog.Revision(),
+			Body:     &orrerypb.Command_Holds{Holds: list},
+		}
 		d.submit(Propose{Command: command}, holdsProposed{empty: !h.inForce})
 	}
 }
@@ -45,10 +50,12 @@ func (d *Dispatcher) tellHolds(at time.Time) {
 type holdsProposed struct{ empty bool }
 
 func (p holdsProposed) settle(d *Dispatcher, outcome Proposed) {
-	switch h := &d.holds; {
+	h := &d.holds
+	switch {
 	case tookEffect(outcome):
 		h.stored = h.stored && (h.inForce || !p.empty)
 	case outcome.Fate != FateApplied: // otherwise the catalog has changed, and the new one was told
-		h.told, h.failed = false, true
+		h.told = false
+		h.failed = true
 	}
 }

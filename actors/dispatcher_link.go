@@ -39,12 +39,15 @@ type link struct {
 
 // granted records that a heartbeat is granted now.
 func (l *link) granted(r renewal, now time.Duration) {
-	l.grantFor, l.grantedAt, l.heldFor = r.sentNs, now, now-r.received
+	l.grantFor = r.sentNs
+	l.grantedAt = now
+	l.heldFor = now - r.received
 }
 
 // heard judges a heartbeat that follows the one numbered prev in its session. An outage counts once, however long.
 func (l *link) heard(h *orrerypb.Heartbeat, prev uint64, now time.Duration) {
-	if l.measured = h.GetRoundTripNs() != 0; !l.measured {
+	l.measured = h.GetRoundTripNs() != 0
+	if !l.measured {
 		*l = link{}
 		return
 	}
@@ -64,23 +67,28 @@ func (l *link) heard(h *orrerypb.Heartbeat, prev uint64, now time.Duration) {
 
 func (l *link) count(lost bool) {
 	if lost {
-		l.score, l.doubt = min(l.score+lossWeight, maxLinkScore), cleanTrips
+		l.score = min(l.score+lossWeight, maxLinkScore)
+		l.doubt = cleanTrips
 	} else {
-		l.score, l.doubt = max(l.score-1, 0), max(l.doubt-1, 0)
+		l.score = max(l.score-1, 0)
+		l.doubt = max(l.doubt-1, 0)
 	}
-	l.poor = l.score >= poorScore || l.poor && l.score > 0
+	l.poor = l.score >= poorScore || (l.poor && l.score > 0)
 }
 
 // ownLinksPoor reports whether the links to three in four members are poor, and to no server good. Then the fault is
 // the leader's, or the whole network's. Members that are silent, remote or of an older release do not count.
 // toMajority reports whether the servers behind such links could elect another leader.
 func (d *Dispatcher) ownLinksPoor() (yes, toMajority bool) {
-	heard, poor, poorServers := 0, 0, 0
+	heard := 0
+	poor := 0
+	poorServers := 0
 	for _, m := range d.members {
 		if !m.link.measured || m.remote() || d.env.Boot()-m.heardAt >= silentBeats*d.config.HeartbeatEvery {
 			continue
 		}
-		if heard++; m.link.poor {
+		heard++
+		if m.link.poor {
 			poor++
 		}
 		switch {

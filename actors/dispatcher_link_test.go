@@ -22,7 +22,8 @@ func (k *dispatcherHarness) crossing(patterns map[string]string) {
 		for _, name := range names {
 			grants := heardBy[*orrerypb.HeartbeatGranted](k, name)
 			h := k.heartbeat(name)
-			h.GrantedNs, h.RoundTripNs = grants[len(grants)-1].GetSentNs(), int64(slowTrip-1)
+			h.GrantedNs = grants[len(grants)-1].GetSentNs()
+			h.RoundTripNs = int64(slowTrip - 1)
 			h.Server = slices.Contains(k.Servers(), name)
 			switch patterns[name][i] {
 			case 'H':
@@ -32,7 +33,8 @@ func (k *dispatcherHarness) crossing(patterns map[string]string) {
 			case 'S':
 				h.RoundTripNs++
 			case 'o':
-				h.GrantedNs, h.RoundTripNs = h.GetGrantedNs()-int64(time.Second), 0
+				h.GrantedNs = h.GetGrantedNs() - int64(time.Second)
+				h.RoundTripNs = 0
 			}
 			k.give(h)
 			k.settle()
@@ -64,10 +66,12 @@ func TestAMemberBehindAPoorLinkGetsWorkLast(t *testing.T) {
 				k.trigger()
 			}
 			if got := len(k.runs("m1")); got == 0 != c.last || len(k.runs("m2")) == 0 {
-				t.Errorf("m1 got %d of four runs and m2 got %d; want m1 to come last: %v", got, len(k.runs("m2")), c.last)
+				t.Errorf("m1 got %d of four runs and m2 got %d; want m1 to come last: %v",
+					got, len(k.runs("m2")), c.last)
 			}
 			k.trigger()
-			if k.trigger(); len(k.runs("m1")) != 2 {
+			k.trigger()
+			if len(k.runs("m1")) != 2 {
 				t.Errorf("m1 got %d runs when the others were full, want 2", len(k.runs("m1")))
 			}
 		})
@@ -79,7 +83,11 @@ func TestWaitingForTheQuorumCheckIsNoDelayOfTheLink(t *testing.T) {
 	for i := range 10 {
 		sent := time.Duration(i+1) * time.Second
 		l.granted(renewal{sentNs: int64(sent), received: sent}, sent+2*slowTrip)
-		l.heard(&orrerypb.Heartbeat{Seq: 2, GrantedNs: int64(sent), RoundTripNs: int64(2*slowTrip + time.Millisecond)}, 1, sent+time.Second)
+		l.heard(&orrerypb.Heartbeat{
+			Seq:         2,
+			GrantedNs:   int64(sent),
+			RoundTripNs: int64(2*slowTrip + time.Millisecond),
+		}, 1, sent+time.Second)
 	}
 	if l.score != 0 {
 		t.Errorf("the score is %d, want 0", l.score)
@@ -91,7 +99,8 @@ func TestNobodyWaitsForAMemberBehindAPoorLink(t *testing.T) {
 	k.crossing(map[string]string{"m1": "SSSS", "m2": "...."})
 	k.trigger()
 	k.answering(100*time.Millisecond, "m2")
-	if k.theRun("m2"); len(k.runs("m1")) != 0 {
+	k.theRun("m2")
+	if len(k.runs("m1")) != 0 {
 		t.Fatal("m1 got its attempt before it answered")
 	}
 	k.answering(100*time.Millisecond, "m1")
@@ -116,7 +125,8 @@ func TestALeaderWithPoorLinksHandsOver(t *testing.T) {
 			k.roster = append(k.roster, Member{Name: "w1", Incarnation: 1})
 			k.give(MemberChanged{k.roster[3]})
 			k.open("w1")
-			if k.crossing(map[string]string{"s1": good, "s2": c.s2, "s3": c.s3, "w1": c.worker}); k.transfers > 0 != c.handsOver {
+			k.crossing(map[string]string{"s1": good, "s2": c.s2, "s3": c.s3, "w1": c.worker})
+			if k.transfers > 0 != c.handsOver {
 				t.Errorf("%d transfers were begun; want one: %v", k.transfers, c.handsOver)
 			}
 		})
@@ -127,8 +137,10 @@ func TestHandoversOnAPoorNetworkSoonEnd(t *testing.T) {
 	k, _ := serversHarness(t)
 	handovers := 0
 	for range time.Hour / time.Second {
-		if k.crossing(map[string]string{"s1": ".", "s2": "S", "s3": "S"}); k.transfers > 0 {
-			handovers, k.transfers = handovers+1, 0
+		k.crossing(map[string]string{"s1": ".", "s2": "S", "s3": "S"})
+		if k.transfers > 0 {
+			handovers = handovers + 1
+			k.transfers = 0
 			k.depose()
 			for _, name := range k.Servers() {
 				k.open(name)

@@ -36,7 +36,8 @@ func (d *Dispatcher) openRead(m OpenRead) {
 		return
 	}
 	if d.lines.mustRead {
-		d.lines.mustRead, d.lines.reading = false, true
+		d.lines.mustRead = false
+		d.lines.reading = true
 		d.readOpen(0)
 		return
 	}
@@ -64,12 +65,16 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 		if all := slot.GetAttempts(); len(all) > 0 {
 			a.admission = all[len(all)-1].GetAdmission()
 		}
-		a.execution, a.record, a.job, a.item = x, je.Record, &je.Definition.Job, slot.GetItem()
+		a.execution = x
+		a.record = je.Record
+		a.job = &je.Definition.Job
+		a.item = slot.GetItem()
 		if slot.GetOrphaned() {
 			a.markedOrphan, a.leaseEnd = true, d.member(a.member).deadline
 		}
 		d.setOrphan(a, a.orphan || a.markedOrphan)
-		a.restartable, a.needs = restartable(*a.job, a.id.N), je.Needs
+		a.restartable = restartable(*a.job, a.id.N)
+		a.needs = je.Needs
 		d.running[orrery.UID(x.GetUid())]++
 		if reason := x.GetCancelling(); reason != "" {
 			a.cancelling = orrery.Reason(reason)
@@ -125,7 +130,8 @@ func (d *Dispatcher) drop(fence orrery.Fence) {
 		d.forgetRunning(orrery.UID(a.execution.GetUid()))
 	}
 	siblings := slices.DeleteFunc(d.executions[a.id.Execution], func(s *attempt) bool { return s == a })
-	if d.executions[a.id.Execution] = siblings; len(siblings) == 0 {
+	d.executions[a.id.Execution] = siblings
+	if len(siblings) == 0 {
 		delete(d.executions, a.id.Execution)
 	}
 	m := d.member(a.member)
@@ -136,7 +142,8 @@ func (d *Dispatcher) drop(fence orrery.Fence) {
 }
 
 func (d *Dispatcher) forgetRunning(uid orrery.UID) {
-	if d.running[uid]--; d.running[uid] == 0 {
+	d.running[uid]--
+	if d.running[uid] == 0 {
 		delete(d.running, uid)
 	}
 }
@@ -153,7 +160,8 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			}
 			a := d.assigned(id, fence, e.GetMember(), e.GetIncarnation())
 			a.admission = e.GetAdmission()
-			if a.assignedHere, a.alone = true, d.tookTurn(id); a.job == nil && e.GetCall() { // or a burst would seem to fill its members
+			a.assignedHere, a.alone = true, d.tookTurn(id)
+			if a.job == nil && e.GetCall() { // or a burst would seem to fill its members
 				d.setCost(a, callCost)
 			}
 			d.endDoubt(e.GetAtNs())
@@ -165,7 +173,9 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 		case store.EventSlotsHeld, store.EventSlotsStopped:
 			d.rereadTurns(execution)
 		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
-			if a := d.attempts[fence]; a != nil && a.job != nil && len(a.job.Uses) > 0 && e.GetOutcome() != uint32(orrery.OutcomeSucceeded) && d.env.Knob(KnobHoldInBackoff) {
+			a := d.attempts[fence]
+			if a != nil && a.job != nil && len(a.job.Uses) > 0 &&
+				e.GetOutcome() != uint32(orrery.OutcomeSucceeded) && d.env.Knob(KnobHoldInBackoff) {
 				d.lines.leaked = append(d.lines.leaked, a.job.Uses)
 			}
 			d.drop(fence)
@@ -182,7 +192,8 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 		case store.EventCancelling:
 			d.cancelling(execution, orrery.Reason(e.GetReason()))
 		case store.EventExecutionReady:
-			if d.awaitMember(execution); e.GetCall() && !e.GetLined() {
+			d.awaitMember(execution)
+			if e.GetCall() && !e.GetLined() {
 				d.unplaced.calls[execution] = true
 			}
 			d.forgetRetries(execution) // of slots that were withdrawn
@@ -215,7 +226,8 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 
 // readSlot has an execution read with one of its slots. The first always comes with it.
 func (d *Dispatcher) readSlot(id orrery.ExecutionID, slot int) {
-	if d.toRead[id] = true; slot > 0 {
+	d.toRead[id] = true
+	if slot > 0 {
 		d.slotsToRead[id] = append(d.slotsToRead[id], slot)
 	}
 }
@@ -229,7 +241,8 @@ func (d *Dispatcher) readWanted() {
 	ids = ids[:min(len(ids), pageSize)]
 	var slots map[orrery.ExecutionID][]int
 	for _, id := range ids {
-		if delete(d.toRead, id); d.slotsToRead[id] != nil {
+		delete(d.toRead, id)
+		if d.slotsToRead[id] != nil {
 			if slots == nil {
 				slots = map[orrery.ExecutionID][]int{}
 			}
@@ -238,12 +251,15 @@ func (d *Dispatcher) readWanted() {
 		}
 	}
 	d.reading = ids
-	d.readRef = d.query(func(ref uint64) any { return ReadExecutions{ReplyTo: DispatcherName, Ref: ref, IDs: ids, Slots: slots} })
+	d.readRef = d.query(func(ref uint64) any {
+		return ReadExecutions{ReplyTo: DispatcherName, Ref: ref, IDs: ids, Slots: slots}
+	})
 }
 
 func (d *Dispatcher) executionsRead(m ExecutionsRead) {
 	ids := d.reading
-	d.readRef, d.reading = 0, nil
+	d.readRef = 0
+	d.reading = nil
 	read := make(map[orrery.ExecutionID]store.JobExecution, len(m.Executions))
 	for _, je := range m.Executions {
 		read[orrery.ExecutionID(je.Execution.GetId())] = je

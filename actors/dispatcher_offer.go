@@ -132,10 +132,14 @@ func (d *Dispatcher) offerAccepted(answer *orrerypb.OfferAccepted) {
 	}
 	o := &m.offers
 	d.capacityFreed = d.capacityFreed || o.absent
-	o.accepted, o.roundTrip, o.tries, o.absent = sent, d.env.Boot()-sent, 0, false
+	o.accepted = sent
+	o.roundTrip = d.env.Boot() - sent
+	o.tries = 0
+	o.absent = false
 	for len(o.waiting) > 0 && o.waiting[0].offer <= sent {
 		a := o.waiting[0]
-		if o.waiting = o.waiting[1:]; a.alone && a.offer != 0 {
+		o.waiting = o.waiting[1:]
+		if a.alone && a.offer != 0 {
 			d.endOffer(a)
 			d.advanceAttempt(a)
 		} else if d.endOffer(a) {
@@ -155,7 +159,8 @@ func (d *Dispatcher) repeatOffers() {
 		if !o.pending() || o.absent || m.session == 0 {
 			continue
 		}
-		if o.tries++; o.tries > d.allowedMisses(o) {
+		o.tries++
+		if o.tries > d.allowedMisses(o) {
 			d.env.Emit(ProbeOfferUnanswered)
 			o.absent = true
 			d.advanceAttempts(m)
@@ -171,7 +176,8 @@ func (d *Dispatcher) repeatOffers() {
 	}
 	for _, m := range members {
 		if rollCall[m.roster.Remote.Scope] && !m.offers.pending() && d.eligible(m) {
-			if d.offer(m); m.offers.queued {
+			d.offer(m)
+			if m.offers.queued {
 				m.offers.tries = askAllAt
 			}
 		}
@@ -199,7 +205,8 @@ func (d *Dispatcher) offerToAbsent(m *member) {
 func (d *Dispatcher) withdrawOffered(a *attempt) {
 	d.markLost(a, orrery.ReasonSilent)
 	siblings := d.executions[a.id.Execution]
-	if a.execution.GetProgress() != nil || slices.ContainsFunc(siblings, func(s *attempt) bool { return s.id.N > 1 || !s.unstarted() }) {
+	if a.execution.GetProgress() != nil ||
+		slices.ContainsFunc(siblings, func(s *attempt) bool { return s.id.N > 1 || !s.unstarted() }) {
 		return
 	}
 	for _, s := range siblings {

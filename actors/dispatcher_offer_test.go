@@ -12,8 +12,11 @@ import (
 // current is like harnessWithSessions, with a state of a version and members of this release.
 func current(t *testing.T, version uint32, job orrery.Job, members ...string) *dispatcherHarness {
 	k := newDispatcherHarness(t, members...)
-	k.offers, k.lineage = true, map[string][]uint64{}
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}}})
+	k.offers = true
+	k.lineage = map[string][]uint64{}
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}},
+	})
 	k.put(job)
 	k.lead()
 	for _, name := range members {
@@ -25,7 +28,12 @@ func current(t *testing.T, version uint32, job orrery.Job, members ...string) *d
 
 // accept answers an offer.
 func (k *dispatcherHarness) accept(name string, offer *orrerypb.OfferAttempts) {
-	k.give(&orrerypb.OfferAccepted{Term: offer.GetTerm(), Session: offer.GetSession(), Member: name, SentNs: offer.GetSentNs()})
+	k.give(&orrerypb.OfferAccepted{
+		Term:    offer.GetTerm(),
+		Session: offer.GetSession(),
+		Member:  name,
+		SentNs:  offer.GetSentNs(),
+	})
 	k.settle()
 }
 
@@ -57,7 +65,8 @@ func TestAnAttemptIsSentOnceItsMemberHasAnswered(t *testing.T) {
 	k.forget()
 	k.pass(time.Millisecond)
 	k.trigger()
-	if k.accept("m1", first[0]); len(k.runs("m1")) != 0 {
+	k.accept("m1", first[0])
+	if len(k.runs("m1")) != 0 {
 		t.Fatal("the answer to an earlier offer counts for a later attempt")
 	}
 }
@@ -74,7 +83,8 @@ func TestAbsentMembersCostNoAttempt(t *testing.T) {
 				id := k.trigger()
 				k.answering(1600*time.Millisecond, there)
 				k.wantSlot(id, 0, orrery.StateRunning, 1, there)
-				if all := len(k.runs("m1")) + len(k.runs("m2")) + len(k.runs("m3")); all != 1 || len(k.execution(id).GetSlots()) != 1 {
+				all := len(k.runs("m1")) + len(k.runs("m2")) + len(k.runs("m3"))
+				if all != 1 || len(k.execution(id).GetSlots()) != 1 {
 					t.Errorf("%d orders were sent for %v, want one to %s", all, k.execution(id), there)
 				}
 			}
@@ -85,7 +95,8 @@ func TestAbsentMembersCostNoAttempt(t *testing.T) {
 func TestWithdrawalsInSeveralEntriesLoseNoMember(t *testing.T) {
 	k := current(t, store.Version, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2", "m3")
 	id := k.trigger()
-	k.held, k.chance = true, func(what string) bool { return what == "dispatcher-batch-of-one" }
+	k.held = true
+	k.chance = func(what string) bool { return what == "dispatcher-batch-of-one" }
 	k.answering(1600*time.Millisecond, "m1", "m2")
 	withdrawals := k.waiting
 	k.waiting = nil
@@ -106,7 +117,8 @@ func TestWithdrawalsInSeveralEntriesLoseNoMember(t *testing.T) {
 func TestAnAbsentMemberGetsWorkOnceItAnswers(t *testing.T) {
 	k := current(t, store.Version, orrery.Job{}, "m1")
 	id := k.trigger()
-	if k.answering(3 * time.Second); len(k.execution(id).GetSlots()) != 0 {
+	k.answering(3 * time.Second)
+	if len(k.execution(id).GetSlots()) != 0 {
 		t.Fatalf("%v is still assigned", k.execution(id))
 	}
 	k.answering(200*time.Millisecond, "m1")
@@ -118,7 +130,8 @@ func TestAMemberBehindASlowLinkGetsWork(t *testing.T) {
 	k := current(t, store.Version, orrery.Job{}, "m1")
 	k.trigger()
 	for answered, end := 0, k.boot+3*roundTrip; k.boot < end; k.answering(50 * time.Millisecond) {
-		for offers := heardBy[*orrerypb.OfferAttempts](k, "m1"); answered < len(offers) && time.Duration(offers[answered].GetSentNs())+roundTrip <= k.boot; answered++ {
+		for offers := heardBy[*orrerypb.OfferAttempts](k, "m1"); answered < len(offers) &&
+			time.Duration(offers[answered].GetSentNs())+roundTrip <= k.boot; answered++ {
 			k.accept("m1", offers[answered])
 		}
 	}
@@ -131,7 +144,8 @@ func TestAStalledLeaderBlamesNoMember(t *testing.T) {
 	k.boot += 2 * time.Second
 	k.answering(50 * time.Millisecond)
 	k.answering(50*time.Millisecond, "m1")
-	if k.wantSlot(id, 0, orrery.StateRunning, 1, "m1"); k.probes[ProbeOfferUnanswered] != 0 {
+	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+	if k.probes[ProbeOfferUnanswered] != 0 {
 		t.Error("m1 counted as absent")
 	}
 }
@@ -140,8 +154,12 @@ func TestNoOffersWhereTheyCannotHelp(t *testing.T) {
 	older := current(t, store.Version, orrery.Job{}, "m1")
 	older.offers = false
 	older.beat("m1")
-	for name, k := range map[string]*dispatcherHarness{"an older member": older, "an older state": current(t, 5, orrery.Job{}, "m1")} {
-		if k.trigger(); len(heardBy[*orrerypb.OfferAttempts](k, "m1")) != 0 || len(k.runs("m1")) != 1 {
+	for name, k := range map[string]*dispatcherHarness{
+		"an older member": older,
+		"an older state":  current(t, 5, orrery.Job{}, "m1"),
+	} {
+		k.trigger()
+		if len(heardBy[*orrerypb.OfferAttempts](k, "m1")) != 0 || len(k.runs("m1")) != 1 {
 			t.Errorf("with %s, m1 was sent %v", name, k.said)
 		}
 	}

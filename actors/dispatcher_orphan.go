@@ -26,7 +26,7 @@ func (m *member) vouchesFor(a *attempt) bool {
 // new machine before its heartbeat reaches the leader.
 func (d *Dispatcher) speaksFor(a *attempt, incarnation uint64) bool {
 	m := d.member(a.member)
-	return incarnation == a.incarnation || incarnation == m.incarnation && !m.unreconciled && !a.orphan
+	return incarnation == a.incarnation || (incarnation == m.incarnation && !m.unreconciled && !a.orphan)
 }
 
 // checkOrphan decides whether an attempt is an orphan, when its member has opened a session.
@@ -41,7 +41,8 @@ func (d *Dispatcher) checkOrphan(a *attempt, m *member) {
 
 // setOrphan records whether an attempt is an orphan. An orphan uses no capacity of the machine that has the name.
 func (d *Dispatcher) setOrphan(a *attempt, orphan bool) {
-	if a.orphan = orphan; orphan {
+	a.orphan = orphan
+	if orphan {
 		d.setCost(a, 0)
 	} else if a.job != nil {
 		d.setCost(a, costOfJob(a.job))
@@ -77,7 +78,8 @@ type markProposed struct {
 
 // settle leaves a mark that was not applied to the next tick.
 func (m markProposed) settle(_ *Dispatcher, p Proposed) {
-	if m.attempt.markPending = false; tookEffect(p) {
+	m.attempt.markPending = false
+	if tookEffect(p) {
 		m.attempt.markedOrphan = m.orphan
 	}
 }

@@ -10,7 +10,9 @@ import (
 )
 
 // runningOnM1 returns a harness whose only member runs an attempt.
-func runningOnM1(t *testing.T, version uint32, job orrery.Job) (*dispatcherHarness, orrery.ExecutionID, *orrerypb.RunAttempt) {
+func runningOnM1(
+	t *testing.T, version uint32, job orrery.Job,
+) (*dispatcherHarness, orrery.ExecutionID, *orrerypb.RunAttempt) {
 	k := current(t, version, job, "m1")
 	id := k.trigger()
 	k.answering(100*time.Millisecond, "m1")
@@ -22,18 +24,27 @@ func runningOnM1(t *testing.T, version uint32, job orrery.Job) (*dispatcherHarne
 // comesAs starts the next agent of m1, on the machine with a lineage.
 func (k *dispatcherHarness) comesAs(lineage []uint64, held ...*orrerypb.HeldAttempt) {
 	k.forget()
-	k.roster[0].Incarnation, k.lineage["m1"] = lineage[len(lineage)-1], lineage
+	k.roster[0].Incarnation = lineage[len(lineage)-1]
+	k.lineage["m1"] = lineage
 	k.give(MemberChanged{k.roster[0]})
 	k.open("m1", held...)
 }
 
 func (k *dispatcherHarness) disowns(run *orrerypb.RunAttempt, incarnation uint64) {
-	k.give(&orrerypb.AttemptRefused{Term: k.term, Attempt: run.GetAttempt(), Member: "m1", Incarnation: incarnation, Reason: string(orrery.ReasonRestarted)})
+	k.give(&orrerypb.AttemptRefused{
+		Term:        k.term,
+		Attempt:     run.GetAttempt(),
+		Member:      "m1",
+		Incarnation: incarnation,
+		Reason:      string(orrery.ReasonRestarted),
+	})
 	k.settle()
 }
 
 func (k *dispatcherHarness) cancels(id orrery.ExecutionID, reason orrery.Reason) {
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: string(reason)}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: string(reason)}},
+	})
 	k.settle()
 }
 
@@ -53,7 +64,8 @@ func TestAnOrphanIsLostWhenItsLeaseHasRunOut(t *testing.T) {
 	k.passing(9*time.Second, "m1")
 	k.comesAs([]uint64{2, 3}) // its own restarts prolong nothing
 	k.passing(10*time.Second, "m1")
-	if k.wantLost(id, ""); !store.IsOrphaned(k.execution(id).GetSlots()[0]) {
+	k.wantLost(id, "")
+	if !store.IsOrphaned(k.execution(id).GetSlots()[0]) {
 		t.Error("the state does not know the orphan")
 	}
 	k.passing(2*time.Second, "m1")
@@ -68,7 +80,8 @@ func TestAnOrphanThatWaitsNeedsAPerson(t *testing.T) {
 		k.depose()
 		k.open("m1")
 		k.passing(time.Minute, "m1")
-		if grants := heardBy[*orrerypb.HeartbeatGranted](k, "m1"); grants[len(grants)-1].GetFenceFloor() <= run.GetAttempt().GetFence() {
+		grants := heardBy[*orrerypb.HeartbeatGranted](k, "m1")
+		if grants[len(grants)-1].GetFenceFloor() <= run.GetAttempt().GetFence() {
 			t.Error("the new machine must remember every fence while the orphan is open")
 		}
 		k.roster[0].Status = MemberLeft
@@ -87,7 +100,8 @@ func TestAnOrphanUsesNoSlotAndCanBeFound(t *testing.T) {
 	k.comesAs([]uint64{2})
 	k.trigger()
 	k.trigger()
-	if k.answering(100*time.Millisecond, "m1"); len(k.runs("m1")) != 2 {
+	k.answering(100*time.Millisecond, "m1")
+	if len(k.runs("m1")) != 2 {
 		t.Fatalf("the new machine has two slots, and was sent %v", k.runs("m1"))
 	}
 	k.comesAs([]uint64{1, 3}, &orrerypb.HeldAttempt{Attempt: run.GetAttempt()})

@@ -13,9 +13,16 @@ import (
 // pauseMember gives a member the role web, and pauses that role for a time from now.
 func (k *dispatcherHarness) pauseMember(name string, d time.Duration) {
 	k.give(MemberChanged{Member{Name: name, Incarnation: 1, Tags: map[string]string{"role": "web"}}})
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{
-		Named: wire.FromPause(orrery.Pause{Name: "patch", From: k.wall, Until: k.wall.Add(d), Members: map[string]string{"role": "web"}}),
+		Named: wire.FromPause(orrery.Pause{
+			Name:    "patch",
+			From:    k.wall,
+			Until:   k.wall.Add(d),
+			Members: map[string]string{"role": "web"},
+		}),
 	}}})
 	k.give(CatalogChanged{k.state.Catalog()})
 }
@@ -37,13 +44,15 @@ func TestAPausedMemberGetsNoWork(t *testing.T) {
 func TestAMemberWithUnknownTagsMayBePaused(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
 	k.pauseMember("m1", time.Minute)
-	if k.trigger(); len(k.runs("m2")) > 0 {
+	k.trigger()
+	if len(k.runs("m2")) > 0 {
 		t.Error("it got work before its tags were known")
 	}
 	k.give(MemberChanged{Member{Name: "m2", Incarnation: 1, Tags: map[string]string{}}})
 	h := k.heartbeat("m2")
 	h.Server = true
-	if k.give(h); !k.d.candidates()[1].Drains {
+	k.give(h)
+	if !k.d.candidates()[1].Drains {
 		t.Error("a server that gossip does not know as one has lost its tags")
 	}
 }
@@ -67,7 +76,8 @@ func TestAPlacementThatAPauseOvertakesIsRefused(t *testing.T) {
 	k.pauseMember("m1", time.Minute)
 	k.held = false
 	k.commit(k.waiting[0], FateApplied)
-	if k.passing(3*time.Second, "m1"); len(k.execution(id).GetSlots()) > 0 {
+	k.passing(3*time.Second, "m1")
+	if len(k.execution(id).GetSlots()) > 0 {
 		t.Errorf("it was placed: %v", k.execution(id))
 	}
 }
@@ -77,16 +87,21 @@ func TestBootJobsRunAfterThePauseOfTheirMember(t *testing.T) {
 	k.pauseMember("m1", 5*time.Second)
 	k.machine = map[string]string{"m1": "patched"}
 	k.open("m1")
-	if k.passing(4*time.Second, "m1"); len(k.runs("m1")) > 0 {
+	k.passing(4*time.Second, "m1")
+	if len(k.runs("m1")) > 0 {
 		t.Fatal("it ran in the pause")
 	}
-	if k.passing(2*time.Second, "m1"); len(k.runs("m1")) == 0 {
+	k.passing(2*time.Second, "m1")
+	if len(k.runs("m1")) == 0 {
 		t.Error("it did not run after the pause")
 	}
 }
 
 func TestAPinnedRetryOutlastsThePauseOfItsMember(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll, Retry: orrery.Retry{Max: 1, Backoff: orrery.Backoff{Max: time.Second}}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{
+		Targets: orrery.TargetsAll,
+		Retry:   orrery.Retry{Max: 1, Backoff: orrery.Backoff{Max: time.Second}},
+	}, "m1")
 	id := k.trigger()
 	k.pauseMember("m1", time.Minute)
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
@@ -116,7 +131,8 @@ func TestAnUnsentAttemptIsWithdrawnFromAPausedMember(t *testing.T) {
 		k.finishes("m1", run, orrery.Result{Succeeded: true})
 	}
 	k.forget()
-	if k.passing(4*time.Second, "m1"); len(k.runs("m1")) > 0 {
+	k.passing(4*time.Second, "m1")
+	if len(k.runs("m1")) > 0 {
 		t.Fatal("it was sent in the pause")
 	}
 	k.passing(2*time.Second, "m1")

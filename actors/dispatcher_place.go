@@ -94,7 +94,7 @@ func (m *member) candidate() orrery.Candidate {
 }
 
 // tagsLost reports whether the roster lacks the tags of a member, as it may after a restart.
-func (m *member) tagsLost() bool { return m.roster.Tags == nil || m.server && !m.roster.Server }
+func (m *member) tagsLost() bool { return m.roster.Tags == nil || (m.server && !m.roster.Server) }
 
 // memberPauses returns the pauses of members that are in force now, at a stamp, or in between.
 // Zero is now. The Scheduler's stamp may be slightly ahead.
@@ -112,7 +112,7 @@ func (d *Dispatcher) memberPauses(stamp time.Time) orrery.Pauses {
 // paused reports whether one of the pauses covers a member, or may: gossip can lose its tags for a while.
 func (d *Dispatcher) paused(m *member, pauses orrery.Pauses) bool {
 	lost := m.tagsLost()
-	if len(pauses) == 0 || !lost && len(pauses.OfMember(m.roster.Tags)) == 0 {
+	if len(pauses) == 0 || (!lost && len(pauses.OfMember(m.roster.Tags)) == 0) {
 		return false
 	}
 	d.env.Emit(ProbeMemberPaused)
@@ -126,7 +126,8 @@ func (d *Dispatcher) eligible(m *member) bool {
 		return m.known && m.roster.Status == MemberAlive
 	}
 	refuses := m.refused && d.env.Boot()-m.refusedAt < freshBeats*d.config.HeartbeatEvery
-	return d.inTouch(m) && !m.offers.absent && !refuses && m.known && m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
+	return d.inTouch(m) && !m.offers.absent && !refuses && m.known &&
+		m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
 }
 
 // inTouch reports whether a member's session has recently worked in both directions.
@@ -166,7 +167,9 @@ func (d *Dispatcher) reserve(candidates []orrery.Candidate, names []string, cost
 		if d.env.Knob(KnobAssignWithoutSession) {
 			incarnation = m.roster.Incarnation
 		}
-		places = append(places, reservation{&orrerypb.Place{Member: name, Incarnation: incarnation, Admission: m.admission()}, cost})
+		places = append(places, reservation{
+			&orrerypb.Place{Member: name, Incarnation: incarnation, Admission: m.admission()}, cost,
+		})
 	}
 	return places
 }
@@ -179,8 +182,9 @@ func placesOf(reservations []reservation) []*orrerypb.Place {
 	return places
 }
 
-// settleReservations frees the reservations of a proposal with a stamp. Once it is applied, the attempts themselves count.
-// If it may still be applied, they stay until it is, or until the next tick, so that no capacity is given out twice.
+// settleReservations frees the reservations of a proposal with a stamp. Once it is applied, the attempts themselves
+// count. If it may still be applied, they stay until it is, or until the next tick, so that no capacity is
+// given out twice.
 func (d *Dispatcher) settleReservations(fate Fate, stamp int64, places []reservation) {
 	if fate != FateUnknown {
 		d.release(places)
@@ -221,21 +225,32 @@ func (d *Dispatcher) sweep(from store.Turn) {
 		r.next = earlier(r.next, from)
 		return
 	}
-	r.from, r.after, r.limit, r.next = from, from-1, firstPage, 0
-	r.firstUnplaced, r.memberFull = 0, false
+	r.from = from
+	r.after = from - 1
+	r.limit = firstPage
+	r.next = 0
+	r.firstUnplaced = 0
+	r.memberFull = false
 	d.readReady()
 }
 
 func (d *Dispatcher) readReady() {
 	r := &d.ready
 	r.ref = d.query(func(ref uint64) any {
-		return ReadReady{ReplyTo: DispatcherName, Ref: ref, After: r.after.Execution(), Rank: r.after.Rank(), Limit: r.limit}
+		return ReadReady{
+			ReplyTo: DispatcherName,
+			Ref:     ref,
+			After:   r.after.Execution(),
+			Rank:    r.after.Rank(),
+			Limit:   r.limit,
+		}
 	})
 }
 
 func (d *Dispatcher) readyRead(m ReadyRead) {
 	r := &d.ready
-	if r.ref = 0; r.limit == firstPage && r.next != 0 && r.next < r.from { // or this page would overtake those
+	r.ref = 0
+	if r.limit == firstPage && r.next != 0 && r.next < r.from { // or this page would overtake those
 		d.sweep(r.next)
 		return
 	}
@@ -257,7 +272,8 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 	round.serve(lastTurn)
 	d.placeItems(candidates, round, true)
 	if more {
-		r.firstUnplaced, r.memberFull = earlier(r.firstUnplaced, r.after+1), true
+		r.firstUnplaced = earlier(r.firstUnplaced, r.after+1)
+		r.memberFull = true
 	}
 	d.endSweep()
 }
@@ -267,7 +283,8 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 func (d *Dispatcher) endSweep() {
 	r := &d.ready
 	if r.firstWaiting >= r.from {
-		r.firstWaiting, r.backlogged = r.firstUnplaced, r.memberFull
+		r.firstWaiting = r.firstUnplaced
+		r.backlogged = r.memberFull
 	}
 	r.backlogged = r.backlogged || r.memberFull
 	if r.firstUnplaced != 0 {
@@ -293,7 +310,11 @@ func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candi
 		return false
 	}
 	d.ready.placed[orrery.ExecutionID(x.GetId())] = true
-	d.assigns = append(d.assigns, assignment{item: d.firstAttempts(x.GetId(), x.GetJobVersion(), places), places: places, swept: true})
+	d.assigns = append(d.assigns, assignment{
+		item:   d.firstAttempts(x.GetId(), x.GetJobVersion(), places),
+		places: places,
+		swept:  true,
+	})
 	return true
 }
 
@@ -353,7 +374,8 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 			d.retryProposed(id, int(s.GetSlot()), int(s.GetN())-1, again || s.GetPlace() == nil)
 		}
 		if a.grant != nil {
-			if a.grant.settled = true; !again || p.Answer.GetStale() {
+			a.grant.settled = true
+			if !again || p.Answer.GetStale() {
 				d.readSlot(id, a.grant.slot)
 			}
 		}
@@ -407,7 +429,7 @@ func turnOf(x *orrerypb.ExecutionRecord) store.Turn {
 
 // earlier returns the smaller of two turns, where 0 means none.
 func earlier(a, b store.Turn) store.Turn {
-	if a == 0 || b != 0 && b < a {
+	if a == 0 || (b != 0 && b < a) {
 		return b
 	}
 	return a

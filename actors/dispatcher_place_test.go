@@ -64,13 +64,20 @@ func TestAFireDoesNotOvertakeWaitingExecutions(t *testing.T) {
 	}
 	runs := k.runs("m1")
 	k.forget()
-	k.slow, k.held = true, true // what follows happens before the freed slot is used
+	// What follows happens before the freed slot is used.
+	k.slow = true
+	k.held = true
 	def, _ := k.state.InForce("job")
-	item := &orrerypb.FireItem{Uid: def.Record.GetUid(), Version: def.Record.GetVersion(), Decision: &orrerypb.Decision{DueNs: 1}}
+	item := &orrerypb.FireItem{
+		Uid:      def.Record.GetUid(),
+		Version:  def.Record.GetVersion(),
+		Decision: &orrerypb.Decision{DueNs: 1},
+	}
 	k.give(Happened{Events: []*orrerypb.Event{{Kind: store.EventAttemptEnded, Attempt: runs[0].GetAttempt()}}})
 	k.give(FireDue{Ref: 1, Term: 1, Items: []DueItem{{Item: item, Start: true}}})
 	for _, s := range k.taken() {
-		if p, ok := s.Msg.(Propose); ok && p.Command.GetFire() != nil && len(p.Command.GetFire().GetItems()[0].GetMembers()) != 0 {
+		p, ok := s.Msg.(Propose)
+		if ok && p.Command.GetFire() != nil && len(p.Command.GetFire().GetItems()[0].GetMembers()) != 0 {
 			t.Errorf("the fire took the place: %v", p.Command)
 		}
 	}
@@ -172,7 +179,13 @@ func TestWhereTheNextAttemptRuns(t *testing.T) {
 				if s.GetN() != 2 || !tt.same(first, s.GetMember(), other) {
 					t.Errorf("first on %s, the other slot on %s, then %v", first, other, s)
 				}
-				k.finishes(s.GetMember(), &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Execution: uint64(id), N: 2, Fence: s.GetFence()}}, orrery.Result{Succeeded: true})
+				k.finishes(
+					s.GetMember(),
+					&orrerypb.RunAttempt{
+						Attempt: &orrerypb.AttemptRef{Execution: uint64(id), N: 2, Fence: s.GetFence()},
+					},
+					orrery.Result{Succeeded: true},
+				)
 			}
 		})
 	}
@@ -238,7 +251,9 @@ func TestACancelledRetryIsForgotten(t *testing.T) {
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit, ExitCode: 1})
 	k.give(MemberChanged{Member{Name: "m1", Incarnation: 1}})
 	k.elapsed(id, 0, 1)
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}},
+	})
 	if len(k.d.retries) != 0 {
 		t.Errorf("it still waits: %v", k.d.retries)
 	}
@@ -279,7 +294,11 @@ func (k *dispatcherHarness) due() orrery.ExecutionID {
 	}
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
 		Uid: def.Record.GetUid(), Version: def.Record.GetVersion(),
-		Decision: &orrerypb.Decision{DueNs: state.GetNextNs(), Fires: []*orrerypb.FireTime{{DueNs: now}}, NextNs: now + 1},
+		Decision: &orrerypb.Decision{
+			DueNs:  state.GetNextNs(),
+			Fires:  []*orrerypb.FireTime{{DueNs: now}},
+			NextNs: now + 1,
+		},
 	}}}}})
 	k.settle()
 	return orrery.ExecutionID(k.state.Meta().GetLastExecution())
@@ -288,7 +307,8 @@ func (k *dispatcherHarness) due() orrery.ExecutionID {
 func (k *dispatcherHarness) wantUnplaced(id orrery.ExecutionID, cause orrery.CauseKind, reported bool) {
 	k.t.Helper()
 	x := k.execution(id)
-	if got := x.GetReason() == string(orrery.ReasonUnplaced); got != reported || orrery.CauseKind(x.GetCause()) != cause {
+	got := x.GetReason() == string(orrery.ReasonUnplaced)
+	if got != reported || orrery.CauseKind(x.GetCause()) != cause {
 		k.t.Errorf("execution %d is %v, want cause %v, and that it waits for a member: %v", id, x, cause, reported)
 	}
 }
@@ -355,7 +375,8 @@ func TestAMissedDueTimeWaitsForAMemberForItsWindow(t *testing.T) {
 	k.passing(55*time.Second, "m1")
 	k.wantUnplaced(id, orrery.CauseCatchUp, true)
 	k.passing(10*time.Second, "m1")
-	if x := k.execution(id); orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped || x.GetReason() != string(orrery.ReasonUnplaced) {
+	x := k.execution(id)
+	if orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped || x.GetReason() != string(orrery.ReasonUnplaced) {
 		t.Errorf("after its window it is %v, want skipped", x)
 	}
 }

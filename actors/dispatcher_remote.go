@@ -57,11 +57,16 @@ func fromRemote(msg any) bool {
 // become orphans, or are lost in silence.
 func (d *Dispatcher) changeHolder(m *member) {
 	d.endSession(m)
-	m.incarnation, m.seq, m.link, m.watches, m.recordedBootID = 0, 0, link{}, nil, ""
+	m.incarnation = 0
+	m.seq = 0
+	m.link = link{}
+	m.watches = nil
+	m.recordedBootID = ""
 	d.watches.handedOutTo = ""
 }
 
-// mayClaim counts an attempt that a member names although it is not known to have it, and reports whether to look it up.
+// mayClaim counts an attempt that a member names although it is not known to have it, and reports whether to
+// look it up.
 func (m *member) mayClaim() bool {
 	m.claims++
 	return !m.remote() || m.claims <= claimsPerBeat
@@ -105,7 +110,8 @@ func (d *Dispatcher) askAbout(a *attempt, m *member) {
 	})
 }
 
-// ownProblems returns what a member reports about triggers. A remote worker is believed only about those that it was given.
+// ownProblems returns what a member reports about triggers. A remote worker is believed only about those that
+// it was given.
 func (m *member) ownProblems(reported map[string]string) map[string]string {
 	if !m.remote() || len(reported) == 0 {
 		return reported

@@ -16,9 +16,16 @@ var inBerlin = map[string]string{"site": "berlin"}
 // remoteHarness has the member m1, and remote workers in Berlin, all in session.
 func remoteHarness(t *testing.T, job orrery.Job, workers ...string) *dispatcherHarness {
 	k := newDispatcherHarness(t, "m1")
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	for i, name := range workers {
-		k.roster = append(k.roster, Member{Name: name, Incarnation: 5, Tags: inBerlin, Remote: orrery.Remote{Admission: uint64(i + 1), Scope: "*", Tags: inBerlin}})
+		k.roster = append(k.roster, Member{
+			Name:        name,
+			Incarnation: 5,
+			Tags:        inBerlin,
+			Remote:      orrery.Remote{Admission: uint64(i + 1), Scope: "*", Tags: inBerlin},
+		})
 	}
 	k.put(job)
 	k.lead()
@@ -36,13 +43,16 @@ func TestARemoteWorkerGetsNoRunAndNoRetryOfAJobThatDoesNotNameIt(t *testing.T) {
 	k.trigger()
 	k.trigger() // m1 is full
 	k.passing(2*time.Second, "m1", "w1")
-	if k.wantSlot(id, 0, orrery.StateRunning, 2, "m1"); k.runs("w1") != nil {
+	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+	if k.runs("w1") != nil {
 		t.Errorf("w1 was sent %v", k.runs("w1"))
 	}
 }
 
 func TestARetryGoesToAnotherRemoteWorker(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "w1", "w2")
+	k := remoteHarness(
+		t, orrery.Job{Tags: inBerlin, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "w1", "w2",
+	)
 	id := k.trigger()
 	first := k.execution(id).Slots[0].Member
 	k.finishes(first, k.theRun(first), orrery.Result{Reason: orrery.ReasonExit})
@@ -69,7 +79,8 @@ func TestARemoteWorkerCannotSaveAnothersStray(t *testing.T) {
 	k.open("w1", held)
 	k.give(&orrerypb.AttemptRefused{Term: k.term, Member: "w1", Admission: 1, Attempt: held.Attempt})
 	k.forget()
-	if k.passing(time.Second, "m1", "w1"); heardBy[*orrerypb.CancelAttempt](k, "m1") == nil {
+	k.passing(time.Second, "m1", "w1")
+	if heardBy[*orrerypb.CancelAttempt](k, "m1") == nil {
 		t.Error("m1 is no longer asked to cancel it")
 	}
 }
@@ -84,7 +95,8 @@ func TestTheClaimsOfARemoteWorkerAreBounded(t *testing.T) {
 	if n := len(k.d.finishes.known); n != claimsPerBeat {
 		t.Errorf("%d results wait for the log", n)
 	}
-	if k.open("w1", held...); len(k.d.members["w1"].strays) != maxStrays {
+	k.open("w1", held...)
+	if len(k.d.members["w1"].strays) != maxStrays {
 		t.Errorf("it has %d strays", len(k.d.members["w1"].strays))
 	}
 }
@@ -99,7 +111,8 @@ func TestARemovedWorkerIsSentNothing(t *testing.T) {
 	k.passing(k.d.config.LostAfter-time.Second, "m1", "w1")
 	k.wantLost(id, "") // its lease still runs
 	k.passing(3*time.Second, "m1", "w1")
-	if k.wantLost(id, orrery.ReasonShutdown); heardBy[any](k, "w1") != nil {
+	k.wantLost(id, orrery.ReasonShutdown)
+	if heardBy[any](k, "w1") != nil {
 		t.Errorf("it was sent %v", heardBy[any](k, "w1"))
 	}
 }
@@ -109,7 +122,8 @@ func TestTheNextHolderOfANameGetsNothingOfTheFormer(t *testing.T) {
 		k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1")
 		id := k.trigger()
 		run, w := k.theRun("w1"), k.listed("w1")
-		w.Remote.Admission, w.Incarnation = 2, incarnation
+		w.Remote.Admission = 2
+		w.Incarnation = incarnation
 		k.give(MemberChanged{*w})
 		k.forget()
 		k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
@@ -125,7 +139,9 @@ func TestTheNextHolderOfANameGetsNothingOfTheFormer(t *testing.T) {
 func TestAWorkerThatItsScopeNoLongerNamesIsNotSentTheJob(t *testing.T) {
 	k := remoteHarness(t, orrery.Job{Metadata: inShop, ExecutorConfig: map[string]string{"command": "true"}}, "w1")
 	define := func(members map[string]string) {
-		write := &orrerypb.WriteNamed{Named: wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{orrery.AnyUser}, Members: members})}
+		write := &orrerypb.WriteNamed{
+			Named: wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{orrery.AnyUser}, Members: members}),
+		}
 		k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}})
 		k.give(CatalogChanged{k.state.Catalog()})
 	}
@@ -135,7 +151,8 @@ func TestAWorkerThatItsScopeNoLongerNamesIsNotSentTheJob(t *testing.T) {
 	define(nil)
 	k.forget()
 	k.passing(time.Second, "m1", "w1")
-	if run := k.theRun("w1"); run.Job != "" || run.ExecutorConfig != nil || wire.ToConfinement(run.Confinement).Admits(orrery.Candidate{}) {
+	run := k.theRun("w1")
+	if run.Job != "" || run.ExecutorConfig != nil || wire.ToConfinement(run.Confinement).Admits(orrery.Candidate{}) {
 		t.Errorf("it was sent %v", run)
 	}
 }
@@ -179,18 +196,23 @@ func TestRemoteWorkersShareQuorumChecks(t *testing.T) {
 	k.forget()
 	before := k.d.checks.begun
 	k.passing(time.Second/renewalsPerBeat, workers...)
-	if checks, grants := k.d.checks.begun-before, len(ofType[*orrerypb.HeartbeatGranted](k.said)); checks != 1 || grants != len(workers) {
+	checks, grants := k.d.checks.begun-before, len(ofType[*orrerypb.HeartbeatGranted](k.said))
+	if checks != 1 || grants != len(workers) {
 		t.Errorf("%d checks for %d grants", checks, grants)
 	}
 }
 
 func TestARemoteWorkerWatchesOnlyFilesAndReportsOnlyOnThose(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Triggers: []orrery.Trigger{{Kind: orrery.TriggerFile}, {Kind: orrery.ExecutorNATS}}}, "w1")
+	k := remoteHarness(t, orrery.Job{
+		Tags:     inBerlin,
+		Triggers: []orrery.Trigger{{Kind: orrery.TriggerFile}, {Kind: orrery.ExecutorNATS}},
+	}, "w1")
 	k.passing(2*time.Second, "m1", "w1")
 	h := k.heartbeat("w1")
 	h.WatchProblems = map[string]string{"job": "no such folder", "payroll": "invented"}
 	k.give(h)
-	if w := k.d.members["w1"]; len(w.watches.Watches) != 1 || w.watches.Watches[0].Trigger.Kind != orrery.TriggerFile || len(w.problems) != 1 {
+	w := k.d.members["w1"]
+	if len(w.watches.Watches) != 1 || w.watches.Watches[0].Trigger.Kind != orrery.TriggerFile || len(w.problems) != 1 {
 		t.Errorf("it watches %v, and has the problems %v", w.watches, w.problems)
 	}
 }

@@ -32,10 +32,13 @@ const overtakenFor = time.Minute
 
 // lines holds the executions that wait for resources, and those that are about to get them.
 type lines struct {
-	byShape  map[string]*line
-	waiting  map[orrery.ExecutionID]inLine
-	grants   map[orrery.ExecutionID][]*grant
-	starved  orrery.ExecutionID // the run that was overtaken for overtakenFor, and for which everything is kept; 0: none
+	byShape map[string]*line
+	waiting map[orrery.ExecutionID]inLine
+	grants  map[orrery.ExecutionID][]*grant
+
+	// The run that was overtaken for overtakenFor, and for which everything is kept; 0: none.
+	starved orrery.ExecutionID
+
 	mustRead bool               // some waiting executions predate this leadership, and have not been read
 	reading  bool               // those executions are being read, or have been
 	tests    []testHold         // of test runs
@@ -78,7 +81,9 @@ func waiterOf(x *orrerypb.ExecutionRecord) waiter {
 }
 
 func (l *line) find(turn store.Turn) int {
-	i, _ := slices.BinarySearchFunc(l.waiters, turn, func(w waiter, turn store.Turn) int { return cmp.Compare(w.turn, turn) })
+	i, _ := slices.BinarySearchFunc(l.waiters, turn, func(w waiter, turn store.Turn) int {
+		return cmp.Compare(w.turn, turn)
+	})
 	return i
 }
 
@@ -87,7 +92,8 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 	l := &d.lines
 	if grants := l.grants[id]; grants != nil {
 		d.capacityFreed = true
-		if l.grants[id] = slices.DeleteFunc(grants, func(g *grant) bool { return d.releaseSettled(g, je) }); len(l.grants[id]) > 0 {
+		l.grants[id] = slices.DeleteFunc(grants, func(g *grant) bool { return d.releaseSettled(g, je) })
+		if len(l.grants[id]) > 0 {
 			return
 		}
 		delete(l.grants, id)
@@ -101,7 +107,8 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 		return
 	}
 	job := &je.Definition.Job
-	shape := fmt.Sprintf("%v %q %q %v %d %d %t %t", job.Uses, job.Tags, job.Executor, homeOf(x), job.Targets, job.Compat, job.TakesParams(), job.Each.IsZero())
+	shape := fmt.Sprintf("%v %q %q %v %d %d %t %t",
+		job.Uses, job.Tags, job.Executor, homeOf(x), job.Targets, job.Compat, job.TakesParams(), job.Each.IsZero())
 	if needs := job.Placement(d.config).Needs | je.Needs; needs != 0 {
 		shape += fmt.Sprintf(" %d", needs)
 	}
@@ -109,11 +116,18 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 		shape += fmt.Sprintf(" %q %q", scope, job.ExecutorConfig["su"])
 	}
 	if l.byShape[shape] == nil {
-		l.byShape[shape] = &line{shape: shape, def: je.Definition, home: homeOf(x), needs: je.Needs, lackedAt: math.MinInt64}
+		l.byShape[shape] = &line{
+			shape:    shape,
+			def:      je.Definition,
+			home:     homeOf(x),
+			needs:    je.Needs,
+			lackedAt: math.MinInt64,
+		}
 	}
 	line := l.byShape[shape]
 	line.waiters = slices.Insert(line.waiters, line.find(turnOf(x)), waiterOf(x))
-	l.waiting[id], d.capacityFreed = inLine{line: line, turn: turnOf(x)}, true
+	l.waiting[id] = inLine{line: line, turn: turnOf(x)}
+	d.capacityFreed = true
 	if _, timed := d.unplaced.checkAt[id]; !timed {
 		d.awaitMember(id)
 	}
@@ -121,7 +135,7 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 
 // releaseSettled releases a grant if its proposal is settled and its slot was read, and reports whether it did.
 func (d *Dispatcher) releaseSettled(g *grant, je store.JobExecution) bool {
-	if !g.settled || je.Some != nil && je.Slot(g.slot) == nil {
+	if !g.settled || (je.Some != nil && je.Slot(g.slot) == nil) {
 		return false
 	}
 	d.release(g.places)
@@ -211,7 +225,8 @@ func (d *Dispatcher) wouldOverload(m *member, a *attempt) bool {
 		return false
 	}
 	c := m.candidate()
-	c.Running, c.Used = m.busy, map[string]int64{}
+	c.Running = m.busy
+	c.Used = map[string]int64{}
 	for _, other := range m.attempts {
 		if other.job != nil && (other.sent || other.held) {
 			addTo(c.Used, other.job.Uses)
@@ -251,7 +266,9 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 	}
 	for _, r := range d.retries {
 		if d.placeable(r) && len(d.catalog.Uses(&r.read.Definition.Job)) > 0 {
-			heads = append(heads, head{waiterOf(r.read.Execution), &line{def: r.read.Definition, needs: r.read.Needs}, r})
+			heads = append(heads, head{
+				waiterOf(r.read.Execution), &line{def: r.read.Definition, needs: r.read.Needs}, r,
+			})
 		}
 	}
 	if heads == nil || d.phase != dispatcherPlacing {
@@ -261,14 +278,22 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 	if !slices.ContainsFunc(heads, func(h head) bool { return h.turn.Execution() == d.lines.starved }) {
 		d.lines.starved = 0
 	}
-	r := &round{d: d, candidates: candidates, used: map[string]int64{}, holding: map[orrery.ExecutionID]bool{}, keptMembers: map[string]bool{}, heads: heads}
+	r := &round{
+		d:           d,
+		candidates:  candidates,
+		used:        map[string]int64{},
+		holding:     map[orrery.ExecutionID]bool{},
+		keptMembers: map[string]bool{},
+		heads:       heads,
+	}
 	r.countUsed()
 	return r
 }
 
 func compareHeads(a, b head) int { return cmp.Compare(a.turn, b.turn) }
 
-// countUsed adds up what attempts, grants and test runs use. The cluster's resources count once for an execution, or for each item.
+// countUsed adds up what attempts, grants and test runs use. The cluster's resources count once for an execution, or
+// for each item.
 func (r *round) countUsed() {
 	byMember := map[string]map[string]int64{}
 	for i := range r.candidates {
@@ -319,12 +344,16 @@ const lastTurn = store.Turn(math.MaxUint64)
 func (r *round) serve(before store.Turn) {
 	for r != nil && len(r.heads) > 0 && r.heads[0].turn < before {
 		h := r.heads[0]
-		if r.heads = r.heads[1:]; r.d.env.Knob(KnobServeLatestFirst) && h.retry == nil {
+		r.heads = r.heads[1:]
+		if r.d.env.Knob(KnobServeLatestFirst) && h.retry == nil {
 			h.waiter = h.line.waiters[len(h.line.waiters)-1]
 		}
 		next := r.offer(h)
-		if h.retry != nil && !h.retry.placed && h.retry.isItem() { // its other items lack the same, and it is kept only once
-			r.heads = slices.DeleteFunc(r.heads, func(other head) bool { return other.turn == h.turn && other.retry != nil && other.retry.isItem() })
+		if h.retry != nil && !h.retry.placed && h.retry.isItem() {
+			// Its other items lack the same, and it is kept only once.
+			r.heads = slices.DeleteFunc(r.heads, func(other head) bool {
+				return other.turn == h.turn && other.retry != nil && other.retry.isItem()
+			})
 		}
 		if !next {
 			continue
@@ -340,16 +369,19 @@ func (r *round) serve(before store.Turn) {
 // offer places a run, or keeps for it what it lacks. It reports whether the next run in its line may still
 // get something in this round.
 func (r *round) offer(h head) bool {
-	d, id, uses := r.d, h.turn.Execution(), r.d.catalog.Uses(&h.line.def.Job)
+	id := h.turn.Execution()
+	uses := r.d.catalog.Uses(&h.line.def.Job)
+	d := r.d
 	lacks, ofCluster, keeps := r.lacks(id, uses)
 	if len(lacks) > 0 && r.hasMember(h) {
 		h.line.lackedAt = d.env.Boot()
 	}
 	starved := d.lines.starved == id
-	overdue := starved || d.lines.starved == 0 && d.clock.now().Sub(h.since) >= overtakenFor
+	overdue := starved || (d.lines.starved == 0 && d.clock.now().Sub(h.since) >= overtakenFor)
 	var members []string
 	fits := false
-	if keeps && (overdue || len(lacks) == 0 || len(lacks) == 1 && r.someFree(lacks[0])) { // otherwise there is nothing to keep
+	if keeps && (overdue || len(lacks) == 0 || (len(lacks) == 1 && r.someFree(lacks[0]))) {
+		// Only then is there something to keep.
 		members, fits = r.choose(h)
 	}
 	if starved {
@@ -361,7 +393,7 @@ func (r *round) offer(h head) bool {
 		r.place(h, members)
 		return true
 	case d.env.Knob(KnobOvertakeInLine):
-	case starved || overdue && (len(lacks) > 1 || len(lacks) == 1 && !fits):
+	case starved || (overdue && (len(lacks) > 1 || (len(lacks) == 1 && !fits))):
 		d.env.Emit(ProbeKeptSeveral)
 		d.lines.starved = id
 		r.hold(id, &h.line.def.Job, uses)
@@ -373,7 +405,8 @@ func (r *round) offer(h head) bool {
 		d.env.Emit(ProbeKeptMember)
 		r.keptMembers[members[0]] = true
 		r.take(h, members)
-		return !ofCluster // the next run may keep another member, unless the cluster's resources would let only one start
+		// The next run may keep another member, unless the cluster's resources would let only one start.
+		return !ofCluster
 	}
 	return false
 }
@@ -385,7 +418,8 @@ func (r *round) lacks(id orrery.ExecutionID, uses map[string]int64) (names []str
 	keeps = true
 	for name, n := range uses {
 		capacity, ok := r.d.catalog.Capacity(name)
-		if ofCluster = ofCluster || ok; ok && !r.holding[id] && r.used[name]+n > capacity && !r.d.env.Knob(KnobIgnoreCapacity) {
+		ofCluster = ofCluster || ok
+		if ok && !r.holding[id] && r.used[name]+n > capacity && !r.d.env.Knob(KnobIgnoreCapacity) {
 			_, isQuota := orrery.ScopeOfRuns(name)
 			names, keeps = append(names, name), keeps && n <= capacity && !isQuota
 		}
@@ -423,7 +457,8 @@ func (r *round) choose(h head) (members []string, fits bool) {
 			if lack := shortage(p, c); lack > 0 {
 				c.Running = short + lack
 			}
-			c.Slots, c.Used = 0, nil
+			c.Slots = 0
+			c.Used = nil
 			ranked = append(ranked, c)
 		}
 	}
@@ -432,7 +467,9 @@ func (r *round) choose(h head) (members []string, fits bool) {
 	} else if !r.d.awaitsWorker(p) {
 		members = p.Choose(ranked, uint64(h.turn.Execution()))
 	}
-	return members, !slices.ContainsFunc(ranked, func(c orrery.Candidate) bool { return c.Running >= short && slices.Contains(members, c.Member) })
+	return members, !slices.ContainsFunc(ranked, func(c orrery.Candidate) bool {
+		return c.Running >= short && slices.Contains(members, c.Member)
+	})
 }
 
 // shortage sums up what a member lacks for a run, in thousandths of each amount.
@@ -459,13 +496,17 @@ func (r *round) take(h head, members []string) {
 
 // place assigns a run to its members.
 func (r *round) place(h head, members []string) {
-	d, id, job := r.d, h.turn.Execution(), &h.line.def.Job
+	d := r.d
+	id := h.turn.Execution()
+	job := &h.line.def.Job
 	g := &grant{def: h.line.def, places: d.reserve(slices.Clone(r.candidates), members, costOfJob(job))}
 	r.hold(id, job, d.catalog.Uses(job))
 	r.take(h, members)
 	item := d.firstAttempts(uint64(id), h.version, g.places)
 	if h.retry != nil {
-		h.retry.placed, h.retry.member, g.slot = true, members[0], h.retry.slot
+		h.retry.placed = true
+		h.retry.member = members[0]
+		g.slot = h.retry.slot
 		item.Slots[0].Slot, item.Slots[0].N = uint32(h.retry.slot), uint32(h.retry.n+1)
 	}
 	d.leaveLine(id)

@@ -27,7 +27,9 @@ func resourceHarness(t testing.TB, capacities amounts, members ...string) *dispa
 		_ = k.state.Close()
 	})
 	k.has = map[string]amounts{"m1": {"gpu": 1}}
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	k.lead()
 	for name, n := range capacities {
 		k.setCapacity(name, n)
@@ -39,7 +41,11 @@ func resourceHarness(t testing.TB, capacities amounts, members ...string) *dispa
 }
 
 func (k *dispatcherHarness) setCapacity(name string, n int64) {
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{Named: wire.FromResource(orrery.Resource{Name: name, Capacity: n})}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_WriteNamed{
+			WriteNamed: &orrerypb.WriteNamed{Named: wire.FromResource(orrery.Resource{Name: name, Capacity: n})},
+		},
+	})
 	k.give(CatalogChanged{k.state.Catalog()})
 	k.settle()
 }
@@ -55,7 +61,13 @@ func (k *dispatcherHarness) use(uses amounts) orrery.ExecutionID {
 func (k *dispatcherHarness) end(id orrery.ExecutionID, succeeded bool) {
 	for i, slot := range k.execution(id).Slots {
 		ref := &orrerypb.AttemptRef{Execution: uint64(id), Slot: uint32(i), N: slot.N, Fence: slot.Fence}
-		k.apply(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{Attempt: ref, Result: &orrerypb.Result{Succeeded: succeeded}}}}}})
+		k.apply(&orrerypb.Command{
+			Body: &orrerypb.Command_Finish{
+				Finish: &orrerypb.Finish{
+					Items: []*orrerypb.FinishItem{{Attempt: ref, Result: &orrerypb.Result{Succeeded: succeeded}}},
+				},
+			},
+		})
 	}
 	k.settle()
 }
@@ -91,7 +103,11 @@ func TestSkippedRunsLeaveTheLine(t *testing.T) {
 	holder := k.use(amounts{"db": 1})
 	k.put(orrery.Job{Uses: amounts{"db": 1}, StartDeadline: time.Minute})
 	skipped, next := k.trigger(), k.trigger()
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(skipped), Reason: string(orrery.ReasonStartDeadline)}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_Cancel{
+			Cancel: &orrerypb.Cancel{Execution: uint64(skipped), Reason: string(orrery.ReasonStartDeadline)},
+		},
+	})
 	k.end(holder, true)
 	k.wantRunning(next)
 }
@@ -105,7 +121,9 @@ func TestSmallRunsDoNotStarveALargeOne(t *testing.T) {
 			t.Run(name+knob, func(t *testing.T) {
 				k := resourceHarness(t, amounts{"db": 2}, "m1")
 				k.knobs[knob] = true
-				before, large, behind := k.use(test.small), k.use(test.large), k.use(test.small)
+				before := k.use(test.small)
+				large := k.use(test.large)
+				behind := k.use(test.small)
 				if knob != "" {
 					k.wantRunning(before, behind)
 					return
@@ -122,7 +140,9 @@ func TestSmallRunsDoNotStarveALargeOne(t *testing.T) {
 
 func TestARunThatLacksSeveralThingsIsOvertakenForAMinute(t *testing.T) {
 	k := resourceHarness(t, amounts{"a": 1, "b": 1}, "m1", "m2")
-	a, b, both := k.use(amounts{"a": 1}), k.use(amounts{"b": 1}), k.use(amounts{"a": 1, "b": 1})
+	a := k.use(amounts{"a": 1})
+	b := k.use(amounts{"b": 1})
+	both := k.use(amounts{"a": 1, "b": 1})
 	overtakes := k.use(amounts{"a": 1})
 	k.end(a, true)
 	k.wantRunning(b, overtakes)
@@ -164,7 +184,9 @@ func TestAMembersResourcesAreCounted(t *testing.T) {
 func TestNothingIsHeldDuringABackOff(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 1}, "m1")
 	k.put(orrery.Job{Uses: amounts{"db": 1}, Retry: orrery.Retry{Max: 1}})
-	retried, second, third := k.trigger(), k.trigger(), k.trigger()
+	retried := k.trigger()
+	second := k.trigger()
+	third := k.trigger()
 	k.end(retried, false)
 	k.give(BackoffElapsed{Term: k.term, Execution: retried, N: 1})
 	k.settle()
@@ -190,7 +212,8 @@ func TestWaitingForTheClusterIsNoMissedRun(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 1}, "m1")
 	k.use(amounts{"db": 1, "slots": 2})
 	excused, unplaced := k.use(amounts{"db": 1}), k.use(amounts{"tpu": 1})
-	if k.passing(5*time.Second, "m1"); k.execution(unplaced).GetMissed() {
+	k.passing(5*time.Second, "m1")
+	if k.execution(unplaced).GetMissed() {
 		t.Error("it was reported before misfire_after")
 	}
 	k.passing(time.Minute, "m1")
@@ -201,7 +224,8 @@ func TestWaitingForTheClusterIsNoMissedRun(t *testing.T) {
 
 func TestAHolderIsLeased(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 1}, "m1")
-	if k.use(amounts{"db": 1}); !k.theRun("m1").GetRestartable() {
+	k.use(amounts{"db": 1})
+	if !k.theRun("m1").GetRestartable() {
 		t.Error("a cut-off member would keep running it after another run got its resource")
 	}
 }
@@ -210,7 +234,10 @@ func TestAHolderIsLeased(t *testing.T) {
 func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 	check := func(r rapid.TB, seed uint64) {
 		draw, k := seeded(seed), resourceHarness(t, amounts{"a": 2, "b": 1}, "m1", "m2")
-		shapes := []amounts{nil, {"a": 1}, {"a": 2}, {"b": 1}, {"a": 1, "b": 1}, {"gpu": 1}, {"gpu": 1, "a": 1}, {"slots": 2}, {"slots": 2, "b": 1}}
+		shapes := []amounts{
+			nil, {"a": 1}, {"a": 2}, {"b": 1}, {"a": 1, "b": 1}, {"gpu": 1},
+			{"gpu": 1, "a": 1}, {"slots": 2}, {"slots": 2, "b": 1},
+		}
 		endOne := func() {
 			if ids := k.running(); len(ids) > 0 {
 				k.end(ids[draw(len(ids))], true)
@@ -254,7 +281,8 @@ func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 		for k.passing(time.Second, "m1", "m2"); len(k.running()) > 0; {
 			endOne()
 		}
-		if left := slices.Concat(k.state.Lined(0, 1), k.state.Ready(0, 1)); len(left) > 0 || len(k.d.lines.grants)+len(k.d.lines.byShape) > 0 {
+		left := slices.Concat(k.state.Lined(0, 1), k.state.Ready(0, 1))
+		if len(left) > 0 || len(k.d.lines.grants)+len(k.d.lines.byShape) > 0 {
 			r.Fatalf("nothing runs, and %v waits; the lines are %+v", left, k.d.lines)
 		}
 	}
@@ -268,9 +296,12 @@ func TestABookingRunsWhereItsFileWasSeen(t *testing.T) {
 		k.put(job)
 		book := func(key, member string) *orrerypb.ExecutionRecord {
 			def, _ := k.state.InForce("job")
-			id := orrery.ExecutionID(k.apply(&orrerypb.Command{Revision: k.state.Catalog().Revision(), Body: &orrerypb.Command_Book{Book: &orrerypb.Book{
-				Base: def.Base(), Request: &orrerypb.BookRequest{Name: "job", Key: key, Member: member},
-			}}}).GetExecution())
+			id := orrery.ExecutionID(k.apply(&orrerypb.Command{
+				Revision: k.state.Catalog().Revision(),
+				Body: &orrerypb.Command_Book{Book: &orrerypb.Book{
+					Base: def.Base(), Request: &orrerypb.BookRequest{Name: "job", Key: key, Member: member},
+				}},
+			}).GetExecution())
 			k.give(BackoffElapsed{Term: k.term, Execution: id})
 			k.settle()
 			return k.execution(id)
@@ -318,7 +349,8 @@ func TestWatchesAreHandedOut(t *testing.T) {
 	lists()
 	h := k.heartbeat("m1")
 	h.Watching = 7
-	if k.give(h); len(heardBy[*orrerypb.Watches](k, "m1")) != 1 {
+	k.give(h)
+	if len(heardBy[*orrerypb.Watches](k, "m1")) != 1 {
 		t.Error("a member that still watches something is not told to stop")
 	}
 }
@@ -347,11 +379,18 @@ func TestARunOfABackfillThatMakesWayLeavesItsLine(t *testing.T) {
 	k.put(orrery.Job{Schedule: "@daily", Overlap: orrery.OverlapSkip, Uses: amounts{"db": 1}})
 	def, _ := k.state.InForce("job")
 	yesterday := int32(orrery.DateOf(k.wall, time.UTC) - 1)
-	plan, err := store.PlanBackfill([]*store.Definition{def}, &orrerypb.StartBackfillRequest{Names: []string{"job"}, FromDate: yesterday, ToDate: yesterday}, k.wall)
+	plan, err := store.PlanBackfill([]*store.Definition{def}, &orrerypb.StartBackfillRequest{
+		Names:    []string{"job"},
+		FromDate: yesterday,
+		ToDate:   yesterday,
+	}, k.wall)
 	if err != nil {
 		t.Fatal(err)
 	}
-	k.apply(&orrerypb.Command{Revision: k.state.Catalog().Revision(), Body: &orrerypb.Command_StartBackfill{StartBackfill: plan}})
+	k.apply(&orrerypb.Command{
+		Revision: k.state.Catalog().Revision(),
+		Body:     &orrerypb.Command_StartBackfill{StartBackfill: plan},
+	})
 	k.settle()
 	if len(k.d.lines.waiting) != 1 {
 		t.Fatalf("in line: %v, want the run of the backfill", k.d.lines.waiting)

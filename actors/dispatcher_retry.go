@@ -71,7 +71,9 @@ func (d *Dispatcher) retryRead(id orrery.ExecutionID, je store.JobExecution) {
 		case orrery.State(slot.GetState()) != orrery.StateBackoff || int(slot.GetN()) != d.retries[i].n:
 			d.retries = slices.Delete(d.retries, i, i+1)
 		default:
-			d.retries[i].read, d.retries[i].record, d.capacityFreed = &je, slot, true
+			d.retries[i].read = &je
+			d.retries[i].record = slot
+			d.capacityFreed = true
 		}
 	}
 	first, end := d.retriesOf(id)
@@ -129,7 +131,8 @@ func (d *Dispatcher) checkRetries() {
 // execution are being withdrawn: if all are, the execution is placed anew, and this slot would become its only one.
 func (d *Dispatcher) placeable(r *retry) bool {
 	withdrawing := func(a *attempt) bool { return a.losing || a.maybeLost }
-	return r.read != nil && !r.placed && (r.n > 0 || r.turn || !slices.ContainsFunc(d.executions[r.execution], withdrawing))
+	return r.read != nil && !r.placed &&
+		(r.n > 0 || r.turn || !slices.ContainsFunc(d.executions[r.execution], withdrawing))
 }
 
 // placeRetries chooses members for waiting retries, oldest executions first. Retries that use
@@ -139,8 +142,10 @@ func (d *Dispatcher) placeRetries(candidates []orrery.Candidate, round *round, l
 		if !d.placeable(r) || r.isItem() || len(d.catalog.Uses(&r.read.Definition.Job)) > 0 {
 			continue
 		}
-		round.serve(earlier(turnOf(r.read.Execution), d.ready.firstWaiting)) // the sweep serves those behind a waiting execution
-		if limit--; limit < 0 {
+		// The sweep serves those behind a waiting execution.
+		round.serve(earlier(turnOf(r.read.Execution), d.ready.firstWaiting))
+		limit--
+		if limit < 0 {
 			return
 		}
 		if hasCapacity(candidates) || d.staysOnMember(r) {
@@ -154,7 +159,8 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 	if places == nil {
 		return
 	}
-	r.placed, r.member = true, places[0].place.GetMember()
+	r.placed = true
+	r.member = places[0].place.GetMember()
 	d.assigns = append(d.assigns, assignment{item: &orrerypb.AssignItem{
 		Execution: uint64(r.execution),
 		Slots:     []*orrerypb.SlotAssignment{{Slot: uint32(r.slot), N: uint32(r.n + 1), Place: places[0].place}},
@@ -164,19 +170,27 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 // chooseRetry chooses the member for a slot's next attempt by the job's policy. A retry that stays
 // on its member is assigned even if the member is full. Executions that target all members are also
 // assigned to full members, and would otherwise starve the retry. Other retries avoid the members
-// of other slots and, with RetryDifferent, that of the previous attempt. The retry of a file's run goes to a member that has it.
+// of other slots and, with RetryDifferent, that of the previous attempt. The retry of a file's run goes to a member
+// that has it.
 func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []string {
 	job := &r.read.Definition.Job
 	p := d.catalog.Placement(job, d.config)
 	before, avoid := r.record.GetMember(), d.membersOfOthers(r)
 	home := homeOf(r.read.Execution)
 	matching := slices.DeleteFunc(slices.Clone(candidates), func(c orrery.Candidate) bool {
-		return !p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags) || home.excludes(c) || !c.Remote.Takes(p)
+		return (!p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags)) || home.excludes(c) || !c.Remote.Takes(p)
 	})
 	for i := range matching {
 		matching[i].Remote = orrery.Remote{} // checked with the tags, which one lacks
 	}
-	one := orrery.Placement{Executor: p.Executor, Needs: p.Needs | r.read.Needs, Params: p.Params, Items: p.Items, Confinement: p.Confinement} // a tag's count is for all slots together
+	// A tag's count is for all slots together.
+	one := orrery.Placement{
+		Executor:    p.Executor,
+		Needs:       p.Needs | r.read.Needs,
+		Params:      p.Params,
+		Items:       p.Items,
+		Confinement: p.Confinement,
+	}
 	switch {
 	case d.staysOnMember(r):
 		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != before })
@@ -313,7 +327,7 @@ func (d *Dispatcher) stranded(left []*retry) bool {
 		return false
 	}
 	until, reported := left[0].read.StrandedUntil()
-	return !reported || !d.clock.now().Before(until) && !d.awaitPause(left)
+	return !reported || (!d.clock.now().Before(until) && !d.awaitPause(left))
 }
 
 // awaitPause reports whether the member of any of the retries is in a pause.

@@ -12,7 +12,9 @@ import (
 // upToDate is like harnessWithSessions, with a state of the newest version.
 func upToDate(t *testing.T, job orrery.Job, members ...string) *dispatcherHarness {
 	k := newDispatcherHarness(t, members...)
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	k.put(job)
 	k.lead()
 	for _, name := range members {
@@ -40,13 +42,17 @@ func TestAPermanentlyLostMemberBlocksNoJob(t *testing.T) {
 	if len(next.GetSlots()) != 1 || next.GetSlots()[0].GetMember() != "m1" {
 		t.Errorf("the next execution is %v, want it on m1", next)
 	}
-	if x := k.execution(id); orrery.Outcome(x.GetOutcome()) != orrery.OutcomeLost || x.GetReason() != string(orrery.ReasonSilent) {
+	x := k.execution(id)
+	if orrery.Outcome(x.GetOutcome()) != orrery.OutcomeLost || x.GetReason() != string(orrery.ReasonSilent) {
 		t.Errorf("the execution with a part on m2 is %v", x)
 	}
 }
 
 func TestAPartWaitsForItsMemberAsLongAsABackoffMayLast(t *testing.T) {
-	everywhere := orrery.Job{Targets: orrery.TargetsAll, Retry: orrery.Retry{Max: 1, Backoff: orrery.Backoff{Max: time.Minute}}}
+	everywhere := orrery.Job{
+		Targets: orrery.TargetsAll,
+		Retry:   orrery.Retry{Max: 1, Backoff: orrery.Backoff{Max: time.Minute}},
+	}
 	for name, back := range map[string]bool{"it returns": true, "it does not": false} {
 		t.Run(name, func(t *testing.T) {
 			k := upToDate(t, everywhere, "m1")

@@ -14,7 +14,9 @@ var inShop = map[string]string{orrery.ScopeKey: "shop"}
 
 // defineShop defines the scope shop, whose jobs run as a user.
 func (k *dispatcherHarness) defineShop(user string) {
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	write := &orrerypb.WriteNamed{Named: wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{user}})}
 	if a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}); a.GetCode() != "" {
 		k.t.Fatal(a)
@@ -23,7 +25,9 @@ func (k *dispatcherHarness) defineShop(user string) {
 }
 
 func TestOnlyMembersWithTheScopesUserGetItsJobs(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Metadata: inShop, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1", "m2")
+	k := harnessWithSessions(
+		t, orrery.Job{Metadata: inShop, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1", "m2",
+	)
 	k.runAs = map[string]string{"m1": "web", "m2": "web,shop"}
 	k.passing(time.Second, "m1", "m2")
 	k.defineShop("shop")
@@ -46,7 +50,8 @@ func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
 	k.trigger()
 	k.trigger() // beyond its two slots
 	older := k.heartbeat("m1")
-	older.KnowsParams, older.Features = false, 0
+	older.KnowsParams = false
+	older.Features = 0
 	k.give(older)
 	k.defineShop(orrery.AnyUser)
 	k.forget()
@@ -65,7 +70,8 @@ func TestWatchesFollowTheUserOfTheirScope(t *testing.T) {
 		k.defineShop(user)
 		k.passing(2*time.Second, "m1", "m2")
 		list := k.d.members["m1"].watches
-		if list.Watches[0].GetConfinement().GetUser() != user || list.Hash == former || len(k.d.members["m2"].watches.Watches) > 0 {
+		if list.Watches[0].GetConfinement().GetUser() != user ||
+			list.Hash == former || len(k.d.members["m2"].watches.Watches) > 0 {
 			t.Errorf("%s: m1 watches %v, m2 %v", user, list, k.d.members["m2"].watches)
 		}
 		former = list.Hash

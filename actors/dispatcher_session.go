@@ -116,7 +116,8 @@ func (d *Dispatcher) member(name string) *member {
 			name: name, deadline: max(d.oldLeasesEnd, d.env.Boot()+d.lostAfter()),
 			attempts: make(map[orrery.Fence]*attempt), strays: make(map[orrery.Fence]*stray),
 		}
-		d.members[name], d.sorted = m, nil
+		d.members[name] = m
+		d.sorted = nil
 	}
 	return m
 }
@@ -132,7 +133,8 @@ func (d *Dispatcher) rosterRead(m RosterRead) {
 	for _, about := range m.Members {
 		d.memberChanged(about)
 	}
-	d.haveRoster, d.prevLeader = true, m.Led
+	d.haveRoster = true
+	d.prevLeader = m.Led
 	d.announce()
 	d.advance()
 }
@@ -144,14 +146,16 @@ func (d *Dispatcher) memberChanged(about Member) {
 	if about.Remote.Admission != m.admission() {
 		d.changeHolder(m)
 	}
-	m.known, m.roster = true, about
+	m.known = true
+	m.roster = about
 	d.capacityFreed = true
 }
 
 // announce announces this leader to members without a session.
 func (d *Dispatcher) announce() {
 	for _, m := range d.membersByName() {
-		if reachable := m.roster.Status == MemberAlive || !m.remote() && m.roster.Status != MemberLeft; m.known && m.session == 0 && reachable {
+		reachable := m.roster.Status == MemberAlive || (!m.remote() && m.roster.Status != MemberLeft)
+		if m.known && m.session == 0 && reachable {
 			d.announceTo(m.name)
 		}
 	}
@@ -180,7 +184,8 @@ func (d *Dispatcher) staleHeartbeat(h *orrerypb.Heartbeat) bool {
 		return true
 	case d.term == 0, fromRemote(h) && !d.haveRoster:
 		if h.GetTerm() > d.earlyTerm && !fromRemote(h) {
-			d.heardEarly, d.earlyTerm = make(map[string]bool), h.GetTerm()
+			d.heardEarly = make(map[string]bool)
+			d.earlyTerm = h.GetTerm()
 		}
 		if h.GetTerm() == d.earlyTerm && d.heardEarly != nil {
 			d.heardEarly[h.GetMember()] = true
@@ -202,7 +207,7 @@ func (d *Dispatcher) staleHeartbeat(h *orrerypb.Heartbeat) bool {
 	case h.GetIncarnation() != m.incarnation:
 		return h.GetIncarnation() < m.incarnation || h.GetSession() != 0
 	}
-	return h.GetSeq() <= m.seq || h.GetSession() != 0 && h.GetSession() != m.session
+	return h.GetSeq() <= m.seq || (h.GetSession() != 0 && h.GetSession() != m.session)
 }
 
 // heartbeat opens or renews a session. The grant waits for a quorum check that begins later: a
@@ -221,16 +226,27 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	}
 	if d.deaf(m) {
 		d.env.Emit(ProbeMemberDeaf)
-		if h.GetGrantedNs() != 0 { // a grant without a lease lets the member show that it receives again; older releases cannot
-			d.send(m, &orrerypb.HeartbeatGranted{Term: d.term, Session: m.session, Incarnation: m.incarnation, SentNs: h.GetSentNs()})
+		if h.GetGrantedNs() != 0 {
+			// A grant without a lease lets the member show that it receives again; older releases cannot.
+			d.send(m, &orrerypb.HeartbeatGranted{
+				Term:        d.term,
+				Session:     m.session,
+				Incarnation: m.incarnation,
+				SentNs:      h.GetSentNs(),
+			})
 		}
 		return
 	}
 	m.deadline = max(m.deadline, now+d.lostAfter())
-	m.capacity, m.executors = int(h.GetSlots())*processCost, h.GetExecutors()
-	m.denseCalls, m.preparesCalls = h.GetDenseCalls(), h.GetPreparesCalls()
-	m.offers.supported, m.lags = h.GetAcceptsOffers(), h.GetLags()
-	m.server, m.applyVersion, m.bootID = h.GetServer(), h.GetApplyVersion(), h.GetBoot()
+	m.capacity = int(h.GetSlots()) * processCost
+	m.executors = h.GetExecutors()
+	m.denseCalls = h.GetDenseCalls()
+	m.preparesCalls = h.GetPreparesCalls()
+	m.offers.supported = h.GetAcceptsOffers()
+	m.lags = h.GetLags()
+	m.server = h.GetServer()
+	m.applyVersion = h.GetApplyVersion()
+	m.bootID = h.GetBoot()
 	d.handleReport(m, h)
 	m.clock.observe(h, now, d.config.HeartbeatEvery)
 	d.adoptTime(h)
@@ -254,8 +270,12 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 func (d *Dispatcher) open(m *member, h *orrerypb.Heartbeat) {
 	if m.session == 0 || m.incarnation != h.GetIncarnation() {
 		d.sessions++
-		m.session, m.grantSeenAt, m.clock = d.sessions, d.env.Boot(), memberClock{}
-		m.checking, m.next = renewal{}, renewal{} // of another incarnation, by another clock
+		m.session = d.sessions
+		m.grantSeenAt = d.env.Boot()
+		m.clock = memberClock{}
+		// It belongs to another incarnation, with another clock.
+		m.checking = renewal{}
+		m.next = renewal{}
 		m.link.grantFor = 0
 		d.resetOffers(m)
 		d.env.Emit(SessionOpened{m.name, h.GetIncarnation(), m.session})
@@ -263,8 +283,11 @@ func (d *Dispatcher) open(m *member, h *orrerypb.Heartbeat) {
 	if m.incarnation != h.GetIncarnation() {
 		m.formerDeadline = m.deadline
 	}
-	m.incarnation, m.lineage, m.confirmed = h.GetIncarnation(), h.GetLineage(), false
-	m.inventory, m.unreconciled = h.GetHeld(), true
+	m.incarnation = h.GetIncarnation()
+	m.lineage = h.GetLineage()
+	m.confirmed = false
+	m.inventory = h.GetHeld()
+	m.unreconciled = true
 	if d.mirrored {
 		d.reconcile(m)
 	}
@@ -313,8 +336,9 @@ func (d *Dispatcher) allConfirmed() bool {
 
 func (d *Dispatcher) othersConfirmed() bool {
 	for _, m := range d.members {
-		heard := m.session != 0 || d.earlyTerm == d.term && d.heardEarly[m.name]
-		if m.known && !m.remote() && !m.confirmed && m.roster.Status <= MemberSuspect && (m.name != d.prevLeader || heard) && m.name != d.env.Self() {
+		heard := m.session != 0 || (d.earlyTerm == d.term && d.heardEarly[m.name])
+		if m.known && !m.remote() && !m.confirmed && m.roster.Status <= MemberSuspect &&
+			(m.name != d.prevLeader || heard) && m.name != d.env.Self() {
 			return false
 		}
 	}
@@ -327,10 +351,12 @@ func (d *Dispatcher) check() {
 		return
 	}
 	d.checks.begun++
-	d.checks.waiting, d.checks.since = true, d.env.Boot()
+	d.checks.waiting = true
+	d.checks.since = d.env.Boot()
 	for _, m := range d.members {
 		if m.next.seq != 0 {
-			m.checking, m.next = m.next, renewal{}
+			m.checking = m.next
+			m.next = renewal{}
 			m.checking.check = d.checks.begun
 		}
 	}
@@ -457,8 +483,11 @@ func (d *Dispatcher) endSession(m *member) {
 	if m.session != 0 {
 		d.env.Emit(SessionClosed{m.name, m.incarnation, m.session})
 	}
-	m.session, m.confirmed, m.unreconciled = 0, false, false
-	m.checking, m.next = renewal{}, renewal{}
+	m.session = 0
+	m.confirmed = false
+	m.unreconciled = false
+	m.checking = renewal{}
+	m.next = renewal{}
 	clear(m.strays)
 }
 

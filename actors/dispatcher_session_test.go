@@ -19,8 +19,10 @@ func TestADispatcherThatDoesNotLeadSaysSo(t *testing.T) {
 	if n := heardBy[*orrerypb.NotLeader](k, "m1"); len(n) != 1 || n[0].GetLeader() != "" {
 		t.Errorf("m1 heard %v", k.said)
 	}
-	k.give(FireDue{Ref: 4, Term: 1}, BackoffElapsed{Term: 1}, MemberChanged{Member{Name: "m1"}}, Proposed{Ref: 1}, store.Verified{},
-		&orrerypb.AttemptDone{}, &orrerypb.AttemptStarted{}, &orrerypb.AttemptRefused{}, Happened{}, RosterRead{}, LeadershipLost{1})
+	k.give(FireDue{Ref: 4, Term: 1}, BackoffElapsed{Term: 1},
+		MemberChanged{Member{Name: "m1"}}, Proposed{Ref: 1}, store.Verified{},
+		&orrerypb.AttemptDone{}, &orrerypb.AttemptStarted{},
+		&orrerypb.AttemptRefused{}, Happened{}, RosterRead{}, LeadershipLost{1})
 	if len(k.toSched) != 1 || k.toSched[0] != (Proposed{Ref: 4, Fate: FateRefused}) || len(k.sent) != 0 {
 		t.Errorf("the scheduler heard %v, others %v", k.toSched, k.sent)
 	}
@@ -33,7 +35,8 @@ func TestALeaderMakesItselfKnownUntilASessionIsOpen(t *testing.T) {
 	k.forget()
 	k.pass(2 * time.Second)
 	k.settle()
-	if known := heardBy[*orrerypb.LeaderKnown](k, "m2"); len(known) != 2 || known[0].GetTerm() != 1 || known[0].GetLeader() != "s1" {
+	known := heardBy[*orrerypb.LeaderKnown](k, "m2")
+	if len(known) != 2 || known[0].GetTerm() != 1 || known[0].GetLeader() != "s1" {
 		t.Errorf("m2 heard %v", known)
 	}
 	if known := heardBy[*orrerypb.LeaderKnown](k, "m1"); len(known) != 0 {
@@ -65,7 +68,8 @@ func TestALeaderAnnouncesItselfToNewMembers(t *testing.T) {
 	} {
 		k.forget()
 		k.give(MemberChanged{c.update})
-		if known := heardBy[*orrerypb.LeaderKnown](k, c.update.Name); len(known) != c.reported || c.reported > 0 && known[0].GetLeader() != "s1" {
+		known := heardBy[*orrerypb.LeaderKnown](k, c.update.Name)
+		if len(known) != c.reported || (c.reported > 0 && known[0].GetLeader() != "s1") {
 			t.Errorf("%s: %s heard %v", name, c.update.Name, known)
 		}
 	}
@@ -81,7 +85,8 @@ func TestALeaseIsRenewedOnlyByAQuorumCheckBegunAfterReceipt(t *testing.T) {
 		t.Fatalf("checks under way %v, said %v", k.checks, k.said)
 	}
 	k.verify(true)
-	if g := heardBy[*orrerypb.HeartbeatGranted](k, "m1"); len(g) != 1 || g[0].GetSentNs() != int64(k.boot)-5 || g[0].GetLostAfterNs() != int64(30*time.Second) {
+	g := heardBy[*orrerypb.HeartbeatGranted](k, "m1")
+	if len(g) != 1 || g[0].GetSentNs() != int64(k.boot)-5 || g[0].GetLostAfterNs() != int64(30*time.Second) {
 		t.Errorf("m1 was granted %v", g)
 	}
 	if len(heardBy[*orrerypb.HeartbeatGranted](k, "m2")) != 0 {
@@ -105,7 +110,8 @@ func TestHeartbeatsThatComeDuringACheckShareTheNext(t *testing.T) {
 		t.Fatalf("%d checks are under way", len(k.checks))
 	}
 	k.verify(true)
-	if len(heardBy[*orrerypb.HeartbeatGranted](k, "m2"))+len(heardBy[*orrerypb.HeartbeatGranted](k, "m3")) != 2 || len(k.checks) != 0 {
+	if len(heardBy[*orrerypb.HeartbeatGranted](k, "m2"))+len(heardBy[*orrerypb.HeartbeatGranted](k, "m3")) != 2 ||
+		len(k.checks) != 0 {
 		t.Errorf("said %v, checks %v", k.said, k.checks)
 	}
 }
@@ -234,11 +240,19 @@ func TestOnlyRestartableAttemptsAreLeased(t *testing.T) {
 	}{
 		"no attempts remain, overlap allows": {orrery.Job{}, true, false},
 		"an attempt remains":                 {orrery.Job{Retry: retry}, true, true},
-		"it remains for failures only":       {orrery.Job{Retry: orrery.Retry{Max: 1, On: orrery.RetryOnFailure}}, true, false},
-		"it is not given after a loss":       {orrery.Job{Retry: retry, OnLost: orrery.OnLostFail}, true, false},
-		"the next execution may begin":       {orrery.Job{Overlap: orrery.OverlapSkip, OnLost: orrery.OnLostFail}, true, true},
-		"the job waits for its member":       {orrery.Job{Overlap: orrery.OverlapSkip, Retry: retry, OnLost: orrery.OnLostWait}, true, false},
-		"two at once do no harm":             {orrery.Job{Retry: retry, Delivery: orrery.DeliveryAtLeastOnce}, false, true},
+		"it remains for failures only": {
+			orrery.Job{Retry: orrery.Retry{Max: 1, On: orrery.RetryOnFailure}}, true, false,
+		},
+		"it is not given after a loss": {orrery.Job{Retry: retry, OnLost: orrery.OnLostFail}, true, false},
+		"the next execution may begin": {
+			orrery.Job{Overlap: orrery.OverlapSkip, OnLost: orrery.OnLostFail}, true, true,
+		},
+		"the job waits for its member": {
+			orrery.Job{Overlap: orrery.OverlapSkip, Retry: retry, OnLost: orrery.OnLostWait}, true, false,
+		},
+		"two at once do no harm": {
+			orrery.Job{Retry: retry, Delivery: orrery.DeliveryAtLeastOnce}, false, true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := harnessWithSessions(t, tt.job, "m1")
@@ -265,13 +279,15 @@ func TestUpdateAttemptIsRepeated(t *testing.T) {
 			k.forget()
 			k.passing(3*time.Second, "m1")
 			reported := heardBy[*orrerypb.UpdateAttempt](k, "m1")
-			if len(reported) < 3 || !reported[0].GetRestartable() || !proto.Equal(reported[0].GetAttempt(), r.GetAttempt()) {
+			if len(reported) < 3 || !reported[0].GetRestartable() ||
+				!proto.Equal(reported[0].GetAttempt(), r.GetAttempt()) {
 				t.Errorf("it received %v", reported)
 			}
 			k.put(orrery.Job{})
 			k.forget()
 			k.passing(time.Second, "m1")
-			if reported := heardBy[*orrerypb.UpdateAttempt](k, "m1"); len(reported) == 0 || reported[0].GetRestartable() {
+			if reported := heardBy[*orrerypb.UpdateAttempt](k, "m1"); len(reported) == 0 ||
+				reported[0].GetRestartable() {
 				t.Errorf("taken back, it received %v", reported)
 			}
 		})
@@ -280,10 +296,14 @@ func TestUpdateAttemptIsRepeated(t *testing.T) {
 
 func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
 	for name, prepare := range map[string]func(k *dispatcherHarness){
-		"it never spoke":               func(*dispatcherHarness) {},
-		"it asked and was not granted": func(k *dispatcherHarness) { k.slow = true; k.give(k.heartbeat("m1")); k.settle() },
-		"it does not hear the grants":  func(k *dispatcherHarness) { k.give(k.heartbeat("m1")); k.settle() },
-		"it missed three heartbeats":   func(k *dispatcherHarness) { k.open("m1"); k.passing(3 * time.Second) },
+		"it never spoke": func(*dispatcherHarness) {},
+		"it asked and was not granted": func(k *dispatcherHarness) {
+			k.slow = true
+			k.give(k.heartbeat("m1"))
+			k.settle()
+		},
+		"it does not hear the grants": func(k *dispatcherHarness) { k.give(k.heartbeat("m1")); k.settle() },
+		"it missed three heartbeats":  func(k *dispatcherHarness) { k.open("m1"); k.passing(3 * time.Second) },
 		"it missed three grants": func(k *dispatcherHarness) {
 			k.open("m1")
 			granted := int64(k.boot) - 5
@@ -390,7 +410,11 @@ func TestThePreviousLeadersSessionIsAwaitedOnceItWasHeard(t *testing.T) {
 func TestFiresBeforeTheSessionsAreCollectedGoWithoutMembers(t *testing.T) {
 	due := func(k *dispatcherHarness) FireDue {
 		def, _ := k.state.InForce("job")
-		item := &orrerypb.FireItem{Uid: def.Record.GetUid(), Version: def.Record.GetVersion(), Decision: &orrerypb.Decision{DueNs: 1}}
+		item := &orrerypb.FireItem{
+			Uid:      def.Record.GetUid(),
+			Version:  def.Record.GetVersion(),
+			Decision: &orrerypb.Decision{DueNs: 1},
+		}
 		return FireDue{Ref: 9, Term: k.term, Items: []DueItem{{Item: item, Placement: orrery.Placement{}, Start: true}}}
 	}
 	for name, ready := range map[string]bool{"collecting": false, "placing": true} {
@@ -460,7 +484,11 @@ func TestADeafMemberCountsAsSilent(t *testing.T) {
 }
 
 func (k *dispatcherHarness) configure(c orrery.ClusterConfig) {
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(c)}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_SetClusterConfig{
+			SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(c)},
+		},
+	})
 	k.settle()
 }
 
@@ -511,7 +539,8 @@ func TestAHeartbeatIsNotGrantedToTheNextIncarnation(t *testing.T) {
 		t.Fatalf("granted %v", g)
 	}
 	k.verify(true)
-	if g := heardBy[*orrerypb.HeartbeatGranted](k, "m1"); len(g) != 1 || g[0].GetIncarnation() != 2 || g[0].GetSeq() != 2 {
+	g := heardBy[*orrerypb.HeartbeatGranted](k, "m1")
+	if len(g) != 1 || g[0].GetIncarnation() != 2 || g[0].GetSeq() != 2 {
 		t.Errorf("granted %v", g)
 	}
 }
@@ -542,7 +571,8 @@ func TestASessionThatOpensBeforeTheStateWasReadIsReconciledAfter(t *testing.T) {
 	r := k.theRun("m1")
 	k.give(LeadershipLost{k.term})
 	k.term++
-	k.session["m1"], k.said = 0, nil
+	k.session["m1"] = 0
+	k.said = nil
 	k.give(LeadershipGained{Term: k.term, Wall: k.wall, Boot: k.boot, Config: k.state.Config()})
 	h := k.heartbeat("m1")
 	h.Held = []*orrerypb.HeldAttempt{{Attempt: r.GetAttempt()}}
@@ -659,7 +689,8 @@ func TestAJobRunsOnceForEachStartOfAMachineThatMatches(t *testing.T) {
 	k.open("m2")
 	k.passing(5*time.Second, "m1", "m2")
 	k.wantRuns("under the next leader", "m1")
-	k.machine["m1"], k.machine["m2"] = "two", "two"
+	k.machine["m1"] = "two"
+	k.machine["m2"] = "two"
 	k.passing(3*time.Second, "m1", "m2")
 	k.wantRuns("after the next start", "m1", "m1")
 }

@@ -25,8 +25,10 @@ func (d *Dispatcher) addStray(m *member, ref *orrerypb.AttemptRef) {
 	id, fence := wire.ToAttempt(ref)
 	d.env.Emit(ProbeStray)
 	s := &stray{member: m, ref: ref, cancel: !m.mayClaim()}
-	if m.strays[fence] = s; !s.cancel {
-		d.strays[id.Execution], d.toRead[id.Execution] = append(d.strays[id.Execution], s), true
+	m.strays[fence] = s
+	if !s.cancel {
+		d.strays[id.Execution] = append(d.strays[id.Execution], s)
+		d.toRead[id.Execution] = true
 	}
 }
 
@@ -87,7 +89,8 @@ func restartable(job orrery.Job, n int) bool {
 			return true
 		}
 	}
-	return job.Overlap != orrery.OverlapAllow || job.OnLost == orrery.OnLostRetry && job.Retry.Again(n, orrery.OutcomeLost)
+	return job.Overlap != orrery.OverlapAllow ||
+		(job.OnLost == orrery.OnLostRetry && job.Retry.Again(n, orrery.OutcomeLost))
 }
 
 func sortedFences[V any](m map[orrery.Fence]V) []orrery.Fence { return slices.Sorted(maps.Keys(m)) }

@@ -74,22 +74,46 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 	k.defineShop("shop")
 	k.forget()
 	k.give(Happened{Archives: true})
-	parents := []*orrerypb.Parent{{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")}}
+	parents := []*orrerypb.Parent{
+		{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")},
+	}
 	k.d.sendRun(&attempt{
-		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true, item: &orrerypb.Item{Index: 1},
+		id:          orrery.AttemptID{Execution: 7, N: 1},
+		fence:       8,
+		member:      "m1",
+		incarnation: 1,
+		restartable: true,
+		item:        &orrerypb.Item{Index: 1},
 		job: &orrery.Job{
-			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive, Legacy: true, Rules: 6,
-			ExecutorConfig: map[string]string{"command": "true"}, Params: orrery.Params{"n": {Default: new("1")}}, Metadata: inShop,
+			Timeout:        time.Minute,
+			KillGrace:      time.Second,
+			StartDeadline:  time.Minute,
+			Delivery:       orrery.DeliveryExclusive,
+			Legacy:         true,
+			Rules:          6,
+			ExecutorConfig: map[string]string{"command": "true"},
+			Params:         orrery.Params{"n": {Default: new("1")}},
+			Metadata:       inShop,
 		},
 		admission: 12,
-		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents, HandOver: &orrerypb.HandOver{}, Total: 2},
+		execution: &orrerypb.ExecutionRecord{
+			JobName:  "job",
+			Uid:      9,
+			DueNs:    10,
+			Date:     11,
+			Cause:    uint32(orrery.CauseChain),
+			Parents:  parents,
+			HandOver: &orrerypb.HandOver{},
+			Total:    2,
+		},
 		record: &orrerypb.JobRecord{Job: &orrerypb.Job{
 			Executor: "shell", Processors: map[string]*orrerypb.Processor{"log": {}},
 		}},
 	}, k.d.member("m1"), map[string][]byte{"token": {1}})
 	order := k.theRun("m1").ProtoReflect()
 	for fields, i := order.Descriptor().Fields(), 0; i < fields.Len(); i++ {
-		if field := fields.Get(i); !order.Has(field) && field.Name() != "traceparent" && field.Name() != "cluster" { // which the agent adds on the way
+		if field := fields.Get(i); !order.Has(field) && field.Name() != "traceparent" && field.Name() != "cluster" {
+			// The agent adds traceparent and cluster on the way.
 			t.Errorf("the order has no %s", field.Name())
 		}
 	}
@@ -106,7 +130,8 @@ func TestValuesThatDoNotFitEndTheAttemptUnsent(t *testing.T) {
 		job: &orrery.Job{Params: orrery.Params{"customer": {}}}, execution: &orrerypb.ExecutionRecord{},
 	}, k.d.member("m1"), nil)
 	queue := k.d.finishes.queue
-	if len(queue) != 1 || queue[0].Result.Reason != string(orrery.ReasonParameters) || !strings.Contains(string(queue[0].Result.Output), "customer") {
+	if len(queue) != 1 || queue[0].Result.Reason != string(orrery.ReasonParameters) ||
+		!strings.Contains(string(queue[0].Result.Output), "customer") {
 		t.Fatalf("results to propose: %v", queue)
 	}
 }

@@ -17,7 +17,11 @@ func (k *dispatcherHarness) holdStep(step *orrerypb.HoldForTest) orrery.Code {
 }
 
 func (k *dispatcherHarness) takeForTest(id string) orrery.Code {
-	return k.holdStep(&orrerypb.HoldForTest{Step: &orrerypb.HoldForTest_Take{Take: &orrerypb.TestHold{Id: id, Uses: amounts{"db": 1}, ForNs: int64(testHoldLasts)}}})
+	return k.holdStep(&orrerypb.HoldForTest{
+		Step: &orrerypb.HoldForTest_Take{
+			Take: &orrerypb.TestHold{Id: id, Uses: amounts{"db": 1}, ForNs: int64(testHoldLasts)},
+		},
+	})
 }
 
 func TestATestRunAndARunExcludeEachOther(t *testing.T) {
@@ -50,7 +54,8 @@ func TestAHoldOutlastsALeaderAndExpiresWithoutRenewal(t *testing.T) {
 	k.depose()
 	k.open("m1")
 	k.passing(testHoldLasts-time.Minute, "m1")
-	if k.wantRunning(); k.execution(run).GetMissed() || len(k.decidedAssigns()) > 0 {
+	k.wantRunning()
+	if k.execution(run).GetMissed() || len(k.decidedAssigns()) > 0 {
 		t.Errorf("the leader did not count the hold: %v", k.execution(run))
 	}
 	k.passing(2*time.Minute, "m1")

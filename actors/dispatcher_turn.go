@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// An item or member whose turn has come is a retry after attempt 0. It has no timer that would repeat it: it is added by
-// its event or at takeover, and stays until an event or a read shows that it no longer waits.
+// An item or member whose turn has come is a retry after attempt 0. It has no timer that would repeat it: it is added
+// by its event or at takeover, and stays until an event or a read shows that it no longer waits.
 
 // slotDue adds a slot whose turn has come.
 func (d *Dispatcher) slotDue(id orrery.ExecutionID, slot int) {
@@ -51,28 +51,32 @@ func (d *Dispatcher) rereadTurns(id orrery.ExecutionID) {
 // isItem reports whether a retry that was read is the first attempt of an item.
 func (r *retry) isItem() bool { return r.n == 0 && r.read.Execution.GetProgress().GetItems() }
 
-// placeItems chooses members for the items whose turn has come, oldest executions first. Items that use resources are left
-// to the round.
+// placeItems chooses members for the items whose turn has come, oldest executions first. Items that use resources are
+// left to the round.
 //
-// A long list must not take every slot that becomes free. So while other executions wait for members, one with the same or
-// a lower priority gets no more than one item at a time, until a sweep has offered the capacity to those: then swept is true.
+// A long list must not take every slot that becomes free. So while other executions wait for members, one with the same
+// or a lower priority gets no more than one item at a time, until a sweep has offered the capacity to those: then swept
+// is true.
 func (d *Dispatcher) placeItems(candidates []orrery.Candidate, round *round, swept bool) {
 	for i := 0; i < len(d.retries) && hasCapacity(candidates); {
 		id := d.retries[i].execution
 		_, end := d.retriesOf(id)
 		busy := len(d.executions[id]) > 0
 		for _, r := range d.retries[i:end] {
-			if busy = busy || r.placed; !d.placeable(r) || !r.isItem() {
+			busy = busy || r.placed
+			if !d.placeable(r) || !r.isItem() {
 				continue
 			}
-			givesWay := busy && !swept && d.ready.firstWaiting != 0 && d.ready.firstWaiting.Rank() <= r.read.Execution.GetRank()
+			givesWay := busy && !swept && d.ready.firstWaiting != 0 &&
+				d.ready.firstWaiting.Rank() <= r.read.Execution.GetRank()
 			if givesWay || len(d.catalog.Uses(&r.read.Definition.Job)) > 0 {
 				break
 			}
 			if busy {
 				round.serve(store.LastTurn(r.read.Definition.Job.Priority))
 			}
-			if d.placeRetry(r, candidates); !r.placed {
+			d.placeRetry(r, candidates)
+			if !r.placed {
 				break // the other items ask for the same members
 			}
 			busy = true
@@ -86,12 +90,13 @@ func (d *Dispatcher) placeItems(candidates []orrery.Candidate, round *round, swe
 func (d *Dispatcher) passOverAbsent() {
 	for _, r := range d.retries {
 		if !d.placeable(r) || r.read.Execution.GetProgress() == nil || !d.pinned(r) || !d.waitedTooLong(r) ||
-			r.n > 0 && d.env.Boot()-r.since < r.read.Definition.Job.Retry.Patience() {
+			(r.n > 0 && d.env.Boot()-r.since < r.read.Definition.Job.Retry.Patience()) {
 			continue
 		}
 		r.placed = true
 		d.assigns = append(d.assigns, assignment{item: &orrerypb.AssignItem{
-			Execution: uint64(r.execution), Slots: []*orrerypb.SlotAssignment{{Slot: uint32(r.slot), N: uint32(r.n + 1)}},
+			Execution: uint64(r.execution),
+			Slots:     []*orrerypb.SlotAssignment{{Slot: uint32(r.slot), N: uint32(r.n + 1)}},
 		}})
 	}
 }

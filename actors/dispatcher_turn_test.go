@@ -55,7 +55,10 @@ func (k *dispatcherHarness) wantSent(want ...string) []sentRun {
 
 func TestItemsTakeTurnsWithTheirValues(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2")
-	job := orrery.Job{Each: orrery.Each{Name: "c", List: []string{`{"id":1}`, `{"id":2}`, `{"id":3}`}}, Parallel: orrery.Parallel{N: 2}}
+	job := orrery.Job{
+		Each:     orrery.Each{Name: "c", List: []string{`{"id":1}`, `{"id":2}`, `{"id":3}`}},
+		Parallel: orrery.Parallel{N: 2},
+	}
 	k.put(job.WithParams(orrery.Params{"id": {From: "c.id"}}))
 	id := k.trigger()
 	runs := k.wantSent(`job 0/3 map[c:{"id":1} id:1]`, `job 1/3 map[c:{"id":2} id:2]`)
@@ -142,7 +145,10 @@ func TestAnItemWhoseAssignFailedIsPlacedAgain(t *testing.T) {
 	k.fate = FateRefused
 	first := k.execution(id).Slots[0]
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{
-		{Attempt: &orrerypb.AttemptRef{Execution: uint64(id), N: 1, Fence: first.Fence}, Result: &orrerypb.Result{Succeeded: true}},
+		{
+			Attempt: &orrerypb.AttemptRef{Execution: uint64(id), N: 1, Fence: first.Fence},
+			Result:  &orrerypb.Result{Succeeded: true},
+		},
 	}}}})
 	k.settle()
 	k.wantSent()
@@ -174,7 +180,8 @@ func TestARollPassesOverAnAbsentMember(t *testing.T) {
 	k.wantSent()
 	k.passing(3*time.Second, "m1", "m3")
 	k.succeeds(k.wantSent("job 2/3")[0])
-	if x := k.execution(id); orrery.Outcome(x.Outcome) != orrery.OutcomeLost || x.Reason != string(orrery.ReasonUnplaced) {
+	x := k.execution(id)
+	if orrery.Outcome(x.Outcome) != orrery.OutcomeLost || x.Reason != string(orrery.ReasonUnplaced) {
 		t.Errorf("the execution is %v", x)
 	}
 }
@@ -195,7 +202,11 @@ func TestTheCostOfARunIsLinearInItsItems(t *testing.T) {
 				id, ended := k.trigger(), 0
 				for runs := k.newRuns(); len(runs) > 0; runs = k.newRuns() {
 					for _, r := range runs {
-						k.give(&orrerypb.AttemptDone{Member: r.member, Attempt: r.Attempt, Result: &orrerypb.Result{Succeeded: true}})
+						k.give(&orrerypb.AttemptDone{
+							Member:  r.member,
+							Attempt: r.Attempt,
+							Result:  &orrerypb.Result{Succeeded: true},
+						})
 						k.settle()
 						ended++
 					}
@@ -203,7 +214,10 @@ func TestTheCostOfARunIsLinearInItsItems(t *testing.T) {
 					k.beat("m2")
 					k.pass(finishEvery)
 					k.settle()
-					k.said = slices.DeleteFunc(k.said, func(s sentMessage) bool { _, is := s.Msg.(*orrerypb.RunAttempt); return !is })
+					k.said = slices.DeleteFunc(k.said, func(s sentMessage) bool {
+						_, is := s.Msg.(*orrerypb.RunAttempt)
+						return !is
+					})
 				}
 				if x := k.execution(id); ended != items || int(x.Progress.Succeeded) != items {
 					t.Fatalf("%s: %d of %d items ran: %v", name, ended, items, x.Progress)

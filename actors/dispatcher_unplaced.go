@@ -15,9 +15,12 @@ import (
 // which decides whether it keeps waiting. A new leader resumes the timeout when it starts placing.
 type unplaced struct {
 	checkAt map[orrery.ExecutionID]time.Duration
-	expired map[orrery.ExecutionID]bool // whose current wait began with a timeout; executions are read for other reasons too
-	calls   map[orrery.ExecutionID]bool // those of them that are known to be calls
-	ref     uint64                      // of the pending query for those that predate this leadership
+
+	// Whose current wait began with a timeout; executions are read for other reasons too.
+	expired map[orrery.ExecutionID]bool
+
+	calls map[orrery.ExecutionID]bool // those of them that are known to be calls
+	ref   uint64                      // of the pending query for those that predate this leadership
 }
 
 func (u *unplaced) forget(id orrery.ExecutionID) {
@@ -37,7 +40,13 @@ func (d *Dispatcher) misfireAfter() time.Duration {
 // readUnplaced reads, page by page, the executions that wait when this leader starts placing.
 func (d *Dispatcher) readUnplaced(after store.Turn) {
 	d.unplaced.ref = d.query(func(ref uint64) any {
-		return ReadReady{ReplyTo: DispatcherName, Ref: ref, After: after.Execution(), Rank: after.Rank(), Limit: pageSize}
+		return ReadReady{
+			ReplyTo: DispatcherName,
+			Ref:     ref,
+			After:   after.Execution(),
+			Rank:    after.Rank(),
+			Limit:   pageSize,
+		}
 	})
 }
 
@@ -77,8 +86,10 @@ func (d *Dispatcher) checkUnplaced() {
 	now := d.env.Boot()
 	for id, at := range d.unplaced.checkAt {
 		if at <= now {
-			if d.awaitMember(id); d.markOverdue(id) {
-				d.toRead[id], d.unplaced.expired[id] = true, true
+			d.awaitMember(id)
+			if d.markOverdue(id) {
+				d.toRead[id] = true
+				d.unplaced.expired[id] = true
 			}
 		}
 	}
@@ -88,7 +99,8 @@ func (d *Dispatcher) checkUnplaced() {
 // for a missed due time.
 func (d *Dispatcher) unplacedRead(id orrery.ExecutionID, je store.JobExecution) {
 	x := je.Execution
-	if _, waits := d.unplaced.checkAt[id]; !waits || !d.unplaced.expired[id] || d.ready.placed[id] || !d.takeOverdue(id) {
+	_, waits := d.unplaced.checkAt[id]
+	if !waits || !d.unplaced.expired[id] || d.ready.placed[id] || !d.takeOverdue(id) {
 		return
 	}
 	if !x.GetReady() {

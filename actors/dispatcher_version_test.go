@@ -15,9 +15,13 @@ func TestANewClusterIsRaisedBeforeItHasATime(t *testing.T) {
 		want   uint32
 		after  time.Duration
 	}{
-		"all are of this release": {map[string]uint32{"s2": store.Version, "s3": store.Version, "s4": store.Version}, store.Version, 0},
-		"one is older":            {map[string]uint32{"s2": store.Version, "s3": store.Version, "s4": 5}, 5, 0},
-		"one has failed":          {map[string]uint32{"s2": store.Version, "s3": store.Version, "s4": 0}, 2, 3 * time.Second},
+		"all are of this release": {
+			map[string]uint32{"s2": store.Version, "s3": store.Version, "s4": store.Version}, store.Version, 0,
+		},
+		"one is older": {map[string]uint32{"s2": store.Version, "s3": store.Version, "s4": 5}, 5, 0},
+		"one has failed": {
+			map[string]uint32{"s2": store.Version, "s3": store.Version, "s4": 0}, 2, 3 * time.Second,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newDispatcherHarness(t)
@@ -35,7 +39,8 @@ func TestANewClusterIsRaisedBeforeItHasATime(t *testing.T) {
 						for _, g := range heardBy[*orrerypb.HeartbeatGranted](k, name) {
 							k.session[name] = g.GetSession()
 						}
-						if h := k.heartbeat(name); test.offers[name] != 0 {
+						h := k.heartbeat(name)
+						if test.offers[name] != 0 {
 							h.ApplyVersion = test.offers[name]
 							k.give(h)
 							k.settle()
@@ -49,7 +54,8 @@ func TestANewClusterIsRaisedBeforeItHasATime(t *testing.T) {
 				k.settle()
 			}
 			if len(k.waiting) != 1 || len(k.clocks) > 0 || waited != test.after {
-				t.Fatalf("after %v it has proposed %v and set the clocks %v, want only a raise after %v", waited, k.waiting, k.clocks, test.after)
+				t.Fatalf("after %v it has proposed %v and set the clocks %v, want only a raise after %v",
+					waited, k.waiting, k.clocks, test.after)
 			}
 			k.commit(k.waiting[0], FateApplied)
 			k.pass(time.Second)

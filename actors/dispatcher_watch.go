@@ -53,7 +53,9 @@ func (d *Dispatcher) checkWatches() {
 }
 
 func (d *Dispatcher) watchesRead(m WatchesRead) {
-	d.watches.all, d.watches.ref, d.watches.handedOutTo = m.Watches, 0, ""
+	d.watches.all = m.Watches
+	d.watches.ref = 0
+	d.watches.handedOutTo = ""
 	d.handOutWatches()
 }
 
@@ -71,7 +73,8 @@ func (d *Dispatcher) handOutWatches() {
 	var unwatched []string
 	for _, w := range d.watches.all {
 		p := d.placement(&w.Job)
-		p.Targets, p.Needs = orrery.TargetsAll, p.Needs|placement.Triggers
+		p.Targets = orrery.TargetsAll
+		p.Needs = p.Needs | placement.Triggers
 		names := p.Choose(candidates, 0)
 		ofBroker := w.Watch.GetTrigger().GetKind() != orrery.TriggerFile
 		if ofBroker && !d.env.Knob(KnobBrokerToWorker) { // a listener has the broker's secrets, and can invent messages
@@ -87,7 +90,8 @@ func (d *Dispatcher) handOutWatches() {
 		for _, name := range names {
 			w := confined(w, p.Confinement.On(d.members[name].candidate()))
 			list := d.members[name].watches
-			list.Watches, list.Hash = append(list.Watches, w.Watch), list.Hash+w.Hash
+			list.Watches = append(list.Watches, w.Watch)
+			list.Hash = list.Hash + w.Hash
 		}
 	}
 	d.env.Emit(Unwatched{slices.Compact(unwatched)})
@@ -106,8 +110,12 @@ func confined(w store.Watched, c *orrery.Confinement) store.Watched {
 // handleReport handles what a heartbeat says about a member's resources, users, features and watches.
 func (d *Dispatcher) handleReport(m *member, h *orrerypb.Heartbeat) {
 	problems, missing := m.ownProblems(h.GetWatchProblems()), placement.Missing(wire.OfferedFeatures(h))
-	if m.missing != missing || !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, problems) || m.runAs != h.GetRunAs() {
-		m.resources, m.problems, m.runAs, m.missing = h.GetResources(), problems, h.GetRunAs(), missing
+	if m.missing != missing || !maps.Equal(m.resources, h.GetResources()) ||
+		!maps.Equal(m.problems, problems) || m.runAs != h.GetRunAs() {
+		m.resources = h.GetResources()
+		m.problems = problems
+		m.runAs = h.GetRunAs()
+		m.missing = missing
 		d.env.Emit(MemberReported{m.name, m.resources, m.problems, m.runAs, missing&placement.Params != 0, missing})
 	}
 	list := m.watches

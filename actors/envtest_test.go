@@ -175,7 +175,9 @@ func (e *fakeEnv) takenEvents() []any {
 // reboot restarts the agent: a new incarnation without timers. The clocks continue.
 func (e *fakeEnv) reboot() {
 	e.incarnation++
-	e.armed, e.spent, e.sent = nil, nil, nil
+	e.armed = nil
+	e.spent = nil
+	e.sent = nil
 }
 
 // ofType picks the messages of one type out of what was sent.

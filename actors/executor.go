@@ -59,12 +59,15 @@ var noExecutor = []string{""}
 
 // ExecutorBoot is the initial information for an Executor.
 type ExecutorBoot struct {
-	Records      map[string][]byte // ignored: the first release's on-disk records
-	Processes    []ProcessFound    // from its supervisor
-	Former       []uint64          // earlier incarnations for which Processes lists every started, unforgotten process
-	Lineage      []uint64          // the latest incarnations that ran with its data, and this one; nil: it vouches for all
-	Slots        int               // concurrent attempts; 0: no limit
-	Executors    []string          // offered until an Offer; nil: all
+	Records   map[string][]byte // ignored: the first release's on-disk records
+	Processes []ProcessFound    // from its supervisor
+	Former    []uint64          // earlier incarnations for which Processes lists every started, unforgotten process
+
+	// The latest incarnations that ran with its data, and this one; nil: it vouches for all.
+	Lineage []uint64
+
+	Slots        int      // concurrent attempts; 0: no limit
+	Executors    []string // offered until an Offer; nil: all
 	Server       bool
 	ApplyVersion uint32 // the newest version of Apply that a server supports
 	Drains       bool   // start as after a Drain
@@ -228,7 +231,12 @@ func (x *Executor) Receive(msg any) {
 		x.problems = m.ByJob
 	case *orrerypb.OfferAttempts:
 		if m.GetSession() == x.session && x.hasLease() {
-			x.send(&orrerypb.OfferAccepted{Term: x.term, Session: x.session, Member: x.env.Self(), SentNs: m.GetSentNs()})
+			x.send(&orrerypb.OfferAccepted{
+				Term:    x.term,
+				Session: x.session,
+				Member:  x.env.Self(),
+				SentNs:  m.GetSentNs(),
+			})
 		}
 	case *orrerypb.ExpectCalls:
 		x.expectCalls(m)
@@ -253,9 +261,11 @@ func (x *Executor) Receive(msg any) {
 func (x *Executor) drain(yes bool) {
 	switch {
 	case !yes:
-		x.draining, x.drainSeq = false, 0
+		x.draining = false
+		x.drainSeq = 0
 	case !x.draining:
-		x.draining, x.drainSeq = true, x.seq+1
+		x.draining = true
+		x.drainSeq = x.seq + 1
 	}
 }
 
@@ -268,7 +278,7 @@ func (x *Executor) stale(msg any) bool {
 	case resend:
 		return x.resends.stale(m)
 	case LeaderHeard: // the Roster may correct the leader of a term
-		return m.Leader == "" || m.Term < x.term || m.Term == x.term && m.Leader == x.leader
+		return m.Leader == "" || m.Term < x.term || (m.Term == x.term && m.Leader == x.leader)
 	case *orrerypb.NotLeader:
 		if m.GetTerm() == x.term { // it does not lead yet, or no longer does
 			return x.session != 0
@@ -302,7 +312,8 @@ func (x *Executor) superseded(m *orrerypb.HeartbeatGranted) bool {
 // follow switches to a new leader and requests a session immediately. The lease continues: the new
 // leader waits the whole of lost_after, counted from after the last grant of the old one.
 func (x *Executor) follow(term uint64, leader string) {
-	x.term, x.leader = term, leader
+	x.term = term
+	x.leader = leader
 	x.session = 0
 	x.beat()
 }
@@ -376,7 +387,10 @@ func (x *Executor) heartbeat() {
 		h.Executors = noExecutor
 	}
 	if !x.hasLease() {
-		h.Session, h.Inventory, h.Held, h.Lineage = 0, true, x.inventory(), x.boot.Lineage
+		h.Held = x.inventory()
+		h.Session = 0
+		h.Inventory = true
+		h.Lineage = x.boot.Lineage
 	}
 	x.send(h)
 }
@@ -490,10 +504,11 @@ const minOffsetChange = 250 * time.Millisecond
 // time from an earlier grant.
 func (x *Executor) adoptTime(m *orrerypb.HeartbeatGranted) {
 	took := x.leaseClock() - time.Duration(m.GetSentNs())
-	if m.GetTimeNs() == 0 || took > minOffsetChange && x.clock.Known() && x.clockSet == m.GetClockSet() {
+	if m.GetTimeNs() == 0 || (took > minOffsetChange && x.clock.Known() && x.clockSet == m.GetClockSet()) {
 		return
 	}
-	x.clock, x.clockSet = Clock{Wall: wire.Time(m.GetTimeNs()), Boot: x.env.Boot()}, m.GetClockSet()
+	x.clock = Clock{Wall: wire.Time(m.GetTimeNs()), Boot: x.env.Boot()}
+	x.clockSet = m.GetClockSet()
 	if x.boot.Server {
 		x.env.Send(Address{Actor: StoreName}, ClockHeard{x.clock, x.clockSet})
 	}

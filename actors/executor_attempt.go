@@ -193,7 +193,9 @@ func (x *Executor) processEnded(m ProcessEnded) {
 		return
 	}
 	id, _ := wire.ToAttempt(h.run.GetAttempt())
-	h.ended, h.fresh, h.result = true, true, m.Result
+	h.ended = true
+	h.fresh = true
+	h.result = m.Result
 	x.busy -= x.costOf(h)
 	x.env.Emit(AttemptEnded{id, m.Fence, h.run.GetJob(), m.Result})
 	x.reportDone(h)
@@ -232,7 +234,10 @@ func (x *Executor) reportDone(h *held) {
 	}
 	h.reported = true
 	x.send(&orrerypb.AttemptDone{
-		Member: x.env.Self(), Incarnation: x.env.Incarnation(), Attempt: h.run.GetAttempt(), Result: wire.FromResult(h.result),
+		Member:      x.env.Self(),
+		Incarnation: x.env.Incarnation(),
+		Attempt:     h.run.GetAttempt(),
+		Result:      wire.FromResult(h.result),
 	})
 	if x.env.Knob(KnobDropResult) {
 		x.forget(orrery.Fence(h.run.GetAttempt().GetFence()))
@@ -251,5 +256,6 @@ func (x *Executor) recover() {
 		}
 		x.attempts[orrery.Fence(p.Run.GetAttempt().GetFence())] = h
 	}
-	x.boot.Records, x.boot.Processes = nil, nil
+	x.boot.Records = nil
+	x.boot.Processes = nil
 }

@@ -31,5 +31,5 @@ func (l *lagMeter) fired(now time.Duration) {
 	} else {
 		l.score = max(l.score-1, 0)
 	}
-	l.lags = l.score >= lagScore || l.lags && l.score > 0
+	l.lags = l.score >= lagScore || (l.lags && l.score > 0)
 }

@@ -74,7 +74,8 @@ func (p *post) birth() {
 // began judges each start.
 func (p *post) began(f *fakeProcess) {
 	fence, run := uint64(f.fence), f.start.Run
-	if p.begun[fence]++; p.begun[fence] > 1 {
+	p.begun[fence]++
+	if p.begun[fence] > 1 {
 		p.breach("fence %d was started twice", fence)
 	}
 	if p.barred[fence] {
@@ -96,7 +97,8 @@ func (p *post) wire(msg any) {
 			p.beats = append(p.beats, m)
 		}
 	case *orrerypb.AttemptStarted:
-		if fence := m.GetAttempt().GetFence(); p.draw(3) > 0 {
+		fence := m.GetAttempt().GetFence()
+		if p.draw(3) > 0 {
 			p.heard[fence] = true
 		}
 	case *orrerypb.AttemptRefused:
@@ -140,7 +142,8 @@ func (p *post) step() {
 	case 0:
 		if p.term == 0 || p.draw(8) == 0 {
 			p.term++
-			p.serial, p.beats = p.serial+1, nil
+			p.serial = p.serial + 1
+			p.beats = nil
 			p.bag = append(p.bag, LeaderHeard{p.term, "s1"})
 		}
 	case 1, 2:
@@ -193,7 +196,9 @@ func (p *post) floor(h *orrerypb.Heartbeat) uint64 {
 func (p *post) assign() {
 	p.fence++
 	m := runOf(p.fence)
-	m.Term, m.Session, m.Executor = p.term, p.serial, ""
+	m.Term = p.term
+	m.Session = p.serial
+	m.Executor = ""
 	m.Incarnation, m.Restartable = p.env.incarnation, p.draw(2) == 0
 	if p.draw(8) == 0 {
 		m.Incarnation = max(1, m.Incarnation-1)
@@ -216,7 +221,8 @@ func (p *post) command() {
 		p.bag = append(p.bag, &orrerypb.UpdateAttempt{Term: p.term, Attempt: ref, Restartable: p.draw(2) == 0})
 	default:
 		again := proto.CloneOf(p.assigned[fence])
-		again.Term, again.Session = p.term, p.serial
+		again.Term = p.term
+		again.Session = p.serial
 		p.bag = append(p.bag, again)
 	}
 }
@@ -301,7 +307,8 @@ func (p *post) die() {
 		p.sup.crash()
 	}
 	p.env.incarnation++
-	p.env.armed, p.env.spent = nil, nil
+	p.env.armed = nil
+	p.env.spent = nil
 	clear(p.leases)
 	p.birth()
 }
@@ -343,7 +350,8 @@ func (p *post) calm() {
 
 func (p *post) play(steps int) error {
 	for range steps {
-		if p.step(); p.broken != nil {
+		p.step()
+		if p.broken != nil {
 			return p.broken
 		}
 	}

@@ -111,11 +111,22 @@ func startOf(fence uint64) *orrerypb.AttemptStarted {
 }
 
 func refusedOf(fence uint64, reason orrery.Reason) *orrerypb.AttemptRefused {
-	return &orrerypb.AttemptRefused{Term: benchTerm, Attempt: attemptRef(fence), Member: "m1", Incarnation: 1, Reason: string(reason)}
+	return &orrerypb.AttemptRefused{
+		Term:        benchTerm,
+		Attempt:     attemptRef(fence),
+		Member:      "m1",
+		Incarnation: 1,
+		Reason:      string(reason),
+	}
 }
 
 func doneOf(fence, incarnation uint64, r orrery.Result) *orrerypb.AttemptDone {
-	return &orrerypb.AttemptDone{Member: "m1", Incarnation: incarnation, Attempt: attemptRef(fence), Result: wire.FromResult(r)}
+	return &orrerypb.AttemptDone{
+		Member:      "m1",
+		Incarnation: incarnation,
+		Attempt:     attemptRef(fence),
+		Result:      wire.FromResult(r),
+	}
 }
 
 func (b *executorHarness) wantBegun(n int) {
@@ -133,7 +144,8 @@ func TestAnExecutorAsksForASessionAsSoonAsALeaderIsHeardOf(t *testing.T) {
 	}
 	b.give(LeaderHeard{benchTerm, "s1"})
 	h := b.lastHeartbeat()
-	if h.GetSession() != 0 || !h.GetInventory() || h.GetTerm() != benchTerm || h.GetIncarnation() != 1 || h.GetSentNs() != int64(b.boot) {
+	if h.GetSession() != 0 || !h.GetInventory() || h.GetTerm() != benchTerm ||
+		h.GetIncarnation() != 1 || h.GetSentNs() != int64(b.boot) {
 		t.Errorf("the first heartbeat is %v", h)
 	}
 	b.give(grantFor(h, benchSession))
@@ -268,11 +280,16 @@ func TestAFenceIsRememberedUntilTheFloorHasPassedIt(t *testing.T) {
 
 func TestWithoutAnOpenSessionNothingStarts(t *testing.T) {
 	for name, prepare := range map[string]func(b *executorHarness, m *orrerypb.RunAttempt){
-		"no session yet":                 func(b *executorHarness, m *orrerypb.RunAttempt) { b.give(LeaderHeard{benchTerm + 1, "s2"}); m.Term++ },
-		"another session":                func(b *executorHarness, m *orrerypb.RunAttempt) { m.Session++ },
-		"the leader before":              func(b *executorHarness, m *orrerypb.RunAttempt) { m.Term-- },
-		"a leader not heard of":          func(b *executorHarness, m *orrerypb.RunAttempt) { m.Term++ },
-		"the lease ran out":              func(b *executorHarness, m *orrerypb.RunAttempt) { b.sleep(28 * time.Second) },
+		"no session yet": func(b *executorHarness, m *orrerypb.RunAttempt) {
+			b.give(LeaderHeard{benchTerm + 1, "s2"})
+			m.Term++
+		},
+		"another session":       func(b *executorHarness, m *orrerypb.RunAttempt) { m.Session++ },
+		"the leader before":     func(b *executorHarness, m *orrerypb.RunAttempt) { m.Term-- },
+		"a leader not heard of": func(b *executorHarness, m *orrerypb.RunAttempt) { m.Term++ },
+		"the lease ran out": func(b *executorHarness, m *orrerypb.RunAttempt) {
+			b.sleep(28 * time.Second)
+		},
 		"the machine slept past its end": func(b *executorHarness, m *orrerypb.RunAttempt) { b.sleep(time.Hour) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -324,7 +341,12 @@ func TestACancelThatOvertakesItsAttemptBarsIt(t *testing.T) {
 func TestACancelForAnotherIncarnationDoesNotDenyTheStart(t *testing.T) {
 	b := newExecutorHarness(t)
 	b.lead(benchTerm)
-	cancel := &orrerypb.CancelAttempt{Term: benchTerm, Attempt: attemptRef(1), Reason: "user", Incarnation: runOf(1).GetIncarnation() + 1}
+	cancel := &orrerypb.CancelAttempt{
+		Term:        benchTerm,
+		Attempt:     attemptRef(1),
+		Reason:      "user",
+		Incarnation: runOf(1).GetIncarnation() + 1,
+	}
 	for range 2 {
 		b.give(cancel)
 		b.want(b.taken(), refusedOf(1, orrery.ReasonRestarted))
@@ -357,7 +379,8 @@ func TestAResultIsRepeatedUntilAcknowledged(t *testing.T) {
 	b.want(b.taken(), doneOf(1, 1, result))
 	for _, want := range []int{earlyTries + 1, 1, 1} {
 		b.pass(time.Second)
-		if got := ofType[*orrerypb.AttemptDone](b.taken()); len(got) != want || !proto.Equal(got[0], doneOf(1, 1, result)) {
+		got := ofType[*orrerypb.AttemptDone](b.taken())
+		if len(got) != want || !proto.Equal(got[0], doneOf(1, 1, result)) {
 			t.Fatalf("a heartbeat later it received %v", got)
 		}
 	}
@@ -404,7 +427,8 @@ func TestAProcessOutlivesItsAgent(t *testing.T) {
 	b.want(b.taken(), s)
 	b.wantBegun(2)
 	b.pass(time.Second)
-	if done := ofType[*orrerypb.AttemptDone](b.taken()); len(done) != earlyTries+1 || !proto.Equal(done[0], doneOf(1, 2, orrery.Result{Succeeded: true})) {
+	done := ofType[*orrerypb.AttemptDone](b.taken())
+	if len(done) != earlyTries+1 || !proto.Equal(done[0], doneOf(1, 2, orrery.Result{Succeeded: true})) {
 		t.Errorf("it received %v", done)
 	}
 }
@@ -493,7 +517,12 @@ func TestTheLeaderOfATermCanBeCorrected(t *testing.T) {
 	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.taken()
-	b.give(LeaderHeard{benchTerm + 1, "s1"}, LeaderHeard{benchTerm + 1, ""}, LeaderHeard{benchTerm + 1, "s2"}, LeaderHeard{benchTerm + 1, "s2"})
+	b.give(
+		LeaderHeard{benchTerm + 1, "s1"},
+		LeaderHeard{benchTerm + 1, ""},
+		LeaderHeard{benchTerm + 1, "s2"},
+		LeaderHeard{benchTerm + 1, "s2"},
+	)
 	var asked []string
 	for _, s := range b.taken() {
 		if h, ok := s.Msg.(*orrerypb.Heartbeat); ok && h.GetInventory() && h.GetTerm() == benchTerm+1 {

@@ -64,7 +64,8 @@ func (s *fakeSupervisor) Start(p StartProcess) {
 func (s *fakeSupervisor) End(fence orrery.Fence, reason orrery.Reason) {
 	s.endCalls++
 	if p := s.processes[fence]; p != nil && !p.ended && p.termAt == 0 {
-		p.termAt, p.why = s.boot(), reason
+		p.termAt = s.boot()
+		p.why = reason
 	}
 }
 
@@ -89,7 +90,8 @@ func (s *fakeSupervisor) keepLease() {
 	now := s.boot()
 	for _, p := range s.running() {
 		if p.leased && now >= s.until-p.start.Grace && p.termAt == 0 {
-			p.termAt, p.why = now, orrery.ReasonCutOff
+			p.termAt = now
+			p.why = orrery.ReasonCutOff
 		}
 		switch {
 		case p.leased && now >= s.until:
@@ -101,7 +103,8 @@ func (s *fakeSupervisor) keepLease() {
 }
 
 func (s *fakeSupervisor) end(p *fakeProcess, result orrery.Result) {
-	p.ended, p.result = true, result
+	p.ended = true
+	p.result = result
 	s.answers = append(s.answers, ProcessEnded{p.fence, result})
 	s.onEnd(p)
 }
@@ -121,9 +124,11 @@ func (s *fakeSupervisor) crash() { s.answers = nil }
 
 // powerLoss ends every process, without a result. Earlier results are kept.
 func (s *fakeSupervisor) powerLoss() {
-	s.answers, s.until = nil, 0
+	s.answers = nil
+	s.until = 0
 	for _, p := range s.running() {
-		p.ended, p.killed = true, true
+		p.ended = true
+		p.killed = true
 		delete(s.processes, p.fence)
 		s.onEnd(p)
 	}
@@ -146,7 +151,9 @@ func (s *fakeSupervisor) found() []ProcessFound {
 // The shortest messages of an attempt, for tests that care for little else.
 
 func attemptRef(fence uint64) *orrerypb.AttemptRef {
-	return wire.FromAttempt(orrery.AttemptID{Execution: orrery.ExecutionID(fence + 1000), Slot: 0, N: 1}, orrery.Fence(fence))
+	return wire.FromAttempt(
+		orrery.AttemptID{Execution: orrery.ExecutionID(fence + 1000), Slot: 0, N: 1}, orrery.Fence(fence),
+	)
 }
 
 // verdict records the first violated property of a test world.

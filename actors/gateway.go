@@ -103,8 +103,13 @@ type Gateway struct {
 // NewGateway returns the Gateway of a server, or of an agent, which has no state and no log.
 func NewGateway(env Env, server bool, log store.Log) *Gateway {
 	return &Gateway{
-		env: env, server: server, log: log,
-		open: make(map[uint64]*clientRequest), refs: make(map[uint64]*clientRequest), seen: newDedupSet(maxSeen), names: make(map[string]bool),
+		env:    env,
+		server: server,
+		log:    log,
+		open:   make(map[uint64]*clientRequest),
+		refs:   make(map[uint64]*clientRequest),
+		seen:   newDedupSet(maxSeen),
+		names:  make(map[string]bool),
 	}
 }
 
@@ -161,7 +166,7 @@ func (g *Gateway) arrived(m *orrerypb.ClientRequest) {
 	actor := cmp.Or(m.GetActor(), GatewayName)
 	from := origin{Address{m.GetMember(), actor}, m.GetId(), m.GetIncarnation()}
 	foreign := m.GetMember() != "" && m.GetMember() != g.env.Self()
-	if !foreign || actor != GatewayName && actor != ClientName {
+	if !foreign || (actor != GatewayName && actor != ClientName) {
 		return
 	}
 	if id := m.GetWithdraws(); id != 0 {
@@ -197,7 +202,8 @@ func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 	case r.kind == requestInvalid:
 		// The API matches this text, also from members of other releases.
 		return refusal(orrery.Invalid, "a request of a kind that this member does not know")
-	case len(g.open) >= maxOpen, len(g.open) >= maxOpen/4 && r.body.GetAuthor().GetWay() == store.WayWorker: // they leave room for others
+	case len(g.open) >= maxOpen, len(g.open) >= maxOpen/4 && r.body.GetAuthor().GetWay() == store.WayWorker:
+		// They leave room for others.
 		return refusal(orrery.Unavailable, "%d requests are open at this member; try again", len(g.open))
 	}
 	if size := proto.Size(r.body); size > MaxRequest {
@@ -217,10 +223,11 @@ func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 // name may have had the same incarnation.
 func (g *Gateway) withRequestID(body *orrerypb.Request, key uint64) *orrerypb.Request {
 	return &orrerypb.Request{
-		RequestId: fmt.Sprintf("%s/%d/%d/%s", g.env.Self(), g.env.Incarnation(), key, strconv.FormatInt(g.env.Now().UnixNano(), 36)),
-		IssuedNs:  body.GetIssuedNs(),
-		Author:    body.GetAuthor(),
-		Body:      body.GetBody(),
+		RequestId: fmt.Sprintf("%s/%d/%d/%s",
+			g.env.Self(), g.env.Incarnation(), key, strconv.FormatInt(g.env.Now().UnixNano(), 36)),
+		IssuedNs: body.GetIssuedNs(),
+		Author:   body.GetAuthor(),
+		Body:     body.GetBody(),
 	}
 }
 
@@ -347,7 +354,8 @@ func (g *Gateway) giveUp(r *clientRequest) {
 	}
 	why := "no leader answered in time"
 	if g.isReading(r) {
-		why = fmt.Sprintf("%s could not finish the read within %s; try again, or ask for less", g.env.Self(), requestDeadline)
+		why = fmt.Sprintf("%s could not finish the read within %s; try again, or ask for less",
+			g.env.Self(), requestDeadline)
 	} else if r.refusal != nil {
 		why = r.refusal.GetText()
 	}
@@ -390,9 +398,17 @@ func (g *Gateway) answer(r *clientRequest, response *orrerypb.Response) {
 		return
 	}
 	if proto.Size(response) > maxReplyBytes { // the API matches the text, also from members of other releases
-		response = &orrerypb.Response{Answer: refusal(orrery.Invalid, "the answer is longer than a message between members; ask for a page of it")}
+		response = &orrerypb.Response{
+			Answer: refusal(
+				orrery.Invalid, "the answer is longer than a message between members; ask for a page of it",
+			),
+		}
 	}
-	g.env.Send(r.origin.to, &orrerypb.ClientReply{Id: r.origin.id, Incarnation: r.origin.incarnation, Response: response})
+	g.env.Send(r.origin.to, &orrerypb.ClientReply{
+		Id:          r.origin.id,
+		Incarnation: r.origin.incarnation,
+		Response:    response,
+	})
 }
 
 // refusal returns an answer to a request that had no effect.

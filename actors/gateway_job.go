@@ -54,8 +54,8 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}}, nil
 }
 
-// withDroppedKeys returns a request with the rules of the stored job, and its keys that choose a rule, if a member of an older
-// release has read the job: it drops these. Any other request is returned as it is.
+// withDroppedKeys returns a request with the rules of the stored job, and its keys that choose a rule, if a member of
+// an older release has read the job: it drops these. Any other request is returned as it is.
 func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrerypb.Author) *orrerypb.PutJobRequest {
 	if request.GetKnowsRules() || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
 		return request
@@ -74,8 +74,8 @@ func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrery
 	return request
 }
 
-// withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns the
-// job to store: sent, which is the same job, with those months.
+// withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns
+// the job to store: sent, which is the same job, with those months.
 func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
 	if job.Rules == 0 && !feature.Has(e.Version, feature.Of(uint32(schedule.CurrentRules))) { // the state gives it its own
 		job.Rules = max(orrery.Rules(e.Version), schedule.Rules6)
@@ -92,7 +92,8 @@ func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
 		return sent
 	}
 	stored := proto.CloneOf(sent)
-	stored.FormerRules, stored.FormerUntil = rules, until
+	stored.FormerRules = rules
+	stored.FormerUntil = until
 	return stored
 }
 
@@ -106,14 +107,21 @@ func (e jobEdit) delete(request *orrerypb.JobRequest) *orrerypb.Command_DeleteJo
 
 // rename returns the command that renames the job. Its due times stay, unless its schedule derives them from the name.
 func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_RenameJob, error) {
-	command := &orrerypb.RenameJob{Job: request.GetName(), To: request.GetTo(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base()}
+	command := &orrerypb.RenameJob{
+		Job:          request.GetName(),
+		To:           request.GetTo(),
+		CheckVersion: e.checkVersion(request.GetCheckVersion()),
+		Base:         e.Base(),
+	}
 	err := orrery.CheckJobName(command.To)
 	if err == nil && e.Definition != nil && orrery.DueTimesFollowName(e.Job) {
 		renamed, settled := e.Job, e.settle()
 		renamed.Name = command.To
 		var next time.Time
 		next, err = e.next(renamed, settled)
-		command.MovesDue, command.Settle, command.NextNs = true, decisionOrNil(settled), wire.Nanos(next)
+		command.MovesDue = true
+		command.Settle = decisionOrNil(settled)
+		command.NextNs = wire.Nanos(next)
 	}
 	return &orrerypb.Command_RenameJob{RenameJob: command}, err
 }
@@ -122,7 +130,10 @@ func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_R
 // was disabled are not caught up.
 func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetEnabled, error) {
 	command := &orrerypb.SetEnabled{
-		Name: request.GetName(), Enabled: request.GetEnabled(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
+		Name:         request.GetName(),
+		Enabled:      request.GetEnabled(),
+		CheckVersion: e.checkVersion(request.GetCheckVersion()),
+		Base:         e.Base(),
 	}
 	if request.GetFlip() {
 		command.Enabled = e.State.GetDisabled()
@@ -153,7 +164,8 @@ func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Tr
 	}
 	command = runCommand(request.GetName(), date)
 	manual := command.Trigger.GetManual()
-	if manual.Unknown = e.Definition == nil; !manual.Unknown {
+	manual.Unknown = e.Definition == nil
+	if !manual.Unknown {
 		manual.Values = request.GetValues()
 	}
 	return command, err
@@ -169,16 +181,23 @@ func (e jobEdit) backfill(request *orrerypb.BackfillRequest) (*orrerypb.Command_
 		}
 		from, to := wire.Time(request.GetFromNs()), wire.Time(request.GetToNs())
 		if to.After(e.at) {
-			return nil, orrery.Invalidf("backfill of job %q to %s: expected a time that has passed", command.Job, to.Format(time.RFC3339))
+			return nil, orrery.Invalidf("backfill of job %q to %s: expected a time that has passed",
+				command.Job, to.Format(time.RFC3339))
 		}
 		for due := schedule.Next(from.Add(-1)); !due.IsZero() && !due.After(to); due = schedule.Next(due) {
 			if len(command.DueNs) == orrery.MaxFires {
-				return nil, orrery.Invalidf("backfill of job %q: the span has more than %d due times; expected a shorter one", command.Job, orrery.MaxFires)
+				return nil, orrery.Invalidf(
+					"backfill of job %q: the span has more than %d due times; expected a shorter one",
+					command.Job, orrery.MaxFires,
+				)
 			}
-			command.DueNs, command.Dates = append(command.DueNs, wire.Nanos(due)), append(command.Dates, int32(schedule.DateOf(due)))
+			command.DueNs, command.Dates = append(command.DueNs, wire.Nanos(due)), append(command.Dates,
+				int32(schedule.DateOf(due)))
 		}
 	}
-	return &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: command}}}, nil
+	return &orrerypb.Command_Trigger{
+		Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: command}},
+	}, nil
 }
 
 // rerunEarly returns the command that repeats the job's early runs.
@@ -269,22 +288,28 @@ func checkConfig(c orrery.ClusterConfig) error {
 		name string
 		d    time.Duration
 	}{
-		{"lost_after", c.LostAfter}, {"heartbeat_every", c.HeartbeatEvery}, {"misfire_after", c.MisfireAfter},
-		{"max_clock_skew", c.MaxClockSkew}, {"history_max_age", c.HistoryMaxAge}, {"requests_max_age", c.RequestsMaxAge},
+		{"lost_after", c.LostAfter},
+		{"heartbeat_every", c.HeartbeatEvery},
+		{"misfire_after", c.MisfireAfter},
+		{"max_clock_skew", c.MaxClockSkew},
+		{"history_max_age", c.HistoryMaxAge},
+		{"requests_max_age", c.RequestsMaxAge},
 	} {
 		if span.d < 0 {
 			return orrery.Invalidf("%s: %v: expected 0, for the default, or more", span.name, span.d)
 		}
 	}
 	if c.HistoryMaxBytes < 0 || c.RequestsKept < 0 {
-		return orrery.Invalidf("history_max_bytes %d, requests_kept %d: expected 0, for the default, or more", c.HistoryMaxBytes, c.RequestsKept)
+		return orrery.Invalidf("history_max_bytes %d, requests_kept %d: expected 0, for the default, or more",
+			c.HistoryMaxBytes, c.RequestsKept)
 	}
 	if err := cmp.Or(c.Compat.Validate(), c.Notify.Validate()); err != nil {
 		return err
 	}
 	c = c.WithDefaults()
 	if c.LostAfter < minHeartbeats*c.HeartbeatEvery {
-		return orrery.Invalidf("lost_after: %v: expected at least %d times heartbeat_every, which is %v", c.LostAfter, minHeartbeats, c.HeartbeatEvery)
+		return orrery.Invalidf("lost_after: %v: expected at least %d times heartbeat_every, which is %v",
+			c.LostAfter, minHeartbeats, c.HeartbeatEvery)
 	}
 	if _, err := orrery.LoadZone(c.Zone); err != nil {
 		return orrery.Invalidf("zone: %v", err)
@@ -297,7 +322,7 @@ func checkConfig(c orrery.ClusterConfig) error {
 // checkVersion returns a version that no job has. The state then rejects the write, unless it has a
 // stored answer to this request.
 func (e jobEdit) checkVersion(asked uint64) uint64 {
-	if asked == wire.NoJob && e.Definition == nil || asked == wire.AnyJob && e.Definition != nil {
+	if (asked == wire.NoJob && e.Definition == nil) || (asked == wire.AnyJob && e.Definition != nil) {
 		return 0
 	}
 	return asked
@@ -322,18 +347,20 @@ func (e jobEdit) tally(t *orrerypb.Tally) *orrerypb.Tally {
 	now := wire.Nanos(e.at)
 	return &orrerypb.Tally{
 		Successes: t.Successes, Errors: t.Errors,
-		LastSuccessNs: min(t.LastSuccessNs, now), LastErrorNs: min(t.LastErrorNs, now), // the source's clock may have been ahead
+		// The source's clock may have been ahead.
+		LastSuccessNs: min(t.LastSuccessNs, now), LastErrorNs: min(t.LastErrorNs, now),
 	}
 }
 
-// CheckLimits is what the leader checks of a valid job before it proposes to write it: the names of its secrets, and the
-// counters that a new job imports, which may be nil. The error has code Invalid.
+// CheckLimits is what the leader checks of a valid job before it proposes to write it: the names of its secrets, and
+// the counters that a new job imports, which may be nil. The error has code Invalid.
 func CheckLimits(secrets []string, t *orrerypb.Tally) error {
 	switch {
 	case len(secrets) > maxSecrets:
 		return orrery.Invalidf("the job refers to %d secrets: expected at most %d", len(secrets), maxSecrets)
 	case t.GetSuccesses() > maxTally || t.GetErrors() > maxTally:
-		return orrery.Invalidf("success_count %d, error_count %d: must be at most %d", t.Successes, t.Errors, uint64(maxTally))
+		return orrery.Invalidf("success_count %d, error_count %d: must be at most %d",
+			t.Successes, t.Errors, uint64(maxTally))
 	case t.GetLastSuccessNs() < 0 || t.GetLastErrorNs() < 0:
 		return orrery.Invalidf("last_success, last_error: must be after 1970-01-01T00:00:00Z; leave them out for none")
 	}

@@ -15,8 +15,10 @@ import (
 func editOf(job *orrerypb.Job, state *orrerypb.JobState) jobEdit {
 	created := fakeEpoch.Add(-time.Hour).UnixNano()
 	return jobEdit{at: fakeEpoch, JobRead: JobRead{
-		Definition: store.Define(&orrerypb.JobRecord{Uid: 4, Version: 6, Job: job, CreatedNs: created}, orrery.ClusterConfig{}),
-		State:      state, Config: orrery.ClusterConfig{}.WithDefaults(),
+		Definition: store.Define(
+			&orrerypb.JobRecord{Uid: 4, Version: 6, Job: job, CreatedNs: created}, orrery.ClusterConfig{},
+		),
+		State: state, Config: orrery.ClusterConfig{}.WithDefaults(),
 	}}
 }
 
@@ -44,32 +46,69 @@ func TestAnUnchangedScheduleKeepsItsNext(t *testing.T) {
 		put  *orrerypb.Job
 		next int64
 	}{
-		"unchanged":         {editOf(every("7m"), &orrerypb.JobState{NextNs: after(90 * time.Second)}), described, after(90 * time.Second)},
-		"unchanged and due": {editOf(every("7m"), &orrerypb.JobState{NextNs: after(-4 * time.Minute)}), described, after(3 * time.Minute)},
-		"changed":           {editOf(every("7m"), &orrerypb.JobState{NextNs: after(90 * time.Second)}), every("50m"), after(40 * time.Minute)},
+		"unchanged": {
+			editOf(every("7m"), &orrerypb.JobState{NextNs: after(90 * time.Second)}),
+			described,
+			after(90 * time.Second),
+		},
+		"unchanged and due": {
+			editOf(every("7m"), &orrerypb.JobState{NextNs: after(-4 * time.Minute)}), described, after(3 * time.Minute),
+		},
+		"changed": {
+			editOf(every("7m"), &orrerypb.JobState{NextNs: after(90 * time.Second)}),
+			every("50m"),
+			after(40 * time.Minute),
+		},
 		"changed, and decided further by a clock that was ahead": {
-			editOf(every("7m"), &orrerypb.JobState{NextNs: after(2 * time.Hour), LastDecidedNs: after(time.Hour)}), every("50m"), after(90 * time.Minute)},
-		"disabled by it": {editOf(every("7m"), &orrerypb.JobState{NextNs: after(90 * time.Second)}), disabled(every("7m")), 0},
-		"enabled by it":  {editOf(disabled(every("7m")), &orrerypb.JobState{Disabled: true}), every("7m"), after(3 * time.Minute)},
-		"new":            {jobEdit{at: fakeEpoch}, every("7m"), after(7 * time.Minute)},
-		"new and past":   {jobEdit{at: fakeEpoch}, shell("a", "@at 2026-03-02T11:00:00Z"), 0},
+			editOf(every("7m"), &orrerypb.JobState{NextNs: after(2 * time.Hour), LastDecidedNs: after(time.Hour)}),
+			every("50m"),
+			after(90 * time.Minute),
+		},
+		"disabled by it": {
+			editOf(every("7m"), &orrerypb.JobState{NextNs: after(90 * time.Second)}), disabled(every("7m")), 0,
+		},
+		"enabled by it": {
+			editOf(disabled(every("7m")), &orrerypb.JobState{Disabled: true}), every("7m"), after(3 * time.Minute),
+		},
+		"new":          {jobEdit{at: fakeEpoch}, every("7m"), after(7 * time.Minute)},
+		"new and past": {jobEdit{at: fakeEpoch}, shell("a", "@at 2026-03-02T11:00:00Z"), 0},
 		"new, and past a moment ago": {
 			jobEdit{at: fakeEpoch}, shell("a", "@at 2026-03-02T11:59:50.000000001Z"), after(-10*time.Second + 1)},
 		"new, and past for misfire_after": {jobEdit{at: fakeEpoch}, shell("a", "@at 2026-03-02T11:59:50Z"), 0},
 		"new, past a moment ago by a longer misfire_after": {
-			jobEdit{at: fakeEpoch, JobRead: JobRead{Config: orrery.ClusterConfig{MisfireAfter: 2 * time.Hour}}}, shell("a", "@at 2026-03-02T11:00:00Z"), after(-time.Hour)},
-		"new, past and within its grace": {jobEdit{at: fakeEpoch}, shell("a", "@after 2026-03-02T11:00:00Z <PT2H"), after(-time.Hour)},
+			jobEdit{at: fakeEpoch, JobRead: JobRead{Config: orrery.ClusterConfig{MisfireAfter: 2 * time.Hour}}},
+			shell("a", "@at 2026-03-02T11:00:00Z"),
+			after(-time.Hour),
+		},
+		"new, past and within its grace": {
+			jobEdit{at: fakeEpoch}, shell("a", "@after 2026-03-02T11:00:00Z <PT2H"), after(-time.Hour),
+		},
 		"new, past and beyond its grace": {jobEdit{at: fakeEpoch}, shell("a", "@after 2026-03-02T11:00:00Z <PT59M"), 0},
 		"past and decided, written again": {
-			editOf(shell("a", "@at 2026-03-02T11:59:55Z"), &orrerypb.JobState{LastDecidedNs: after(-5 * time.Second)}), shell("a", "@at 2026-03-02T11:59:55Z"), 0},
+			editOf(shell("a", "@at 2026-03-02T11:59:55Z"), &orrerypb.JobState{LastDecidedNs: after(-5 * time.Second)}),
+			shell("a", "@at 2026-03-02T11:59:55Z"),
+			0,
+		},
 		"past and never due, written again": {
-			editOf(shell("a", "@at 2026-03-02T11:00:00Z"), &orrerypb.JobState{}), shell("a", "@at 2026-03-02T11:00:00Z"), 0},
+			editOf(shell("a", "@at 2026-03-02T11:00:00Z"), &orrerypb.JobState{}),
+			shell("a", "@at 2026-03-02T11:00:00Z"),
+			0,
+		},
 		"past, changed to another that is past and before what was decided": {
-			editOf(shell("a", "@at 2026-03-02T11:00:00Z"), &orrerypb.JobState{LastDecidedNs: after(-time.Hour)}), shell("a", "@at 2026-03-02T10:00:00Z"), 0},
+			editOf(shell("a", "@at 2026-03-02T11:00:00Z"), &orrerypb.JobState{LastDecidedNs: after(-time.Hour)}),
+			shell("a", "@at 2026-03-02T10:00:00Z"),
+			0,
+		},
 		"due, and changed to another that is past and before it": {
-			editOf(shell("a", "@at 2026-03-02T11:00:00Z"), &orrerypb.JobState{NextNs: after(-time.Hour)}), shell("a", "@at 2026-03-02T10:00:00Z"), 0},
+			editOf(shell("a", "@at 2026-03-02T11:00:00Z"), &orrerypb.JobState{NextNs: after(-time.Hour)}),
+			shell("a", "@at 2026-03-02T10:00:00Z"),
+			0,
+		},
 		"skipped, and changed to another that is past and before it": {
-			editOf(skipping(shell("a", "@at 2026-03-02T11:00:00Z")), &orrerypb.JobState{NextNs: after(-time.Hour)}), shell("a", "@at 2026-03-02T10:00:00Z"), 0},
+			editOf(skipping(shell("a", "@at 2026-03-02T11:00:00Z")), &orrerypb.JobState{NextNs: after(-time.Hour)}),
+			shell("a", "@at 2026-03-02T10:00:00Z"),
+			0,
+		},
 		"manual": {jobEdit{at: fakeEpoch}, shell("a", "@manually"), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -100,25 +139,39 @@ func TestAnEditSettlesDueTimesFirst(t *testing.T) {
 		skipped orrery.Reason
 		next    int64
 	}{
-		"nothing is due":                 {due(every("7m"), time.Second, nil), 0, "", 0},
-		"due now":                        {due(every("10s"), 0, nil), 1, "", after(10 * time.Second)},
-		"missed":                         {due(every("10s"), -time.Minute, nil), 2, orrery.ReasonMisfire, after(10 * time.Second)}, // a catch-up, and one that is late
-		"paused":                         {due(every("10s"), -time.Minute, func(e *jobEdit) { e.Paused = true }), 0, orrery.ReasonPaused, after(10 * time.Second)},
-		"disabled":                       {due(every("10s"), -time.Minute, func(e *jobEdit) { e.State.Disabled = true }), 0, "", 0},
-		"cannot be read":                 {due(shell("a", "when it suits"), -time.Minute, nil), 0, orrery.ReasonMisfire, 0},
+		"nothing is due": {due(every("7m"), time.Second, nil), 0, "", 0},
+		"due now":        {due(every("10s"), 0, nil), 1, "", after(10 * time.Second)},
+		// A catch-up, and one that is late.
+		"missed": {due(every("10s"), -time.Minute, nil), 2, orrery.ReasonMisfire, after(10 * time.Second)},
+		"paused": {
+			due(every("10s"), -time.Minute, func(e *jobEdit) { e.Paused = true }),
+			0,
+			orrery.ReasonPaused,
+			after(10 * time.Second),
+		},
+		"disabled": {
+			due(every("10s"), -time.Minute, func(e *jobEdit) { e.State.Disabled = true }), 0, "", 0,
+		},
+		"cannot be read": {
+			due(shell("a", "when it suits"), -time.Minute, nil), 0, orrery.ReasonMisfire, 0,
+		},
 		"there is no job":                {jobEdit{at: fakeEpoch}, 0, "", 0},
 		"cannot be read, and is not due": {due(shell("a", "when it suits"), time.Minute, nil), 0, "", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := decisionOrNil(test.edit.settle())
-			if len(d.GetFires()) != test.fires || d.GetSkippedReason() != string(test.skipped) || d.GetNextNs() != test.next {
+			if len(d.GetFires()) != test.fires ||
+				d.GetSkippedReason() != string(test.skipped) || d.GetNextNs() != test.next {
 				t.Fatalf("settled %v", d)
 			}
 			if d != nil && d.GetDueNs() != test.edit.State.GetNextNs() {
-				t.Fatalf("it is about %v, the head is %v", wire.Time(d.GetDueNs()), wire.Time(test.edit.State.GetNextNs()))
+				t.Fatalf("it is about %v, the head is %v",
+					wire.Time(d.GetDueNs()), wire.Time(test.edit.State.GetNextNs()))
 			}
 			deleted := test.edit.delete(&orrerypb.JobRequest{Name: "a", CheckVersion: 3}).DeleteJob
-			if deleted.GetCheckVersion() != 3 || deleted.GetBase().GetUid() != test.edit.Base().GetUid() || (deleted.GetSettle() != nil) != (d != nil) {
+			if deleted.GetCheckVersion() != 3 ||
+				deleted.GetBase().GetUid() != test.edit.Base().GetUid() ||
+				(deleted.GetSettle() != nil) != (d != nil) {
 				t.Fatalf("deleted %v", deleted)
 			}
 		})
@@ -130,7 +183,10 @@ func TestAnEditSettlesDueTimesFirst(t *testing.T) {
 func TestToggleIsAbsolute(t *testing.T) {
 	on := func() jobEdit { return editOf(every("7m"), &orrerypb.JobState{NextNs: after(time.Minute)}) }
 	off := func() jobEdit {
-		return editOf(disabled(every("7m")), &orrerypb.JobState{Disabled: true, LastDecidedNs: after(-30 * time.Minute)})
+		return editOf(disabled(every("7m")), &orrerypb.JobState{
+			Disabled:      true,
+			LastDecidedNs: after(-30 * time.Minute),
+		})
 	}
 	for name, test := range map[string]struct {
 		edit    jobEdit
@@ -146,13 +202,15 @@ func TestToggleIsAbsolute(t *testing.T) {
 		"there is no job": {jobEdit{at: fakeEpoch}, &orrerypb.ToggleRequest{Enabled: true}, true, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			test.request.Name, test.request.CheckVersion = "a", 6
+			test.request.Name = "a"
+			test.request.CheckVersion = 6
 			command, err := test.edit.toggle(test.request)
 			if err != nil {
 				t.Fatal(err)
 			}
 			c := command.SetEnabled
-			if c.GetEnabled() != test.enabled || c.GetNextNs() != test.next || c.GetCheckVersion() != 6 || c.GetName() != "a" || c.GetBase().GetUid() != test.edit.Base().GetUid() {
+			if c.GetEnabled() != test.enabled || c.GetNextNs() != test.next || c.GetCheckVersion() != 6 ||
+				c.GetName() != "a" || c.GetBase().GetUid() != test.edit.Base().GetUid() {
 				t.Fatalf("command %v, next %v", c, wire.Time(c.GetNextNs()))
 			}
 		})
@@ -183,11 +241,17 @@ func TestBackfillRunsTheDueTimesOfASpan(t *testing.T) {
 		"of a job that is gone":   {jobEdit{at: fakeEpoch}, -20 * time.Minute, 0, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			command, err := test.edit.backfill(&orrerypb.BackfillRequest{Name: "a", FromNs: after(test.from), ToNs: after(test.to)})
-			if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
+			command, err := test.edit.backfill(&orrerypb.BackfillRequest{
+				Name:   "a",
+				FromNs: after(test.from),
+				ToNs:   after(test.to),
+			})
+			if (err == nil) != (test.err == "") || (err != nil && !strings.Contains(err.Error(), test.err)) {
 				t.Fatalf("error %v, want %q", err, test.err)
 			}
-			if err == nil && (len(command.Trigger.GetBackfill().GetDueNs()) != test.due || command.Trigger.GetBackfill().GetJob() != "a") {
+			if err == nil &&
+				(len(command.Trigger.GetBackfill().GetDueNs()) != test.due ||
+					command.Trigger.GetBackfill().GetJob() != "a") {
 				t.Fatalf("command %v", command)
 			}
 		})
@@ -199,19 +263,28 @@ func TestInvalidSettings(t *testing.T) {
 		change func(*orrery.ClusterConfig)
 		err    string
 	}{
-		"the defaults":               {func(*orrery.ClusterConfig) {}, ""},
-		"a negative span":            {func(c *orrery.ClusterConfig) { c.MisfireAfter = -1 }, "misfire_after: -1ns: expected 0"},
-		"a negative bound":           {func(c *orrery.ClusterConfig) { c.RequestsKept = -1 }, "requests_kept -1"},
-		"an unknown value":           {func(c *orrery.ClusterConfig) { c.Notify.After = 3 }, "notify.after 3: expected none, failure or all"},
-		"negative bytes":             {func(c *orrery.ClusterConfig) { c.HistoryMaxBytes = -1 }, "history_max_bytes -1"},
-		"lost before three beats":    {func(c *orrery.ClusterConfig) { c.LostAfter = 2 * time.Second }, "at least 3 times heartbeat_every"},
+		"the defaults": {func(*orrery.ClusterConfig) {}, ""},
+		"a negative span": {
+			func(c *orrery.ClusterConfig) { c.MisfireAfter = -1 }, "misfire_after: -1ns: expected 0",
+		},
+		"a negative bound": {func(c *orrery.ClusterConfig) { c.RequestsKept = -1 }, "requests_kept -1"},
+		"an unknown value": {
+			func(c *orrery.ClusterConfig) { c.Notify.After = 3 }, "notify.after 3: expected none, failure or all",
+		},
+		"negative bytes": {
+			func(c *orrery.ClusterConfig) { c.HistoryMaxBytes = -1 }, "history_max_bytes -1",
+		},
+		"lost before three beats": {
+			func(c *orrery.ClusterConfig) { c.LostAfter = 2 * time.Second }, "at least 3 times heartbeat_every",
+		},
 		"a zone that does not exist": {func(c *orrery.ClusterConfig) { c.Zone = "Europe/Atlantis" }, "zone: "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var c orrery.ClusterConfig
 			test.change(&c)
 			err := checkConfig(c)
-			if (err == nil) != (test.err == "") || err != nil && (!strings.Contains(err.Error(), test.err) || orrery.CodeOf(err) != orrery.Invalid) {
+			if (err == nil) != (test.err == "") ||
+				(err != nil && (!strings.Contains(err.Error(), test.err) || orrery.CodeOf(err) != orrery.Invalid)) {
 				t.Fatalf("error %v, want %q", err, test.err)
 			}
 		})
@@ -222,7 +295,9 @@ func TestInvalidSettings(t *testing.T) {
 func jobOf(read ReadJob, version uint64) JobRead {
 	answer := JobRead{Ref: read.Ref, Config: orrery.ClusterConfig{}.WithDefaults()}
 	if version != 0 {
-		answer.Definition = store.Define(&orrerypb.JobRecord{Uid: 4, Version: version, Job: shell("a", "@manually")}, answer.Config)
+		answer.Definition = store.Define(
+			&orrerypb.JobRecord{Uid: 4, Version: version, Job: shell("a", "@manually")}, answer.Config,
+		)
 		answer.State = &orrerypb.JobState{Uid: 4, Version: version}
 	}
 	return answer
@@ -238,7 +313,11 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 		env.give(jobOf(asked[ReadJob](t, env), version))
 		p := asked[Propose](t, env)
 		bases = append(bases, p.Command.GetPutJob().GetBase().GetVersion())
-		env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "it changed"}})
+		env.give(Proposed{
+			Ref:    p.Ref,
+			Fate:   FateApplied,
+			Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "it changed"},
+		})
 		if sent := env.taken(); len(sent) != 0 {
 			t.Fatalf("sent without a pause: %v", sent)
 		}
@@ -248,7 +327,11 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 		t.Fatalf("computed from versions %v", bases)
 	}
 	env.give(jobOf(asked[ReadJob](t, env), 9))
-	env.give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Unavailable)}})
+	env.give(Proposed{
+		Ref:    asked[Propose](t, env).Ref,
+		Fate:   FateApplied,
+		Answer: &orrerypb.Answer{Code: string(orrery.Unavailable)},
+	})
 	if r := answered(t, env); codeOf(r) != orrery.Unavailable {
 		t.Fatalf("answered %v: another copy of the request may still be taken", r)
 	}
@@ -274,7 +357,8 @@ func TestRunOnCreate(t *testing.T) {
 	start := func(answer *orrerypb.Answer) *fakeEnv {
 		env, _ := newLeadingGateway()
 		request := putJob(shell("a", "@manually"))
-		request.RequestId, request.GetPutJob().RunOnCreate = "r", true
+		request.RequestId = "r"
+		request.GetPutJob().RunOnCreate = true
 		env.give(ask(1, request))
 		env.give(jobOf(asked[ReadJob](t, env), 0))
 		env.give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: answer})
@@ -287,8 +371,13 @@ func TestRunOnCreate(t *testing.T) {
 		if run.Command.GetRequestId() != "r/run" || run.Command.GetTrigger().GetManual().GetJob() != "a" {
 			t.Fatalf("proposed %v", run.Command)
 		}
-		env.give(Proposed{Ref: run.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Execution: 33, Changed: true, Index: 9}})
-		if a := answered(t, env).GetAnswer(); a.GetExecution() != 33 || a.GetVersion() != 1 || a.GetUid() != 4 || a.GetIndex() != 8 {
+		env.give(Proposed{
+			Ref:    run.Ref,
+			Fate:   FateApplied,
+			Answer: &orrerypb.Answer{Execution: 33, Changed: true, Index: 9},
+		})
+		a := answered(t, env).GetAnswer()
+		if a.GetExecution() != 33 || a.GetVersion() != 1 || a.GetUid() != 4 || a.GetIndex() != 8 {
 			t.Fatalf("answered %v", a)
 		}
 	})
@@ -319,13 +408,18 @@ func TestWritesOfAJobAreComputedFromIt(t *testing.T) {
 		request *orrerypb.Request
 		right   func(*orrerypb.Command) bool
 	}{
-		"put": {putJob(shell("a", "@manually")), func(c *orrerypb.Command) bool { return c.GetPutJob().GetBase().GetVersion() == 3 }},
+		"put": {
+			putJob(shell("a", "@manually")),
+			func(c *orrerypb.Command) bool { return c.GetPutJob().GetBase().GetVersion() == 3 },
+		},
 		"delete": {&orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "a"}}},
 			func(c *orrerypb.Command) bool { return c.GetDeleteJob().GetBase().GetVersion() == 3 }},
 		"toggle": {&orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "a"}}},
 			func(c *orrerypb.Command) bool { return c.GetSetEnabled().GetBase().GetVersion() == 3 }},
-		"backfill": {&orrerypb.Request{Body: &orrerypb.Request_Backfill{Backfill: &orrerypb.BackfillRequest{Name: "a"}}},
-			func(c *orrerypb.Command) bool { return c.GetTrigger().GetBackfill().GetJob() == "a" }},
+		"backfill": {
+			&orrerypb.Request{Body: &orrerypb.Request_Backfill{Backfill: &orrerypb.BackfillRequest{Name: "a"}}},
+			func(c *orrerypb.Command) bool { return c.GetTrigger().GetBackfill().GetJob() == "a" },
+		},
 	}
 	for name, test := range requests {
 		t.Run(name, func(t *testing.T) {
@@ -334,7 +428,8 @@ func TestWritesOfAJobAreComputedFromIt(t *testing.T) {
 			read := asked[ReadJob](t, env)
 			env.give(jobOf(read, 3))
 			p := asked[Propose](t, env)
-			if read.Name != "a" || !test.right(p.Command) || p.Term != 1 || p.Command.GetAtNs() != fakeEpoch.UnixNano() {
+			if read.Name != "a" || !test.right(p.Command) || p.Term != 1 ||
+				p.Command.GetAtNs() != fakeEpoch.UnixNano() {
 				t.Fatalf("read %v, proposed %v", read, p)
 			}
 		})
@@ -370,7 +465,9 @@ func TestAManualRunHasADate(t *testing.T) {
 	def := store.Define(&orrerypb.JobRecord{Uid: 1, Version: 1, Job: wire.FromJob(job)}, orrery.ClusterConfig{})
 	march := orrery.NewDate(2027, 3, 1)
 	runFor := func(date orrery.Date) *orrerypb.Request {
-		return &orrerypb.Request{Body: &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: "a", Date: int32(date)}}}
+		return &orrerypb.Request{
+			Body: &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: "a", Date: int32(date)}},
+		}
 	}
 	for name, test := range map[string]struct {
 		request *orrerypb.Request
@@ -378,20 +475,28 @@ func TestAManualRunHasADate(t *testing.T) {
 		date    orrery.Date
 		code    orrery.Code
 	}{
-		"the day before today in the job's zone": {runJob("a"), store.Version, orrery.DateOf(fakeEpoch.Add(14*time.Hour), time.UTC) - 1, ""},
-		"the given one":                          {runFor(march), store.Version, march, ""},
-		"which must be one":                      {runFor(1), store.Version, 0, orrery.Invalid},
-		"and needs all servers":                  {runFor(march), 5, 0, orrery.Conflict},
+		"the day before today in the job's zone": {
+			runJob("a"), store.Version, orrery.DateOf(fakeEpoch.Add(14*time.Hour), time.UTC) - 1, "",
+		},
+		"the given one":         {runFor(march), store.Version, march, ""},
+		"which must be one":     {runFor(1), store.Version, 0, orrery.Invalid},
+		"and needs all servers": {runFor(march), 5, 0, orrery.Conflict},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
 			env.give(ask(1, test.request))
-			env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Definition: def, State: &orrerypb.JobState{}, Version: test.version})
+			env.give(JobRead{
+				Ref:        asked[ReadJob](t, env).Ref,
+				Definition: def,
+				State:      &orrerypb.JobState{},
+				Version:    test.version,
+			})
 			if test.code != "" {
 				if a := answered(t, env).GetAnswer(); orrery.Code(a.GetCode()) != test.code {
 					t.Fatalf("answered %v, want %s", a, test.code)
 				}
-			} else if run := asked[Propose](t, env).Command.GetTrigger().GetManual(); run.GetJob() != "a" || orrery.Date(run.GetDate()) != test.date {
+			} else if run := asked[Propose](t, env).Command.GetTrigger().GetManual(); run.GetJob() != "a" ||
+				orrery.Date(run.GetDate()) != test.date {
 				t.Fatalf("proposed %v, want the date %v", run, test.date)
 			}
 		})
@@ -408,7 +513,10 @@ func TestCommandsOfWritesWithoutAJob(t *testing.T) {
 		"cancel": {cancelRun(), func(c *orrerypb.Command) bool {
 			return c.GetCancel().GetExecution() == 5 && c.GetCancel().GetReason() == "user"
 		}},
-		"config": {&orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: config}}}, func(c *orrerypb.Command) bool { return c.GetSetClusterConfig().GetConfig() == config }},
+		"config": {
+			&orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: config}}},
+			func(c *orrerypb.Command) bool { return c.GetSetClusterConfig().GetConfig() == config },
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
@@ -426,7 +534,10 @@ func TestCommandsOfWritesWithoutAJob(t *testing.T) {
 }
 
 func clearHistory(job string) *orrerypb.Request {
-	return &orrerypb.Request{RequestId: "r1", Body: &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: job}}}
+	return &orrerypb.Request{
+		RequestId: "r1",
+		Body:      &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: job}},
+	}
 }
 
 // raised answers a ReadJob from a state that was raised to a version.
@@ -443,7 +554,8 @@ func TestClearHistoryWaitsForTheVersion(t *testing.T) {
 	env.give(ask(1, clearHistory("a")))
 	env.give(raised(asked[ReadJob](t, env), 1))
 	r := answered(t, env)
-	if codeOf(r) != orrery.Conflict || !strings.Contains(r.GetAnswer().GetText(), "needs version 2 of apply and the cluster is at 1") {
+	if codeOf(r) != orrery.Conflict ||
+		!strings.Contains(r.GetAnswer().GetText(), "needs version 2 of apply and the cluster is at 1") {
 		t.Fatalf("answered %v", r)
 	}
 	env.give(ask(2, clearHistory("a")))
@@ -476,7 +588,9 @@ func TestAnEntryNeedsTheVersionOfItsCommands(t *testing.T) {
 	env, log := newTestProposer()
 	env.give(LeadershipGained{Term: 1})
 	clearing := propose(1, 2)
-	clearing.Command = &orrerypb.Command{Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "a"}}}
+	clearing.Command = &orrerypb.Command{
+		Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "a"}},
+	}
 	env.give(propose(1, 1), clearing, propose(1, 3), propose(1, 4))
 	var needs []uint32
 	for _, p := range log.proposed {
@@ -509,13 +623,15 @@ func TestAnImportedJobKeepsItsCounts(t *testing.T) {
 		return command.PutJob, nil
 	}
 	got, err := put(jobEdit{at: fakeEpoch}, tally)
-	if err != nil || got.Tally.GetSuccesses() != 41 || got.Tally.GetErrors() != 2 || got.Tally.GetLastSuccessNs() != after(-time.Hour) {
+	if err != nil || got.Tally.GetSuccesses() != 41 || got.Tally.GetErrors() != 2 ||
+		got.Tally.GetLastSuccessNs() != after(-time.Hour) {
 		t.Errorf("proposed %v, %v", got, err)
 	}
 	if got.Tally.GetLastErrorNs() != after(0) {
 		t.Error("an end that is to come, by a clock that was ahead, is not now")
 	}
-	if got, err := put(editOf(every("7m"), &orrerypb.JobState{NextNs: after(time.Minute)}), tally); err != nil || got.Tally != nil {
+	if got, err := put(editOf(every("7m"), &orrerypb.JobState{NextNs: after(time.Minute)}), tally); err != nil ||
+		got.Tally != nil {
 		t.Errorf("for a job that exists: proposed %v, %v", got, err)
 	}
 	for name, wrong := range map[string]*orrerypb.Tally{
@@ -535,12 +651,16 @@ func TestADueTimeThatRanElsewhereIsNotDue(t *testing.T) {
 		tally *orrerypb.Tally
 		next  int64
 	}{
-		"it succeeded there":        {&orrerypb.Tally{Successes: 1, LastSuccessNs: after(-4 * time.Second)}, 0},
-		"it failed there":           {&orrerypb.Tally{Errors: 1, LastErrorNs: after(-5 * time.Second)}, 0},
-		"it ran for something else": {&orrerypb.Tally{Successes: 1, LastSuccessNs: after(-time.Hour)}, after(-5 * time.Second)},
-		"it never ran":              {&orrerypb.Tally{}, after(-5 * time.Second)},
+		"it succeeded there": {&orrerypb.Tally{Successes: 1, LastSuccessNs: after(-4 * time.Second)}, 0},
+		"it failed there":    {&orrerypb.Tally{Errors: 1, LastErrorNs: after(-5 * time.Second)}, 0},
+		"it ran for something else": {
+			&orrerypb.Tally{Successes: 1, LastSuccessNs: after(-time.Hour)}, after(-5 * time.Second),
+		},
+		"it never ran": {&orrerypb.Tally{}, after(-5 * time.Second)},
 	} {
-		command, err := jobEdit{at: fakeEpoch}.put(counted(shell("a", "@at 2026-03-02T11:59:55Z"), test.tally).GetPutJob())
+		command, err := jobEdit{at: fakeEpoch}.put(
+			counted(shell("a", "@at 2026-03-02T11:59:55Z"), test.tally).GetPutJob(),
+		)
 		if err != nil || command.PutJob.GetNextNs() != test.next {
 			t.Errorf("%s: next %d, %v; want %d", name, command.PutJob.GetNextNs(), err, test.next)
 		}

@@ -19,7 +19,7 @@ type pendingList struct {
 
 // awaits reports whether a query is for this write.
 func (w *pendingWrite) awaits(ref uint64) bool {
-	return w.ref == ref || w.list != nil && slices.Contains(w.list.refs, ref)
+	return w.ref == ref || (w.list != nil && slices.Contains(w.list.refs, ref))
 }
 
 func namesIn(list *orrerypb.WriteJobsRequest) (names []string) {
@@ -38,7 +38,13 @@ func (g *Gateway) beginList(r *clientRequest, names []string) {
 	for _, name := range names {
 		ref := g.newRef(r)
 		r.write.list.refs = append(r.write.list.refs, ref)
-		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: ref, Name: name, Author: r.body.GetAuthor(), Request: r.body.GetRequestId()})
+		g.env.Send(Address{Actor: StoreName}, ReadJob{
+			ReplyTo: GatewayName,
+			Ref:     ref,
+			Name:    name,
+			Author:  r.body.GetAuthor(),
+			Request: r.body.GetRequestId(),
+		})
 	}
 }
 
@@ -46,7 +52,8 @@ func (g *Gateway) beginList(r *clientRequest, names []string) {
 func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 	list := r.write.list
 	list.reads[slices.Index(list.refs, m.Ref)] = m
-	if list.left--; list.left > 0 {
+	list.left--
+	if list.left > 0 {
 		return
 	}
 	at := g.clock.now()
@@ -55,7 +62,9 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 	if backfill := r.body.GetStartBackfill(); backfill != nil {
 		command, err = list.backfill(backfill, at)
 	} else {
-		command, err = list.command(r.body.GetWriteJobs(), r.body.GetAuthor(), func(read JobRead) jobEdit { return g.edit(read, at) })
+		command, err = list.command(r.body.GetWriteJobs(), r.body.GetAuthor(), func(read JobRead) jobEdit {
+			return g.edit(read, at)
+		})
 	}
 	if err == nil {
 		if g.waitsForVersion(r, command, m.Version) {
@@ -76,10 +85,15 @@ func (l *pendingList) backfill(request *orrerypb.StartBackfillRequest, at time.T
 		jobs = append(jobs, read.Definition)
 	}
 	start, err := store.PlanBackfill(jobs, request, at)
-	return &orrerypb.Command{Revision: l.reads[0].Catalog.Revision(), Body: &orrerypb.Command_StartBackfill{StartBackfill: start}}, err
+	return &orrerypb.Command{
+		Revision: l.reads[0].Catalog.Revision(),
+		Body:     &orrerypb.Command_StartBackfill{StartBackfill: start},
+	}, err
 }
 
-func (l *pendingList) command(request *orrerypb.WriteJobsRequest, author *orrerypb.Author, edit func(JobRead) jobEdit) (*orrerypb.Command, error) {
+func (l *pendingList) command(
+	request *orrerypb.WriteJobsRequest, author *orrerypb.Author, edit func(JobRead) jobEdit,
+) (*orrerypb.Command, error) {
 	list := &orrerypb.WriteJobs{Memo: request.GetMemo()}
 	for i, put := range request.GetPuts() {
 		e := edit(l.reads[i])

@@ -19,11 +19,14 @@ func writeNamed(request *orrerypb.WriteNamed, config orrery.ClusterConfig) (*orr
 	case kind != wire.KindCalendar && kind != wire.KindPause && kind != wire.KindResource && kind != wire.KindScope:
 		err = orrery.Invalidf("kind %q: expected calendar, pause, resource or scope", kind)
 	case request.GetDelete():
-		command.Named, command.Delete = &orrerypb.Named{Kind: kind, Name: name}, true
+		command.Named = &orrerypb.Named{Kind: kind, Name: name}
+		command.Delete = true
 	case request.GetResume() && (kind != wire.KindPause || pause.Missed > orrery.MissedSkip):
-		err = orrery.Invalidf("resume %s %q with missed %d: expected a pause, and skip, once, all or the default", kind, name, pause.Missed)
+		err = orrery.Invalidf("resume %s %q with missed %d: expected a pause, and skip, once, all or the default",
+			kind, name, pause.Missed)
 	case request.GetResume():
-		command.Named, command.Resume = wire.FromPause(orrery.Pause{Name: name, Missed: pause.Missed}), true
+		command.Named = wire.FromPause(orrery.Pause{Name: name, Missed: pause.Missed})
+		command.Resume = true
 	case kind == wire.KindCalendar:
 		calendar := wire.ToCalendar(request.GetNamed())
 		command.Named, err = wire.FromCalendar(calendar), calendar.Validate()
@@ -34,7 +37,8 @@ func writeNamed(request *orrerypb.WriteNamed, config orrery.ClusterConfig) (*orr
 		scope := wire.ToScope(request.GetNamed())
 		command.Named, err = wire.FromScope(scope), scope.Validate()
 	default:
-		pause.Resumed, pause.ResumedMissed = time.Time{}, orrery.MissedDefault
+		pause.Resumed = time.Time{}
+		pause.ResumedMissed = orrery.MissedDefault
 		command.Named, err = wire.FromPause(pause), pause.Validate(config)
 	}
 	return &orrerypb.Command_WriteNamed{WriteNamed: command}, err

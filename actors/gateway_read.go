@@ -49,7 +49,12 @@ func (g *Gateway) withdraw(from origin) {
 		}
 		for _, sent := range r.sentTo {
 			if g.refs[sent.id] != nil {
-				g.env.Send(sent.to, &orrerypb.ClientRequest{Id: g.nextID(), Member: g.env.Self(), Incarnation: g.env.Incarnation(), Withdraws: sent.id})
+				g.env.Send(sent.to, &orrerypb.ClientRequest{
+					Id:          g.nextID(),
+					Member:      g.env.Self(),
+					Incarnation: g.env.Incarnation(),
+					Withdraws:   sent.id,
+				})
 			}
 		}
 		g.drop(r)
@@ -143,7 +148,9 @@ func (g *Gateway) leaderChanged(m LeaderHeard) {
 }
 
 func (g *Gateway) lead(m LeadershipGained) {
-	g.term, g.clock, g.queues = m.Term, newLeaderClock(g.env, m), writeQueues{}
+	g.clock = newLeaderClock(g.env, m)
+	g.term = m.Term
+	g.queues = writeQueues{}
 	g.routeAll()
 }
 
@@ -152,7 +159,8 @@ func (g *Gateway) stepDown(term uint64) {
 	if term != g.term {
 		return
 	}
-	g.term, g.queues = 0, nil
+	g.term = 0
+	g.queues = nil
 	g.checks.stop()
 	g.routeAll()
 }
@@ -168,7 +176,8 @@ func (g *Gateway) routeAll() {
 
 // memberChanged updates the names in use, and the servers that an agent reads from.
 func (g *Gateway) memberChanged(m Member) {
-	if g.names[m.Name] = true; m.Status == MemberLeft || !m.Remote.IsZero() {
+	g.names[m.Name] = true
+	if m.Status == MemberLeft || !m.Remote.IsZero() {
 		delete(g.names, m.Name)
 	}
 	if !m.Server {

@@ -41,7 +41,9 @@ func ask(ref uint64, request *orrerypb.Request) Ask {
 }
 
 func getJob(name string, consistent bool) *orrerypb.Request {
-	return &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: name, Consistent: consistent}}}
+	return &orrerypb.Request{
+		Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: name, Consistent: consistent}},
+	}
 }
 
 // answered is the one answer that the client got.
@@ -67,7 +69,11 @@ func sentRequest(t *testing.T, env *fakeEnv, member string) *orrerypb.ClientRequ
 }
 
 func reply(to *orrerypb.ClientRequest, code orrery.Code) *orrerypb.ClientReply {
-	return &orrerypb.ClientReply{Id: to.GetId(), Incarnation: to.GetIncarnation(), Response: &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code)}}}
+	return &orrerypb.ClientReply{
+		Id:          to.GetId(),
+		Incarnation: to.GetIncarnation(),
+		Response:    &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code)}},
+	}
 }
 
 // TestOnlyTheLeaderStamps: a follower passes a request on as it came; the leader's clock
@@ -76,7 +82,8 @@ func TestOnlyTheLeaderStamps(t *testing.T) {
 	env, _ := newTestGateway()
 	env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, cancelRun()))
 	sent := sentRequest(t, env, "m2")
-	if sent.GetRequest().GetIssuedNs() != 0 || sent.GetActor() != "" || sent.GetMember() != "m1" || sent.GetRequest().GetRequestId() == "" {
+	if sent.GetRequest().GetIssuedNs() != 0 || sent.GetActor() != "" ||
+		sent.GetMember() != "m1" || sent.GetRequest().GetRequestId() == "" {
 		t.Fatalf("sent %v", sent)
 	}
 	leader, _ := newLeadingGateway()
@@ -85,7 +92,8 @@ func TestOnlyTheLeaderStamps(t *testing.T) {
 	leader.wall = leader.wall.Add(-time.Hour) // jumps
 	leader.give(sent)
 	p := asked[Propose](t, leader)
-	if p.Command.GetAtNs() != fakeEpoch.UnixNano() || p.Command.GetIssuedNs() != fakeEpoch.Add(-3*time.Second).UnixNano() ||
+	if p.Command.GetAtNs() != fakeEpoch.UnixNano() ||
+		p.Command.GetIssuedNs() != fakeEpoch.Add(-3*time.Second).UnixNano() ||
 		p.Command.GetRequestId() != sent.GetRequest().GetRequestId() || p.Term != 1 {
 		t.Fatalf("proposed %v", p.Command)
 	}
@@ -131,9 +139,11 @@ func TestUnavailableMeansNoEffect(t *testing.T) {
 		then    func(*fakeEnv)
 		want    orrery.Code
 	}{
-		"no leader was known":              {cancelRun(), func(*fakeEnv) {}, orrery.Unavailable},
-		"the own member was about to lead": {cancelRun(), func(env *fakeEnv) { env.give(LeaderHeard{Term: 1, Leader: "m1"}) }, orrery.Unavailable},
-		"it was sent":                      {cancelRun(), sentTo2, orrery.Unknown},
+		"no leader was known": {cancelRun(), func(*fakeEnv) {}, orrery.Unavailable},
+		"the own member was about to lead": {
+			cancelRun(), func(env *fakeEnv) { env.give(LeaderHeard{Term: 1, Leader: "m1"}) }, orrery.Unavailable,
+		},
+		"it was sent": {cancelRun(), sentTo2, orrery.Unknown},
 		"it was sent and turned away": {cancelRun(), func(env *fakeEnv) {
 			sentTo2(env)
 			for range 30 {
@@ -188,7 +198,8 @@ func TestARetryHasOneEffect(t *testing.T) {
 	env.pass(retryRefusedAfter)
 	fifth := sentRequest(t, env, "m3")
 	ids := []uint64{first.GetId(), second.GetId(), third.GetId(), fourth.GetId(), fifth.GetId()}
-	if slices.Sort(ids); len(slices.Compact(ids)) != 5 {
+	slices.Sort(ids)
+	if len(slices.Compact(ids)) != 5 {
 		t.Fatalf("sendings %v", ids)
 	}
 	for _, s := range []*orrerypb.ClientRequest{second, third, fourth, fifth} {
@@ -254,7 +265,8 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 				env.give(gatewayOverdue{key})
 			}
 			text := answered(t, env).GetAnswer().GetText()
-			if fate == FateRefused && text != "the leader did not take it" || fate == FateUnknown && !strings.Contains(text, "lost its lead") {
+			if (fate == FateRefused && text != "the leader did not take it") ||
+				(fate == FateUnknown && !strings.Contains(text, "lost its lead")) {
 				t.Fatalf("fate %d: answered %q", fate, text)
 			}
 		}
@@ -319,7 +331,8 @@ func TestRefusalsGiveAReason(t *testing.T) {
 		t.Errorf("unavailable: %q", got)
 	}
 	env.give(&orrerypb.ClientRequest{Id: 1, Member: "m2", Request: runJob("a")})
-	if got := env.taken()[0].Msg.(*orrerypb.ClientReply).GetResponse().GetAnswer().GetText(); got != "m1 does not lead" {
+	got := env.taken()[0].Msg.(*orrerypb.ClientReply).GetResponse().GetAnswer().GetText()
+	if got != "m1 does not lead" {
 		t.Errorf("turned away: %q", got)
 	}
 	env.give(LeaderHeard{Term: 1, Leader: "m2"})
@@ -346,16 +359,21 @@ func TestRefusalsGiveAReason(t *testing.T) {
 
 func TestARequestIsForwardedOnlyOnce(t *testing.T) {
 	env, _ := newTestGateway()
-	env.give(LeaderHeard{Term: 1, Leader: "m2"}, &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: runJob("a")})
+	env.give(
+		LeaderHeard{Term: 1, Leader: "m2"},
+		&orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: runJob("a")},
+	)
 	sent := env.taken()
-	if got := sentTo(sent, "m3", GatewayName); len(sent) != 1 || len(got) != 1 || codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != orrery.Unavailable {
+	got := sentTo(sent, "m3", GatewayName)
+	if len(sent) != 1 || len(got) != 1 || codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != orrery.Unavailable {
 		t.Fatalf("sent %v", sent)
 	}
 	t.Run("a client's is, and answered where it came from", func(t *testing.T) {
 		env.give(&orrerypb.ClientRequest{Id: 4, Member: "c1", Actor: "client", Request: runJob("a")})
 		env.give(reply(sentRequest(t, env, "m2"), orrery.NotFound))
 		got := sentTo(env.taken(), "c1", "client")
-		if len(got) != 1 || got[0].(*orrerypb.ClientReply).GetId() != 4 || codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != orrery.NotFound {
+		if len(got) != 1 || got[0].(*orrerypb.ClientReply).GetId() != 4 ||
+			codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != orrery.NotFound {
 			t.Fatalf("answered %v", got)
 		}
 	})
@@ -403,7 +421,11 @@ func TestGatewayRefusesInvalidRequests(t *testing.T) {
 		"no UTF-8":              runJob("a\xff"),
 		"too long":              long,
 		"a job that is invalid": putJob(shell("a", "every now and then")),
-		"settings that are":     {Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{LostAfterNs: 1}}}},
+		"settings that are": {
+			Body: &orrerypb.Request_Config{
+				Config: &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{LostAfterNs: 1}},
+			},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
@@ -413,7 +435,8 @@ func TestGatewayRefusesInvalidRequests(t *testing.T) {
 				env.give(JobRead{Ref: read.Ref})
 				sent = env.taken()
 			}
-			if len(sent) != 1 || codeOf(sent[0].Msg.(Answered).Response) != orrery.Invalid || sent[0].Msg.(Answered).Response.GetAnswer().GetText() == "" {
+			if len(sent) != 1 || codeOf(sent[0].Msg.(Answered).Response) != orrery.Invalid ||
+				sent[0].Msg.(Answered).Response.GetAnswer().GetText() == "" {
 				t.Fatalf("sent %v", sent)
 			}
 		})
@@ -451,7 +474,8 @@ func TestGatewayBoundsOpenRequests(t *testing.T) {
 		t.Fatalf("%d were answered before the bound", len(sent))
 	}
 	env.give(ask(1<<20, runJob("a")))
-	if r := answered(t, env); codeOf(r) != orrery.Unavailable || !strings.Contains(r.GetAnswer().GetText(), fmt.Sprint(maxOpen)) {
+	r := answered(t, env)
+	if codeOf(r) != orrery.Unavailable || !strings.Contains(r.GetAnswer().GetText(), fmt.Sprint(maxOpen)) {
 		t.Fatalf("answered %v", r)
 	}
 	env.pass(requestDeadline)
@@ -486,8 +510,13 @@ func TestAnAgentAsksAServer(t *testing.T) {
 	env.pass(resendAfter)
 	sentRequest(t, env, "s9")
 	for _, m := range []Member{
-		{Name: "s2", Server: true}, {Name: "s1", Server: true}, {Name: "s1", Server: true}, {Name: "a2"},
-		{Name: "s3", Server: true}, {Name: "s3", Server: true, Status: MemberFailed}, {Name: "s4", Server: true, Status: MemberSuspect},
+		{Name: "s2", Server: true},
+		{Name: "s1", Server: true},
+		{Name: "s1", Server: true},
+		{Name: "a2"},
+		{Name: "s3", Server: true},
+		{Name: "s3", Server: true, Status: MemberFailed},
+		{Name: "s4", Server: true, Status: MemberSuspect},
 	} {
 		env.give(MemberChanged{m})
 	}

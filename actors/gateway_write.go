@@ -48,7 +48,14 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 	r.write = &pendingWrite{term: g.term}
 	if name, wanted := jobWanted(r.body); wanted {
 		r.write.ref = g.newRef(r)
-		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: r.write.ref, Name: name, UUID: r.body.GetPing().GetUuidHash(), Author: r.body.GetAuthor(), Request: r.body.GetRequestId()})
+		g.env.Send(Address{Actor: StoreName}, ReadJob{
+			ReplyTo: GatewayName,
+			Ref:     r.write.ref,
+			Name:    name,
+			UUID:    r.body.GetPing().GetUuidHash(),
+			Author:  r.body.GetAuthor(),
+			Request: r.body.GetRequestId(),
+		})
 		return
 	}
 	if versionWanted(r.body) {
@@ -198,12 +205,16 @@ func (g *Gateway) refuse(r *clientRequest, m JobRead, err error) {
 
 // settlesDues reports whether a write also decides due times.
 func settlesDues(c *orrerypb.Command) bool {
-	return c.GetPutJob().GetSettle() != nil || c.GetDeleteJob().GetSettle() != nil || c.GetSetEnabled().GetSettle() != nil
+	return c.GetPutJob().GetSettle() != nil ||
+		c.GetDeleteJob().GetSettle() != nil ||
+		c.GetSetEnabled().GetSettle() != nil
 }
 
 // propose submits a command with the leader's stamp and the client's request id.
 func (g *Gateway) propose(r *clientRequest, command *orrerypb.Command, at time.Time) {
-	command.RequestId, command.AtNs, command.IssuedNs = r.body.GetRequestId(), wire.Nanos(at), g.issued(r, at)
+	command.RequestId = r.body.GetRequestId()
+	command.AtNs = wire.Nanos(at)
+	command.IssuedNs = g.issued(r, at)
 	command.Author = r.body.GetAuthor()
 	if r.write.written != nil {
 		command.RequestId += "/run"
@@ -329,9 +340,20 @@ func versionWanted(r *orrerypb.Request) bool {
 		return b.Pause.GetWrites()
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
-	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_CancelBooking,
-		*orrerypb.Request_SetArchive, *orrerypb.Request_FlushArchive, *orrerypb.Request_WriteWorker, *orrerypb.Request_HoldForTest,
-		*orrerypb.Request_Detach, *orrerypb.Request_Repair, *orrerypb.Request_Release, *orrerypb.Request_Acknowledge, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
+	case *orrerypb.Request_PutSecret,
+		*orrerypb.Request_RemoveSecret,
+		*orrerypb.Request_CancelBackfill,
+		*orrerypb.Request_CancelBooking,
+		*orrerypb.Request_SetArchive,
+		*orrerypb.Request_FlushArchive,
+		*orrerypb.Request_WriteWorker,
+		*orrerypb.Request_HoldForTest,
+		*orrerypb.Request_Detach,
+		*orrerypb.Request_Repair,
+		*orrerypb.Request_Release,
+		*orrerypb.Request_Acknowledge,
+		*orrerypb.Request_Note,
+		*orrerypb.Request_WriteToken:
 		return true
 	}
 	return false
@@ -413,7 +435,8 @@ func (g *Gateway) writeWorker(w *orrerypb.WriteWorker) *orrerypb.Command_WriteWo
 	w = proto.CloneOf(w)
 	if admit := w.GetAdmit(); admit != nil {
 		same := func(name string) bool { return strings.EqualFold(name, admit.Name) }
-		admit.NameTaken = slices.ContainsFunc(slices.Collect(maps.Keys(g.names)), same) || slices.ContainsFunc(g.log.Servers(), same)
+		admit.NameTaken = slices.ContainsFunc(slices.Collect(maps.Keys(g.names)), same) ||
+			slices.ContainsFunc(g.log.Servers(), same)
 	}
 	return &orrerypb.Command_WriteWorker{WriteWorker: w}
 }
@@ -431,7 +454,8 @@ func (g *Gateway) checkRaised(c *orrerypb.Command, version uint32) error {
 // waitsForVersion reports whether a write that creates something must wait until the state can store
 // all of it. In a new cluster, that takes less than a second.
 func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version uint32) bool {
-	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil && c.GetBook() == nil && c.GetStartBackfill() == nil && c.GetWriteToken() == nil {
+	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil &&
+		c.GetBook() == nil && c.GetStartBackfill() == nil && c.GetWriteToken() == nil {
 		return false
 	}
 	err := g.checkRaised(c, version)

@@ -167,7 +167,8 @@ func TestCopiesOfAWriteShareItsTurn(t *testing.T) {
 	}
 	sent := env.taken()
 	for _, member := range []string{"m2", "m3"} {
-		if got := sentTo(sent, member, GatewayName); len(got) != 1 || got[0].(*orrerypb.ClientReply).GetResponse().GetAnswer().GetVersion() != 1 {
+		got := sentTo(sent, member, GatewayName)
+		if len(got) != 1 || got[0].(*orrerypb.ClientReply).GetResponse().GetAnswer().GetVersion() != 1 {
 			t.Errorf("%s received %v", member, got)
 		}
 	}

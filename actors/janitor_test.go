@@ -153,7 +153,8 @@ func (w *janitorWorld) hear(s sentMessage) {
 
 // checkProposed: what this leadership's latest question was answered, under its term, once.
 func (w *janitorWorld) checkProposed(to Address, m Propose) {
-	if to != (Address{Actor: ProposerName}) || m.ReplyTo != JanitorName || m.Term != w.term || m.Command.GetAtNs() != w.env.wall.UnixNano() {
+	if to != (Address{Actor: ProposerName}) || m.ReplyTo != JanitorName ||
+		m.Term != w.term || m.Command.GetAtNs() != w.env.wall.UnixNano() {
 		w.breach("at %v in term %d it proposed %v to %v", w.env.wall, w.term, m, to)
 	}
 	if w.offered == nil || m.Command.GetForget() != w.offered {
@@ -168,13 +169,16 @@ func (w *janitorWorld) checkProposed(to Address, m Propose) {
 func (w *janitorWorld) gain() {
 	w.lose()
 	w.term++
-	w.lead, w.restful = true, w.env.boot+janitorFirst
+	w.lead = true
+	w.restful = w.env.boot + janitorFirst
 	w.env.give(gained(w.env, w.term, time.Time{}))
 }
 
 func (w *janitorWorld) lose() {
 	if w.lead {
-		w.lead, w.current, w.offered = false, nil, nil
+		w.lead = false
+		w.current = nil
+		w.offered = nil
 		w.env.give(LeadershipLost{Term: w.term})
 	}
 }
@@ -291,7 +295,8 @@ func (w *janitorWorld) again(draw func(int) int) {
 		return
 	}
 	asks := w.asks
-	if w.env.fire(w.env.spent[draw(len(w.env.spent))]); w.asks != asks {
+	w.env.fire(w.env.spent[draw(len(w.env.spent))])
+	if w.asks != asks {
 		w.breach("a timer that is over led to something")
 	}
 }
@@ -315,14 +320,16 @@ func (w *janitorWorld) quiet() {
 	}
 	w.settle()
 	w.env.pass(janitorEvery)
-	if w.settle(); w.surplus != 0 {
+	w.settle()
+	if w.surplus != 0 {
 		w.breach("after a quiet time %d are left to forget", w.surplus)
 	}
 	for range 3 {
 		asks := w.asks
 		w.env.pass(janitorEvery)
 		_, looks := w.current.(ReadRetention)
-		if w.settle(); !looks || w.asks != asks+1 || len(w.env.armed) != 1 {
+		w.settle()
+		if !looks || w.asks != asks+1 || len(w.env.armed) != 1 {
 			w.breach("with nothing to forget it said %d things, %d timers are armed", w.asks-asks, len(w.env.armed))
 		}
 	}

@@ -38,13 +38,25 @@ const (
 
 var linkKnobs = orrery.Knobs{
 	{Name: KnobLinkAnyName, Component: "link", Breaks: "a remote worker speaks under the name of another member"},
-	{Name: KnobLinkAsServer, Component: "link", Breaks: "a remote worker passes for a server, whose time a new leader adopts"},
+	{
+		Name:      KnobLinkAsServer,
+		Component: "link",
+		Breaks:    "a remote worker passes for a server, whose time a new leader adopts",
+	},
 	{Name: KnobLinkAnyRequest, Component: "link", Breaks: "a remote worker makes requests with the rights of a member"},
 	{Name: KnobLinkAnyMessage, Component: "link", Breaks: "a remote worker sends the messages of servers"},
-	{Name: KnobCountWorkerClocks, Component: "Dispatcher", Breaks: "the clocks of remote workers count for the cluster's time"},
+	{
+		Name:      KnobCountWorkerClocks,
+		Component: "Dispatcher",
+		Breaks:    "the clocks of remote workers count for the cluster's time",
+	},
 	{Name: KnobPlaceOnAnyWorker, Component: "Dispatcher", Breaks: "a remote worker gets jobs that do not name it"},
 	{Name: KnobBrokerToWorker, Component: "Dispatcher", Breaks: "a remote worker gets the triggers of brokers"},
-	{Name: KnobKeepRemovedWorker, Component: "Store", Breaks: "a remote worker keeps its links and gets work after its removal"},
+	{
+		Name:      KnobKeepRemovedWorker,
+		Component: "Store",
+		Breaks:    "a remote worker keeps its links and gets work after its removal",
+	},
 }
 
 // Bounds on what a remote worker sends, far above what its agent does.
@@ -74,7 +86,8 @@ func (l Link) Inbound(msg proto.Message, knob func(string) bool) (to string, scr
 		GetMember() string
 		GetIncarnation() uint64
 	}); ok && (m.GetIncarnation() != l.Incarnation || l.Incarnation == 0) {
-		return "", nil, forbidden(msg, "is from incarnation %d, and its link from %d", m.GetIncarnation(), l.Incarnation)
+		return "", nil, forbidden(msg, "is from incarnation %d, and its link from %d",
+			m.GetIncarnation(), l.Incarnation)
 	}
 	switch screened = proto.Clone(msg); m := screened.(type) {
 	case *orrerypb.AskLeader:
@@ -87,7 +100,9 @@ func (l Link) Inbound(msg proto.Message, knob func(string) bool) (to string, scr
 	case *orrerypb.AttemptRefused:
 		m.Admission = l.Admission
 	case *orrerypb.AttemptDone:
-		m.Admission, m.Attempt, m.Result = l.Admission, wire.FromAttempt(wire.ToAttempt(m.Attempt)), boundResult(m.Result)
+		m.Admission = l.Admission
+		m.Attempt = wire.FromAttempt(wire.ToAttempt(m.Attempt))
+		m.Result = boundResult(m.Result)
 	case *orrerypb.ClientRequest:
 		if !broken(KnobLinkAnyRequest) {
 			screened, err = l.booking(m)
@@ -108,12 +123,18 @@ func forbidden(msg proto.Message, format string, args ...any) error {
 }
 
 func checkHeartbeat(h *orrerypb.Heartbeat, mayBeServer bool) error {
-	texts := proto.Size(&orrerypb.Heartbeat{Executors: h.Executors, RunAs: h.RunAs, Resources: h.Resources, Lineage: h.Lineage})
+	texts := proto.Size(&orrerypb.Heartbeat{
+		Executors: h.Executors,
+		RunAs:     h.RunAs,
+		Resources: h.Resources,
+		Lineage:   h.Lineage,
+	})
 	switch {
 	case h.Server && !mayBeServer:
 		return forbidden(h, "claims to be from a server")
 	case texts > maxWorkerTexts || len(h.Boot) > maxWorkerID:
-		return forbidden(h, "has more than %d bytes of executors, users and resources, or too long a boot id", maxWorkerTexts)
+		return forbidden(h, "has more than %d bytes of executors, users and resources, or too long a boot id",
+			maxWorkerTexts)
 	}
 	return nil
 }
@@ -127,11 +148,16 @@ func boundResult(reported *orrerypb.Result) *orrerypb.Result {
 	if size := proto.Size(r); size > maxWorkerResult || longest > 2*orrery.MaxChainOutput {
 		err = fmt.Errorf("its output or values are too long (%d bytes in all)", size)
 	}
-	if r.Reason != "" && !slices.Contains(orrery.Reasons, orrery.Reason(r.Reason)) { // clients and notifications rely on that list
+	if r.Reason != "" && !slices.Contains(orrery.Reasons, orrery.Reason(r.Reason)) {
+		// Clients and notifications rely on that list.
 		err = fmt.Errorf("it has the unknown reason %.64q", r.Reason)
 	}
 	if err != nil {
-		return &orrerypb.Result{Reason: string(orrery.ReasonExit), ExitCode: 1, Output: fmt.Appendf(nil, "the result from the remote worker was refused: %v", err)}
+		return &orrerypb.Result{
+			Reason:   string(orrery.ReasonExit),
+			ExitCode: 1,
+			Output:   fmt.Appendf(nil, "the result from the remote worker was refused: %v", err),
+		}
 	}
 	return r
 }
@@ -141,7 +167,7 @@ func boundResult(reported *orrerypb.Result) *orrerypb.Result {
 func (l Link) booking(m *orrerypb.ClientRequest) (*orrerypb.ClientRequest, error) {
 	b, id := m.GetRequest().GetBook(), m.GetRequest().GetRequestId()
 	switch {
-	case b.GetMember() != l.Worker || !orrery.IsFileKey(b.Key) || b.OtherKey != "" && !orrery.IsFileKey(b.OtherKey):
+	case b.GetMember() != l.Worker || !orrery.IsFileKey(b.Key) || (b.OtherKey != "" && !orrery.IsFileKey(b.OtherKey)):
 		return nil, forbidden(m, "is not the booking of one of its files")
 	case len(b.Name)+len(b.Source) > maxWorkerTexts || len(id) > maxWorkerID:
 		return nil, forbidden(m, "has too long a name, path or id")
@@ -152,7 +178,14 @@ func (l Link) booking(m *orrerypb.ClientRequest) (*orrerypb.ClientRequest, error
 			RequestId: fmt.Sprintf("worker %d/%s", l.Admission, id),
 			Author:    &orrerypb.Author{Way: store.WayWorker, Who: l.Worker, Token: l.Admission},
 			Body: &orrerypb.Request_Book{Book: &orrerypb.BookRequest{
-				Name: b.Name, Uid: b.Uid, Key: b.Key, OtherKey: b.OtherKey, Source: b.Source, Size: b.Size, Member: l.Worker, Unchecked: true,
+				Name:      b.Name,
+				Uid:       b.Uid,
+				Key:       b.Key,
+				OtherKey:  b.OtherKey,
+				Source:    b.Source,
+				Size:      b.Size,
+				Member:    l.Worker,
+				Unchecked: true,
 			}},
 		},
 	}, nil
@@ -166,7 +199,8 @@ func (l Link) Outbound(msg proto.Message) (screened proto.Message, ok bool) {
 		return nil, false
 	}
 	switch m := msg.(type) {
-	case *orrerypb.HeartbeatGranted, *orrerypb.NotLeader, *orrerypb.LeaderKnown, *orrerypb.OfferAttempts, *orrerypb.ExpectCalls,
+	case *orrerypb.HeartbeatGranted, *orrerypb.NotLeader,
+		*orrerypb.LeaderKnown, *orrerypb.OfferAttempts, *orrerypb.ExpectCalls,
 		*orrerypb.CancelAttempt, *orrerypb.UpdateAttempt, *orrerypb.AttemptDoneAck:
 		return msg, true
 	case *orrerypb.RunAttempt:
@@ -184,7 +218,11 @@ func (l Link) Outbound(msg proto.Message) (screened proto.Message, ok bool) {
 	case *orrerypb.ClientReply:
 		a := m.GetResponse().GetAnswer()
 		answer := &orrerypb.Answer{Code: a.GetCode(), Text: a.GetText(), NoRoom: a.GetNoRoom()}
-		return &orrerypb.ClientReply{Id: m.Id, Incarnation: m.Incarnation, Response: &orrerypb.Response{Answer: answer}}, true
+		return &orrerypb.ClientReply{
+			Id:          m.Id,
+			Incarnation: m.Incarnation,
+			Response:    &orrerypb.Response{Answer: answer},
+		}, true
 	}
 	return nil, false
 }

@@ -19,22 +19,31 @@ var testLink = Link{Worker: "w1", Admission: 7, Incarnation: 3}
 // as returns a message of a type that claims to be from or for the worker of a link.
 func (l Link) as(kind protoreflect.MessageType) proto.Message {
 	m := kind.New()
-	for name, value := range map[protoreflect.Name]any{"member": l.Worker, "incarnation": l.Incarnation, "admission": l.Admission} {
+	for name, value := range map[protoreflect.Name]any{
+		"member":      l.Worker,
+		"incarnation": l.Incarnation,
+		"admission":   l.Admission,
+	} {
 		if field := m.Descriptor().Fields().ByName(name); field != nil {
 			m.Set(field, protoreflect.ValueOf(value))
 		}
 	}
 	if r, ok := m.Interface().(*orrerypb.ClientRequest); ok {
-		r.Request = &orrerypb.Request{Body: &orrerypb.Request_Book{Book: &orrerypb.BookRequest{Member: l.Worker, Key: orrery.FileKey(nil)}}}
+		r.Request = &orrerypb.Request{
+			Body: &orrerypb.Request_Book{Book: &orrerypb.BookRequest{Member: l.Worker, Key: orrery.FileKey(nil)}},
+		}
 	}
 	return m.Interface()
 }
 
 func TestTheGateHasARuleForEveryMessage(t *testing.T) {
 	rules := map[protoreflect.Name]string{
-		"Heartbeat": "in", "AskLeader": "in", "OfferAccepted": "in", "AttemptStarted": "in", "AttemptRefused": "in", "AttemptDone": "in", "ClientRequest": "in",
-		"HeartbeatGranted": "out", "NotLeader": "out", "LeaderKnown": "out", "OfferAttempts": "out", "CancelAttempt": "out", "UpdateAttempt": "out",
-		"AttemptDoneAck": "out", "ClientReply": "out", "RunAttempt": "addressed", "Watches": "addressed", "ExpectCalls": "addressed",
+		"Heartbeat": "in", "AskLeader": "in", "OfferAccepted": "in", "AttemptStarted": "in",
+		"AttemptRefused": "in", "AttemptDone": "in", "ClientRequest": "in",
+		"HeartbeatGranted": "out", "NotLeader": "out", "LeaderKnown": "out",
+		"OfferAttempts": "out", "CancelAttempt": "out", "UpdateAttempt": "out",
+		"AttemptDoneAck": "out", "ClientReply": "out", "RunAttempt": "addressed",
+		"Watches": "addressed", "ExpectCalls": "addressed",
 		"AskHash": "neither", "HashKnown": "neither",
 	}
 	namesake, other := Link{"w1", 0, 3}, Link{"s1", 7, 3}
@@ -46,7 +55,12 @@ func TestTheGateHasARuleForEveryMessage(t *testing.T) {
 		_, in, err := testLink.Inbound(namesake.as(kind), nil)
 		_, out := testLink.Outbound(testLink.as(kind))
 		_, outToAny := testLink.Outbound(namesake.as(kind))
-		got := map[[3]bool]string{{true}: "in", {false, true, true}: "out", {false, true}: "addressed", {}: "neither"}[[3]bool{err == nil, out, outToAny}]
+		got := map[[3]bool]string{
+			{true}:              "in",
+			{false, true, true}: "out",
+			{false, true}:       "addressed",
+			{}:                  "neither",
+		}[[3]bool{err == nil, out, outToAny}]
 		if got == "" || got != rules[name] {
 			t.Errorf("%s goes %q, want %q", name, got, rules[name])
 		}
@@ -69,15 +83,22 @@ func TestTheGateRefuses(t *testing.T) {
 	}
 	key, long := orrery.FileKey(nil), strings.Repeat("x", maxWorkerTexts+1)
 	for name, msg := range map[string]proto.Message{
-		"a server":             &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Server: true},
-		"another incarnation":  &orrerypb.Heartbeat{Member: "w1", Incarnation: 4},
-		"long texts":           &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, RunAs: long},
-		"many executors":       &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Executors: []string{long}},
-		"many resources":       &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Resources: map[string]int64{long: 1}},
-		"a long lineage":       &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Lineage: make([]uint64, len(long))},
-		"a long request id":    request(&orrerypb.Request{RequestId: long, Body: &orrerypb.Request_Book{Book: &orrerypb.BookRequest{Member: "w1", Key: key}}}),
-		"a long boot id":       &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Boot: long},
-		"a long message":       &orrerypb.AttemptRefused{Member: "w1", Incarnation: 3, Reason: strings.Repeat("x", maxWorkerMessage)},
+		"a server":            &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Server: true},
+		"another incarnation": &orrerypb.Heartbeat{Member: "w1", Incarnation: 4},
+		"long texts":          &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, RunAs: long},
+		"many executors":      &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Executors: []string{long}},
+		"many resources":      &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Resources: map[string]int64{long: 1}},
+		"a long lineage":      &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Lineage: make([]uint64, len(long))},
+		"a long request id": request(&orrerypb.Request{
+			RequestId: long,
+			Body:      &orrerypb.Request_Book{Book: &orrerypb.BookRequest{Member: "w1", Key: key}},
+		}),
+		"a long boot id": &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Boot: long},
+		"a long message": &orrerypb.AttemptRefused{
+			Member:      "w1",
+			Incarnation: 3,
+			Reason:      strings.Repeat("x", maxWorkerMessage),
+		},
 		"no request":           request(nil),
 		"a read":               request(&orrerypb.Request{Body: &orrerypb.Request_ListSecrets{}}),
 		"a run elsewhere":      book(&orrerypb.BookRequest{Key: key}),
@@ -95,15 +116,37 @@ func TestTheGateRefuses(t *testing.T) {
 }
 
 func TestABookingAndItsAnswerCrossTheGate(t *testing.T) {
-	book := &orrerypb.BookRequest{Name: "import", Uid: 5, Member: "w1", Key: orrery.FileKey(nil), OtherKey: orrery.FileKey([]byte{1}), Source: "/in/a", Size: 9}
-	want := &orrerypb.ClientRequest{Id: 4, Member: "w1", Incarnation: 3, AgeNs: 1 << 62, Request: &orrerypb.Request{Body: &orrerypb.Request_Book{Book: book}}}
+	book := &orrerypb.BookRequest{
+		Name:     "import",
+		Uid:      5,
+		Member:   "w1",
+		Key:      orrery.FileKey(nil),
+		OtherKey: orrery.FileKey([]byte{1}),
+		Source:   "/in/a",
+		Size:     9,
+	}
+	want := &orrerypb.ClientRequest{
+		Id:          4,
+		Member:      "w1",
+		Incarnation: 3,
+		AgeNs:       1 << 62,
+		Request:     &orrerypb.Request{Body: &orrerypb.Request_Book{Book: book}},
+	}
 	to, got, err := testLink.Inbound(want, nil)
-	want.AgeNs, book.Unchecked = int64(requestDeadline), true
-	want.Request.RequestId, want.Request.Author = "worker 7/", &orrerypb.Author{Way: store.WayWorker, Who: "w1", Token: 7}
+	want.AgeNs = int64(requestDeadline)
+	book.Unchecked = true
+	want.Request.RequestId = "worker 7/"
+	want.Request.Author = &orrerypb.Author{Way: store.WayWorker, Who: "w1", Token: 7}
 	if err != nil || to != GatewayName || !proto.Equal(got, want) {
 		t.Errorf("%q gets %v, %v; want %v", to, got, err, want)
 	}
-	answer := &orrerypb.ClientReply{Id: 4, Incarnation: 3, Response: &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "full", NoRoom: true}}}
+	answer := &orrerypb.ClientReply{
+		Id:          4,
+		Incarnation: 3,
+		Response: &orrerypb.Response{
+			Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "full", NoRoom: true},
+		},
+	}
 	if got, _ := testLink.Outbound(answer); !proto.Equal(got, answer) {
 		t.Errorf("%v becomes %v", answer, got)
 	}
@@ -113,27 +156,40 @@ func TestABookingOfARemoteWorkerKeepsOnlyItsFile(t *testing.T) {
 	_, msg, err := testLink.Inbound(&orrerypb.ClientRequest{Member: "w1", Incarnation: 3, Request: &orrerypb.Request{
 		RequestId: "s1/1/1", Author: &orrerypb.Author{Admin: true}, IssuedNs: 1 << 62,
 		Body: &orrerypb.Request_Book{Book: &orrerypb.BookRequest{
-			Member: "w1", Key: orrery.FileKey(nil), Source: "/in/a", AtNs: 1 << 62, Values: &orrerypb.Values{Plain: map[string]string{"path": "/etc", "mode": "wipe"}},
+			Member: "w1",
+			Key:    orrery.FileKey(nil),
+			Source: "/in/a",
+			AtNs:   1 << 62,
+			Values: &orrerypb.Values{Plain: map[string]string{"path": "/etc", "mode": "wipe"}},
 		}},
 	}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := msg.(*orrerypb.ClientRequest).Request
-	if r.RequestId != "worker 7/s1/1/1" || r.IssuedNs != 0 || !proto.Equal(r.Author, &orrerypb.Author{Way: store.WayWorker, Who: "w1", Token: 7}) {
+	if r.RequestId != "worker 7/s1/1/1" || r.IssuedNs != 0 ||
+		!proto.Equal(r.Author, &orrerypb.Author{Way: store.WayWorker, Who: "w1", Token: 7}) {
 		t.Errorf("the request is %v", r)
 	}
 	var edit jobEdit
-	edit.Definition = &store.Definition{Record: &orrerypb.JobRecord{}, Job: orrery.Job{Params: orrery.Params{"path": {}, "mode": {Default: new("keep")}}}}
+	edit.Definition = &store.Definition{
+		Record: &orrerypb.JobRecord{},
+		Job:    orrery.Job{Params: orrery.Params{"path": {}, "mode": {Default: new("keep")}}},
+	}
 	command, err := edit.book(r, newFakeEnv("s1"))
-	if b := command.Book.Request; err != nil || b.AtNs != 0 || !proto.Equal(b.Values, &orrerypb.Values{Plain: map[string]string{"path": "/in/a"}}) {
+	b := command.Book.Request
+	if err != nil || b.AtNs != 0 ||
+		!proto.Equal(b.Values, &orrerypb.Values{Plain: map[string]string{"path": "/in/a"}}) {
 		t.Errorf("it books %v, %v", b, err)
 	}
 }
 
 func TestAResultBeyondItsBoundsFailsItsAttempt(t *testing.T) {
 	for name, r := range map[string]*orrerypb.Result{
-		"":       {Output: make([]byte, orrery.MaxChainOutput), Results: map[string]string{"list": strings.Repeat("x", orrery.MaxListBytes)}},
+		"": {
+			Output:  make([]byte, orrery.MaxChainOutput),
+			Results: map[string]string{"list": strings.Repeat("x", orrery.MaxListBytes)},
+		},
 		"output": {Output: make([]byte, 3*orrery.MaxChainOutput)},
 		"reason": {Reason: "see evil.example"},
 		"name":   {Results: map[string]string{"a=b": "c"}},
@@ -141,9 +197,12 @@ func TestAResultBeyondItsBoundsFailsItsAttempt(t *testing.T) {
 	} {
 		r.Succeeded = true
 		_, msg, err := testLink.Inbound(&orrerypb.AttemptDone{Member: "w1", Incarnation: 3, Result: r}, nil)
-		if got := msg.(*orrerypb.AttemptDone).Result; err != nil || got.Succeeded != (name == "") || name == "" && !proto.Equal(got, r) {
+		got := msg.(*orrerypb.AttemptDone).Result
+		if err != nil || got.Succeeded != (name == "") || (name == "" && !proto.Equal(got, r)) {
 			t.Errorf("%s: %.200s, %v", name, got, err)
-		} else if name != "" && (got.Reason != string(orrery.ReasonExit) || got.ExitCode != 1 || !strings.Contains(string(got.Output), "was refused: ")) {
+		} else if name != "" &&
+			(got.Reason != string(orrery.ReasonExit) || got.ExitCode != 1 ||
+				!strings.Contains(string(got.Output), "was refused: ")) {
 			t.Errorf("%s: it fails as %.200s", name, got)
 		}
 	}
@@ -162,9 +221,12 @@ func TestARemoteWorkerGetsNoValueThatItsAttemptDoesNotUse(t *testing.T) {
 	for _, msg := range []proto.Message{
 		&orrerypb.RunAttempt{Admission: 7, Parents: []*orrerypb.Parent{{Sealed: &orrerypb.Values{Sealed: sealed}}}},
 		&orrerypb.Watches{Admission: 7, Watches: []*orrerypb.WatchedTrigger{{Secrets: sealed}}},
-		&orrerypb.ClientReply{Response: &orrerypb.Response{Leader: "private", Answer: &orrerypb.Answer{Key: "private"}}},
+		&orrerypb.ClientReply{
+			Response: &orrerypb.Response{Leader: "private", Answer: &orrerypb.Answer{Key: "private"}},
+		},
 	} {
-		if out, ok := testLink.Outbound(msg); !ok || strings.Contains(string(wire.Marshal(out)), "private") || proto.Equal(out, msg) {
+		out, ok := testLink.Outbound(msg)
+		if !ok || strings.Contains(string(wire.Marshal(out)), "private") || proto.Equal(out, msg) {
 			t.Errorf("%v becomes %v", msg, out)
 		}
 	}

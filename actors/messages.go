@@ -36,8 +36,8 @@ type LeadershipGained struct {
 	// Tests has only the holds of test runs; nil: there are none.
 	Tests *orrerypb.StateMeta
 
-	// Report has the [store.State.DroppedWrites] for the command that raises the version; nil: there are none. A list here
-	// would keep programs from comparing two messages.
+	// Report has the [store.State.DroppedWrites] for the command that raises the version; nil: there are none. A list
+	// here would keep programs from comparing two messages.
 	Report *orrerypb.RaiseVersion
 }
 
@@ -216,7 +216,9 @@ type ReadDue struct {
 	Timers  store.LeaderTime
 	Limit   int
 
-	Overtake bool              // also search behind those jobs for some that do not yield; they come first in the answer
+	// Also search behind those jobs for some that do not yield; they come first in the answer.
+	Overtake bool
+
 	Searched store.DuePosition // as in the last answer
 }
 
@@ -238,7 +240,8 @@ type DueRead struct {
 
 	Searched store.DuePosition // with Overtake: how far it has got
 
-	NextBurst time.Time // the first whole second from NextDue on, if it is in the future and has a burst; otherwise zero
+	// The first whole second from NextDue on, if it is in the future and has a burst; otherwise zero.
+	NextBurst time.Time
 }
 
 // ReadBurst requests a page of the jobs that are next due at one instant, by uid, after a given one. The answer is
@@ -479,39 +482,164 @@ type Letter struct {
 func Kinds() []any {
 	return append([]any{
 		// Between the actors of a member.
-		Start{}, LeadershipGained{}, LeadershipLost{}, Happened{}, Applied{}, Propose{}, Proposed{}, FireDue{}, BackoffElapsed{},
-		LeaderHeard{}, MemberChanged{}, RosterWanted{}, RosterRead{}, ClockHeard{}, SetClock{}, ClockSet{}, StampedAhead{}, Ask{}, Answered{}, Drain{},
-		ReadDue{}, DueRead{}, ReadNextDues{}, NextDuesRead{}, ReadReady{}, ReadyRead{}, ReadOpen{}, OpenRead{},
-		ReadExecutions{}, ExecutionsRead{}, ReadSecrets{}, SecretsRead{}, ReadStarts{}, StartsRead{}, ReadOutbox{}, OutboxRead{},
-		ReadNotifications{}, NotificationsRead{}, ReadRetention{}, RetentionRead{}, ReadJob{}, JobRead{}, ReadVersion{}, VersionRead{},
-		Read{}, ReadDone{}, CatalogChanged{}, ReadWatches{}, WatchesRead{}, WatchesHeard{}, WatchProblems{},
-		ReadHash{}, HashRead{}, SetDiverged{}, BurstAhead{}, ReadBurst{}, BurstRead{},
-		Withdraw{}, AbandonRead{}, readTurn{}, WorkersChanged{}, LinkChanged{},
+		Start{},
+		LeadershipGained{},
+		LeadershipLost{},
+		Happened{},
+		Applied{},
+		Propose{},
+		Proposed{},
+		FireDue{},
+		BackoffElapsed{},
+		LeaderHeard{},
+		MemberChanged{},
+		RosterWanted{},
+		RosterRead{},
+		ClockHeard{},
+		SetClock{},
+		ClockSet{},
+		StampedAhead{},
+		Ask{},
+		Answered{},
+		Drain{},
+		ReadDue{},
+		DueRead{},
+		ReadNextDues{},
+		NextDuesRead{},
+		ReadReady{},
+		ReadyRead{},
+		ReadOpen{},
+		OpenRead{},
+		ReadExecutions{},
+		ExecutionsRead{},
+		ReadSecrets{},
+		SecretsRead{},
+		ReadStarts{},
+		StartsRead{},
+		ReadOutbox{},
+		OutboxRead{},
+		ReadNotifications{},
+		NotificationsRead{},
+		ReadRetention{},
+		RetentionRead{},
+		ReadJob{},
+		JobRead{},
+		ReadVersion{},
+		VersionRead{},
+		Read{},
+		ReadDone{},
+		CatalogChanged{},
+		ReadWatches{},
+		WatchesRead{},
+		WatchesHeard{},
+		WatchProblems{},
+		ReadHash{},
+		HashRead{},
+		SetDiverged{},
+		BurstAhead{},
+		ReadBurst{},
+		BurstRead{},
+		Withdraw{},
+		AbandonRead{},
+		readTurn{},
+		WorkersChanged{},
+		LinkChanged{},
 
 		// Of the Comparer.
-		comparerWake{}, ChooseState{}, Rebuilt{}, Compared{}, (*orrerypb.AskHash)(nil), (*orrerypb.HashKnown)(nil),
+		comparerWake{},
+		ChooseState{},
+		Rebuilt{},
+		Compared{},
+		(*orrerypb.AskHash)(nil),
+		(*orrerypb.HashKnown)(nil),
 
 		// Their timers.
-		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, pausesTurn{}, offerTimer{}, resend{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},
-		proposeOverdue{}, rosterAsk{}, schedulerWake{}, burstNear{}, fireOverdue{}, renewalTurn{},
+		beat{},
+		chainWake{},
+		collected{},
+		dispatcherTick{},
+		finishTurn{},
+		pausesTurn{},
+		offerTimer{},
+		resend{},
+		gatewayAgain{},
+		gatewayOverdue{},
+		janitorWake{},
+		notifierWake{},
+		proposeOverdue{},
+		rosterAsk{},
+		schedulerWake{},
+		burstNear{},
+		fireOverdue{},
+		renewalTurn{},
 
 		// From their ports.
-		store.Committed{}, store.LeadershipGained{}, store.LeadershipLost{}, store.LeaderChanged{}, store.ProposalFailed{}, store.Verified{},
-		store.SnapshotWanted{}, store.NextChunk{}, store.Restore{}, store.DiskDone{}, ProcessStarted{}, ProcessEnded{}, NotifyDone{}, Offer{},
+		store.Committed{},
+		store.LeadershipGained{},
+		store.LeadershipLost{},
+		store.LeaderChanged{},
+		store.ProposalFailed{},
+		store.Verified{},
+		store.SnapshotWanted{},
+		store.NextChunk{},
+		store.Restore{},
+		store.DiskDone{},
+		ProcessStarted{},
+		ProcessEnded{},
+		NotifyDone{},
+		Offer{},
 
 		// Between members.
-		(*orrerypb.Heartbeat)(nil), (*orrerypb.HeartbeatGranted)(nil), (*orrerypb.NotLeader)(nil), (*orrerypb.LeaderKnown)(nil),
-		(*orrerypb.AskLeader)(nil), (*orrerypb.RunAttempt)(nil), (*orrerypb.AttemptStarted)(nil), (*orrerypb.AttemptRefused)(nil),
-		(*orrerypb.CancelAttempt)(nil), (*orrerypb.UpdateAttempt)(nil), (*orrerypb.AttemptDone)(nil), (*orrerypb.AttemptDoneAck)(nil),
-		(*orrerypb.ClientRequest)(nil), (*orrerypb.ClientReply)(nil), (*orrerypb.Watches)(nil),
-		(*orrerypb.OfferAttempts)(nil), (*orrerypb.OfferAccepted)(nil), (*orrerypb.ExpectCalls)(nil),
+		(*orrerypb.Heartbeat)(nil),
+		(*orrerypb.HeartbeatGranted)(nil),
+		(*orrerypb.NotLeader)(nil),
+		(*orrerypb.LeaderKnown)(nil),
+		(*orrerypb.AskLeader)(nil),
+		(*orrerypb.RunAttempt)(nil),
+		(*orrerypb.AttemptStarted)(nil),
+		(*orrerypb.AttemptRefused)(nil),
+		(*orrerypb.CancelAttempt)(nil),
+		(*orrerypb.UpdateAttempt)(nil),
+		(*orrerypb.AttemptDone)(nil),
+		(*orrerypb.AttemptDoneAck)(nil),
+		(*orrerypb.ClientRequest)(nil),
+		(*orrerypb.ClientReply)(nil),
+		(*orrerypb.Watches)(nil),
+		(*orrerypb.OfferAttempts)(nil),
+		(*orrerypb.OfferAccepted)(nil),
+		(*orrerypb.ExpectCalls)(nil),
 
 		// Emitted events.
-		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, ScopesChanged{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{}, PauseUnreadable{},
-		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, Unwatched{}, NotificationDropped{}, CallsExpected{},
+		(*orrerypb.Event)(nil),
+		Probe(""),
+		StateHash{},
+		SnapshotRefused{},
+		Drained{},
+		ScopesChanged{},
+		AttemptBegun{},
+		AttemptEnded{},
+		ScheduleUnreadable{},
+		PauseUnreadable{},
+		DecisionIgnored{},
+		SessionOpened{},
+		SessionClosed{},
+		ClockCompared{},
+		MemberReported{},
+		Unwatched{},
+		NotificationDropped{},
+		CallsExpected{},
 		HandingOver{},
 
 		// Handlers of proposals.
-		assignsProposed{}, holdsProposed{}, expiryProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},
+		assignsProposed{},
+		holdsProposed{},
+		expiryProposed{},
+		finishProposed{},
+		fireProposed{},
+		lossesProposed{},
+		raiseProposed{},
+		startProposed{},
+		clockProposed{},
+		markProposed{},
 	}, append(watcherKinds(), archiverKinds()...)...)
 }

@@ -172,7 +172,10 @@ func (n *Notifier) Receive(msg any) {
 	case Start:
 	case LeadershipGained:
 		n.reset()
-		n.term, n.clock, n.notices, n.fresh = m.Term, newLeaderClock(n.env, m), make(map[uint64]*notice), true
+		n.term = m.Term
+		n.clock = newLeaderClock(n.env, m)
+		n.notices = make(map[uint64]*notice)
+		n.fresh = true
 		n.lanes, n.previous = make(map[string]*noticeLane), make(map[noticeAbout]*notice)
 		n.read()
 	case LeadershipLost:
@@ -240,7 +243,8 @@ func (n *Notifier) happened(events []*orrerypb.Event) {
 	added := false
 	for _, e := range events {
 		switch e.GetKind() {
-		case store.EventAttemptAssigned, store.EventExecutionClosed, store.EventMissed, store.EventSlow, store.EventLate:
+		case store.EventAttemptAssigned, store.EventExecutionClosed,
+			store.EventMissed, store.EventSlow, store.EventLate:
 			added = true
 		case store.EventNotificationDropped:
 			n.evicted(e.GetNotification())
@@ -285,7 +289,8 @@ func (n *Notifier) rowsRead(rows []*orrerypb.Notification) {
 	n.fresh = false
 	for _, row := range rows {
 		fresh := &notice{row: row, lanes: lanesOf(row), from: n.env.Boot()}
-		n.notices[row.GetId()], n.last = fresh, row.GetId()
+		n.notices[row.GetId()] = fresh
+		n.last = row.GetId()
 		held := n.hold(fresh)
 		switch row.GetKind() {
 		case store.NotificationMissed, store.NotificationBefore, store.NotificationSlow:
@@ -308,7 +313,8 @@ func (n *Notifier) hold(next *notice) bool {
 	if previous == nil || n.env.Knob(KnobTellEndEarly) {
 		return false
 	}
-	previous.next, next.step = next, noticeHeld
+	previous.next = next
+	next.step = noticeHeld
 	if last := next.from + supersededKept; previous.step == noticeWaiting && previous.from > last {
 		previous.from = last
 		heap.Init(&n.waiting)
@@ -329,7 +335,8 @@ func (n *Notifier) releaseNext(previous *notice) {
 
 // wait schedules a notice for sending.
 func (n *Notifier) wait(notice *notice, from time.Duration) {
-	notice.step, notice.from = noticeWaiting, from
+	notice.step = noticeWaiting
+	notice.from = from
 	heap.Push(&n.waiting, notice)
 }
 
@@ -382,7 +389,8 @@ func (n *Notifier) sendOrPark(notice *notice, now time.Duration) {
 }
 
 func (n *Notifier) send(notice *notice, now time.Duration) {
-	notice.step, notice.from = noticeSent, now+noticeTimeout
+	notice.step = noticeSent
+	notice.from = now + noticeTimeout
 	notice.tries++
 	n.sent = append(n.sent, notice)
 	if n.env.Knob(KnobDrainBeforeEffect) {
@@ -390,7 +398,11 @@ func (n *Notifier) send(notice *notice, now time.Duration) {
 	}
 	if names := wire.ToWebhook(notice.row.GetWebhook()).SecretNames(); len(names) > 0 {
 		n.env.Send(Address{Actor: StoreName}, ReadSecrets{
-			ReplyTo: NotifierName, Ref: notice.row.GetId(), Names: names, Admin: notice.row.GetAdmin(), Scope: notice.row.GetScope(),
+			ReplyTo: NotifierName,
+			Ref:     notice.row.GetId(),
+			Names:   names,
+			Admin:   notice.row.GetAdmin(),
+			Scope:   notice.row.GetScope(),
 		})
 		return
 	}
@@ -418,7 +430,8 @@ func (n *Notifier) next() (next time.Duration) {
 
 // answered handles the result of a notification.
 func (n *Notifier) answered(m NotifyDone) {
-	if notice := n.notices[m.ID]; m.Err != "" {
+	notice := n.notices[m.ID]
+	if m.Err != "" {
 		n.failed(notice, m)
 	} else {
 		n.end(notice)
@@ -504,7 +517,8 @@ func (n *Notifier) startDrain() {
 	if n.draining != 0 || len(n.done) == 0 {
 		return
 	}
-	n.drained, n.done = n.done, nil
+	n.drained = n.done
+	n.done = nil
 	n.ref++
 	n.draining = n.ref
 	n.env.Send(Address{Actor: ProposerName}, Propose{

@@ -54,7 +54,8 @@ func (w *notifierWorld) Notify(n *orrerypb.Notification) {
 	w.hanging = append(w.hanging, n.GetId())
 	w.forgive()
 	start := w.begun[n.GetExecution()]
-	if n.GetKind() == store.NotificationAfter && start != nil && (start.host != "") == (n.GetWebhook() != nil) && !w.had[start.id] {
+	if n.GetKind() == store.NotificationAfter && start != nil &&
+		(start.host != "") == (n.GetWebhook() != nil) && !w.had[start.id] {
 		w.broken = "an end was notified before its start"
 	}
 }
@@ -196,7 +197,10 @@ func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 				w.addRow(store.NotificationBefore, w.last+1, rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "host"))
 			},
 			"end": func(t *rapid.T) {
-				open := slices.DeleteFunc(slices.Sorted(maps.Keys(w.begun)), func(x uint64) bool { _, over := w.ended[x]; return over })
+				open := slices.DeleteFunc(slices.Sorted(maps.Keys(w.begun)), func(x uint64) bool {
+					_, over := w.ended[x]
+					return over
+				})
 				if len(open) == 0 {
 					t.Skip()
 				}
@@ -213,13 +217,19 @@ func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 				if len(w.hanging) == 0 {
 					t.Skip()
 				}
-				w.effect(rapid.IntRange(0, len(w.hanging)-1).Draw(t, "which"), rapid.Bool().Draw(t, "had"), rapid.Bool().Draw(t, "ok"))
+				w.effect(
+					rapid.IntRange(0, len(w.hanging)-1).Draw(t, "which"),
+					rapid.Bool().Draw(t, "had"),
+					rapid.Bool().Draw(t, "ok"),
+				)
 			},
 			"crowded":        func(*rapid.T) { w.crowdOut() },
 			"answered twice": func(*rapid.T) { w.env.give(w.done) },
 			"lead":           func(*rapid.T) { w.lead() },
 			"lose":           func(*rapid.T) { w.env.give(LeadershipLost{Term: w.term}) },
-			"time":           func(t *rapid.T) { w.env.pass(time.Duration(rapid.IntRange(0, 600).Draw(t, "s")) * time.Second) },
+			"time": func(t *rapid.T) {
+				w.env.pass(time.Duration(rapid.IntRange(0, 600).Draw(t, "s")) * time.Second)
+			},
 			"stale timer": func(t *rapid.T) {
 				if n := len(w.env.spent); n > 0 {
 					w.env.fire(w.env.spent[rapid.IntRange(0, n-1).Draw(t, "timer")])
@@ -243,7 +253,10 @@ func TestNotifierIdlesWithoutLeadership(t *testing.T) {
 	w.collect()
 	read := w.asked[0].(ReadNotifications)
 	w.answer(FateApplied)
-	w.env.give(LeadershipLost{Term: w.term}, NotifyDone{ID: 1}, closedOne, NotificationsRead{Ref: read.Ref, Notifications: []*orrerypb.Notification{{Id: 2}}})
+	w.env.give(LeadershipLost{Term: w.term}, NotifyDone{ID: 1}, closedOne, NotificationsRead{
+		Ref:           read.Ref,
+		Notifications: []*orrerypb.Notification{{Id: 2}},
+	})
 	w.env.give(notifierWake{}, Proposed{Ref: read.Ref})
 	if sent := w.env.taken(); len(sent) != 0 || len(w.hanging) != 1 {
 		t.Fatalf("it sent %v, %d effects are on their way", sent, len(w.hanging))
@@ -258,12 +271,14 @@ func TestNotifierBoundsConcurrency(t *testing.T) {
 	}
 	w.lead()
 	for done := range 3*maxNotices - maxNotices {
-		if w.work(); len(w.hanging) != maxNotices {
+		w.work()
+		if len(w.hanging) != maxNotices {
 			t.Fatalf("%d are on their way after %d were had", len(w.hanging), done)
 		}
 		w.effect(0, true, true)
 	}
-	if w.work(); w.last-uint64(len(w.outbox)) != 2*maxNotices {
+	w.work()
+	if w.last-uint64(len(w.outbox)) != 2*maxNotices {
 		t.Fatalf("%d rows are left", len(w.outbox))
 	}
 }
@@ -280,7 +295,8 @@ func TestNotifierRepeatsAFailedDrain(t *testing.T) {
 	w.env.give(Proposed{Ref: ofAny[Propose](w.asked)[0].Ref, Fate: FateRefused})
 	w.asked = nil
 	w.env.pass(drainPause)
-	if w.collect(); len(ofAny[Propose](w.asked)) != 1 {
+	w.collect()
+	if len(ofAny[Propose](w.asked)) != 1 {
 		t.Fatalf("after a pause %v", w.asked)
 	}
 }
@@ -380,7 +396,8 @@ func TestNotifierDeliversTheStartFirst(t *testing.T) {
 	if !slices.Equal(w.hanging, []uint64{3, 4, 2}) {
 		t.Fatalf("after the start %v are on their way", w.hanging)
 	}
-	if w.settle(); len(w.outbox) != 0 || w.broken != "" {
+	w.settle()
+	if len(w.outbox) != 0 || w.broken != "" {
 		t.Fatalf("%d rows are left; %s", len(w.outbox), w.broken)
 	}
 }
@@ -389,11 +406,14 @@ func TestNotifierDeliversTheStartFirst(t *testing.T) {
 func TestNotifierKeepsTheOrderOfMany(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
-	for _, kind := range []string{store.NotificationBefore, store.NotificationMissed, store.NotificationBefore, store.NotificationAfter} {
+	for _, kind := range []string{
+		store.NotificationBefore, store.NotificationMissed, store.NotificationBefore, store.NotificationAfter,
+	} {
 		w.addRow(kind, 7, "h")
 	}
 	for id := uint64(1); id <= 4; id++ {
-		if w.work(); !slices.Equal(w.hanging, []uint64{id}) {
+		w.work()
+		if !slices.Equal(w.hanging, []uint64{id}) {
 			t.Fatalf("%v are on their way, want %d", w.hanging, id)
 		}
 		w.effect(0, true, true)
@@ -428,7 +448,8 @@ func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 				answer(w)
 			}
 			w.env.pass(time.Second)
-			if w.work(); w.env.boot > reported+supersededKept+noticeTimeout+time.Second {
+			w.work()
+			if w.env.boot > reported+supersededKept+noticeTimeout+time.Second {
 				t.Fatalf("%s: after %v the end is not notified", name, w.env.boot-reported)
 			}
 		}
@@ -449,14 +470,17 @@ func TestOneReceiverBlocksNoOther(t *testing.T) {
 	w.work()
 	before := len(w.hanging)
 	w.addRow(store.NotificationAfter, 7, "another")
-	if w.work(); len(w.hanging) != before+1 || before < maxNotices/2 {
+	w.work()
+	if len(w.hanging) != before+1 || before < maxNotices/2 {
 		t.Fatalf("%d are on their way, and then %d", before, len(w.hanging))
 	}
-	if w.settle(); len(w.outbox) != 0 {
+	w.settle()
+	if len(w.outbox) != 0 {
 		t.Fatalf("%d rows are left", len(w.outbox))
 	}
 	if n := w.env.actor.(*Notifier); len(n.lanes)+len(n.previous)+len(n.notices) != 0 {
-		t.Errorf("it remembers %d receivers, %d executions and %d notices", len(n.lanes), len(n.previous), len(n.notices))
+		t.Errorf("it remembers %d receivers, %d executions and %d notices",
+			len(n.lanes), len(n.previous), len(n.notices))
 	}
 }
 
@@ -472,10 +496,12 @@ func TestOneAddressHoldsUpNoOtherOnItsHost(t *testing.T) {
 	for i := range 3 {
 		w.addRow(store.NotificationAfter, uint64(5*maxNotices+i), "shared/works")
 	}
-	if w.work(); len(w.hanging) != before+3 || before < maxNotices/4 {
+	w.work()
+	if len(w.hanging) != before+3 || before < maxNotices/4 {
 		t.Fatalf("%d are on their way, and then %d", before, len(w.hanging))
 	}
-	if w.settle(); len(w.outbox) != 0 {
+	w.settle()
+	if len(w.outbox) != 0 {
 		t.Fatalf("%d rows are left", len(w.outbox))
 	}
 	if n := w.env.actor.(*Notifier); len(n.lanes) != 0 {
@@ -488,7 +514,8 @@ func TestNotifierThatSendsAnEndEarlyIsNoticed(t *testing.T) {
 	w.lead()
 	w.addRow(store.NotificationBefore, 7, "h")
 	w.addRow(store.NotificationAfter, 7, "h")
-	if w.work(); w.broken == "" {
+	w.work()
+	if w.broken == "" {
 		t.Fatal("the broken rule was not detected")
 	}
 }
@@ -502,7 +529,8 @@ func TestNotifierDropsAfterAFinalError(t *testing.T) {
 	w.answer(FateApplied)
 	w.had[1] = true // so that the drop is not taken for a breach
 	w.env.give(NotifyDone{ID: 1, Err: "400 Bad Request", Final: true})
-	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 1 || dropped[0].Err != "400 Bad Request" {
+	dropped := ofAny[NotificationDropped](w.env.takenEvents())
+	if len(dropped) != 1 || dropped[0].Err != "400 Bad Request" {
 		t.Fatalf("dropped %v", dropped)
 	}
 	w.settle()
@@ -545,7 +573,8 @@ func TestNotifierAbandonsDroppedRows(t *testing.T) {
 	w.effect(0, false, false)
 	w.env.takenEvents()
 	w.crowdOut()
-	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 1 || dropped[0].Notification.GetId() != 1 {
+	dropped := ofAny[NotificationDropped](w.env.takenEvents())
+	if len(dropped) != 1 || dropped[0].Notification.GetId() != 1 {
 		t.Fatalf("for a waiting row it dropped %v", dropped)
 	}
 	w.crowdOut()
@@ -553,11 +582,13 @@ func TestNotifierAbandonsDroppedRows(t *testing.T) {
 		t.Fatalf("for a row being sent it dropped %v", dropped)
 	}
 	w.effect(0, false, false)
-	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 1 || dropped[0].Notification.GetId() != 2 {
+	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 1 ||
+		dropped[0].Notification.GetId() != 2 {
 		t.Fatalf("for a row that failed it dropped %v", dropped)
 	}
 	w.env.pass(time.Hour)
-	if w.settle(); len(w.hanging) != 0 || len(w.env.actor.(*Notifier).notices) != 0 {
+	w.settle()
+	if len(w.hanging) != 0 || len(w.env.actor.(*Notifier).notices) != 0 {
 		t.Fatal("it holds on to them")
 	}
 }

@@ -16,7 +16,8 @@ import (
 
 // components are what a probe or a knob of this package sits in.
 var components = []string{
-	"Scheduler", "Dispatcher", "Chain", "Proposer", "Gateway", "Store", "Executor", "Roster", "Janitor", "Notifier", "Archiver", "Watcher", "Comparer", "lease", "link",
+	"Scheduler", "Dispatcher", "Chain", "Proposer", "Gateway", "Store", "Executor",
+	"Roster", "Janitor", "Notifier", "Archiver", "Watcher", "Comparer", "lease", "link",
 }
 
 // TestProbesAreListedAndEmitted reads the package: a probe that is not in the list shows

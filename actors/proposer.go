@@ -104,7 +104,8 @@ func (p *Proposer) Receive(msg any) {
 func (p *Proposer) lead(term uint64) {
 	p.stepDown(p.term)
 	p.term = term
-	p.queue, p.refused = p.refused, nil
+	p.queue = p.refused
+	p.refused = nil
 	p.fill()
 }
 
@@ -115,7 +116,8 @@ func (p *Proposer) stepDown(term uint64) {
 	}
 	p.term = 0
 	inFlight, queue := p.inFlight, p.queue
-	p.inFlight, p.queue = nil, nil
+	p.inFlight = nil
+	p.queue = nil
 	if len(inFlight) > 0 {
 		p.env.Emit(ProbeOutcomeUnknown)
 	}

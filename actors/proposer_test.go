@@ -248,7 +248,13 @@ func TestProposerBatches(t *testing.T) {
 		env, log := newTestProposer()
 		env.give(LeadershipGained{Term: 7}, propose(7, 1))
 		e := log.proposed[0].entry
-		got := fmt.Sprintln(e.GetTerm(), e.GetNeedsVersion(), e.GetTicket().GetMember(), e.GetTicket().GetIncarnation(), e.GetTicket().GetSeq())
+		got := fmt.Sprintln(
+			e.GetTerm(),
+			e.GetNeedsVersion(),
+			e.GetTicket().GetMember(),
+			e.GetTicket().GetIncarnation(),
+			e.GetTicket().GetSeq(),
+		)
 		if got != "7 1 m1 1 1\n" {
 			t.Fatal(got)
 		}
@@ -295,7 +301,8 @@ func TestProposerRefusesImmediately(t *testing.T) {
 func TestProposerRefusesTermZero(t *testing.T) {
 	env, log := newTestProposer()
 	env.give(propose(0, 1))
-	if reported := ofType[Proposed](env.taken()); len(reported) != 1 || reported[0].Fate != FateRefused || len(log.proposed) != 0 {
+	reported := ofType[Proposed](env.taken())
+	if len(reported) != 1 || reported[0].Fate != FateRefused || len(log.proposed) != 0 {
 		t.Fatalf("sent %v", reported)
 	}
 }
@@ -310,7 +317,9 @@ func TestProposerReportsFailures(t *testing.T) {
 		}
 		env.give(store.ProposalFailed{Seq: 2, Unknown: unknown})
 		want := map[bool]Fate{false: FateRefused, true: FateUnknown}[unknown]
-		if reported := ofType[Proposed](env.taken()); len(reported) != 1 || reported[0].Fate != want || reported[0].Ref != 1 || len(log.proposed) != maxInFlight+1 {
+		reported := ofType[Proposed](env.taken())
+		if len(reported) != 1 || reported[0].Fate != want ||
+			reported[0].Ref != 1 || len(log.proposed) != maxInFlight+1 {
 			t.Fatalf("sent %v, %d entries", reported, len(log.proposed))
 		}
 		env.give(LeadershipLost{Term: 1})
@@ -343,7 +352,12 @@ func TestProposerTimesOut(t *testing.T) {
 func TestWritesOfJobsShareTheNextEntry(t *testing.T) {
 	env, log := newTestProposer()
 	put := func(n uint64) Propose {
-		return Propose{ReplyTo: "asker", Ref: n, Term: 1, Command: &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{}}}}
+		return Propose{
+			ReplyTo: "asker",
+			Ref:     n,
+			Term:    1,
+			Command: &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{}}},
+		}
 	}
 	wantEntries := func(when string, want ...int) {
 		t.Helper()

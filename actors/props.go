@@ -42,20 +42,25 @@ type Named struct {
 // Actors returns the actors of a member in the order to start them: receivers before their
 // senders. Each gets Start first.
 func (p Ports) Actors() []Named {
-	p.Executor.Watcher, p.Executor.Tags = p.Sources != nil, p.Roster.Member.Tags
+	p.Executor.Watcher = p.Sources != nil
+	p.Executor.Tags = p.Roster.Member.Tags
 	everywhere := []Named{
 		{GatewayName, func(env Env) Actor { return NewGateway(env, p.Server, p.Log) }},
 		{ExecutorName, func(env Env) Actor { return NewExecutor(env, p.Disk, p.Supervisor, p.Executor) }},
 		{RosterName, func(env Env) Actor { return NewRoster(env, p.Membership, p.Roster) }},
 	}
 	if p.Sources != nil {
-		everywhere = slices.Insert(everywhere, 1, Named{WatcherName, func(env Env) Actor { return NewWatcher(env, p.Sources) }})
+		everywhere = slices.Insert(everywhere, 1, Named{
+			WatcherName, func(env Env) Actor { return NewWatcher(env, p.Sources) },
+		})
 	}
 	if !p.Server {
 		return everywhere
 	}
 	if p.Replica != nil {
-		everywhere = slices.Insert(everywhere, 0, Named{ComparerName, func(env Env) Actor { return NewComparer(env, p.Log, p.Replica, p.Diverged) }})
+		everywhere = slices.Insert(everywhere, 0, Named{
+			ComparerName, func(env Env) Actor { return NewComparer(env, p.Log, p.Replica, p.Diverged) },
+		})
 	}
 	servers := []Named{
 		{ProposerName, func(env Env) Actor { return NewProposer(env, p.Log) }},

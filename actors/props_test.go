@@ -21,8 +21,10 @@ func TestActorsOfServersAndAgents(t *testing.T) {
 		ports Ports
 		want  []string
 	}{
-		"agent":  {Ports{Membership: &tagSink{}}, everywhere},
-		"server": {Ports{Server: true, Log: &sinkLog{}, State: state, Membership: &tagSink{}}, append(servers, everywhere...)},
+		"agent": {Ports{Membership: &tagSink{}}, everywhere},
+		"server": {
+			Ports{Server: true, Log: &sinkLog{}, State: state, Membership: &tagSink{}}, append(servers, everywhere...),
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var names []string
@@ -58,7 +60,9 @@ func (c messageContext) Message() any { return c.msg }
 func TestNothingOfProtoactorReachesAnActorAndNothingElseIsLost(t *testing.T) {
 	n := &passedTo{}
 	h := hosted{n}
-	for _, msg := range []any{&actor.Started{}, Start{}, &actor.Restarting{}, nil, 7, &actor.Stopping{}, Happened{Index: 1}, &actor.Stopped{}} {
+	for _, msg := range []any{
+		&actor.Started{}, Start{}, &actor.Restarting{}, nil, 7, &actor.Stopping{}, Happened{Index: 1}, &actor.Stopped{},
+	} {
 		h.Receive(messageContext{msg: msg})
 	}
 	if len(n.got) != 4 || n.got[0] != (Start{}) || n.got[1] != nil || n.got[2] != 7 || n.got[3].(Happened).Index != 1 {

@@ -46,7 +46,8 @@ func (r resends) fired(env Env, t resend, answered bool) {
 func (d *Dispatcher) resendOrder(t resend) {
 	a := d.attempts[t.fence]
 	answered := a == nil || a.held
-	if d.resends.fired(d.env, t, answered); !answered {
+	d.resends.fired(d.env, t, answered)
+	if !answered {
 		d.advanceAttempt(a)
 	}
 }
@@ -54,7 +55,8 @@ func (d *Dispatcher) resendOrder(t resend) {
 func (x *Executor) resendResult(t resend) {
 	h := x.attempts[t.fence]
 	answered := h == nil || !h.ended
-	if x.resends.fired(x.env, t, answered); !answered {
+	x.resends.fired(x.env, t, answered)
+	if !answered {
 		x.reportDone(h)
 	}
 }

@@ -99,7 +99,9 @@ func (r *Roster) changed(m Member) {
 		return
 	}
 	if m.Incarnation == known.Incarnation && m.Tags == nil {
-		m.Tags, m.Server = known.Tags, known.Server // gossip lost them; the agent did not
+		// Gossip lost them; the agent did not.
+		m.Tags = known.Tags
+		m.Server = known.Server
 	}
 	if sameMember(m, known) {
 		return
@@ -145,12 +147,13 @@ func (r *Roster) older(update, known Member) bool {
 		return update.Incarnation > known.Incarnation
 	}
 	return update.Incarnation < known.Incarnation ||
-		update.Incarnation == known.Incarnation && known.Status == MemberLeft
+		(update.Incarnation == known.Incarnation && known.Status == MemberLeft)
 }
 
 func sameMember(a, b Member) bool {
 	return (a.Tags == nil) == (b.Tags == nil) && // no tags are not the same as unknown ones
-		a.Remote.Admission == b.Remote.Admission && a.Incarnation == b.Incarnation && a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
+		a.Remote.Admission == b.Remote.Admission && a.Incarnation == b.Incarnation &&
+		a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
 }
 
 func (r *Roster) publish(m Member) {
@@ -176,10 +179,11 @@ func (r *Roster) leaderReported(term uint64, leader string, newer bool) {
 	if term < r.term && leader != "" {
 		r.env.Emit(ProbeOldLeader)
 	}
-	if !newer || term == r.term && leader == r.leader {
+	if !newer || (term == r.term && leader == r.leader) {
 		return
 	}
-	r.term, r.leader = term, leader
+	r.term = term
+	r.leader = leader
 	if leader != "" && leader != r.self.Name {
 		r.led = leader
 	}
@@ -194,9 +198,15 @@ func (r *Roster) leaderReported(term uint64, leader string, newer bool) {
 func (r *Roster) answerAskLeader(m *orrerypb.AskLeader) {
 	switch {
 	case r.leader == r.self.Name:
-		r.env.Send(Address{Member: m.GetMember(), Actor: RosterName}, &orrerypb.LeaderKnown{Term: r.term, Leader: r.leader})
+		r.env.Send(
+			Address{Member: m.GetMember(), Actor: RosterName},
+			&orrerypb.LeaderKnown{Term: r.term, Leader: r.leader},
+		)
 	case r.leader != "" && r.term > m.GetTerm():
-		r.env.Send(Address{Member: r.leader, Actor: RosterName}, &orrerypb.AskLeader{Term: r.term, Member: m.GetMember()})
+		r.env.Send(
+			Address{Member: r.leader, Actor: RosterName},
+			&orrerypb.AskLeader{Term: r.term, Member: m.GetMember()},
+		)
 	}
 }
 

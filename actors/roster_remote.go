@@ -36,7 +36,8 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 			remote := wire.ToRemote(record)
 			w = Member{Name: record.GetName(), Status: MemberFailed, Tags: remote.WithTags(nil), Remote: remote}
 		}
-		if listed[w.Name] = true; record.GetRemovedNs() != 0 {
+		listed[w.Name] = true
+		if record.GetRemovedNs() != 0 {
 			w.Status = MemberLeft
 		}
 		r.setWorker(w)
@@ -45,7 +46,8 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.workers)) {
-		if w := r.workers[name]; !listed[name] {
+		w := r.workers[name]
+		if !listed[name] {
 			w.Status = MemberLeft
 			r.setWorker(w)
 			delete(r.workers, name)
@@ -55,10 +57,13 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 
 func (r *Roster) linkChanged(m LinkChanged) {
 	w, known := r.workers[m.Link.Worker]
-	if !known || w.Status == MemberLeft || w.Remote.Admission != m.Link.Admission || m.Link.Incarnation < w.Incarnation {
+	if !known || w.Status == MemberLeft || w.Remote.Admission != m.Link.Admission ||
+		m.Link.Incarnation < w.Incarnation {
 		return
 	}
-	if w.Incarnation, w.Status = m.Link.Incarnation, MemberFailed; m.Up {
+	w.Incarnation = m.Link.Incarnation
+	w.Status = MemberFailed
+	if m.Up {
 		w.Status, w.Tags = MemberAlive, w.Remote.WithTags(m.Tags)
 	}
 	r.setWorker(w)

@@ -9,7 +9,9 @@ import (
 
 func TestRosterFollowsARemoteWorker(t *testing.T) {
 	record := func(admission uint64, removed int64) WorkersChanged {
-		return WorkersChanged{Workers: []*orrerypb.WorkerRecord{{Name: "w1", Admission: admission, Tags: inBerlin, RemovedNs: removed}}}
+		return WorkersChanged{
+			Workers: []*orrerypb.WorkerRecord{{Name: "w1", Admission: admission, Tags: inBerlin, RemovedNs: removed}},
+		}
 	}
 	own := map[string]string{"SITE ": "munich", "server": "true", "gpu": "yes"}
 	is := func(status MemberStatus, admission uint64, tags string) string {

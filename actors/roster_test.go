@@ -22,7 +22,13 @@ func (s *tagSink) Leave()                         {}
 
 func newTestRoster(server bool) *fakeEnv {
 	env := newFakeEnv("m1")
-	self := Member{Name: "m1", Incarnation: 1, Status: MemberAlive, Server: server, Tags: map[string]string{"role": "web"}}
+	self := Member{
+		Name:        "m1",
+		Incarnation: 1,
+		Status:      MemberAlive,
+		Server:      server,
+		Tags:        map[string]string{"role": "web"},
+	}
 	env.actor = NewRoster(env, &tagSink{}, RosterBoot{Member: self})
 	env.give(Start{})
 	env.taken()
@@ -41,8 +47,10 @@ func TestRosterStarts(t *testing.T) {
 		reported []string
 		timers   int
 	}{
-		"a server, which learns of leaders from its log": {true, []string{DispatcherName, GatewayName, ExecutorName}, 0},
-		"an agent, which has to ask":                     {false, []string{GatewayName, ExecutorName}, 1},
+		"a server, which learns of leaders from its log": {
+			true, []string{DispatcherName, GatewayName, ExecutorName}, 0,
+		},
+		"an agent, which has to ask": {false, []string{GatewayName, ExecutorName}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, gossip := newFakeEnv("m1"), &tagSink{}
@@ -70,19 +78,43 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 		want     Member
 		reported int
 	}{
-		"a member is new":                            {[]Member{alive(5)}, alive(5), 1},
-		"a repeated update is published once":        {[]Member{alive(5), alive(5)}, alive(5), 1},
-		"it has no tags, which were not known first": {[]Member{{Name: "m2", Incarnation: 5}, {Name: "m2", Incarnation: 5, Tags: map[string]string{}}}, Member{Name: "m2", Incarnation: 5, Tags: map[string]string{}}, 2},
-		"an older incarnation changes nothing":       {[]Member{alive(5), with(alive(4), MemberFailed)}, alive(5), 1},
-		"a newer one replaces, its failure untold":   {[]Member{alive(5), alive(6)}, alive(6), 2},
-		"a newer one after left":                     {[]Member{alive(5), with(alive(5), MemberLeft), alive(6)}, alive(6), 3},
-		"suspicion is taken back":                    {[]Member{alive(5), with(alive(5), MemberSuspect), alive(5)}, alive(5), 3},
-		"a failure is taken back, for networks heal": {[]Member{alive(5), with(alive(5), MemberFailed), alive(5)}, alive(5), 3},
-		"nothing follows left within an incarnation": {[]Member{alive(5), with(alive(5), MemberLeft), alive(5)}, with(alive(5), MemberLeft), 2},
-		"tags that the gossip forgot are remembered": {[]Member{alive(5), {Name: "m2", Incarnation: 5, Status: MemberSuspect}}, with(alive(5), MemberSuspect), 2},
-		"tags of another incarnation are not":        {[]Member{alive(5), {Name: "m2", Incarnation: 6}}, Member{Name: "m2", Incarnation: 6}, 2},
-		"an agent that is a server after all":        {[]Member{alive(5), {Name: "m2", Incarnation: 5, Server: true, Tags: map[string]string{"a": "b"}}}, Member{Name: "m2", Incarnation: 5, Server: true, Tags: map[string]string{"a": "b"}}, 2},
-		"tags that were taken away are":              {[]Member{alive(5), {Name: "m2", Incarnation: 5, Tags: map[string]string{}}}, Member{Name: "m2", Incarnation: 5, Tags: map[string]string{}}, 2},
+		"a member is new":                     {[]Member{alive(5)}, alive(5), 1},
+		"a repeated update is published once": {[]Member{alive(5), alive(5)}, alive(5), 1},
+		"it has no tags, which were not known first": {
+			[]Member{{Name: "m2", Incarnation: 5}, {Name: "m2", Incarnation: 5, Tags: map[string]string{}}},
+			Member{Name: "m2", Incarnation: 5, Tags: map[string]string{}},
+			2,
+		},
+		"an older incarnation changes nothing":     {[]Member{alive(5), with(alive(4), MemberFailed)}, alive(5), 1},
+		"a newer one replaces, its failure untold": {[]Member{alive(5), alive(6)}, alive(6), 2},
+		"a newer one after left": {
+			[]Member{alive(5), with(alive(5), MemberLeft), alive(6)}, alive(6), 3,
+		},
+		"suspicion is taken back": {
+			[]Member{alive(5), with(alive(5), MemberSuspect), alive(5)}, alive(5), 3,
+		},
+		"a failure is taken back, for networks heal": {
+			[]Member{alive(5), with(alive(5), MemberFailed), alive(5)}, alive(5), 3,
+		},
+		"nothing follows left within an incarnation": {
+			[]Member{alive(5), with(alive(5), MemberLeft), alive(5)}, with(alive(5), MemberLeft), 2,
+		},
+		"tags that the gossip forgot are remembered": {
+			[]Member{alive(5), {Name: "m2", Incarnation: 5, Status: MemberSuspect}}, with(alive(5), MemberSuspect), 2,
+		},
+		"tags of another incarnation are not": {
+			[]Member{alive(5), {Name: "m2", Incarnation: 6}}, Member{Name: "m2", Incarnation: 6}, 2,
+		},
+		"an agent that is a server after all": {
+			[]Member{alive(5), {Name: "m2", Incarnation: 5, Server: true, Tags: map[string]string{"a": "b"}}},
+			Member{Name: "m2", Incarnation: 5, Server: true, Tags: map[string]string{"a": "b"}},
+			2,
+		},
+		"tags that were taken away are": {
+			[]Member{alive(5), {Name: "m2", Incarnation: 5, Tags: map[string]string{}}},
+			Member{Name: "m2", Incarnation: 5, Tags: map[string]string{}},
+			2,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestRoster(false)
@@ -108,7 +140,9 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 	t.Run("but its tags may be changed", func(t *testing.T) {
 		env := newTestRoster(true)
 		env.taken()
-		env.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Status: MemberFailed, Tags: map[string]string{"role": "db"}}})
+		env.give(MemberChanged{
+			Member{Name: "m1", Incarnation: 1, Status: MemberFailed, Tags: map[string]string{"role": "db"}},
+		})
 		if reported := sentTo(env.taken(), "", DispatcherName); len(reported) != 1 {
 			t.Errorf("the Dispatcher received %v", reported)
 		}
@@ -131,8 +165,10 @@ func TestRosterForgetsTheOrderOfIncarnations(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		news := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) Member {
 			return Member{
-				Name: rapid.SampledFrom([]string{"m2", "m3"}).Draw(t, "name"), Incarnation: rapid.Uint64Range(1, 5).Draw(t, "incarnation"),
-				Status: MemberStatus(rapid.IntRange(0, 3).Draw(t, "status")), Server: rapid.Bool().Draw(t, "server"),
+				Name:        rapid.SampledFrom([]string{"m2", "m3"}).Draw(t, "name"),
+				Incarnation: rapid.Uint64Range(1, 5).Draw(t, "incarnation"),
+				Status:      MemberStatus(rapid.IntRange(0, 3).Draw(t, "status")),
+				Server:      rapid.Bool().Draw(t, "server"),
 			}
 		}), 1, 20).Draw(t, "news")
 		env, other := newTestRoster(true), newTestRoster(false)
@@ -165,18 +201,30 @@ func TestRosterKnowsTheLeader(t *testing.T) {
 		news []any
 		want []LeaderHeard
 	}{
-		"from its log":                               {[]any{log(3, "m2")}, []LeaderHeard{{3, "m2"}}},
-		"from another member":                        {[]any{known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
-		"a duplicate is published once":              {[]any{known(3, "m2"), known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
-		"an older term changes nothing":              {[]any{known(3, "m2"), known(2, "m3"), log(1, "m1")}, []LeaderHeard{{3, "m2"}}},
-		"a newer term replaces":                      {[]any{known(3, "m2"), known(4, "m3")}, []LeaderHeard{{3, "m2"}, {4, "m3"}}},
-		"its log reports no leader":                  {[]any{log(3, "m2"), log(3, "")}, []LeaderHeard{{3, "m2"}, {3, ""}}},
+		"from its log":                  {[]any{log(3, "m2")}, []LeaderHeard{{3, "m2"}}},
+		"from another member":           {[]any{known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
+		"a duplicate is published once": {[]any{known(3, "m2"), known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
+		"an older term changes nothing": {
+			[]any{known(3, "m2"), known(2, "m3"), log(1, "m1")}, []LeaderHeard{{3, "m2"}},
+		},
+		"a newer term replaces": {
+			[]any{known(3, "m2"), known(4, "m3")}, []LeaderHeard{{3, "m2"}, {4, "m3"}},
+		},
+		"its log reports no leader": {
+			[]any{log(3, "m2"), log(3, "")}, []LeaderHeard{{3, "m2"}, {3, ""}},
+		},
 		"its log says it twice":                      {[]any{log(3, "m2"), log(3, "m2")}, []LeaderHeard{{3, "m2"}}},
 		"an older leader does not fill a later term": {[]any{log(3, ""), known(2, "m2")}, []LeaderHeard{{3, ""}}},
 		"another member cannot clear the leader":     {[]any{known(3, "m2"), known(4, "")}, []LeaderHeard{{3, "m2"}}},
-		"a leader is learned within the term":        {[]any{log(3, ""), known(3, "m2")}, []LeaderHeard{{3, ""}, {3, "m2"}}},
-		"a leader's announcement corrects the log":   {[]any{log(3, "m2"), known(3, "m3")}, []LeaderHeard{{3, "m2"}, {3, "m3"}}},
-		"its log corrects itself":                    {[]any{log(3, "m2"), log(3, "m3")}, []LeaderHeard{{3, "m2"}, {3, "m3"}}},
+		"a leader is learned within the term": {
+			[]any{log(3, ""), known(3, "m2")}, []LeaderHeard{{3, ""}, {3, "m2"}},
+		},
+		"a leader's announcement corrects the log": {
+			[]any{log(3, "m2"), known(3, "m3")}, []LeaderHeard{{3, "m2"}, {3, "m3"}},
+		},
+		"its log corrects itself": {
+			[]any{log(3, "m2"), log(3, "m3")}, []LeaderHeard{{3, "m2"}, {3, "m3"}},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestRoster(true)
@@ -217,7 +265,8 @@ func TestAgentsAskServersInTurn(t *testing.T) {
 		return names
 	}
 	got := asked(3 * askEvery)
-	if slices.Sort(got); !slices.Equal(got, []string{"s0", "s1", "s2"}) {
+	slices.Sort(got)
+	if !slices.Equal(got, []string{"s0", "s1", "s2"}) {
 		t.Fatalf("asked %v", got)
 	}
 	env.give(&orrerypb.LeaderKnown{Term: 1, Leader: "s1"})
@@ -226,13 +275,15 @@ func TestAgentsAskServersInTurn(t *testing.T) {
 	}
 	env.give(MemberChanged{Member{Name: "s1", Incarnation: 1, Server: true, Status: MemberFailed}})
 	got = asked(4 * askEvery)
-	if slices.Sort(got); !slices.Equal(got, []string{"s0", "s0", "s2", "s2"}) {
+	slices.Sort(got)
+	if !slices.Equal(got, []string{"s0", "s0", "s2", "s2"}) {
 		t.Fatalf("with the leader failed it asked %v", got)
 	}
 	env.give(MemberChanged{Member{Name: "s0", Incarnation: 1, Server: true, Status: MemberFailed}})
 	env.give(MemberChanged{Member{Name: "s2", Incarnation: 1, Server: true, Status: MemberLeft}})
 	got = asked(2 * askEvery)
-	if slices.Sort(got); !slices.Equal(got, []string{"s0", "s1"}) {
+	slices.Sort(got)
+	if !slices.Equal(got, []string{"s0", "s1"}) {
 		t.Fatalf("with none alive it asked %v", got)
 	}
 }
@@ -266,10 +317,14 @@ func TestOnlyTheLeaderAnswersAskLeader(t *testing.T) {
 		want  proto.Message // nil: nothing is said
 	}{
 		"a server without a leader is silent": {store.LeaderChanged{Term: 3}, ask(0), "", nil},
-		"the leader says so":                  {store.LeaderChanged{Term: 3, Leader: "m1"}, ask(0), "a1", &orrerypb.LeaderKnown{Term: 3, Leader: "m1"}},
-		"also when another passed it on":      {store.LeaderChanged{Term: 3, Leader: "m1"}, ask(3), "a1", &orrerypb.LeaderKnown{Term: 3, Leader: "m1"}},
-		"a follower passes it on":             {store.LeaderChanged{Term: 3, Leader: "m2"}, ask(2), "m2", ask(3)},
-		"but not in a circle":                 {store.LeaderChanged{Term: 3, Leader: "m2"}, ask(3), "", nil},
+		"the leader says so": {
+			store.LeaderChanged{Term: 3, Leader: "m1"}, ask(0), "a1", &orrerypb.LeaderKnown{Term: 3, Leader: "m1"},
+		},
+		"also when another passed it on": {
+			store.LeaderChanged{Term: 3, Leader: "m1"}, ask(3), "a1", &orrerypb.LeaderKnown{Term: 3, Leader: "m1"},
+		},
+		"a follower passes it on": {store.LeaderChanged{Term: 3, Leader: "m2"}, ask(2), "m2", ask(3)},
+		"but not in a circle":     {store.LeaderChanged{Term: 3, Leader: "m2"}, ask(3), "", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestRoster(true)
@@ -280,7 +335,8 @@ func TestOnlyTheLeaderAnswersAskLeader(t *testing.T) {
 			if test.want == nil && len(sent) == 0 {
 				return
 			}
-			if len(sent) != 1 || sent[0].To != (Address{Member: test.to, Actor: RosterName}) || !proto.Equal(sent[0].Msg.(proto.Message), test.want) {
+			if len(sent) != 1 || sent[0].To != (Address{Member: test.to, Actor: RosterName}) ||
+				!proto.Equal(sent[0].Msg.(proto.Message), test.want) {
 				t.Errorf("said %v, want %v to %s", sent, test.want, test.to)
 			}
 		})

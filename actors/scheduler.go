@@ -167,7 +167,8 @@ func (s *Scheduler) Receive(msg any) {
 		s.reset()
 	case ClockSet:
 		stepped := m.Index != s.clockSet
-		s.clock.Clock, s.clockSet = m.Clock, m.Index
+		s.clock.Clock = m.Clock
+		s.clockSet = m.Index
 		if stepped && s.step == schedulerReading {
 			s.read() // the answer would compare the old time with timers that have been shifted
 		}
@@ -213,7 +214,9 @@ func (s *Scheduler) stale(msg any) bool {
 
 func (s *Scheduler) lead(m LeadershipGained) {
 	s.reset()
-	s.term, s.clock, s.clockSet = m.Term, newLeaderClock(s.env, m), m.ClockSet
+	s.clock = newLeaderClock(s.env, m)
+	s.term = m.Term
+	s.clockSet = m.ClockSet
 	s.deferred = make(map[orrery.UID]deferredJob)
 	if s.hasLed && s.env.Knob(KnobChronos511) {
 		return
@@ -224,8 +227,15 @@ func (s *Scheduler) lead(m LeadershipGained) {
 
 func (s *Scheduler) reset() {
 	s.enter(schedulerIdle)
-	s.term, s.handled, s.fired, s.deferred, s.updatedUID, s.catalog = 0, nil, nil, nil, 0, nil
-	s.burst, s.overloaded, s.searched = time.Time{}, false, ""
+	s.term = 0
+	s.handled = nil
+	s.fired = nil
+	s.deferred = nil
+	s.updatedUID = 0
+	s.catalog = nil
+	s.burst = time.Time{}
+	s.overloaded = false
+	s.searched = ""
 }
 
 // enter begins a step.
@@ -234,7 +244,8 @@ func (s *Scheduler) enter(step schedulerStep) {
 		s.stop()
 		s.stop = nil
 	}
-	s.step, s.throttled = step, false
+	s.step = step
+	s.throttled = false
 	s.turn++
 }
 
@@ -283,7 +294,8 @@ func (s *Scheduler) decide(m DueRead) {
 	s.handleTimers(m.Timers)
 	if m.OtherZones {
 		if m.ZoneSet != s.zoneSet {
-			s.zoneSet, s.updatedUID = m.ZoneSet, 0
+			s.zoneSet = m.ZoneSet
+			s.updatedUID = 0
 		}
 		s.maxAhead = m.Config.MisfireAfter
 		s.readNext(s.updatedUID)
@@ -296,7 +308,8 @@ func (s *Scheduler) decide(m DueRead) {
 		booked, holds := s.booked(m.Booked)
 		items, moves = append(items, booked...), append(moves, holds...)
 		s.announce(m.NextBurst)
-		s.overloaded, s.searched = s.overloaded && s.more, m.Searched
+		s.overloaded = s.overloaded && s.more
+		s.searched = m.Searched
 	}
 	switch move := s.moveCommand(moves, m.Walk); {
 	case len(items) > 0:
@@ -305,7 +318,10 @@ func (s *Scheduler) decide(m DueRead) {
 		}
 		s.enter(schedulerFiring)
 		s.firedAt = s.env.Boot()
-		s.env.Send(Address{Actor: DispatcherName}, FireDue{Ref: s.turn, Term: s.term, At: s.clock.now(), Items: items, Revision: s.catalog.Revision()})
+		s.env.Send(
+			Address{Actor: DispatcherName},
+			FireDue{Ref: s.turn, Term: s.term, At: s.clock.now(), Items: items, Revision: s.catalog.Revision()},
+		)
 	case move != nil:
 		s.enter(schedulerFiring)
 		s.proposeStep(move, s.clock.now())
@@ -337,7 +353,8 @@ func (s *Scheduler) emitProbes(m DueRead) {
 // decided handles the outcome of decisions or moves.
 func (s *Scheduler) decided(m Proposed) {
 	fate := m.Fate
-	if s.overloaded = s.overloaded || m.Overloaded; !s.overloaded || !tookEffect(m) {
+	s.overloaded = s.overloaded || m.Overloaded
+	if !s.overloaded || !tookEffect(m) {
 		s.searched = ""
 	}
 	switch fate {
@@ -422,8 +439,11 @@ func (s *Scheduler) handleTimer(t store.Timer) {
 	case store.TimerFinishBy:
 		s.propose(&orrerypb.Command{Body: &orrerypb.Command_CheckFinish{CheckFinish: t.Verdict}})
 	case store.TimerSlow:
-		if s.env.Emit(ProbeSlow); !s.env.Knob(KnobForgetSlow) {
-			s.propose(&orrerypb.Command{Body: &orrerypb.Command_Slow{Slow: &orrerypb.Slow{Execution: uint64(t.Execution)}}})
+		s.env.Emit(ProbeSlow)
+		if !s.env.Knob(KnobForgetSlow) {
+			s.propose(&orrerypb.Command{
+				Body: &orrerypb.Command_Slow{Slow: &orrerypb.Slow{Execution: uint64(t.Execution)}},
+			})
 		}
 	}
 }
@@ -431,7 +451,11 @@ func (s *Scheduler) handleTimer(t store.Timer) {
 // cancel requests the end of the execution of a timer.
 func (s *Scheduler) cancel(t store.Timer, reason orrery.Reason) {
 	s.env.Emit(ProbeDeadlinePassed)
-	s.propose(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(t.Execution), Reason: string(reason), Revision: uint32(t.N)}}})
+	s.propose(&orrerypb.Command{
+		Body: &orrerypb.Command_Cancel{
+			Cancel: &orrerypb.Cancel{Execution: uint64(t.Execution), Reason: string(reason), Revision: uint32(t.N)},
+		},
+	})
 }
 
 // propose submits a command, such as the action for a timer. The outcome is ignored: while its reason
@@ -444,7 +468,12 @@ func (s *Scheduler) propose(command *orrerypb.Command) {
 // proposeStep submits a command whose outcome ends the current step.
 func (s *Scheduler) proposeStep(command *orrerypb.Command, at time.Time) {
 	command.AtNs = wire.Nanos(at)
-	s.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: SchedulerName, Ref: s.turn, Term: s.term, Command: command})
+	s.env.Send(Address{Actor: ProposerName}, Propose{
+		ReplyTo: SchedulerName,
+		Ref:     s.turn,
+		Term:    s.term,
+		Command: command,
+	})
 }
 
 // due decides the jobs whose next due time has come, up to one entry's worth. moves are for the
@@ -456,7 +485,8 @@ func (s *Scheduler) due(m DueRead) (items []DueItem, moves []*orrerypb.MovedDue)
 	takingOver := fired == nil // nothing was decided in this leadership
 	s.fired = make(map[orrery.UID]jobHead)
 	for _, job := range m.Jobs {
-		uid, head := orrery.UID(job.Record.GetUid()), jobHead{job.Record.GetVersion(), job.Head, job.State.GetPausedUntilNs()}
+		uid := orrery.UID(job.Record.GetUid())
+		head := jobHead{job.Record.GetVersion(), job.Head, job.State.GetPausedUntilNs()}
 		if a, ok := s.shouldDefer(uid, head, fired[uid]); ok {
 			deferred[uid] = a
 			continue
@@ -467,7 +497,12 @@ func (s *Scheduler) due(m DueRead) (items []DueItem, moves []*orrerypb.MovedDue)
 		}
 		decided, move, err := s.dueItems(job, pauses, m.Config, now, takingOver)
 		if err != nil {
-			s.env.Emit(ScheduleUnreadable{Job: job.Record.GetJob().GetName(), UID: uid, Version: head.version, Err: err})
+			s.env.Emit(ScheduleUnreadable{
+				Job:     job.Record.GetJob().GetName(),
+				UID:     uid,
+				Version: head.version,
+				Err:     err,
+			})
 			deferred[uid] = deferredJob{head, s.env.Boot() + unreadableFor}
 			continue
 		}
@@ -505,7 +540,9 @@ func (s *Scheduler) shouldDefer(uid orrery.UID, head, fired jobHead) (deferredJo
 
 // dueItems returns the decisions for a job, or else its move. There are several if the job has missed several
 // windows of a pause, each of which ends a decision.
-func (s *Scheduler) dueItems(due store.DueJob, pauses orrery.Pauses, config orrery.ClusterConfig, now time.Time, takingOver bool) ([]DueItem, *orrerypb.MovedDue, error) {
+func (s *Scheduler) dueItems(
+	due store.DueJob, pauses orrery.Pauses, config orrery.ClusterConfig, now time.Time, takingOver bool,
+) ([]DueItem, *orrerypb.MovedDue, error) {
 	job := &due.Job
 	schedule, head := s.timeline(due.Definition, due.Head, due.State)
 	if schedule == nil {
@@ -543,7 +580,9 @@ func weight(items []DueItem) (n int) {
 	return n
 }
 
-func (s *Scheduler) dueItem(due store.DueJob, schedule *orrery.Schedule, decision orrery.Decision, config orrery.ClusterConfig) DueItem {
+func (s *Scheduler) dueItem(
+	due store.DueJob, schedule *orrery.Schedule, decision orrery.Decision, config orrery.ClusterConfig,
+) DueItem {
 	record, job := due.Record, &due.Job
 	s.emitDecisionProbes(schedule, decision)
 	if s.env.Knob(KnobForgetDue) {
@@ -594,7 +633,8 @@ func offsetIn(zone *time.Location, at time.Time) int {
 // mayStart reports whether a new execution could start next to those that are open. Apply
 // decides; a wrong guess only costs an Assign, or an unused choice of members.
 func mayStart(job *orrery.Job, open int) bool {
-	return open == 0 || job.Overlap == orrery.OverlapAllow && !job.Ephemeral && (job.MaxParallel == 0 || open < job.MaxParallel)
+	return open == 0 ||
+		(job.Overlap == orrery.OverlapAllow && !job.Ephemeral && (job.MaxParallel == 0 || open < job.MaxParallel))
 }
 
 // decisionOrNil encodes a decision for the log, or returns nil if it decides nothing.

@@ -37,7 +37,9 @@ func (s *Scheduler) catalogChanged(catalog *store.Catalog) {
 }
 
 // timeline is [store.Catalog.Timeline] for a job that was read. state is nil if there is no catalog.
-func (s *Scheduler) timeline(def *store.Definition, head time.Time, state *orrerypb.JobState) (*orrery.Schedule, time.Time) {
+func (s *Scheduler) timeline(
+	def *store.Definition, head time.Time, state *orrerypb.JobState,
+) (*orrery.Schedule, time.Time) {
 	if state == nil || s.env.Knob(KnobIgnoreCalendarEdit) {
 		return def.Schedule.Reaching(head), head
 	}
@@ -47,7 +49,12 @@ func (s *Scheduler) timeline(def *store.Definition, head time.Time, state *orrer
 // movedTo returns the item that moves the head of a job. Even if the head does not change, the job is
 // released from its pause and marked as up to date.
 func movedTo(def *store.Definition, head, next time.Time) *orrerypb.MovedDue {
-	return &orrerypb.MovedDue{Uid: def.Record.GetUid(), Version: def.Record.GetVersion(), DueNs: wire.Nanos(head), NextNs: wire.Nanos(next)}
+	return &orrerypb.MovedDue{
+		Uid:     def.Record.GetUid(),
+		Version: def.Record.GetVersion(),
+		DueNs:   wire.Nanos(head),
+		NextNs:  wire.Nanos(next),
+	}
 }
 
 // moveCommand returns the command for the moves of due jobs and for a page of a walk, or nil if there is
@@ -60,7 +67,8 @@ func (s *Scheduler) moveCommand(moves []*orrerypb.MovedDue, page *store.Walk) *o
 	move := command.GetMoveDue()
 	if page != nil {
 		s.env.Emit(ProbeWalked)
-		move.Walk, move.Walked = page.Ref, page.Last
+		move.Walk = page.Ref
+		move.Walked = page.Last
 		for _, job := range page.Jobs {
 			_, next := s.timeline(job.Definition, job.Head, job.State)
 			move.Jobs = append(move.Jobs, movedTo(job.Definition, job.Head, next))
@@ -75,7 +83,9 @@ func (s *Scheduler) jobPauses(jobs []store.DueJob, now time.Time) orrery.Pauses 
 	if s.catalog == nil || len(jobs) == 0 || s.env.Knob(KnobFireInPause) {
 		return nil
 	}
-	return s.catalog.JobPauses(slices.MinFunc(jobs, func(a, b store.DueJob) int { return a.Head.Compare(b.Head) }).Head, now)
+	return s.catalog.JobPauses(
+		slices.MinFunc(jobs, func(a, b store.DueJob) int { return a.Head.Compare(b.Head) }).Head, now,
+	)
 }
 
 // allPausedFor returns how much longer a pause of all jobs lasts, or 0. As in the pause of the whole
@@ -86,7 +96,9 @@ func (s *Scheduler) allPausedFor(config orrery.ClusterConfig) time.Duration {
 	}
 	now := s.now()
 	since := now.Add(-config.MisfireAfter)
-	all := slices.DeleteFunc(s.catalog.JobPauses(since, now), func(p *orrery.PausePlan) bool { return !p.CoversAllJobs() })
+	all := slices.DeleteFunc(s.catalog.JobPauses(since, now), func(p *orrery.PausePlan) bool {
+		return !p.CoversAllJobs()
+	})
 	if window, ok := all.At(since); ok {
 		return max(0, wire.Time(endOf(window)).Sub(now))
 	}
@@ -114,7 +126,9 @@ func endOf(window orrery.PauseWindow) int64 {
 }
 
 // decideIn is [orrery.Pauses.Decide], with its knobs.
-func (s *Scheduler) decideIn(pauses orrery.Pauses, schedule *orrery.Schedule, policy orrery.MisfirePolicy, head, now time.Time) (orrery.Decision, orrery.PauseWindow) {
+func (s *Scheduler) decideIn(
+	pauses orrery.Pauses, schedule *orrery.Schedule, policy orrery.MisfirePolicy, head, now time.Time,
+) (orrery.Decision, orrery.PauseWindow) {
 	decision, held := pauses.Decide(schedule, policy, head, now)
 	if window, owed := pauses.At(head); owed && held.Pause == "" {
 		s.env.Emit(ProbeOwedAfterPause)

@@ -29,7 +29,8 @@ func newWeekHarness(t testing.TB, knobs ...string) *weekHarness {
 	w.log.lead()
 	w.drain()
 	t.Cleanup(func() {
-		if err := w.state.CheckInvariants(); err != nil || w.broken != nil && w.state.Meta().GetClockSet() == 0 { // the harness knows no steps
+		if err := w.state.CheckInvariants(); err != nil || (w.broken != nil && w.state.Meta().GetClockSet() == 0) {
+			// The harness knows no steps.
 			t.Error(err, w.broken)
 		}
 		_ = w.state.Close()
@@ -71,7 +72,8 @@ func (w *weekHarness) until(text string) {
 func (w *weekHarness) try(request *orrerypb.Request) *orrerypb.Answer {
 	w.t.Helper()
 	ref := w.ask("m1", request)
-	if w.drain(); w.answer(ref) == nil {
+	w.drain()
+	if w.answer(ref) == nil {
 		w.t.Fatalf("%v was not answered at once", request)
 	}
 	return w.answer(ref)
@@ -90,7 +92,9 @@ func (w *weekHarness) do(requests ...*orrerypb.Request) {
 func (w *weekHarness) stepClock(by time.Duration) {
 	w.post(Address{"m1", ProposerName}, Propose{ReplyTo: DispatcherName, Term: w.log.term, Command: &orrerypb.Command{
 		AtNs: w.now().Add(w.stepped).UnixNano(),
-		Body: &orrerypb.Command_SetClock{SetClock: &orrerypb.SetClock{ByNs: int64(by), ClockSet: w.state.Meta().GetClockSet()}},
+		Body: &orrerypb.Command_SetClock{
+			SetClock: &orrerypb.SetClock{ByNs: int64(by), ClockSet: w.state.Meta().GetClockSet()},
+		},
 	}})
 	w.stepped += by
 	w.drain()
@@ -108,12 +112,15 @@ func (w *weekHarness) want(lines ...string) {
 		case e.Kind == store.EventExecutionCreated && cause == orrery.CauseCatchUp:
 			got = append(got, e.Job+" "+day(e.DueNs)+" at "+day(e.AtNs))
 		case e.Kind == store.EventSkipped:
-			got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s..%s %s %s", e.Job, day(e.DueNs), day(e.SkippedToNs), e.Reason, e.Name)))
+			got = append(got,
+				strings.TrimSpace(fmt.Sprintf("%s %s..%s %s %s",
+					e.Job, day(e.DueNs), day(e.SkippedToNs), e.Reason, e.Name)))
 		case e.Kind == store.EventMissed:
 			got = append(got, e.Job+" missed")
 		}
 	}
-	if w.seen = len(w.effects); !slices.Equal(got, lines) {
+	w.seen = len(w.effects)
+	if !slices.Equal(got, lines) {
 		w.t.Errorf("at %v:\n got %q\nwant %q", w.now().Add(w.stepped), got, lines)
 	}
 }
@@ -156,7 +163,9 @@ func deleteNamed(kind, name string) *orrerypb.Request {
 func workdays(name, schedule string) *orrerypb.Job {
 	job := shell(name, schedule)
 	job.Days = &orrerypb.Days{Except: []string{"holidays"}}
-	job.Misfire, job.MisfireWindowNs, job.MisfireMax = uint32(orrery.MisfireAll), int64(30*24*time.Hour), orrery.MaxFires
+	job.Misfire = uint32(orrery.MisfireAll)
+	job.MisfireWindowNs = int64(30 * 24 * time.Hour)
+	job.MisfireMax = orrery.MaxFires
 	return job
 }
 
@@ -270,7 +279,8 @@ func TestAWalkContinuesUnderANewLeader(t *testing.T) {
 	w.log.lose()
 	w.until("3 09:00")
 	w.log.lead()
-	if w.until("3 09:01"); w.count(store.EventExecutionCreated) != 3*walkPage+1 || w.state.Walk(1) != nil {
+	w.until("3 09:01")
+	if w.count(store.EventExecutionCreated) != 3*walkPage+1 || w.state.Walk(1) != nil {
 		t.Errorf("%d jobs were caught up, and the walk is at %v", w.count(store.EventExecutionCreated), w.state.Walk(1))
 	}
 }
@@ -300,7 +310,11 @@ func TestACalendarMustExistWhileItIsUsed(t *testing.T) {
 	}
 	refused(putJob(workdays("a", "@daily")), orrery.Invalid, `no calendar "holidays"`)
 	refused(list, orrery.Invalid, `job a: days: no calendar "holidays"`)
-	refused(putPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Days: days}), orrery.Invalid, `no calendar "holidays"`)
+	refused(
+		putPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Days: days}),
+		orrery.Invalid,
+		`no calendar "holidays"`,
+	)
 	refused(putHolidays(32), orrery.Invalid, "2026-03-32")
 	refused(deleteNamed("holiday", "holidays"), orrery.Invalid, "expected calendar, pause, resource or scope")
 	refused(resumePause("p", 9), orrery.Invalid, "skip, once, all")
@@ -354,7 +368,13 @@ func TestAPauseAppliesWithoutALeader(t *testing.T) {
 // changes nothing about its next window.
 func TestResumingChoosesWhatRuns(t *testing.T) {
 	w := newWeekHarness(t)
-	p := orrery.Pause{Name: "p", Schedule: "30 13 * * *", For: 3 * time.Hour, Jobs: []string{"a*"}, Missed: orrery.MissedAll}
+	p := orrery.Pause{
+		Name:     "p",
+		Schedule: "30 13 * * *",
+		For:      3 * time.Hour,
+		Jobs:     []string{"a*"},
+		Missed:   orrery.MissedAll,
+	}
 	w.do(putJob(shell("a", "0 14-16 * * *")), putPause(p))
 	w.until("2 15:30")
 	w.do(resumePause("p", orrery.MissedSkip))
@@ -368,8 +388,18 @@ func TestResumingChoosesWhatRuns(t *testing.T) {
 func TestAChangeOfAPauseReleasesItsJobs(t *testing.T) {
 	shorter := afternoon(orrery.MissedSkip)
 	shorter.Until = march("2 14:45")
-	daily := orrery.Pause{Name: "p", Schedule: "30 13 * * *", For: 3 * time.Hour, Days: orrery.Days{Except: []string{"holidays"}}, Jobs: []string{"a"}}
-	zone := &orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: "Asia/Tokyo"}}}}
+	daily := orrery.Pause{
+		Name:     "p",
+		Schedule: "30 13 * * *",
+		For:      3 * time.Hour,
+		Days:     orrery.Days{Except: []string{"holidays"}},
+		Jobs:     []string{"a"},
+	}
+	zone := &orrerypb.Request{
+		Body: &orrerypb.Request_Config{
+			Config: &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: "Asia/Tokyo"}},
+		},
+	}
 	for name, test := range map[string]struct {
 		pause  orrery.Pause
 		change *orrerypb.Request
@@ -412,7 +442,9 @@ func TestEditingAPausedJob(t *testing.T) {
 		"keeps what it is owed": {putJob(described), []string{"a 2 14:00 at 2 16:30", "a 2 15:00 at 2 16:30"}},
 		"another schedule":      {putJob(shell("a", "0 16 * * *")), append(skipped, "a 2 16:00 at 2 16:30")},
 		"disabled":              {putJob(disabled(shell("a", "0 14,15 * * *"))), skipped},
-		"deleted":               {&orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "a"}}}, skipped},
+		"deleted": {
+			&orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "a"}}}, skipped,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWeekHarness(t)
@@ -427,12 +459,17 @@ func TestEditingAPausedJob(t *testing.T) {
 
 func TestEndedPausesAreKeptForAWeek(t *testing.T) {
 	w := newWeekHarness(t)
-	w.do(putPause(afternoon(orrery.MissedSkip)), putPause(orrery.Pause{Name: "monthly", Schedule: "@monthly", For: time.Hour}))
+	w.do(putPause(afternoon(orrery.MissedSkip)), putPause(orrery.Pause{
+		Name:     "monthly",
+		Schedule: "@monthly",
+		For:      time.Hour,
+	}))
 	for _, test := range []struct {
 		at   string
 		left int
 	}{{"9 16:29", 2}, {"9 16:32", 1}} {
-		if w.until(test.at); len(w.state.Catalog().Pauses()) != test.left {
+		w.until(test.at)
+		if len(w.state.Catalog().Pauses()) != test.left {
 			t.Errorf("on %s there are %d pauses, want %d", test.at, len(w.state.Catalog().Pauses()), test.left)
 		}
 	}
@@ -453,12 +490,19 @@ func editRun(draw func(int) int, n int, knobs ...string) error {
 		today := c.now().Day()
 		switch c.draw(24) {
 		case 0, 1:
-			if edits++; edits < 20 { // versions that are kept
+			edits++
+			if edits < 20 { // versions that are kept
 				c.ask("m1", putHolidays(today+c.draw(3), today+c.draw(3)-1))
 			}
 		case 2:
 			from := c.now().Add(time.Duration(c.draw(5)) * time.Hour)
-			c.ask("m1", putPause(orrery.Pause{Name: "p", From: from, Until: from.Add(9 * time.Hour), Jobs: jobs[:c.draw(3)], Missed: orrery.MissedAll}))
+			c.ask("m1", putPause(orrery.Pause{
+				Name:   "p",
+				From:   from,
+				Until:  from.Add(9 * time.Hour),
+				Jobs:   jobs[:c.draw(3)],
+				Missed: orrery.MissedAll,
+			}))
 		case 3:
 			c.ask("m1", []*orrerypb.Request{resumePause("p", 0), deleteNamed(wire.KindPause, "p")}[c.draw(2)])
 		case 4:
@@ -482,13 +526,20 @@ func editRun(draw func(int) int, n int, knobs ...string) error {
 }
 
 func (c *serverHarness) checkCalendar(jobs []string) {
-	view := c.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: &orrerypb.ListNamedRequest{Former: true}}}).Named[0]
+	view := c.state.Answer(&orrerypb.Request{
+		Body: &orrerypb.Request_ListNamed{ListNamed: &orrerypb.ListNamedRequest{Former: true}},
+	}).Named[0]
 	versions := append([]*orrerypb.NamedRecord{view.Record}, view.Former...)
 	for due := fakeEpoch.Add(4 * time.Hour); due.Before(c.now().Add(-time.Second)); due = due.Add(4 * time.Hour) {
-		current := versions[slices.IndexFunc(versions, func(v *orrerypb.NamedRecord) bool { return v.UpdatedNs < due.UnixNano() })]
+		current := versions[slices.IndexFunc(versions, func(v *orrerypb.NamedRecord) bool {
+			return v.UpdatedNs < due.UnixNano()
+		})]
 		want := !slices.Contains(current.Named.Dates, due.Format(time.DateOnly))
 		for i, name := range jobs {
-			if fired := slices.ContainsFunc(c.decisions, func(d decided) bool { return d.uid == uint64(i+1) && d.fire && d.from.Equal(due) }); fired != want {
+			fired := slices.ContainsFunc(c.decisions, func(d decided) bool {
+				return d.uid == uint64(i+1) && d.fire && d.from.Equal(due)
+			})
+			if fired != want {
 				c.breach("job %s: due time %v fired: %t, with %v", name, due, fired, current)
 			}
 		}
@@ -497,7 +548,8 @@ func (c *serverHarness) checkCalendar(jobs []string) {
 
 func TestEachDueTimeFollowsTheCalendarOfItsTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		if err := editRun(seeded(rapid.Uint64().Draw(t, "seed")), rapid.IntRange(0, 300).Draw(t, "things")); err != nil {
+		err := editRun(seeded(rapid.Uint64().Draw(t, "seed")), rapid.IntRange(0, 300).Draw(t, "things"))
+		if err != nil {
 			t.Fatal(err)
 		}
 	})

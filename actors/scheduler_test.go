@@ -22,7 +22,13 @@ func newTestScheduler() *fakeEnv {
 }
 
 func gained(env *fakeEnv, term uint64, lastAt time.Time) LeadershipGained {
-	return LeadershipGained{Term: term, Wall: env.wall, Boot: env.boot, LastAt: lastAt, Config: orrery.ClusterConfig{}.WithDefaults()}
+	return LeadershipGained{
+		Term:   term,
+		Wall:   env.wall,
+		Boot:   env.boot,
+		LastAt: lastAt,
+		Config: orrery.ClusterConfig{}.WithDefaults(),
+	}
 }
 
 // asked is the one question that was put to the Store.
@@ -65,7 +71,8 @@ func TestSchedulerReadsFiresAndReadsAgain(t *testing.T) {
 	}
 	item := batch[0].Items[0]
 	d := item.Item.GetDecision()
-	if item.Item.GetUid() != 3 || item.Item.GetVersion() != 1 || d.GetDueNs() != head.UnixNano() || len(d.GetFires()) != 1 ||
+	if item.Item.GetUid() != 3 || item.Item.GetVersion() != 1 ||
+		d.GetDueNs() != head.UnixNano() || len(d.GetFires()) != 1 ||
 		d.GetNextNs() != head.Add(10*time.Second).UnixNano() || !item.Start || item.Placement.Executor != "shell" {
 		t.Fatalf("decided %+v", item)
 	}
@@ -99,11 +106,20 @@ func TestSchedulerWaitsForTheHead(t *testing.T) {
 		read DueRead
 		wait time.Duration
 	}{
-		"of due times":                            {DueRead{NextDue: fakeEpoch.Add(5 * time.Second), NextTimer: fakeEpoch.Add(9 * time.Second)}, 5 * time.Second},
-		"of timers":                               {DueRead{NextDue: fakeEpoch.Add(9 * time.Second), NextTimer: fakeEpoch.Add(5 * time.Second)}, 5 * time.Second},
-		"an hour at most":                         {DueRead{NextDue: fakeEpoch.Add(9000 * time.Hour)}, maxWait},
-		"an hour when there is none":              {DueRead{}, maxWait},
-		"not of due times, paused":                {DueRead{Paused: true, NextDue: fakeEpoch.Add(time.Second), NextTimer: fakeEpoch.Add(5 * time.Second)}, 5 * time.Second},
+		"of due times": {
+			DueRead{NextDue: fakeEpoch.Add(5 * time.Second), NextTimer: fakeEpoch.Add(9 * time.Second)},
+			5 * time.Second,
+		},
+		"of timers": {
+			DueRead{NextDue: fakeEpoch.Add(9 * time.Second), NextTimer: fakeEpoch.Add(5 * time.Second)},
+			5 * time.Second,
+		},
+		"an hour at most":            {DueRead{NextDue: fakeEpoch.Add(9000 * time.Hour)}, maxWait},
+		"an hour when there is none": {DueRead{}, maxWait},
+		"not of due times, paused": {
+			DueRead{Paused: true, NextDue: fakeEpoch.Add(time.Second), NextTimer: fakeEpoch.Add(5 * time.Second)},
+			5 * time.Second,
+		},
 		"not at all when more came due meanwhile": {DueRead{NextDue: fakeEpoch.Add(-time.Second)}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,7 +140,8 @@ func TestSchedulerWaitsForTheHead(t *testing.T) {
 func TestSchedulerIsWokenByEvents(t *testing.T) {
 	env := newTestScheduler()
 	read := asked[ReadDue](t, env)
-	if env.give(Happened{Index: 1}); len(env.taken()) != 0 {
+	env.give(Happened{Index: 1})
+	if len(env.taken()) != 0 {
 		t.Fatal("it asked again before it was answered")
 	}
 	env.give(DueRead{Ref: read.Ref}, Happened{Index: 2})
@@ -147,7 +164,8 @@ func TestSchedulerDropsStaleMessages(t *testing.T) {
 	t.Run("an answer of the leadership before", func(t *testing.T) {
 		env.give(LeadershipLost{Term: 1}, gained(env, 2, time.Time{}))
 		env.taken()
-		if env.give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{job}}); len(env.taken()) != 0 {
+		env.give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{job}})
+		if len(env.taken()) != 0 {
 			t.Fatal("it acted")
 		}
 	})
@@ -202,7 +220,8 @@ func TestPauseStopsScheduledFiresOnly(t *testing.T) {
 	if len(ofType[FireDue](sent)) != 0 {
 		t.Fatal("it fired")
 	}
-	if got := ofType[BackoffElapsed](sent); len(got) != 1 || got[0] != (BackoffElapsed{Term: 1, Execution: 7, Slot: 1, N: 2}) {
+	got := ofType[BackoffElapsed](sent)
+	if len(got) != 1 || got[0] != (BackoffElapsed{Term: 1, Execution: 7, Slot: 1, N: 2}) {
 		t.Fatalf("back-offs %v", got)
 	}
 	reasons := map[uint64]string{}
@@ -262,7 +281,8 @@ func TestDurationsNotInstantsCrossAChangeOfLeader(t *testing.T) {
 	env.actor = NewScheduler(env)
 	env.give(gained(env, 1, env.wall.Add(time.Hour)))
 	read := asked[ReadDue](t, env)
-	if want := (store.LeaderTime{Now: env.wall, Term: 1, Gained: env.wall, Ahead: time.Hour}); !read.Now.Equal(env.wall) || read.Timers != want {
+	want := store.LeaderTime{Now: env.wall, Term: 1, Gained: env.wall, Ahead: time.Hour}
+	if !read.Now.Equal(env.wall) || read.Timers != want {
 		t.Fatalf("asked %+v", read)
 	}
 	t.Run("and one that is ahead of them does not wait longer", func(t *testing.T) {
@@ -319,7 +339,8 @@ func TestNoJobHoldsUpTheOthers(t *testing.T) {
 		applied(env, batch[0].Ref)
 		read := asked[ReadDue](t, env)
 		env.give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{bad}})
-		if read.Limit != maxDue+1 || len(env.takenEvents()) != 0 || env.nextTimer().at-env.boot != unreadableFor-fireEvery {
+		if read.Limit != maxDue+1 || len(env.takenEvents()) != 0 ||
+			env.nextTimer().at-env.boot != unreadableFor-fireEvery {
 			t.Fatalf("asked for %d, waits %v", read.Limit, env.nextTimer().at-env.boot)
 		}
 		fixed := dueJob(1, "@every 10s", fakeEpoch)
@@ -412,7 +433,8 @@ func TestMayStart(t *testing.T) {
 		"allow, and no more":    {orrery.OverlapAllow, 2, 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := mayStart(&orrery.Job{Overlap: test.overlap, MaxParallel: test.parallel}, test.open); got != test.want {
+			got := mayStart(&orrery.Job{Overlap: test.overlap, MaxParallel: test.parallel}, test.open)
+			if got != test.want {
 				t.Fatal(got)
 			}
 		})
@@ -424,7 +446,8 @@ func TestMembersAreChosenOnlyForFiresThatMayStart(t *testing.T) {
 	missed := dueJob(1, "@every 1h", fakeEpoch.Add(-25*time.Hour)) // out of the window but for the latest
 	missed.Job.Misfire = orrery.MisfireSkip
 	busy := dueJob(2, "@every 10s", fakeEpoch)
-	busy.Open, busy.Job.Overlap = 1, orrery.OverlapSkip
+	busy.Open = 1
+	busy.Job.Overlap = orrery.OverlapSkip
 	env := newTestScheduler()
 	env.sleep(time.Minute) // so that all that is due of the first is missed
 	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{missed, busy}})
@@ -442,8 +465,10 @@ func TestDecisionRecordIsWhole(t *testing.T) {
 		Fires: []orrery.FireTime{{Due: at(2), CatchUp: true}, {Due: at(3)}}, Next: at(4),
 	})
 	ns := func(s int) int64 { return wire.Nanos(at(s)) }
-	if got.GetDueNs() != ns(0) || got.GetSkippedFromNs() != ns(0) || got.GetSkippedToNs() != ns(1) || got.GetSkippedReason() != "misfire" ||
-		got.GetFires()[0].GetDueNs() != ns(2) || !got.GetFires()[0].GetCatchUp() || got.GetFires()[1].GetCatchUp() || got.GetNextNs() != ns(4) {
+	if got.GetDueNs() != ns(0) || got.GetSkippedFromNs() != ns(0) ||
+		got.GetSkippedToNs() != ns(1) || got.GetSkippedReason() != "misfire" ||
+		got.GetFires()[0].GetDueNs() != ns(2) || !got.GetFires()[0].GetCatchUp() ||
+		got.GetFires()[1].GetCatchUp() || got.GetNextNs() != ns(4) {
 		t.Fatal(got)
 	}
 	if decisionOrNil(orrery.Decision{Next: at(4)}) != nil {
@@ -459,7 +484,11 @@ func TestNextDueTimesFollowTheZoneData(t *testing.T) {
 		due := dueJob(uid, "0 9 * * *", next)
 		due.Record.Job.Timezone = "America/Vancouver"
 		due.Record.UpdatedNs = nine.AddDate(0, -1, 0).UnixNano()
-		return store.NextDue{Definition: store.Define(due.Record, orrery.ClusterConfig{}), Head: next, Last: nine.AddDate(0, 0, -1).Add(next.Sub(nine))}
+		return store.NextDue{
+			Definition: store.Define(due.Record, orrery.ClusterConfig{}),
+			Head:       next,
+			Last:       nine.AddDate(0, 0, -1).Add(next.Sub(nine)),
+		}
 	}
 	waiting := DueRead{OtherZones: true, Jobs: []store.DueJob{dueJob(9, "@every 10s", env.wall)}}
 
@@ -477,7 +506,8 @@ func TestNextDueTimesFollowTheZoneData(t *testing.T) {
 	env.give(last)
 	move := asked[Propose](t, env)
 	moved := move.Command.GetMoveDue()
-	if len(moved.GetJobs()) != 1 || moved.GetJobs()[0].GetUid() != 3 || moved.GetJobs()[0].GetNextNs() != nine.UnixNano() || moved.GetZones() != orrery.ZoneRelease() {
+	if len(moved.GetJobs()) != 1 || moved.GetJobs()[0].GetUid() != 3 ||
+		moved.GetJobs()[0].GetNextNs() != nine.UnixNano() || moved.GetZones() != orrery.ZoneRelease() {
 		t.Fatalf("it moves %v", moved)
 	}
 
@@ -503,7 +533,9 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer state.Close()
-		env, term, zone := newTestScheduler(), uint64(1), "UTC"
+		env := newTestScheduler()
+		term := uint64(1)
+		zone := "UTC"
 		apply := func(commands ...*orrerypb.Command) *orrerypb.Answer {
 			for _, c := range commands {
 				c.AtNs = wire.Nanos(env.wall)
@@ -521,7 +553,9 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 			}
 			return schedule.Next(env.wall)
 		}
-		apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+		apply(&orrerypb.Command{
+			Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+		})
 		var puts []*orrerypb.Command
 		for i := range maxMoved + 10 {
 			puts = append(puts, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
@@ -530,7 +564,8 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 		}
 		apply(puts...)
 
-		happens := rapid.SliceOfN(rapid.SampledFrom([]string{"", "", "zone", "leader", "refused", "unknown"}), 0, 12).Draw(t, "happens")
+		happens := rapid.SliceOfN(rapid.SampledFrom([]string{"", "", "zone", "leader", "refused", "unknown"}), 0, 12).
+			Draw(t, "happens")
 		for step, quiet := 0, false; !quiet; step++ {
 			if step > 100 {
 				t.Fatal("it does not come to rest")
@@ -542,7 +577,11 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 			switch event {
 			case "zone":
 				zone = rapid.SampledFrom([]string{"Europe/Berlin", "Asia/Tokyo", "America/New_York"}).Draw(t, "zone")
-				apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: zone}}}})
+				apply(&orrerypb.Command{
+					Body: &orrerypb.Command_SetClusterConfig{
+						SetClusterConfig: &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: zone}},
+					},
+				})
 				env.give(Happened{})
 			case "leader":
 				env.give(LeadershipLost{Term: term})
@@ -597,7 +636,14 @@ func TestAnUnreadablePauseIsReportedOnce(t *testing.T) {
 	env := newTestScheduler()
 	for revision := range uint64(2) {
 		env.give(CatalogChanged{store.NewCatalog(&orrerypb.Catalog{Revision: revision, Records: []*orrerypb.NamedRecord{
-			{Named: wire.FromPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Timezone: "Mars/Olympus"})},
+			{
+				Named: wire.FromPause(orrery.Pause{
+					Name:     "p",
+					Schedule: "@daily",
+					For:      time.Hour,
+					Timezone: "Mars/Olympus",
+				}),
+			},
 		}})})
 	}
 	if events := env.takenEvents(); len(events) != 1 || events[0].(PauseUnreadable).Pause != "p" {

@@ -20,7 +20,12 @@ const maxMoved = 256
 
 func (s *Scheduler) readNext(after orrery.UID) {
 	s.enter(schedulerFollowing)
-	s.env.Send(Address{Actor: StoreName}, ReadNextDues{ReplyTo: SchedulerName, Ref: s.turn, After: after, Limit: maxMoved})
+	s.env.Send(Address{Actor: StoreName}, ReadNextDues{
+		ReplyTo: SchedulerName,
+		Ref:     s.turn,
+		After:   after,
+		Limit:   maxMoved,
+	})
 }
 
 // follow updates the next due times of a page to our zone data. If none of them moves, nothing
@@ -29,7 +34,8 @@ func (s *Scheduler) follow(m NextDuesRead) {
 	var moved []*orrerypb.MovedDue
 	now := s.clock.now()
 	for _, job := range m.Jobs {
-		paused, early := job.State.GetPausedBy() != "", job.Last.Sub(now) > s.maxAhead // its pause may end at another time; Apply notes early runs
+		// Its pause may end at another time; Apply notes early runs.
+		paused, early := job.State.GetPausedBy() != "", job.Last.Sub(now) > s.maxAhead
 		if next := s.movedDue(job, now); !next.Equal(job.Head) || paused || early {
 			moved = append(moved, movedTo(job.Definition, job.Head, next))
 		}
@@ -43,7 +49,10 @@ func (s *Scheduler) follow(m NextDuesRead) {
 	if m.Last == 0 {
 		move.Zones = orrery.ZoneRelease()
 	}
-	s.proposeStep(&orrerypb.Command{Revision: s.catalog.Revision(), Body: &orrerypb.Command_MoveDue{MoveDue: move}}, now)
+	s.proposeStep(&orrerypb.Command{
+		Revision: s.catalog.Revision(),
+		Body:     &orrerypb.Command_MoveDue{MoveDue: move},
+	}, now)
 }
 
 // movedDue returns the next due time of a job by our zone data and clock. Schedules that we

@@ -16,7 +16,10 @@ import (
 var ann = &orrerypb.Author{Who: "ann", From: "10.0.0.9", Member: "m1"}
 
 func putSecret(name, sealed string) *orrerypb.Request {
-	return &orrerypb.Request{Author: ann, Body: &orrerypb.Request_PutSecret{PutSecret: &orrerypb.PutSecret{Name: name, Sealed: []byte(sealed)}}}
+	return &orrerypb.Request{
+		Author: ann,
+		Body:   &orrerypb.Request_PutSecret{PutSecret: &orrerypb.PutSecret{Name: name, Sealed: []byte(sealed)}},
+	}
 }
 
 // A command carries its author, whichever way its request went.
@@ -28,23 +31,34 @@ func TestACommandCarriesItsAuthor(t *testing.T) {
 	if p := asked[Propose](t, env); !proto.Equal(p.Command.GetAuthor(), ann) {
 		t.Errorf("proposed %v", p.Command)
 	}
-	env.give(ask(2, &orrerypb.Request{Author: ann, Body: &orrerypb.Request_Note{Note: &orrerypb.Note{Action: store.ActionLeave}}}))
+	env.give(ask(2, &orrerypb.Request{
+		Author: ann,
+		Body:   &orrerypb.Request_Note{Note: &orrerypb.Note{Action: store.ActionLeave}},
+	}))
 	env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
-	if p := asked[Propose](t, env); p.Command.GetNote().GetAction() != store.ActionLeave || !proto.Equal(p.Command.GetAuthor(), ann) {
+	p := asked[Propose](t, env)
+	if p.Command.GetNote().GetAction() != store.ActionLeave || !proto.Equal(p.Command.GetAuthor(), ann) {
 		t.Errorf("proposed %v", p.Command)
 	}
 }
 
 // TestAWriteNamesTheSecretsOfItsJob, for the state does not read definitions.
 func TestAWriteNamesTheSecretsOfItsJob(t *testing.T) {
-	job := orrery.Job{Name: "a", Schedule: "@manually", Executor: orrery.ExecutorShell, ExecutorConfig: map[string]string{
-		"command": "backup", "env": "B=secret://db,A={{secret \"api\"}}",
-	}}
+	job := orrery.Job{
+		Name:     "a",
+		Schedule: "@manually",
+		Executor: orrery.ExecutorShell,
+		ExecutorConfig: map[string]string{
+			"command": "backup", "env": "B=secret://db,A={{secret \"api\"}}",
+		},
+	}
 	put := &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(job)}}}
 	env, _ := newLeadingGateway()
 	env.give(ask(1, put))
 	env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: store.Version})
-	if p := asked[Propose](t, env); strings.Join(p.Command.GetPutJob().GetSecrets(), " ") != strings.Join(job.SecretNames(), " ") || len(job.SecretNames()) == 0 {
+	p := asked[Propose](t, env)
+	if strings.Join(p.Command.GetPutJob().GetSecrets(), " ") != strings.Join(job.SecretNames(), " ") ||
+		len(job.SecretNames()) == 0 {
 		t.Errorf("proposed %v", p.Command)
 	}
 
@@ -74,7 +88,8 @@ func TestInvalidSecretsAreRefused(t *testing.T) {
 		env, _ := newLeadingGateway()
 		env.give(ask(1, request))
 		env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
-		if r := answered(t, env); codeOf(r) != orrery.Invalid || !strings.Contains(r.GetAnswer().GetText(), "expected") {
+		r := answered(t, env)
+		if codeOf(r) != orrery.Invalid || !strings.Contains(r.GetAnswer().GetText(), "expected") {
 			t.Errorf("%s: answered %v", name, r)
 		}
 	}
@@ -85,12 +100,19 @@ func TestAnAttemptGetsCurrentSecrets(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	admin := &orrerypb.Author{Who: "eve", Admin: true}
 	set := func(name, sealed string, forAdmins bool) {
-		a := k.apply(&orrerypb.Command{Author: admin, Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: name, Sealed: []byte(sealed), Admin: forAdmins}}})
+		a := k.apply(&orrerypb.Command{
+			Author: admin,
+			Body: &orrerypb.Command_PutSecret{
+				PutSecret: &orrerypb.PutSecret{Name: name, Sealed: []byte(sealed), Admin: forAdmins},
+			},
+		})
 		if a.GetCode() != "" {
 			t.Fatal(a)
 		}
 	}
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	def, _ := k.state.InForce("job")
 	a := k.apply(&orrerypb.Command{Author: ann, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: def.Record.GetJob(), Base: def.Base(), Secrets: []string{"db", "later", "root"},

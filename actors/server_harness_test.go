@@ -56,7 +56,12 @@ func newServerHarness(draw func(int) int, knobs ...string) *serverHarness {
 	if err != nil {
 		panic(err)
 	}
-	c := &serverHarness{draw: draw, state: state, actors: make(map[Address]*fakeEnv), answers: make(map[uint64][]*orrerypb.Response)}
+	c := &serverHarness{
+		draw:    draw,
+		state:   state,
+		actors:  make(map[Address]*fakeEnv),
+		answers: make(map[uint64][]*orrerypb.Response),
+	}
 	c.log = &harnessLog{serverHarness: c}
 	server := func(name string, build func(Env) Actor) { c.spawn(Address{"m1", name}, build, knobs) }
 	server(StoreName, func(env Env) Actor { return NewStore(env, c.log, state) })
@@ -88,7 +93,11 @@ func (p passOn) Receive(msg any) {
 	}
 	p.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: SchedulerName, Ref: m.Ref, Term: m.Term,
-		Command: &orrerypb.Command{AtNs: m.At.UnixNano(), Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: fire}},
+		Command: &orrerypb.Command{
+			AtNs:     m.At.UnixNano(),
+			Revision: m.Revision,
+			Body:     &orrerypb.Command_Fire{Fire: fire},
+		},
 	})
 }
 
@@ -159,7 +168,8 @@ func (c *serverHarness) checkEvents(emitted []any) {
 		due, at := wire.Time(event.GetDueNs()), wire.Time(event.GetAtNs())
 		cause := orrery.CauseKind(event.GetCause())
 		switch {
-		case event.GetKind() == store.EventExecutionCreated && (cause == orrery.CauseScheduled || cause == orrery.CauseCatchUp) && !due.IsZero():
+		case event.GetKind() == store.EventExecutionCreated &&
+			(cause == orrery.CauseScheduled || cause == orrery.CauseCatchUp) && !due.IsZero():
 			c.note(decided{event.GetUid(), due, due, true, c.now()})
 		case event.GetKind() == store.EventDecided && event.GetSkippedToNs() != 0:
 			c.note(decided{event.GetUid(), due, wire.Time(event.GetSkippedToNs()), false, at})
@@ -171,7 +181,8 @@ func (c *serverHarness) checkEvents(emitted []any) {
 func (c *serverHarness) note(d decided) {
 	for _, before := range c.decisions {
 		if before.uid == d.uid && !d.from.After(before.to) && !d.to.Before(before.from) {
-			c.breach("job %d: due times %v to %v were decided, and %v to %v before", d.uid, d.from, d.to, before.from, before.to)
+			c.breach("job %d: due times %v to %v were decided, and %v to %v before",
+				d.uid, d.from, d.to, before.from, before.to)
 		}
 	}
 	if d.fire && d.from.After(c.now()) {

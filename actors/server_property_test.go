@@ -99,9 +99,12 @@ func (c *serverHarness) checkDecided(name string) {
 	def, state := c.state.InForce(name)
 	schedule := def.Schedule
 	grain := time.Second // the settled harness may be that late
-	for due := schedule.Next(wire.Time(def.Record.GetCreatedNs())); due.Before(c.now().Add(-grain)); due = schedule.Next(due) {
+	for due := schedule.Next(
+		wire.Time(def.Record.GetCreatedNs()),
+	); due.Before(c.now().Add(-grain)); due = schedule.Next(due) {
 		if !c.covers(def.Record.GetUid(), due) {
-			c.breach("job %s: due time %v was never decided, at %v; its head is %v", name, due, c.now(), wire.Time(state.GetNextNs()))
+			c.breach("job %s: due time %v was never decided, at %v; its head is %v",
+				name, due, c.now(), wire.Time(state.GetNextNs()))
 			return
 		}
 	}
@@ -148,7 +151,10 @@ func noticed(t *testing.T, run func(draw func(int) int) error) {
 func (c *serverHarness) raise() {
 	c.log.index++
 	c.state.Apply(c.log.index, 1, &orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{
-		{AtNs: c.now().UnixNano(), Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}},
+		{
+			AtNs: c.now().UnixNano(),
+			Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+		},
 	}})
 }
 
@@ -203,7 +209,9 @@ func (c *serverHarness) checkPuts(puts map[string]uint64) {
 
 // checkRuns expects one execution per confirmed run, and at most one per unknown outcome.
 func (c *serverHarness) checkRuns(runs []uint64) {
-	done, unknown, created := 0, 0, 0
+	done := 0
+	unknown := 0
+	created := 0
 	for _, ref := range runs {
 		switch answer := c.answer(ref); {
 		case answer == nil:
@@ -233,7 +241,9 @@ func TestEachRequestGetsOneAnswerThatIsTrue(t *testing.T) {
 }
 
 func TestBrokenRulesOfAnswersAreNoticed(t *testing.T) {
-	for _, knob := range []string{KnobAckBeforeCommitWrite, KnobAnswerUnavailableForUnknown, KnobRetryAsNew, KnobProposeInOldTerm} {
+	for _, knob := range []string{
+		KnobAckBeforeCommitWrite, KnobAnswerUnavailableForUnknown, KnobRetryAsNew, KnobProposeInOldTerm,
+	} {
 		t.Run(knob, func(t *testing.T) {
 			noticed(t, func(draw func(int) int) error { return writeRun(draw, 200, knob) })
 		})

@@ -184,7 +184,8 @@ func (s *Store) apply(m store.Committed) {
 // before the time stepped back was applied after it.
 func (s *Store) checkStamp(former int64) {
 	latest, skew := s.state.Meta().GetLastAtNs(), s.state.Config().MaxClockSkew
-	if time.Duration(latest-former) > skew && s.clock.Known() && wire.Time(latest).Sub(s.clock.At(s.env.Boot())) > skew {
+	if time.Duration(latest-former) > skew && s.clock.Known() &&
+		wire.Time(latest).Sub(s.clock.At(s.env.Boot())) > skew {
 		s.env.Send(Address{Actor: DispatcherName}, StampedAhead{wire.Time(latest)})
 	}
 }
@@ -203,7 +204,8 @@ func (s *Store) jobViews(commands []*orrerypb.Command, answers []*orrerypb.Answe
 }
 
 func returnsJob(c *orrerypb.Command) bool {
-	return c.GetPutJob() != nil || c.GetSetEnabled() != nil || c.GetClearHistory() != nil || c.GetTrigger().GetManual() != nil
+	return c.GetPutJob() != nil || c.GetSetEnabled() != nil ||
+		c.GetClearHistory() != nil || c.GetTrigger().GetManual() != nil
 }
 
 // isOwn reports whether this incarnation of the agent proposed an entry.
@@ -250,7 +252,11 @@ func (s *Store) publish(index uint64, events []*orrerypb.Event) {
 			}
 		}
 		if concerned != nil {
-			s.env.Send(Address{Actor: name}, Happened{Index: index, Events: concerned, Archives: s.state.Meta().GetArchive().GetLocation() != nil})
+			s.env.Send(Address{Actor: name}, Happened{
+				Index:    index,
+				Events:   concerned,
+				Archives: s.state.Meta().GetArchive().GetLocation() != nil,
+			})
 		}
 	}
 }
@@ -260,7 +266,8 @@ func (s *Store) lead(term uint64) {
 		s.env.Emit(ProbeGainedBeforeLost)
 	}
 	s.stepDown()
-	if s.declined = 0; s.diverged {
+	s.declined = 0
+	if s.diverged {
 		s.decline(term)
 		return
 	}
@@ -290,7 +297,8 @@ func (s *Store) activate(names []string) {
 	if holds := meta.GetTestHolds(); len(holds) > 0 {
 		gained.Tests = &orrerypb.StateMeta{TestHolds: holds}
 	}
-	gained.Holds, gained.Archives = s.state.HasHolds(), meta.GetArchive().GetLocation() != nil
+	gained.Holds = s.state.HasHolds()
+	gained.Archives = meta.GetArchive().GetLocation() != nil
 	if dropped := s.state.DroppedWrites(); len(dropped) > 0 {
 		gained.Report = &orrerypb.RaiseVersion{Dropped: dropped}
 	}
@@ -299,7 +307,8 @@ func (s *Store) activate(names []string) {
 		s.env.Send(Address{Actor: name}, gained)
 	}
 	s.publishCatalog(nil, names)
-	s.active, s.archiveWork = s.leaderActors()[:len(s.active)+len(names)], store.ArchiveWork{}
+	s.active = s.leaderActors()[:len(s.active)+len(names)]
+	s.archiveWork = store.ArchiveWork{}
 	s.publishArchiveWork()
 }
 
@@ -335,7 +344,8 @@ func (s *Store) publishCatalog(known *store.Catalog, names []string) {
 // worker before the host accepts its link.
 func (s *Store) publishWorkers(name string) {
 	changed := WorkersChanged{Workers: s.state.Workers(name), All: name == ""}
-	if s.hasWorkers = s.hasWorkers || len(changed.Workers) > 0; s.hasWorkers {
+	s.hasWorkers = s.hasWorkers || len(changed.Workers) > 0
+	if s.hasWorkers {
 		s.env.Send(Address{Actor: RosterName}, changed)
 		s.env.Emit(changed)
 	}
@@ -366,7 +376,8 @@ func (s *Store) stepDown() {
 	for _, name := range s.active {
 		s.env.Send(Address{Actor: name}, LeadershipLost{s.term})
 	}
-	s.term, s.active = 0, nil
+	s.term = 0
+	s.active = nil
 }
 
 // leaderActors are notified of leadership in this order: the Proposer must know the term before
@@ -427,7 +438,9 @@ var interests = map[string][]string{
 
 func (s *Store) openSnapshot(id uint64) {
 	s.dropSnapshot()
-	s.snapshot, s.snapshotID, s.snapshotIndex = s.state.Snapshot(), id, s.state.Index()
+	s.snapshot = s.state.Snapshot()
+	s.snapshotID = id
+	s.snapshotIndex = s.state.Index()
 	s.chunkSize = snapshotChunk
 	if s.env.Chance("store-small-chunks") {
 		s.chunkSize = smallChunk
@@ -460,7 +473,9 @@ func (s *Store) closeSnapshot() {
 // that, as it sent the Restore.
 func (s *Store) restore(m store.Restore) {
 	s.dropSnapshot()
-	replaces, set, catalog := s.state.Index() > 0, s.state.Meta().GetClockSet(), s.state.Catalog()
+	replaces := s.state.Index() > 0
+	set := s.state.Meta().GetClockSet()
+	catalog := s.state.Catalog()
 	err := s.state.RestoreAt(m.Index, m.Term, m.From)
 	s.publishCatalog(catalog, s.active)
 	if err != nil {
@@ -544,8 +559,19 @@ func (s *Store) readDue(m ReadDue) DueRead {
 	}
 	timers, nextTimer := s.state.Timers(m.Timers, m.Limit)
 	return DueRead{
-		Ref: m.Ref, Jobs: jobs, Timers: timers, NextDue: nextDue, NextTimer: nextTimer, Walk: s.state.Walk(walkPage), Booked: booked, Searched: m.Searched, NextBurst: nextBurst,
-		Paused: s.state.Paused(), Config: s.state.Config(), OtherZones: !s.state.FollowsZones(orrery.ZoneRelease()), ZoneSet: s.state.Meta().GetZoneSet(),
+		Ref:        m.Ref,
+		Jobs:       jobs,
+		Timers:     timers,
+		NextDue:    nextDue,
+		NextTimer:  nextTimer,
+		Walk:       s.state.Walk(walkPage),
+		Booked:     booked,
+		Searched:   m.Searched,
+		NextBurst:  nextBurst,
+		Paused:     s.state.Paused(),
+		Config:     s.state.Config(),
+		OtherZones: !s.state.FollowsZones(orrery.ZoneRelease()),
+		ZoneSet:    s.state.Meta().GetZoneSet(),
 	}
 }
 
@@ -558,8 +584,14 @@ func (s *Store) readJob(m ReadJob) JobRead {
 		def, state = nil, nil
 	}
 	read := JobRead{
-		Ref: m.Ref, Definition: def, State: state, Catalog: s.state.Catalog(),
-		Paused: s.state.Paused(), Config: s.state.Config(), Version: s.state.Meta().GetVersion(), Done: s.state.Done(m.Request),
+		Ref:        m.Ref,
+		Definition: def,
+		State:      state,
+		Catalog:    s.state.Catalog(),
+		Paused:     s.state.Paused(),
+		Config:     s.state.Config(),
+		Version:    s.state.Meta().GetVersion(),
+		Done:       s.state.Done(m.Request),
 	}
 	if def != nil {
 		read.Record = def.Record

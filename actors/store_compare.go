@@ -17,8 +17,11 @@ func (s *Store) readHash(asked *orrerypb.AskHash) {
 		s.sendHash(asked)
 		return
 	}
-	s.hashQuestions = slices.DeleteFunc(s.hashQuestions, func(a *orrerypb.AskHash) bool { return a.GetMember() == asked.GetMember() })
-	if s.hashQuestions = append(s.hashQuestions, asked); len(s.hashQuestions) > maxAsked {
+	s.hashQuestions = slices.DeleteFunc(s.hashQuestions, func(a *orrerypb.AskHash) bool {
+		return a.GetMember() == asked.GetMember()
+	})
+	s.hashQuestions = append(s.hashQuestions, asked)
+	if len(s.hashQuestions) > maxAsked {
 		s.hashQuestions = slices.Delete(s.hashQuestions, 0, 1)
 	}
 }
@@ -41,7 +44,8 @@ func (s *Store) sendHash(asked *orrerypb.AskHash) {
 		Compares: s.state.Compares(), Jobs: s.state.JobCount(), Leader: s.leader, Idle: s.declined != 0,
 	}
 	if asked != nil {
-		read.Index, read.Term = asked.GetIndex(), asked.GetTerm()
+		read.Index = asked.GetIndex()
+		read.Term = asked.GetTerm()
 		read.Hash, read.Known = s.state.HashAt(read.Index, read.Term)
 	}
 	s.env.Send(Address{Actor: ComparerName}, read)
@@ -72,13 +76,15 @@ func (s *Store) decline(term uint64) {
 func (s *Store) withPlantedBug(e *orrerypb.Entry) *orrerypb.Entry {
 	skips := func(c *orrerypb.Command) bool {
 		name := c.GetPutJob().GetJob().GetName()
-		return name != "" && (name == "skipped-by-"+s.env.Self() || name == "skipped-by-leader" && s.term != 0) && s.env.Knob(KnobSkipWrite)
+		return name != "" && (name == "skipped-by-"+s.env.Self() || (name == "skipped-by-leader" && s.term != 0)) &&
+			s.env.Knob(KnobSkipWrite)
 	}
 	i := slices.IndexFunc(e.GetCommands(), skips)
 	if i < 0 {
 		return e
 	}
 	commands := slices.Clone(e.Commands)
-	commands[i] = &orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{}}} // it has no effect in any version
+	// It has no effect in any version.
+	commands[i] = &orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{}}}
 	return &orrerypb.Entry{NeedsVersion: e.NeedsVersion, Term: e.Term, Ticket: e.Ticket, Commands: commands}
 }

@@ -67,7 +67,13 @@ type offeredSnapshot struct {
 
 // newStoreWorld begins with a state of several snapshot pieces.
 func newStoreWorld() *storeWorld {
-	w := &storeWorld{env: newFakeEnv("m1"), state: openState(), ahead: openState(), term: 1, leads: make(map[string]uint64)}
+	w := &storeWorld{
+		env:   newFakeEnv("m1"),
+		state: openState(),
+		ahead: openState(),
+		term:  1,
+		leads: make(map[string]uint64),
+	}
 	w.env.actor = NewStore(w.env, w, w.state)
 	w.env.give(Start{}, timeHeard(w.env))
 	w.commit(w.term, nil, bulkyJobs(10))
@@ -141,7 +147,8 @@ func (w *storeWorld) checkApplied(m moment, sent []sentMessage) int {
 		w.breach("the proposer received entry %d, of ticket %v", w.at, m.ticket)
 	case own && (len(applied) != 1 || applied[0].Index != w.at || applied[0].Seq != m.ticket.GetSeq() ||
 		!slices.EqualFunc(applied[0].Answers, m.answers, equalMessages)):
-		w.breach("the proposer received %v of entry %d, of ticket %v with answers %v", applied, w.at, m.ticket, m.answers)
+		w.breach("the proposer received %v of entry %d, of ticket %v with answers %v",
+			applied, w.at, m.ticket, m.answers)
 	}
 	return len(applied)
 }
@@ -177,7 +184,8 @@ func equalMessages[M proto.Message](a, b M) bool { return proto.Equal(a, b) }
 // Applied implements [store.Log].
 func (w *storeWorld) Applied(index uint64) {
 	if index != w.giving || w.state.Index() != index {
-		w.breach("Applied was called for entry %d; it was given %d and the state is at %d", index, w.giving, w.state.Index())
+		w.breach("Applied was called for entry %d; it was given %d and the state is at %d",
+			index, w.giving, w.state.Index())
 	}
 	w.giving = 0
 }
@@ -247,7 +255,8 @@ func (w *storeWorld) next(id uint64) {
 func (w *storeWorld) SnapshotChunk(id, index uint64, chunk []byte, last bool) {
 	w.pieces++
 	if id == 0 || id != w.wanted.id || index != w.wanted.index || len(chunk) == 0 || len(chunk) > 2*snapshotChunk {
-		w.breach("a piece of snapshot %d at %d of %d bytes, wanted is %d at %d", id, index, len(chunk), w.wanted.id, w.wanted.index)
+		w.breach("a piece of snapshot %d at %d of %d bytes, wanted is %d at %d",
+			id, index, len(chunk), w.wanted.id, w.wanted.index)
 	}
 	w.wanted.whole = append(w.wanted.whole, chunk...)
 	if !last {
@@ -255,8 +264,10 @@ func (w *storeWorld) SnapshotChunk(id, index uint64, chunk []byte, last bool) {
 	}
 	fresh := openState()
 	defer fresh.Close()
-	if err := fresh.Restore(bytes.NewReader(w.wanted.whole)); err != nil || fresh.Index() != w.wanted.index || fresh.Hash() != w.wanted.hash {
-		w.breach("snapshot %d restores to %d with hash %x (%v), want %d with %x", id, fresh.Index(), fresh.Hash(), err, w.wanted.index, w.wanted.hash)
+	err := fresh.Restore(bytes.NewReader(w.wanted.whole))
+	if err != nil || fresh.Index() != w.wanted.index || fresh.Hash() != w.wanted.hash {
+		w.breach("snapshot %d restores to %d with hash %x (%v), want %d with %x",
+			id, fresh.Index(), fresh.Hash(), err, w.wanted.index, w.wanted.hash)
 	}
 	w.wanted = wantedSnapshot{}
 }
@@ -313,7 +324,8 @@ func (w *storeWorld) ask() {
 		return
 	}
 	job, ready := answers[0].(JobRead), answers[1].(ReadyRead)
-	if job.Ref != 3 || job.Paused != m.job.Paused || !proto.Equal(job.Base(), m.job.Base()) || !proto.Equal(job.State, m.job.State) {
+	if job.Ref != 3 || job.Paused != m.job.Paused ||
+		!proto.Equal(job.Base(), m.job.Base()) || !proto.Equal(job.State, m.job.State) {
 		w.breach("after entry %d job0 was read as %v", w.at, job)
 	}
 	same := func(a, b store.JobExecution) bool { return a.Execution.GetId() == b.Execution.GetId() }
@@ -358,9 +370,12 @@ func someCommands(t *rapid.T) (commands []*orrerypb.Command) {
 				Cancel: &orrerypb.Cancel{Execution: rapid.Uint64Range(1, 5).Draw(t, "execution")},
 			}})
 		default:
-			commands = append(commands, &orrerypb.Command{AtNs: at, Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
-				Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: job}},
-			}}})
+			commands = append(commands, &orrerypb.Command{
+				AtNs: at,
+				Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
+					Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: job}},
+				}},
+			})
 		}
 	}
 	return commands

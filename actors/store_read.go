@@ -12,8 +12,8 @@ import (
 // so entries and the leader's queries get their turn in between.
 
 const (
-	// maxReadings bounds the reads in progress, each of which keeps the records that change meanwhile. Most reads end with
-	// their first step, and do not count.
+	// maxReadings bounds the reads in progress, each of which keeps the records that change meanwhile. Most reads end
+	// with their first step, and do not count.
 	maxReadings = 256
 
 	// busyStep is the first step of a read while others are in progress. First steps do not take turns, so those of a
@@ -45,13 +45,18 @@ type pendingRead struct {
 // readForClient answers a client's read from the state, unless that has diverged.
 func (s *Store) readForClient(m Read) {
 	refuse := func(format string, args ...any) {
-		s.env.Send(Address{Actor: m.ReplyTo}, ReadDone{Ref: m.Ref, Response: &orrerypb.Response{Answer: refusal(orrery.Unavailable, format, args...)}})
+		s.env.Send(Address{Actor: m.ReplyTo}, ReadDone{
+			Ref:      m.Ref,
+			Response: &orrerypb.Response{Answer: refusal(orrery.Unavailable, format, args...)},
+		})
 	}
 	if s.diverged {
 		refuse("the state of %s has diverged from that of the other servers", s.env.Self())
 		return
 	}
-	s.beginRead(m.ReplyTo, m.Ref, func(state *store.State) any { return ReadDone{Ref: m.Ref, Response: state.Answer(m.Request)} })
+	s.beginRead(m.ReplyTo, m.Ref, func(state *store.State) any {
+		return ReadDone{Ref: m.Ref, Response: state.Answer(m.Request)}
+	})
 	if len(s.reads) > maxReadings && s.abandonRead(AbandonRead{m.ReplyTo, m.Ref}) {
 		refuse("%d long reads are in progress at %s; try again", maxReadings, s.env.Self())
 	}
@@ -82,7 +87,8 @@ func (s *Store) beginRead(replyTo string, ref uint64, answer func(*store.State) 
 // stepRead does one step, and answers after the last.
 func (s *Store) stepRead(r *pendingRead, work int) (done bool) {
 	answer, done := r.reading.Step(work)
-	if r.steps++; done {
+	r.steps++
+	if done {
 		s.env.Send(Address{Actor: r.replyTo}, answer)
 	}
 	return done
@@ -98,11 +104,13 @@ func (s *Store) awaitReadTurn() {
 // takeReadTurn alternates between the oldest read and the one that has had the fewest steps. So short reads do not wait
 // for long ones, and long ones end one after another instead of all being late.
 func (s *Store) takeReadTurn() {
-	if s.readTurnSet = false; len(s.reads) == 0 {
+	s.readTurnSet = false
+	if len(s.reads) == 0 {
 		return
 	}
 	next := s.reads[0]
-	if s.favorsShort = !s.favorsShort; s.favorsShort {
+	s.favorsShort = !s.favorsShort
+	if s.favorsShort {
 		next = slices.MinFunc(s.reads, func(a, b *pendingRead) int { return a.steps - b.steps })
 	}
 	if s.stepRead(next, next.work) {

@@ -63,7 +63,10 @@ func TestShortReadsPassLongOnes(t *testing.T) {
 
 func TestAnAbandonedReadEnds(t *testing.T) {
 	env, _ := storeOfJobs(t, 2000)
-	env.give(Read{ReplyTo: GatewayName, Ref: 1, Request: listAllJobs()}, Read{ReplyTo: GatewayName, Ref: 2, Request: listAllJobs()})
+	env.give(
+		Read{ReplyTo: GatewayName, Ref: 1, Request: listAllJobs()},
+		Read{ReplyTo: GatewayName, Ref: 2, Request: listAllJobs()},
+	)
 	env.give(AbandonRead{ReplyTo: GatewayName, Ref: 1}, AbandonRead{ReplyTo: GatewayName, Ref: 7})
 	if done := fmt.Sprint(readsDone(env)); done != "[2]" || len(env.armed) > 0 {
 		t.Errorf("%s are answered, and %d timers are left", done, len(env.armed))
@@ -75,7 +78,8 @@ func TestLongReadsAreBounded(t *testing.T) {
 	for ref := range uint64(maxReadings + 1) {
 		env.give(Read{ReplyTo: GatewayName, Ref: ref, Request: listAllJobs()})
 	}
-	if refused := asked[ReadDone](t, env); refused.Ref != maxReadings || codeOf(refused.Response) != orrery.Unavailable {
+	refused := asked[ReadDone](t, env)
+	if refused.Ref != maxReadings || codeOf(refused.Response) != orrery.Unavailable {
 		t.Errorf("answered %v", refused)
 	}
 	env.give(Read{ReplyTo: GatewayName, Request: getJob("job-1", false)})
@@ -94,7 +98,8 @@ func TestAReadEndsWhenItsCallerHasGone(t *testing.T) {
 		read := asked[Read](t, env)
 		leave(env)
 		sent := env.taken()
-		if got := ofType[AbandonRead](sent); len(got) != 1 || got[0] != (AbandonRead{read.ReplyTo, read.Ref}) || len(env.armed) > 0 {
+		got := ofType[AbandonRead](sent)
+		if len(got) != 1 || got[0] != (AbandonRead{read.ReplyTo, read.Ref}) || len(env.armed) > 0 {
 			t.Errorf("%s: sent %v; %d timers are left", name, sent, len(env.armed))
 		}
 		for _, a := range ofType[Answered](sent) {

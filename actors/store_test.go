@@ -35,7 +35,12 @@ func timeHeard(env *fakeEnv) ClockHeard {
 
 // committed is an entry with commands, of a ticket.
 func committed(index, term uint64, ticket *orrerypb.Ticket, commands ...*orrerypb.Command) store.Committed {
-	entry, err := wire.EncodeEntry(&orrerypb.Entry{NeedsVersion: firstVersion, Term: term, Ticket: ticket, Commands: commands})
+	entry, err := wire.EncodeEntry(&orrerypb.Entry{
+		NeedsVersion: firstVersion,
+		Term:         term,
+		Ticket:       ticket,
+		Commands:     commands,
+	})
 	if err != nil {
 		panic(err)
 	}
@@ -43,7 +48,10 @@ func committed(index, term uint64, ticket *orrerypb.Ticket, commands ...*orreryp
 }
 
 func pauseCommand(paused bool) *orrerypb.Command {
-	return &orrerypb.Command{AtNs: fakeEpoch.UnixNano(), Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: paused}}}
+	return &orrerypb.Command{
+		AtNs: fakeEpoch.UnixNano(),
+		Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: paused}},
+	}
 }
 
 func ownTicket(seq uint64) *orrerypb.Ticket {
@@ -82,7 +90,8 @@ func TestStoreAppliesInTheOrderOfTheLog(t *testing.T) {
 	}
 	t.Run("an entry that cannot be read stops the server", func(t *testing.T) {
 		env, _, _ := newTestStore(t)
-		if reason := panics(func() { env.give(store.Committed{Index: 1, Term: 1, Entry: []byte{0xff}}) }); !strings.HasPrefix(reason, "actors: ") {
+		reason := panics(func() { env.give(store.Committed{Index: 1, Term: 1, Entry: []byte{0xff}}) })
+		if !strings.HasPrefix(reason, "actors: ") {
 			t.Fatalf("panicked with %q", reason)
 		}
 	})
@@ -176,9 +185,12 @@ func TestTheNotifierGetsItsEvents(t *testing.T) {
 	commit(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: &orrerypb.Job{Name: "a", Executor: "shell", History: 1}, Base: &orrerypb.JobBase{},
 	}}}, run)
-	if got := commit(&orrerypb.Command{Body: &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{{
-		Execution: 1, Slots: []*orrerypb.SlotAssignment{{N: 1, Place: &orrerypb.Place{Member: "m1", Incarnation: 1}}},
-	}}}}}); !slices.Equal(got, []string{store.EventAttemptAssigned}) {
+	if got := commit(&orrerypb.Command{
+		Body: &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{{
+			Execution: 1,
+			Slots:     []*orrerypb.SlotAssignment{{N: 1, Place: &orrerypb.Place{Member: "m1", Incarnation: 1}}},
+		}}}},
+	}); !slices.Equal(got, []string{store.EventAttemptAssigned}) {
 		t.Errorf("of a start it received %v", got)
 	}
 	var heard []string
@@ -213,7 +225,8 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 	var names []string
 	for _, s := range env.taken() {
 		gained := s.Msg.(LeadershipGained)
-		if gained.Term != 4 || !gained.Wall.Equal(env.wall) || gained.Boot != env.boot || !gained.LastAt.Equal(fakeEpoch) || gained.Config.LostAfter == 0 {
+		if gained.Term != 4 || !gained.Wall.Equal(env.wall) || gained.Boot != env.boot ||
+			!gained.LastAt.Equal(fakeEpoch) || gained.Config.LostAfter == 0 {
 			t.Errorf("%s received %+v", s.To.Actor, gained)
 		}
 		names = append(names, s.To.Actor)
@@ -222,7 +235,8 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 		t.Fatalf("sent %v", names)
 	}
 	t.Run("a loss of an earlier term is ignored", func(t *testing.T) {
-		if env.give(store.LeadershipLost{Term: 3}); len(env.taken()) != 0 {
+		env.give(store.LeadershipLost{Term: 3})
+		if len(env.taken()) != 0 {
 			t.Fatal("a message was sent")
 		}
 	})
@@ -238,7 +252,8 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 	})
 	t.Run("a change of leader goes to the roster", func(t *testing.T) {
 		env.give(store.LeaderChanged{Term: 6, Leader: "m1"})
-		if got := sentTo(env.taken(), "", RosterName); len(got) != 1 || got[0] != (store.LeaderChanged{Term: 6, Leader: "m1"}) {
+		got := sentTo(env.taken(), "", RosterName)
+		if len(got) != 1 || got[0] != (store.LeaderChanged{Term: 6, Leader: "m1"}) {
 			t.Fatalf("sent %v", got)
 		}
 	})
@@ -281,10 +296,12 @@ func TestStoreSnapshotIsAPointInTime(t *testing.T) {
 	}
 	other, restoredTo, restored := newTestStore(t)
 	other.give(store.Restore{ID: 8, Index: 1, Term: 1, From: bytes.NewReader(whole)})
-	if restored.Hash() != hash || restored.Index() != 1 || len(restoredTo.restored) != 1 || restoredTo.restored[0] != nil {
+	if restored.Hash() != hash || restored.Index() != 1 ||
+		len(restoredTo.restored) != 1 || restoredTo.restored[0] != nil {
 		t.Fatalf("restored to %d with hash %x, want 1 with %x", restored.Index(), restored.Hash(), hash)
 	}
-	if reported := other.takenEvents(); len(reported) != 1 || reported[0] != (StateHash{Index: 1, Hash: hash, Restored: true}) {
+	reported := other.takenEvents()
+	if len(reported) != 1 || reported[0] != (StateHash{Index: 1, Hash: hash, Restored: true}) {
 		t.Fatalf("sent %v", reported)
 	}
 	other.give(committed(2, 1, nil, pauseCommand(false)))
@@ -298,7 +315,8 @@ func bulkyJobs(n int) (commands []*orrerypb.Command) {
 		job := shell(fmt.Sprint("job", i), "@manually")
 		job.Description = strings.Repeat("x", 60<<10)
 		commands = append(commands, &orrerypb.Command{
-			AtNs: fakeEpoch.UnixNano(), Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job, Base: &orrerypb.JobBase{}}},
+			AtNs: fakeEpoch.UnixNano(),
+			Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job, Base: &orrerypb.JobBase{}}},
 		})
 	}
 	return commands
@@ -319,7 +337,8 @@ func TestStoreIgnoresStaleSnapshots(t *testing.T) {
 			env.give(committed(1, 1, nil, bulkyJobs(20)...), store.SnapshotWanted{ID: 1})
 			env.give(test.then...)
 			n := len(log.chunks)
-			if env.give(store.NextChunk{ID: test.next}); len(log.chunks) != n {
+			env.give(store.NextChunk{ID: test.next})
+			if len(log.chunks) != n {
 				t.Fatal("it was given")
 			}
 		})
@@ -352,14 +371,24 @@ func (failingReader) Read([]byte) (int, error) { return 0, errors.New("torn") }
 func TestStoreAnswersQueries(t *testing.T) {
 	env, _, _ := newTestStore(t)
 	for _, question := range []any{
-		ReadDue{ReplyTo: "asker", Ref: 1}, ReadReady{ReplyTo: "asker", Ref: 1}, ReadOpen{ReplyTo: "asker", Ref: 1},
-		ReadExecutions{ReplyTo: "asker", Ref: 1}, ReadOutbox{ReplyTo: "asker", Ref: 1}, ReadNotifications{ReplyTo: "asker", Ref: 1},
-		ReadRetention{ReplyTo: "asker", Ref: 1}, ReadJob{ReplyTo: "asker", Ref: 1},
-		Read{ReplyTo: "asker", Ref: 1, Request: &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}}},
+		ReadDue{ReplyTo: "asker", Ref: 1},
+		ReadReady{ReplyTo: "asker", Ref: 1},
+		ReadOpen{ReplyTo: "asker", Ref: 1},
+		ReadExecutions{ReplyTo: "asker", Ref: 1},
+		ReadOutbox{ReplyTo: "asker", Ref: 1},
+		ReadNotifications{ReplyTo: "asker", Ref: 1},
+		ReadRetention{ReplyTo: "asker", Ref: 1},
+		ReadJob{ReplyTo: "asker", Ref: 1},
+		Read{
+			ReplyTo: "asker",
+			Ref:     1,
+			Request: &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
+		},
 	} {
 		env.give(question)
 		got := env.taken()
-		if len(got) != 1 || got[0].To != (Address{Actor: "asker"}) || !strings.Contains(fmt.Sprintf("%+v", got[0].Msg), "Ref:1") {
+		if len(got) != 1 || got[0].To != (Address{Actor: "asker"}) ||
+			!strings.Contains(fmt.Sprintf("%+v", got[0].Msg), "Ref:1") {
 			t.Errorf("%T was answered %+v", question, got)
 		}
 	}

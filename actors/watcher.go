@@ -88,13 +88,28 @@ const (
 )
 
 var watcherKnobs = orrery.Knobs{
-	{Name: KnobAckBeforeBooking, Component: "Watcher", Breaks: "a message is acknowledged before its booking is committed"},
-	{Name: KnobBookUnsettledFile, Component: "Watcher", Breaks: "a file starts its job while it is still being written"},
-	{Name: KnobFileKeyOfIncarnation, Component: "Watcher", Breaks: "a file starts its job again after each restart of the agent"},
+	{
+		Name:      KnobAckBeforeBooking,
+		Component: "Watcher",
+		Breaks:    "a message is acknowledged before its booking is committed",
+	},
+	{
+		Name:      KnobBookUnsettledFile,
+		Component: "Watcher",
+		Breaks:    "a file starts its job while it is still being written",
+	},
+	{
+		Name:      KnobFileKeyOfIncarnation,
+		Component: "Watcher",
+		Breaks:    "a file starts its job again after each restart of the agent",
+	},
 }
 
 func watcherKinds() []any {
-	return []any{watcherWake{}, Scanned{}, Listening{}, MessageArrived{}, ListenEnded{}, ListenStalled{}, message.WatchesChanged{}}
+	return []any{
+		watcherWake{}, Scanned{}, Listening{}, MessageArrived{}, ListenEnded{},
+		ListenStalled{}, message.WatchesChanged{},
+	}
 }
 
 // listenOverdue is when a subscription that has neither begun nor failed is reported.
@@ -193,7 +208,8 @@ func (a *Watcher) with(ref uint64, step func(*watch)) {
 		return
 	}
 	before := w.trouble()
-	if step(w); w.trouble() != before {
+	step(w)
+	if w.trouble() != before {
 		a.report()
 	}
 }
@@ -205,13 +221,16 @@ func (a *Watcher) follow(triggers []*orrerypb.WatchedTrigger) {
 	a.watches = nil
 	var added []*watch
 	for _, t := range triggers {
-		i := slices.IndexFunc(former, func(w *watch) bool { return w.spec.GetUid() == t.GetUid() && proto.Equal(w.spec, t) })
+		i := slices.IndexFunc(former, func(w *watch) bool {
+			return w.spec.GetUid() == t.GetUid() && proto.Equal(w.spec, t)
+		})
 		if i >= 0 {
 			a.watches = append(a.watches, former[i])
 			former = slices.Delete(former, i, i+1)
 		} else {
 			w := &watch{spec: t, folder: newFolder(t.GetTrigger(), a.env.Boot())}
-			a.watches, added = append(a.watches, w), append(added, w)
+			a.watches = append(a.watches, w)
+			added = append(added, w)
 		}
 	}
 	for _, w := range former {
@@ -228,7 +247,10 @@ func (a *Watcher) report() {
 	problems := map[string]string{}
 	for _, w := range a.watches {
 		if w.trouble() != "" && problems[w.spec.GetJob()] == "" {
-			name := orrery.Trigger{Kind: w.spec.GetTrigger().GetKind(), Options: w.spec.GetTrigger().GetOptions()}.String()
+			name := orrery.Trigger{
+				Kind:    w.spec.GetTrigger().GetKind(),
+				Options: w.spec.GetTrigger().GetOptions(),
+			}.String()
 			problems[w.spec.GetJob()] = strings.ToValidUTF8(name+": "+w.trouble(), "?")
 		}
 	}
@@ -250,7 +272,8 @@ func (a *Watcher) endTurn(w *watch) {
 		w.stop()
 	}
 	delete(a.byRef, w.turn)
-	w.turn, w.stop = 0, nil
+	w.turn = 0
+	w.stop = nil
 }
 
 func (a *Watcher) wait(w *watch, d time.Duration) {
@@ -270,7 +293,8 @@ func (a *Watcher) close(w *watch) {
 		a.sources.Close(w.ref)
 	}
 	delete(a.byRef, w.ref)
-	w.ref, w.message = 0, nil
+	w.ref = 0
+	w.message = nil
 }
 
 func (a *Watcher) wake(w *watch) {
@@ -283,7 +307,13 @@ func (a *Watcher) wake(w *watch) {
 	case w.ref != 0:
 		w.deaf = "the broker has not answered for a minute"
 	case w.spec.GetGivesBack():
-		a.book(w, &orrerypb.BookRequest{Name: w.spec.GetJob(), Uid: w.spec.GetUid(), Unchecked: true, NeedsRoom: true, OnlyAsks: true})
+		a.book(w, &orrerypb.BookRequest{
+			Name:      w.spec.GetJob(),
+			Uid:       w.spec.GetUid(),
+			Unchecked: true,
+			NeedsRoom: true,
+			OnlyAsks:  true,
+		})
 	default:
 		a.listen(w)
 	}
@@ -296,21 +326,27 @@ func (a *Watcher) listen(w *watch) {
 }
 
 func (a *Watcher) listening(w *watch, problem string) {
-	if w.deaf = problem; w.message == nil {
+	w.deaf = problem
+	if w.message == nil {
 		a.endTurn(w)
 	}
 }
 
 func (a *Watcher) listenEnded(w *watch, problem string) {
 	a.close(w)
-	w.problem, w.deaf = "", problem
+	w.problem = ""
+	w.deaf = problem
 	a.backOff(w, relistenDelay)
 }
 
 func (a *Watcher) arrived(w *watch, m MessageArrived) {
-	w.message, w.failures = w.request(m.Key, m.Source, m.Given), 0
-	w.message.OtherKey, w.message.Body = m.OtherKey, m.Body
-	w.arrived, w.counted, w.unsure = a.env.Boot(), m.Counted, false
+	w.message = w.request(m.Key, m.Source, m.Given)
+	w.failures = 0
+	w.message.OtherKey = m.OtherKey
+	w.message.Body = m.Body
+	w.arrived = a.env.Boot()
+	w.counted = m.Counted
+	w.unsure = false
 	w.message.NeedsRoom = true // the broker is the better queue
 	a.book(w, w.message)
 	if a.env.Knob(KnobAckBeforeBooking) {
@@ -320,13 +356,24 @@ func (a *Watcher) arrived(w *watch, m MessageArrived) {
 
 // request returns a booking that is never refused for its values: its run fails instead.
 func (w *watch) request(key, source string, given orrery.Given) *orrerypb.BookRequest {
-	return &orrerypb.BookRequest{Name: w.spec.GetJob(), Uid: w.spec.GetUid(), Key: key, Source: source, Values: wire.FromGiven(given), Unchecked: true}
+	return &orrerypb.BookRequest{
+		Name:      w.spec.GetJob(),
+		Uid:       w.spec.GetUid(),
+		Key:       key,
+		Source:    source,
+		Values:    wire.FromGiven(given),
+		Unchecked: true,
+	}
 }
 
 func (a *Watcher) book(w *watch, r *orrerypb.BookRequest) {
 	a.endTurn(w)
 	w.turn = a.newRef(w)
-	a.env.Send(Address{Actor: GatewayName}, Ask{ReplyTo: WatcherName, Ref: w.turn, Request: &orrerypb.Request{Body: &orrerypb.Request_Book{Book: r}}})
+	a.env.Send(Address{Actor: GatewayName}, Ask{
+		ReplyTo: WatcherName,
+		Ref:     w.turn,
+		Request: &orrerypb.Request{Body: &orrerypb.Request_Book{Book: r}},
+	})
 }
 
 func (a *Watcher) answered(w *watch, answer *orrerypb.Answer) {
@@ -339,21 +386,23 @@ func (a *Watcher) answered(w *watch, answer *orrerypb.Answer) {
 		a.fileAnswered(w, code == "", refusal)
 		return
 	}
-	switch w.problem = refusal; {
+	w.problem = refusal
+	switch {
 	case code != "":
 		a.refused(w, answer)
 	case w.message == nil: // it has asked for room
 		a.listen(w)
 	default:
-		w.message, w.failures = nil, 0
+		w.message = nil
+		w.failures = 0
 		if !a.env.Knob(KnobAckBeforeBooking) {
 			a.sources.Ack(w.ref)
 		}
 	}
 }
 
-// refused asks again later, with the message or without. A message that has come back before must not come back again, and
-// becomes a booking that waits. One that may be booked is kept: without an id, it would run twice.
+// refused asks again later, with the message or without. A message that has come back before must not come back again,
+// and becomes a booking that waits. One that may be booked is kept: without an id, it would run twice.
 func (a *Watcher) refused(w *watch, answer *orrerypb.Answer) {
 	w.unsure = !answer.GetNoRoom() && (w.unsure || orrery.Code(answer.GetCode()) == orrery.Unknown)
 	switch {

@@ -35,11 +35,11 @@ type File struct {
 	Modified time.Time
 	Changed  time.Time // its ctime: copies and moves may keep Modified, but not this
 
-	// Arrived is when it came to its path with this size and time, as far as the member has seen. It stays through chown and
-	// restarts. Zero: Changed.
+	// Arrived is when it came to its path with this size and time, as far as the member has seen. It stays through
+	// chown and restarts. Zero: Changed.
 	Arrived time.Time
-	// Returned is zero unless the same path, size and time have been there before. It is the file's ctime on its return, so
-	// that members with the same folder agree.
+	// Returned is zero unless the same path, size and time have been there before. It is the file's ctime on its
+	// return, so that members with the same folder agree.
 	Returned time.Time
 }
 
@@ -64,7 +64,8 @@ type folder struct {
 	next     int           // the file that is being booked
 	problem  string        // of the last scan
 
-	remembered map[string]seenFile // by path: the files seen since the last complete scan; nil: the last scan was complete
+	// By path: the files seen since the last complete scan; nil: the last scan was complete.
+	remembered map[string]seenFile
 }
 
 type seenFile struct {
@@ -81,7 +82,12 @@ func newFolder(t *orrerypb.JobTrigger, boot time.Duration) *folder {
 	}
 	set, _ := orrery.TriggerOptions(orrery.TriggerFile)
 	o := set.Read(t.GetOptions())
-	return &folder{pattern: o.Text(orrery.TriggerFile), settle: o.Duration("settle"), minSize: o.Size("min_size"), opened: boot}
+	return &folder{
+		pattern: o.Text(orrery.TriggerFile),
+		settle:  o.Duration("settle"),
+		minSize: o.Size("min_size"),
+		opened:  boot,
+	}
 }
 
 // scan begins a scan, or reports the one that is overdue.
@@ -94,7 +100,8 @@ func (a *Watcher) scan(w *watch) {
 	if w.ref == 0 {
 		w.ref = a.newRef(w)
 	}
-	f.scanning, f.began = true, a.env.Boot()
+	f.scanning = true
+	f.began = a.env.Boot()
 	a.sources.Scan(w.ref, f.pattern, w.spec.GetConfinement())
 	a.wait(w, scanOverdue)
 }
@@ -104,7 +111,9 @@ func (a *Watcher) scanned(w *watch, m Scanned) {
 	if !m.Unchanged {
 		f.update(m.Files, m.Err == "", a.env.Boot(), a.env.Now())
 	}
-	f.scanning, f.next, f.problem = false, 0, m.Err
+	f.scanning = false
+	f.next = 0
+	f.problem = m.Err
 	a.bookNextFile(w)
 }
 
@@ -118,7 +127,9 @@ func (f *folder) update(files []File, whole bool, boot time.Duration, now time.T
 	for _, s := range f.files {
 		known[s.Path] = s
 	}
-	if f.files, f.remembered = make([]seenFile, len(files)), nil; !whole && len(known) <= maxRemembered {
+	f.files = make([]seenFile, len(files))
+	f.remembered = nil
+	if !whole && len(known) <= maxRemembered {
 		f.remembered = known
 	}
 	for i, file := range files {
@@ -133,7 +144,9 @@ func (f *folder) update(files []File, whole bool, boot time.Duration, now time.T
 		s.File = file
 		f.files[i] = s
 	}
-	slices.SortFunc(f.files, func(a, b seenFile) int { return cmp.Or(a.Modified.Compare(b.Modified), cmp.Compare(a.Path, b.Path)) })
+	slices.SortFunc(f.files, func(a, b seenFile) int {
+		return cmp.Or(a.Modified.Compare(b.Modified), cmp.Compare(a.Path, b.Path))
+	})
 }
 
 // bookNextFile books the next complete file, or waits for the next scan.
@@ -142,10 +155,12 @@ func (a *Watcher) bookNextFile(w *watch) {
 	for ; f.next < len(f.files); f.next++ {
 		switch s := f.files[f.next]; {
 		case s.booked || s.Size < f.minSize:
-		case !s.fresh && s.Arrived.Before(WatchedSince(w.spec, s.Path)): // that time may come from a clock that was ahead
+		case !s.fresh && s.Arrived.Before(WatchedSince(w.spec, s.Path)):
+			// That time may come from a clock that was ahead.
 		case a.env.Now().Sub(s.Arrived) > MaxSourceAge:
 			if f.problem == "" {
-				f.problem = "files over a week old, such as " + s.Path + ", start no run; remove them, or touch those that have not run"
+				f.problem = "files over a week old, such as " + s.Path +
+					", start no run; remove them, or touch those that have not run"
 			}
 		case max(f.began-s.since, 0) >= f.settle || a.env.Knob(KnobBookUnsettledFile):
 			a.book(w, a.fileRequest(w, s.File))
@@ -171,7 +186,9 @@ func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 		key, otherKey = otherKey, key
 	}
 	r := w.request(key, file.Path, orrery.Given{})
-	r.Member, r.OtherKey, r.Size = a.env.Self(), otherKey, file.Size
+	r.Member = a.env.Self()
+	r.OtherKey = otherKey
+	r.Size = file.Size
 	setFileValues(r, wire.ToParams(w.spec.GetParams()))
 	return r
 }
@@ -184,7 +201,8 @@ func setFileValues(r *orrerypb.BookRequest, params orrery.Params) {
 	if err != nil {
 		given = orrery.Unfit(err)
 	}
-	if r.Values = wire.FromGiven(given); len(values) < len(params) {
+	r.Values = wire.FromGiven(given)
+	if len(values) < len(params) {
 		r.Body = &orrerypb.Body{Content: body}
 	}
 }

@@ -21,18 +21,23 @@ type watcherWorld struct {
 }
 
 func (w *watcherWorld) Scan(ref uint64, _ string, _ *orrerypb.Confinement) {
-	w.ref, w.calls = ref, append(w.calls, "scan")
+	w.ref = ref
+	w.calls = append(w.calls, "scan")
 }
 func (w *watcherWorld) Listen(ref uint64, _ *orrerypb.WatchedTrigger) {
-	w.ref, w.calls = ref, append(w.calls, "listen")
+	w.ref = ref
+	w.calls = append(w.calls, "listen")
 }
 func (w *watcherWorld) Ack(uint64)   { w.calls = append(w.calls, "ack") }
 func (w *watcherWorld) Close(uint64) { w.calls = append(w.calls, "close") }
 
 func watchedTrigger(kind string, options map[string]string) *orrerypb.WatchedTrigger {
 	return &orrerypb.WatchedTrigger{
-		Job: "load", Uid: 7, Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options}, SinceNs: wire.Nanos(fakeEpoch.Add(-30 * 24 * time.Hour)),
-		Params: wire.FromParams(orrery.Params{"name": {From: "path"}}),
+		Job:     "load",
+		Uid:     7,
+		Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options},
+		SinceNs: wire.Nanos(fakeEpoch.Add(-30 * 24 * time.Hour)),
+		Params:  wire.FromParams(orrery.Params{"name": {From: "path"}}),
 	}
 }
 
@@ -73,7 +78,12 @@ func (w *watcherWorld) answer(code orrery.Code) (all []*orrerypb.BookRequest) {
 	for asks := w.asks(); len(asks) > 0; asks = w.asks() {
 		for _, ask := range asks {
 			all = append(all, ask.Request.GetBook())
-			w.give(Answered{Ref: ask.Ref, Response: &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code), Text: "it is " + string(code)}}})
+			w.give(Answered{
+				Ref: ask.Ref,
+				Response: &orrerypb.Response{
+					Answer: &orrerypb.Answer{Code: string(code), Text: "it is " + string(code)},
+				},
+			})
 		}
 	}
 	return all
@@ -107,7 +117,8 @@ func TestAFileIsBookedOnceWhenItIsComplete(t *testing.T) {
 		}
 	}
 	booked := w.scans(20, "", csvFile("a", 3, 0), csvFile("empty", 0, 0))
-	if len(booked) != 1 || booked[0].Member != "m1" || booked[0].Uid != 7 || booked[0].NeedsRoom || wire.ToGiven(booked[0].Values).Values["name"] != "/in/a.csv" {
+	if len(booked) != 1 || booked[0].Member != "m1" || booked[0].Uid != 7 ||
+		booked[0].NeedsRoom || wire.ToGiven(booked[0].Values).Values["name"] != "/in/a.csv" {
 		t.Fatalf("got %v, want one booking of a.csv", booked)
 	}
 	if again := w.scans(3, "", csvFile("a", 3, -time.Minute)); len(again) != 1 || again[0].Key == booked[0].Key {
@@ -133,7 +144,8 @@ func TestASlowScanSettlesNothing(t *testing.T) {
 	w := newWatcherWorld(t, "m1", csvTrigger())
 	w.scans(1, "", csvFile("a", 1, 0))
 	w.pass(2 * scanOverdue) // it may have seen the file at its very beginning
-	if w.asks(); !strings.Contains(w.problems["load"], "file /in/*.csv: the folder has not answered") {
+	w.asks()
+	if !strings.Contains(w.problems["load"], "file /in/*.csv: the folder has not answered") {
 		t.Errorf("problems: %v", w.problems)
 	}
 	if booked := w.scans(1, "", csvFile("a", 1, 0)); booked != nil || len(w.problems) > 0 {
@@ -149,7 +161,9 @@ func TestTheKeyOfAFileSurvivesRestartsAndRemounts(t *testing.T) {
 		w.incarnation += uint64(changed)
 		return w.scans(3, "", file)[0].Key
 	}
-	if key("m1", false, 0) != key("m2", false, time.Minute) || key("m1", true, 0) != key("m1", true, time.Minute) || key("m1", true, 0) == key("m2", true, 0) {
+	if key("m1", false, 0) != key("m2", false, time.Minute) ||
+		key("m1", true, 0) != key("m1", true, time.Minute) ||
+		key("m1", true, 0) == key("m2", true, 0) {
 		t.Error("keys must differ between members with targets all, and only then")
 	}
 	if err := orrery.CheckBookingKey(key("m1", false, 0)); err != nil {
@@ -162,8 +176,16 @@ func TestOldFilesStartNothing(t *testing.T) {
 	moved := csvFile("moved", 1, 400*24*time.Hour)
 	moved.Changed = fakeEpoch
 	w := newWatcherWorld(t, "m1", trigger)
-	booked := w.scans(3, "", csvFile("new", 1, 0), csvFile("before", 1, 31*24*time.Hour), csvFile("old", 1, orrery.BookingKept), moved)
-	if len(booked) != 2 || booked[0].Source != moved.Path || booked[1].Source != "/in/new.csv" || !strings.Contains(w.problems["load"], "such as /in/old.csv") {
+	booked := w.scans(
+		3,
+		"",
+		csvFile("new", 1, 0),
+		csvFile("before", 1, 31*24*time.Hour),
+		csvFile("old", 1, orrery.BookingKept),
+		moved,
+	)
+	if len(booked) != 2 || booked[0].Source != moved.Path || booked[1].Source != "/in/new.csv" ||
+		!strings.Contains(w.problems["load"], "such as /in/old.csv") {
 		t.Errorf("booked %v; problems: %v", booked, w.problems)
 	}
 }
@@ -186,7 +208,9 @@ func TestAMessageIsAcknowledgedOnlyWhenItIsBooked(t *testing.T) {
 	w.give(Listening{w.ref}, MessageArrived{Ref: w.ref, Key: "k1"})
 	for _, code := range []orrery.Code{orrery.Unavailable, orrery.Unknown, orrery.Conflict, ""} {
 		w.wantCalls()
-		if booked := w.answer(code); len(booked) != 1 || booked[0].Key != "k1" || !booked[0].NeedsRoom || !booked[0].Unchecked || (len(w.problems) > 0) != (code == orrery.Conflict) {
+		booked := w.answer(code)
+		if len(booked) != 1 || booked[0].Key != "k1" || !booked[0].NeedsRoom ||
+			!booked[0].Unchecked || (len(w.problems) > 0) != (code == orrery.Conflict) {
 			t.Fatalf("%s: booked %v; problems: %v", code, booked, w.problems)
 		}
 		w.pass(time.Minute)
@@ -200,11 +224,17 @@ func TestALateAnswerAcknowledgesNoOtherMessage(t *testing.T) {
 	w.give(MessageArrived{Ref: first, Key: "k1"})
 	late := w.asks()[0]
 	w.give(ListenEnded{Ref: first, Err: "connection refused"})
-	if w.asks(); w.problems["load"] != "kafka orders: connection refused" {
+	w.asks()
+	if w.problems["load"] != "kafka orders: connection refused" {
 		t.Errorf("problems: %v", w.problems)
 	}
 	w.pass(time.Minute)
-	w.give(Listening{w.ref}, MessageArrived{Ref: w.ref, Key: "k2"}, MessageArrived{Ref: first, Key: "k3"}, ListenEnded{Ref: first})
+	w.give(
+		Listening{w.ref},
+		MessageArrived{Ref: w.ref, Key: "k2"},
+		MessageArrived{Ref: first, Key: "k3"},
+		ListenEnded{Ref: first},
+	)
 	w.give(Answered{Ref: late.Ref, Response: &orrerypb.Response{}})
 	for _, timer := range slices.Clone(w.spent) {
 		w.fire(timer)
@@ -225,7 +255,8 @@ func TestOnlyChangedWatchesStartOver(t *testing.T) {
 	w.wantCalls("close", "listen")
 	w.give(ListenEnded{Ref: w.ref, Err: "refused"}, WatchesHeard{})
 	w.wantCalls("close", "close")
-	if w.asks(); len(w.armed)+len(w.problems)+len(w.actor.(*Watcher).byRef) > 0 {
+	w.asks()
+	if len(w.armed)+len(w.problems)+len(w.actor.(*Watcher).byRef) > 0 {
 		t.Error("left over: ", w.armed, w.problems, w.actor.(*Watcher).byRef)
 	}
 }
@@ -233,10 +264,13 @@ func TestOnlyChangedWatchesStartOver(t *testing.T) {
 func TestAWiderPatternTakesOverWhatWasNotBooked(t *testing.T) {
 	trigger := watchedTrigger(orrery.TriggerFile, map[string]string{"file": "/in/*"})
 	trigger.SinceNs = wire.Nanos(fakeEpoch.Add(-time.Minute))
-	trigger.Former = []*orrerypb.FormerTrigger{{Trigger: csvTrigger().Trigger, SinceNs: wire.Nanos(fakeEpoch.Add(-2 * time.Hour))}}
+	trigger.Former = []*orrerypb.FormerTrigger{
+		{Trigger: csvTrigger().Trigger, SinceNs: wire.Nanos(fakeEpoch.Add(-2 * time.Hour))},
+	}
 	other := csvFile("a", 1, time.Hour)
 	other.Path = "/in/a.txt"
-	booked := newWatcherWorld(t, "m1", trigger).scans(3, "", csvFile("a", 1, time.Hour), csvFile("before", 1, 3*time.Hour), other)
+	booked := newWatcherWorld(t, "m1", trigger).
+		scans(3, "", csvFile("a", 1, time.Hour), csvFile("before", 1, 3*time.Hour), other)
 	if len(booked) != 1 || booked[0].Source != "/in/a.csv" {
 		t.Errorf("booked %v", booked)
 	}
@@ -246,13 +280,17 @@ func TestAListenerThatGetsNothingIsAProblem(t *testing.T) {
 	w := newWatcherWorld(t, "m1", topicTrigger())
 	want := func(problem string) {
 		t.Helper()
-		if w.answer(""); strings.TrimPrefix(w.problems["load"], "kafka orders: ") != problem {
+		w.answer("")
+		if strings.TrimPrefix(w.problems["load"], "kafka orders: ") != problem {
 			t.Errorf("got %v, want %q", w.problems, problem)
 		}
 	}
 	w.pass(listenOverdue)
 	want("the broker has not answered for a minute")
-	w.give(ListenStalled{Ref: w.ref, Err: "partition 1 has no leader"}, MessageArrived{Ref: w.ref, Key: "of partition 0"})
+	w.give(
+		ListenStalled{Ref: w.ref, Err: "partition 1 has no leader"},
+		MessageArrived{Ref: w.ref, Key: "of partition 0"},
+	)
 	want("partition 1 has no leader")
 	w.give(Listening{w.ref})
 	w.pass(2 * listenOverdue)
@@ -275,7 +313,8 @@ func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
 		w.pass(2 * holdAtMost)
 		return asks[0].Request.GetBook()
 	}
-	full, unknown := &orrerypb.Answer{Code: string(orrery.Unavailable), NoRoom: true}, &orrerypb.Answer{Code: string(orrery.Unknown)}
+	full := &orrerypb.Answer{Code: string(orrery.Unavailable), NoRoom: true}
+	unknown := &orrerypb.Answer{Code: string(orrery.Unknown)}
 	if asked := reply(full); !asked.OnlyAsks {
 		t.Errorf("got %v", asked)
 	}
@@ -290,7 +329,10 @@ func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
 	w.wantCalls("close")
 	reply(nil)
 	w.give(MessageArrived{Ref: w.ref, Key: "k", Counted: true})
-	if first, second, last := reply(full), reply(full), reply(nil); !first.NeedsRoom || !second.NeedsRoom || last.NeedsRoom || last.Key != "k" {
+	first := reply(full)
+	second := reply(full)
+	last := reply(nil)
+	if !first.NeedsRoom || !second.NeedsRoom || last.NeedsRoom || last.Key != "k" {
 		t.Errorf("a message that has come back: got %v, %v, %v", first, second, last)
 	}
 	w.wantCalls("listen", "ack")
@@ -298,12 +340,16 @@ func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
 
 func TestAFileCountsFromItsArrival(t *testing.T) {
 	const year = 365 * 24 * time.Hour
-	w, chowned, movedIn := newWatcherWorld(t, "m1", csvTrigger()), csvFile("chowned", 1, 0), csvFile("moved", 1, year)
-	chowned.Arrived, movedIn.Arrived = fakeEpoch.Add(-year), fakeEpoch
+	w := newWatcherWorld(t, "m1", csvTrigger())
+	chowned := csvFile("chowned", 1, 0)
+	movedIn := csvFile("moved", 1, year)
+	chowned.Arrived = fakeEpoch.Add(-year)
+	movedIn.Arrived = fakeEpoch
 	booked := w.scans(3, "", chowned, movedIn)
 	movedIn.Returned = fakeEpoch
 	booked = append(booked, w.scans(3, "", chowned, movedIn)...)
-	if len(booked) != 2 || booked[0].Source != movedIn.Path || booked[1].Source != movedIn.Path || booked[0].Key == booked[1].Key {
+	if len(booked) != 2 || booked[0].Source != movedIn.Path ||
+		booked[1].Source != movedIn.Path || booked[0].Key == booked[1].Key {
 		t.Errorf("booked %v", booked)
 	}
 }

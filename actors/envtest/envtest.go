@@ -82,7 +82,10 @@ func (a *actor) Receive(msg any) {
 
 // actor returns an actor for Start.
 func (s *suite) actor(name string, do func(env actors.Env, msg any)) actors.Named {
-	return actors.Named{Name: name, New: func(env actors.Env) actors.Actor { return &actor{s: s, name: name, env: env, do: do} }}
+	return actors.Named{
+		Name: name,
+		New:  func(env actors.Env) actors.Actor { return &actor{s: s, name: name, env: env, do: do} },
+	}
 }
 
 func (s *suite) reaches(what string, cond func() bool) {
@@ -158,7 +161,14 @@ type due struct {
 }
 
 func testTimers(s *suite) {
-	times := map[time.Duration]int{-time.Hour: 0, 0: 0, 1: 0, time.Millisecond: 0, time.Second + 1: 0, 10 * time.Second: 0}
+	times := map[time.Duration]int{
+		-time.Hour:       0,
+		0:                0,
+		1:                0,
+		time.Millisecond: 0,
+		time.Second + 1:  0,
+		10 * time.Second: 0,
+	}
 	s.Start(s.actor("sleeper", func(env actors.Env, msg any) {
 		switch m := msg.(type) {
 		case actors.Start:
@@ -244,7 +254,9 @@ func testBoot(s *suite) {
 		incarnation, self = env.Incarnation(), env.Self()
 	})
 	for agent := range 4 {
-		before, name, began := incarnation, self, boot
+		before := incarnation
+		name := self
+		began := boot
 		s.Start(clock)
 		s.reaches("that the clock is read", func() bool { return incarnation > before })
 		if name != "" && (name != self || boot > began+patience) {

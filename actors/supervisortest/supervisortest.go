@@ -105,7 +105,9 @@ type suite struct {
 
 func (s *suite) boot() {
 	s.Helper()
-	s.asked, s.ended, s.started = map[orrery.Fence]int{}, map[orrery.Fence]int{}, map[orrery.Fence]bool{}
+	s.asked = map[orrery.Fence]int{}
+	s.ended = map[orrery.Fence]int{}
+	s.started = map[orrery.Fence]bool{}
 	s.Supervisor, s.found = s.machine.Boot(s.hear)
 	for _, f := range s.found {
 		fence := fenceOf(f.Run)
@@ -129,11 +131,13 @@ func (s *suite) hear(msg any) {
 	s.Helper()
 	switch m := msg.(type) {
 	case actors.ProcessStarted:
-		if s.started[m.Fence] = true; s.ended[m.Fence] > 0 {
+		s.started[m.Fence] = true
+		if s.ended[m.Fence] > 0 {
 			s.Fatalf("the start of %d is reported after its end", m.Fence)
 		}
 	case actors.ProcessEnded:
-		if s.ended[m.Fence]++; s.ended[m.Fence] > s.asked[m.Fence] {
+		s.ended[m.Fence]++
+		if s.ended[m.Fence] > s.asked[m.Fence] {
 			s.Fatalf("the end of %d is reported %d times, want at most %d", m.Fence, s.ended[m.Fence], s.asked[m.Fence])
 		}
 		s.end(m.Fence, m.Result)
@@ -228,7 +232,9 @@ func testResults(s *suite) {
 	s.start(2, Process{ExitCode: 3})
 	s.start(3, Process{Missing: true})
 	s.start(4, Process{Hangs: true})
-	if r := s.wait(1); !r.Succeeded || r.Reason != orrery.ReasonNone || r.ExitCode != 0 || r.Started.IsZero() || r.Finished.Before(r.Started) {
+	r := s.wait(1)
+	if !r.Succeeded || r.Reason != orrery.ReasonNone || r.ExitCode != 0 ||
+		r.Started.IsZero() || r.Finished.Before(r.Started) {
 		s.Errorf("a success is reported as %+v", r)
 	}
 	if r := s.wait(2); r.ExitCode != 3 {
@@ -253,7 +259,8 @@ func testOutput(s *suite) {
 		s.Errorf("%q is kept as %q, truncated %v", short, r.Output, r.Truncated)
 	}
 	if r := s.wait(2); string(r.Output) != long[len(long)-orrery.MaxChainOutput:] || !r.Truncated {
-		s.Errorf("of %d bytes %d are kept, which end in %q, truncated %v", len(long), len(r.Output), r.Output[max(0, len(r.Output)-5):], r.Truncated)
+		s.Errorf("of %d bytes %d are kept, which end in %q, truncated %v",
+			len(long), len(r.Output), r.Output[max(0, len(r.Output)-5):], r.Truncated)
 	}
 }
 
@@ -286,7 +293,8 @@ func testOutlive(s *suite) {
 	want := s.machine.Order(2, Process{Hangs: true})
 	for range 3 {
 		s.reboot()
-		if len(s.found) != 2 || fenceOf(s.found[0].Run) != 1 || s.found[0].Ended == nil || s.found[1].Ended != nil || !proto.Equal(s.found[1].Run, want) {
+		if len(s.found) != 2 || fenceOf(s.found[0].Run) != 1 || s.found[0].Ended == nil ||
+			s.found[1].Ended != nil || !proto.Equal(s.found[1].Run, want) {
 			s.Fatalf("found %+v, want the result of 1, and the order of 2, which runs", s.found)
 		}
 		s.runs(2)
@@ -371,8 +379,9 @@ func testPower(s *suite) {
 		if s.machine.Runs(rounds + fence) {
 			s.Fatalf("%d survives a power loss", rounds+fence)
 		}
-		s.boot()                                                                 // compares the results with the earlier ones
-		if left := slices.DeleteFunc(s.found, func(f actors.ProcessFound) bool { // processes ended by the power loss may be reported
+		s.boot() // compares the results with the earlier ones
+		if left := slices.DeleteFunc(s.found, func(f actors.ProcessFound) bool {
+			// Processes ended by the power loss may be reported.
 			return f.Ended != nil && f.Ended.Reason == orrery.ReasonRestarted
 		}); len(left) != int(fence) {
 			s.Fatalf("found %+v, want the ends of 1 to %d", left, fence)
