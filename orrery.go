@@ -768,7 +768,8 @@ const (
 // CheckJobName checks the name of a job. See [job.CheckName].
 func CheckJobName(name string) error { return job.CheckName(name) }
 
-// DueTimesFollowName reports whether a job would be due at other times under another name. See [job.DueTimesFollowName].
+// DueTimesFollowName reports whether a job would be due at other times under another
+// name. See [job.DueTimesFollowName].
 func DueTimesFollowName(j Job) bool { return job.DueTimesFollowName(j) }
 
 // RenameInPaths returns the From of a job's parameters after a needed job is renamed. See [job.RenameInPaths].
@@ -907,11 +908,14 @@ func ParseValues(body []byte) (map[string]string, error) { return job.ParseValue
 // [job.ResultsVariable].
 const ResultsVariable = job.ResultsVariable
 
-// MaxKeptBody is the size in bytes up to which the body of a call or a message is kept for a retry. See [job.MaxKeptBody].
+// MaxKeptBody is the size in bytes up to which the body of a call or a message is kept for a
+// retry. See [job.MaxKeptBody].
 const MaxKeptBody = job.MaxKeptBody
 
 // HideResults separates the secret parts of results from what may be shown. See [job.HideResults].
-func HideResults(results map[string]string, secret []string, mask func(text string, more []string) string) (shown, hidden map[string]string) {
+func HideResults(
+	results map[string]string, secret []string, mask func(text string, more []string) string,
+) (shown, hidden map[string]string) {
 	return job.HideResults(results, secret, mask)
 }
 

@@ -48,7 +48,8 @@ func EncodeEnvelope(e *orrerypb.Envelope, msg proto.Message) ([]byte, error) {
 	if err != nil {
 		return nil, orrery.Invalidf("encode %s: %v", k.name, err)
 	}
-	e.Kind, e.Body = k.number, body
+	e.Kind = k.number
+	e.Body = body
 	return encode("envelope with "+k.name, e)
 }
 
@@ -61,7 +62,8 @@ func DecodeEnvelope(b []byte) (*orrerypb.Envelope, proto.Message, error) {
 	}
 	k, ok := kindByNumber[e.Kind]
 	if !ok {
-		return nil, nil, orrery.Invalidf("decode envelope from %q: unknown kind %d, want 1 to %d", e.FromMember, e.Kind, len(kinds))
+		return nil, nil, orrery.Invalidf("decode envelope from %q: unknown kind %d, want 1 to %d",
+			e.FromMember, e.Kind, len(kinds))
 	}
 	if err := checkAddress(e, k); err != nil {
 		return nil, nil, orrery.Invalidf("decode envelope from %q: %v", e.FromMember, err)
@@ -179,7 +181,8 @@ func indexKinds() (map[protoreflect.FullName]*kind, map[uint32]*kind) {
 		if byName[d.FullName()] != nil || byNumber[k.number] != nil {
 			panic("proto: the table of kinds has " + k.name + " or its number twice")
 		}
-		byName[d.FullName()], byNumber[k.number] = k, k
+		byName[d.FullName()] = k
+		byNumber[k.number] = k
 	}
 	return byName, byNumber
 }

@@ -127,7 +127,8 @@ func TestTheTableHoldsAllMessagesBetweenMembers(t *testing.T) {
 	for _, k := range kinds {
 		got = append(got, k.name)
 	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		t.Errorf("the table has %q; the proto file has %q", got, want)
 	}
 }
@@ -153,7 +154,10 @@ func TestEncodeEnvelopeRefuses(t *testing.T) {
 		want string
 	}{
 		"not a message between members": {
-			address("store"), &orrerypb.StateMeta{}, "encode envelope: orrery.v1.StateMeta is not a message between members"},
+			address("store"),
+			&orrerypb.StateMeta{},
+			"encode envelope: orrery.v1.StateMeta is not a message between members",
+		},
 		"an actor that does not take it": {
 			address("store"), heartbeat(), `encode envelope: Heartbeat goes to dispatcher, not to actor "store"`},
 		"an actor that is not there": {
@@ -165,7 +169,10 @@ func TestEncodeEnvelopeRefuses(t *testing.T) {
 		"a string that is not UTF-8": {
 			address("dispatcher"), &orrerypb.Heartbeat{Member: "\xff"}, "encode Heartbeat: "},
 		"an address that is not UTF-8": {
-			&orrerypb.Envelope{FromMember: "\xff", ToMember: "b", ToActor: "dispatcher"}, heartbeat(), "encode envelope with Heartbeat: "},
+			&orrerypb.Envelope{FromMember: "\xff", ToMember: "b", ToActor: "dispatcher"},
+			heartbeat(),
+			"encode envelope with Heartbeat: ",
+		},
 		"what is too long": {
 			address("dispatcher"), &orrerypb.Heartbeat{Member: strings.Repeat("m", MaxMessage)},
 			"encode envelope with Heartbeat: 4194364 bytes, at most 4194304 are accepted"},
@@ -193,14 +200,18 @@ func TestDecodeEnvelopeRefuses(t *testing.T) {
 		bytes []byte
 		want  string
 	}{
-		"nothing":            {nil, `decode envelope from "": unknown kind 0, want 1 to 20`},
-		"garbage":            {[]byte("GET / HTTP/1.1\r\n"), "decode envelope: "},
-		"more than it takes": {make([]byte, MaxMessage+1), "decode envelope: 4194305 bytes, at most 4194304 are accepted"},
+		"nothing": {nil, `decode envelope from "": unknown kind 0, want 1 to 20`},
+		"garbage": {[]byte("GET / HTTP/1.1\r\n"), "decode envelope: "},
+		"more than it takes": {
+			make([]byte, MaxMessage+1), "decode envelope: 4194305 bytes, at most 4194304 are accepted",
+		},
 		"a kind of the future": {envelope(func(e *orrerypb.Envelope) { e.Kind = 99 }),
 			`decode envelope from "server-1": unknown kind 99, want 1 to 20`},
 		"another kind's receiver": {envelope(func(e *orrerypb.Envelope) { e.ToActor = "executor" }),
 			`decode envelope from "server-1": Heartbeat goes to dispatcher, not to actor "executor"`},
-		"an actor inside the member": {envelope(func(e *orrerypb.Envelope) { e.ToActor = "store" }), `not to actor "store"`},
+		"an actor inside the member": {
+			envelope(func(e *orrerypb.Envelope) { e.ToActor = "store" }), `not to actor "store"`,
+		},
 		"a sender that would pass for the own member": {envelope(func(e *orrerypb.Envelope) { e.FromMember = "" }),
 			"from_member is empty"},
 		"no receiver": {envelope(func(e *orrerypb.Envelope) { e.ToMember = "" }), "to_member is empty"},
@@ -227,7 +238,9 @@ func wantInvalid(t *testing.T, err error, text string) {
 }
 
 func TestDecodedMessagesDoNotAliasTheBytes(t *testing.T) {
-	b, err := EncodeEnvelope(address("dispatcher"), &orrerypb.AttemptDone{Result: &orrerypb.Result{Output: []byte("output")}})
+	b, err := EncodeEnvelope(address("dispatcher"), &orrerypb.AttemptDone{
+		Result: &orrerypb.Result{Output: []byte("output")},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -370,10 +383,14 @@ func FuzzDecodeEntry(f *testing.F) {
 func BenchmarkEnvelope(b *testing.B) {
 	held := make([]*orrerypb.HeldAttempt, 8)
 	for i := range held {
-		held[i] = &orrerypb.HeldAttempt{Attempt: &orrerypb.AttemptRef{Execution: 1 << 40, Slot: 1, N: 2, Fence: uint64(i)}}
+		held[i] = &orrerypb.HeldAttempt{
+			Attempt: &orrerypb.AttemptRef{Execution: 1 << 40, Slot: 1, N: 2, Fence: uint64(i)},
+		}
 	}
 	inventory := heartbeat()
-	inventory.Inventory, inventory.Held, inventory.Executors = true, held, []string{"shell", "http"}
+	inventory.Inventory = true
+	inventory.Held = held
+	inventory.Executors = []string{"shell", "http"}
 	for name, msg := range map[string]proto.Message{"heartbeat": heartbeat(), "heartbeat with 8 held": inventory} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -31,24 +31,59 @@ func Time(ns int64) time.Time {
 // FromJob converts a job to the wire.
 func FromJob(j orrery.Job) *orrerypb.Job {
 	w := &orrerypb.Job{
-		Name: j.Name, DisplayName: j.DisplayName, Description: j.Description,
-		Owner: j.Owner, OwnerEmail: j.OwnerEmail,
-		Schedule: j.Schedule, Timezone: j.Timezone,
-		Gap: uint32(j.DST.Gap), Repeat: uint32(j.DST.Repeat),
-		StartsAtNs: Nanos(j.StartsAt), ExpiresAtNs: Nanos(j.ExpiresAt),
-		Disabled: j.Disabled, Ephemeral: j.Ephemeral,
-		Tags: j.Tags, Targets: uint32(j.Targets), Metadata: j.Metadata, Labels: j.Labels,
-		Overlap: uint32(j.Overlap), QueueLimit: int64(j.QueueLimit), Priority: int64(j.Priority), QueueKeep: uint32(j.QueueKeep),
-		MaxParallel: int64(j.MaxParallel),
-		Misfire:     uint32(j.Misfire), MisfireWindowNs: int64(j.MisfireWindow), MisfireMax: int64(j.MisfireMax),
-		TimeoutNs: int64(j.Timeout), KillGraceNs: int64(j.KillGrace),
-		StartDeadlineNs: int64(j.StartDeadline), DeadlineNs: int64(j.Deadline),
-		OnLost: uint32(j.OnLost), Delivery: uint32(j.Delivery), Join: uint32(j.Join),
-		Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, History: int64(j.History), Compat: uint32(j.Compat),
-		Needs: fromNeeds(j.Needs), Days: FromDays(j.Days), ForDate: uint32(j.ForDate), WaitFor: fromNeeds(j.WaitFor), FinishBy: j.FinishBy,
-		Params: FromParams(j.Params), Uses: j.Uses, PauseAfter: int64(j.PauseAfter), Legacy: j.Legacy,
-		Each: fromEach(j.Each), Parallel: int64(j.Parallel.N), ParallelPercent: j.Parallel.Percent, StopAfter: int64(j.StopAfter),
-		Rules: uint32(j.Rules), FormerRules: uint32(j.Former.Rules), FormerUntil: int32(j.Former.Until), ResourceQueue: int64(j.ResourceQueue),
+		Name:            j.Name,
+		DisplayName:     j.DisplayName,
+		Description:     j.Description,
+		Owner:           j.Owner,
+		OwnerEmail:      j.OwnerEmail,
+		Schedule:        j.Schedule,
+		Timezone:        j.Timezone,
+		Gap:             uint32(j.DST.Gap),
+		Repeat:          uint32(j.DST.Repeat),
+		StartsAtNs:      Nanos(j.StartsAt),
+		ExpiresAtNs:     Nanos(j.ExpiresAt),
+		Disabled:        j.Disabled,
+		Ephemeral:       j.Ephemeral,
+		Tags:            j.Tags,
+		Targets:         uint32(j.Targets),
+		Metadata:        j.Metadata,
+		Labels:          j.Labels,
+		Overlap:         uint32(j.Overlap),
+		QueueLimit:      int64(j.QueueLimit),
+		Priority:        int64(j.Priority),
+		QueueKeep:       uint32(j.QueueKeep),
+		MaxParallel:     int64(j.MaxParallel),
+		Misfire:         uint32(j.Misfire),
+		MisfireWindowNs: int64(j.MisfireWindow),
+		MisfireMax:      int64(j.MisfireMax),
+		TimeoutNs:       int64(j.Timeout),
+		KillGraceNs:     int64(j.KillGrace),
+		StartDeadlineNs: int64(j.StartDeadline),
+		DeadlineNs:      int64(j.Deadline),
+		OnLost:          uint32(j.OnLost),
+		Delivery:        uint32(j.Delivery),
+		Join:            uint32(j.Join),
+		Executor:        j.Executor,
+		ExecutorConfig:  j.ExecutorConfig,
+		History:         int64(j.History),
+		Compat:          uint32(j.Compat),
+		Needs:           fromNeeds(j.Needs),
+		Days:            FromDays(j.Days),
+		ForDate:         uint32(j.ForDate),
+		WaitFor:         fromNeeds(j.WaitFor),
+		FinishBy:        j.FinishBy,
+		Params:          FromParams(j.Params),
+		Uses:            j.Uses,
+		PauseAfter:      int64(j.PauseAfter),
+		Legacy:          j.Legacy,
+		Each:            fromEach(j.Each),
+		Parallel:        int64(j.Parallel.N),
+		ParallelPercent: j.Parallel.Percent,
+		StopAfter:       int64(j.StopAfter),
+		Rules:           uint32(j.Rules),
+		FormerRules:     uint32(j.Former.Rules),
+		FormerUntil:     int32(j.Former.Until),
+		ResourceQueue:   int64(j.ResourceQueue),
 	}
 	if j.Retry != (orrery.Retry{}) {
 		w.Retry = fromRetry(j.Retry)
@@ -72,9 +107,17 @@ func TranslateLegacy(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	if !run.GetLegacy() {
 		return run
 	}
-	job := FromJob(ToJob(&orrerypb.Job{Legacy: true, Executor: run.Executor, ExecutorConfig: run.ExecutorConfig, Processors: run.Processors}).Translated())
+	job := FromJob(
+		ToJob(&orrerypb.Job{
+			Legacy:         true,
+			Executor:       run.Executor,
+			ExecutorConfig: run.ExecutorConfig,
+			Processors:     run.Processors,
+		}).Translated(),
+	)
 	run = proto.CloneOf(run)
-	run.ExecutorConfig, run.Processors = job.ExecutorConfig, job.Processors
+	run.ExecutorConfig = job.ExecutorConfig
+	run.Processors = job.Processors
 	return run
 }
 
@@ -82,29 +125,64 @@ func TranslateLegacy(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 // reject. A nil job is the zero one.
 func ToJob(w *orrerypb.Job) orrery.Job {
 	j := orrery.Job{
-		Name: w.GetName(), DisplayName: w.GetDisplayName(), Description: w.GetDescription(),
-		Owner: w.GetOwner(), OwnerEmail: w.GetOwnerEmail(),
-		Schedule: w.GetSchedule(), Timezone: w.GetTimezone(),
-		DST:      orrery.DST{Gap: orrery.GapRule(narrow(w.GetGap())), Repeat: orrery.RepeatRule(narrow(w.GetRepeat()))},
-		StartsAt: Time(w.GetStartsAtNs()), ExpiresAt: Time(w.GetExpiresAtNs()),
-		Disabled: w.GetDisabled(), Ephemeral: w.GetEphemeral(),
-		Tags: w.GetTags(), Targets: orrery.Targets(narrow(w.GetTargets())), Metadata: w.GetMetadata(), Labels: w.GetLabels(),
-		Overlap: orrery.Overlap(narrow(w.GetOverlap())), QueueLimit: int(w.GetQueueLimit()), Priority: int(w.GetPriority()),
-		QueueKeep: orrery.QueueKeep(narrow(w.GetQueueKeep())), MaxParallel: int(w.GetMaxParallel()),
-		Misfire: orrery.Misfire(narrow(w.GetMisfire())), MisfireWindow: time.Duration(w.GetMisfireWindowNs()),
-		MisfireMax: int(w.GetMisfireMax()),
-		Retry:      toRetry(w.GetRetry()),
-		Timeout:    time.Duration(w.GetTimeoutNs()), KillGrace: time.Duration(w.GetKillGraceNs()),
-		StartDeadline: time.Duration(w.GetStartDeadlineNs()), Deadline: time.Duration(w.GetDeadlineNs()),
-		OnLost: orrery.OnLost(narrow(w.GetOnLost())), Delivery: orrery.Delivery(narrow(w.GetDelivery())),
-		Join: orrery.Join(narrow(w.GetJoin())), Executor: w.GetExecutor(), ExecutorConfig: w.GetExecutorConfig(),
-		History: int(w.GetHistory()), Notify: toNotify(w.GetNotify()), Compat: orrery.Compat(narrow(w.GetCompat())),
-		Needs: toNeeds(w.GetNeeds()), Days: ToDays(w.GetDays()), ForDate: orrery.ForDate(narrow(w.GetForDate())),
-		WaitFor: toNeeds(w.GetWaitFor()), FinishBy: w.GetFinishBy(),
-		Params: ToParams(w.GetParams()), Uses: w.GetUses(), PauseAfter: int(w.GetPauseAfter()), Legacy: w.GetLegacy(),
-		Each: toEach(w.GetEach()), Parallel: orrery.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()}, StopAfter: int(w.GetStopAfter()),
-		Rules: orrery.Rules(narrow(w.GetRules())), ResourceQueue: int(w.GetResourceQueue()),
-		Former: orrery.FormerRules{Rules: orrery.Rules(narrow(w.GetFormerRules())), Until: orrery.Date(w.GetFormerUntil())},
+		Name:        w.GetName(),
+		DisplayName: w.GetDisplayName(),
+		Description: w.GetDescription(),
+		Owner:       w.GetOwner(),
+		OwnerEmail:  w.GetOwnerEmail(),
+		Schedule:    w.GetSchedule(),
+		Timezone:    w.GetTimezone(),
+		DST: orrery.DST{
+			Gap:    orrery.GapRule(narrow(w.GetGap())),
+			Repeat: orrery.RepeatRule(narrow(w.GetRepeat())),
+		},
+		StartsAt:       Time(w.GetStartsAtNs()),
+		ExpiresAt:      Time(w.GetExpiresAtNs()),
+		Disabled:       w.GetDisabled(),
+		Ephemeral:      w.GetEphemeral(),
+		Tags:           w.GetTags(),
+		Targets:        orrery.Targets(narrow(w.GetTargets())),
+		Metadata:       w.GetMetadata(),
+		Labels:         w.GetLabels(),
+		Overlap:        orrery.Overlap(narrow(w.GetOverlap())),
+		QueueLimit:     int(w.GetQueueLimit()),
+		Priority:       int(w.GetPriority()),
+		QueueKeep:      orrery.QueueKeep(narrow(w.GetQueueKeep())),
+		MaxParallel:    int(w.GetMaxParallel()),
+		Misfire:        orrery.Misfire(narrow(w.GetMisfire())),
+		MisfireWindow:  time.Duration(w.GetMisfireWindowNs()),
+		MisfireMax:     int(w.GetMisfireMax()),
+		Retry:          toRetry(w.GetRetry()),
+		Timeout:        time.Duration(w.GetTimeoutNs()),
+		KillGrace:      time.Duration(w.GetKillGraceNs()),
+		StartDeadline:  time.Duration(w.GetStartDeadlineNs()),
+		Deadline:       time.Duration(w.GetDeadlineNs()),
+		OnLost:         orrery.OnLost(narrow(w.GetOnLost())),
+		Delivery:       orrery.Delivery(narrow(w.GetDelivery())),
+		Join:           orrery.Join(narrow(w.GetJoin())),
+		Executor:       w.GetExecutor(),
+		ExecutorConfig: w.GetExecutorConfig(),
+		History:        int(w.GetHistory()),
+		Notify:         toNotify(w.GetNotify()),
+		Compat:         orrery.Compat(narrow(w.GetCompat())),
+		Needs:          toNeeds(w.GetNeeds()),
+		Days:           ToDays(w.GetDays()),
+		ForDate:        orrery.ForDate(narrow(w.GetForDate())),
+		WaitFor:        toNeeds(w.GetWaitFor()),
+		FinishBy:       w.GetFinishBy(),
+		Params:         ToParams(w.GetParams()),
+		Uses:           w.GetUses(),
+		PauseAfter:     int(w.GetPauseAfter()),
+		Legacy:         w.GetLegacy(),
+		Each:           toEach(w.GetEach()),
+		Parallel:       orrery.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()},
+		StopAfter:      int(w.GetStopAfter()),
+		Rules:          orrery.Rules(narrow(w.GetRules())),
+		ResourceQueue:  int(w.GetResourceQueue()),
+		Former: orrery.FormerRules{
+			Rules: orrery.Rules(narrow(w.GetFormerRules())),
+			Until: orrery.Date(w.GetFormerUntil()),
+		},
 	}
 	for _, t := range w.GetTriggers() {
 		j.Triggers = append(j.Triggers, ToTrigger(t))
@@ -168,7 +246,11 @@ func toRetry(w *orrerypb.Retry) orrery.Retry {
 // fromNotify returns nil for the zero value.
 func fromNotify(n orrery.Notify) *orrerypb.Notify {
 	w := &orrerypb.Notify{
-		On: uint32(n.On), When: uint32(n.When), SlowAfterNs: int64(n.SlowAfter), Before: fromWebhook(n.Before), After: fromWebhook(n.After),
+		On:          uint32(n.On),
+		When:        uint32(n.When),
+		SlowAfterNs: int64(n.SlowAfter),
+		Before:      fromWebhook(n.Before),
+		After:       fromWebhook(n.After),
 	}
 	if w.On == 0 && w.When == 0 && w.SlowAfterNs == 0 && w.Before == nil && w.After == nil {
 		return nil
@@ -178,8 +260,11 @@ func fromNotify(n orrery.Notify) *orrerypb.Notify {
 
 func toNotify(w *orrerypb.Notify) orrery.Notify {
 	return orrery.Notify{
-		On: orrery.NotifyOn(narrow(w.GetOn())), When: orrery.News(narrow(w.GetWhen())), SlowAfter: time.Duration(w.GetSlowAfterNs()),
-		Before: ToWebhook(w.GetBefore()), After: ToWebhook(w.GetAfter()),
+		On:        orrery.NotifyOn(narrow(w.GetOn())),
+		When:      orrery.News(narrow(w.GetWhen())),
+		SlowAfter: time.Duration(w.GetSlowAfterNs()),
+		Before:    ToWebhook(w.GetBefore()),
+		After:     ToWebhook(w.GetAfter()),
 	}
 }
 
@@ -198,24 +283,41 @@ func ToWebhook(w *orrerypb.Webhook) orrery.Webhook {
 // FromConfig converts the cluster's settings to the wire.
 func FromConfig(c orrery.ClusterConfig) *orrerypb.ClusterConfig {
 	return &orrerypb.ClusterConfig{
-		Zone: c.Zone, LostAfterNs: int64(c.LostAfter), HeartbeatEveryNs: int64(c.HeartbeatEvery),
-		MisfireAfterNs: int64(c.MisfireAfter), MaxClockSkewNs: int64(c.MaxClockSkew),
-		HistoryMaxBytes: c.HistoryMaxBytes, HistoryMaxAgeNs: int64(c.HistoryMaxAge),
-		RequestsKept: int64(c.RequestsKept), RequestsMaxAgeNs: int64(c.RequestsMaxAge),
-		DkronPlacement: c.DkronPlacement, Compat: uint32(c.Compat), NotifyBefore: c.Notify.Before, NotifyAfter: uint32(c.Notify.After), NotifyWhen: uint32(c.Notify.When),
+		Zone:             c.Zone,
+		LostAfterNs:      int64(c.LostAfter),
+		HeartbeatEveryNs: int64(c.HeartbeatEvery),
+		MisfireAfterNs:   int64(c.MisfireAfter),
+		MaxClockSkewNs:   int64(c.MaxClockSkew),
+		HistoryMaxBytes:  c.HistoryMaxBytes,
+		HistoryMaxAgeNs:  int64(c.HistoryMaxAge),
+		RequestsKept:     int64(c.RequestsKept),
+		RequestsMaxAgeNs: int64(c.RequestsMaxAge),
+		DkronPlacement:   c.DkronPlacement,
+		Compat:           uint32(c.Compat),
+		NotifyBefore:     c.Notify.Before,
+		NotifyAfter:      uint32(c.Notify.After),
+		NotifyWhen:       uint32(c.Notify.When),
 	}
 }
 
 // ToConfig is the inverse of FromConfig. nil is the zero value.
 func ToConfig(w *orrerypb.ClusterConfig) orrery.ClusterConfig {
 	return orrery.ClusterConfig{
-		Zone: w.GetZone(), LostAfter: time.Duration(w.GetLostAfterNs()), HeartbeatEvery: time.Duration(w.GetHeartbeatEveryNs()),
-		MisfireAfter: time.Duration(w.GetMisfireAfterNs()), MaxClockSkew: time.Duration(w.GetMaxClockSkewNs()),
-		HistoryMaxBytes: w.GetHistoryMaxBytes(), HistoryMaxAge: time.Duration(w.GetHistoryMaxAgeNs()),
-		RequestsKept: int(w.GetRequestsKept()), RequestsMaxAge: time.Duration(w.GetRequestsMaxAgeNs()),
-		DkronPlacement: w.GetDkronPlacement(), Compat: orrery.Compat(narrow(w.GetCompat())),
+		Zone:            w.GetZone(),
+		LostAfter:       time.Duration(w.GetLostAfterNs()),
+		HeartbeatEvery:  time.Duration(w.GetHeartbeatEveryNs()),
+		MisfireAfter:    time.Duration(w.GetMisfireAfterNs()),
+		MaxClockSkew:    time.Duration(w.GetMaxClockSkewNs()),
+		HistoryMaxBytes: w.GetHistoryMaxBytes(),
+		HistoryMaxAge:   time.Duration(w.GetHistoryMaxAgeNs()),
+		RequestsKept:    int(w.GetRequestsKept()),
+		RequestsMaxAge:  time.Duration(w.GetRequestsMaxAgeNs()),
+		DkronPlacement:  w.GetDkronPlacement(),
+		Compat:          orrery.Compat(narrow(w.GetCompat())),
 		Notify: orrery.ClusterNotify{
-			Before: w.GetNotifyBefore(), After: orrery.NotifyEnds(narrow(w.GetNotifyAfter())), When: orrery.News(narrow(w.GetNotifyWhen())),
+			Before: w.GetNotifyBefore(),
+			After:  orrery.NotifyEnds(narrow(w.GetNotifyAfter())),
+			When:   orrery.News(narrow(w.GetNotifyWhen())),
 		},
 	}
 }
@@ -223,18 +325,30 @@ func ToConfig(w *orrerypb.ClusterConfig) orrery.ClusterConfig {
 // FromResult converts the end of an attempt to the wire.
 func FromResult(r orrery.Result) *orrerypb.Result {
 	return &orrerypb.Result{
-		Succeeded: r.Succeeded, ExitCode: int64(r.ExitCode), Reason: string(r.Reason),
-		StartedNs: Nanos(r.Started), FinishedNs: Nanos(r.Finished), Output: r.Output, Truncated: r.Truncated, Results: r.Results,
-		Handed: fromHanded(r.Handed),
+		Succeeded:  r.Succeeded,
+		ExitCode:   int64(r.ExitCode),
+		Reason:     string(r.Reason),
+		StartedNs:  Nanos(r.Started),
+		FinishedNs: Nanos(r.Finished),
+		Output:     r.Output,
+		Truncated:  r.Truncated,
+		Results:    r.Results,
+		Handed:     fromHanded(r.Handed),
 	}
 }
 
 // ToResult is the inverse of FromResult. nil is the zero value.
 func ToResult(w *orrerypb.Result) orrery.Result {
 	return orrery.Result{
-		Succeeded: w.GetSucceeded(), ExitCode: int(w.GetExitCode()), Reason: orrery.Reason(w.GetReason()),
-		Started: Time(w.GetStartedNs()), Finished: Time(w.GetFinishedNs()), Output: w.GetOutput(), Truncated: w.GetTruncated(),
-		Results: w.GetResults(), Handed: toHanded(w.GetHanded()),
+		Succeeded: w.GetSucceeded(),
+		ExitCode:  int(w.GetExitCode()),
+		Reason:    orrery.Reason(w.GetReason()),
+		Started:   Time(w.GetStartedNs()),
+		Finished:  Time(w.GetFinishedNs()),
+		Output:    w.GetOutput(),
+		Truncated: w.GetTruncated(),
+		Results:   w.GetResults(),
+		Handed:    toHanded(w.GetHanded()),
 	}
 }
 
@@ -274,7 +388,11 @@ func ToDecision(w *orrerypb.Decision) orrery.Decision {
 		Next: Time(w.GetNextNs()),
 	}
 	for _, f := range w.GetFires() {
-		d.Fires = append(d.Fires, orrery.FireTime{Due: Time(f.GetDueNs()), CatchUp: f.GetCatchUp(), Date: orrery.Date(f.GetDate())})
+		d.Fires = append(d.Fires, orrery.FireTime{
+			Due:     Time(f.GetDueNs()),
+			CatchUp: f.GetCatchUp(),
+			Date:    orrery.Date(f.GetDate()),
+		})
 	}
 	return d
 }

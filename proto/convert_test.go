@@ -167,13 +167,19 @@ func TestConversionsRoundTrip(t *testing.T) {
 		survives(t, anyWord[orrery.Job](), func(j orrery.Job) orrery.Job { return ToJob(wire(t, FromJob(j))) })
 	}))
 	t.Run("config", rapid.MakeCheck(func(t *rapid.T) {
-		survives(t, anyWord[orrery.ClusterConfig](), func(c orrery.ClusterConfig) orrery.ClusterConfig { return ToConfig(wire(t, FromConfig(c))) })
+		survives(t, anyWord[orrery.ClusterConfig](), func(c orrery.ClusterConfig) orrery.ClusterConfig {
+			return ToConfig(wire(t, FromConfig(c)))
+		})
 	}))
 	t.Run("calendar", rapid.MakeCheck(func(t *rapid.T) {
-		survives(t, anyWord[orrery.Calendar](), func(c orrery.Calendar) orrery.Calendar { return ToCalendar(wire(t, FromCalendar(c))) })
+		survives(t, anyWord[orrery.Calendar](), func(c orrery.Calendar) orrery.Calendar {
+			return ToCalendar(wire(t, FromCalendar(c)))
+		})
 	}))
 	t.Run("result", rapid.MakeCheck(func(t *rapid.T) {
-		survives(t, anyWord[orrery.Result](), func(r orrery.Result) orrery.Result { return ToResult(wire(t, FromResult(r))) })
+		survives(t, anyWord[orrery.Result](), func(r orrery.Result) orrery.Result {
+			return ToResult(wire(t, FromResult(r)))
+		})
 	}))
 	t.Run("attempt", rapid.MakeCheck(func(t *rapid.T) {
 		survives(t, anyWord[attempt](), func(a attempt) attempt { return toAttempt(wire(t, a.from())) })
@@ -192,18 +198,26 @@ func survives[T any](t *rapid.T, words *rapid.Generator[T], roundTrip func(T) T)
 
 func TestConversionsAcceptAnyMessage(t *testing.T) {
 	for name, test := range map[string]struct{ got, want any }{
-		"no job is the zero job":            {ToJob(nil), orrery.Job{}},
-		"no config is the zero config":      {ToConfig(nil), orrery.ClusterConfig{}},
-		"no result is the zero result":      {ToResult(nil), orrery.Result{}},
-		"no attempt is the zero attempt":    {toAttempt(nil), attempt{}},
-		"the zero time is 0":                {Nanos(time.Time{}), int64(0)},
-		"an instant comes back in UTC":      {Time(Nanos(time.Unix(5, 6).In(time.FixedZone("", 3600)))), time.Unix(5, 6).UTC()},
-		"a job without retry carries none":  {FromJob(orrery.Job{}).Retry == nil, true},
-		"an unknown enumeration stays":      {ToJob(&orrerypb.Job{Overlap: 77}).Overlap, orrery.Overlap(77)},
-		"one beyond a byte stays unknown":   {ToJob(&orrerypb.Job{Overlap: 256}).Overlap, orrery.Overlap(255)},
-		"also in a retry":                   {ToJob(&orrerypb.Job{Retry: &orrerypb.Retry{On: 1 << 20}}).Retry.On, orrery.RetryOn(255)},
-		"and in a need":                     {ToJob(&orrerypb.Job{Needs: []*orrerypb.Need{{On: 512}}}).Needs[0].On, orrery.NeedOn(255)},
-		"a processor without config stays":  {len(ToJob(&orrerypb.Job{Processors: map[string]*orrerypb.Processor{"log": nil}}).Processors), 1},
+		"no job is the zero job":         {ToJob(nil), orrery.Job{}},
+		"no config is the zero config":   {ToConfig(nil), orrery.ClusterConfig{}},
+		"no result is the zero result":   {ToResult(nil), orrery.Result{}},
+		"no attempt is the zero attempt": {toAttempt(nil), attempt{}},
+		"the zero time is 0":             {Nanos(time.Time{}), int64(0)},
+		"an instant comes back in UTC": {
+			Time(Nanos(time.Unix(5, 6).In(time.FixedZone("", 3600)))), time.Unix(5, 6).UTC(),
+		},
+		"a job without retry carries none": {FromJob(orrery.Job{}).Retry == nil, true},
+		"an unknown enumeration stays":     {ToJob(&orrerypb.Job{Overlap: 77}).Overlap, orrery.Overlap(77)},
+		"one beyond a byte stays unknown":  {ToJob(&orrerypb.Job{Overlap: 256}).Overlap, orrery.Overlap(255)},
+		"also in a retry": {
+			ToJob(&orrerypb.Job{Retry: &orrerypb.Retry{On: 1 << 20}}).Retry.On, orrery.RetryOn(255),
+		},
+		"and in a need": {
+			ToJob(&orrerypb.Job{Needs: []*orrerypb.Need{{On: 512}}}).Needs[0].On, orrery.NeedOn(255),
+		},
+		"a processor without config stays": {
+			len(ToJob(&orrerypb.Job{Processors: map[string]*orrerypb.Processor{"log": nil}}).Processors), 1,
+		},
 		"a need without a job is one still": {len(ToJob(&orrerypb.Job{Needs: []*orrerypb.Need{nil}}).Needs), 1},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,8 +9,14 @@ import (
 func FromParams(params orrery.Params) map[string]*orrerypb.Param {
 	return mapValues(params, func(p orrery.Param) *orrerypb.Param {
 		return &orrerypb.Param{
-			Type: uint32(p.Type), Choices: p.Choices, Default: p.Default, From: p.From, Secret: p.Secret, About: p.About, Position: p.Position,
-			Slash: uint32(p.Slash),
+			Type:     uint32(p.Type),
+			Choices:  p.Choices,
+			Default:  p.Default,
+			From:     p.From,
+			Secret:   p.Secret,
+			About:    p.About,
+			Position: p.Position,
+			Slash:    uint32(p.Slash),
 		}
 	})
 }
@@ -19,8 +25,13 @@ func FromParams(params orrery.Params) map[string]*orrerypb.Param {
 func ToParams(w map[string]*orrerypb.Param) orrery.Params {
 	return mapValues(w, func(p *orrerypb.Param) orrery.Param {
 		param := orrery.Param{
-			Type: orrery.ParamType(narrow(p.GetType())), Choices: p.GetChoices(), From: p.GetFrom(), Secret: p.GetSecret(), About: p.GetAbout(),
-			Position: p.GetPosition(), Slash: orrery.Slash(narrow(p.GetSlash())),
+			Type:     orrery.ParamType(narrow(p.GetType())),
+			Choices:  p.GetChoices(),
+			From:     p.GetFrom(),
+			Secret:   p.GetSecret(),
+			About:    p.GetAbout(),
+			Position: p.GetPosition(),
+			Slash:    orrery.Slash(narrow(p.GetSlash())),
 		}
 		if p != nil {
 			param.Default = p.Default
@@ -34,11 +45,23 @@ func fromEach(e orrery.Each) *orrerypb.Each {
 	if e.IsZero() {
 		return nil
 	}
-	return &orrerypb.Each{Name: e.Name, List: e.List, From: e.From, Shards: int64(e.Shards), Params: FromParams(e.Params)}
+	return &orrerypb.Each{
+		Name:   e.Name,
+		List:   e.List,
+		From:   e.From,
+		Shards: int64(e.Shards),
+		Params: FromParams(e.Params),
+	}
 }
 
 func toEach(w *orrerypb.Each) orrery.Each {
-	return orrery.Each{Name: w.GetName(), List: w.GetList(), From: w.GetFrom(), Shards: int(w.GetShards()), Params: ToParams(w.GetParams())}
+	return orrery.Each{
+		Name:   w.GetName(),
+		List:   w.GetList(),
+		From:   w.GetFrom(),
+		Shards: int(w.GetShards()),
+		Params: ToParams(w.GetParams()),
+	}
 }
 
 // mapValues converts the values of a map. A nil map stays nil.
@@ -79,9 +102,15 @@ func ToGiven(w *orrerypb.Values) orrery.Given {
 // ToParent converts the end of a parent from the wire.
 func ToParent(w *orrerypb.Parent) orrery.Parent {
 	return orrery.Parent{
-		Job: w.GetJob(), Execution: orrery.ExecutionID(w.GetExecution()), Outcome: orrery.Outcome(narrow(w.GetOutcome())),
-		ExitCode: int(w.GetExitCode()), Output: w.GetOutput(), Results: w.GetResults(),
-		Stdout: w.GetStdout(), Cut: w.GetCut(), Sealed: w.GetSealed().GetSealed(),
+		Job:          w.GetJob(),
+		Execution:    orrery.ExecutionID(w.GetExecution()),
+		Outcome:      orrery.Outcome(narrow(w.GetOutcome())),
+		ExitCode:     int(w.GetExitCode()),
+		Output:       w.GetOutput(),
+		Results:      w.GetResults(),
+		Stdout:       w.GetStdout(),
+		Cut:          w.GetCut(),
+		Sealed:       w.GetSealed().GetSealed(),
 		ItemsLeftOut: int(w.GetItemsLeftOut()),
 	}
 }

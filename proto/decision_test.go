@@ -21,10 +21,15 @@ func TestDecisionRoundTrip(t *testing.T) {
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		d := orrery.Decision{
-			Due:     instants.Draw(t, "head"),
-			Skipped: orrery.Span{From: instants.Draw(t, "from"), To: instants.Draw(t, "to"), Reason: reasons.Draw(t, "reason"), Pause: rapid.String().Draw(t, "pause")},
-			Fires:   rapid.SliceOfN(fires, 1, 5).Draw(t, "fires"),
-			Next:    instants.Draw(t, "next"),
+			Due: instants.Draw(t, "head"),
+			Skipped: orrery.Span{
+				From:   instants.Draw(t, "from"),
+				To:     instants.Draw(t, "to"),
+				Reason: reasons.Draw(t, "reason"),
+				Pause:  rapid.String().Draw(t, "pause"),
+			},
+			Fires: rapid.SliceOfN(fires, 1, 5).Draw(t, "fires"),
+			Next:  instants.Draw(t, "next"),
 		}
 		if diff := cmp.Diff(d, wire.ToDecision(wire.FromDecision(d))); diff != "" {
 			t.Fatal(diff)

@@ -24,9 +24,12 @@ func OfferedFeatures(h *orrerypb.Heartbeat) orrery.Features {
 	return placement.FeaturesOf(placement.Release1879a41)
 }
 
-// ParentFeatures returns what an execution of a job needs of its members to take what its parents have handed on. x may be nil.
+// ParentFeatures returns what an execution of a job needs of its members to take what its parents have handed on. x may
+// be nil.
 func ParentFeatures(x *orrerypb.ExecutionRecord, job *orrery.Job) orrery.Features {
-	sealed := slices.ContainsFunc(x.GetParents(), func(p *orrerypb.Parent) bool { return len(p.GetSealed().GetSealed()) > 0 })
+	sealed := slices.ContainsFunc(x.GetParents(), func(p *orrerypb.Parent) bool {
+		return len(p.GetSealed().GetSealed()) > 0
+	})
 	if sealed && job.TakesParams() {
 		return placement.SecretResults
 	}

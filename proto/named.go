@@ -30,20 +30,41 @@ func ToCalendar(w *orrerypb.Named) orrery.Calendar {
 
 // FromResource converts a resource to the wire.
 func FromResource(r orrery.Resource) *orrerypb.Named {
-	return &orrerypb.Named{Kind: KindResource, Name: r.Name, Description: r.Description, Capacity: r.Capacity, Scope: r.Scope}
+	return &orrerypb.Named{
+		Kind:        KindResource,
+		Name:        r.Name,
+		Description: r.Description,
+		Capacity:    r.Capacity,
+		Scope:       r.Scope,
+	}
 }
 
 // ToResource is the inverse of FromResource. nil is the zero value.
 func ToResource(w *orrerypb.Named) orrery.Resource {
-	return orrery.Resource{Name: w.GetName(), Description: w.GetDescription(), Capacity: w.GetCapacity(), Scope: w.GetScope()}
+	return orrery.Resource{
+		Name:        w.GetName(),
+		Description: w.GetDescription(),
+		Capacity:    w.GetCapacity(),
+		Scope:       w.GetScope(),
+	}
 }
 
 // FromPause converts a pause to the wire.
 func FromPause(p orrery.Pause) *orrerypb.Named {
 	return &orrerypb.Named{Kind: KindPause, Name: p.Name, Description: p.Description, Pause: &orrerypb.Pause{
-		Schedule: p.Schedule, ForNs: int64(p.For), Timezone: p.Timezone, Days: FromDays(p.Days),
-		FromNs: Nanos(p.From), UntilNs: Nanos(p.Until), ResumedNs: Nanos(p.Resumed), ResumedMissed: uint32(p.ResumedMissed),
-		Jobs: p.Jobs, Scope: p.Scope, Members: p.Members, Missed: uint32(p.Missed), Holds: uint32(p.Holds),
+		Schedule:      p.Schedule,
+		ForNs:         int64(p.For),
+		Timezone:      p.Timezone,
+		Days:          FromDays(p.Days),
+		FromNs:        Nanos(p.From),
+		UntilNs:       Nanos(p.Until),
+		ResumedNs:     Nanos(p.Resumed),
+		ResumedMissed: uint32(p.ResumedMissed),
+		Jobs:          p.Jobs,
+		Scope:         p.Scope,
+		Members:       p.Members,
+		Missed:        uint32(p.Missed),
+		Holds:         uint32(p.Holds),
 	}}
 }
 
@@ -51,18 +72,34 @@ func FromPause(p orrery.Pause) *orrerypb.Named {
 func ToPause(w *orrerypb.Named) orrery.Pause {
 	p := w.GetPause()
 	return orrery.Pause{
-		Name: w.GetName(), Description: w.GetDescription(),
-		Schedule: p.GetSchedule(), For: time.Duration(p.GetForNs()), Timezone: p.GetTimezone(), Days: ToDays(p.GetDays()),
-		From: Time(p.GetFromNs()), Until: Time(p.GetUntilNs()),
-		Resumed: Time(p.GetResumedNs()), ResumedMissed: orrery.Missed(narrow(p.GetResumedMissed())),
-		Jobs: p.GetJobs(), Scope: p.GetScope(), Members: p.GetMembers(), Missed: orrery.Missed(narrow(p.GetMissed())),
-		Holds: orrery.PauseHolds(narrow(p.GetHolds())),
+		Name:          w.GetName(),
+		Description:   w.GetDescription(),
+		Schedule:      p.GetSchedule(),
+		For:           time.Duration(p.GetForNs()),
+		Timezone:      p.GetTimezone(),
+		Days:          ToDays(p.GetDays()),
+		From:          Time(p.GetFromNs()),
+		Until:         Time(p.GetUntilNs()),
+		Resumed:       Time(p.GetResumedNs()),
+		ResumedMissed: orrery.Missed(narrow(p.GetResumedMissed())),
+		Jobs:          p.GetJobs(),
+		Scope:         p.GetScope(),
+		Members:       p.GetMembers(),
+		Missed:        orrery.Missed(narrow(p.GetMissed())),
+		Holds:         orrery.PauseHolds(narrow(p.GetHolds())),
 	}
 }
 
 // FromScope converts the definition of a scope to the wire.
 func FromScope(s orrery.Scope) *orrerypb.Named {
-	team := &orrerypb.Scope{Members: s.Members, RunAs: s.RunAs, Secrets: s.Secrets, Notify: s.Notify, NotifyWhen: uint32(s.NotifyWhen), OwnerEmail: s.OwnerEmail}
+	team := &orrerypb.Scope{
+		Members:    s.Members,
+		RunAs:      s.RunAs,
+		Secrets:    s.Secrets,
+		Notify:     s.Notify,
+		NotifyWhen: uint32(s.NotifyWhen),
+		OwnerEmail: s.OwnerEmail,
+	}
 	for _, role := range slices.Backward(slices.Sorted(maps.Keys(s.Roles))) {
 		for _, group := range s.Roles[role] {
 			team.Roles = append(team.Roles, &orrerypb.Grant{Role: uint32(role), Group: group})
@@ -70,7 +107,13 @@ func FromScope(s orrery.Scope) *orrerypb.Named {
 	}
 	team.ReadTokens = s.ReadTokens
 	for _, p := range s.Pipelines {
-		team.Pipelines = append(team.Pipelines, &orrerypb.Pipeline{Name: p.Name, Issuer: p.Issuer, Audience: p.Audience, Claims: p.Claims, Role: uint32(p.Role)})
+		team.Pipelines = append(team.Pipelines, &orrerypb.Pipeline{
+			Name:     p.Name,
+			Issuer:   p.Issuer,
+			Audience: p.Audience,
+			Claims:   p.Claims,
+			Role:     uint32(p.Role),
+		})
 	}
 	team.Quotas = rekey[string](s.Quotas)
 	return &orrerypb.Named{Kind: KindScope, Name: s.Name, Description: s.Description, Team: team}
@@ -80,8 +123,14 @@ func FromScope(s orrery.Scope) *orrerypb.Named {
 func ToScope(w *orrerypb.Named) orrery.Scope {
 	t := w.GetTeam()
 	s := orrery.Scope{
-		Name: w.GetName(), Description: w.GetDescription(), Members: t.GetMembers(), RunAs: t.GetRunAs(), Secrets: t.GetSecrets(),
-		Notify: t.GetNotify(), NotifyWhen: orrery.News(narrow(t.GetNotifyWhen())), OwnerEmail: t.GetOwnerEmail(),
+		Name:        w.GetName(),
+		Description: w.GetDescription(),
+		Members:     t.GetMembers(),
+		RunAs:       t.GetRunAs(),
+		Secrets:     t.GetSecrets(),
+		Notify:      t.GetNotify(),
+		NotifyWhen:  orrery.News(narrow(t.GetNotifyWhen())),
+		OwnerEmail:  t.GetOwnerEmail(),
 	}
 	s.ReadTokens = t.GetReadTokens()
 	for _, p := range t.GetPipelines() {
@@ -128,5 +177,11 @@ func ScopeOf(w *orrerypb.Named) string {
 
 // ToPipeline converts a pipeline of a scope.
 func ToPipeline(w *orrerypb.Pipeline) orrery.Pipeline {
-	return orrery.Pipeline{Name: w.GetName(), Issuer: w.GetIssuer(), Audience: w.GetAudience(), Claims: w.GetClaims(), Role: orrery.Role(narrow(w.GetRole()))}
+	return orrery.Pipeline{
+		Name:     w.GetName(),
+		Issuer:   w.GetIssuer(),
+		Audience: w.GetAudience(),
+		Claims:   w.GetClaims(),
+		Role:     orrery.Role(narrow(w.GetRole())),
+	}
 }

@@ -219,8 +219,14 @@ func TestAFieldThatMovedIsNoticed(t *testing.T) {
 func TestUnknownCommandsDecodeWithoutBody(t *testing.T) {
 	former := releaseWithout(t, sinceVersion2)
 	for name, m := range map[string]proto.Message{
-		"command": &orrerypb.Command{RequestId: "r", Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "a"}}},
-		"request": &orrerypb.Request{RequestId: "r", Body: &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: "a"}}},
+		"command": &orrerypb.Command{
+			RequestId: "r",
+			Body:      &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "a"}},
+		},
+		"request": &orrerypb.Request{
+			RequestId: "r",
+			Body:      &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: "a"}},
+		},
 	} {
 		read := former.read(t, m)
 		if body := read.WhichOneof(read.Descriptor().Oneofs().ByName("body")); body != nil {
@@ -288,7 +294,8 @@ func TestFieldsOfLaterReleasesChangeNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !proto.Equal(bare(got), msg.Interface()) || e.ToActor != k.actors[0] || e.Kind != k.number || e.FromMember != "server-1" {
+		if !proto.Equal(bare(got), msg.Interface()) || e.ToActor != k.actors[0] ||
+			e.Kind != k.number || e.FromMember != "server-1" {
 			t.Fatal("it reads as another envelope")
 		}
 	}))

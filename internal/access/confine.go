@@ -27,12 +27,14 @@ func NewScopes(all []Scope) Scopes {
 		if scope.Name == AllScopes {
 			continue
 		}
-		if s.byName[scope.Name] = &scope; scope.AllowsAnyUser() {
+		s.byName[scope.Name] = &scope
+		if scope.AllowsAnyUser() {
 			continue
 		}
 		for _, user := range scope.RunAs {
 			c := placement.Confinement{Scope: scope.Name, Members: scope.Members, User: user}
-			if add(&s.users, c); scope.ReservesUsers {
+			add(&s.users, c)
+			if scope.ReservesUsers {
 				add(&s.avoided, c)
 			}
 		}

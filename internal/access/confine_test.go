@@ -28,8 +28,10 @@ func TestAJobWithoutAScopeAndTheUsersOfScopes(t *testing.T) {
 		scope := Scope{Name: "shop", Members: map[string]string{"team": "shop"}, RunAs: []string{"shop"}}
 		j := &job.Job{Executor: option.ExecutorShell, ExecutorConfig: map[string]string{"su": test.su}}
 		m := placement.Candidate{RunAs: test.runAs, Tags: map[string]string{"team": test.team}}
-		if upgraded := NewScopes([]Scope{scope}); upgraded.Confine(j) != nil || (upgraded.Intrusion(j, m) != nil) != test.intrudes {
-			t.Errorf("%s: an upgraded cluster confines it to %v, and reports %v", name, upgraded.Confine(j), upgraded.Intrusion(j, m))
+		upgraded := NewScopes([]Scope{scope})
+		if upgraded.Confine(j) != nil || (upgraded.Intrusion(j, m) != nil) != test.intrudes {
+			t.Errorf("%s: an upgraded cluster confines it to %v, and reports %v",
+				name, upgraded.Confine(j), upgraded.Intrusion(j, m))
 		}
 		scope.ReservesUsers = true
 		c, got := NewScopes([]Scope{scope}).Confine(j), ""

@@ -2,8 +2,8 @@ package access
 
 import "strings"
 
-// An entry of a scope's Roles that contains "@" is a person's address. These prefixes say which is meant where that is in
-// doubt. They have no meaning before a name without "@": Dex calls a team of GitHub ORG:TEAM.
+// An entry of a scope's Roles that contains "@" is a person's address. These prefixes say which is meant where that is
+// in doubt. They have no meaning before a name without "@": Dex calls a team of GitHub ORG:TEAM.
 const (
 	GroupPrefix = "group:" // a group that is named like an address, as at Google
 	UserPrefix  = "user:"  // an address, and never a group
@@ -31,7 +31,9 @@ func (p Person) Entries() (entries []string) {
 
 // IsBareAddress reports whether a folded entry of Roles looks like an address, and has neither prefix.
 func IsBareAddress(entry string) bool {
-	return strings.Contains(entry, "@") && !strings.HasPrefix(entry, GroupPrefix) && !strings.HasPrefix(entry, UserPrefix)
+	return strings.Contains(entry, "@") &&
+		!strings.HasPrefix(entry, GroupPrefix) &&
+		!strings.HasPrefix(entry, UserPrefix)
 }
 
 // AccountName returns what to call a person who has no verified address. People choose their user names, so a tag that

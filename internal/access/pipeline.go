@@ -31,7 +31,9 @@ type Pipeline struct {
 var repositoryClaims = []string{"repository", "repository_id", "project_path", "project_id"}
 
 // issuerPattern matches the URLs from which keys can be fetched without anyone on the network replacing them.
-var issuerPattern = regexp.MustCompile(`^(https://([\w.-]+|\[[[:xdigit:]:]+\])|http://(127(\.\d{1,3}){3}|\[::1\]))(:\d{1,5})?(/[\w./~%-]*)?$`)
+var issuerPattern = regexp.MustCompile(
+	`^(https://([\w.-]+|\[[[:xdigit:]:]+\])|http://(127(\.\d{1,3}){3}|\[::1\]))(:\d{1,5})?(/[\w./~%-]*)?$`,
+)
 
 // Validate returns an Error with code Invalid for the first mistake. It refuses a pipeline that strangers could match.
 func (p Pipeline) Validate() error {
@@ -51,20 +53,26 @@ func (p Pipeline) Validate() error {
 	for _, name := range slices.Sorted(maps.Keys(p.Claims)) {
 		switch value := p.Claims[name]; {
 		case name == "" || value == "" || value != strings.TrimSpace(value):
-			return check.Valuef(check.Key("claims", name), "%s: expected a name and a value, without spaces around it", check.Quote(value))
+			return check.Valuef(check.Key("claims", name), "%s: expected a name and a value, without spaces around it",
+				check.Quote(value))
 		case strings.Contains(strings.TrimSuffix(value, "*"), "*"):
 			return check.Valuef(check.Key("claims", name), "%s: a * can only be at the end", check.Quote(value))
 		}
 	}
 	if !p.restricts(repositoryClaims...) {
-		return check.Fieldf("claims", "anyone with an account at the issuer could get this role: expected %s, without a *", check.OrList(repositoryClaims))
+		return check.Fieldf(
+			"claims", "anyone with an account at the issuer could get this role: expected %s, without a *",
+			check.OrList(repositoryClaims),
+		)
 	}
 	return nil
 }
 
 // restricts reports whether one of the claims must have an exact value.
 func (p Pipeline) restricts(claims ...string) bool {
-	return slices.ContainsFunc(claims, func(name string) bool { return p.Claims[name] != "" && !strings.HasSuffix(p.Claims[name], "*") })
+	return slices.ContainsFunc(claims, func(name string) bool {
+		return p.Claims[name] != "" && !strings.HasSuffix(p.Claims[name], "*")
+	})
 }
 
 // Warning says how a valid pipeline admits more or less than is probably meant, or returns "".
@@ -75,8 +83,10 @@ func (p Pipeline) Warning() string {
 		return fmt.Sprintf("GitHub's ref begins with refs/, so no run matches: did you mean refs/heads/%s?", ref)
 	case p.Role == RoleRead:
 	case atGitLab && p.Claims["ref_protected"] != "true" && p.Claims["environment_protected"] != "true":
-		return fmt.Sprintf("unprotected branches and tags can get the role %s: add the claim ref_protected: true", p.Role)
-	case !atGitLab && !p.restricts("environment", "sub", "workflow_ref") && slices.Contains([]string{"", "*", "refs/*", "refs/heads/*"}, ref):
+		return fmt.Sprintf("unprotected branches and tags can get the role %s: add the claim ref_protected: true",
+			p.Role)
+	case !atGitLab && !p.restricts("environment", "sub", "workflow_ref") &&
+		slices.Contains([]string{"", "*", "refs/*", "refs/heads/*"}, ref):
 		return fmt.Sprintf("anyone who can push a branch gets the role %s: add the claim ref or environment", p.Role)
 	}
 	return ""
@@ -98,7 +108,8 @@ func (p Pipeline) Expects(t IDToken) bool {
 func (p Pipeline) Mismatch(t IDToken) string {
 	for _, name := range slices.Sorted(maps.Keys(p.Claims)) {
 		value, has := t.Claims[name]
-		if prefix, open := strings.CutSuffix(p.Claims[name], "*"); !has || !strings.HasPrefix(value, prefix) || !open && value != prefix {
+		prefix, open := strings.CutSuffix(p.Claims[name], "*")
+		if !has || !strings.HasPrefix(value, prefix) || (!open && value != prefix) {
 			return name
 		}
 	}
@@ -107,11 +118,13 @@ func (p Pipeline) Mismatch(t IDToken) string {
 
 // IsForRepositoryOf reports whether the pipeline names the repository or project of a token.
 func (p Pipeline) IsForRepositoryOf(t IDToken) bool {
-	return slices.ContainsFunc(repositoryClaims, func(name string) bool { return p.restricts(name) && p.Claims[name] == t.Claims[name] })
+	return slices.ContainsFunc(repositoryClaims, func(name string) bool {
+		return p.restricts(name) && p.Claims[name] == t.Claims[name]
+	})
 }
 
-// Reference identifies a pipeline of a scope in the tokens that were exchanged for it: scope/name/digest. It changes with
-// whom the pipeline trusts, which ends those tokens.
+// Reference identifies a pipeline of a scope in the tokens that were exchanged for it: scope/name/digest. It changes
+// with whom the pipeline trusts, which ends those tokens.
 func (p Pipeline) Reference(scope string) string {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", p.Issuer, p.Audience, p.Claims)) // maps are printed sorted
 	return fmt.Sprintf("%s/%s/%x", scope, p.Name, digest[:12])
@@ -135,7 +148,11 @@ func (s Scope) checkPipelines() error {
 // pipelineTexts returns the free texts of the scope's pipelines.
 func (s Scope) pipelineTexts() (all []string) {
 	for _, p := range s.Pipelines {
-		all = slices.Concat(all, []string{p.Issuer, p.Audience}, slices.Sorted(maps.Keys(p.Claims)), slices.Sorted(maps.Values(p.Claims)))
+		all = slices.Concat(all,
+			[]string{p.Issuer, p.Audience},
+			slices.Sorted(maps.Keys(p.Claims)),
+			slices.Sorted(maps.Values(p.Claims)),
+		)
 	}
 	return all
 }
@@ -152,8 +169,13 @@ func (s Scope) PipelineWarnings() (all []string) {
 
 func (s Scope) checkReadTokens() error {
 	for _, entry := range s.ReadTokens {
-		if scope, name, _ := strings.Cut(entry, "/"); CheckScopeName(scope) != nil || name != "*" && CheckTokenName(name) != nil || scope == AllScopes {
-			return check.Entryf("read_tokens", entry, "expected a token or pipeline with its scope, such as shop/ci, or shop/* for all of a scope")
+		scope, name, _ := strings.Cut(entry, "/")
+		if CheckScopeName(scope) != nil || (name != "*" && CheckTokenName(name) != nil) || scope == AllScopes {
+			return check.Entryf(
+				"read_tokens",
+				entry,
+				"expected a token or pipeline with its scope, such as shop/ci, or shop/* for all of a scope",
+			)
 		}
 	}
 	return nil

@@ -15,7 +15,8 @@ func TestRights(t *testing.T) {
 	if Rights(nil).May(RolePing, "") || (Rights{"shop": RoleAdmin}).May(RoleRead, "") {
 		t.Error("what has no scope is open to others than the cluster's readers")
 	}
-	if got := fmt.Sprint(r.Narrow(RoleRead, "data"), r.Narrow(RoleRun, "data"), r.Narrow(RoleRun, "")); got != "map[data:read] map[] map[shop:write]" {
+	got := fmt.Sprint(r.Narrow(RoleRead, "data"), r.Narrow(RoleRun, "data"), r.Narrow(RoleRun, ""))
+	if got != "map[data:read] map[] map[shop:write]" {
 		t.Errorf("narrowed to %s", got)
 	}
 }

@@ -45,14 +45,16 @@ type Scope struct {
 
 	Quotas map[Quota]int64 // an absent one has no limit
 
-	// ReservesUsers keeps jobs outside the defined scopes off its users. It is not part of the definition: the state sets it
-	// in all clusters but those that an earlier release created.
+	// ReservesUsers keeps jobs outside the defined scopes off its users. It is not part of the definition: the state
+	// sets it in all clusters but those that an earlier release created.
 	ReservesUsers bool
 
 	Roles map[Role][]string // groups and email addresses, or Everyone
 
-	Pipelines  []Pipeline // runs of CI systems that have a role in it
-	ReadTokens []string   // tokens and pipelines of other scopes that have the role read in it, each "scope/name" or "scope/*"
+	Pipelines []Pipeline // runs of CI systems that have a role in it
+
+	// Tokens and pipelines of other scopes that have the role read in it, each "scope/name" or "scope/*".
+	ReadTokens []string
 
 	Notify     []string // receivers that replace the members', each "NAME URL" or "NAME URL KEY"
 	NotifyWhen job.News // for jobs that set none; 0: the cluster's
@@ -65,9 +67,23 @@ func (s Scope) Validate() error { return cmp.Or(s.Problems()...) }
 // Problems returns an Error with code Invalid for each part that has a mistake. Each begins with its field.
 // The lines of Notify are not parsed.
 func (s Scope) Problems() []error {
-	texts := slices.Concat(s.RunAs, s.Secrets, s.Notify, []string{s.OwnerEmail}, slices.Sorted(maps.Keys(s.Members)), slices.Sorted(maps.Values(s.Members)))
-	all := []error{CheckScopeName(s.Name), s.checkRunAs(), placement.CheckMemberTags(s.Members), job.ClusterNotify{When: s.NotifyWhen}.Validate(), job.CheckOwnerEmail(s.OwnerEmail)}
-	all, texts = append(all, s.checkPipelines(), s.checkReadTokens()), slices.Concat(texts, s.pipelineTexts(), s.ReadTokens)
+	texts := slices.Concat(
+		s.RunAs,
+		s.Secrets,
+		s.Notify,
+		[]string{s.OwnerEmail},
+		slices.Sorted(maps.Keys(s.Members)),
+		slices.Sorted(maps.Values(s.Members)),
+	)
+	all := []error{
+		CheckScopeName(s.Name),
+		s.checkRunAs(),
+		placement.CheckMemberTags(s.Members),
+		job.ClusterNotify{When: s.NotifyWhen}.Validate(),
+		job.CheckOwnerEmail(s.OwnerEmail),
+	}
+	all = append(all, s.checkPipelines(), s.checkReadTokens())
+	texts = slices.Concat(texts, s.pipelineTexts(), s.ReadTokens)
 	all = append(all, s.checkQuotas()...)
 	for _, name := range s.Secrets {
 		if err := option.CheckSecretName(name); err != nil {
@@ -77,12 +93,18 @@ func (s Scope) Problems() []error {
 	for _, role := range slices.Sorted(maps.Keys(s.Roles)) {
 		if role < RoleRead || role > RoleAdmin {
 			all = append(all, check.Valuef("role", "%d: expected %s", role, check.OrList(roleNames[RoleRead:])))
-		} else if slices.ContainsFunc(s.Roles[role], func(who string) bool { return who == "" || who != strings.TrimSpace(who) }) {
-			all = append(all, check.Fieldf(role.String(), `an entry is empty, or begins or ends with a space: expected groups, email addresses, or "*"`))
+		} else if slices.ContainsFunc(s.Roles[role], func(who string) bool {
+			return who == "" || who != strings.TrimSpace(who)
+		}) {
+			all = append(all, check.Fieldf(
+				role.String(),
+				`an entry is empty, or begins or ends with a space: expected groups, email addresses, or "*"`,
+			))
 		}
 		texts = append(texts, s.Roles[role]...)
 	}
-	if s.Name == AllScopes && len(s.Members)+len(s.RunAs)+len(s.Secrets)+len(s.Quotas)+len(s.Notify)+len(s.OwnerEmail)+int(s.NotifyWhen) > 0 {
+	if s.Name == AllScopes &&
+		len(s.Members)+len(s.RunAs)+len(s.Secrets)+len(s.Quotas)+len(s.Notify)+len(s.OwnerEmail)+int(s.NotifyWhen) > 0 {
 		all = append(all, check.Valuef("scope", `"*": only takes admin, write, run and read, pipelines and read_tokens; jobs without a scope follow the members' configuration`))
 	}
 	return check.Failed(append(all, check.Definition("scope", s.Description, texts)))
@@ -102,12 +124,16 @@ func CheckScopeName(name string) error {
 func (s Scope) checkRunAs() error {
 	switch {
 	case len(s.RunAs) == 0 && s.Name != AllScopes:
-		return check.Missingf("run_as", "expected the system users that the jobs of the scope run as, or any for all that a member allows")
+		return check.Missingf(
+			"run_as",
+			"expected the system users that the jobs of the scope run as, or any for all that a member allows",
+		)
 	case len(s.RunAs) > 1 && slices.Contains(s.RunAs, AnyUser):
 		return check.Fieldf("run_as", "any includes all other users; write either them or any")
 	}
 	for _, user := range s.RunAs {
-		if name, group, cut := strings.Cut(user, ":"); name == "" || cut && group == "" || strings.ContainsAny(user, ", \t\r\n\x00") {
+		name, group, cut := strings.Cut(user, ":")
+		if name == "" || (cut && group == "") || strings.ContainsAny(user, ", \t\r\n\x00") {
 			return check.Entryf("run_as", user, "expected user or user:group, one in each entry")
 		}
 	}
@@ -119,14 +145,19 @@ func (s Scope) AllowsAnyUser() bool { return slices.Contains(s.RunAs, AnyUser) }
 
 // RunsAsRoot reports whether one of the users is root. No member accepts that in its run-as.
 func (s Scope) RunsAsRoot() bool {
-	return slices.ContainsFunc(s.RunAs, func(entry string) bool { user, _, _ := strings.Cut(entry, ":"); return user == "root" || user == "0" })
+	return slices.ContainsFunc(s.RunAs, func(entry string) bool {
+		user, _, _ := strings.Cut(entry, ":")
+		return user == "root" || user == "0"
+	})
 }
 
 // CheckJob returns an Error with code Invalid if a job asks for members or a user outside the scope.
 func (s Scope) CheckJob(j job.Job) error {
 	for _, key := range slices.Sorted(maps.Keys(s.Members)) {
-		if tag, has := placement.TagOf(j.Tags, key); has && !(placement.Placement{Tags: map[string]string{key: tag}}).Matches(s.Members) {
-			return check.Valuef(check.Key("tags", key), "%s: the jobs of scope %s run on members with %s=%s", check.Quote(tag), s.Name, key, s.Members[key])
+		tag, has := placement.TagOf(j.Tags, key)
+		if has && !(placement.Placement{Tags: map[string]string{key: tag}}).Matches(s.Members) {
+			return check.Valuef(check.Key("tags", key), "%s: the jobs of scope %s run on members with %s=%s",
+				check.Quote(tag), s.Name, key, s.Members[key])
 		}
 	}
 	if su := suOf(&j); su != "" && !s.AllowsAnyUser() && !slices.Contains(s.RunAs, su) {
@@ -207,7 +238,8 @@ func (s *Scope) Notifies(c job.ClusterNotify) job.ClusterNotify {
 func (s Scope) NotifySecrets() (names []string) {
 	for _, line := range s.Notify {
 		for field := range strings.FieldsSeq(line) {
-			if name, ok := strings.CutPrefix(field, "secret://"); ok && option.CheckSecretName(name) == nil && !slices.Contains(names, name) {
+			name, ok := strings.CutPrefix(field, "secret://")
+			if ok && option.CheckSecretName(name) == nil && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}

@@ -19,21 +19,49 @@ func TestAScopeConfinesPlacement(t *testing.T) {
 		member placement.Candidate
 		want   string
 	}{
-		"no scope":            {nil, "", placement.Candidate{NoParams: true}, ""},
-		"tags and user":       {shop, "", placement.Candidate{Tags: shop.Members, RunAs: "web, shop"}, ""},
-		"another team":        {shop, "", placement.Candidate{Tags: map[string]string{"team": "bank"}, RunAs: "shop"}, "in scope shop, no member has team=shop; m has team=bank"},
-		"no run-as":           {shop, "", placement.Candidate{Tags: shop.Members}, "no matching member can run it: m lacks the user shop of scope shop in its run-as"},
-		"only a further user": {shop, "", placement.Candidate{Tags: shop.Members, RunAs: "admin,shopper"}, "no matching member can run it: m lacks the user shop of scope shop in its run-as"},
-		"chosen by su":        {shop, "admin", placement.Candidate{Tags: shop.Members, RunAs: "admin"}, ""},
-		"su of another scope": {shop, "web", placement.Candidate{Tags: shop.Members, RunAs: "web"}, "no matching member can run it: m lacks the user shop of scope shop in its run-as"},
-		"any user":            {anyone, "", placement.Candidate{Tags: shop.Members}, ""},
-		"an older release":    {anyone, "", placement.Candidate{Tags: shop.Members, NoParams: true}, "no matching member can run it: m must be upgraded to run jobs of scope shop"},
+		"no scope":      {nil, "", placement.Candidate{NoParams: true}, ""},
+		"tags and user": {shop, "", placement.Candidate{Tags: shop.Members, RunAs: "web, shop"}, ""},
+		"another team": {
+			shop,
+			"",
+			placement.Candidate{Tags: map[string]string{"team": "bank"}, RunAs: "shop"},
+			"in scope shop, no member has team=shop; m has team=bank",
+		},
+		"no run-as": {
+			shop,
+			"",
+			placement.Candidate{Tags: shop.Members},
+			"no matching member can run it: m lacks the user shop of scope shop in its run-as",
+		},
+		"only a further user": {
+			shop,
+			"",
+			placement.Candidate{Tags: shop.Members, RunAs: "admin,shopper"},
+			"no matching member can run it: m lacks the user shop of scope shop in its run-as",
+		},
+		"chosen by su": {shop, "admin", placement.Candidate{Tags: shop.Members, RunAs: "admin"}, ""},
+		"su of another scope": {
+			shop,
+			"web",
+			placement.Candidate{Tags: shop.Members, RunAs: "web"},
+			"no matching member can run it: m lacks the user shop of scope shop in its run-as",
+		},
+		"any user": {anyone, "", placement.Candidate{Tags: shop.Members}, ""},
+		"an older release": {
+			anyone,
+			"",
+			placement.Candidate{Tags: shop.Members, NoParams: true},
+			"no matching member can run it: m must be upgraded to run jobs of scope shop",
+		},
 	} {
 		j := job.Job{Executor: option.ExecutorShell, ExecutorConfig: map[string]string{"su": c.su}}
 		p := j.Placement(job.ClusterConfig{})
-		p.Confinement, c.member.Member = c.scope.Confine(&j), "m"
+		p.Confinement = c.scope.Confine(&j)
+		c.member.Member = "m"
 		members := []placement.Candidate{c.member}
-		if got := p.Shortfall(members); got != c.want || (p.Choose(members, 0) != nil) != (c.want == "") || (p.Against(c.member) == "") != (c.want == "") {
+		got := p.Shortfall(members)
+		if got != c.want || (p.Choose(members, 0) != nil) != (c.want == "") ||
+			(p.Against(c.member) == "") != (c.want == "") {
 			t.Errorf("%s: %q, and it %s", name, got, p.Against(c.member))
 		}
 	}
@@ -42,7 +70,11 @@ func TestAScopeConfinesPlacement(t *testing.T) {
 func TestScopeProblems(t *testing.T) {
 	user := []string{"shop"}
 	for want, s := range map[string]Scope{
-		"<nil>":                 {Name: "shop", RunAs: []string{"shop", "www:web"}, Roles: map[Role][]string{RoleRead: {Everyone}}},
+		"<nil>": {
+			Name:  "shop",
+			RunAs: []string{"shop", "www:web"},
+			Roles: map[Role][]string{RoleRead: {Everyone}},
+		},
 		"is the name of a role": {Name: "write", RunAs: user},
 		"run_as: missing":       {Name: "shop"},
 		"run_as: any includes":  {Name: "shop", RunAs: []string{"shop", AnyUser}},

@@ -158,5 +158,11 @@ func At(err error, field string, entries ...string) error {
 	for _, entry := range entries {
 		field += "[" + strconv.Quote(entry) + "]"
 	}
-	return &Error{Code: CodeOf(err), Text: err.Error(), field: Field(field), missing: IsMissing(err), parts: PartsOf(err)}
+	return &Error{
+		Code:    CodeOf(err),
+		Text:    err.Error(),
+		field:   Field(field),
+		missing: IsMissing(err),
+		parts:   PartsOf(err),
+	}
 }

@@ -18,7 +18,13 @@ func TestErrorsCarryTheirField(t *testing.T) {
 		{Count("retry.max", -1, 9), "retry.max -1: must not be negative", "retry.max", []string{"retry", "max"}, false},
 		{Entryf("needs", "a.b", "100%%"), `needs "a.b": 100%`, "needs", []string{"needs", "a.b"}, false},
 		{Valuef(Key("tags", `a"]`), "x"), `tags["a\"]"] x`, "tags", []string{"tags", `a"]`}, false},
-		{Within("processors", Within("log", Missingf("to", "x"))), "processors: log: to: missing: x", "processors", []string{"processors", "log", "to"}, true},
+		{
+			Within("processors", Within("log", Missingf("to", "x"))),
+			"processors: log: to: missing: x",
+			"processors",
+			[]string{"processors", "log", "to"},
+			true,
+		},
 		{OfValue("when", At(Invalidf(`"x": no`), "", "x")), `when "x": no`, "when", []string{"when", "x"}, false},
 		{At(Missingf("job name", "x"), "name"), "job name: missing: x", "name", []string{"name"}, true},
 		{fmt.Errorf("wrapped: %w", Fieldf("a", "x")), "wrapped: a: x", "a", []string{"a"}, false},
@@ -26,8 +32,10 @@ func TestErrorsCarryTheirField(t *testing.T) {
 		{errors.New("name: x"), "name: x", "", nil, false},
 	} {
 		f := FieldOf(c.err)
-		if c.err.Error() != c.text || f.Head() != c.head || !slices.Equal(f.Path(), c.path) || IsMissing(c.err) != c.missing {
-			t.Errorf("%q has the head %q, path %q, missing %t; want %+v", c.err, f.Head(), f.Path(), IsMissing(c.err), c)
+		if c.err.Error() != c.text || f.Head() != c.head ||
+			!slices.Equal(f.Path(), c.path) || IsMissing(c.err) != c.missing {
+			t.Errorf("%q has the head %q, path %q, missing %t; want %+v",
+				c.err, f.Head(), f.Path(), IsMissing(c.err), c)
 		}
 	}
 }

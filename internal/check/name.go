@@ -24,7 +24,9 @@ func Name(field, name string) error {
 	case name == "":
 		return Missingf(field, "expected 1 to %d %s", maxNameBytes, nameForm)
 	case len(name) > maxNameBytes:
-		return At(Valuef(field, "%s of %d bytes: must be at most %d", Quote(name), len(name), maxNameBytes), field, name)
+		return At(
+			Valuef(field, "%s of %d bytes: must be at most %d", Quote(name), len(name), maxNameBytes), field, name,
+		)
 	case name == "." || name == "..":
 		return Entryf(field, name, "is a directory name in paths; add a letter or a digit")
 	}
@@ -43,7 +45,8 @@ func Name(field, name string) error {
 
 // IsNameByte reports whether an ASCII character may appear in a name.
 func IsNameByte(b byte) bool {
-	return 'a' <= b && b <= 'z' || 'A' <= b && b <= 'Z' || '0' <= b && b <= '9' || b == '_' || b == '-' || b == '.'
+	return ('a' <= b && b <= 'z') || ('A' <= b && b <= 'Z') ||
+		('0' <= b && b <= '9') || b == '_' || b == '-' || b == '.'
 }
 
 // nameRune accepts letters and digits of any script, and combining marks after a letter. Blank
@@ -90,7 +93,9 @@ var likeScripts = []struct {
 // the job backup.
 func WarnName(name string) string {
 	for _, word := range strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }) {
-		scripts, disguised, fewest := 0, "", len(word)
+		scripts := 0
+		disguised := ""
+		fewest := len(word)
 		for _, script := range likeScripts {
 			letters, alike := 0, true
 			for _, r := range word {
@@ -122,7 +127,8 @@ func MemberName(name string) error {
 		return Invalidf("expected 1 to %d letters, digits, '-', '.' and '_'", maxMemberName)
 	}
 	for i, r := range name {
-		if !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("-._", r)) {
+		if !(('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') ||
+			('0' <= r && r <= '9') || strings.ContainsRune("-._", r)) {
 			return Invalidf("%q at byte %d: expected letters, digits, '-', '.' and '_'", r, i)
 		}
 	}

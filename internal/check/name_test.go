@@ -13,7 +13,7 @@ func TestOneWayToWriteAName(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.StringN(1, 10, maxNameBytes/4).Draw(t, "name")
 		plain := plainName(name)
-		if Name("name", name) == nil && plain != name || plainName(plain) != plain {
+		if (Name("name", name) == nil && plain != name) || plainName(plain) != plain {
 			t.Fatalf("%q is accepted, and written %q, and that %q", name, plain, plainName(plain))
 		}
 	})

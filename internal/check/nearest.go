@@ -27,7 +27,9 @@ func EditDistance(a, b string) int { return editDistance(a, b, 2) }
 func TypoDistance(a, b string) int { return editDistance(a, b, 1) }
 
 func editDistance(a, b string, swapCost int) int {
-	before, row, next := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	before := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
+	next := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
 	}
@@ -43,7 +45,10 @@ func editDistance(a, b string, swapCost int) int {
 				next[j] = min(next[j], before[j-2]+swapCost)
 			}
 		}
-		before, row, next = row, next, before
+		spare := before
+before = row
+row = next
+next = spare
 	}
 	return row[len(b)]
 }

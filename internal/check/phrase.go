@@ -39,7 +39,10 @@ func Shorten(text string) string {
 	if len(text) > MaxShortened {
 		text = strings.ToValidUTF8(text[:MaxShortened], "") + "…"
 	}
-	if text == "" || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r == ';' || r == ',' || r == '"' || r == 0x7f }) {
+	if text == "" ||
+		strings.ContainsFunc(text, func(r rune) bool {
+			return r <= ' ' || r == ';' || r == ',' || r == '"' || r == 0x7f
+		}) {
 		return fmt.Sprintf("%q", text)
 	}
 	return text

@@ -25,10 +25,13 @@ func UTF8(field, text string) error {
 // clients send for no time.
 func Instant(field string, t time.Time, endYear int) error {
 	year := t.UTC().Year()
-	if t.IsZero() || t.Unix() > 0 && year < endYear {
+	if t.IsZero() || (t.Unix() > 0 && year < endYear) {
 		return nil
 	}
-	return Valuef(field, "in the year %d: must be after 1970-01-01T00:00:00Z and before the year %d; omit the field for no limit", year, endYear)
+	return Valuef(
+		field, "in the year %d: must be after 1970-01-01T00:00:00Z and before the year %d; omit the field for no limit",
+		year, endYear,
+	)
 }
 
 // Duration rejects a negative duration.

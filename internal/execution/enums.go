@@ -2,7 +2,10 @@ package execution
 
 import "github.com/orrery-scheduler/orrery/internal/check"
 
-var causeNames = check.Enum[CauseKind]{Field: "cause", Names: []string{"scheduled", "catch_up", "manual", "chain", "backfill", "boot", "booking", "repair", "ping"}}
+var causeNames = check.Enum[CauseKind]{
+	Field: "cause",
+	Names: []string{"scheduled", "catch_up", "manual", "chain", "backfill", "boot", "booking", "repair", "ping"},
+}
 
 func (w CauseKind) String() string { return causeNames.Text(w) }
 
@@ -10,7 +13,10 @@ func (w CauseKind) MarshalText() ([]byte, error) { return causeNames.Marshal(w) 
 
 func (w *CauseKind) UnmarshalText(b []byte) error { return causeNames.Unmarshal(w, b) }
 
-var outcomeNames = check.Enum[Outcome]{Field: "outcome", Names: []string{"none", "succeeded", "failed", "lost", "cancelled", "skipped"}}
+var outcomeNames = check.Enum[Outcome]{
+	Field: "outcome",
+	Names: []string{"none", "succeeded", "failed", "lost", "cancelled", "skipped"},
+}
 
 func (w Outcome) String() string { return outcomeNames.Text(w) }
 
@@ -18,7 +24,10 @@ func (w Outcome) MarshalText() ([]byte, error) { return outcomeNames.Marshal(w) 
 
 func (w *Outcome) UnmarshalText(b []byte) error { return outcomeNames.Unmarshal(w, b) }
 
-var stateNames = check.Enum[State]{Field: "state", Names: []string{"queued", "running", "backoff", "cancelling", "closed"}}
+var stateNames = check.Enum[State]{
+	Field: "state",
+	Names: []string{"queued", "running", "backoff", "cancelling", "closed"},
+}
 
 func (w State) String() string { return stateNames.Text(w) }
 

@@ -103,9 +103,12 @@ const (
 
 // Reasons lists all reasons except ReasonNone.
 var Reasons = []Reason{
-	ReasonExit, ReasonTimeout, ReasonDeadline, ReasonStartDeadline, ReasonUser, ReasonReplaced, ReasonOverlap, ReasonQueueFull, ReasonMisfire, ReasonUnplaced,
-	ReasonPaused, ReasonDisabled, ReasonEarly, ReasonDeleted, ReasonCutOff, ReasonSilent, ReasonRestarted, ReasonRefused, ReasonShutdown, ReasonStartFailed,
-	ReasonOver, ReasonRestored, ReasonUnmet, ReasonParameters, ReasonResults, ReasonNoPing, ReasonElsewhere, ReasonPiledUp,
+	ReasonExit, ReasonTimeout, ReasonDeadline, ReasonStartDeadline, ReasonUser,
+	ReasonReplaced, ReasonOverlap, ReasonQueueFull, ReasonMisfire, ReasonUnplaced,
+	ReasonPaused, ReasonDisabled, ReasonEarly, ReasonDeleted, ReasonCutOff,
+	ReasonSilent, ReasonRestarted, ReasonRefused, ReasonShutdown, ReasonStartFailed,
+	ReasonOver, ReasonRestored, ReasonUnmet, ReasonParameters,
+	ReasonResults, ReasonNoPing, ReasonElsewhere, ReasonPiledUp,
 }
 
 // Result is how an attempt ended, as reported by its member.

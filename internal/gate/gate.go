@@ -1,5 +1,5 @@
-// Package gate says what keeps a run from starting. A run comes from a [Source], and must pass each condition. [Of] says
-// what each condition and each edit does to a run that has not started, and a [Wait] is why one waits.
+// Package gate says what keeps a run from starting. A run comes from a [Source], and must pass each condition. [Of]
+// says what each condition and each edit does to a run that has not started, and a [Wait] is why one waits.
 //
 // The state follows this table for the conditions that only some sources must pass. A test runs every cell in the
 // simulator, and writes the table into docs/waiting.md.

@@ -19,7 +19,9 @@ const (
 	NewsRecovery                  // the first success after one of the other events
 	NewsMissed                    // an execution did not start in time
 	NewsSlow                      // an execution takes longer than it should; reported while it runs
-	NewsLate                      // a job can no longer be expected to end by its FinishBy; wanted unless the job's When leaves it out
+
+	// A job can no longer be expected to end by its FinishBy; wanted unless the job's When leaves it out.
+	NewsLate
 
 	NewsAll = 1<<iota - 1
 
@@ -67,7 +69,7 @@ type Occasion struct {
 
 // wants reports whether n includes any event in o.
 func (n News) wants(o Occasion) bool {
-	return n&o.News != 0 || n&NewsRecovery != 0 && n&o.Recovers != 0
+	return n&o.News != 0 || (n&NewsRecovery != 0 && n&o.Recovers != 0)
 }
 
 // Audience says which of the members' own receivers are notified.
@@ -98,7 +100,7 @@ func (n Notify) Receivers(c ClusterNotify, o Occasion) (own bool, members Audien
 	case n.When != 0:
 		own = n.After.URL != "" && wants
 		switch {
-		case wants && (c.After == NotifyEndsAll || c.After == NotifyEndsFailure && o.News != 0):
+		case wants && (c.After == NotifyEndsAll || (c.After == NotifyEndsFailure && o.News != 0)):
 			members = AudienceAll
 		case o.Ended != execution.OutcomeNone && c.After == NotifyEndsAll:
 			members = AudienceWatchers
@@ -158,7 +160,8 @@ func (n Notify) checkWhen() error {
 func (n Notify) warnWhen() string {
 	switch {
 	case n.When == NewsRecovery:
-		return "notify.when: recovery is only sent after another event; add " + check.OrList((NewsAll &^ NewsRecovery).Names())
+		return "notify.when: recovery is only sent after another event; add " +
+			check.OrList((NewsAll &^ NewsRecovery).Names())
 	case n.SlowAfter > 0 && n.When != 0 && n.When&NewsSlow == 0:
 		return "notify.slow_after has no effect: add slow to notify.when"
 	}

@@ -9,11 +9,14 @@ import (
 // ClusterConfig holds the settings that all members must share. They are part of the replicated
 // state. Zero fields mean their defaults.
 type ClusterConfig struct {
-	Zone            string          // for jobs without a time zone; "" is UTC
-	LostAfter       time.Duration   // silence after which a member's attempts are lost; 0 is 30 s
-	HeartbeatEvery  time.Duration   // 0 is 1 s
-	MisfireAfter    time.Duration   // younger due times simply fire late; 0 is 10 s
-	MaxClockSkew    time.Duration   // the cluster's time is stepped when it differs more from most members' clocks; 0 is 2 s
+	Zone           string        // for jobs without a time zone; "" is UTC
+	LostAfter      time.Duration // silence after which a member's attempts are lost; 0 is 30 s
+	HeartbeatEvery time.Duration // 0 is 1 s
+	MisfireAfter   time.Duration // younger due times simply fire late; 0 is 10 s
+
+	// The cluster's time is stepped when it differs more from most members' clocks; 0 is 2 s.
+	MaxClockSkew time.Duration
+
 	HistoryMaxBytes int64           // over all jobs; 0 is 256 MB
 	HistoryMaxAge   time.Duration   // 0 is 30 days
 	RequestsKept    int             // stored answers for retried writes; 0 is 50 000

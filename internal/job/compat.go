@@ -74,5 +74,8 @@ func (j Job) warnSplit() []string {
 	if !ok || j.Executor != option.ExecutorShell || j.withDkronDefaults().ExecutorConfig["shell"] != "false" {
 		return nil
 	}
-	return []string{"executor_config: command: contains " + operator + " but runs without a shell, as in Dkron; write shell: true to use one"}
+	return []string{
+		"executor_config: command: contains " + operator +
+			" but runs without a shell, as in Dkron; write shell: true to use one",
+	}
 }

@@ -14,14 +14,15 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
-// MaxItems and MaxListBytes limit the list of a run: every server holds a record for each item. The size counts the texts.
+// MaxItems and MaxListBytes limit the list of a run: every server holds a record for each item. The size
+// counts the texts.
 const (
 	MaxItems     = 1024
 	MaxListBytes = 64 << 10
 )
 
-// Each makes a run do its work once for each item of a list. The zero value is a job without items. At most one of List,
-// From and Shards is set; with a Name and none of them, the list is empty.
+// Each makes a run do its work once for each item of a list. The zero value is a job without items. At most one of
+// List, From and Shards is set; with a Name and none of them, the list is empty.
 type Each struct {
 	Name   string   // of the parameter that holds the item; "" only with Shards
 	List   []string // the items: texts, or compact JSON for anything else
@@ -44,9 +45,11 @@ func (e Each) takes(name string, p Param) bool {
 	return e.Name != "" && first == e.Name
 }
 
-// WithParams returns j with the parameters of its definition, divided between Params and Each.Params. Each.Name must be set first.
+// WithParams returns j with the parameters of its definition, divided between Params and Each.Params. Each.Name must be
+// set first.
 func (j Job) WithParams(all Params) Job {
-	j.Params, j.Each.Params = maps.Clone(all), nil
+	j.Params = maps.Clone(all)
+	j.Each.Params = nil
 	for name, p := range all {
 		if j.Each.takes(name, p) {
 			j.Each.Params = withEntry(j.Each.Params, name, p)
@@ -106,12 +109,14 @@ func (p Parallel) String() string {
 	return strconv.Itoa(p.N)
 }
 
-// ParseParallel is the inverse of [Parallel.String]. It rejects 0, which would read as "none". The error has code Invalid.
+// ParseParallel is the inverse of [Parallel.String]. It rejects 0, which would read as "none". The error
+// has code Invalid.
 func ParseParallel(text string) (Parallel, error) {
 	digits, percent := strings.CutSuffix(text, "%")
 	n, err := strconv.Atoi(digits)
-	if err != nil || n < 1 || percent && n > 100 {
-		return Parallel{}, check.Valuef("parallel", "%s: expected a number from 1, or a percentage from 1%% to 100%%", check.Quote(text))
+	if err != nil || n < 1 || (percent && n > 100) {
+		return Parallel{}, check.Valuef("parallel", "%s: expected a number from 1, or a percentage from 1%% to 100%%",
+			check.Quote(text))
 	}
 	return Parallel{N: n, Percent: percent}, nil
 }
@@ -141,7 +146,10 @@ func (e Each) Items(values Values, parents []Parent) ([]string, error) {
 	size := 0
 	for i, item := range items {
 		if size += len(item); size > MaxListBytes {
-			return nil, check.Fieldf(field, "too long: the items may total at most %d bytes; list references to the data instead", MaxListBytes)
+			return nil, check.Fieldf(
+				field, "too long: the items may total at most %d bytes; list references to the data instead",
+				MaxListBytes,
+			)
 		}
 		if _, err := e.Values(item); err != nil {
 			return nil, check.Fieldf(field, "item %d: %v", i, err)
@@ -156,7 +164,8 @@ func (e Each) find(values Values, parents []Parent) (text, origin string, err er
 	v, found := Value{}, false
 	if i := slices.IndexFunc(values, func(v Value) bool { return v.Name == name }); i >= 0 {
 		v, origin = values[i], "parameter "+check.Shorten(e.From)
-		if v.Text, found = valueAt(map[string]string{name: v.Text}, e.From); !found && !v.Secret {
+		v.Text, found = valueAt(map[string]string{name: v.Text}, e.From)
+		if !found && !v.Secret {
 			return "", "", check.Invalidf("missing: expected a JSON list at %s", origin)
 		}
 	} else {
@@ -192,8 +201,8 @@ func parseList(text string) (items []string, err error) {
 	return items, nil
 }
 
-// Values returns the values that an item gives: itself under Name, and those of Params. They may total MaxValueBytes. The
-// error has code Invalid.
+// Values returns the values that an item gives: itself under Name, and those of Params. They may total MaxValueBytes.
+// The error has code Invalid.
 func (e Each) Values(item string) (Values, error) {
 	if e.Name == "" {
 		return nil, nil
@@ -204,7 +213,8 @@ func (e Each) Values(item string) (Values, error) {
 		if text, found := valueAt(map[string]string{e.Name: item}, p.path(name)); found {
 			given.Values = withEntry(given.Values, name, text)
 		} else if p.Default == nil {
-			return nil, check.Invalidf("parameter %s: missing: expected %s at %s", name, p.expected(), check.Shorten(p.From))
+			return nil, check.Invalidf("parameter %s: missing: expected %s at %s",
+				name, p.expected(), check.Shorten(p.From))
 		}
 	}
 	values, err := params.Resolve(given, Given{}, nil)
@@ -219,8 +229,8 @@ func (e Each) Values(item string) (Values, error) {
 // maxItemKey is the length in bytes up to which an item can name its results.
 const maxItemKey = 128
 
-// KeyedByText reports whether the results of a list's items are named by their texts: all are distinct, short, and neither
-// empty nor objects or lists. Otherwise they are named by their indices.
+// KeyedByText reports whether the results of a list's items are named by their texts: all are distinct, short, and
+// neither empty nor objects or lists. Otherwise they are named by their indices.
 func KeyedByText(items []string) bool {
 	seen := make(map[string]bool, len(items))
 	for _, item := range items {
@@ -245,23 +255,36 @@ func (j Job) checkEach(ClusterConfig) error {
 	case e.Shards != 0 && (e.From != "" || len(e.List) > 0), e.From != "" && len(e.List) > 0:
 		return check.Fieldf("each", "expected only one of a list, from and a number of shards")
 	case !isParamName.MatchString(e.Name) && (e.Name != "" || e.Shards == 0):
-		return check.Entryf("each", e.Name, "expected a name of up to 64 lower-case letters, digits and '_' that begins with a letter")
+		return check.Entryf(
+			"each", e.Name, "expected a name of up to 64 lower-case letters, digits and '_' that begins with a letter",
+		)
 	case e.Name == DateParam:
 		return check.Fieldf(field, "every run has a date, as $ORRERY_DATE; choose another name")
 	case slices.ContainsFunc(j.Needs, func(n Need) bool { return n.Job == e.Name }):
-		return check.Fieldf(field, "is also the name of a job in needs, so from: would be ambiguous; choose another name")
+		return check.Fieldf(
+			field, "is also the name of a job in needs, so from: would be ambiguous; choose another name",
+		)
 	case j.Targets == placement.TargetsAll || placement.AskedCount(j.Tags) > 1:
 		return check.Fieldf("each", "each item runs on one member; remove targets, and the counts in tags")
 	case e.From != "" && (slices.Contains(strings.Split(e.From, "."), "") || strings.ContainsAny(e.From, "[]$")):
-		return check.Valuef(field+".from", "%s: expected a parameter, or a result such as customers.ids", check.Quote(e.From))
+		return check.Valuef(field+".from", "%s: expected a parameter, or a result such as customers.ids",
+			check.Quote(e.From))
 	case e.From != "" && !isParam && len(j.Needs) == 0 && first == e.Name:
 		return check.Valuef(field+".from", "%s: the list and its items need different names", check.Quote(e.From))
 	case e.From != "" && !isParam && len(j.Needs) == 0:
-		return check.Valuef(field+".from", "%s: the job has no such parameter, and no needs with results", check.Quote(e.From))
+		return check.Valuef(field+".from", "%s: the job has no such parameter, and no needs with results",
+			check.Quote(e.From))
 	case isParam && source.Secret:
-		return check.Valuef(field+".from", "%s: the parameter is secret, but items are shown to all who can read the job", check.Quote(e.From))
+		return check.Valuef(
+			field+".from", "%s: the parameter is secret, but items are shown to all who can read the job",
+			check.Quote(e.From),
+		)
 	case e.From != "" && !isParam && j.Schedule != "" && j.Schedule != "@manually":
-		return check.Valuef(field+".from", "%s: scheduled runs get no results; take the list from a parameter with a default, or remove the schedule", check.Quote(e.From))
+		return check.Valuef(
+			field+".from",
+			"%s: scheduled runs get no results; take the list from a parameter with a default, or remove the schedule",
+			check.Quote(e.From),
+		)
 	}
 	if err := j.checkItemParams(); err != nil || e.From != "" {
 		return err
@@ -278,9 +301,12 @@ func (j Job) checkItemParams() error {
 		_, ofItem := j.Each.Params[name]
 		switch takes := j.Each.takes(name, all[name]); {
 		case name == j.Each.Name && !takes:
-			return check.Fieldf("params."+name+".from", "%s is the item of each; remove from, or choose another name", name)
+			return check.Fieldf("params."+name+".from", "%s is the item of each; remove from, or choose another name",
+				name)
 		case takes && ofRun, !takes && ofItem:
-			return check.Fieldf("params."+name, "exactly the parameters that take their value from the item belong to each")
+			return check.Fieldf(
+				"params."+name, "exactly the parameters that take their value from the item belong to each",
+			)
 		case takes && all[name].Secret:
 			return check.Fieldf("params."+name, "cannot be secret, as items are shown to all who can read the job")
 		}

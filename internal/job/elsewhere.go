@@ -45,21 +45,42 @@ func (j Job) checkElsewhere(cfg ClusterConfig) error {
 		name string
 		set  bool
 	}{
-		{"tags", len(j.Tags) > 0}, {"targets", j.Targets != plain.Targets}, {"uses", len(j.Uses) > 0}, {"priority", j.Priority != 0},
-		{"overlap", j.Overlap != plain.Overlap}, {"max_parallel", j.MaxParallel != 0},
-		{"misfire", j.Misfire != plain.Misfire}, {"misfire_window", j.MisfireWindow != plain.MisfireWindow}, {"misfire_max", j.MisfireMax != plain.MisfireMax},
-		{"retry", j.Retry != plain.Retry}, {"on_lost", j.OnLost != plain.OnLost}, {"delivery", j.Delivery != plain.Delivery},
-		{"timeout", j.Timeout != 0}, {"kill_grace", j.KillGrace != plain.KillGrace},
-		{"needs", len(j.Needs) > 0}, {"wait_for", len(j.WaitFor) > 0}, {"params", len(j.Params) > 0}, {"triggers", len(j.Triggers) > 0},
-		{"each", !j.Each.IsZero()}, {"parallel", j.Parallel != Parallel{}}, {"stop_after", j.StopAfter != 0},
-		{"pause_after", j.PauseAfter != 0}, {"ephemeral", j.Ephemeral}, {"processors", len(j.Processors) > 0},
+		{"tags", len(j.Tags) > 0},
+		{"targets", j.Targets != plain.Targets},
+		{"uses", len(j.Uses) > 0},
+		{"priority", j.Priority != 0},
+		{"overlap", j.Overlap != plain.Overlap},
+		{"max_parallel", j.MaxParallel != 0},
+		{"misfire", j.Misfire != plain.Misfire},
+		{"misfire_window", j.MisfireWindow != plain.MisfireWindow},
+		{"misfire_max", j.MisfireMax != plain.MisfireMax},
+		{"retry", j.Retry != plain.Retry},
+		{"on_lost", j.OnLost != plain.OnLost},
+		{"delivery", j.Delivery != plain.Delivery},
+		{"timeout", j.Timeout != 0},
+		{"kill_grace", j.KillGrace != plain.KillGrace},
+		{"needs", len(j.Needs) > 0},
+		{"wait_for", len(j.WaitFor) > 0},
+		{"params", len(j.Params) > 0},
+		{"triggers", len(j.Triggers) > 0},
+		{"each", !j.Each.IsZero()},
+		{"parallel", j.Parallel != Parallel{}},
+		{"stop_after", j.StopAfter != 0},
+		{"pause_after", j.PauseAfter != 0},
+		{"ephemeral", j.Ephemeral},
+		{"processors", len(j.Processors) > 0},
 	} {
 		if field.set {
-			return check.Fieldf(field.name, "has no effect with executor elsewhere, as the cluster does not run the job: remove it")
+			return check.Fieldf(
+				field.name, "has no effect with executor elsewhere, as the cluster does not run the job: remove it",
+			)
 		}
 	}
 	if s, err := DraftSchedule(j, cfg); err == nil && s.OnBoot() {
-		return check.Fieldf("schedule", "with executor elsewhere, the cluster cannot know when @reboot is due: write @manually to record the runs")
+		return check.Fieldf(
+			"schedule",
+			"with executor elsewhere, the cluster cannot know when @reboot is due: write @manually to record the runs",
+		)
 	}
 	return nil
 }

@@ -11,7 +11,12 @@ import (
 
 func TestJobsElsewhereRefuseWhatHasNoEffect(t *testing.T) {
 	for want, edit := range map[string]func(*Job){
-		"":          func(j *Job) { j.StartDeadline, j.Deadline, j.FinishBy, j.History = time.Minute, time.Hour, "07:00", 5 },
+		"": func(j *Job) {
+			j.StartDeadline = time.Minute
+			j.Deadline = time.Hour
+			j.FinishBy = "07:00"
+			j.History = 5
+		},
 		"tags:":     func(j *Job) { j.Tags = map[string]string{"role": "db"} },
 		"retry:":    func(j *Job) { j.Retry.Max = 1 },
 		"overlap:":  func(j *Job) { j.Overlap = OverlapSkip },
@@ -23,12 +28,14 @@ func TestJobsElsewhereRefuseWhatHasNoEffect(t *testing.T) {
 		for _, cfg := range []ClusterConfig{{}, {Compat: schedule.CompatDkron}} {
 			j := Job{Name: "a", Schedule: "@daily", Executor: option.ExecutorElsewhere}
 			edit(&j)
-			if err := j.Validate(cfg); (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
+			err := j.Validate(cfg)
+			if (err == nil) != (want == "") || (err != nil && !strings.HasPrefix(err.Error(), want)) {
 				t.Errorf("%q: %v", want, err)
 			}
 		}
 	}
-	if err := (Job{Executor: option.ExecutorElsewhere, ExecutorConfig: map[string]string{"uuid": "1234"}}).CheckOptions(); err == nil {
+	err := (Job{Executor: option.ExecutorElsewhere, ExecutorConfig: map[string]string{"uuid": "1234"}}).CheckOptions()
+	if err == nil {
 		t.Error("a short uuid is accepted")
 	}
 }

@@ -2,7 +2,11 @@ package job
 
 import "github.com/orrery-scheduler/orrery/internal/check"
 
-var overlapNames = check.Enum[Overlap]{Field: "overlap", Names: []string{"allow", "skip", "queue", "replace"}, Aliases: map[string]Overlap{"forbid": OverlapSkip}}
+var overlapNames = check.Enum[Overlap]{
+	Field:   "overlap",
+	Names:   []string{"allow", "skip", "queue", "replace"},
+	Aliases: map[string]Overlap{"forbid": OverlapSkip},
+}
 
 func (w Overlap) String() string { return overlapNames.Text(w) }
 

@@ -36,7 +36,8 @@ func testWords[W interface {
 			t.Errorf("no text reads as %d, error %v; want the zero value", uint8(back), err)
 		}
 		if back, err := read(last, "Nonsense"); err == nil || back != last || check.CodeOf(err) != check.Invalid {
-			t.Errorf("nonsense reads as %d, error %v; want an error of code invalid, and the value left alone", uint8(back), err)
+			t.Errorf("nonsense reads as %d, error %v; want an error of code invalid, and the value left alone",
+				uint8(back), err)
 		}
 	})
 }
@@ -70,8 +71,19 @@ func TestEnumNames(t *testing.T) {
 // The names are pinned: they are in the API and in users' files.
 func TestEnumNamesNeverChange(t *testing.T) {
 	all := []any{
-		[]Overlap{0, 1, 2, 3}, []QueueKeep{0, 1}, []schedule.Misfire{0, 1, 2}, []OnLost{0, 1, 2}, []Delivery{0, 1, 2}, []placement.Targets{0, 1}, []Join{0, 1},
-		[]NeedOn{0, 1, 2, 3}, []RetryOn{0, 1, 2}, []RetryNode{0, 1, 2}, []execution.CauseKind{0, 1, 2, 3, 4, 5}, []execution.Outcome{0, 1, 2, 3, 4, 5}, []execution.State{0, 1, 2, 3, 4},
+		[]Overlap{0, 1, 2, 3},
+		[]QueueKeep{0, 1},
+		[]schedule.Misfire{0, 1, 2},
+		[]OnLost{0, 1, 2},
+		[]Delivery{0, 1, 2},
+		[]placement.Targets{0, 1},
+		[]Join{0, 1},
+		[]NeedOn{0, 1, 2, 3},
+		[]RetryOn{0, 1, 2},
+		[]RetryNode{0, 1, 2},
+		[]execution.CauseKind{0, 1, 2, 3, 4, 5},
+		[]execution.Outcome{0, 1, 2, 3, 4, 5},
+		[]execution.State{0, 1, 2, 3, 4},
 	}
 	want := "[allow skip queue replace] [first latest] [once skip all] [retry fail wait] [default exclusive at_least_once] [one all] [all any] " +
 		"[success failure lost always] [any failure lost] [any same different] [scheduled catch_up manual chain backfill boot] " +

@@ -8,7 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// optionFeatures has the options that the first release ignores, by executor or processor. A whole processor has the option "".
+// optionFeatures has the options that the first release ignores, by executor or processor. A whole processor has the
+// option "".
 var optionFeatures = map[[2]string]placement.Features{
 	{option.ExecutorShell, "keep_children"}: placement.EarlyOptions,
 	{"syslog", ""}:                          placement.EarlyOptions,

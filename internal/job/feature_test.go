@@ -16,13 +16,18 @@ func TestWhatOptionsNeedOfAMember(t *testing.T) {
 		placement.IndexVariables: {Executor: "shell", ExecutorConfig: options{"command": "part ${ORRERY_INDEX}"}},
 		placement.Slashes:        {Params: Params{"repo": {Slash: SlashAllow}}},
 		placement.RefusedSlashes: {Params: Params{"repo": {Slash: SlashRefuse}}},
-		placement.FormerSlashes:  {Rules: 6, Params: Params{"repo": {}}, ExecutorConfig: map[string]string{"url": `http://h/{{param "repo"}}/x`}},
-		placement.Arguments:      {Executor: "docker", ExecutorConfig: options{"args": "a"}},
+		placement.FormerSlashes: {
+			Rules:          6,
+			Params:         Params{"repo": {}},
+			ExecutorConfig: map[string]string{"url": `http://h/{{param "repo"}}/x`},
+		},
+		placement.Arguments: {Executor: "docker", ExecutorConfig: options{"args": "a"}},
 
 		placement.DeliveryOptions: {Executor: "http", ExecutorConfig: options{"redirectPost": "true"}},
 	} {
 		if got := j.Placement(ClusterConfig{}).Needs; got != want {
-			t.Errorf("%v %v needs %v, want %v", j.ExecutorConfig, j.Processors, placement.FeatureNames(got), placement.FeatureNames(want))
+			t.Errorf("%v %v needs %v, want %v",
+				j.ExecutorConfig, j.Processors, placement.FeatureNames(got), placement.FeatureNames(want))
 		}
 	}
 }

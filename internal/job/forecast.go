@@ -33,8 +33,11 @@ type Progress struct {
 	Median time.Duration // of its run time; 0 if unknown
 	Due    time.Time     // when it is next due for the date; zero: it is not
 
-	Open  bool              // it has a run that no longer waits for other jobs
-	Start time.Time         // with Open: when the current attempt started, or the next may; zero: when there is a member
+	Open bool // it has a run that no longer waits for other jobs
+
+	// With Open: when the current attempt started, or the next may; zero: when there is a member.
+	Start time.Time
+
 	Runs  bool              // with Open: an attempt has started
 	Ended execution.Outcome // of its latest end on the date
 }
@@ -72,7 +75,8 @@ func Forecast(last string, by, now time.Time, progress func(job string) Progress
 		o.Path = append(o.Path, e.name)
 	}
 	slices.Reverse(o.Path)
-	if o.Late = end.failed || end.earliest(now).After(by); !o.Late {
+	o.Late = end.failed || end.earliest(now).After(by)
+	if !o.Late {
 		o.LateFrom = by.Add(1 - end.work)
 	}
 	if !end.failed {
@@ -134,14 +138,18 @@ func (f *forecast) estimate(name string) *estimate {
 	}
 	start := laterOf(f.now, e.Due)
 	for _, parent := range awaited {
-		e.work, e.bound, e.failed = max(e.work, parent.work), laterOf(e.bound, parent.bound), e.failed || parent.failed
+		e.work = max(e.work, parent.work)
+		e.bound = laterOf(e.bound, parent.bound)
+		e.failed = e.failed || parent.failed
 		start = laterOf(start, parent.expected)
 	}
 	switch {
 	case e.Open:
 		e.bound, start = e.Start, laterOf(f.now, e.Start)
 	case e.Ended != execution.OutcomeNone && e.Due.IsZero():
-		e.failed, e.critical = true, nil // only jobs that it does not satisfy ask
+		// Only jobs that it does not satisfy ask.
+		e.failed = true
+		e.critical = nil
 	case e.Ended != execution.OutcomeNone:
 		e.bound = laterOf(e.bound, e.Due)
 	}

@@ -17,7 +17,8 @@ func TestFinishAfter(t *testing.T) {
 		"in the gap":              {"02:30", "2027-03-28T01:00:00+01:00", "2027-03-28T03:30:00+02:00"},
 	} {
 		due, _ := time.Parse(time.RFC3339, test.due)
-		if got := (Job{FinishBy: test.by, Timezone: "Europe/Berlin"}).FinishAfter(due, ClusterConfig{}); got.Format(time.RFC3339) != test.want {
+		got := (Job{FinishBy: test.by, Timezone: "Europe/Berlin"}).FinishAfter(due, ClusterConfig{})
+		if got.Format(time.RFC3339) != test.want {
 			t.Errorf("%s: got %v, want %s", name, got, test.want)
 		}
 	}
@@ -39,30 +40,67 @@ func TestForecast(t *testing.T) {
 		expected          float64
 		path              []string
 	}{
-		"nothing has started":           {Progress{Needs: both}, Progress{}, Progress{Due: at(2)}, 1, 3, 6, []string{"long", "last"}},
-		"a latest start is missed":      {Progress{Needs: both}, Progress{}, Progress{}, 3.5, never, 7.5, []string{"long", "last"}},
-		"a late due time is not enough": {Progress{Needs: both}, Progress{}, Progress{Due: at(5)}, 1, 3, 9, []string{"long", "last"}},
-		"the other one is next":         {Progress{Needs: both}, Progress{}, running(1), 3.5, 5, 5.5, []string{"short", "last"}},
-		"it runs past its median":       {Progress{Needs: both}, done, running(1), 5, 6, 6, []string{"long", "last"}},
-		"and past the latest start":     {Progress{Needs: both}, done, running(1), 6.5, never, 7.5, []string{"long", "last"}},
-		"it started too late":           {Progress{Needs: both}, done, running(3.5), 3.5, never, 7.5, []string{"long", "last"}},
-		"a retry comes in time":         {Progress{WaitFor: both}, done, Progress{Open: true, Start: at(2)}, 1, 3, 6, []string{"long", "last"}},
-		"a retry comes too late":        {Progress{WaitFor: both}, done, Progress{Open: true, Start: at(4)}, 1, never, 8, []string{"long", "last"}},
-		"a failure for good":            {Progress{WaitFor: both}, failed, running(1), 1, never, never, []string{"short", "last"}},
-		"it is due again in time":       {Progress{WaitFor: both}, Progress{Ended: execution.OutcomeFailed, Due: at(4)}, done, 3, 5, 6, []string{"short", "last"}},
-		"any end will do":               {Progress{Needs: []Need{{Job: "short", On: NeedAlways}}}, failed, Progress{}, 1, 6, 2, []string{"last"}},
-		"any parent will do":            {Progress{Needs: both, Join: JoinAny}, Progress{}, Progress{}, 1, 5, 3, []string{"short", "last"}},
-		"the one that has not failed":   {Progress{Needs: both, Join: JoinAny}, failed, Progress{}, 1, 3, 5, []string{"long", "last"}},
-		"it was started by hand":        {Progress{Needs: both, Open: true, Runs: true, Start: at(5)}, failed, Progress{}, 5, 7, 6, []string{"last"}},
+		"nothing has started": {
+			Progress{Needs: both}, Progress{}, Progress{Due: at(2)}, 1, 3, 6, []string{"long", "last"},
+		},
+		"a latest start is missed": {
+			Progress{Needs: both}, Progress{}, Progress{}, 3.5, never, 7.5, []string{"long", "last"},
+		},
+		"a late due time is not enough": {
+			Progress{Needs: both}, Progress{}, Progress{Due: at(5)}, 1, 3, 9, []string{"long", "last"},
+		},
+		"the other one is next": {
+			Progress{Needs: both}, Progress{}, running(1), 3.5, 5, 5.5, []string{"short", "last"},
+		},
+		"it runs past its median": {Progress{Needs: both}, done, running(1), 5, 6, 6, []string{"long", "last"}},
+		"and past the latest start": {
+			Progress{Needs: both}, done, running(1), 6.5, never, 7.5, []string{"long", "last"},
+		},
+		"it started too late": {
+			Progress{Needs: both}, done, running(3.5), 3.5, never, 7.5, []string{"long", "last"},
+		},
+		"a retry comes in time": {
+			Progress{WaitFor: both}, done, Progress{Open: true, Start: at(2)}, 1, 3, 6, []string{"long", "last"},
+		},
+		"a retry comes too late": {
+			Progress{WaitFor: both}, done, Progress{Open: true, Start: at(4)}, 1, never, 8, []string{"long", "last"},
+		},
+		"a failure for good": {
+			Progress{WaitFor: both}, failed, running(1), 1, never, never, []string{"short", "last"},
+		},
+		"it is due again in time": {
+			Progress{WaitFor: both},
+			Progress{Ended: execution.OutcomeFailed, Due: at(4)},
+			done,
+			3,
+			5,
+			6,
+			[]string{"short", "last"},
+		},
+		"any end will do": {
+			Progress{Needs: []Need{{Job: "short", On: NeedAlways}}}, failed, Progress{}, 1, 6, 2, []string{"last"},
+		},
+		"any parent will do": {
+			Progress{Needs: both, Join: JoinAny}, Progress{}, Progress{}, 1, 5, 3, []string{"short", "last"},
+		},
+		"the one that has not failed": {
+			Progress{Needs: both, Join: JoinAny}, failed, Progress{}, 1, 3, 5, []string{"long", "last"},
+		},
+		"it was started by hand": {
+			Progress{Needs: both, Open: true, Runs: true, Start: at(5)}, failed, Progress{}, 5, 7, 6, []string{"last"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			test.last.Median, test.short.Median, test.long.Median = time.Hour, time.Hour, 3*time.Hour
+			test.last.Median = time.Hour
+			test.short.Median = time.Hour
+			test.long.Median = 3 * time.Hour
 			jobs := map[string]Progress{"last": test.last, "short": test.short, "long": test.long}
 			o := Forecast("last", at(7), at(test.now), func(job string) Progress { return jobs[job] })
-			if o.Late != (test.lateFrom == never) || !o.Late && !o.LateFrom.Equal(at(test.lateFrom).Add(1)) {
+			if o.Late != (test.lateFrom == never) || (!o.Late && !o.LateFrom.Equal(at(test.lateFrom).Add(1))) {
 				t.Errorf("late: %t, from %v; want from hour %v", o.Late, o.LateFrom, test.lateFrom)
 			}
-			if o.Expected.IsZero() != (test.expected == never) || !o.Expected.IsZero() && !o.Expected.Equal(at(test.expected)) {
+			if o.Expected.IsZero() != (test.expected == never) ||
+				(!o.Expected.IsZero() && !o.Expected.Equal(at(test.expected))) {
 				t.Errorf("expected at %v, want hour %v", o.Expected, test.expected)
 			}
 			if !slices.Equal(o.Path, test.path) {

@@ -200,7 +200,8 @@ func (j Job) ScheduleSpec(cfg ClusterConfig, created time.Time) schedule.Spec {
 		Stored:    !created.IsZero(),
 	}
 	if schedule.DependsOnRules(spec) { // otherwise equal schedules have equal specs
-		spec.Rules, spec.Former = j.Rules, j.Former
+		spec.Rules = j.Rules
+		spec.Former = j.Former
 	}
 	if !j.StartsAt.IsZero() {
 		spec.Anchor = spec.StartsAt
@@ -241,7 +242,8 @@ func (j Job) SameSchedule(other Job) bool {
 		j.ForDate == other.ForDate &&
 		j.StartsAt.Equal(other.StartsAt) &&
 		j.ExpiresAt.Equal(other.ExpiresAt) &&
-		(schedule.OrCurrent(j.Rules) == schedule.OrCurrent(other.Rules) && j.Former == other.Former || !CountsWorkingDates(j))
+		((schedule.OrCurrent(j.Rules) == schedule.OrCurrent(other.Rules) && j.Former == other.Former) ||
+			!CountsWorkingDates(j))
 }
 
 // Location returns the time zone of the job's schedule: its Timezone, the zone that the schedule
@@ -275,8 +277,18 @@ func (j Job) SameWork(other Job) bool {
 // Placement returns where the job runs. With CompatDkron or cfg.DkronPlacement, a job without items
 // whose tags give no count runs on every matching member.
 func (j Job) Placement(cfg ClusterConfig) placement.Placement {
-	p := placement.Placement{Tags: j.Tags, Targets: j.Targets, Executor: j.Executor, Uses: j.Uses, Needs: j.needs(), Params: j.TakesParams(), Items: !j.Each.IsZero(), Scope: j.Scope()}
-	if !p.Items && placement.AskedCount(p.Tags) == 0 && (cfg.DkronPlacement && j.Compat != schedule.CompatNone || j.asDkron(cfg)) {
+	p := placement.Placement{
+		Tags:     j.Tags,
+		Targets:  j.Targets,
+		Executor: j.Executor,
+		Uses:     j.Uses,
+		Needs:    j.needs(),
+		Params:   j.TakesParams(),
+		Items:    !j.Each.IsZero(),
+		Scope:    j.Scope(),
+	}
+	if !p.Items && placement.AskedCount(p.Tags) == 0 &&
+		((cfg.DkronPlacement && j.Compat != schedule.CompatNone) || j.asDkron(cfg)) {
 		p.Targets = placement.TargetsAll
 	}
 	return p
@@ -286,7 +298,12 @@ func (j Job) Placement(cfg ClusterConfig) placement.Placement {
 func (j Job) MisfirePolicy(cfg ClusterConfig) schedule.MisfirePolicy {
 	cfg = cfg.WithDefaults()
 	j = j.WithDefaults(cfg)
-	return schedule.WithDeadline(schedule.MisfirePolicy{Policy: j.Misfire, After: cfg.MisfireAfter, Window: j.MisfireWindow, Max: j.MisfireMax}, j.StartDeadline)
+	return schedule.WithDeadline(schedule.MisfirePolicy{
+		Policy: j.Misfire,
+		After:  cfg.MisfireAfter,
+		Window: j.MisfireWindow,
+		Max:    j.MisfireMax,
+	}, j.StartDeadline)
 }
 
 // UnplacedPolicy returns the job's policy for due times that find no member within

@@ -22,7 +22,10 @@ type LegacyChange struct {
 // LegacyChanges returns the options of a job whose meaning depends on Legacy, whether or not that is set.
 func (j Job) LegacyChanges() (all []LegacyChange) {
 	if _, differs := j.legacyVariables(); differs {
-		all = append(all, LegacyChange{"executor_config.env", "export and the quotes around a value are removed, and commas in quotes do not split it"})
+		all = append(all, LegacyChange{
+			"executor_config.env",
+			"export and the quotes around a value are removed, and commas in quotes do not split it",
+		})
 	}
 	if j.legacyWithoutShell() {
 		all = append(all, LegacyChange{"executor_config.command", "it runs in a shell, because it contains $$"})
@@ -38,7 +41,9 @@ func (j Job) LegacyChanges() (all []LegacyChange) {
 		all = append(all, LegacyChange{"executor_config." + name, `{{param "NAME"}} refers to a parameter or the date`})
 	}
 	if j.legacyOctets() {
-		all = append(all, LegacyChange{"processors.syslog.address", "messages end with a newline instead of beginning with their length"})
+		all = append(all, LegacyChange{
+			"processors.syslog.address", "messages end with a newline instead of beginning with their length",
+		})
 	}
 	return all
 }
@@ -108,7 +113,9 @@ func (j Job) checkedOptions() map[string]string {
 
 func (j Job) checkLegacy(ClusterConfig) error {
 	if j.Legacy && len(j.Params) > 0 {
-		return check.Fieldf("legacy", "such a job cannot have params: remove legacy; orrery job plan shows what that changes")
+		return check.Fieldf(
+			"legacy", "such a job cannot have params: remove legacy; orrery job plan shows what that changes",
+		)
 	}
 	return nil
 }

@@ -94,7 +94,8 @@ func ancestors(name string, needs func(string) []string) (all []string, set map[
 	for i := 0; i < len(all); i++ {
 		for _, need := range needs(all[i]) {
 			if !set[need] {
-				all, set[need] = append(all, need), true
+				all = append(all, need)
+				set[need] = true
 			}
 		}
 	}
@@ -113,19 +114,23 @@ func Depths(needs map[string][]string) map[string]int {
 	var path []visit // recursion would take ten times the memory for a long chain
 	for _, job := range slices.Sorted(maps.Keys(needs)) {
 		if _, known := depths[job]; !known {
-			depths[job], path = 0, append(path, visit{job: job})
+			depths[job] = 0
+			path = append(path, visit{job: job})
 		}
 		for len(path) > 0 {
 			v := &path[len(path)-1]
 			if int(v.next) == len(needs[v.job]) {
-				depths[v.job], path = int(v.depth), path[:len(path)-1]
+				depths[v.job] = int(v.depth)
+				path = path[:len(path)-1]
 				continue
 			}
 			need := needs[v.job][v.next]
 			if depth, known := depths[need]; known {
-				v.next, v.depth = v.next+1, max(v.depth, int32(depth)+1)
+				v.next = v.next + 1
+				v.depth = max(v.depth, int32(depth)+1)
 			} else {
-				depths[need], path = 0, append(path, visit{job: need})
+				depths[need] = 0
+				path = append(path, visit{job: need})
 			}
 		}
 	}

@@ -15,7 +15,8 @@ import (
 )
 
 var german = schedule.NewCalendars(schedule.Calendar{Name: "de-holidays", Dates: []string{
-	"2027-03-26 Good Friday", "2027-03-29 Easter Monday", "2027-05-06 Ascension", "2027-05-17 Whit Monday", "12-25..12-26 Christmas", "01-01 New Year",
+	"2027-03-26 Good Friday", "2027-03-29 Easter Monday", "2027-05-06 Ascension",
+	"2027-05-17 Whit Monday", "12-25..12-26 Christmas", "01-01 New Year",
 }})
 
 var workingDays = []string{"SAT,SUN", "de-holidays"}
@@ -25,7 +26,9 @@ func date(text string) schedule.Date { return must(schedule.ParseDate(text)) }
 // onDays returns a valid job in Berlin.
 func onDays(text string, days schedule.Days) Job {
 	j := validJob()
-	j.Schedule, j.Timezone, j.Days = text, "Europe/Berlin", days
+	j.Schedule = text
+	j.Timezone = "Europe/Berlin"
+	j.Days = days
 	return j
 }
 
@@ -40,12 +43,20 @@ func needsOf(edges string) func(string) []string {
 
 func TestWaitWarnings(t *testing.T) {
 	others := map[string]Job{
-		"daily": onDays("@daily", schedule.Days{}), "workdays": onDays("@daily", schedule.Days{Except: workingDays}), "manual": onDays("@manually", schedule.Days{}), "phased": onDays("@every 2d", schedule.Days{}),
+		"daily":    onDays("@daily", schedule.Days{}),
+		"workdays": onDays("@daily", schedule.Days{Except: workingDays}),
+		"manual":   onDays("@manually", schedule.Days{}),
+		"phased":   onDays("@every 2d", schedule.Days{}),
 	}
 	j := onDays("30 8 * * MON-FRI", schedule.Days{})
 	j.WaitFor = []Need{{Job: "daily"}, {Job: "workdays"}, {Job: "manual"}, {Job: "phased"}, {Job: "unknown"}}
-	got := j.WaitWarnings(ClusterConfig{Calendars: german}, date("2027-01-02").Start(time.UTC), func(name string) (Job, bool) { j, ok := others[name]; return j, ok })
-	if len(got) != 1 || !strings.Contains(got[0], `"workdays": is not due on 4 dates`) || !strings.Contains(got[0], "Friday 2027-03-26") {
+	got := j.WaitWarnings(
+		ClusterConfig{Calendars: german},
+		date("2027-01-02").Start(time.UTC),
+		func(name string) (Job, bool) { j, ok := others[name]; return j, ok },
+	)
+	if len(got) != 1 || !strings.Contains(got[0], `"workdays": is not due on 4 dates`) ||
+		!strings.Contains(got[0], "Friday 2027-03-26") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -129,7 +140,8 @@ func TestACommonRootInALongChain(t *testing.T) {
 	for i := range length {
 		needs[strconv.Itoa(i)] = []string{strconv.Itoa(i + 1)}
 	}
-	if !HaveCommonRoot([]string{"0", "1", "2"}, func(job string) []string { return needs[job] }) || Depths(needs)["0"] != length {
+	if !HaveCommonRoot([]string{"0", "1", "2"}, func(job string) []string { return needs[job] }) ||
+		Depths(needs)["0"] != length {
 		t.Errorf("no common root, or a depth of %d", Depths(needs)["0"])
 	}
 }

@@ -85,7 +85,8 @@ func (n Notice) shownValues() shownValues {
 		return shown
 	}
 	for _, v := range *n.Values {
-		if shown[v.Name] = v.Text; v.Secret {
+		shown[v.Name] = v.Text
+		if v.Secret {
 			shown[v.Name] = option.Redacted
 		}
 	}
@@ -100,7 +101,9 @@ var originField = regexp.MustCompile(`\{\{[^}]*\.(?:Values|Key|File)\b`)
 
 // NamesOrigin reports whether the webhook's templates use the values, key or file of a run.
 func (h Webhook) NamesOrigin() bool {
-	return slices.ContainsFunc(append(slices.Collect(maps.Values(h.Headers)), h.URL, h.Payload), originField.MatchString)
+	return slices.ContainsFunc(
+		append(slices.Collect(maps.Values(h.Headers)), h.URL, h.Payload), originField.MatchString,
+	)
 }
 
 // noticeFields are the field names that templates can use.
@@ -111,7 +114,8 @@ var noticeFields = func() (names []string) {
 	return names
 }()
 
-// summary is the default body: all fields except the report; members, date, values, key, file and those of late only if set.
+// summary is the default body: all fields except the report; members, date, values, key, file and those of late
+// only if set.
 func (n Notice) summary() string {
 	instant := func(t time.Time) any {
 		if t.IsZero() {
@@ -120,9 +124,20 @@ func (n Notice) summary() string {
 		return t
 	}
 	all := map[string]any{
-		"kind": n.Kind, "news": n.News, "job": n.JobName, "execution": n.Execution, "outcome": n.Outcome, "reason": n.Reason, "cause": n.Cause,
-		"due": instant(n.Due), "started_at": instant(n.StartTime), "finished_at": instant(n.FinishedAt),
-		"member": n.NodeName, "attempt": n.Attempt, "exit_code": n.ExitCode, "output": n.Output,
+		"kind":        n.Kind,
+		"news":        n.News,
+		"job":         n.JobName,
+		"execution":   n.Execution,
+		"outcome":     n.Outcome,
+		"reason":      n.Reason,
+		"cause":       n.Cause,
+		"due":         instant(n.Due),
+		"started_at":  instant(n.StartTime),
+		"finished_at": instant(n.FinishedAt),
+		"member":      n.NodeName,
+		"attempt":     n.Attempt,
+		"exit_code":   n.ExitCode,
+		"output":      n.Output,
 	}
 	if n.Members != "" {
 		all["members"] = n.Members
@@ -140,7 +155,10 @@ func (n Notice) summary() string {
 		all["file"] = n.File
 	}
 	if !n.FinishBy.IsZero() {
-		all["finish_by"], all["expected_end"], all["culprit"], all["path"] = n.FinishBy, instant(n.ExpectedEnd), n.Culprit, n.Path
+		all["finish_by"] = n.FinishBy
+		all["expected_end"] = instant(n.ExpectedEnd)
+		all["culprit"] = n.Culprit
+		all["path"] = n.Path
 	}
 	return string(toJSON(all))
 }
@@ -158,12 +176,14 @@ func (h Webhook) FillSecrets(n Notice, secrets map[string]string) (Webhook, erro
 
 func (h Webhook) fill(n Notice, secrets option.Lookup) (filled Webhook, err error) {
 	filled = Webhook{Headers: map[string]string{}, Payload: n.summary()}
-	if filled.URL, err = fillLine(h.URL, escapeURL, n, secrets); err != nil {
+	filled.URL, err = fillLine(h.URL, escapeURL, n, secrets)
+	if err != nil {
 		return Webhook{}, check.Errorf(check.CodeOf(err), "url: %v", err)
 	}
 	given := "" // content type
 	for name, value := range h.Headers {
-		if filled.Headers[name], err = fillLine(value, escapeHeader, n, secrets); err != nil {
+		filled.Headers[name], err = fillLine(value, escapeHeader, n, secrets)
+		if err != nil {
 			return Webhook{}, check.Errorf(check.CodeOf(err), "headers[%s]: %v", check.Quote(name), err)
 		}
 		if strings.EqualFold(name, "Content-Type") {
@@ -172,7 +192,8 @@ func (h Webhook) fill(n Notice, secrets option.Lookup) (filled Webhook, err erro
 	}
 	kind := "application/json"
 	if h.Payload != "" {
-		if filled.Payload, kind, err = h.fillPayload(n, secrets, given); err != nil {
+		filled.Payload, kind, err = h.fillPayload(n, secrets, given)
+		if err != nil {
 			return Webhook{}, err
 		}
 	}

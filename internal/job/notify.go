@@ -18,8 +18,11 @@ import (
 // at least once, unless its receiver is unreachable for a day or more, or the cluster's queue
 // is full.
 type Notify struct {
-	On        NotifyOn
-	When      News          // 0: On decides; otherwise On must be NotifyDefault, and After and alerting receivers get only these events
+	On NotifyOn
+
+	// 0: On decides; otherwise On must be NotifyDefault, and After and alerting receivers get only these events.
+	When News
+
 	SlowAfter time.Duration // how long an execution may run before it is NewsSlow; 0: derived from earlier runs
 	Before    Webhook       // called when an execution starts: its first attempt is assigned
 	After     Webhook       // called when an execution that was not skipped ends, and for the events in When
@@ -77,8 +80,8 @@ func (n Notify) NotifiesStart(c ClusterNotify) (own, members bool) {
 // without When.
 func (n Notify) NotifiesEnd(c ClusterNotify, how execution.Outcome) (own, members bool) {
 	failed := how == execution.OutcomeFailed || how == execution.OutcomeLost
-	on := n.On == NotifyDefault || n.On == NotifyAlways || n.On == NotifyFailure && failed
-	wanted := c.After == NotifyEndsAll || c.After == NotifyEndsFailure && (failed || n.On == NotifyAlways)
+	on := n.On == NotifyDefault || n.On == NotifyAlways || (n.On == NotifyFailure && failed)
+	wanted := c.After == NotifyEndsAll || (c.After == NotifyEndsFailure && (failed || n.On == NotifyAlways))
 	return on && n.After.URL != "", on && wanted
 }
 
@@ -203,7 +206,10 @@ func (h Webhook) check(field string) error {
 			return check.Entryf(field+".headers", name, "expected a name of letters, digits and '-'")
 		}
 		if !option.IsHeaderValue(strings.TrimSpace(h.Headers[name])) {
-			return check.Fieldf(check.Key(field+".headers", name), "the value contains a line break or another control character")
+			return check.Fieldf(
+				check.Key(field+".headers", name),
+				"the value contains a line break or another control character",
+			)
 		}
 	}
 	return nil

@@ -16,15 +16,27 @@ func TestReceiversOfMissedRuns(t *testing.T) {
 		cluster      News
 		own, members bool
 	}{
-		"by default":                     {notify: Notify{After: hook}, members: true},
-		"with a deadline":                {notify: Notify{After: hook}, deadline: time.Minute, own: true, members: true},
-		"on failure":                     {notify: Notify{On: NotifyFailure, After: hook}},
-		"on failure, with a deadline":    {notify: Notify{On: NotifyFailure, After: hook}, deadline: time.Minute, own: true, members: true},
+		"by default": {notify: Notify{After: hook}, members: true},
+		"with a deadline": {
+			notify:   Notify{After: hook},
+			deadline: time.Minute,
+			own:      true,
+			members:  true,
+		},
+		"on failure": {notify: Notify{On: NotifyFailure, After: hook}},
+		"on failure, with a deadline": {
+			notify:   Notify{On: NotifyFailure, After: hook},
+			deadline: time.Minute,
+			own:      true,
+			members:  true,
+		},
 		"never":                          {notify: Notify{On: NotifyNever, After: hook}, deadline: time.Minute},
 		"left out of the job's list":     {notify: Notify{When: NewsFailure, After: hook}, deadline: time.Minute},
 		"left out of the cluster's list": {deadline: time.Minute, cluster: NewsFailure},
 	} {
-		own, members := Job{Notify: c.notify, StartDeadline: c.deadline}.Receivers(ClusterNotify{After: NotifyEndsAll, When: c.cluster}, Occasion{News: NewsMissed})
+		own, members := Job{Notify: c.notify, StartDeadline: c.deadline}.Receivers(
+			ClusterNotify{After: NotifyEndsAll, When: c.cluster}, Occasion{News: NewsMissed},
+		)
 		if own != c.own || (members == AudienceAll) != c.members {
 			t.Errorf("%s: own %t, members %d", name, own, members)
 		}
@@ -45,18 +57,23 @@ func TestNotifiesStartAndEnd(t *testing.T) {
 		w.own, w.members = n.NotifiesEnd(c, how)
 		return w
 	}
-	failures, all := ClusterNotify{Before: true, After: NotifyEndsFailure}, ClusterNotify{Before: true, After: NotifyEndsAll}
-	both, own, nobody := notified{true, true}, notified{own: true}, notified{}
+	failures := ClusterNotify{Before: true, After: NotifyEndsFailure}
+	all := ClusterNotify{Before: true, After: NotifyEndsAll}
+	both := notified{true, true}
+	own := notified{own: true}
+	nobody := notified{}
 	for name, test := range map[string]struct{ got, want notified }{
-		"a start":                            {start(NotifyDefault, all), both},
-		"a start without webhooks":           {start(NotifyDefault, ClusterNotify{After: NotifyEndsAll}), own},
-		"a start, always":                    {start(NotifyAlways, all), both},
-		"a start, of interest if it fails":   {start(NotifyFailure, all), nobody},
-		"a start, never":                     {start(NotifyNever, all), nobody},
-		"a success":                          {end(NotifyDefault, all, execution.OutcomeSucceeded), both},
-		"a success among failures":           {end(NotifyDefault, failures, execution.OutcomeSucceeded), own},
-		"a success, always":                  {end(NotifyAlways, failures, execution.OutcomeSucceeded), both},
-		"a success without webhooks":         {end(NotifyAlways, ClusterNotify{Before: true}, execution.OutcomeSucceeded), own},
+		"a start":                          {start(NotifyDefault, all), both},
+		"a start without webhooks":         {start(NotifyDefault, ClusterNotify{After: NotifyEndsAll}), own},
+		"a start, always":                  {start(NotifyAlways, all), both},
+		"a start, of interest if it fails": {start(NotifyFailure, all), nobody},
+		"a start, never":                   {start(NotifyNever, all), nobody},
+		"a success":                        {end(NotifyDefault, all, execution.OutcomeSucceeded), both},
+		"a success among failures":         {end(NotifyDefault, failures, execution.OutcomeSucceeded), own},
+		"a success, always":                {end(NotifyAlways, failures, execution.OutcomeSucceeded), both},
+		"a success without webhooks": {
+			end(NotifyAlways, ClusterNotify{Before: true}, execution.OutcomeSucceeded), own,
+		},
 		"a success, of interest if it fails": {end(NotifyFailure, all, execution.OutcomeSucceeded), nobody},
 		"a failure":                          {end(NotifyDefault, failures, execution.OutcomeFailed), both},
 		"a failure, of interest":             {end(NotifyFailure, failures, execution.OutcomeFailed), both},
@@ -97,7 +114,8 @@ func TestPayloadWarnings(t *testing.T) {
 func TestReceivers(t *testing.T) {
 	all, failures := ClusterNotify{After: NotifyEndsAll}, ClusterNotify{After: NotifyEndsFailure}
 	failed := Occasion{News: NewsFailure, Ended: execution.OutcomeFailed}
-	succeeded, again := Occasion{Ended: execution.OutcomeSucceeded}, Occasion{Recovers: NewsFailure, Ended: execution.OutcomeSucceeded}
+	succeeded := Occasion{Ended: execution.OutcomeSucceeded}
+	again := Occasion{Recovers: NewsFailure, Ended: execution.OutcomeSucceeded}
 	missed, slow := Occasion{News: NewsMissed}, Occasion{News: NewsSlow}
 	late := Occasion{News: NewsFailure | NewsMissed, Ended: execution.OutcomeFailed}
 	when := func(c ClusterNotify, news News) ClusterNotify { c.When = news; return c }
@@ -115,19 +133,29 @@ func TestReceivers(t *testing.T) {
 		"one that the cluster asks for":     {Notify{}, when(all, NewsSlow), slow, false, AudienceAll},
 		"a failure that it does not":        {Notify{}, when(all, NewsSlow), failed, true, AudienceRegular},
 		"a recovery, where failures matter": {Notify{}, failures, again, true, AudienceNone},
-		"a job that wants failures":         {Notify{On: NotifyFailure}, when(all, NewsAll), missed, false, AudienceNone},
-		"a job that wants nothing":          {Notify{On: NotifyNever}, when(all, NewsAll), slow, false, AudienceNone},
-		"a job that wants all":              {Notify{On: NotifyAlways}, all, succeeded, true, AudienceAll},
+		"a job that wants failures": {
+			Notify{On: NotifyFailure}, when(all, NewsAll), missed, false, AudienceNone,
+		},
+		"a job that wants nothing": {Notify{On: NotifyNever}, when(all, NewsAll), slow, false, AudienceNone},
+		"a job that wants all":     {Notify{On: NotifyAlways}, all, succeeded, true, AudienceAll},
 
-		"a job that says when":                {Notify{When: NewsMissed}, all, missed, true, AudienceAll},
-		"and of what it does not say":         {Notify{When: NewsMissed}, when(all, NewsAll), failed, false, AudienceWatchers},
-		"and that did not end":                {Notify{When: NewsMissed}, when(all, NewsAll), slow, false, AudienceNone},
-		"and that is both":                    {Notify{When: NewsMissed}, all, late, true, AudienceAll},
-		"recovery from a reported problem":    {Notify{When: NewsFailure | NewsRecovery}, all, again, true, AudienceAll},
-		"recovery from an unreported problem": {Notify{When: NewsSlow | NewsRecovery}, all, again, false, AudienceWatchers},
-		"no receiver of the members":          {Notify{When: NewsSlow}, ClusterNotify{}, slow, true, AudienceNone},
-		"one of them that wants failures":     {Notify{When: NewsSlow}, failures, slow, true, AudienceAll},
-		"that hears of no recovery, however":  {Notify{When: NewsAll}, failures, again, true, AudienceNone},
+		"a job that says when": {Notify{When: NewsMissed}, all, missed, true, AudienceAll},
+		"and of what it does not say": {
+			Notify{When: NewsMissed}, when(all, NewsAll), failed, false, AudienceWatchers,
+		},
+		"and that did not end": {
+			Notify{When: NewsMissed}, when(all, NewsAll), slow, false, AudienceNone,
+		},
+		"and that is both": {Notify{When: NewsMissed}, all, late, true, AudienceAll},
+		"recovery from a reported problem": {
+			Notify{When: NewsFailure | NewsRecovery}, all, again, true, AudienceAll,
+		},
+		"recovery from an unreported problem": {
+			Notify{When: NewsSlow | NewsRecovery}, all, again, false, AudienceWatchers,
+		},
+		"no receiver of the members":         {Notify{When: NewsSlow}, ClusterNotify{}, slow, true, AudienceNone},
+		"one of them that wants failures":    {Notify{When: NewsSlow}, failures, slow, true, AudienceAll},
+		"that hears of no recovery, however": {Notify{When: NewsAll}, failures, again, true, AudienceNone},
 	} {
 		test.notify.After.URL = "http://h"
 		if own, members := test.notify.Receivers(test.cluster, test.about); own != test.own || members != test.members {
@@ -159,9 +187,16 @@ func TestLateIsWantedByDefault(t *testing.T) {
 	for _, test := range []struct {
 		notify Notify
 		want   bool
-	}{{Notify{}, true}, {Notify{On: NotifyFailure}, true}, {Notify{When: NewsLate}, true}, {Notify{When: NewsSlow}, false}, {Notify{On: NotifyNever}, false}} {
+	}{
+		{Notify{}, true},
+		{Notify{On: NotifyFailure}, true},
+		{Notify{When: NewsLate}, true},
+		{Notify{When: NewsSlow}, false},
+		{Notify{On: NotifyNever}, false},
+	} {
 		test.notify.After = hook
-		if own, members := test.notify.Receivers(cluster, Occasion{News: NewsLate}); own != test.want || (members == AudienceAll) != test.want {
+		own, members := test.notify.Receivers(cluster, Occasion{News: NewsLate})
+		if own != test.want || (members == AudienceAll) != test.want {
 			t.Errorf("%+v: own %t, members %d", test.notify, own, members)
 		}
 	}

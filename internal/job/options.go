@@ -66,7 +66,9 @@ func (j Job) optionProblems() iter.Seq[error] {
 func (j Job) OptionWarnings() (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(j.Processors)) {
 		if set, ok := option.OfProcessor(name); !ok || set.Later {
-			all = append(all, "processors: "+check.Quote(name)+" is not built in: it only works on members with a plugin of that name")
+			all = append(all,
+				"processors: "+check.Quote(name)+
+					" is not built in: it only works on members with a plugin of that name")
 		}
 	}
 	set, ok := option.OfExecutor(j.Executor)
@@ -76,7 +78,9 @@ func (j Job) OptionWarnings() (all []string) {
 	if j.Compat == schedule.CompatDkron {
 		_, without := option.EffectiveInDkron(set, j.ExecutorConfig)
 		for _, name := range without {
-			all = append(all, "executor_config: "+check.Quote(name)+" is ignored, as in Dkron: "+set.Name+" has no such option or value")
+			all = append(all,
+				"executor_config: "+check.Quote(name)+" is ignored, as in Dkron: "+
+					set.Name+" has no such option or value")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(set.Ignored)) {
@@ -92,7 +96,8 @@ func (j Job) OptionWarnings() (all []string) {
 		all = append(all, j.warnSplit()...)
 		config = j.withDkronDefaults().ExecutorConfig
 	}
-	if _, ok := option.NeedsShellWith(config["command"], j.Params.Names()); ok && len(j.Params) > 0 && j.Executor == option.ExecutorShell && config["shell"] == "" {
+	if _, ok := option.NeedsShellWith(config["command"], j.Params.Names()); ok &&
+		len(j.Params) > 0 && j.Executor == option.ExecutorShell && config["shell"] == "" {
 		config = withEntry(maps.Clone(config), "shell", "true") // variables are how commands get values
 	}
 	for _, warning := range option.WarnValues(set, config) {
@@ -119,7 +124,8 @@ func (j Job) CheckOptionsOfEdit(stored Job) error {
 // This is an estimate from the job's text. It cannot see what programs and script files read, and it stops
 // where the command sources a file or calls eval, which may set anything.
 func (j Job) OuterVariables() []string {
-	if j.Executor != option.ExecutorShell || !strings.Contains(j.ExecutorConfig["command"], "$") && !strings.Contains(j.ExecutorConfig["env"], "$") {
+	if j.Executor != option.ExecutorShell ||
+		(!strings.Contains(j.ExecutorConfig["command"], "$") && !strings.Contains(j.ExecutorConfig["env"], "$")) {
 		return nil
 	}
 	return option.OuterVariables(j.Translated().ExecutorConfig, j.Params.Names())

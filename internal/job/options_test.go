@@ -13,12 +13,17 @@ func TestOuterVariables(t *testing.T) {
 		options []string
 		want    []string
 	}{
-		"all forms":               {[]string{"command", `$JAVA_HOME/bin/java "${B}" ${A:-x} ${#C} $(ls $D)`}, []string{"A", "B", "C", "D", "JAVA_HOME"}},
-		"quoted or escaped":       {[]string{"command", `awk '{print $NF}' \$A $$B`}, nil},
-		"without a shell":         {[]string{"command", "echo $A", "shell", "false"}, nil},
-		"in another language":     {[]string{"command", "print($A)", "shell", "/usr/bin/python3"}, nil},
-		"in an inner shell":       {[]string{"command", `sudo sh -c 'echo $A'`, "shell", "false"}, []string{"A"}},
-		"set by the command":      {[]string{"command", "A=1;export B=2\n  for C in 1; do read -r D; done; echo $A$B$C$D$E"}, []string{"E"}},
+		"all forms": {
+			[]string{"command", `$JAVA_HOME/bin/java "${B}" ${A:-x} ${#C} $(ls $D)`},
+			[]string{"A", "B", "C", "D", "JAVA_HOME"},
+		},
+		"quoted or escaped":   {[]string{"command", `awk '{print $NF}' \$A $$B`}, nil},
+		"without a shell":     {[]string{"command", "echo $A", "shell", "false"}, nil},
+		"in another language": {[]string{"command", "print($A)", "shell", "/usr/bin/python3"}, nil},
+		"in an inner shell":   {[]string{"command", `sudo sh -c 'echo $A'`, "shell", "false"}, []string{"A"}},
+		"set by the command": {
+			[]string{"command", "A=1;export B=2\n  for C in 1; do read -r D; done; echo $A$B$C$D$E"}, []string{"E"},
+		},
 		"used before it is set":   {[]string{"command", "A=$A/bin; echo $B; B=1"}, []string{"A", "B"}},
 		"set by env":              {[]string{"command", "echo $A", "env", "A=1,B=$C"}, nil},
 		"extended by env":         {[]string{"env", "CLASSPATH=/lib:$CLASSPATH"}, []string{"CLASSPATH"}},
@@ -27,7 +32,8 @@ func TestOuterVariables(t *testing.T) {
 		"ours, and the shell's":   {[]string{"command", "echo $ORRERY_DATE $RANDOM $PWD $1 $? $customer"}, nil},
 	} {
 		j := shellJobWith(c.options...)
-		if j.Params = (Params{"customer": {}}); !slices.Equal(j.OuterVariables(), c.want) {
+		j.Params = Params{"customer": {}}
+		if !slices.Equal(j.OuterVariables(), c.want) {
 			t.Errorf("%s: got %q, want %q", name, j.OuterVariables(), c.want)
 		}
 	}
@@ -54,11 +60,22 @@ func TestEachWrongOptionIsNamed(t *testing.T) {
 
 // Dkron's documentation of its grpc executor shows a job with the executor http.
 func TestGRPCJobAsDkronShowsIt(t *testing.T) {
-	j := Job{Executor: "http", ExecutorConfig: map[string]string{"url": "127.0.0.1:9000/test.TestService/Test", "body": `{"key": "value"}`, "timeout": "30", "expectCode": "0"}}
-	if err := j.CheckOptions(); err == nil || !strings.Contains(err.Error(), "executor: the url names a gRPC method, which http cannot call: expected grpc") {
+	j := Job{
+		Executor: "http",
+		ExecutorConfig: map[string]string{
+			"url":        "127.0.0.1:9000/test.TestService/Test",
+			"body":       `{"key": "value"}`,
+			"timeout":    "30",
+			"expectCode": "0",
+		},
+	}
+	err := j.CheckOptions()
+	if err == nil ||
+		!strings.Contains(err.Error(), "executor: the url names a gRPC method, which http cannot call: expected grpc") {
 		t.Error(err)
 	}
-	if j.Executor = "grpc"; j.CheckOptions() != nil {
+	j.Executor = "grpc"
+	if j.CheckOptions() != nil {
 		t.Error(j.CheckOptions())
 	}
 }
@@ -69,36 +86,161 @@ func TestOptionWarnings(t *testing.T) {
 		want string // a part of the only one; "": none
 	}{
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "A=1,B=2"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "cp a b > /dev/null 2>&1"}}, "executor_config: command: runs in /bin/sh because it contains >"},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "cp a b > /dev/null 2>&1"}},
+			"executor_config: command: runs in /bin/sh because it contains >",
+		},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "cp a b > c", "shell": "false"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "source venv/bin/activate && python x.py"}}, "command: runs in /bin/sh, which may not support source; write shell: /bin/bash"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "#!/bin/bash\ndate\nid"}}, "which ignores its #! line; write shell: /bin/bash"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rsync -a logs/* host:/b"}}, "command: rsync gets logs/* unexpanded; write shell: true"},
+		{
+			Job{
+				Executor:       "shell",
+				ExecutorConfig: map[string]string{"command": "source venv/bin/activate && python x.py"},
+			},
+			"command: runs in /bin/sh, which may not support source; write shell: /bin/bash",
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "#!/bin/bash\ndate\nid"}},
+			"which ignores its #! line; write shell: /bin/bash",
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rsync -a logs/* host:/b"}},
+			"command: rsync gets logs/* unexpanded; write shell: true",
+		},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "find . -name *.log"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "LABELS=team=a,stage=b"}}, `env: the value of "LABELS" ends at the comma before "stage"`},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "URL=mongodb://a:1,b:2/x?y=z"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": `{"LABELS":"team=a,stage=b"}`}}, ""},
-		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "headers": "Accept: text/plain, Authorization: Bearer x"}}, `headers: "Authorization" is part of the value of "Accept"`},
-		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "headers": "Accept: text/plain, */*"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "'hostname && whoami'", "shell": "true"}}, "command: the quotes make the whole text the program's name"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rm\u00a0-r /var/tmp/a"}}, "command: contains U+00A0"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "tar \u2013czf a /etc"}}, "command: contains U+2013"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "\uff44\uff41\uff54\uff45"}}, "command: contains U+FF44"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "echo 'termin\u00e9\u00a0! a \u2013 b \uff21\u3000\uff22'"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "echo \u201ca\u201d"}}, "as a quotation mark; write"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "A=1 B=2"}}, `env: "B" is part of the value of "A"`},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "A=1;B=2"}}, `env: "B" is part of the value of "A"`},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "allowed_exitcodes": "0, 199"}}, "allowed_exitcodes is ignored"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "allowed_exitcodes": "0", "project": "x"}}, ""},
-		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "body": "x"}}, "body: most servers ignore the body of a GET request"},
-		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "body": "x", "method": "post"}}, ""},
-		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "expectBody": "/success/"}}, "write success if they are only delimiters"},
-		{Job{Executor: "rabbitmq", ExecutorConfig: map[string]string{"url": "amqp://a", "queue.name": "x", "queue.create": "true", "queue.exclusive": "true"}}, "executor_config: queue.exclusive: the queue and its message are deleted when the attempt ends"},
-		{Job{Executor: "plugin", Processors: map[string]map[string]string{"files": {"type": "files", "forward": "true"}}}, ""},
-		{Job{Executor: "plugin", Processors: map[string]map[string]string{"slack": nil, "log": nil}}, `processors: "slack" is not built in: it only works on members with a plugin of that name`},
+		{
+			Job{
+				Executor:       "shell",
+				ExecutorConfig: map[string]string{"command": "date", "env": "LABELS=team=a,stage=b"},
+			},
+			`env: the value of "LABELS" ends at the comma before "stage"`,
+		},
+		{
+			Job{
+				Executor:       "shell",
+				ExecutorConfig: map[string]string{"command": "date", "env": "URL=mongodb://a:1,b:2/x?y=z"},
+			},
+			"",
+		},
+		{
+			Job{
+				Executor:       "shell",
+				ExecutorConfig: map[string]string{"command": "date", "env": `{"LABELS":"team=a,stage=b"}`},
+			},
+			"",
+		},
+		{
+			Job{
+				Executor: "http",
+				ExecutorConfig: map[string]string{
+					"url":     "http://localhost",
+					"headers": "Accept: text/plain, Authorization: Bearer x",
+				},
+			},
+			`headers: "Authorization" is part of the value of "Accept"`,
+		},
+		{
+			Job{
+				Executor:       "http",
+				ExecutorConfig: map[string]string{"url": "http://localhost", "headers": "Accept: text/plain, */*"},
+			},
+			"",
+		},
+		{
+			Job{
+				Executor:       "shell",
+				ExecutorConfig: map[string]string{"command": "'hostname && whoami'", "shell": "true"},
+			},
+			"command: the quotes make the whole text the program's name",
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rm\u00a0-r /var/tmp/a"}},
+			"command: contains U+00A0",
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "tar \u2013czf a /etc"}},
+			"command: contains U+2013",
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "\uff44\uff41\uff54\uff45"}},
+			"command: contains U+FF44",
+		},
+		{
+			Job{
+				Executor: "shell",
+				ExecutorConfig: map[string]string{
+					"command": "echo 'termin\u00e9\u00a0! a \u2013 b \uff21\u3000\uff22'",
+				},
+			},
+			"",
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "echo \u201ca\u201d"}},
+			"as a quotation mark; write",
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "A=1 B=2"}},
+			`env: "B" is part of the value of "A"`,
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "A=1;B=2"}},
+			`env: "B" is part of the value of "A"`,
+		},
+		{
+			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "allowed_exitcodes": "0, 199"}},
+			"allowed_exitcodes is ignored",
+		},
+		{
+			Job{
+				Executor:       "shell",
+				ExecutorConfig: map[string]string{"command": "date", "allowed_exitcodes": "0", "project": "x"},
+			},
+			"",
+		},
+		{
+			Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "body": "x"}},
+			"body: most servers ignore the body of a GET request",
+		},
+		{
+			Job{
+				Executor:       "http",
+				ExecutorConfig: map[string]string{"url": "http://localhost", "body": "x", "method": "post"},
+			},
+			"",
+		},
+		{
+			Job{
+				Executor:       "http",
+				ExecutorConfig: map[string]string{"url": "http://localhost", "expectBody": "/success/"},
+			},
+			"write success if they are only delimiters",
+		},
+		{
+			Job{
+				Executor: "rabbitmq",
+				ExecutorConfig: map[string]string{
+					"url":             "amqp://a",
+					"queue.name":      "x",
+					"queue.create":    "true",
+					"queue.exclusive": "true",
+				},
+			},
+			"executor_config: queue.exclusive: the queue and its message are deleted when the attempt ends",
+		},
+		{
+			Job{
+				Executor:   "plugin",
+				Processors: map[string]map[string]string{"files": {"type": "files", "forward": "true"}},
+			},
+			"",
+		},
+		{
+			Job{Executor: "plugin", Processors: map[string]map[string]string{"slack": nil, "log": nil}},
+			`processors: "slack" is not built in: it only works on members with a plugin of that name`,
+		},
 	} {
 		got := test.job.OptionWarnings()
-		if test.want == "" && len(got) > 0 || test.want != "" && (len(got) != 1 || !strings.Contains(got[0], test.want)) {
+		if (test.want == "" && len(got) > 0) ||
+			(test.want != "" && (len(got) != 1 || !strings.Contains(got[0], test.want))) {
 			t.Errorf("%v: got %q, want %q", test.job.ExecutorConfig, got, test.want)
 		}
 		if err := test.job.CheckOptions(); err != nil {
@@ -137,9 +279,12 @@ func TestCommandsForAnotherInterpreter(t *testing.T) {
 		{"bash -c 'set -o pipefail; a &> b'", "true", ""},
 		{"bash <<'END'\nsource a\nEND", "true", ""},
 	} {
-		j := Job{Executor: option.ExecutorShell, ExecutorConfig: map[string]string{"command": c.command, "shell": c.shell}}
+		j := Job{
+			Executor:       option.ExecutorShell,
+			ExecutorConfig: map[string]string{"command": c.command, "shell": c.shell},
+		}
 		got := strings.Join(j.OptionWarnings(), "\n")
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%q with shell %q: warns %q, want %q", c.command, c.shell, got, c.want)
 		}
 		if _, cure, ok := strings.Cut(got, "write shell: "); ok {
@@ -158,13 +303,19 @@ func TestVariablesAsPeopleWriteThem(t *testing.T) {
 		want          []option.Pair
 		warns, refuse string
 	}{
-		`DB_PASS="zwei drei"`:                  {want: []option.Pair{{Name: "DB_PASS", Value: "zwei drei"}}},
-		"export A=b\nexport B='c d'":           {want: []option.Pair{{Name: "A", Value: "b"}, {Name: "B", Value: "c d"}}},
-		`OPTS="a,b=c",B='d,E=f', C=g`:          {want: []option.Pair{{Name: "OPTS", Value: "a,b=c"}, {Name: "B", Value: "d,E=f"}, {Name: "C", Value: "g"}}},
-		`A="b # c"`:                            {want: []option.Pair{{Name: "A", Value: "b # c"}}},
-		`{"A": "\"b\\\"\" # c"}`:               {want: []option.Pair{{Name: "A", Value: `"b\"" # c`}}},
-		"A=gcpsecret://p/x,B=k8s-secret://n/x": {want: []option.Pair{{Name: "A", Value: "gcpsecret://p/x"}, {Name: "B", Value: "k8s-secret://n/x"}}},
-		"A=secret://db":                        {want: []option.Pair{{Name: "A", Value: "secret://db"}}},
+		`DB_PASS="zwei drei"`: {want: []option.Pair{{Name: "DB_PASS", Value: "zwei drei"}}},
+		"export A=b\nexport B='c d'": {
+			want: []option.Pair{{Name: "A", Value: "b"}, {Name: "B", Value: "c d"}},
+		},
+		`OPTS="a,b=c",B='d,E=f', C=g`: {
+			want: []option.Pair{{Name: "OPTS", Value: "a,b=c"}, {Name: "B", Value: "d,E=f"}, {Name: "C", Value: "g"}},
+		},
+		`A="b # c"`:              {want: []option.Pair{{Name: "A", Value: "b # c"}}},
+		`{"A": "\"b\\\"\" # c"}`: {want: []option.Pair{{Name: "A", Value: `"b\"" # c`}}},
+		"A=gcpsecret://p/x,B=k8s-secret://n/x": {
+			want: []option.Pair{{Name: "A", Value: "gcpsecret://p/x"}, {Name: "B", Value: "k8s-secret://n/x"}},
+		},
+		"A=secret://db": {want: []option.Pair{{Name: "A", Value: "secret://db"}}},
 
 		`A="a\"b"`:            {warns: "includes its quotes"},
 		"A=“b”":               {warns: "includes its quotes"},
@@ -179,13 +330,16 @@ func TestVariablesAsPeopleWriteThem(t *testing.T) {
 		"A=Secret://db":           {refuse: "env: A: "},
 	} {
 		j := Job{Executor: option.ExecutorShell, ExecutorConfig: map[string]string{"command": "env", "env": text}}
-		if err := j.CheckOptions(); (err != nil) != (c.refuse != "") || err != nil && !strings.Contains(err.Error(), c.refuse) {
+		err := j.CheckOptions()
+		if (err != nil) != (c.refuse != "") || (err != nil && !strings.Contains(err.Error(), c.refuse)) {
 			t.Errorf("%s: %v, want %q", text, err, c.refuse)
 		}
-		if got := strings.Join(j.OptionWarnings(), "\n"); !strings.Contains(got, c.warns) || c.warns == "" && got != "" {
+		got := strings.Join(j.OptionWarnings(), "\n")
+		if !strings.Contains(got, c.warns) || (c.warns == "" && got != "") {
 			t.Errorf("%s: warns %q, want %q", text, got, c.warns)
 		}
-		if got := readShell(map[string]string{"env": text}).Variables("env"); c.want != nil && !slices.Equal(got, c.want) {
+		if got := readShell(map[string]string{"env": text}).Variables("env"); c.want != nil &&
+			!slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", text, got, c.want)
 		}
 	}

@@ -16,9 +16,11 @@ const mailWord = `[^\s@<>()"\\:.]+`
 var (
 	// mailAddress matches an address, or a mailbox without a domain. A name that starts with #
 	// is more likely a chat channel.
-	mailAddress = regexp.MustCompile(`^(?:` + mailWord + `(?:\.` + mailWord + `)*@` + mailWord + `(?:\.` + mailWord + `)*|[\pL\pN_][\pL\pN_.+-]*)$`)
-	mailNamed   = regexp.MustCompile(`^([^<>]*)<\s*([^<>]*?)\s*>$`)
-	mailQuoted  = regexp.MustCompile(`"[^"]*"\s*<`)
+	mailAddress = regexp.MustCompile(
+		`^(?:` + mailWord + `(?:\.` + mailWord + `)*@` + mailWord + `(?:\.` + mailWord + `)*|[\pL\pN_][\pL\pN_.+-]*)$`,
+	)
+	mailNamed  = regexp.MustCompile(`^([^<>]*)<\s*([^<>]*?)\s*>$`)
+	mailQuoted = regexp.MustCompile(`"[^"]*"\s*<`)
 )
 
 // MailAddresses returns the addresses in an owner_email. Commas, semicolons, line breaks or
@@ -26,10 +28,13 @@ var (
 // word without an @ is a mailbox at the mail server. There are at most MaxOwners. An error has
 // code Invalid and says what would be accepted.
 func MailAddresses(text string) (all []string, err error) {
-	for item := range strings.FieldsFuncSeq(mailQuoted.ReplaceAllString(text, "<"), func(r rune) bool { return strings.ContainsRune(",;\r\n", r) }) {
+	for item := range strings.FieldsFuncSeq(mailQuoted.ReplaceAllString(text, "<"), func(r rune) bool {
+		return strings.ContainsRune(",;\r\n", r)
+	}) {
 		item = strings.TrimSpace(item)
 		addresses := strings.Fields(item)
-		if named := mailNamed.FindStringSubmatch(item); named != nil && (!strings.Contains(named[1], "@") || strings.TrimSpace(named[1]) == named[2]) {
+		named := mailNamed.FindStringSubmatch(item)
+		if named != nil && (!strings.Contains(named[1], "@") || strings.TrimSpace(named[1]) == named[2]) {
 			addresses = named[2:]
 		}
 		for _, address := range addresses {
@@ -37,8 +42,9 @@ func MailAddresses(text string) (all []string, err error) {
 			if len(address) > 1 && strings.ContainsAny(address[:1], `"'`) && address[0] == address[len(address)-1] {
 				address = address[1 : len(address)-1]
 			}
-			if !mailAddress.MatchString(address) || len(addresses) > 1 && !strings.Contains(address, "@") {
-				return nil, check.Invalidf("%s: expected email addresses such as ops@example.com, separated by commas", check.Quote(item))
+			if !mailAddress.MatchString(address) || (len(addresses) > 1 && !strings.Contains(address, "@")) {
+				return nil, check.Invalidf("%s: expected email addresses such as ops@example.com, separated by commas",
+					check.Quote(item))
 			}
 			all = append(all, address)
 		}

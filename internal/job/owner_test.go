@@ -11,10 +11,18 @@ import (
 
 func TestMailAddresses(t *testing.T) {
 	for text, want := range map[string]string{
-		"": "", "a@x.com": "a@x.com", "a@x.com; b@x.com": "a@x.com b@x.com", "a@x.com b@x.com,\nc@x.com": "a@x.com b@x.com c@x.com",
-		`"Lee, Ann" <ann@x.com>, Bob <bob@x.com>`: "ann@x.com bob@x.com", "ops": "ops",
-		`"a@x.com", 'b@x.com'`: "a@x.com b@x.com", "mailto:a@x.com": "a@x.com", "a@x.com <a@x.com>": "a@x.com", "o'neil+jobs@x.com": "o'neil+jobs@x.com",
-		"root, ops@x.com": "root ops@x.com", "jürgen@müller.de": "jürgen@müller.de",
+		"":                          "",
+		"a@x.com":                   "a@x.com",
+		"a@x.com; b@x.com":          "a@x.com b@x.com",
+		"a@x.com b@x.com,\nc@x.com": "a@x.com b@x.com c@x.com",
+		`"Lee, Ann" <ann@x.com>, Bob <bob@x.com>`: "ann@x.com bob@x.com",
+		"ops":                  "ops",
+		`"a@x.com", 'b@x.com'`: "a@x.com b@x.com",
+		"mailto:a@x.com":       "a@x.com",
+		"a@x.com <a@x.com>":    "a@x.com",
+		"o'neil+jobs@x.com":    "o'neil+jobs@x.com",
+		"root, ops@x.com":      "root ops@x.com",
+		"jürgen@müller.de":     "jürgen@müller.de",
 	} {
 		if got, err := MailAddresses(text); strings.Join(got, " ") != want || err != nil {
 			t.Errorf("%q: %q, %v", text, got, err)
@@ -33,7 +41,8 @@ func TestMailAddresses(t *testing.T) {
 // Dkron accepts any text, so a job with its rules gets a warning instead of an error.
 func TestAnOwnerWithoutAnAddress(t *testing.T) {
 	j := Job{Name: "a", Schedule: "@daily", Executor: option.ExecutorShell, OwnerEmail: "the ops team"}
-	if err := j.Validate(ClusterConfig{}); err == nil || !strings.HasPrefix(err.Error(), `owner_email "the ops team": expected`) {
+	err := j.Validate(ClusterConfig{})
+	if err == nil || !strings.HasPrefix(err.Error(), `owner_email "the ops team": expected`) {
 		t.Errorf("by our rules: %v", err)
 	}
 	dkron := ClusterConfig{Compat: schedule.CompatDkron}

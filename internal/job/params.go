@@ -122,7 +122,8 @@ func (ps Params) unknown(name string) error {
 	case near != "":
 		return check.Invalidf("parameter %s: the job has no such parameter; did you mean %s?", check.Quote(name), near)
 	}
-	return check.Invalidf("parameter %s: the job has no such parameter: expected %s", check.Quote(name), check.OrList(ps.Names()))
+	return check.Invalidf("parameter %s: the job has no such parameter: expected %s",
+		check.Quote(name), check.OrList(ps.Names()))
 }
 
 // Seal moves the values of secret parameters to Sealed. It returns the first error of seal.
@@ -132,7 +133,8 @@ func (ps Params) Seal(values map[string]string, seal func(name, value string) ([
 		v := Value{Name: name, Text: values[name]}
 		if ps[name].Secret {
 			var err error
-			if v.Sealed, err = seal(option.SealedName(name), v.Text); err != nil {
+			v.Sealed, err = seal(option.SealedName(name), v.Text)
+			if err != nil {
 				return Given{}, err
 			}
 		}
@@ -198,11 +200,20 @@ func (j Job) checkParams(ClusterConfig) error {
 		p, field := params[name], "params."+name
 		switch {
 		case !isParamName.MatchString(name):
-			return check.Entryf("params", name, "expected a name of up to 64 lower-case letters, digits and '_' that begins with a letter")
+			return check.Entryf(
+				"params",
+				name,
+				"expected a name of up to 64 lower-case letters, digits and '_' that begins with a letter",
+			)
 		case name == DateParam:
-			return check.Fieldf("params.date", `every run has a date, as $ORRERY_DATE and {{param "date"}}; use that, or choose another name`)
+			return check.Fieldf(
+				"params.date",
+				`every run has a date, as $ORRERY_DATE and {{param "date"}}; use that, or choose another name`,
+			)
 		case p.Default == nil && !j.Each.takes(name, p) && j.Schedule != "" && j.Schedule != "@manually":
-			return check.Missingf(field+".default", "scheduled runs get no values; add a default, or remove the schedule")
+			return check.Missingf(
+				field+".default", "scheduled runs get no values; add a default, or remove the schedule",
+			)
 		}
 		if err := p.checkDeclared(field); err != nil {
 			return err
@@ -234,10 +245,17 @@ func (p Param) checkDeclared(field string) error {
 	switch {
 	case p.Choices != nil && len(p.Choices) == 0:
 		return check.Fieldf(field+".choices", "empty: list the accepted values, or remove it")
-	case p.From != "" && p.From != wholeBody && slices.Contains(strings.Split(p.From, "."), ""), strings.ContainsAny(p.From, "[]$"):
-		return check.Valuef(field+".from", "%s: expected a path such as head_commit.id or items.0.name, or . for the whole body", check.Quote(p.From))
-	case p.Secret && (p.Choices != nil || p.Default != nil && *p.Default != ""):
-		return check.Fieldf(field, `all who can read the job see its choices and default; a secret parameter may only have the default ""`)
+	case p.From != "" && p.From != wholeBody && slices.Contains(strings.Split(p.From, "."), ""),
+		strings.ContainsAny(p.From, "[]$"):
+		return check.Valuef(
+			field+".from", "%s: expected a path such as head_commit.id or items.0.name, or . for the whole body",
+			check.Quote(p.From),
+		)
+	case p.Secret && (p.Choices != nil || (p.Default != nil && *p.Default != "")):
+		return check.Fieldf(
+			field,
+			`all who can read the job see its choices and default; a secret parameter may only have the default ""`,
+		)
 	case p.Default != nil:
 		return p.check(field+".default", *p.Default)
 	}
@@ -285,7 +303,8 @@ func (j Job) warnParams() (all []string) {
 	}
 	for _, name := range j.Params.Names() {
 		p := j.Params[name]
-		if p.Type == ParamText && p.Choices == nil && p.Slash != SlashAllow && option.EndsPath(j.ExecutorConfig, name) &&
+		if p.Type == ParamText && p.Choices == nil && p.Slash != SlashAllow &&
+			option.EndsPath(j.ExecutorConfig, name) &&
 			slices.ContainsFunc(j.Triggers, func(t Trigger) bool { return t.Kind != option.TriggerFile }) {
 			all = append(all, "params."+name+": it ends the path of the url, so a caller can choose the route with a value such as 42/delete; give it a type or choices")
 		}
@@ -293,9 +312,15 @@ func (j Job) warnParams() (all []string) {
 		switch {
 		case len(j.Needs) == 0:
 		case p.From == "" && name == "output":
-			all = append(all, "params.output: gets what "+j.Needs[0].Job+" has printed, not a value of the chain's first run; rename it, or write from: "+j.Needs[0].Job+".output")
-		case isPath && first != "" && first != "output" && j.Triggers == nil && !slices.ContainsFunc(j.Needs, func(n Need) bool { return strings.HasPrefix(p.From, n.Job+".") }):
-			all = append(all, "params."+name+".from: "+check.Shorten(first)+" is not in needs; if it is a result, write from: "+j.Needs[0].Job+"."+check.Shorten(p.From))
+			all = append(all,
+				"params.output: gets what "+j.Needs[0].Job+
+					" has printed, not a value of the chain's first run; rename it, or write from: "+
+					j.Needs[0].Job+".output")
+		case isPath && first != "" && first != "output" && j.Triggers == nil &&
+			!slices.ContainsFunc(j.Needs, func(n Need) bool { return strings.HasPrefix(p.From, n.Job+".") }):
+			all = append(all,
+				"params."+name+".from: "+check.Shorten(first)+" is not in needs; if it is a result, write from: "+
+					j.Needs[0].Job+"."+check.Shorten(p.From))
 		}
 	}
 	if _, declared := j.Params["path"]; !declared && pathVariable.MatchString(j.ExecutorConfig["command"]) &&
@@ -312,9 +337,10 @@ var pathVariable = regexp.MustCompile(`\$\{?path\b`)
 func (j Job) warnSecondShell() []string {
 	params := j.commandParams()
 	free := slices.DeleteFunc(params.Names(), func(name string) bool {
-		return params[name].Type != ParamText || params[name].Choices != nil || j.Each.From == "" && j.Each.takes(name, params[name])
+		return params[name].Type != ParamText || params[name].Choices != nil ||
+			(j.Each.From == "" && j.Each.takes(name, params[name]))
 	})
-	if len(free) == 0 || j.Executor != option.ExecutorShell && j.Executor != option.ExecutorDocker {
+	if len(free) == 0 || (j.Executor != option.ExecutorShell && j.Executor != option.ExecutorDocker) {
 		return nil
 	}
 	if option.HasArguments(j.Executor, j.ExecutorConfig) {

@@ -24,7 +24,8 @@ type valueMap = map[string]string
 // wantProblem checks that err is Invalid and contains want, or that it is nil if want is "".
 func wantProblem(t *testing.T, err error, want string) {
 	t.Helper()
-	if (err == nil) != (want == "") || err != nil && (check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), want)) {
+	if (err == nil) != (want == "") ||
+		(err != nil && (check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), want))) {
 		t.Errorf("got the error %v, want %q", err, want)
 	}
 }
@@ -70,10 +71,25 @@ func TestValuesOfARequestAreChecked(t *testing.T) {
 
 func TestTheNearestValueCounts(t *testing.T) {
 	parents := []Parent{
-		{Job: "import", Execution: 41, Outcome: execution.OutcomeFailed, ExitCode: 3, Results: valueMap{"rows": "12", "free": `{"web1.example.com":"80"}`}},
-		{Job: "import.eu", Execution: 42, Outcome: execution.OutcomeSucceeded, Results: valueMap{"rows": "7", "file": "a.csv"}, Output: []byte("{\"id\": 9007199254740993, \"tags\": [\"a\", \"b\"]}\n")},
+		{
+			Job:       "import",
+			Execution: 41,
+			Outcome:   execution.OutcomeFailed,
+			ExitCode:  3,
+			Results:   valueMap{"rows": "12", "free": `{"web1.example.com":"80"}`},
+		},
+		{
+			Job:       "import.eu",
+			Execution: 42,
+			Outcome:   execution.OutcomeSucceeded,
+			Results:   valueMap{"rows": "7", "file": "a.csv"},
+			Output:    []byte("{\"id\": 9007199254740993, \"tags\": [\"a\", \"b\"]}\n"),
+		},
 	}
-	root := Given{Values: valueMap{"rows": "1", "customer": "42", "asked": "root", "other": "x"}, Sealed: map[string][]byte{"token": {1}}}
+	root := Given{
+		Values: valueMap{"rows": "1", "customer": "42", "asked": "root", "other": "x"},
+		Sealed: map[string][]byte{"token": {1}},
+	}
 	given := Given{Values: valueMap{"asked": "here", "gone": "x"}}
 	for _, c := range []struct {
 		name  string
@@ -93,8 +109,16 @@ func TestTheNearestValueCounts(t *testing.T) {
 		{"n", Param{From: "import.eu.output.id"}, "n=9007199254740993 from import.eu 42"},
 		{"n", Param{From: "output.tags.1"}, "n=b from import.eu 42"},
 		{"n", Param{From: "free.web1.example.com"}, "n=80 from import 41"},
-		{"n", Param{From: "import.file"}, "parameter n: missing: no job in needs has the result import.file, and there is no default"},
-		{"file", Param{Type: ParamNumber, Default: new("0")}, `parameter file from import.eu 42: "a.csv": expected a number`},
+		{
+			"n",
+			Param{From: "import.file"},
+			"parameter n: missing: no job in needs has the result import.file, and there is no default",
+		},
+		{
+			"file",
+			Param{Type: ParamNumber, Default: new("0")},
+			`parameter file from import.eu 42: "a.csv": expected a number`,
+		},
 	} {
 		values, err := Params{c.name: c.param}.Resolve(given, root, parents)
 		got := fmt.Sprint(err)
@@ -113,7 +137,8 @@ func TestSecretValuesTravelSealed(t *testing.T) {
 	ps := Params{"pin": {Secret: true}, "user": {}}
 	seal := func(name, value string) ([]byte, error) { return []byte(name + "/" + value), nil }
 	given, err := ps.Seal(valueMap{"pin": "1234", "user": "ann"}, seal)
-	if err != nil || !maps.Equal(given.Values, valueMap{"user": "ann"}) || string(given.Sealed["pin"]) != "param:pin/1234" {
+	if err != nil || !maps.Equal(given.Values, valueMap{"user": "ann"}) ||
+		string(given.Sealed["pin"]) != "param:pin/1234" {
 		t.Fatalf("got %+v, %v", given, err)
 	}
 	wantProblem(t, ps.Check(given), "")
@@ -134,7 +159,12 @@ func TestValuesOfACall(t *testing.T) {
 		want    valueMap
 		problem string
 	}{
-		{commit, `{"ref": "main", "head_commit": {"id": "abc"}, "commits": "` + strings.Repeat("x", 1<<20) + `"}`, valueMap{"commit": "abc"}, ""},
+		{
+			commit,
+			`{"ref": "main", "head_commit": {"id": "abc"}, "commits": "` + strings.Repeat("x", 1<<20) + `"}`,
+			valueMap{"commit": "abc"},
+			"",
+		},
 		{commit, `{"head_commit": null}`, nil, "expected text at head_commit.id in the body"},
 		{Params{"first": {From: "0"}}, `[ {"a": 1.50} ]`, valueMap{"first": `{"a":1.50}`}, ""},
 		{Params{"all": {From: "."}, "n": optional["n"]}, "plain text", valueMap{"all": "plain text"}, ""},
@@ -145,7 +175,8 @@ func TestValuesOfACall(t *testing.T) {
 		{nil, `anything`, nil, ""},
 	} {
 		got, err := c.params.Extract([]byte(c.body))
-		if wantProblem(t, err, c.problem); !maps.Equal(got, c.want) {
+		wantProblem(t, err, c.problem)
+		if !maps.Equal(got, c.want) {
 			t.Errorf("%.40s: got %v, want %v", c.body, got, c.want)
 		}
 	}
@@ -156,7 +187,11 @@ func TestParametersThatGetAnotherValueAreWarnedOf(t *testing.T) {
 		return Job{Needs: []Need{{Job: "load"}}, Params: Params{name: {From: from}}}
 	}
 	watching := func(params Params) Job {
-		return Job{Triggers: []Trigger{{Kind: option.TriggerFile}}, Params: params, ExecutorConfig: valueMap{"command": `wc "${path}"`}}
+		return Job{
+			Triggers:       []Trigger{{Kind: option.TriggerFile}},
+			Params:         params,
+			ExecutorConfig: valueMap{"command": `wc "${path}"`},
+		}
 	}
 	for _, c := range []struct {
 		job  Job
@@ -169,7 +204,8 @@ func TestParametersThatGetAnotherValueAreWarnedOf(t *testing.T) {
 		{watching(nil), "$path is empty"},
 		{watching(Params{"path": {}}), ""},
 	} {
-		if got := strings.Join(c.job.warnParams(), ""); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		got := strings.Join(c.job.warnParams(), "")
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%v: got %q, want %q", c.job.Params, got, c.want)
 		}
 	}
@@ -183,7 +219,9 @@ func TestAValueDoesNotChooseTheRoute(t *testing.T) {
 		`https://h/c?v={{param "v"}}&to=/x`:       "",
 		`https://{{param "v"}}/orders`:            "",
 	} {
-		_, err := option.Fill(option.ExecutorHTTP, valueMap{"url": address}, valueMap{"base": "https://h"}, valueMap{"v": "42/delete"})
+		_, err := option.Fill(
+			option.ExecutorHTTP, valueMap{"url": address}, valueMap{"base": "https://h"}, valueMap{"v": "42/delete"},
+		)
 		wantProblem(t, err, want)
 	}
 }
@@ -219,7 +257,12 @@ func TestResultsAreLinesOrOneObject(t *testing.T) {
 
 func TestMergedResultsHaveEachMemberWholeOrNotAtAll(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		results := rapid.MapOfN(rapid.StringMatching(`[a-z]{1,2}`), rapid.StringOfN(rapid.RuneFrom([]rune("a\"}\\,é")), 0, 300, -1), 1, 20)
+		results := rapid.MapOfN(
+			rapid.StringMatching(`[a-z]{1,2}`),
+			rapid.StringOfN(rapid.RuneFrom([]rune("a\"}\\,é")), 0, 300, -1),
+			1,
+			20,
+		)
 		byMember := rapid.MapOfN(rapid.StringMatching(`web[0-9.]{1,3}`), results, 1, 30).Draw(t, "results")
 		merged, leftOut := MergeResults(byMember)
 		if err := CheckResults(merged); err != nil {
@@ -232,7 +275,7 @@ func TestMergedResultsHaveEachMemberWholeOrNotAtAll(t *testing.T) {
 			for name, want := range own {
 				var object valueMap
 				_ = json.Unmarshal([]byte(merged[name]), &object)
-				if got, found := object[member]; found == slices.Contains(leftOut, member) || found && got != want {
+				if got, found := object[member]; found == slices.Contains(leftOut, member) || (found && got != want) {
 					t.Fatalf("%s of %s: got %q, want %q; left out: %v", name, member, got, want, leftOut)
 				}
 			}
@@ -242,9 +285,14 @@ func TestMergedResultsHaveEachMemberWholeOrNotAtAll(t *testing.T) {
 
 func TestNoValueEscapesItsPlaceOrNamesASecret(t *testing.T) {
 	config := valueMap{
-		"url": `https://h/r?v={{param "v"}}&k={{secret "k"}}`, "body": `{"v": "{{param "v"}}"}`, "headers": `X-V: {{param "v"}}`, "plain": `{{param "v"}}`,
+		"url":     `https://h/r?v={{param "v"}}&k={{secret "k"}}`,
+		"body":    `{"v": "{{param "v"}}"}`,
+		"headers": `X-V: {{param "v"}}`,
+		"plain":   `{{param "v"}}`,
 	}
-	pieces := rapid.SampledFrom([]string{`{{secret "k"}}`, "secret://k", `{{param "v"}}`, `"`, `\`, "&k=", "#", ", X-W: ", "a", "/../"})
+	pieces := rapid.SampledFrom([]string{
+		`{{secret "k"}}`, "secret://k", `{{param "v"}}`, `"`, `\`, "&k=", "#", ", X-W: ", "a", "/../",
+	})
 	rapid.Check(t, func(t *rapid.T) {
 		v := strings.Join(rapid.SliceOfN(pieces, 1, 4).Draw(t, "pieces"), "") + "z"
 		filled, err := option.Fill(option.ExecutorHTTP, config, valueMap{"k": "hidden"}, valueMap{"v": v})
@@ -256,16 +304,21 @@ func TestNoValueEscapesItsPlaceOrNamesASecret(t *testing.T) {
 		_ = json.Unmarshal([]byte(filled["body"]), &body)
 		http, _ := option.OfExecutor(option.ExecutorHTTP)
 		headers := http.Read(filled).Headers("headers")
-		if address.Query().Get("v") != v || address.Query().Get("k") != "hidden" || !maps.Equal(body, valueMap{"v": v}) || len(headers) != 1 || headers[0].Value != v || filled["plain"] != v {
+		if address.Query().Get("v") != v || address.Query().Get("k") != "hidden" ||
+			!maps.Equal(body, valueMap{"v": v}) || len(headers) != 1 || headers[0].Value != v || filled["plain"] != v {
 			t.Fatalf("%q gave %q", v, filled)
 		}
 	})
-	_, err := option.Fill(option.ExecutorHTTP, valueMap{"url": `https://h/reports/{{param "v"}}`}, nil, valueMap{"v": "../admin"})
+	_, err := option.Fill(
+		option.ExecutorHTTP, valueMap{"url": `https://h/reports/{{param "v"}}`}, nil, valueMap{"v": "../admin"},
+	)
 	wantProblem(t, err, "puts .. into its path")
-	if filled, err := option.FillSecrets(option.ExecutorHTTP, config, valueMap{"k": "x"}); err != nil || filled["body"] != config["body"] {
+	if filled, err := option.FillSecrets(option.ExecutorHTTP, config, valueMap{"k": "x"}); err != nil ||
+		filled["body"] != config["body"] {
 		t.Errorf("a job without parameters lost its text: %v, %v", filled, err)
 	}
-	if names := (Job{Executor: option.ExecutorHTTP, ExecutorConfig: config}).SecretNames(); !slices.Equal(names, []string{"k"}) {
+	names := (Job{Executor: option.ExecutorHTTP, ExecutorConfig: config}).SecretNames()
+	if !slices.Equal(names, []string{"k"}) {
 		t.Errorf("it names the secrets %q", names)
 	}
 }
@@ -314,13 +367,24 @@ func TestDefinitionsOfParametersTriggersAndUses(t *testing.T) {
 		}, "listed twice"},
 		{trigger("kafka", valueMap{"brokerAddress": "k:9092", "topic": "orders", "tlsEnable": "true"}), ""},
 		{trigger("kafka", valueMap{"brokerAddress": "k:9092"}), "triggers: kafka: topic: missing"},
-		{trigger("nats", valueMap{"url": "secret://nats", "subject": `{{param "path"}}`}), "cannot refer to a parameter"},
-		{trigger("rabbitmq", valueMap{"url": "amqp://r", "queue.name": "q", "tlsRootCAsFile": "/ca"}), "does not use TLS"},
+		{
+			trigger("nats", valueMap{"url": "secret://nats", "subject": `{{param "path"}}`}),
+			"cannot refer to a parameter",
+		},
+		{
+			trigger("rabbitmq", valueMap{"url": "amqp://r", "queue.name": "q", "tlsRootCAsFile": "/ca"}),
+			"does not use TLS",
+		},
 		{trigger("sqs", nil), "expected call, file"},
 		{func(j *Job) { j.Uses = map[string]int64{"db1": 0} }, "uses.db1 0: expected 1 to"},
 		{func(j *Job) { j.PauseAfter = -1 }, "pause_after -1"},
 	} {
-		j := Job{Name: "load", Params: Params{"path": {}}, Executor: option.ExecutorShell, ExecutorConfig: valueMap{"command": `load "$path"`}}
+		j := Job{
+			Name:           "load",
+			Params:         Params{"path": {}},
+			Executor:       option.ExecutorShell,
+			ExecutorConfig: valueMap{"command": `load "$path"`},
+		}
 		c.change(&j)
 		err := j.Validate(ClusterConfig{})
 		if err == nil {
@@ -343,13 +407,23 @@ func TestAValueThatReachesASecondShellIsWarnedOf(t *testing.T) {
 		`ssh db1 true && load "$path"`:        "",
 		`echo "$path" | ssh db1 'xargs load'`: "",
 	} {
-		j := Job{Name: "load", Params: Params{"path": {}, "rows": {Type: ParamNumber}}, Executor: option.ExecutorShell, ExecutorConfig: valueMap{"command": command}}
+		j := Job{
+			Name:           "load",
+			Params:         Params{"path": {}, "rows": {Type: ParamNumber}},
+			Executor:       option.ExecutorShell,
+			ExecutorConfig: valueMap{"command": command},
+		}
 		got := strings.Join(j.Warnings(ClusterConfig{}, schedule.NewDate(2027, 1, 1).Start(time.UTC)), "\n")
-		if (got == "") != (want == "") || want != "" && !strings.HasPrefix(got, "command: "+want+" reads the value of $path as code") {
+		if (got == "") != (want == "") ||
+			(want != "" && !strings.HasPrefix(got, "command: "+want+" reads the value of $path as code")) {
 			t.Errorf("%s: got %q, want one about %q", command, got, want)
 		}
 	}
-	for command, want := range map[string]bool{`remind id=$customer`: true, `remind '$customer'`: false, `mongo --eval a$customers`: false} {
+	for command, want := range map[string]bool{
+		`remind id=$customer`:      true,
+		`remind '$customer'`:       false,
+		`mongo --eval a$customers`: false,
+	} {
 		if _, got := option.NeedsShellWith(command, []string{"customer"}); got != want {
 			t.Errorf("%s needs a shell: %t", command, got)
 		}
@@ -363,12 +437,14 @@ func TestPasswordsOfTriggersAreHidden(t *testing.T) {
 		{option.TriggerCall, valueMap{option.TriggerCall: "secret://github"}},
 	}}
 	shown := j.ForReaders()
-	if text := fmt.Sprint(shown.Triggers[0].Options, j.Triggers); strings.Contains(text, "hidden") || !shown.Triggers[2].Equal(j.Triggers[2]) {
+	text := fmt.Sprint(shown.Triggers[0].Options, j.Triggers)
+	if strings.Contains(text, "hidden") || !shown.Triggers[2].Equal(j.Triggers[2]) {
 		t.Errorf("shown: %s, %v", text, shown.Triggers[2].Options)
 	}
 	wantProblem(t, shown.CheckShown(), `triggers["url"]: contains [redacted]`)
 	wantProblem(t, j.CheckShown(), "")
-	if !slices.Equal(j.SecretNames(), []string{"github", "nats"}) || !slices.Equal(j.CallSecrets(), []string{"github"}) {
+	if !slices.Equal(j.SecretNames(), []string{"github", "nats"}) ||
+		!slices.Equal(j.CallSecrets(), []string{"github"}) {
 		t.Errorf("secrets %q, of calls %q", j.SecretNames(), j.CallSecrets())
 	}
 }
@@ -382,34 +458,51 @@ func TestHideResults(t *testing.T) {
 		}
 		return text
 	}
-	results := map[string]string{"rows": "12", "url": "a:hunter2@b", "pin": "12", "conn": `{"port":1,"key":"abcdefg"}`, "bad": `{"hunter2":1}`}
+	results := map[string]string{
+		"rows": "12",
+		"url":  "a:hunter2@b",
+		"pin":  "12",
+		"conn": `{"port":1,"key":"abcdefg"}`,
+		"bad":  `{"hunter2":1}`,
+	}
 	shown, hidden := HideResults(results, []string{"pin", "conn.key", "absent"}, mask)
-	if got := fmt.Sprint(shown); got != `map[bad:{"[redacted]":1} conn:{"port":1,"key":"[redacted]"} pin:[redacted] rows:12 url:a:[redacted]@b]` {
+	got := fmt.Sprint(shown)
+	if got != `map[bad:{"[redacted]":1} conn:{"port":1,"key":"[redacted]"} pin:[redacted] rows:12 url:a:[redacted]@b]` {
 		t.Errorf("shown: %s", got)
 	}
 	if got := fmt.Sprint(hidden); got != `map[bad:{"hunter2":1} conn:{"port":1,"key":"abcdefg"} conn.key:abcdefg pin:12 url:a:hunter2@b]` {
 		t.Errorf("hidden: %s", got)
 	}
 	deep := strings.Repeat("[", 2000) + `"hunter2"` + strings.Repeat("]", 2000)
-	if _, hidden = HideResults(map[string]string{"a": deep}, nil, mask); sizeOf(hidden) > maxHiddenBytes || hidden["a"] != deep {
+	_, hidden = HideResults(map[string]string{"a": deep}, nil, mask)
+	if sizeOf(hidden) > maxHiddenBytes || hidden["a"] != deep {
 		t.Errorf("%d bytes are hidden", sizeOf(hidden))
 	}
 }
 
 func TestAChangedResultFailsItsRun(t *testing.T) {
 	parent := Parent{
-		Job: "a", Outcome: execution.OutcomeSucceeded, Output: []byte(`{"token":"[redacted]"}`),
-		Results: map[string]string{"url": "a:[redacted]@b", "conn": "[redacted]", "pin": "[redacted]"}, Sealed: map[string][]byte{"pin": {1}},
+		Job:     "a",
+		Outcome: execution.OutcomeSucceeded,
+		Output:  []byte(`{"token":"[redacted]"}`),
+		Results: map[string]string{"url": "a:[redacted]@b", "conn": "[redacted]", "pin": "[redacted]"},
+		Sealed:  map[string][]byte{"pin": {1}},
 	}
 	none := ""
 	for want, params := range map[string][]Param{
 		"only jobs of the same scope": {{From: "url"}, {From: "conn.port", Default: &none}},
 		"write it to $ORRERY_RESULTS": {{From: "a.output.token"}},
 		"type cannot be checked":      {{From: "pin", Type: ParamNumber}},
-		"<nil>":                       {{From: "a.output"}, {From: "pin"}, {From: "pin", Type: ParamNumber, Secret: true}, {From: "output.id", Default: &none}},
+		"<nil>": {
+			{From: "a.output"},
+			{From: "pin"},
+			{From: "pin", Type: ParamNumber, Secret: true},
+			{From: "output.id", Default: &none},
+		},
 	} {
 		for _, p := range params {
-			if _, err := (Params{"v": p}).Resolve(Given{}, Given{}, []Parent{parent}); !strings.Contains(fmt.Sprint(err), want) {
+			_, err := (Params{"v": p}).Resolve(Given{}, Given{}, []Parent{parent})
+			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%+v: got %v, want %s", p, err, want)
 			}
 		}
@@ -417,8 +510,16 @@ func TestAChangedResultFailsItsRun(t *testing.T) {
 }
 
 func TestAValueThatEndsAPathIsWarnedOf(t *testing.T) {
-	for url, want := range map[string]int{`http://h/c/{{param "v"}}`: 1, `http://h/c/{{param "v"}}/orders`: 0, `http://h/c?v={{param "v"}}`: 0} {
-		j := Job{Params: Params{"v": {Slash: SlashRefuse}}, Triggers: []Trigger{{Kind: option.TriggerCall}}, ExecutorConfig: map[string]string{"url": url}}
+	for url, want := range map[string]int{
+		`http://h/c/{{param "v"}}`:        1,
+		`http://h/c/{{param "v"}}/orders`: 0,
+		`http://h/c?v={{param "v"}}`:      0,
+	} {
+		j := Job{
+			Params:         Params{"v": {Slash: SlashRefuse}},
+			Triggers:       []Trigger{{Kind: option.TriggerCall}},
+			ExecutorConfig: map[string]string{"url": url},
+		}
 		if got := j.warnParams(); len(got) != want {
 			t.Errorf("%s: %q", url, got)
 		}

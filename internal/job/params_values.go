@@ -78,11 +78,13 @@ func withEntry[V any](m map[string]V, key string, value V) map[string]V {
 	return m
 }
 
-// CheckDeclared returns an error with code Invalid if a given value has no parameter, as after an edit that has renamed it.
+// CheckDeclared returns an error with code Invalid if a given value has no parameter, as after an edit that
+// has renamed it.
 func (ps Params) CheckDeclared(given Given) error {
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(given.Values)), slices.Sorted(maps.Keys(given.Sealed))) {
 		if _, declared := ps[name]; !declared && name != unfitKey {
-			return check.Invalidf("parameter %s: this run has a value for it, but the job no longer has the parameter", name)
+			return check.Invalidf("parameter %s: this run has a value for it, but the job no longer has the parameter",
+				name)
 		}
 	}
 	return nil
@@ -114,7 +116,8 @@ func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
 		case !found && p.Default != nil:
 			v = Value{Text: *p.Default, Source: SourceDefault}
 		case !found && len(parents) > 0:
-			return nil, check.Invalidf("%s: missing: no job in needs has the result %s, and there is no default", field, check.Shorten(p.path(name)))
+			return nil, check.Invalidf("%s: missing: no job in needs has the result %s, and there is no default",
+				field, check.Shorten(p.path(name)))
 		case !found:
 			return nil, check.Invalidf("%s: missing: expected %s", field, p.expected())
 		case v.Source == SourceResult:
@@ -128,7 +131,8 @@ func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
 		if size += len(name) + len(v.Text) + max(len(v.Sealed)-sealOverhead, 0); size > MaxValueBytes {
 			return nil, check.Invalidf("parameter %s: too long: the values of a run may total at most %d bytes; pass a reference to the data instead", name, MaxValueBytes)
 		}
-		v.Name, v.Secret = name, p.Secret || v.Sealed != nil
+		v.Name = name
+		v.Secret = p.Secret || v.Sealed != nil
 		all = append(all, v)
 	}
 	return all, nil
@@ -242,11 +246,14 @@ func (ps Params) ExtractWith(body []byte, given Given) (values map[string]string
 		} else if text, found := valueAt(fields, p.path(name)); found {
 			values = withEntry(values, name, text)
 		} else if p.Default == nil && missing == nil {
-			missing = check.Invalidf("parameter %s: missing: expected %s at %s in the body", name, p.expected(), check.Shorten(p.path(name)))
+			missing = check.Invalidf("parameter %s: missing: expected %s at %s in the body",
+				name, p.expected(), check.Shorten(p.path(name)))
 		}
 	}
 	if !readable {
-		return nil, check.Invalidf("parameters: the body is not JSON; send JSON, or declare a parameter with from: . to get it as text")
+		return nil, check.Invalidf(
+			"parameters: the body is not JSON; send JSON, or declare a parameter with from: . to get it as text",
+		)
 	}
 	if err := cmp.Or(missing, ps.Check(Given{Values: values}.With(given))); err != nil {
 		return nil, err

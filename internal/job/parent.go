@@ -36,7 +36,8 @@ type Parent struct {
 // outputResult is the name of the result with a parent's output.
 const outputResult = "output"
 
-// inJobs splits a path into the job that it begins with, or "", and the rest. Of several such names, the longest counts.
+// inJobs splits a path into the job that it begins with, or "", and the rest. Of several such names,
+// the longest counts.
 func inJobs(path string, jobs []string) (job, rest string) {
 	for _, name := range jobs {
 		if len(name) > len(job) && strings.HasPrefix(path, name+".") {
@@ -66,7 +67,9 @@ func resultAt(param Param, path string, parents []Parent) (v Value, found bool, 
 			problem = fmt.Errorf("from %s %d: %s %w", p.Job, p.Execution, check.Shorten(path), problem)
 		}
 		if found {
-			v.Source, v.Job, v.Execution = SourceResult, p.Job, p.Execution
+			v.Source = SourceResult
+			v.Job = p.Job
+			v.Execution = p.Execution
 			return v, true, problem
 		}
 		err = cmp.Or(err, problem)
@@ -75,9 +78,14 @@ func resultAt(param Param, path string, parents []Parent) (v Value, found bool, 
 }
 
 var (
-	errMaskedResult = errors.New("is masked as a secret. Secret results reach only jobs of the same scope, and need this release on all members")
+	errMaskedResult = errors.New(
+		"is masked as a secret. Secret results reach only jobs of the same scope, and need this release on all members",
+	)
 	errMaskedOutput = errors.New("is masked as a secret; write it to $" + ResultsVariable + " instead")
-	errCutOutput    = fmt.Errorf("cannot be read, as only the end of the output is handed on, at most %d bytes; write it to $%s instead", execution.MaxChainOutput, ResultsVariable)
+	errCutOutput    = fmt.Errorf(
+		"cannot be read, as only the end of the output is handed on, at most %d bytes; write it to $%s instead",
+		execution.MaxChainOutput, ResultsVariable,
+	)
 )
 
 // result returns the result at a path, which may continue into JSON.
@@ -100,9 +108,11 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 	_, written := p.Results[name]
 	unreadable := !found && !json.Valid([]byte(all[name]))
 	switch {
-	case written && (strings.Contains(v.Text, option.Redacted) || unreadable && strings.Contains(all[name], option.Redacted)):
+	case written &&
+		(strings.Contains(v.Text, option.Redacted) || (unreadable && strings.Contains(all[name], option.Redacted))):
 		err = errMaskedResult
-	case written && p.ItemsLeftOut > 0 && (path == name || !found): // a sum over some of the items would be silently wrong
+	case written && p.ItemsLeftOut > 0 && (path == name || !found):
+		// A sum over some of the items would be silently wrong.
 		err = fmt.Errorf("lacks %d items, as the results of all may total at most %d bytes; let the items store their results elsewhere", p.ItemsLeftOut, MaxValueBytes)
 	case written, name != outputResult, path == outputResult:
 	case strings.Contains(v.Text, option.Redacted):
@@ -123,13 +133,15 @@ func resultOf(results map[string]string, path string) string {
 	return ""
 }
 
-// ResultPath returns the name of the result that a path leads into, or "", and the rest, which is empty or begins with a dot.
+// ResultPath returns the name of the result that a path leads into, or "", and the rest, which is empty or begins with
+// a dot.
 func (p Parent) ResultPath(path string) (name, rest string) {
 	name = resultOf(p.Results, path)
 	return name, path[len(name):]
 }
 
-// pathIn returns the path at which a parameter looks in the results of a needed job. ok is false if it names another job.
+// pathIn returns the path at which a parameter looks in the results of a needed job. ok is false if it
+// names another job.
 func (j Job) pathIn(parent, param string) (path string, named, ok bool) {
 	return j.pathAmongNeeds(parent, j.Params[param].path(param))
 }
@@ -171,8 +183,9 @@ func TakesResult(j Job, parent, result string) bool {
 	})
 }
 
-// RenameInPaths returns the From of each parameter that names a needed job, for when that job has another name. ambiguous
-// is a parameter that would then mean another result, or "". The name of the item stands for the From of Each.
+// RenameInPaths returns the From of each parameter that names a needed job, for when that job has another name.
+// ambiguous is a parameter that would then mean another result, or "". The name of the item stands for the
+// From of Each.
 func RenameInPaths(j Job, from, to string) (paths map[string]string, ambiguous string) {
 	var before, after []string
 	renamed := func(job string) string {
@@ -211,7 +224,8 @@ func (j Job) SecretResults(parent string) (paths []string) {
 }
 
 // CheckParent returns the error, with code Invalid, for which the job's run after a parent would fail, or would miss a
-// result that is misspelled. root has the values of the chain's first run. What other needed jobs may supply is not checked.
+// result that is misspelled. root has the values of the chain's first run. What other needed jobs may supply
+// is not checked.
 func (j Job) CheckParent(parent Parent, root Given) error {
 	own, unused := Params{}, maps.Clone(parent.Results)
 	var unset []string
@@ -221,7 +235,8 @@ func (j Job) CheckParent(parent Parent, root Given) error {
 			continue
 		}
 		_, found, _ := parent.result(path)
-		if delete(unused, resultOf(parent.Results, path)); !found {
+		delete(unused, resultOf(parent.Results, path))
+		if !found {
 			unset = append(unset, path)
 		}
 		if found || named || len(j.Needs) == 1 {
@@ -234,7 +249,8 @@ func (j Job) CheckParent(parent Parent, root Given) error {
 		}
 	}
 	_, err := own.Resolve(Given{}, root, []Parent{parent})
-	if _, named, _ := j.pathAmongNeeds(parent.Job, j.Each.From); err == nil && j.listIsResult() && (named || len(j.Needs) == 1) {
+	_, named, _ := j.pathAmongNeeds(parent.Job, j.Each.From)
+	if err == nil && j.listIsResult() && (named || len(j.Needs) == 1) {
 		_, err = j.Each.Items(nil, []Parent{parent})
 	}
 	return err

@@ -12,7 +12,8 @@ import (
 // References to secrets of the cluster stay. j is not modified. See also [Job.ForReaders].
 func (j Job) Redacted() Job {
 	j.ExecutorConfig = option.Redact(j.ExecutorConfig)
-	j.Metadata, j.Labels = option.MapValues(j.Metadata, option.RedactNamed), option.MapValues(j.Labels, option.RedactNamed)
+	j.Metadata, j.Labels = option.MapValues(j.Metadata, option.RedactNamed),
+		option.MapValues(j.Labels, option.RedactNamed)
 	processors := maps.Clone(j.Processors)
 	for name, options := range processors {
 		processors[name] = option.Redact(options)
@@ -24,7 +25,11 @@ func (j Job) Redacted() Job {
 }
 
 func (h Webhook) redacted() Webhook {
-	return Webhook{URL: option.RedactURL(h.URL), Headers: option.MapValues(h.Headers, option.RedactNamed), Payload: option.Hide(h.Payload)}
+	return Webhook{
+		URL:     option.RedactURL(h.URL),
+		Headers: option.MapValues(h.Headers, option.RedactNamed),
+		Payload: option.Hide(h.Payload),
+	}
 }
 
 // ForReaders returns the job as shown to clients that may not write it: like [Job.Redacted], and
@@ -44,13 +49,19 @@ func (j Job) CheckShown() error {
 		marked = marked || strings.Contains(value, option.Redacted)
 		return strings.ReplaceAll(value, option.Redacted, option.ProbeMarker)
 	}
-	j.ExecutorConfig, j.Metadata, j.Labels = option.MapValues(j.ExecutorConfig, unmark), option.MapValues(j.Metadata, unmark), option.MapValues(j.Labels, unmark)
+	j.ExecutorConfig = option.MapValues(j.ExecutorConfig, unmark)
+	j.Metadata = option.MapValues(j.Metadata, unmark)
+	j.Labels = option.MapValues(j.Labels, unmark)
 	j.Processors, j.Triggers = maps.Clone(j.Processors), mapTriggers(j.Triggers, unmark)
 	for name, options := range j.Processors {
 		j.Processors[name] = option.MapValues(options, unmark)
 	}
 	for _, h := range []*Webhook{&j.Notify.Before, &j.Notify.After} {
-		*h = Webhook{URL: unmark("", h.URL), Headers: option.MapValues(h.Headers, unmark), Payload: unmark("", h.Payload)}
+		*h = Webhook{
+			URL:     unmark("", h.URL),
+			Headers: option.MapValues(h.Headers, unmark),
+			Payload: unmark("", h.Payload),
+		}
 	}
 	if !marked {
 		return nil

@@ -34,13 +34,15 @@ func forReaders(t failing, command string) string {
 
 func TestRedactCommand(t *testing.T) {
 	for command, want := range map[string]string{
-		`curl -sS -d '{"password": "X"}' https://h/login`:                                                     `curl -sS -d [redacted] https://h/login`,
-		`curl -su me:X --data-raw=X --json "$BODY" -o x.json https://h`:                                       `curl -su [redacted] --data-raw=[redacted] --json "$BODY" -o x.json https://h`,
-		`notify '{"password": "X, Y", "n": 1, "token":["X","Y"]}' now`:                                        `notify '{"password": [redacted], "n": 1, "token":[redacted]}' now`,
-		`notify "{\"password\": \"X\", \"n\": 1}"`:                                                            `notify "{\"password\": [redacted], \"n\": 1}"`,
-		`curl https://hooks.slack.com/services/T0AAAAAAA/B0AAAAAAA/` + strings.Repeat("X1", 12):               `curl https://hooks.slack.com/services/T0AAAAAAA/B0AAAAAAA/[redacted]`,
-		`curl -s "https://discord.com/api/webhooks/123456789012345678/` + strings.Repeat("X1", 30) + `" -o x`: `curl -s "https://discord.com/api/webhooks/[redacted]/[redacted]" -o x`,
-		`curl "https://chat.googleapis.com/v1/spaces/A/messages?key=X&token=Y"`:                               `curl "https://chat.googleapis.com/v1/spaces/A/messages?key=[redacted]&token=[redacted]"`,
+		`curl -sS -d '{"password": "X"}' https://h/login`:               `curl -sS -d [redacted] https://h/login`,
+		`curl -su me:X --data-raw=X --json "$BODY" -o x.json https://h`: `curl -su [redacted] --data-raw=[redacted] --json "$BODY" -o x.json https://h`,
+		`notify '{"password": "X, Y", "n": 1, "token":["X","Y"]}' now`:  `notify '{"password": [redacted], "n": 1, "token":[redacted]}' now`,
+		`notify "{\"password\": \"X\", \"n\": 1}"`:                      `notify "{\"password\": [redacted], \"n\": 1}"`,
+		`curl https://hooks.slack.com/services/T0AAAAAAA/B0AAAAAAA/` +
+			strings.Repeat("X1", 12): `curl https://hooks.slack.com/services/T0AAAAAAA/B0AAAAAAA/[redacted]`,
+		`curl -s "https://discord.com/api/webhooks/123456789012345678/` + strings.Repeat("X1", 30) +
+			`" -o x`: `curl -s "https://discord.com/api/webhooks/[redacted]/[redacted]" -o x`,
+		`curl "https://chat.googleapis.com/v1/spaces/A/messages?key=X&token=Y"`: `curl "https://chat.googleapis.com/v1/spaces/A/messages?key=[redacted]&token=[redacted]"`,
 		`sshpass -pX ssh h ls`:                        `sshpass -p[redacted] ssh h ls`,
 		`sshpass -p 'X Y' ssh -p 22 h ls`:             `sshpass -p [redacted] ssh -p 22 h ls`,
 		`sshpass -p "$PW" ssh h`:                      `sshpass -p "$PW" ssh h`,
@@ -73,12 +75,19 @@ func TestRedactCommand(t *testing.T) {
 
 func TestNoTextOfAJobShowsASecret(t *testing.T) {
 	const s = "s3cret"
-	hook := Webhook{URL: "https://" + s + "@h/?k=" + s, Headers: map[string]string{"X-Token": s, "Title": "{{.JobName}}"}, Payload: s}
+	hook := Webhook{
+		URL:     "https://" + s + "@h/?k=" + s,
+		Headers: map[string]string{"X-Token": s, "Title": "{{.JobName}}"},
+		Payload: s,
+	}
 	j := Job{
-		Name: "backup", Executor: option.ExecutorShell, ExecutorConfig: map[string]string{"command": "run", "env": "A=" + s, "payload": s},
-		Processors: map[string]map[string]string{"log": {"forward": "true"}, "mine": {"password": s}},
-		Metadata:   map[string]string{"team": "a", "api_token": s, "author": "b"}, Labels: map[string]string{"secret": s, "dashboard": "https://x:" + s + "@h/"},
-		Notify: Notify{Before: hook, After: hook},
+		Name:           "backup",
+		Executor:       option.ExecutorShell,
+		ExecutorConfig: map[string]string{"command": "run", "env": "A=" + s, "payload": s},
+		Processors:     map[string]map[string]string{"log": {"forward": "true"}, "mine": {"password": s}},
+		Metadata:       map[string]string{"team": "a", "api_token": s, "author": "b"},
+		Labels:         map[string]string{"secret": s, "dashboard": "https://x:" + s + "@h/"},
+		Notify:         Notify{Before: hook, After: hook},
 	}
 	before := strings.Join(textsOf(j), "\n")
 	shown := j.Redacted()
@@ -87,7 +96,8 @@ func TestNoTextOfAJobShowsASecret(t *testing.T) {
 			t.Errorf("shows %s", text)
 		}
 	}
-	if diff := cmp.Diff(map[string]string{"team": "a", "api_token": option.Redacted, "author": "b"}, shown.Metadata); diff != "" {
+	diff := cmp.Diff(map[string]string{"team": "a", "api_token": option.Redacted, "author": "b"}, shown.Metadata)
+	if diff != "" {
 		t.Error(diff)
 	}
 	if strings.Join(textsOf(j), "\n") != before {
@@ -96,7 +106,9 @@ func TestNoTextOfAJobShowsASecret(t *testing.T) {
 	if again := shown.Redacted(); !cmp.Equal(shown, again) {
 		t.Errorf("redacted twice it differs: %s", cmp.Diff(shown, again))
 	}
-	if err := shown.CheckShown(); err == nil || !strings.Contains(err.Error(), `metadata["api_token"]: contains [redacted] instead of a secret`) || check.CodeOf(err) != check.Invalid {
+	err := shown.CheckShown()
+	if err == nil || !strings.Contains(err.Error(), `metadata["api_token"]: contains [redacted] instead of a secret`) ||
+		check.CodeOf(err) != check.Invalid {
 		t.Errorf("written back: %v", err)
 	}
 	if err := j.CheckShown(); err != nil {
@@ -110,22 +122,60 @@ func TestCheckShown(t *testing.T) {
 		job  Job
 		want string
 	}{
-		"a variable":                       {Job{ExecutorConfig: map[string]string{"env": "A=1,B=[redacted]"}}, `executor_config["env"]`},
-		"a header":                         {Job{ExecutorConfig: map[string]string{"headers": "Authorization: [redacted]"}}, `executor_config["headers"]`},
-		"a query":                          {Job{ExecutorConfig: map[string]string{"url": "http://h/?a=[redacted]"}}, `executor_config["url"]`},
-		"a path":                           {Job{ExecutorConfig: map[string]string{"url": "http://h/x/[redacted]"}}, `executor_config["url"]`},
-		"a command's":                      {Job{ExecutorConfig: map[string]string{"command": "PW_TOKEN=[redacted] x"}}, `executor_config["command"]`},
-		"a note":                           {Job{Metadata: map[string]string{"token": "[redacted]"}}, `metadata["token"]`},
-		"a processor":                      {Job{Processors: map[string]map[string]string{"x": {"password": "[redacted]"}}}, `processors["x"]["password"]`},
-		"a webhook's user":                 {Job{Notify: Notify{After: Webhook{URL: "https://[redacted]@h/"}}}, "notify.after.url"},
-		"a webhook's payload":              {Job{Notify: Notify{Before: Webhook{Payload: "[redacted]"}}}, "notify.before.payload"},
-		"a payload's part":                 {Job{Notify: Notify{Before: Webhook{Payload: `[redacted]{{secret "x"}}[redacted]`}}}, "notify.before.payload"},
-		"the marker in the user's payload": {Job{Notify: Notify{Before: Webhook{Payload: `{"name": "[redacted]"}`}}, ExecutorConfig: map[string]string{"body": "[redacted]s"}}, ""},
-		"one of two":                       {Job{ExecutorConfig: map[string]string{"env": "A=[redacted],B=x [redacted]"}}, `executor_config["env"]`},
-		"the marker in the user's text":    {Job{ExecutorConfig: map[string]string{"command": "sed 's/[0-9]/[redacted]/'"}, Metadata: map[string]string{"note": "[redacted]"}, Description: "[redacted]"}, ""},
+		"a variable": {
+			Job{ExecutorConfig: map[string]string{"env": "A=1,B=[redacted]"}}, `executor_config["env"]`,
+		},
+		"a header": {
+			Job{ExecutorConfig: map[string]string{"headers": "Authorization: [redacted]"}},
+			`executor_config["headers"]`,
+		},
+		"a query": {
+			Job{ExecutorConfig: map[string]string{"url": "http://h/?a=[redacted]"}}, `executor_config["url"]`,
+		},
+		"a path": {
+			Job{ExecutorConfig: map[string]string{"url": "http://h/x/[redacted]"}}, `executor_config["url"]`,
+		},
+		"a command's": {
+			Job{ExecutorConfig: map[string]string{"command": "PW_TOKEN=[redacted] x"}}, `executor_config["command"]`,
+		},
+		"a note": {
+			Job{Metadata: map[string]string{"token": "[redacted]"}}, `metadata["token"]`,
+		},
+		"a processor": {
+			Job{Processors: map[string]map[string]string{"x": {"password": "[redacted]"}}},
+			`processors["x"]["password"]`,
+		},
+		"a webhook's user": {
+			Job{Notify: Notify{After: Webhook{URL: "https://[redacted]@h/"}}}, "notify.after.url",
+		},
+		"a webhook's payload": {
+			Job{Notify: Notify{Before: Webhook{Payload: "[redacted]"}}}, "notify.before.payload",
+		},
+		"a payload's part": {
+			Job{Notify: Notify{Before: Webhook{Payload: `[redacted]{{secret "x"}}[redacted]`}}},
+			"notify.before.payload",
+		},
+		"the marker in the user's payload": {
+			Job{
+				Notify:         Notify{Before: Webhook{Payload: `{"name": "[redacted]"}`}},
+				ExecutorConfig: map[string]string{"body": "[redacted]s"},
+			},
+			"",
+		},
+		"one of two": {
+			Job{ExecutorConfig: map[string]string{"env": "A=[redacted],B=x [redacted]"}}, `executor_config["env"]`,
+		},
+		"the marker in the user's text": {
+			Job{
+				ExecutorConfig: map[string]string{"command": "sed 's/[0-9]/[redacted]/'"},
+				Metadata:       map[string]string{"note": "[redacted]"},
+				Description:    "[redacted]",
+			},
+			"",
+		},
 	} {
 		err := test.job.CheckShown()
-		if (err == nil) != (test.want == "") || err != nil && !strings.HasPrefix(err.Error(), test.want+": ") {
+		if (err == nil) != (test.want == "") || (err != nil && !strings.HasPrefix(err.Error(), test.want+": ")) {
 			t.Errorf("%s: got %v, want %q", name, err, test.want)
 		}
 	}
@@ -163,7 +213,10 @@ func TestCommandsForReaders(t *testing.T) {
 
 // This holds for any program and any quoting.
 func TestReadersSeeNoArgument(t *testing.T) {
-	forms := []string{"%", "'%'", `"a %"`, "-z%", "--opt=%", "--opt %", "a=%", "u:%@h", "https://h/%", "https://h?%", "$(get %)", "`get %`", "<<< %", "x;%", "x|%", "\\\n%", "| other %", "; P=% other", "\nother %"}
+	forms := []string{
+		"%", "'%'", `"a %"`, "-z%", "--opt=%", "--opt %", "a=%", "u:%@h", "https://h/%", "https://h?%", "$(get %)",
+		"`get %`", "<<< %", "x;%", "x|%", "\\\n%", "| other %", "; P=% other", "\nother %",
+	}
 	rapid.Check(t, func(t *rapid.T) {
 		secret := rapid.StringMatching(`zq[A-Za-z0-9]{4,20}`).Draw(t, "secret")
 		command := rapid.SampledFrom([]string{"mytool", "sudo mytool", "echo", "curl -s", "sshpass"}).Draw(t, "program")

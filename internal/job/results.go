@@ -23,8 +23,8 @@ func ParseResults(content []byte) (results map[string]string, err error) {
 	return ParseResultsUpTo(content, MaxValueBytes)
 }
 
-// MaxResultsWithList is the size in bytes of the results from which a job takes its items. Each item has four more bytes for
-// its quotes and separator.
+// MaxResultsWithList is the size in bytes of the results from which a job takes its items. Each item has four more
+// bytes for its quotes and separator.
 const MaxResultsWithList = MaxValueBytes + MaxListBytes + 4*MaxItems
 
 // ParseResultsUpTo is ParseResults with another limit in bytes than MaxValueBytes.
@@ -42,7 +42,10 @@ func ParseResultsUpTo(content []byte, limit int) (results map[string]string, err
 			if name = strings.TrimSpace(name); found && isResultName.MatchString(name) {
 				results = withEntry(results, name, strings.TrimSpace(value))
 			} else if found || name != "" {
-				return nil, check.Invalidf("results: line %d: expected name=value; for values of several lines, write one JSON object", i+1)
+				return nil, check.Invalidf(
+					"results: line %d: expected name=value; for values of several lines, write one JSON object",
+					i+1,
+				)
 			}
 		}
 	}
@@ -53,13 +56,15 @@ func ParseResultsUpTo(content []byte, limit int) (results map[string]string, err
 }
 
 func resultsTooLong(limit int) error {
-	return check.Invalidf("results: too long: they may total at most %d bytes; hand on a reference to the data instead", limit)
+	return check.Invalidf("results: too long: they may total at most %d bytes; hand on a reference to the data instead",
+		limit)
 }
 
 // CheckResults checks the names, number and size of results. The error has code Invalid.
 func CheckResults(results map[string]string) error { return checkResults(results, MaxValueBytes) }
 
-// CheckReportedResults is CheckResults for what a member reports: that may hold a list, and masks may have made it longer.
+// CheckReportedResults is CheckResults for what a member reports: that may hold a list, and masks may have
+// made it longer.
 func CheckReportedResults(results map[string]string) error {
 	return checkResults(results, 2*MaxResultsWithList)
 }
@@ -73,7 +78,10 @@ func checkResults(results map[string]string, limit int) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(results)) {
 		if !isResultName.MatchString(name) {
-			return check.Invalidf("result %s: expected a name of ASCII letters, digits, '_', '-' and '.' that begins with a letter", check.Quote(name))
+			return check.Invalidf(
+				"result %s: expected a name of ASCII letters, digits, '_', '-' and '.' that begins with a letter",
+				check.Quote(name),
+			)
 		}
 		if err := checkValueText("result "+name, results[name]); err != nil {
 			return err
@@ -111,13 +119,16 @@ func MergeResults(byMember map[string]map[string]string) (merged map[string]stri
 	return merged, leftOut
 }
 
-// maxHiddenBytes bounds the paths and values that HideResults returns. A secret in JSON counts again for each level around it.
+// maxHiddenBytes bounds the paths and values that HideResults returns. A secret in JSON counts again for each level
+// around it.
 const maxHiddenBytes = 4 * MaxValueBytes
 
 // HideResults returns results as they may be shown, and by path the values that differ there: whole results first, then
 // their parts, up to 100. secret are the paths of results that are secret although mask does not know them. mask
 // replaces the secrets that it knows, and more.
-func HideResults(results map[string]string, secret []string, mask func(text string, more []string) string) (shown, hidden map[string]string) {
+func HideResults(
+	results map[string]string, secret []string, mask func(text string, more []string) string,
+) (shown, hidden map[string]string) {
 	var more []string
 	for _, path := range secret {
 		if text, found := valueAt(results, path); found {
@@ -128,7 +139,8 @@ func HideResults(results map[string]string, secret []string, mask func(text stri
 		shown = withEntry(shown, mask(name, nil), mask(text, more))
 	}
 	for _, path := range secret {
-		if text, _ := valueAt(shown, path); text != "" && text != option.Redacted && resultOf(results, path) != "" { // it is too short to be masked
+		if text, _ := valueAt(shown, path); text != "" && text != option.Redacted && resultOf(results, path) != "" {
+			// It is too short to be masked.
 			shown[resultOf(results, path)] = option.Redacted
 		}
 	}

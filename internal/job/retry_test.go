@@ -12,7 +12,10 @@ import (
 )
 
 func TestAgain(t *testing.T) {
-	ends := []execution.Outcome{execution.OutcomeNone, execution.OutcomeSucceeded, execution.OutcomeFailed, execution.OutcomeLost, execution.OutcomeCancelled, execution.OutcomeSkipped}
+	ends := []execution.Outcome{
+		execution.OutcomeNone, execution.OutcomeSucceeded, execution.OutcomeFailed,
+		execution.OutcomeLost, execution.OutcomeCancelled, execution.OutcomeSkipped,
+	}
 	tests := map[string]struct {
 		on   RetryOn
 		want string
@@ -46,12 +49,20 @@ func TestDelayWithoutJitter(t *testing.T) {
 	}{
 		"it doubles from 5 s to 5 min": {
 			Backoff{},
-			[]time.Duration{5 * time.Second, 10 * time.Second, 20 * time.Second, 40 * time.Second, 80 * time.Second, 160 * time.Second, 300 * time.Second, 300 * time.Second},
+			[]time.Duration{
+				5 * time.Second, 10 * time.Second, 20 * time.Second, 40 * time.Second,
+				80 * time.Second, 160 * time.Second, 300 * time.Second, 300 * time.Second,
+			},
 		},
-		"a factor of 1000 changes nothing":  {Backoff{Initial: 7, Factor: 1000, Max: 100}, []time.Duration{7, 7, 7}},
-		"thousandths are rounded down":      {Backoff{Initial: 3, Factor: 1500, Max: 100}, []time.Duration{3, 4, 6, 9, 13, 19}},
+		"a factor of 1000 changes nothing": {Backoff{Initial: 7, Factor: 1000, Max: 100}, []time.Duration{7, 7, 7}},
+		"thousandths are rounded down": {
+			Backoff{Initial: 3, Factor: 1500, Max: 100}, []time.Duration{3, 4, 6, 9, 13, 19},
+		},
 		"rounding may hold it where it was": {Backoff{Initial: 1, Factor: 1999, Max: 100}, []time.Duration{1, 1, 1}},
-		"the least that overflows":          {Backoff{Initial: math.MaxInt64 - 1, Factor: 1001, Max: math.MaxInt64}, []time.Duration{math.MaxInt64 - 1, math.MaxInt64}},
+		"the least that overflows": {
+			Backoff{Initial: math.MaxInt64 - 1, Factor: 1001, Max: math.MaxInt64},
+			[]time.Duration{math.MaxInt64 - 1, math.MaxInt64},
+		},
 		"overflow saturates": {
 			Backoff{Initial: math.MaxInt64 / 2, Factor: math.MaxInt, Max: math.MaxInt64},
 			[]time.Duration{math.MaxInt64 / 2, math.MaxInt64, math.MaxInt64},

@@ -10,8 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// A job means what it did under the rules that it was written under. This file lists what differs between the rules since
-// release 1.0.0, and legacy.go what differs from the releases before it.
+// A job means what it did under the rules that it was written under. This file lists what differs between the rules
+// since release 1.0.0, and legacy.go what differs from the releases before it.
 
 // RuleChange is a key of a job whose meaning a release has changed.
 type RuleChange struct {
@@ -25,13 +25,26 @@ type RuleChange struct {
 func RuleChanges(j Job, rules schedule.Rules) []RuleChange {
 	var all []RuleChange
 	if CountsWorkingDates(j) {
-		all = append(all, RuleChange{"schedule", schedule.Rules8, "W counts the working days in the month of the date that a run is for", ""})
+		all = append(all, RuleChange{
+			"schedule", schedule.Rules8, "W counts the working days in the month of the date that a run is for", "",
+		})
 	}
 	for _, name := range unsaidSlashes(j) {
-		all = append(all, RuleChange{"params." + name, schedule.Rules7, "a value with / fails its run, as it is in the middle of the url's path", "slash: allow"})
+		all = append(all, RuleChange{
+			"params." + name,
+			schedule.Rules7,
+			"a value with / fails its run, as it is in the middle of the url's path",
+			"slash: allow",
+		})
 	}
-	if len(j.Uses) > 0 && j.Schedule != "" && j.Schedule != "@manually" && j.StartDeadline == 0 && j.ResourceQueue == 0 {
-		all = append(all, RuleChange{"uses", schedule.Rules7, "at most 10 due times wait for resources, and further ones are missed", "a higher resource_queue"})
+	if len(j.Uses) > 0 && j.Schedule != "" && j.Schedule != "@manually" &&
+		j.StartDeadline == 0 && j.ResourceQueue == 0 {
+		all = append(all, RuleChange{
+			"uses",
+			schedule.Rules7,
+			"at most 10 due times wait for resources, and further ones are missed",
+			"a higher resource_queue",
+		})
 	}
 	return slices.DeleteFunc(all, func(c RuleChange) bool { return c.Since <= schedule.OrCurrent(rules) })
 }
@@ -64,8 +77,8 @@ func Replacing(j, stored Job, cfg ClusterConfig, now time.Time) schedule.FormerR
 	return schedule.FormerRules{Rules: former, Until: schedule.FirstMonthFor(j.ScheduleSpec(cfg, now), former, now)}
 }
 
-// FirstMove returns the days of the first due times within a year that differ between two jobs with the same schedule and
-// other rules. differs is false if there are none, or one job is never due again.
+// FirstMove returns the days of the first due times within a year that differ between two jobs with the same schedule
+// and other rules. differs is false if there are none, or one job is never due again.
 func FirstMove(a, b Job, cfg ClusterConfig, now time.Time) (before, after schedule.Date, differs bool) {
 	first, err := schedule.Parse(a.ScheduleSpec(cfg, now))
 	if err != nil {
@@ -83,7 +96,8 @@ func FirstMove(a, b Job, cfg ClusterConfig, now time.Time) (before, after schedu
 	return schedule.DateOf(from, first.Zone()), schedule.DateOf(to, first.Zone()), !from.IsZero() && !to.IsZero()
 }
 
-// Slash says whether the value of a parameter may have a / in the middle of a URL's path, where it chooses another route.
+// Slash says whether the value of a parameter may have a / in the middle of a URL's path, where it
+// chooses another route.
 type Slash uint8
 
 const (
@@ -111,7 +125,8 @@ func unsaidSlashes(j Job) (names []string) {
 	}
 	params := j.AllParams()
 	for _, name := range slices.Sorted(maps.Keys(params)) {
-		if p := params[name]; p.Slash == SlashDefault && p.mayHaveSlash() && option.IsWithinPath(j.ExecutorConfig, name) {
+		p := params[name]
+		if p.Slash == SlashDefault && p.mayHaveSlash() && option.IsWithinPath(j.ExecutorConfig, name) {
 			names = append(names, name)
 		}
 	}

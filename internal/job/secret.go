@@ -16,7 +16,9 @@ func (j Job) SecretNames() []string {
 	if !j.mayNameSecrets() {
 		return nil
 	}
-	names := slices.Concat(option.SecretNames(j.Executor, j.ExecutorConfig), j.Notify.Before.SecretNames(), j.Notify.After.SecretNames())
+	names := slices.Concat(
+		option.SecretNames(j.Executor, j.ExecutorConfig), j.Notify.Before.SecretNames(), j.Notify.After.SecretNames(),
+	)
 	for _, t := range j.Triggers {
 		names = append(names, option.SecretNames(t.Kind, t.Options)...)
 	}

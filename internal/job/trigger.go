@@ -32,8 +32,10 @@ const (
 
 // CheckBookingKey checks the key of a booking. The error has code Invalid.
 func CheckBookingKey(key string) error {
-	if key == "" || len(key) > MaxBookingKey || key == "." || key == ".." || !utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl) {
-		return check.Invalidf("key %s: expected 1 to %d bytes of printable text, such as customer-42", check.Quote(key), MaxBookingKey)
+	if key == "" || len(key) > MaxBookingKey || key == "." || key == ".." ||
+		!utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl) {
+		return check.Invalidf("key %s: expected 1 to %d bytes of printable text, such as customer-42",
+			check.Quote(key), MaxBookingKey)
 	}
 	return nil
 }
@@ -104,7 +106,9 @@ func (j Job) checkTriggers(ClusterConfig) error {
 			return check.Within("triggers", check.Within(t.Kind, err))
 		}
 		for _, name := range j.Params.Names() {
-			if p := j.Params[name]; t.Kind == option.TriggerFile && p.Default == nil && !slices.Contains([]string{"path", "size", wholeBody}, p.path(name)) {
+			p := j.Params[name]
+			if t.Kind == option.TriggerFile && p.Default == nil &&
+				!slices.Contains([]string{"path", "size", wholeBody}, p.path(name)) {
 				return check.Missingf("params."+name+".default", "a file only gives the values path and size")
 			}
 		}

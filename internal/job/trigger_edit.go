@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
-// The source of a trigger is its kind and its main option: a pattern, subject, topic or queue. The other options say how
-// to read it, and an edit of those keeps the trigger's position.
+// The source of a trigger is its kind and its main option: a pattern, subject, topic or queue. The other options say
+// how to read it, and an edit of those keeps the trigger's position.
 
 // Source returns the trigger without the options that only say how to read its source.
 func (t Trigger) Source() Trigger {
@@ -32,7 +32,8 @@ type TriggerEdit struct {
 	Ended     []int // those that none continues
 }
 
-// EditTriggers pairs the triggers of two versions of a job: first those that are equal, then those with the same source.
+// EditTriggers pairs the triggers of two versions of a job: first those that are equal, then those with
+// the same source.
 func EditTriggers(before, after []Trigger) TriggerEdit {
 	e := TriggerEdit{Continues: make([]int, len(after))}
 	for i, t := range after {
@@ -90,7 +91,8 @@ func (t Trigger) Selects(name string) bool {
 	return selector(t) == name
 }
 
-// Covers reports whether a trigger takes all that another one does. For patterns of files it may be false although it does.
+// Covers reports whether a trigger takes all that another one does. For patterns of files it may be false
+// although it does.
 func (t Trigger) Covers(other Trigger) bool {
 	wide, narrow := selector(t), selector(other)
 	if t.Kind != other.Kind || wide == narrow {

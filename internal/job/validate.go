@@ -98,9 +98,12 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 	}
 	if s, err := DraftSchedule(j, cfg); err == nil {
 		all = append(all, s.WarningsAt(now)...)
-		all = append(all, schedule.CalendarWarnings(cfg.Calendars, j.Days.Calendars(), schedule.DateOf(now, s.Zone()))...)
+		all = append(all,
+			schedule.CalendarWarnings(cfg.Calendars, j.Days.Calendars(), schedule.DateOf(now, s.Zone()))...)
 		if j.Timezone != "" && j.ignoresTimezone(cfg) {
-			all = append(all, "timezone: has no effect on "+check.Quote(j.Schedule)+", as in Dkron; write CRON_TZ="+j.Timezone+" before the schedule")
+			all = append(all,
+				"timezone: has no effect on "+check.Quote(j.Schedule)+
+					", as in Dkron; write CRON_TZ="+j.Timezone+" before the schedule")
 		}
 		late := s.Misfire(j.MisfirePolicy(cfg)).After
 		if !s.Manual() && !s.OnBoot() && !j.Disabled && s.Next(now.Add(-late)).IsZero() {
@@ -108,7 +111,8 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 		}
 	}
 	if j.Schedule != "" && len(j.Needs) > 0 {
-		all = append(all, "schedule: combined with needs, the job runs both at its due times and after the jobs it needs")
+		all = append(all,
+			"schedule: combined with needs, the job runs both at its due times and after the jobs it needs")
 	}
 	if j.Schedule == "@manually" && len(j.Needs) == 0 && len(j.WaitFor) > 0 {
 		all = append(all, "wait_for: has no effect, as manual runs do not wait; to run as soon as the jobs are done, write schedule: @daily")
@@ -116,10 +120,13 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 	if j.Schedule == "" && len(j.Needs) > 0 && len(j.Triggers) == 0 && j.ForDate.Shift() != 0 {
 		all = append(all, "for_date: only affects manual runs, as a chained run has the date of its chain; set it in the chain's first job")
 	}
-	if j.FinishBy != "" && (j.Notify.On == NotifyNever || j.Notify.When != 0 && j.Notify.When&NewsLate == 0) {
+	if j.FinishBy != "" && (j.Notify.On == NotifyNever || (j.Notify.When != 0 && j.Notify.When&NewsLate == 0)) {
 		all = append(all, "finish_by: nobody is notified if the job is late; add late to notify.when")
 	}
-	return slices.Concat(all, schedule.WarnDays(j.Days), j.warnOwner(), j.warnParams(), j.warnEach(), j.warnSecondShell(), j.OptionWarnings(), j.Notify.Warnings())
+	return slices.Concat(
+		all, schedule.WarnDays(j.Days), j.warnOwner(), j.warnParams(), j.warnEach(),
+		j.warnSecondShell(), j.OptionWarnings(), j.Notify.Warnings(),
+	)
 }
 
 func (j Job) checkTexts(ClusterConfig) error {
@@ -129,7 +136,8 @@ func (j Job) checkTexts(ClusterConfig) error {
 	size := 0
 	for _, t := range j.texts() {
 		if size += len(t.text); size > check.MaxDefinitionBytes {
-			return check.Fieldf(t.name(), "too long: a job's text fields may total at most %d bytes", check.MaxDefinitionBytes)
+			return check.Fieldf(t.name(), "too long: a job's text fields may total at most %d bytes",
+				check.MaxDefinitionBytes)
 		}
 		if !utf8.ValidString(t.text) {
 			return check.UTF8(t.name(), t.text)
@@ -141,7 +149,9 @@ func (j Job) checkTexts(ClusterConfig) error {
 // CheckSchedule checks all fields that determine the due times of a job. The error has code Invalid.
 func CheckSchedule(j Job, cfg ClusterConfig) error {
 	if j.Schedule == "" && len(j.Needs)+len(j.Params)+len(j.Triggers) == 0 {
-		return check.Missingf("schedule", `expected a schedule such as "0 30 2 * * *", @every 90s or @manually, or the field needs`)
+		return check.Missingf(
+			"schedule", `expected a schedule such as "0 30 2 * * *", @every 90s or @manually, or the field needs`,
+		)
 	}
 	if _, err := schedule.LoadZone(j.Timezone); err != nil {
 		return check.Within("timezone", err)
@@ -168,11 +178,13 @@ func CheckSchedule(j Job, cfg ClusterConfig) error {
 // checkSpan checks StartsAt and ExpiresAt. Nothing is due from the year 2200 on, so nothing can
 // start then. Some use the year 9999, the last in RFC 3339, for "never".
 func (j Job) checkSpan() error {
-	if err := cmp.Or(check.Instant("starts_at", j.StartsAt, 2200), check.Instant("expires_at", j.ExpiresAt, 10_000)); err != nil {
+	err := cmp.Or(check.Instant("starts_at", j.StartsAt, 2200), check.Instant("expires_at", j.ExpiresAt, 10_000))
+	if err != nil {
 		return err
 	}
 	if !j.ExpiresAt.IsZero() && !j.ExpiresAt.After(j.StartsAt) {
-		return check.Valuef("expires_at", "%s: must be after starts_at, %s", check.RFC3339(j.ExpiresAt), check.RFC3339(j.StartsAt))
+		return check.Valuef("expires_at", "%s: must be after starts_at, %s",
+			check.RFC3339(j.ExpiresAt), check.RFC3339(j.StartsAt))
 	}
 	return nil
 }
@@ -205,7 +217,10 @@ func (j Job) checkOverlap(ClusterConfig) error {
 	if j.Priority < -maxPriority || j.Priority > maxPriority {
 		return check.Valuef("priority", "%d: expected -%d to %d", j.Priority, maxPriority, maxPriority)
 	}
-	return cmp.Or(check.Count("queue_limit", j.QueueLimit, maxQueueLimit), check.Count("max_parallel", j.MaxParallel, math.MaxInt))
+	return cmp.Or(
+		check.Count("queue_limit", j.QueueLimit, maxQueueLimit),
+		check.Count("max_parallel", j.MaxParallel, math.MaxInt),
+	)
 }
 
 func (j Job) checkMisfire(ClusterConfig) error {
@@ -250,7 +265,8 @@ func (j Job) checkLimits(cfg ClusterConfig) error {
 		return err
 	}
 	if j.KillGrace > cfg.LostAfter-killGraceReserve {
-		return check.Valuef("kill_grace", "%s: must be at least %s shorter than the cluster's lost_after, %s", j.KillGrace, killGraceReserve, cfg.LostAfter)
+		return check.Valuef("kill_grace", "%s: must be at least %s shorter than the cluster's lost_after, %s",
+			j.KillGrace, killGraceReserve, cfg.LostAfter)
 	}
 	return nil
 }
@@ -299,7 +315,8 @@ func (j Job) checkFinishBy(ClusterConfig) error {
 
 func (j Job) checkExecutor(ClusterConfig) error {
 	if j.Executor == "" {
-		return check.Missingf("executor", "expected an executor such as %s or %s", option.ExecutorShell, option.ExecutorHTTP)
+		return check.Missingf("executor", "expected an executor such as %s or %s",
+			option.ExecutorShell, option.ExecutorHTTP)
 	}
 	if j.History == NoHistory {
 		return nil

@@ -25,7 +25,8 @@ func firstDifference(want, got string) string {
 	a, b := strings.Split(want, "\n"), strings.Split(got, "\n")
 	for i := range a {
 		if i >= len(b) || a[i] != b[i] {
-			return fmt.Sprintf("line %d\n  text: %s\n  code: %s", i+1, a[i], strings.Join(b[min(i, len(b)-1):min(i+1, len(b))], ""))
+			return fmt.Sprintf("line %d\n  text: %s\n  code: %s",
+				i+1, a[i], strings.Join(b[min(i, len(b)-1):min(i+1, len(b))], ""))
 		}
 	}
 	return fmt.Sprintf("the code says more than %d lines", len(a))
@@ -57,10 +58,12 @@ func runValidateText(t *testing.T, text string) string {
 		if err != nil {
 			answer = err.Error()
 		}
-		if err != nil && check.CodeOf(err) != check.Invalid || strings.ContainsAny(answer, "\n") {
+		if (err != nil && check.CodeOf(err) != check.Invalid) || strings.ContainsAny(answer, "\n") {
 			t.Errorf("%s\ngot %q with code %s; want one line with code invalid", head, answer, check.CodeOf(err))
 		}
-		if field := check.FieldOf(err); err != nil && (field == "" || !check.IsMissing(err) && field.Head() != check.FieldOfAnswer(answer).Head()) {
+		field := check.FieldOf(err)
+		if err != nil &&
+			(field == "" || (!check.IsMissing(err) && field.Head() != check.FieldOfAnswer(answer).Head())) {
 			t.Errorf("%s\ngot %q with the field %q; want the one that the text begins with", head, answer, field)
 		}
 		blocks = append(blocks, head+"\n----\n"+answer+"\n")
@@ -73,7 +76,9 @@ func runValidateText(t *testing.T, text string) string {
 func set(into reflect.Value, path, value string) error {
 	name, rest, nested := strings.Cut(path, ".")
 	name, key, indexed := strings.Cut(strings.TrimSuffix(name, "]"), "[")
-	field := into.FieldByNameFunc(func(f string) bool { return strings.EqualFold(f, strings.ReplaceAll(name, "_", "")) })
+	field := into.FieldByNameFunc(func(f string) bool {
+		return strings.EqualFold(f, strings.ReplaceAll(name, "_", ""))
+	})
 	switch {
 	case !field.IsValid():
 		panic("no field " + path)
@@ -182,7 +187,8 @@ func TestValidateText(t *testing.T) {
 					t.Fatal(err)
 				}
 			default:
-				t.Errorf("%s is out of date; check the difference, then run with -update\n%s", file, firstDifference(string(given), got))
+				t.Errorf("%s is out of date; check the difference, then run with -update\n%s",
+					file, firstDifference(string(given), got))
 			}
 		})
 	}
@@ -200,25 +206,48 @@ func TestDefaults(t *testing.T) {
 		edit func(given, want *Job)
 	}{
 		"what was not given": {func(given, want *Job) {}},
-		"a queue holds one":  {func(given, want *Job) { given.Overlap, want.Overlap, want.QueueLimit = OverlapQueue, OverlapQueue, 1 }},
-		"http is delivered at least once": {func(given, want *Job) {
-			given.Executor, want.Executor, want.Delivery = "http", "http", DeliveryAtLeastOnce
+		"a queue holds one": {func(given, want *Job) {
+			given.Overlap = OverlapQueue
+			want.Overlap = OverlapQueue
+			want.QueueLimit = 1
 		}},
-		"an unknown executor is exclusive": {func(given, want *Job) { given.Executor, want.Executor = "kafka", "kafka" }},
+		"http is delivered at least once": {func(given, want *Job) {
+			given.Executor = "http"
+			want.Executor = "http"
+			want.Delivery = DeliveryAtLeastOnce
+		}},
+		"an unknown executor is exclusive": {func(given, want *Job) {
+			given.Executor = "kafka"
+			want.Executor = "kafka"
+		}},
 		"a longer first delay is the longest too": {func(given, want *Job) {
-			given.Retry.Backoff.Initial, want.Retry.Backoff.Initial, want.Retry.Backoff.Max = time.Hour, time.Hour, time.Hour
+			given.Retry.Backoff.Initial = time.Hour
+			want.Retry.Backoff.Initial = time.Hour
+			want.Retry.Backoff.Max = time.Hour
 		}},
 		"a shorter longest delay is the first too": {func(given, want *Job) {
-			given.Retry.Backoff.Max, want.Retry.Backoff.Initial, want.Retry.Backoff.Max = time.Second, time.Second, time.Second
+			given.Retry.Backoff.Max = time.Second
+			want.Retry.Backoff.Initial = time.Second
+			want.Retry.Backoff.Max = time.Second
 		}},
 		"the schedule's own zone is not contradicted": {func(given, want *Job) {
 			given.Schedule = " TZ=Asia/Tokyo 0 2 * * *"
-			want.Schedule, want.Timezone = given.Schedule, ""
+			want.Schedule = given.Schedule
+			want.Timezone = ""
 		}},
-		"no jitter stays none": {func(given, want *Job) { given.Retry.Backoff.Jitter, want.Retry.Backoff.Jitter = -1, -1 }},
+		"no jitter stays none": {func(given, want *Job) {
+			given.Retry.Backoff.Jitter = -1
+			want.Retry.Backoff.Jitter = -1
+		}},
 		"what was given stays": {func(given, want *Job) {
-			given.Timezone, given.MisfireWindow, given.MisfireMax, given.KillGrace, given.History = "UTC", 1, 2, 3, 4
-			given.Overlap, given.QueueLimit, given.Delivery = OverlapQueue, 5, DeliveryAtLeastOnce
+			given.Timezone = "UTC"
+			given.MisfireWindow = 1
+			given.MisfireMax = 2
+			given.KillGrace = 3
+			given.History = 4
+			given.Overlap = OverlapQueue
+			given.QueueLimit = 5
+			given.Delivery = DeliveryAtLeastOnce
 			retry := want.Retry
 			*want = *given
 			want.Retry = retry
@@ -246,12 +275,23 @@ func TestDefaults(t *testing.T) {
 func TestValidateSeesThroughDefaults(t *testing.T) {
 	number := rapid.SampledFrom([]int{-1, 0, 0, 0, 1, 1000, 1_000_000})
 	span := rapid.SampledFrom([]time.Duration{-1, 0, 0, 0, 1, time.Second, time.Hour})
-	tags := rapid.MapOf(rapid.StringOf(rapid.SampledFrom([]rune("ab\xff"))), rapid.SampledFrom([]string{"web", "web:2", "web:0", "web:x"}))
+	tags := rapid.MapOf(
+		rapid.StringOf(rapid.SampledFrom([]rune("ab\xff"))),
+		rapid.SampledFrom([]string{"web", "web:2", "web:0", "web:x"}),
+	)
 	rapid.Check(t, func(t *rapid.T) {
 		j := validJob()
 		j.Overlap = Overlap(rapid.IntRange(0, 4).Draw(t, "overlap"))
-		j.QueueLimit, j.MaxParallel, j.MisfireMax, j.History = number.Draw(t, "a"), number.Draw(t, "b"), number.Draw(t, "c"), number.Draw(t, "d")
-		j.Retry = Retry{Max: number.Draw(t, "max"), Backoff: Backoff{span.Draw(t, "initial"), number.Draw(t, "factor"), span.Draw(t, "longest"), number.Draw(t, "jitter")}}
+		j.QueueLimit = number.Draw(t, "a")
+		j.MaxParallel = number.Draw(t, "b")
+		j.MisfireMax = number.Draw(t, "c")
+		j.History = number.Draw(t, "d")
+		j.Retry = Retry{
+			Max: number.Draw(t, "max"),
+			Backoff: Backoff{
+				span.Draw(t, "initial"), number.Draw(t, "factor"), span.Draw(t, "longest"), number.Draw(t, "jitter"),
+			},
+		}
 		j.KillGrace, j.MisfireWindow = span.Draw(t, "grace"), span.Draw(t, "window")
 		j.Tags = tags.Draw(t, "tags")
 		cfg := ClusterConfig{LostAfter: span.Draw(t, "lost after")}
@@ -268,7 +308,14 @@ func TestValidateSeesThroughDefaults(t *testing.T) {
 
 func TestNamesOfAnyScript(t *testing.T) {
 	for name, want := range map[string]string{ // a part of the error; "": accepted
-		"größe": "", "резервная-копия": "", "バックアップ.日次": "", "每日备份2": "", "नकल": "", "การสำรอง": "", "نسخة_٣": "", "Sauvegarde-été": "",
+		"größe":                 "",
+		"резервная-копия":       "",
+		"バックアップ.日次":             "",
+		"每日备份2":                 "",
+		"नकल":                   "",
+		"การสำรอง":              "",
+		"نسخة_٣":                "",
+		"Sauvegarde-été":        "",
 		"cafe\u0301":            `write "café"`,
 		"ｂａｃｋｕｐ１":               `write "backup1"`,
 		"ﬁles":                  `write "files"`,
@@ -286,7 +333,8 @@ func TestNamesOfAnyScript(t *testing.T) {
 		job := validJob()
 		job.Name = name
 		err := job.Validate(ClusterConfig{})
-		if want == "" && err != nil || want != "" && (check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), want)) {
+		if (want == "" && err != nil) ||
+			(want != "" && (check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), want))) {
 			t.Errorf("%q: %v; want %q", name, err, want)
 		}
 	}
@@ -300,7 +348,8 @@ func TestMixedScriptsWarn(t *testing.T) {
 		"копия-Pесурс": `name: "Pесурс" mixes scripts: some of its letters are Latin look-alikes`,
 	} {
 		job := validJob()
-		job.Name, job.ExecutorConfig = name, map[string]string{"command": "date"}
+		job.Name = name
+		job.ExecutorConfig = map[string]string{"command": "date"}
 		if got := strings.Join(job.Warnings(ClusterConfig{}, time.Time{}), "\n"); got != want {
 			t.Errorf("%q: %q; want %q", name, got, want)
 		}
@@ -310,12 +359,19 @@ func TestMixedScriptsWarn(t *testing.T) {
 func TestAJobThatIsNeverDueAgain(t *testing.T) {
 	now := time.Date(2027, 1, 31, 8, 0, 0, 0, time.UTC)
 	for schedule, warned := range map[string]bool{
-		"@at 2027-01-31T07:59:55Z": false, "@at 2027-01-31T07:00:00Z": true, "@at 2027-02-01T00:00:00Z": false, "@after 2027-01-31T07:00:00Z <PT2H": false,
-		"@manually": false, "@reboot": false, "0 0 12 1 1 ? 2026": true, "@daily": false,
+		"@at 2027-01-31T07:59:55Z":          false,
+		"@at 2027-01-31T07:00:00Z":          true,
+		"@at 2027-02-01T00:00:00Z":          false,
+		"@after 2027-01-31T07:00:00Z <PT2H": false,
+		"@manually":                         false,
+		"@reboot":                           false,
+		"0 0 12 1 1 ? 2026":                 true,
+		"@daily":                            false,
 	} {
 		job := validJob()
 		job.Schedule = schedule
-		if got := strings.Contains(strings.Join(job.Warnings(ClusterConfig{}, now), "\n"), "never due again"); got != warned {
+		got := strings.Contains(strings.Join(job.Warnings(ClusterConfig{}, now), "\n"), "never due again")
+		if got != warned {
 			t.Errorf("%s: warned %v", schedule, got)
 		}
 	}

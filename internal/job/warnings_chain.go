@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// WaitWarnings reports what cannot work between j and other jobs: a job in WaitFor that is not due, or due too late, on a
-// date of the coming year on which j is, and a FinishBy in another zone than its chain. job returns the other
+// WaitWarnings reports what cannot work between j and other jobs: a job in WaitFor that is not due, or due too late, on
+// a date of the coming year on which j is, and a FinishBy in another zone than its chain. job returns the other
 // definitions. Jobs whose due times depend on more than those are left out.
 func (j Job) WaitWarnings(cfg ClusterConfig, now time.Time, job func(name string) (Job, bool)) (all []string) {
 	if len(j.WaitFor) == 0 && j.FinishBy == "" {
@@ -31,7 +31,8 @@ func (j Job) WaitWarnings(cfg ClusterConfig, now time.Time, job func(name string
 		meant.Timezone = own.Zone().String()
 		if by, theirs := j.FinishAfter(due, cfg), meant.FinishAfter(due, cfg); !by.Equal(theirs) {
 			all = append(all, fmt.Sprintf("finish_by: %s is in %s, %s after %s begins the chain; in its zone it would be %s after; for that, write timezone: %s",
-				j.FinishBy, j.dateZone(cfg), schedule.FormatDuration(by.Sub(due)), root.Name, schedule.FormatDuration(theirs.Sub(due)), meant.Timezone))
+				j.FinishBy, j.dateZone(cfg), schedule.FormatDuration(by.Sub(due)),
+				root.Name, schedule.FormatDuration(theirs.Sub(due)), meant.Timezone))
 		}
 	}
 	return all
@@ -41,7 +42,8 @@ func (j Job) WaitWarnings(cfg ClusterConfig, now time.Time, job func(name string
 func (j Job) warnWait(awaited string, own, theirs *schedule.Schedule, now time.Time) (all []string) {
 	var missing, late []schedule.Date
 	var lag time.Duration
-	for due := own.Next(now); theirs != nil && !due.IsZero() && due.Before(now.AddDate(1, 0, 0)); due = schedule.FirstFor(own, own.DateOf(due)+1) {
+	for due := own.Next(now); theirs != nil && !due.IsZero() &&
+		due.Before(now.AddDate(1, 0, 0)); due = schedule.FirstFor(own, own.DateOf(due)+1) {
 		date := own.DateOf(due)
 		first, last := schedule.FirstFor(theirs, date), due
 		if next := schedule.FirstFor(own, date+1); !next.IsZero() {
@@ -50,7 +52,8 @@ func (j Job) warnWait(awaited string, own, theirs *schedule.Schedule, now time.T
 		if theirs.DateOf(first) != date {
 			missing = append(missing, date)
 		} else if first.Sub(last) >= j.WaitLimit() {
-			if late = append(late, date); lag == 0 {
+			late = append(late, date)
+			if lag == 0 {
 				lag = first.Sub(last)
 			}
 		}
@@ -68,12 +71,14 @@ func (j Job) warnWait(awaited string, own, theirs *schedule.Schedule, now time.T
 
 // root returns the job whose due times lead to those of j: j itself, unless it only runs after one other job.
 func (j Job) root(job func(name string) (Job, bool)) Job {
-	for seen := map[string]bool{}; (j.Schedule == "" || j.Schedule == "@manually") && len(j.Needs) == 1 && !seen[j.Name]; {
+	for seen := map[string]bool{}; (j.Schedule == "" || j.Schedule == "@manually") &&
+		len(j.Needs) == 1 && !seen[j.Name]; {
 		parent, ok := job(j.Needs[0].Job)
 		if !ok {
 			break
 		}
-		seen[j.Name], j = true, parent
+		seen[j.Name] = true
+		j = parent
 	}
 	return j
 }

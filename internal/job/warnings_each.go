@@ -14,7 +14,8 @@ import (
 func (j Job) warnEach() (all []string) {
 	e, field := j.Each, "each."+j.Each.Name
 	if j.StopAfter > 0 && (j.Parallel == Parallel{}) {
-		all = append(all, "stop_after: without parallel, all start at once, so few or none are left to stop; set parallel too")
+		all = append(all,
+			"stop_after: without parallel, all start at once, so few or none are left to stop; set parallel too")
 	}
 	if e.IsZero() {
 		return all
@@ -22,10 +23,14 @@ func (j Job) warnEach() (all []string) {
 	first, _, isPath := strings.Cut(e.From, ".")
 	if _, isParam := j.Params[first]; isPath && !isParam && first != "output" && len(j.Needs) > 0 &&
 		!slices.ContainsFunc(j.Needs, func(n Need) bool { return strings.HasPrefix(e.From, n.Job+".") }) {
-		all = append(all, fmt.Sprintf("%s.from: %s is not in needs, so runs fail unless %s has a result of that name; add it to needs", field, check.Shorten(first), j.Needs[0].Job))
+		all = append(all, fmt.Sprintf(
+			"%s.from: %s is not in needs, so runs fail unless %s has a result of that name; add it to needs",
+			field, check.Shorten(first), j.Needs[0].Job,
+		))
 	}
 	total := len(e.List) + e.Shards
-	if sorted := slices.Sorted(slices.Values(e.List)); e.From == "" && total == 0 {
+	sorted := slices.Sorted(slices.Values(e.List))
+	if e.From == "" && total == 0 {
 		all = append(all, field+": the list is empty, so runs succeed without doing anything")
 	} else {
 		for i := 1; i < len(sorted); i++ {
@@ -61,9 +66,15 @@ func (j Job) warnUnusedItem() string {
 	variable := "$" + names[len(names)-1]
 	switch command := j.ExecutorConfig["command"]; {
 	case j.Executor == option.ExecutorHTTP && j.Each.Name != "":
-		return fmt.Sprintf(`each.%s: no option uses it, so all requests are the same; write {{param %[1]q}} in the url or the body`, j.Each.Name)
+		return fmt.Sprintf(
+			`each.%s: no option uses it, so all requests are the same; write {{param %[1]q}} in the url or the body`,
+			j.Each.Name,
+		)
 	case j.Executor == option.ExecutorShell && !isScript.MatchString(command):
-		return fmt.Sprintf("each: the command does not use %s; unless a program reads it from the environment, all items do the same", variable)
+		return fmt.Sprintf(
+			"each: the command does not use %s; unless a program reads it from the environment, all items do the same",
+			variable,
+		)
 	}
 	return ""
 }

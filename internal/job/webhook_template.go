@@ -84,10 +84,12 @@ type outputState struct {
 func parseTemplate(name, text string, at escaping) (*hookTemplate, error) {
 	f := &hookTemplate{name: name, escaping: at, walked: templateWalk{name: name}}
 	var err error
-	if f.template, err = template.New(name).Option("missingkey=zero").Funcs(f.functions()).Parse(text); err != nil {
+	f.template, err = template.New(name).Option("missingkey=zero").Funcs(f.functions()).Parse(text)
+	if err != nil {
 		return nil, templateError(name, err)
 	}
-	if f.walked.list(f.template.Tree.Root, true); f.walked.err == nil && len(f.template.Templates()) > 1 {
+	f.walked.list(f.template.Tree.Root, true)
+	if f.walked.err == nil && len(f.template.Templates()) > 1 {
 		f.walked.refuse("define")
 	}
 	f.json = at <= escapeForm && option.StartsJSON(f.walked.around.String())
@@ -112,7 +114,8 @@ func (f *hookTemplate) fill(n Notice) (string, error) {
 }
 
 func (f *hookTemplate) execute(n Notice, repair bool) (string, error) {
-	f.outputState, f.repair = outputState{}, repair
+	f.outputState = outputState{}
+	f.repair = repair
 	data := struct {
 		Notice
 		Success textBool
@@ -266,7 +269,7 @@ func (f *hookTemplate) functions() template.FuncMap {
 			return template.JSEscaper(values...)
 		}),
 		"urlquery": counted(func(values ...any) string {
-			if f.escaping == escapeURL || f.escaping == escapeForm && !f.json {
+			if f.escaping == escapeURL || (f.escaping == escapeForm && !f.json) {
 				return fmt.Sprint(values...) // it is escaped later, for its position
 			}
 			return template.URLQueryEscaper(values...)
@@ -331,7 +334,8 @@ const (
 // templateTypes keeps the names of our types in the errors of text/template as all releases write them. Such
 // an error may be a stored answer, on which servers of different releases must agree.
 var templateTypes = strings.NewReplacer(
-	"; Values job.shownValues", "", " job.Notice", " orrery.Notice", " job.textBool", " orrery.textBool", " job.secretText", " orrery.secretText", " job.rawJSON", " orrery.rawJSON",
+	"; Values job.shownValues", "", " job.Notice", " orrery.Notice", " job.textBool",
+	" orrery.textBool", " job.secretText", " orrery.secretText", " job.rawJSON", " orrery.rawJSON",
 )
 
 // templateError rewrites a template error for users.
@@ -401,7 +405,8 @@ func appendCall(p *parse.PipeNode, function string) {
 func (w *templateWalk) pipe(p *parse.PipeNode, whole bool) {
 	var commands []*parse.CommandNode
 	for i, command := range p.Cmds {
-		if w.secret(command); w.err != nil {
+		w.secret(command)
+		if w.err != nil {
 			return // each further error would print the rest of the template
 		}
 		for _, arg := range command.Args {
@@ -412,7 +417,11 @@ func (w *templateWalk) pipe(p *parse.PipeNode, whole bool) {
 		case isFormat && len(command.Args) == 1 && i > 0:
 			commands = append(commands, commandOf(layout))
 		case isFormat && len(command.Args) == 2 && command.Args[1].Type() != parse.NodeString:
-			command.Args[1] = &parse.PipeNode{NodeType: parse.NodePipe, Pos: command.Pos, Cmds: []*parse.CommandNode{commandOf(layout, command.Args[1])}}
+			command.Args[1] = &parse.PipeNode{
+				NodeType: parse.NodePipe,
+				Pos:      command.Pos,
+				Cmds:     []*parse.CommandNode{commandOf(layout, command.Args[1])},
+			}
 		}
 		commands = append(commands, command)
 	}
@@ -511,11 +520,31 @@ var sampleNotices = func() []Notice {
 	began := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	of := func(name string, how execution.Outcome, exit int) Notice {
 		return Notice{
-			Report: name, JobName: name, ReportingNode: name, StartTime: began, FinishedAt: began.Add(time.Minute), Success: how == execution.OutcomeSucceeded,
-			NodeName: name, Output: strings.Repeat(name, execution.MaxOutputTail/len(name)),
-			Kind: "after", Execution: uint64(exit), Outcome: how.String(), Reason: name, Cause: name, Due: began, Members: name, Attempt: exit, ExitCode: exit,
-			Date: began.Format(time.DateOnly), FinishBy: began, ExpectedEnd: began.Add(time.Hour), Culprit: name, Path: name,
-			Values: &Values{{Name: name, Text: name}}, Key: name, File: name,
+			Report:        name,
+			JobName:       name,
+			ReportingNode: name,
+			StartTime:     began,
+			FinishedAt:    began.Add(time.Minute),
+			Success:       how == execution.OutcomeSucceeded,
+			NodeName:      name,
+			Output:        strings.Repeat(name, execution.MaxOutputTail/len(name)),
+			Kind:          "after",
+			Execution:     uint64(exit),
+			Outcome:       how.String(),
+			Reason:        name,
+			Cause:         name,
+			Due:           began,
+			Members:       name,
+			Attempt:       exit,
+			ExitCode:      exit,
+			Date:          began.Format(time.DateOnly),
+			FinishBy:      began,
+			ExpectedEnd:   began.Add(time.Hour),
+			Culprit:       name,
+			Path:          name,
+			Values:        &Values{{Name: name, Text: name}},
+			Key:           name,
+			File:          name,
 		}
 	}
 	return []Notice{{}, of("a", execution.OutcomeSucceeded, 0), of("bc", execution.OutcomeFailed, 1)}

@@ -18,8 +18,20 @@ import (
 func failure(output string) Notice {
 	end := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	return Notice{
-		Report: "all of it", JobName: "nightly backup", ReportingNode: "m3", StartTime: end.Add(-time.Minute), FinishedAt: end, NodeName: "m2", Output: output,
-		Kind: "after", Execution: 42, Outcome: "failed", Reason: "exit", Cause: "scheduled", Attempt: 2, ExitCode: 3,
+		Report:        "all of it",
+		JobName:       "nightly backup",
+		ReportingNode: "m3",
+		StartTime:     end.Add(-time.Minute),
+		FinishedAt:    end,
+		NodeName:      "m2",
+		Output:        output,
+		Kind:          "after",
+		Execution:     42,
+		Outcome:       "failed",
+		Reason:        "exit",
+		Cause:         "scheduled",
+		Attempt:       2,
+		ExitCode:      3,
 	}
 }
 
@@ -47,7 +59,9 @@ func sent(t failing, payload, contentType string, n Notice) Webhook {
 
 func TestPayload(t *testing.T) {
 	success := failure("fine")
-	success.Success, success.Outcome, success.ExitCode = true, "succeeded", 0
+	success.Success = true
+	success.Outcome = "succeeded"
+	success.ExitCode = 0
 	for name, test := range map[string]struct{ payload, output, contentType, want string }{
 		"Dkron's variables": {
 			"{{.Report}} {{.JobName}} {{.ReportingNode}} {{.StartTime}} {{.FinishedAt}} {{.Success}} {{.NodeName}} {{.Output}}", `a "b"`, "",
@@ -57,29 +71,70 @@ func TestPayload(t *testing.T) {
 			"{{.Kind}} {{.Execution}} {{.Outcome}} {{.Reason}} {{.Cause}} {{.Attempt}} {{.ExitCode}}", "", "",
 			"after 42 failed exit scheduled 2 3",
 		},
-		"a condition":                 {`{{if .Success}}ok{{else}}FAILED{{end}}`, "", "", "FAILED"},
-		"its opposite":                {`{{if not .Success}}FAILED{{end}}{{if and .Success .Output}}ok{{end}}`, "x", "", "FAILED"},
-		"as Dkron's users write it":   {`{{if eq .Success "true"}}ok{{else}}bad: {{.Output}}{{end}}`, "x", "", "bad: x"},
-		"and the other way round":     {`{{if ne "false" .Success}}ok{{else}}bad{{end}}`, "x", "", "bad"},
-		"a printed success":           {`{{printf "%s %t %v" .Success .Success .Success}} {{json .Success}}`, "", "", `false false false "false"`},
-		"a moment that was":           {`{{if .FinishedAt}}ended {{.FinishedAt.Format "15:04"}}{{end}}{{if .Due}} due{{end}}{{if not .Due}} by hand{{end}}`, "", "", "ended 03:04 by hand"},
-		"a number read as a text":     {`{{if eq .ExitCode "3" "4"}}again{{end}}`, "", "", "again"},
-		"the beginning of a text":     {`{{slice .Output 0 4}}|{{slice .Output 0 400}}|{{slice .Output 9}}`, "déjà", "", "déj|déjà|"},
-		"a text of JSON":              {`{"text": "{{.Output}}"}`, "a \"b\"\n\\", "", `{"text": "a \"b\"\n\\"}`},
-		"a whole value":               {`{"text": {{json .Output}}, "at": {{json .FinishedAt}}}`, `a "b"`, "", `{"text": "a \"b\"", "at": "2026-01-02T03:04:05Z"}`},
-		"a number":                    {`{"code": {{.ExitCode}}, "ok": {{.Success}}}`, "", "", `{"code": 3, "ok": false}`},
-		"a value without its quotes":  {`{"text": {{.Output}}, "code": {{.ExitCode}}}`, `a "b"`, "", `{"text": "a \"b\"", "code": 3}`},
-		"a text over two lines":       {"{\"text\": \"{{.JobName}}\n\tfailed\"}", "", "", `{"text": "nightly backup\n\tfailed"}`},
-		"a list":                      {`["{{.Output}}"]`, `"`, "", `["\""]`},
-		"plain text in brackets":      {`[WARN] {{.Output}}`, `"b"`, "", `[WARN] "b"`},
-		"text that begins in quotes":  {`"{{.JobName}}" failed: {{.Output}}`, "x", "", `"nightly backup" failed: x`},
-		"what fits a form":            {`payload={"text": "{{.Output}}"}`, `100% "b" & c`, option.FormType, `payload={"text": "100%25+%5C%22b%5C%22+%26+c"}`},
-		"a form without JSON":         {`text={{.Output}}&job={{.JobName}}`, `a&b="c"`, "Application/X-WWW-form-urlencoded; charset=utf-8", `text=a%26b%3D%22c%22&job=nightly+backup`},
+		"a condition": {`{{if .Success}}ok{{else}}FAILED{{end}}`, "", "", "FAILED"},
+		"its opposite": {
+			`{{if not .Success}}FAILED{{end}}{{if and .Success .Output}}ok{{end}}`, "x", "", "FAILED",
+		},
+		"as Dkron's users write it": {
+			`{{if eq .Success "true"}}ok{{else}}bad: {{.Output}}{{end}}`, "x", "", "bad: x",
+		},
+		"and the other way round": {`{{if ne "false" .Success}}ok{{else}}bad{{end}}`, "x", "", "bad"},
+		"a printed success": {
+			`{{printf "%s %t %v" .Success .Success .Success}} {{json .Success}}`, "", "", `false false false "false"`,
+		},
+		"a moment that was": {
+			`{{if .FinishedAt}}ended {{.FinishedAt.Format "15:04"}}{{end}}{{if .Due}} due{{end}}{{if not .Due}} by hand{{end}}`,
+			"",
+			"",
+			"ended 03:04 by hand",
+		},
+		"a number read as a text": {`{{if eq .ExitCode "3" "4"}}again{{end}}`, "", "", "again"},
+		"the beginning of a text": {
+			`{{slice .Output 0 4}}|{{slice .Output 0 400}}|{{slice .Output 9}}`, "déjà", "", "déj|déjà|",
+		},
+		"a text of JSON": {`{"text": "{{.Output}}"}`, "a \"b\"\n\\", "", `{"text": "a \"b\"\n\\"}`},
+		"a whole value": {
+			`{"text": {{json .Output}}, "at": {{json .FinishedAt}}}`,
+			`a "b"`,
+			"",
+			`{"text": "a \"b\"", "at": "2026-01-02T03:04:05Z"}`,
+		},
+		"a number": {
+			`{"code": {{.ExitCode}}, "ok": {{.Success}}}`, "", "", `{"code": 3, "ok": false}`,
+		},
+		"a value without its quotes": {
+			`{"text": {{.Output}}, "code": {{.ExitCode}}}`, `a "b"`, "", `{"text": "a \"b\"", "code": 3}`,
+		},
+		"a text over two lines": {
+			"{\"text\": \"{{.JobName}}\n\tfailed\"}", "", "", `{"text": "nightly backup\n\tfailed"}`,
+		},
+		"a list":                     {`["{{.Output}}"]`, `"`, "", `["\""]`},
+		"plain text in brackets":     {`[WARN] {{.Output}}`, `"b"`, "", `[WARN] "b"`},
+		"text that begins in quotes": {`"{{.JobName}}" failed: {{.Output}}`, "x", "", `"nightly backup" failed: x`},
+		"what fits a form": {
+			`payload={"text": "{{.Output}}"}`,
+			`100% "b" & c`,
+			option.FormType,
+			`payload={"text": "100%25+%5C%22b%5C%22+%26+c"}`,
+		},
+		"a form without JSON": {
+			`text={{.Output}}&job={{.JobName}}`,
+			`a&b="c"`,
+			"Application/X-WWW-form-urlencoded; charset=utf-8",
+			`text=a%26b%3D%22c%22&job=nightly+backup`,
+		},
 		"a form that escapes by hand": {`text={{urlquery .Output}}`, `a&b`, option.FormType, `text=a%26b`},
 		"JSON that escapes by hand":   {`{"text": "{{.Output | js}}"}`, "a \"b\"\n", "", `{"text": "a \"b\"\n"}`},
-		"a moment in seconds":         {`{"at": {{.FinishedAt.Unix}}, "out": {{.Output}}}`, `x`, "", `{"at": 1767323045, "out": "x"}`},
-		"a variable":                  {`{"a": "{{$o := .Output}}{{$o}}{{with .Reason}} {{.}} {{$.JobName}}{{end}}"}`, `"`, "", `{"a": "\" exit nightly backup"}`},
-		"what is not UTF-8":           {`{"a": "{{.Output}}"}`, "\xff", "", `{"a": "\ufffd"}`},
+		"a moment in seconds": {
+			`{"at": {{.FinishedAt.Unix}}, "out": {{.Output}}}`, `x`, "", `{"at": 1767323045, "out": "x"}`,
+		},
+		"a variable": {
+			`{"a": "{{$o := .Output}}{{$o}}{{with .Reason}} {{.}} {{$.JobName}}{{end}}"}`,
+			`"`,
+			"",
+			`{"a": "\" exit nightly backup"}`,
+		},
+		"what is not UTF-8": {`{"a": "{{.Output}}"}`, "\xff", "", `{"a": "\ufffd"}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := sent(t, test.payload, test.contentType, failure(test.output)).Payload; got != test.want {
@@ -96,7 +151,9 @@ func TestAddressAndHeaders(t *testing.T) {
 	h := Webhook{
 		URL: "https://hc-ping.com/{{urlquery .JobName}}{{if not .Success}}/fail{{end}}/{{.ExitCode}}?out={{.Output}}&again={{urlquery .Output}}",
 		Headers: map[string]string{
-			"Title": "{{.JobName}}: {{.Output}}", "Priority": "{{if .Success}}low{{else}}high{{end}}", "Authorization": "Bearer x\n",
+			"Title":         "{{.JobName}}: {{.Output}}",
+			"Priority":      "{{if .Success}}low{{else}}high{{end}}",
+			"Authorization": "Bearer x\n",
 		},
 	}
 	if err := h.Validate("notify.after"); err != nil {
@@ -106,11 +163,15 @@ func TestAddressAndHeaders(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "https://hc-ping.com/nightly%20backup/fail/3?out=a%2Fb%26c%0D%0AX-Evil%3A+1&again=a%2Fb%26c%0D%0AX-Evil%3A+1"; got.URL != want {
+	want := "https://hc-ping.com/nightly%20backup/fail/3?out=a%2Fb%26c%0D%0AX-Evil%3A+1&again=a%2Fb%26c%0D%0AX-Evil%3A+1"
+	if got.URL != want {
 		t.Errorf("address\n%s, want\n%s", got.URL, want)
 	}
 	for name, want := range map[string]string{
-		"Title": "nightly backup: a/b&c  X-Evil: 1", "Priority": "high", "Authorization": "Bearer x", "Content-Type": "application/json",
+		"Title":         "nightly backup: a/b&c  X-Evil: 1",
+		"Priority":      "high",
+		"Authorization": "Bearer x",
+		"Content-Type":  "application/json",
 	} {
 		if got.Headers[name] != want {
 			t.Errorf("header %s is %q, want %q", name, got.Headers[name], want)
@@ -160,10 +221,15 @@ func TestNoValueBreaksItsPayload(t *testing.T) {
 		}
 		n := failure(output)
 		var printed struct{ Text, Whole string }
-		if err := json.Unmarshal([]byte(sent(t, `{"text": "{{.Output}}", "whole": {{json .Output}}}`, "application/json", n).Payload), &printed); err != nil || printed.Text != output || printed.Whole != output {
+		if err := json.Unmarshal(
+			[]byte(sent(t, `{"text": "{{.Output}}", "whole": {{json .Output}}}`, "application/json", n).Payload),
+			&printed,
+		); err != nil || printed.Text != output || printed.Whole != output {
 			t.Fatalf("%q arrives as %q and %q: %v", output, printed.Text, printed.Whole, err)
 		}
-		form, err := url.ParseQuery(sent(t, `payload={"text": "{{.Output}}", "channel": "#foo"}`, option.FormType, n).Payload)
+		form, err := url.ParseQuery(
+			sent(t, `payload={"text": "{{.Output}}", "channel": "#foo"}`, option.FormType, n).Payload,
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -230,7 +296,12 @@ func TestNestedTemplatesTakeLinearTime(t *testing.T) {
 }
 
 func FuzzWebhook(f *testing.F) {
-	for _, seed := range []string{"{{.Report}}", `{"a": "{{json .Output}}"}`, "{{if .Success}}a{{else if .Output}}b{{end}}", "{{with $x := .Reason}}{{$x}}{{end}}"} {
+	for _, seed := range []string{
+		"{{.Report}}",
+		`{"a": "{{json .Output}}"}`,
+		"{{if .Success}}a{{else if .Output}}b{{end}}",
+		"{{with $x := .Reason}}{{$x}}{{end}}",
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

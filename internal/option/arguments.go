@@ -35,7 +35,8 @@ func parseList(text string) (words []string, err error) {
 	invalid := check.Invalidf(`expected a list of strings, such as ["--date", "$ORRERY_DATE"]`)
 	var list []any
 	d := json.NewDecoder(strings.NewReader(text))
-	if d.UseNumber(); !json.Valid([]byte(text)) || d.Decode(&list) != nil {
+	d.UseNumber()
+	if !json.Valid([]byte(text)) || d.Decode(&list) != nil {
 		return nil, invalid
 	}
 	for _, element := range list {
@@ -82,7 +83,10 @@ func CheckFilledIn(config map[string]string, isSecret map[string]bool) (err erro
 	v := dockerSet.Read(config)
 	if words, _ := v.Words("command"); len(words) == 0 && v.Has("entrypoint") {
 		if operator, ok := NeedsShellWith(v.Text("command"), slices.Collect(maps.Keys(isSecret))); ok {
-			return check.Fieldf("command", "%s needs a shell, which would replace entrypoint; write args instead of command", operator)
+			return check.Fieldf(
+				"command", "%s needs a shell, which would replace entrypoint; write args instead of command",
+				operator,
+			)
 		}
 	}
 	for _, name := range argumentOptions {
@@ -108,8 +112,12 @@ func WarnScriptArgument(config map[string]string, params []string) []string {
 	}
 	interpreted := false
 	for i, word := range words {
-		if variable := paramIn(strings.ReplaceAll(word, "$$", ""), params); variable != "" && interpreted && scriptOption.MatchString(words[i-1]) {
-			return []string{"args: the value of " + variable + " becomes part of a script, and can run as code; pass it as an argument of its own"}
+		variable := paramIn(strings.ReplaceAll(word, "$$", ""), params)
+		if variable != "" && interpreted && scriptOption.MatchString(words[i-1]) {
+			return []string{
+				"args: the value of " + variable +
+					" becomes part of a script, and can run as code; pass it as an argument of its own",
+			}
 		}
 		interpreted = interpreted || slices.Contains(interpreters, strings.TrimRight(path.Base(word), "0123456789."))
 	}
@@ -123,7 +131,8 @@ func isPlain(command string) bool {
 		return false
 	}
 	return !slices.ContainsFunc(words, func(w commandWord) bool {
-		return w.line || strings.HasPrefix(w.bare, "#") || strings.HasPrefix(w.bare, "~") || strings.ContainsAny(w.bare, "|&;<>()*?[") || strings.ContainsAny(w.expands, "$`")
+		return w.line || strings.HasPrefix(w.bare, "#") || strings.HasPrefix(w.bare, "~") ||
+			strings.ContainsAny(w.bare, "|&;<>()*?[") || strings.ContainsAny(w.expands, "$`")
 	})
 }
 
@@ -149,7 +158,8 @@ func (v *Values) Words(name string) (words []string, script string) {
 
 // HasArguments reports whether the options of an executor include those that earlier releases ignore.
 func HasArguments(executor string, config map[string]string) bool {
-	return executor == ExecutorDocker && slices.ContainsFunc(argumentOptions, func(name string) bool { return config[name] != "" })
+	return executor == ExecutorDocker &&
+		slices.ContainsFunc(argumentOptions, func(name string) bool { return config[name] != "" })
 }
 
 // tooOld precedes the value of pull in an attempt that [HasArguments]. A supervisor that would ignore

@@ -26,7 +26,7 @@ func NeedsShell(command string) (operator string, ok bool) {
 	program, at := programOf(words)
 	interpreted := false // an interpreter precedes the word
 	for i, w := range words {
-		isScript := program == "ssh" || interpreted && scriptOption.MatchString(words[i-1].text)
+		isScript := program == "ssh" || (interpreted && scriptOption.MatchString(words[i-1].text))
 		if operator := operatorIn(words, i, program, at, isScript); operator != "" {
 			return operator, true
 		}
@@ -61,7 +61,9 @@ type commandWord struct {
 func splitCommand(command string) (words []commandWord) {
 	var text, bare, expands []byte
 	var quote byte
-	begun, line, joined := false, false, false
+	begun := false
+	line := false
+	joined := false
 	begin := func(i int) {
 		if !begun {
 			begun, line = true, len(words) > 0 && !joined && command[i-1] == '\n' && command[i] != '-'
@@ -78,7 +80,10 @@ func splitCommand(command string) (words []commandWord) {
 		case quote == 0 && blank:
 			if begun {
 				words = append(words, commandWord{string(text), string(bare), string(expands), line})
-				text, bare, expands, begun = text[:0], bare[:0], expands[:0], false
+				text = text[:0]
+				bare = bare[:0]
+				expands = expands[:0]
+				begun = false
 			}
 			joined = false
 			continue
@@ -87,17 +92,25 @@ func splitCommand(command string) (words []commandWord) {
 		switch {
 		case c == '\\' && quote != '\'' && i+1 < len(command):
 			i++
-			text, bare, expands = append(text, command[i]), append(bare, 'x'), append(expands, 'x')
+			text = append(text, command[i])
+			bare = append(bare, 'x')
+			expands = append(expands, 'x')
 		case c == quote:
 			quote = 0
 		case quote == 0 && (c == '\'' || c == '"'):
 			quote = c
 		case quote == 0:
-			text, bare, expands = append(text, c), append(bare, c), append(expands, c)
+			text = append(text, c)
+			bare = append(bare, c)
+			expands = append(expands, c)
 		case quote == '"':
-			text, bare, expands = append(text, c), append(bare, 'x'), append(expands, c)
+			text = append(text, c)
+			bare = append(bare, 'x')
+			expands = append(expands, c)
 		default:
-			text, bare, expands = append(text, c), append(bare, 'x'), append(expands, 'x')
+			text = append(text, c)
+			bare = append(bare, 'x')
+			expands = append(expands, 'x')
 		}
 	}
 	if begun {
@@ -124,7 +137,8 @@ var (
 func programOf(words []commandWord) (name string, at int) {
 	for i, w := range words {
 		name := path.Base(w.text)
-		if !strings.HasPrefix(name, "-") && !amount.MatchString(name) && !assignment.MatchString(w.text) && !slices.Contains(launchers, name) {
+		if !strings.HasPrefix(name, "-") && !amount.MatchString(name) &&
+			!assignment.MatchString(w.text) && !slices.Contains(launchers, name) {
 			return name, i
 		}
 	}
@@ -162,7 +176,7 @@ func operatorIn(words []commandWord, i int, program string, at int, isScript boo
 		return "#"
 	case home.MatchString(w.bare):
 		return "~"
-	case isPath.MatchString(w.bare) || !strings.HasPrefix(w.bare, "-") && slices.Contains(takeFiles, program):
+	case isPath.MatchString(w.bare) || (!strings.HasPrefix(w.bare, "-") && slices.Contains(takeFiles, program)):
 		return fileGlob.FindString(w.bare)
 	}
 	return ""
@@ -251,8 +265,10 @@ func endsExec(w commandWord, before []commandWord) bool {
 // programs that take file names and no patterns.
 var (
 	takeScript    = strings.Fields("grep egrep fgrep zgrep rg sed awk gawk mawk jq yq perl expr")
-	patternOption = regexp.MustCompile(`^--?(exclude|include|exclude-dir|i?name|i?path|i?wholename|i?regex|i?lname|ignore|glob|pattern|filter|hide)$`)
-	takeFiles     = strings.Fields(`bzip2 cat chgrp chmod chown cp du gunzip gzip head install ln ls md5sum mv rm rmdir scp
+	patternOption = regexp.MustCompile(
+		`^--?(exclude|include|exclude-dir|i?name|i?path|i?wholename|i?regex|i?lname|ignore|glob|pattern|filter|hide)$`,
+	)
+	takeFiles = strings.Fields(`bzip2 cat chgrp chmod chown cp du gunzip gzip head install ln ls md5sum mv rm rmdir scp
 		sha256sum shred sort tail tar touch unlink unzip wc xz zcat zstd`)
 )
 
@@ -265,13 +281,15 @@ func takesPattern(words []commandWord, i int, program string, at int) bool {
 	if !slices.Contains(takeScript, program) || i <= at || strings.HasPrefix(words[i].text, "-") {
 		return false
 	}
-	return program == "expr" || !slices.ContainsFunc(words[at+1:i], func(w commandWord) bool { return !strings.HasPrefix(w.text, "-") })
+	return program == "expr" ||
+		!slices.ContainsFunc(words[at+1:i], func(w commandWord) bool { return !strings.HasPrefix(w.text, "-") })
 }
 
 // warnCommand warns of a command that probably does not run as intended. shell is the option as
 // written.
 func warnCommand(command, shell string) string {
-	if words, err := shellquote.Split(command); err == nil && len(words) == 1 && strings.Contains(words[0], " ") && !strings.HasPrefix(words[0], "/") {
+	words, err := shellquote.Split(command)
+	if err == nil && len(words) == 1 && strings.Contains(words[0], " ") && !strings.HasPrefix(words[0], "/") {
 		return "command: the quotes make the whole text the program's name; remove them if it has arguments"
 	}
 	if warning := cmp.Or(warnCharacters(command), warnInterpreter(command, shell)); warning != "" || shell != "" {
@@ -282,7 +300,8 @@ func warnCommand(command, shell string) string {
 	}
 	if word := patternIn(command); word != "" {
 		program, _, _ := strings.Cut(command, " ")
-		return fmt.Sprintf("command: %s gets %s unexpanded; write shell: true to expand it to file names, or quote it", program, word)
+		return fmt.Sprintf("command: %s gets %s unexpanded; write shell: true to expand it to file names, or quote it",
+			program, word)
 	}
 	return ""
 }
@@ -299,7 +318,8 @@ var control = regexp.MustCompile(`[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]|\r[^\r\n]`)
 // warnCharacters warns of characters that are invisible, or look like others.
 func warnCharacters(command string) string {
 	if i := strings.IndexAny(command, "“”„‘’"); i >= 0 {
-		return fmt.Sprintf("command: shells do not treat %s as a quotation mark; write \" or '", check.QuoteCharacter(command[i:]))
+		return fmt.Sprintf("command: shells do not treat %s as a quotation mark; write \" or '",
+			check.QuoteCharacter(command[i:]))
 	}
 	if found := lookAlikeChars.FindString(command); found != "" {
 		i := strings.IndexFunc(found, func(r rune) bool { return r > '~' })
@@ -316,7 +336,8 @@ func warnCharacters(command string) string {
 // that runs it. An explicitly named shell, even /bin/sh, is assumed to be right.
 func warnInterpreter(command, shell string) string {
 	if name := path.Base(shell); ignoresScript(name) {
-		return fmt.Sprintf("shell: %s does not run a script that follows -c; save the script as a file and run that", name)
+		return fmt.Sprintf("shell: %s does not run a script that follows -c; save the script as a file and run that",
+			name)
 	}
 	on, _ := ParseSwitch(shell)
 	if shell != "" && !on {
@@ -327,7 +348,7 @@ func warnInterpreter(command, shell string) string {
 		const prefix = "command: runs in " + DefaultShell + ", which ignores its #! line; "
 		program, options := interpreterOf(line)
 		switch name := path.Base(program); {
-		case options || !slices.Contains(shells, name) && !strings.HasPrefix(name, "python"):
+		case options || (!slices.Contains(shells, name) && !strings.HasPrefix(name, "python")):
 			return prefix + "save it as a file and run that"
 		case name != "sh":
 			return prefix + "write shell: " + program
@@ -346,14 +367,19 @@ func warnInterpreter(command, shell string) string {
 // ignoresScript reports whether an interpreter takes -c for something other than a script: most
 // of them check a file's syntax.
 func ignoresScript(name string) bool {
-	return slices.Contains([]string{"perl", "ruby", "node", "nodejs", "php", "lua"}, strings.TrimRight(name, "0123456789."))
+	return slices.Contains(
+		[]string{"perl", "ruby", "node", "nodejs", "php", "lua"},
+		strings.TrimRight(name, "0123456789."),
+	)
 }
 
 // interpreterOf returns the program of a script's first line as the option shell accepts it, and
 // whether the line passes it options.
 func interpreterOf(line string) (program string, options bool) {
 	words := strings.Fields(line)
-	i := slices.IndexFunc(words, func(word string) bool { return path.Base(word) != "env" && !strings.HasPrefix(word, "-") })
+	i := slices.IndexFunc(words, func(word string) bool {
+		return path.Base(word) != "env" && !strings.HasPrefix(word, "-")
+	})
 	if i < 0 {
 		return DefaultShell, false
 	}

@@ -24,7 +24,7 @@ func OuterVariables(values map[string]string, params []string) []string {
 	}
 	command, shell := o.Text("command"), o.Shell("shell")
 	_, needs := NeedsShellWith(command, params)
-	s.script(command, slices.Contains(shells, path.Base(shell)) || needs && !o.Has("shell"), 0)
+	s.script(command, slices.Contains(shells, path.Base(shell)) || (needs && !o.Has("shell")), 0)
 	slices.Sort(s.outer)
 	return s.outer
 }
@@ -54,7 +54,8 @@ type variableScan struct {
 }
 
 func (s *variableScan) use(name string) {
-	if !s.opaque && !s.set[name] && !ownVariable.MatchString(name) && !slices.Contains(s.outer, name) && len(s.outer) < maxOuterVariables {
+	if !s.opaque && !s.set[name] && !ownVariable.MatchString(name) &&
+		!slices.Contains(s.outer, name) && len(s.outer) < maxOuterVariables {
 		s.outer = append(s.outer, name)
 	}
 }
@@ -70,7 +71,8 @@ func (s *variableScan) script(text string, inShell bool, depth int) {
 		if inShell {
 			s.word(w, program)
 		}
-		if shell && depth < maxScriptDepth && scriptOption.MatchString(words[i-1].text) && !strings.Contains(w.expands, "$") {
+		if shell && depth < maxScriptDepth && scriptOption.MatchString(words[i-1].text) &&
+			!strings.Contains(w.expands, "$") {
 			s.script(w.text, true, depth+1)
 		}
 		last := w.bare[strings.LastIndexAny(w.bare, ";&|(`")+1:]
@@ -153,7 +155,10 @@ func WarnSecondShell(command string, params []string) []string {
 			script = interpreter + " " + words[i-1].text
 		}
 		if variable := paramIn(w.expands, params); variable != "" && script != "" {
-			return []string{"command: " + script + " reads the value of " + variable + " as code; pass it as an argument or on standard input, or give the parameter a type or choices"}
+			return []string{
+				"command: " + script + " reads the value of " + variable +
+					" as code; pass it as an argument or on standard input, or give the parameter a type or choices",
+			}
 		}
 		switch program := w.bare[strings.LastIndexAny(w.bare, "/(;&|`")+1:]; {
 		case program == "ssh" || program == "eval":

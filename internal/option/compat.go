@@ -11,14 +11,16 @@ import (
 // keeps their quotes. differs is false if the text means the same here, or is in a form that
 // Dkron does not have.
 func DkronVariables(text string) (object string, differs bool) {
-	if _, isJSON, _ := parseJSONPairs(text, shellVariables.cutEntry); isJSON || !strings.ContainsAny(text, `"'`) || strings.Contains(text, "\n") {
+	_, isJSON, _ := parseJSONPairs(text, shellVariables.cutEntry)
+	if isJSON || !strings.ContainsAny(text, `"'`) || strings.Contains(text, "\n") {
 		return "", false
 	}
 	values := map[string]string{}
 	for _, p := range shellVariables.commas(text) {
 		for _, quote := range []string{`"`, "'"} {
 			if inQuotes := quote + p.Value + quote; strings.Contains(text, p.Name+"="+inQuotes) {
-				p.Value, differs = inQuotes, true
+				p.Value = inQuotes
+				differs = true
 			}
 		}
 		values[p.Name] = p.Value

@@ -3,7 +3,9 @@ package option
 import "strings"
 
 // connectionOptions are the options of the http executor, other than url, that decide which connections a call can use.
-var connectionOptions = []string{"method", "tlsNoVerifyPeer", "tlsCertificateFile", "tlsCertificateKeyFile", "tlsRootCAsFile"}
+var connectionOptions = []string{
+	"method", "tlsNoVerifyPeer", "tlsCertificateFile", "tlsCertificateKeyFile", "tlsRootCAsFile",
+}
 
 // OfConnection returns the options that are needed to connect for a call before it starts, and a key that is the same
 // for equal options. Of the URL, they have only the scheme and the host. The options are nil if the executor cannot
@@ -19,7 +21,8 @@ func OfConnection(executor string, config map[string]string) (options map[string
 	key = scheme + "://" + authority[strings.LastIndexByte(authority, '@')+1:]
 	options = map[string]string{"url": key}
 	for _, name := range connectionOptions {
-		if key += "\x00" + config[name]; config[name] != "" {
+		key += "\x00" + config[name]
+		if config[name] != "" {
 			options[name] = config[name]
 		}
 	}

@@ -11,11 +11,17 @@ func TestOnlyWhatConnectsIsKnownInAdvance(t *testing.T) {
 		config map[string]string
 		want   string
 	}{
-		{map[string]string{"url": " https://a.example ", "body": "private", "headers": "Authorization: x"}, "map[url:https://a.example]"},
+		{
+			map[string]string{"url": " https://a.example ", "body": "private", "headers": "Authorization: x"},
+			"map[url:https://a.example]",
+		},
 		{map[string]string{"url": `https://me:p@ss@a.example/{{param "x"}}?mail=a@b#c`}, "map[url:https://a.example]"},
 		{map[string]string{"url": `https://me:{{secret "password"}}@a.example`}, "map[url:https://a.example]"},
 		{map[string]string{"url": "http://[::1]:8080?x", "method": "POST"}, "map[method:POST url:http://[::1]:8080]"},
-		{map[string]string{"url": "https://a.example", "tlsRootCAsFile": "/ca.pem"}, "map[tlsRootCAsFile:/ca.pem url:https://a.example]"},
+		{
+			map[string]string{"url": "https://a.example", "tlsRootCAsFile": "/ca.pem"},
+			"map[tlsRootCAsFile:/ca.pem url:https://a.example]",
+		},
 		{map[string]string{"url": `https://{{secret "host"}}/`}, "map[]"},
 		{map[string]string{"url": `{{secret "url"}}`}, "map[]"},
 		{map[string]string{"url": "https://a.example", "method": `{{param "verb"}}`}, "map[]"},

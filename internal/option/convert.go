@@ -38,7 +38,8 @@ func joinWords(words []string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
 		quoted[i] = shellquote.Join(word)
-		if strings.HasPrefix(word, "#") || strings.Contains(word, "\r") { // a comment, and part of a Windows line ending
+		if strings.HasPrefix(word, "#") || strings.Contains(word, "\r") {
+			// A comment, and part of a Windows line ending.
 			quoted[i] = "'" + strings.NewReplacer("'", `'\''`, "\r", "\r''").Replace(word) + "'"
 		}
 	}

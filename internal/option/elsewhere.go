@@ -15,8 +15,10 @@ import (
 const ExecutorElsewhere = "elsewhere"
 
 var elsewhereSet = &Set{
-	Name: ExecutorElsewhere, About: "runs nothing: something else runs the job and reports by pings", together: checkUUID,
-	Options: []Option{{Name: UUID, About: "lets anyone who knows it report runs at /ping/UUID, without a key"}},
+	Name:     ExecutorElsewhere,
+	About:    "runs nothing: something else runs the job and reports by pings",
+	together: checkUUID,
+	Options:  []Option{{Name: UUID, About: "lets anyone who knows it report runs at /ping/UUID, without a key"}},
 }
 
 // UUID is the name of the only option of ExecutorElsewhere.

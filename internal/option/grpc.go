@@ -9,15 +9,59 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
-var grpcSet = &Set{Name: ExecutorGRPC, Call: true, About: "calls a gRPC method; the output is the response as JSON", together: checkCall, Options: slices.Concat([]Option{
-	{Name: "url", Required: true, About: "method to call: host:port/package.Service/Method", Also: []string{"uri", "address", "endpoint", "target", "method"}},
-	{Name: "body", Kind: KindJSON, About: "request message as JSON", Also: []string{"data", "payload", "message", "request"}},
-	{Name: "headers", Kind: KindHeaders, About: `request metadata; values of names that end in -bin are base64`, Also: []string{"metadata"}},
-	{Name: "timeout", Kind: KindDuration, Default: "30s", About: "time limit of the call; 0 is none", Also: []string{"time_limit", "max_time", "deadline"}},
-	{Name: "expectCode", Kind: KindStatuses, Default: "OK", About: "statuses that count as a success", Also: []string{"status", "code", "expect_status", "expected_status"}},
-	{Name: "protoset", Kind: KindPath, About: "file on the member, written by protoc --include_imports --descriptor_set_out, for servers without reflection", Also: []string{"descriptor_set", "descriptors", "proto"}},
-	{Name: "tlsEnable", Kind: KindSwitch, Default: "false", About: "connect with TLS; implied by the other tls options", Also: []string{"tls", "ssl", "secure"}},
-}, tlsOptions("tlsNoVerifyPeer"))}
+var grpcSet = &Set{
+	Name:     ExecutorGRPC,
+	Call:     true,
+	About:    "calls a gRPC method; the output is the response as JSON",
+	together: checkCall,
+	Options: slices.Concat([]Option{
+		{
+			Name:     "url",
+			Required: true,
+			About:    "method to call: host:port/package.Service/Method",
+			Also:     []string{"uri", "address", "endpoint", "target", "method"},
+		},
+		{
+			Name:  "body",
+			Kind:  KindJSON,
+			About: "request message as JSON",
+			Also:  []string{"data", "payload", "message", "request"},
+		},
+		{
+			Name:  "headers",
+			Kind:  KindHeaders,
+			About: `request metadata; values of names that end in -bin are base64`,
+			Also:  []string{"metadata"},
+		},
+		{
+			Name:    "timeout",
+			Kind:    KindDuration,
+			Default: "30s",
+			About:   "time limit of the call; 0 is none",
+			Also:    []string{"time_limit", "max_time", "deadline"},
+		},
+		{
+			Name:    "expectCode",
+			Kind:    KindStatuses,
+			Default: "OK",
+			About:   "statuses that count as a success",
+			Also:    []string{"status", "code", "expect_status", "expected_status"},
+		},
+		{
+			Name:  "protoset",
+			Kind:  KindPath,
+			About: "file on the member, written by protoc --include_imports --descriptor_set_out, for servers without reflection",
+			Also:  []string{"descriptor_set", "descriptors", "proto"},
+		},
+		{
+			Name:    "tlsEnable",
+			Kind:    KindSwitch,
+			Default: "false",
+			About:   "connect with TLS; implied by the other tls options",
+			Also:    []string{"tls", "ssl", "secure"},
+		},
+	}, tlsOptions("tlsNoVerifyPeer")),
+}
 
 // callForm matches host:port/package.Service/Method. The last slash may be a dot.
 var callForm = regexp.MustCompile(`^([^/\s@]+:\d+)/((?:\w+\.)*\w+)[/.](\w+)$`)
@@ -34,7 +78,9 @@ type Call struct {
 func ParseCall(text string) (Call, error) {
 	found := callForm.FindStringSubmatch(strings.TrimSpace(text))
 	if found == nil {
-		return Call{}, check.Invalidf("expected host:port/package.Service/Method, such as 127.0.0.1:9000/shop.Orders/Close")
+		return Call{}, check.Invalidf(
+			"expected host:port/package.Service/Method, such as 127.0.0.1:9000/shop.Orders/Close",
+		)
 	}
 	return Call{Address: found[1], Service: found[2], Method: found[3]}, nil
 }
@@ -52,8 +98,10 @@ func checkCall(v *Values) error {
 
 // statuses are the gRPC status names, by number.
 var statuses = []string{
-	"OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED",
-	"RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
+	"OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED",
+	"NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED",
+	"RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE",
+	"UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
 }
 
 // StatusName returns the name of a gRPC status, such as NOT_FOUND for 5, or the number if it
@@ -78,7 +126,8 @@ func parseStatuses(text string) (all Codes, err error) {
 			code = slices.IndexFunc(statuses, func(name string) bool { return plain(name) == plain(part) })
 		}
 		if code < 0 || code >= len(statuses) {
-			return nil, check.Invalidf("expected numbers from 0 to %d or names such as OK and NOT_FOUND", len(statuses)-1)
+			return nil, check.Invalidf("expected numbers from 0 to %d or names such as OK and NOT_FOUND",
+				len(statuses)-1)
 		}
 		all = append(all, CodeRange{code, code})
 	}

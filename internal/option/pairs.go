@@ -32,7 +32,8 @@ func parseHeaders(text string) ([]Pair, error) {
 		case !isToken(p.Name):
 			return nil, check.Invalidf(`entry %d has no valid header name: expected "Name: value"`, i+1)
 		case !IsHeaderValue(p.Value):
-			return nil, check.Invalidf("the value of %s contains a line break or another control character", check.Quote(p.Name))
+			return nil, check.Invalidf("the value of %s contains a line break or another control character",
+				check.Quote(p.Name))
 		}
 	}
 	return all, nil
@@ -47,7 +48,9 @@ type variableSyntax struct {
 
 var (
 	shellVariables = variableSyntax{
-		next: regexp.MustCompile(`,[\s,]*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`), line: regexp.MustCompile(`^\s*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`), likeShell: true,
+		next:      regexp.MustCompile(`,[\s,]*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`),
+		line:      regexp.MustCompile(`^\s*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`),
+		likeShell: true,
 	}
 
 	// literalVariables is the syntax of jobs with Legacy.
@@ -261,7 +264,7 @@ func parseObject(text string) ([]Pair, error) {
 // IsHeaderValue reports whether a header value is free of control characters.
 func IsHeaderValue(value string) bool {
 	for i := range len(value) {
-		if b := value[i]; b < ' ' && b != '\t' || b == 0x7f {
+		if b := value[i]; (b < ' ' && b != '\t') || b == 0x7f {
 			return false
 		}
 	}

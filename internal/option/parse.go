@@ -201,7 +201,11 @@ var sizeUnits = []struct {
 	names string
 	bytes float64
 }{
-	{"BYTES B", 1}, {"KIB KB KI K", 1 << 10}, {"MIB MB MI M", 1 << 20}, {"GIB GB GI G", 1 << 30}, {"TIB TB TI T", 1 << 40},
+	{"BYTES B", 1},
+	{"KIB KB KI K", 1 << 10},
+	{"MIB MB MI M", 1 << 20},
+	{"GIB GB GI G", 1 << 30},
+	{"TIB TB TI T", 1 << 40},
 }
 
 // ParseSize parses a positive size such as 512MB into bytes. The error has code Invalid.

@@ -23,7 +23,8 @@ var (
 // password called x is shown.
 func LooksSecret(name string) bool {
 	name = strings.ToLower(name)
-	return hasSecretWord(name) && hasSecretWord(harmless.ReplaceAllString(name, " ")) || strings.Contains(name, "pw") && shortName.MatchString(name)
+	return (hasSecretWord(name) && hasSecretWord(harmless.ReplaceAllString(name, " "))) ||
+		(strings.Contains(name, "pw") && shortName.MatchString(name))
 }
 
 // hasSecretWord is fast: lists call it for every text of every job.
@@ -55,7 +56,8 @@ func RedactValue(name, value string) string {
 		return redactPairs(value, parseVariables, variablesText, redactVariable)
 	case kind == KindHeaders:
 		return redactPairs(value, parseHeaders, headersText, RedactNamed)
-	case slices.Contains(contents, name), name == UUID, name == "login", LooksSecret(name) && kind != KindPath && kind != KindSwitch:
+	case slices.Contains(contents, name), name == UUID, name == "login",
+		LooksSecret(name) && kind != KindPath && kind != KindSwitch:
 		return Hide(value)
 	case kind == KindURL && isList.MatchString(value):
 		return mapParts(value, RedactURL)
@@ -76,7 +78,12 @@ func mapParts(list string, change func(string) string) string {
 
 // redactPairs hides the values of variables or headers, and all of a text that cannot be
 // parsed.
-func redactPairs(text string, parse func(string) ([]Pair, error), write func(any) (string, error), redact func(name, value string) string) string {
+func redactPairs(
+	text string,
+	parse func(string) ([]Pair, error),
+	write func(any) (string, error),
+	redact func(name, value string) string,
+) string {
 	all, err := parse(text)
 	if err != nil {
 		return Hide(text)
@@ -178,7 +185,8 @@ func RedactURL(address string) string {
 	host := strings.Index(path, "://") + len("://") // any position will do for an address without a scheme, or a path
 	if slash := strings.IndexByte(path[min(host, len(path)):], '/'); slash >= 0 {
 		host += slash
-		path = path[:host] + hideGroup(urlSegment, path[host:], func(_, segment string) bool { return !plainWords.MatchString(segment) })
+		path = path[:host] +
+			hideGroup(urlSegment, path[host:], func(_, segment string) bool { return !plainWords.MatchString(segment) })
 	}
 	return path + hideGroup(urlQuery, query, always)
 }
@@ -186,8 +194,14 @@ func RedactURL(address string) string {
 func always(string, string) bool { return true }
 
 var (
-	assigned   = regexp.MustCompile(`(?i)(?:^|[^\w.-])(?:-[\w-]*(?:` + secretWords + `)[\w-]*\s+|[\w.-]*(?:` + secretWords + `)[\w.-]*=)` + oneValue)
-	quotedPair = regexp.MustCompile(`(?is)["'][\w.-]*(?:` + secretWords + `|pw|pin)[\w.-]*\\*["']\s*:\s*(` + reference + `|\[[^\]]*\]|\{[^}]*\}|\\+"(?:[^"\\]|\\+[^"\\])*\\+"|"(?:\\.|[^"\\])*"|'[^']*'|[^\s,}\]"']+)`)
+	assigned = regexp.MustCompile(
+		`(?i)(?:^|[^\w.-])(?:-[\w-]*(?:` + secretWords +
+			`)[\w-]*\s+|[\w.-]*(?:` + secretWords + `)[\w.-]*=)` + oneValue,
+	)
+	quotedPair = regexp.MustCompile(
+		`(?is)["'][\w.-]*(?:` + secretWords + `|pw|pin)[\w.-]*\\*["']\s*:\s*(` + reference +
+			`|\[[^\]]*\]|\{[^}]*\}|\\+"(?:[^"\\]|\\+[^"\\])*\\+"|"(?:\\.|[^"\\])*"|'[^']*'|[^\s,}\]"']+)`,
+	)
 	headerPair = regexp.MustCompile(`(?i)[\w-]*(?:` + secretWords + `)[\w-]*:\s+((?:` + reference + `|[^"'\n])+)`)
 )
 
@@ -219,9 +233,12 @@ func redactWithin(text string) string {
 	}
 	text = hideGroup(assigned, text, func(name, value string) bool {
 		value = strings.Trim(value, `"'`)
-		return LooksSecret(name) && value != "" && !strings.ContainsRune("$/-", rune(value[0])) // a variable, a path, the next option
+		// A variable, a path, the next option.
+		return LooksSecret(name) && value != "" && !strings.ContainsRune("$/-", rune(value[0]))
 	})
-	text = hideGroup(quotedPair, text, func(name, value string) bool { return LooksSecret(name) && !plainValue.MatchString(value) })
+	text = hideGroup(quotedPair, text, func(name, value string) bool {
+		return LooksSecret(name) && !plainValue.MatchString(value)
+	})
 	return hideGroup(headerPair, text, func(name, _ string) bool { return LooksSecret(name) })
 }
 

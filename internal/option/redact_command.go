@@ -22,13 +22,41 @@ var (
 	mysql          = secretOptions{short: "p", attached: true}
 	secretPrograms = map[string]secretOptions{
 		"curl": {short: "duUFbE", long: []string{
-			"--data", "--data-ascii", "--data-binary", "--data-raw", "--data-urlencode", "--json", "--form", "--form-string", "--user", "--proxy-user", "--cert", "--url-query",
+			"--data", "--data-ascii", "--data-binary", "--data-raw", "--data-urlencode", "--json",
+			"--form", "--form-string", "--user", "--proxy-user", "--cert", "--url-query",
 		}},
-		"wget": {long: []string{"--post-data", "--body-data"}}, "http": {short: "a"}, "https": {short: "a"},
-		"docker": registry, "podman": registry, "nerdctl": registry, "buildah": registry, "helm": registry, "oc": registry, "az": registry,
-		"mysql": mysql, "mysqldump": mysql, "mysqladmin": mysql, "mariadb": mysql, "mariadb-dump": mysql, "mariadb-admin": mysql, "7z": mysql, "7za": mysql,
-		"sshpass": {short: "p", starts: true}, "mongosh": {short: "p"}, "mongo": {short: "p"}, "mongodump": {short: "p"}, "redis-cli": {short: "a"}, "sqlcmd": {short: "P"}, "bcp": {short: "P"},
-		"ldapsearch": {short: "w"}, "ldapmodify": {short: "w"}, "ipmitool": {short: "P"}, "zip": {short: "P"}, "unzip": {short: "P"}, "lftp": {short: "u"}, "smbclient": {short: "U"},
+		"wget":          {long: []string{"--post-data", "--body-data"}},
+		"http":          {short: "a"},
+		"https":         {short: "a"},
+		"docker":        registry,
+		"podman":        registry,
+		"nerdctl":       registry,
+		"buildah":       registry,
+		"helm":          registry,
+		"oc":            registry,
+		"az":            registry,
+		"mysql":         mysql,
+		"mysqldump":     mysql,
+		"mysqladmin":    mysql,
+		"mariadb":       mysql,
+		"mariadb-dump":  mysql,
+		"mariadb-admin": mysql,
+		"7z":            mysql,
+		"7za":           mysql,
+		"sshpass":       {short: "p", starts: true},
+		"mongosh":       {short: "p"},
+		"mongo":         {short: "p"},
+		"mongodump":     {short: "p"},
+		"redis-cli":     {short: "a"},
+		"sqlcmd":        {short: "P"},
+		"bcp":           {short: "P"},
+		"ldapsearch":    {short: "w"},
+		"ldapmodify":    {short: "w"},
+		"ipmitool":      {short: "P"},
+		"zip":           {short: "P"},
+		"unzip":         {short: "P"},
+		"lftp":          {short: "u"},
+		"smbclient":     {short: "U"},
 	}
 
 	// printers print their arguments, perhaps to a program that reads a password.
@@ -41,9 +69,11 @@ var (
 )
 
 var (
-	shellWord = regexp.MustCompile(`(?s)<<<|\|&?|[;&()\n]+|(?:` + reference + `|'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s"'\\|&;()<>])+`)
-	variable  = regexp.MustCompile(`^["']?\$(?:$|\w+["']?$|\{[^}]*\}["']?$|\()`)
-	within    = regexp.MustCompile(`[\w+.-]+://(?:` + reference + `|[^\s"'<>|;()\\])+`)
+	shellWord = regexp.MustCompile(
+		`(?s)<<<|\|&?|[;&()\n]+|(?:` + reference + `|'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s"'\\|&;()<>])+`,
+	)
+	variable = regexp.MustCompile(`^["']?\$(?:$|\w+["']?$|\{[^}]*\}["']?$|\()`)
+	within   = regexp.MustCompile(`[\w+.-]+://(?:` + reference + `|[^\s"'<>|;()\\])+`)
 )
 
 // redactCommand is redactWithin for a command line: it also hides values that are secret by
@@ -100,7 +130,9 @@ func secretArguments(text string) (all [][2]int) {
 		case strings.Trim(word, ";&()\n") == "":
 			over()
 			c = simpleCommand{}
-		case strings.ContainsAny(word[:1], `"'`) && strings.ContainsAny(word, " \n") && !c.waits && c.name != "echo" && c.name != "printf" && !c.hereString: // perhaps a command, as in sh -c '…'
+		case strings.ContainsAny(word[:1], `"'`) && strings.ContainsAny(word, " \n") &&
+			!c.waits && c.name != "echo" && c.name != "printf" && !c.hereString:
+			// Perhaps a command, as in sh -c '…'.
 			for _, inner := range secretArguments(word[1 : len(word)-1]) {
 				all = append(all, [2]int{at[0] + 1 + inner[0], at[0] + 1 + inner[1]})
 			}
@@ -133,7 +165,7 @@ func (c *simpleCommand) take(word string, at int) int {
 	c.words = append(c.words, word)
 	name := path.Base(word)
 	if word[0] != '-' {
-		if _, known := secretPrograms[name]; known || c.name == "" && slices.Contains(printers, name) {
+		if _, known := secretPrograms[name]; known || (c.name == "" && slices.Contains(printers, name)) {
 			c.name = name
 			return -1
 		}
@@ -146,9 +178,10 @@ func (c *simpleCommand) take(word string, at int) int {
 		}
 		return -1
 	}
-	c.asks = c.asks || LooksSecret(word) || slices.Contains(c.words, "sudo") && word[1:] != "" && word[1] != '-' && strings.Contains(word, "S")
+	c.asks = c.asks || LooksSecret(word) ||
+		(slices.Contains(c.words, "sudo") && word[1:] != "" && word[1] != '-' && strings.Contains(word, "S"))
 	t, known := secretPrograms[c.name]
-	if !known || t.after != "" && !slices.Contains(c.words, t.after) {
+	if !known || (t.after != "" && !slices.Contains(c.words, t.after)) {
 		return -1
 	}
 	if strings.HasPrefix(word, "--") {
@@ -164,7 +197,7 @@ func (c *simpleCommand) take(word string, at int) int {
 	}
 	letter := strings.IndexAny(word, t.short)
 	switch {
-	case letter < 1 || letter > 1 && !isFlags(word[1:letter]):
+	case letter < 1 || (letter > 1 && !isFlags(word[1:letter])):
 	case letter+1 < len(word):
 		return at + letter + 1
 	default:

@@ -23,7 +23,10 @@ func HideArguments(option, value string) string {
 		return value
 	}
 	var shown strings.Builder
-	program, heredoc, hidden := true, false, false // hidden: the previous word was hidden
+	// Hidden: the previous word was hidden.
+	program := true
+	heredoc := false
+	hidden := false
 	for rest := value; rest != ""; {
 		var space, word string
 		space, word, rest = nextWord(rest)
@@ -43,10 +46,12 @@ func HideArguments(option, value string) string {
 		if !hidden || safe != Redacted { // one marker covers several words
 			shown.WriteString(space + safe)
 		}
-		if hidden = safe == Redacted && !ends; ends {
+		hidden = safe == Redacted && !ends
+		if ends {
 			shown.WriteByte(';')
 		}
-		program = ends && !strings.HasSuffix(word, `\`) || separators[word] || program && (wrappers[word] || variableSet.MatchString(word))
+		program = (ends && !strings.HasSuffix(word, `\`)) || separators[word] ||
+			(program && (wrappers[word] || variableSet.MatchString(word)))
 	}
 	return shown.String()
 }
@@ -105,7 +110,9 @@ var (
 	redirection = regexp.MustCompile(`^[0-9&]?(?:>>?|<{1,3})&?`)
 	longOption  = regexp.MustCompile(`^--[a-z][a-z0-9-]*(?:=|$)`)
 	shortOption = regexp.MustCompile(`^-[A-Za-z]{1,4}$`)
-	origin      = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://(?:` + regexp.QuoteMeta(Redacted) + `@)?[a-z0-9.-]+(?::\d{1,5})?(?:/|$)`)
+	origin      = regexp.MustCompile(
+		`^[a-z][a-z0-9+.-]*://(?:` + regexp.QuoteMeta(Redacted) + `@)?[a-z0-9.-]+(?::\d{1,5})?(?:/|$)`,
+	)
 
 	// harmlessValue matches a variable, a letter, a small number with a unit, and a path or script of plain words.
 	harmlessValue = regexp.MustCompile(`^(?:\$(?:[A-Z_][A-Z0-9_]*|\{\w+\}|[0-9@?])|[a-z]|[+-]?\d{1,3}[smhdkKMG%]?|` +
@@ -114,7 +121,8 @@ var (
 
 // safeWord returns the harmless part of a word, and the marker for the rest.
 func safeWord(word string, program bool) string {
-	if word == "" || separators[word] || commonWords[word] || program && (wrappers[word] || programName.MatchString(word) && word[0] != '-' && word != ProbeMarker) {
+	if word == "" || separators[word] || commonWords[word] ||
+		(program && (wrappers[word] || (programName.MatchString(word) && word[0] != '-' && word != ProbeMarker))) {
 		return word
 	}
 	head := redirection.FindString(word) + longOption.FindString(word)

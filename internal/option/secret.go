@@ -23,16 +23,22 @@ var (
 	isSecretName    = regexp.MustCompile(`^` + secretName + `$`)
 	secretWhole     = regexp.MustCompile(`^\s*secret://(` + secretName + `)\s*$`)
 	referenceWithin = regexp.MustCompile(`\{\{(secret|param) "(` + secretName + `)"\}\}`)
-	referenceInJSON = regexp.MustCompile(`\{\{(secret|param) \\?"(` + secretName + `)\\?"\}\}`) // quotes are escaped inside JSON strings
-	secretMisspelt  = regexp.MustCompile(`\{\{-?\s*secret(?:\s+[^\s}|]|["'\x60\\])[^}]*\}{0,2}`)
-	paramMisspelt   = regexp.MustCompile(`\{\{-?\s*param\s+[^\s}|][^}]*\}{0,2}`)
-	secretWholeNear = regexp.MustCompile(`(?i)(?:^|[^a-z0-9-])secret://`) // but not another scheme, such as gcpsecret://
+
+	// Quotes are escaped inside JSON strings.
+	referenceInJSON = regexp.MustCompile(`\{\{(secret|param) \\?"(` + secretName + `)\\?"\}\}`)
+
+	secretMisspelt = regexp.MustCompile(`\{\{-?\s*secret(?:\s+[^\s}|]|["'\x60\\])[^}]*\}{0,2}`)
+	paramMisspelt  = regexp.MustCompile(`\{\{-?\s*param\s+[^\s}|][^}]*\}{0,2}`)
+
+	// It does not match another scheme, such as gcpsecret://.
+	secretWholeNear = regexp.MustCompile(`(?i)(?:^|[^a-z0-9-])secret://`)
 )
 
 // CheckSecretName checks the name of a secret. The error has code Invalid.
 func CheckSecretName(name string) error {
 	if !isSecretName.MatchString(name) {
-		return check.Invalidf("secret %s: expected a name of 1 to 128 ASCII letters, digits, '_', '-' and '.'", check.Quote(name))
+		return check.Invalidf("secret %s: expected a name of 1 to 128 ASCII letters, digits, '_', '-' and '.'",
+			check.Quote(name))
 	}
 	return nil
 }
@@ -52,7 +58,9 @@ func MentionsParam(text string) bool {
 
 // WithoutParams changes what MentionsParam finds into plain text, for the checks of a job in which it is that.
 func WithoutParams(text string) string {
-	return paramMisspelt.ReplaceAllStringFunc(text, func(near string) string { return strings.Replace(near, "param", "text", 1) })
+	return paramMisspelt.ReplaceAllStringFunc(text, func(near string) string {
+		return strings.Replace(near, "param", "text", 1)
+	})
 }
 
 // Lookup looks up a secret by name, or a parameter by its SealedName. Its errors are returned
@@ -75,7 +83,8 @@ func SecretsIn(values map[string]string) Lookup {
 	return func(name string) (string, error) {
 		value, ok := values[name]
 		if !ok {
-			return "", check.Errorf(check.NotFound, "secret %q is not set: set it with `orrery secret set %s`", name, name)
+			return "", check.Errorf(check.NotFound, "secret %q is not set: set it with `orrery secret set %s`",
+				name, name)
 		}
 		return value, nil
 	}
@@ -83,7 +92,9 @@ func SecretsIn(values map[string]string) Lookup {
 
 // fillSecrets replaces references with values. escape adapts a value to its context, given the
 // text before it; nil means no escaping.
-func fillSecrets(text string, within *regexp.Regexp, values Lookup, escape func(before, value string) string) (string, error) {
+func fillSecrets(
+	text string, within *regexp.Regexp, values Lookup, escape func(before, value string) string,
+) (string, error) {
 	if name := WholeSecret(text); name != "" {
 		return values(name)
 	}
@@ -201,7 +212,9 @@ func Fill(executor string, config, secrets, params map[string]string) (map[strin
 }
 
 // FillAllowing is Fill that lets the values of some parameters have a / anywhere in the path of an address.
-func FillAllowing(executor string, config, secrets, params map[string]string, slashParams []string) (map[string]string, error) {
+func FillAllowing(
+	executor string, config, secrets, params map[string]string, slashParams []string,
+) (map[string]string, error) {
 	values := func(name string) (string, error) {
 		param, isParam := strings.CutPrefix(name, SealedName(""))
 		if !isParam {
@@ -220,7 +233,9 @@ func FillAllowing(executor string, config, secrets, params map[string]string, sl
 		return nil, check.Fieldf("url", "a parameter puts .. into its path")
 	}
 	for _, name := range slices.Sorted(maps.Keys(params)) {
-		if strings.Contains(params[name], "/") && !slices.Contains(slashParams, name) && isInnerSegment(config["url"], name, values) {
+		if strings.Contains(params[name], "/") &&
+			!slices.Contains(slashParams, name) &&
+			isInnerSegment(config["url"], name, values) {
 			return nil, check.Fieldf("url", "parameter %s puts / into the middle of its path, which would choose another route; if that is meant, give it slash: allow", name)
 		}
 	}
@@ -296,7 +311,7 @@ func (k Kind) takesSecrets() bool { return k.secretive() && !k.isCommand() }
 func (k Kind) isCommand() bool { return k == KindCommand || k == KindArguments }
 
 func (k Kind) fillSecrets(text string, form bool, values Lookup) (string, error) {
-	if !strings.Contains(text, "secret") && !strings.Contains(text, "{{param ") || !k.takesSecrets() {
+	if (!strings.Contains(text, "secret") && !strings.Contains(text, "{{param ")) || !k.takesSecrets() {
 		return text, nil
 	}
 	switch k {
@@ -399,7 +414,8 @@ func (o *Option) checkSecrets(text string) (string, error) {
 		return "", check.Within(o.Name, err)
 	}
 	switch {
-	case o.Kind == KindURL && o.Schemes == nil && (secretWhole.MatchString(text) || strings.HasPrefix(text, "{{") && referenceWithin.MatchString(text)):
+	case o.Kind == KindURL && o.Schemes == nil &&
+		(secretWhole.MatchString(text) || (strings.HasPrefix(text, "{{") && referenceWithin.MatchString(text))):
 		return "http://secret", nil
 	case (o.Kind == KindBase64 || o.Kind == KindURL || o.Kind == KindServers) && secretAlone(text) != "":
 		return "", nil

@@ -129,18 +129,22 @@ func (s *Set) Check(values map[string]string) error {
 // are valid. Missing options are not reported next to an unknown name, which may be a typo.
 func Problems(s *Set, values map[string]string) iter.Seq[error] {
 	return func(yield func(error) bool) {
-		values, valid, misnamed := s.current(values), true, false
+		values := s.current(values)
+		valid := true
+		misnamed := false
 		for _, name := range slices.Sorted(maps.Keys(values)) {
 			if err := s.checkOne(name, values); err != nil {
 				misnamed = misnamed || s.option(name) == nil
-				if valid = false; !yield(err) {
+				valid = false
+				if !yield(err) {
 					return
 				}
 			}
 		}
 		for _, o := range s.Options {
 			if o.Required && !misnamed && strings.TrimSpace(values[o.Name]) == "" {
-				if valid = false; !yield(o.missing()) {
+				valid = false
+				if !yield(o.missing()) {
 					return
 				}
 			}
@@ -199,7 +203,8 @@ func (s *Set) unknown(name string) error {
 	if s.Later {
 		return nil
 	}
-	return check.Invalidf("%s: %s has no such option: expected %s", check.Quote(name), s.Name, strings.Join(known, ", "))
+	return check.Invalidf("%s: %s has no such option: expected %s",
+		check.Quote(name), s.Name, strings.Join(known, ", "))
 }
 
 // EffectiveInDkron returns the options that take effect in a job with CompatDkron, and the names of the
@@ -208,7 +213,7 @@ func EffectiveInDkron(s *Set, values map[string]string) (effective map[string]st
 	current := s.current(values)
 	effective = maps.Clone(current)
 	for _, name := range slices.Sorted(maps.Keys(current)) {
-		if o := s.option(name); o == nil && !s.Later || o != nil && o.Was != "" && o.check(current[name]) != nil {
+		if o := s.option(name); (o == nil && !s.Later) || (o != nil && o.Was != "" && o.check(current[name]) != nil) {
 			delete(effective, name)
 			without = append(without, name)
 		}

@@ -100,7 +100,9 @@ func (v *Values) Word(name string) string {
 // URL reads a KindURL.
 func (v *Values) URL(name string) string {
 	o := v.option(name)
-	return readOption(v, name, KindURL, func(text string) (string, error) { return strings.TrimSpace(text), o.checkURL(strings.TrimSpace(text)) })
+	return readOption(v, name, KindURL, func(text string) (string, error) {
+		return strings.TrimSpace(text), o.checkURL(strings.TrimSpace(text))
+	})
 }
 
 // Servers reads a KindServers: the addresses as written.

@@ -22,8 +22,11 @@ func warnHTTP(v *Values) []string {
 	if method := v.Method("method"); v.Has("body") && (method == "GET" || method == "HEAD") {
 		all = append(all, "body: most servers ignore the body of a "+method+" request; write method: POST to send it")
 	}
-	if expect := v.Text("expectBody"); len(expect) > 2 && strings.HasPrefix(expect, "/") && strings.HasSuffix(expect, "/") {
-		all = append(all, "expectBody: the slashes are part of the pattern; write "+strings.Trim(expect, "/")+" if they are only delimiters")
+	expect := v.Text("expectBody")
+	if len(expect) > 2 && strings.HasPrefix(expect, "/") && strings.HasSuffix(expect, "/") {
+		all = append(all,
+			"expectBody: the slashes are part of the pattern; write "+
+				strings.Trim(expect, "/")+" if they are only delimiters")
 	}
 	return slices.DeleteFunc(all, isNone)
 }
@@ -49,10 +52,12 @@ func warnVariables(text string) string {
 	all := shellVariables.commas(text)
 	for i, p := range all {
 		if i+1 < len(all) && strings.Contains(p.Value, "=") && !inQuotes(text, p) {
-			return "env: the value of " + check.Quote(p.Name) + " ends at the comma before " + check.Quote(all[i+1].Name) + "; write env as an object to keep the comma in the value"
+			return "env: the value of " + check.Quote(p.Name) + " ends at the comma before " +
+				check.Quote(all[i+1].Name) + "; write env as an object to keep the comma in the value"
 		}
 		if found := otherVariable.FindStringSubmatch(p.Value); found != nil && !inQuotes(text, p) {
-			return "env: " + check.Quote(found[1]) + " is part of the value of " + check.Quote(p.Name) + "; separate variables with commas"
+			return "env: " + check.Quote(found[1]) + " is part of the value of " +
+				check.Quote(p.Name) + "; separate variables with commas"
 		}
 	}
 	return ""
@@ -60,7 +65,8 @@ func warnVariables(text string) string {
 
 // inQuotes reports whether the text of a variable has quotes that delimit its value.
 func inQuotes(text string, p Pair) bool {
-	return strings.Contains(text, `"`+p.Value+`"`) && !strings.HasPrefix(strings.TrimSpace(text), "[") || strings.Contains(text, "'"+p.Value+"'")
+	return (strings.Contains(text, `"`+p.Value+`"`) && !strings.HasPrefix(strings.TrimSpace(text), "[")) ||
+		strings.Contains(text, "'"+p.Value+"'")
 }
 
 // keptQuotes matches values whose quotes are not dropped: they contain an escape, or are
@@ -79,16 +85,20 @@ func warnEnvValues(text string) string {
 		case strings.ContainsAny(p.Name, " \t"):
 			return "env: the name " + check.Quote(p.Name) + " contains a space; write NAME=value"
 		case strings.Contains(p.Value, " # ") && !inQuotes(text, p):
-			return "env: the value of " + check.Quote(p.Name) + " includes the # and the text after it; put comments on a separate line"
+			return "env: the value of " + check.Quote(p.Name) +
+				" includes the # and the text after it; put comments on a separate line"
 		case keptQuotes.MatchString(p.Value):
-			return "env: the value of " + check.Quote(p.Name) + " includes its quotes; write env as an object to avoid them"
+			return "env: the value of " + check.Quote(p.Name) +
+				" includes its quotes; write env as an object to avoid them"
 		}
 	}
 	return ""
 }
 
 // secretLike matches references to secrets in spellings that have no effect.
-var secretLike = regexp.MustCompile(`^\s*(?i:secrets://|secret:/?[\w.-]+\s*$)|\{\{-?\s*(?:(?:Secret|SECRET|(?i:secrets))\s+"|(?i:secrets?)\.\w)`)
+var secretLike = regexp.MustCompile(
+	`^\s*(?i:secrets://|secret:/?[\w.-]+\s*$)|\{\{-?\s*(?:(?:Secret|SECRET|(?i:secrets))\s+"|(?i:secrets?)\.\w)`,
+)
 
 // WarnReferences warns of options that look like references to secrets and are passed on as text.
 func WarnReferences(s *Set, values map[string]string) (all []string) {
@@ -115,7 +125,8 @@ var headerWithin = regexp.MustCompile(`,\s*([A-Za-z]+(?:-[A-Za-z]+)*):\s`)
 func warnHeaders(all []Pair) string {
 	for _, p := range all {
 		if found := headerWithin.FindStringSubmatch(p.Value); found != nil {
-			return "headers: " + check.Quote(found[1]) + " is part of the value of " + check.Quote(p.Name) + "; write each header on its own line"
+			return "headers: " + check.Quote(found[1]) + " is part of the value of " +
+				check.Quote(p.Name) + "; write each header on its own line"
 		}
 	}
 	return ""

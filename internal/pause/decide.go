@@ -37,7 +37,8 @@ func (ps Pauses) filter(keep func(*Plan) bool) (kept Pauses) {
 // At reports whether a pause is in force at t. Windows that overlap or touch count as one, named after the
 // pause that ends last. A long row of them is cut short: ask again at its Until.
 func (ps Pauses) At(t time.Time) (all Window, paused bool) {
-	all.From, all.Until = t, t
+	all.From = t
+	all.Until = t
 	for range maxWindows {
 		end := all.Until
 		for _, p := range ps {
@@ -48,8 +49,10 @@ func (ps Pauses) At(t time.Time) (all Window, paused bool) {
 			if w.From.Before(all.From) {
 				all.From = w.From
 			}
-			if paused = true; !all.Until.IsZero() && endsAfter(w.Until, all.Until) {
-				all.Pause, all.Until = w.Pause, w.Until
+			paused = true
+			if !all.Until.IsZero() && endsAfter(w.Until, all.Until) {
+				all.Pause = w.Pause
+				all.Until = w.Until
 			}
 		}
 		if all.Until.IsZero() || all.Until.Equal(end) {
@@ -68,7 +71,7 @@ func (ps Pauses) Unpaused(due []schedule.DueMinute) []schedule.DueMinute {
 		var w Window
 		found, first := false, true
 		due = schedule.DeleteDue(due, func(at time.Time) bool {
-			if first || found && !endsAfter(w.Until, at) {
+			if first || (found && !endsAfter(w.Until, at)) {
 				w, found = p.Window(at)
 				first = false
 			}
@@ -86,7 +89,9 @@ func (ps Pauses) Unpaused(due []schedule.DueMinute) []schedule.DueMinute {
 // Afterwards every due time in a pause is a missed one, however young. The pause's Missed replaces the policy
 // for them, and they are skipped with ReasonPaused. A Decision ends where the policy changes, so its Next may be
 // before now: call Decide again from there. Of all missed due times with MisfireOnce, only the latest fires.
-func (ps Pauses) Decide(s *schedule.Schedule, p schedule.MisfirePolicy, head, now time.Time) (d schedule.Decision, held Window) {
+func (ps Pauses) Decide(
+	s *schedule.Schedule, p schedule.MisfirePolicy, head, now time.Time,
+) (d schedule.Decision, held Window) {
 	if len(ps) == 0 || head.IsZero() || now.Before(head) {
 		return schedule.Decide(s, p, head, now), Window{}
 	}
@@ -104,7 +109,8 @@ func (ps Pauses) Decide(s *schedule.Schedule, p schedule.MisfirePolicy, head, no
 		d = schedule.Decide(schedule.EndingAt(s, st.until), policy, head, now)
 	}
 	if st.pause != "" && d.Skipped != (schedule.Span{}) {
-		d.Skipped.Reason, d.Skipped.Pause = execution.ReasonPaused, st.pause
+		d.Skipped.Reason = execution.ReasonPaused
+		d.Skipped.Pause = st.pause
 	}
 	if d.Next.IsZero() {
 		d.Next = st.next(s)
@@ -135,7 +141,8 @@ func (ps Pauses) stretchAt(t time.Time) (st stretch) {
 			missed = cmp.Or(p.ResumedMissed, missed)
 		}
 		if st.pause == "" || missed > st.missed {
-			st.pause, st.missed = p.Name, missed
+			st.pause = p.Name
+			st.missed = missed
 		}
 		st.until = earlierEnd(st.until, w.Until)
 	}
@@ -170,7 +177,12 @@ func (st stretch) next(s *schedule.Schedule) time.Time {
 func (st stretch) policy(p schedule.MisfirePolicy) schedule.MisfirePolicy {
 	if st.pause != "" {
 		p.After = 0
-		p.Policy = [...]schedule.Misfire{MissedDefault: p.Policy, MissedAll: schedule.MisfireAll, MissedOnce: schedule.MisfireOnce, MissedSkip: schedule.MisfireSkip}[st.missed]
+		p.Policy = [...]schedule.Misfire{
+			MissedDefault: p.Policy,
+			MissedAll:     schedule.MisfireAll,
+			MissedOnce:    schedule.MisfireOnce,
+			MissedSkip:    schedule.MisfireSkip,
+		}[st.missed]
 	}
 	return p
 }
@@ -196,7 +208,9 @@ const maxOwed = 10_000
 // Owed predicts what Decide does at end, when no pause is in force any more, with the due times from head
 // to before end. Those in run are caught up. lost more would be, but for the policy's Window, and the others
 // are skipped. The counts stop at 10 000.
-func (ps Pauses) Owed(s *schedule.Schedule, p schedule.MisfirePolicy, head, end time.Time) (run []time.Time, skipped, lost int) {
+func (ps Pauses) Owed(
+	s *schedule.Schedule, p schedule.MisfirePolicy, head, end time.Time,
+) (run []time.Time, skipped, lost int) {
 	s = schedule.EndingAt(s, end)
 	fires := func(p schedule.MisfirePolicy) (all []time.Time) {
 		for due, i := head, 0; !due.IsZero() && due.Before(end) && i < schedule.MaxFires; i++ {

@@ -24,7 +24,7 @@ func FreeName(usual string, taken func(name string) bool) string {
 func IsNamed(name, usual string) bool {
 	number, numbered := strings.CutPrefix(name, stem(usual))
 	_, err := strconv.ParseUint(number, 10, 16)
-	return name == usual || numbered && err == nil
+	return name == usual || (numbered && err == nil)
 }
 
 func stem(usual string) string {

@@ -70,7 +70,8 @@ const (
 // CoversJob reports whether the pause applies to a job.
 func (p Pause) CoversJob(name, scope string) bool {
 	matches := func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok }
-	return len(p.Members) == 0 && (p.Scope == "" || p.Scope == scope) && (len(p.Jobs) == 0 || slices.ContainsFunc(p.Jobs, matches))
+	return len(p.Members) == 0 && (p.Scope == "" || p.Scope == scope) &&
+		(len(p.Jobs) == 0 || slices.ContainsFunc(p.Jobs, matches))
 }
 
 // CoversAllJobs reports whether the pause names no jobs, scope or members.
@@ -87,9 +88,21 @@ func (p Pause) Validate(cfg job.ClusterConfig) error { return cmp.Or(p.Problems(
 // Problems returns an Error with code Invalid for each part that has a mistake. Each begins with its
 // field. Whether the calendars exist is left to [schedule.Calendars.Check].
 func (p Pause) Problems(cfg job.ClusterConfig) []error {
-	texts := slices.Concat(p.Jobs, p.Days.Only, p.Days.Except, []string{p.Scope, p.Schedule}, slices.Sorted(maps.Keys(p.Members)), slices.Sorted(maps.Values(p.Members)))
+	texts := slices.Concat(
+		p.Jobs,
+		p.Days.Only,
+		p.Days.Except,
+		[]string{p.Scope, p.Schedule},
+		slices.Sorted(maps.Keys(p.Members)),
+		slices.Sorted(maps.Values(p.Members)),
+	)
 	return check.Failed([]error{
-		check.Name("pause", p.Name), check.Definition("pause", p.Description, texts), p.checkSpan(), p.checkSchedule(cfg), p.checkCovered(), cmp.Or(missedNames.Check(p.Missed), missedNames.Check(p.ResumedMissed), holdsNames.Check(p.Holds)),
+		check.Name("pause", p.Name),
+		check.Definition("pause", p.Description, texts),
+		p.checkSpan(),
+		p.checkSchedule(cfg),
+		p.checkCovered(),
+		cmp.Or(missedNames.Check(p.Missed), missedNames.Check(p.ResumedMissed), holdsNames.Check(p.Holds)),
 	})
 }
 
@@ -108,7 +121,9 @@ func (p Pause) checkSchedule(cfg job.ClusterConfig) error {
 	case p.Schedule == "" && p.For != 0:
 		return check.Valuef("for", "%s: requires a schedule; for a single window, write from and until", p.For)
 	case p.Schedule == "" && !p.Days.IsZero():
-		return check.Fieldf("days", `requires a schedule; to pause for whole days, write schedule: "@daily" and for: 24h`)
+		return check.Fieldf(
+			"days", `requires a schedule; to pause for whole days, write schedule: "@daily" and for: 24h`,
+		)
 	case p.Schedule != "" && p.For == 0:
 		return check.Missingf("for", "expected how long each pause lasts, such as 4h")
 	case p.Schedule != "" && (p.For < time.Second || p.For > maxPauseFor):
@@ -120,7 +135,9 @@ func (p Pause) checkSchedule(cfg job.ClusterConfig) error {
 	}
 	switch s, _ := job.DraftSchedule(j, cfg); {
 	case !schedule.HasDueTimes(s) || s.OnBoot() || s.Grace() > 0:
-		return check.Entryf("schedule", p.Schedule, `expected the times at which the pause begins, such as "0 1 * * SUN"`)
+		return check.Entryf(
+			"schedule", p.Schedule, `expected the times at which the pause begins, such as "0 1 * * SUN"`,
+		)
 	case p.From.IsZero() && schedule.CountsFromCreation(s):
 		return check.Entryf("schedule", p.Schedule, "needs a first time; write %q", p.Schedule+" from 2027-01-31T01:00")
 	}
@@ -129,7 +146,13 @@ func (p Pause) checkSchedule(cfg job.ClusterConfig) error {
 
 // starts returns a job that is due whenever a window of the pause opens.
 func (p Pause) starts() job.Job {
-	return job.Job{Name: p.Name, Schedule: cmp.Or(p.Schedule, "@manually"), Timezone: p.Timezone, Days: p.Days, Compat: schedule.CompatNone}
+	return job.Job{
+		Name:     p.Name,
+		Schedule: cmp.Or(p.Schedule, "@manually"),
+		Timezone: p.Timezone,
+		Days:     p.Days,
+		Compat:   schedule.CompatNone,
+	}
 }
 
 func (p Pause) checkCovered() error {
@@ -141,11 +164,14 @@ func (p Pause) checkCovered() error {
 	case len(p.Members) > 0 && p.Holds != HoldsDefault:
 		return check.Valuef("holds", "%s: has no effect with members: nothing starts on them", p.Holds)
 	case len(p.Jobs) > maxPatterns:
-		return check.Fieldf("jobs", "%d entries: must be at most %d; use patterns such as shop-*, or a scope", len(p.Jobs), maxPatterns)
+		return check.Fieldf("jobs", "%d entries: must be at most %d; use patterns such as shop-*, or a scope",
+			len(p.Jobs), maxPatterns)
 	}
 	for _, pattern := range p.Jobs {
 		if check.Name("jobs", strings.NewReplacer("*", "x", "?", "x").Replace(pattern)) != nil {
-			return check.Entryf("jobs", pattern, "expected the name of a job, in which * stands for any text and ? for one character")
+			return check.Entryf(
+				"jobs", pattern, "expected the name of a job, in which * stands for any text and ? for one character",
+			)
 		}
 	}
 	return placement.CheckMemberTags(p.Members)
@@ -167,14 +193,17 @@ func (p Pause) Warnings(cfg job.ClusterConfig, now time.Time) (all []string) {
 	starts := plan.starts.Preview(now, maxWindows)
 	for i := 1; i < len(starts); i++ {
 		if gap := starts[i].Due.Sub(starts[i-1].Due); gap <= p.For {
-			all = append(all, "for: each window lasts until the pause begins again after "+schedule.FormatDuration(gap)+", so nothing runs in between")
+			all = append(all,
+				"for: each window lasts until the pause begins again after "+
+					schedule.FormatDuration(gap)+", so nothing runs in between")
 			break
 		}
 	}
 	if !strings.Contains(p.Schedule, "@every") { // whose warnings are about jobs
 		all = append(all, plan.starts.WarningsAt(now)...)
 	}
-	return append(all, schedule.CalendarWarnings(cfg.Calendars, p.Days.Calendars(), schedule.DateOf(now, plan.starts.Zone()))...)
+	return append(all,
+		schedule.CalendarWarnings(cfg.Calendars, p.Days.Calendars(), schedule.DateOf(now, plan.starts.Zone()))...)
 }
 
 // DescribeCovered returns whom the pause covers, in plain English: "jobs shop-* of the scope shop".

@@ -56,7 +56,8 @@ func (p *Plan) Window(at time.Time) (Window, bool) {
 		w := Window{p.Name, p.From, earlierEnd(p.Until, p.Resumed)}
 		return w, w.Contains(at)
 	}
-	for start := cmp.Or(p.starts.Prev(at), p.starts.Next(at)); !start.IsZero() && endsAfter(p.Until, start); start = p.starts.Next(start) {
+	for start := cmp.Or(p.starts.Prev(at), p.starts.Next(at)); !start.IsZero() &&
+		endsAfter(p.Until, start); start = p.starts.Next(start) {
 		w := Window{p.Name, start, earlierEnd(start.Add(p.For), p.Until)}
 		if start.Before(p.From) {
 			w.From = p.From

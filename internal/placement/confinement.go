@@ -14,8 +14,8 @@ type Confinement struct {
 	Members map[string]string // tags that a member must have
 	User    string            // that the member's run-as must list, spelled alike; "": as the member allows
 
-	// Avoids has, for a job outside the defined scopes, the users that it must not run as. Then User is only the job's own
-	// choice, if it has one, and members are sent [Confinement.On].
+	// Avoids has, for a job outside the defined scopes, the users that it must not run as. Then User is only the job's
+	// own choice, if it has one, and members are sent [Confinement.On].
 	Avoids Users
 }
 
@@ -31,8 +31,8 @@ func (c *Confinement) Admits(m Candidate) bool {
 	return m.missing()&Scopes == 0 && c.hasTags(m.Tags) && c.hasUser(m)
 }
 
-// On returns the confinement that a member must enforce, or nil if there is none. If the member is not admitted, it does
-// not admit itself either.
+// On returns the confinement that a member must enforce, or nil if there is none. If the member is not admitted, it
+// does not admit itself either.
 func (c *Confinement) On(m Candidate) *Confinement {
 	if c == nil || c.Avoids == nil {
 		return c
@@ -90,9 +90,12 @@ func (c *Confinement) RunAs(member string) (string, error) {
 	case c == nil || c.User == "":
 		return member, nil
 	case c.User == noUser:
-		return "", check.Invalidf("the job has no defined scope, and this member's run-as lists only users of scopes for it")
+		return "", check.Invalidf(
+			"the job has no defined scope, and this member's run-as lists only users of scopes for it",
+		)
 	case !c.hasUser(Candidate{RunAs: member}):
-		return "", check.Invalidf("the job runs as %s in scope %s, and this member's run-as does not list that user", check.Quote(c.User), c.Scope)
+		return "", check.Invalidf("the job runs as %s in scope %s, and this member's run-as does not list that user",
+			check.Quote(c.User), c.Scope)
 	}
 	return c.User, nil
 }

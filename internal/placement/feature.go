@@ -60,7 +60,12 @@ var features = []feature{
 	{Scopes, Release100, "scopes", "jobs of a defined scope"},
 	{Triggers, Release100, "triggers", "triggers on files and brokers"},
 	{RunVariables, Release100, "run_variables", "jobs that use ORRERY_DATE, ORRERY_CLUSTER or ORRERY_RESULTS"},
-	{DeliveryOptions, Release100, "delivery_options", "jobs with idempotencyKey, redirectPost, framing or sharedKeyFile"},
+	{
+		DeliveryOptions,
+		Release100,
+		"delivery_options",
+		"jobs with idempotencyKey, redirectPost, framing or sharedKeyFile",
+	},
 	{Items, Release110, "each", "jobs with each"},
 	{IndexVariables, Release110, "index_variables", "jobs that use ORRERY_INDEX or ORRERY_TOTAL"},
 	{Arguments, Release110, "args", "containers with args or entrypoint"},
@@ -157,13 +162,17 @@ func upgradePhrase(unmet Features) string {
 	return "must be upgraded to run " + features[first].work
 }
 
-// Upgrades returns a clause that names the candidates that only their release keeps from the work, or "" if there are none.
+// Upgrades returns a clause that names the candidates that only their release keeps from the work, or "" if
+// there are none.
 func Upgrades(p Placement, candidates []Candidate) string {
 	var old []Candidate
 	common := ^Features(0)
 	for _, c := range candidates {
 		upgraded := c
-		upgraded.Missing, upgraded.NoParams, upgraded.NoItems, upgraded.Drains = 0, false, false, false
+		upgraded.Missing = 0
+		upgraded.NoParams = false
+		upgraded.NoItems = false
+		upgraded.Drains = false
 		if unmet := p.unmet(&c); unmet != 0 && p.Suits(upgraded) {
 			old, common = append(old, c), common&unmet
 		}

@@ -108,8 +108,8 @@ func (p Placement) Suits(c Candidate) bool {
 // part of the work, which waits there for a slot.
 //
 // Otherwise it returns Count of the matching candidates, or all if fewer match: those that do not
-// lag and lack no feature that the work prefers, then those with the fewest running attempts, with ties broken by key. All must have a free
-// slot: an execution waits for a busy cluster, and never runs on fewer members because of load.
+// lag and lack no feature that the work prefers, then those with the fewest running attempts, with ties broken by key.
+// All must have a free slot: an execution waits for a busy cluster, and never runs on fewer members because of load.
 // Members to avoid are chosen only if no other matches, busy or not.
 //
 // The result depends only on the arguments, not on the order of the candidates. Over many keys,
@@ -157,7 +157,7 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 			continue
 		case asked > 1:
 			return nil, false
-		case p.full(c) || chosen != nil && c.Running > best.running && !best.lags:
+		case p.full(c) || (chosen != nil && c.Running > best.running && !best.lags):
 			continue
 		}
 		r := ranked{member: c.Member, lags: p.comesLast(c), running: c.Running, draw: execution.MixText(key, c.Member)}
@@ -166,7 +166,8 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 		} else if best.compare(r) < 0 {
 			continue
 		}
-		best, chosen[0] = r, r.member
+		best = r
+		chosen[0] = r.member
 	}
 	return chosen, true
 }

@@ -25,7 +25,14 @@ func lineup(lines ...string) (all []Candidate) {
 }
 
 func TestMatches(t *testing.T) {
-	member := map[string]string{"role": "web", "zone": "a", "addr": "10.0.0.1:80", "empty": "", "server": "true", "Disk": "SSD "}
+	member := map[string]string{
+		"role":   "web",
+		"zone":   "a",
+		"addr":   "10.0.0.1:80",
+		"empty":  "",
+		"server": "true",
+		"Disk":   "SSD ",
+	}
 	agent := map[string]string{"role": "web"}
 	tests := map[string]struct {
 		tags map[string]string
@@ -66,7 +73,8 @@ func TestChoose(t *testing.T) {
 	b := Candidate{Member: "b", Tags: web, Running: 1, Slots: 4, Executors: []string{"http", "shell"}}
 	c := Candidate{Member: "c", Tags: web, Running: 2}
 	full := Candidate{Member: "full", Tags: web, Running: 0, Slots: 0}
-	full.Running, full.Slots = 1, 1
+	full.Running = 1
+	full.Slots = 1
 	db := Candidate{Member: "db", Tags: map[string]string{"role": "db"}}
 	lags := Candidate{Member: "lags", Tags: web, Lags: true}
 	proxied := map[string]string{"proxy": "10.0.0.1:80"}
@@ -99,8 +107,12 @@ func TestChoose(t *testing.T) {
 		"one that offers the executor":                 {Placement{Executor: "http"}, []Candidate{a, b}, "", "b"},
 		"one that may offer any executor":              {Placement{Executor: "kafka"}, []Candidate{a, b, c}, "", "c"},
 		"a port is not a member count":                 {Placement{Tags: proxied}, []Candidate{x, y}, "", "x"},
-		"a number after a port is":                     {Placement{Tags: map[string]string{"proxy": "10.0.0.1:80:2"}}, []Candidate{x, y}, "", "x y"},
-		"all that offer the executor":                  {Placement{Executor: "shell", Targets: TargetsAll}, []Candidate{a, b, c}, "", "a b c"},
+		"a number after a port is": {
+			Placement{Tags: map[string]string{"proxy": "10.0.0.1:80:2"}}, []Candidate{x, y}, "", "x y",
+		},
+		"all that offer the executor": {
+			Placement{Executor: "shell", Targets: TargetsAll}, []Candidate{a, b, c}, "", "a b c",
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -123,7 +135,10 @@ func TestChooseAsPromised(t *testing.T) {
 		var candidates []Candidate
 		for i := range rapid.IntRange(0, 8).Draw(t, "members") {
 			candidates = append(candidates, Candidate{
-				Member: fmt.Sprint("m", i), Tags: map[string]string{"role": role.Draw(t, "role")}, Running: few.Draw(t, "running"), Slots: few.Draw(t, "slots"),
+				Member:  fmt.Sprint("m", i),
+				Tags:    map[string]string{"role": role.Draw(t, "role")},
+				Running: few.Draw(t, "running"),
+				Slots:   few.Draw(t, "slots"),
 			})
 		}
 		avoid := rapid.SliceOfN(rapid.SampledFrom([]string{"m0", "m1", "m2", "elsewhere"}), 0, 3).Draw(t, "avoid")
@@ -133,16 +148,21 @@ func TestChooseAsPromised(t *testing.T) {
 		if fmt.Sprint(candidates) != fmt.Sprint(given) {
 			t.Fatalf("the candidates were %v and are %v", given, candidates)
 		}
-		if again := p.Choose(rapid.Permutation(candidates).Draw(t, "order"), key, avoid...); !slices.Equal(again, chosen) {
+		again := p.Choose(rapid.Permutation(candidates).Draw(t, "order"), key, avoid...)
+		if !slices.Equal(again, chosen) {
 			t.Fatalf("in one order %v, in another %v", chosen, again)
 		}
 
-		matching := slices.DeleteFunc(slices.Clone(candidates), func(c Candidate) bool { return c.Tags["role"] != "web" })
+		matching := slices.DeleteFunc(slices.Clone(candidates), func(c Candidate) bool {
+			return c.Tags["role"] != "web"
+		})
 		isAvoided := func(c Candidate) bool { return slices.Contains(avoid, c.Member) }
 		if others := slices.DeleteFunc(slices.Clone(matching), isAvoided); len(others) > 0 {
 			matching = others
 		}
-		free := slices.DeleteFunc(slices.Clone(matching), func(c Candidate) bool { return c.Slots > 0 && c.Running >= c.Slots })
+		free := slices.DeleteFunc(slices.Clone(matching), func(c Candidate) bool {
+			return c.Slots > 0 && c.Running >= c.Slots
+		})
 		wanted := min(p.Count(), len(matching))
 		if len(free) < wanted {
 			wanted = 0
@@ -154,7 +174,8 @@ func TestChooseAsPromised(t *testing.T) {
 		for _, member := range chosen {
 			i := slices.IndexFunc(free, func(c Candidate) bool { return c.Member == member })
 			if i < 0 || free[i].Running < load {
-				t.Fatalf("chose %v of %v: %s is not free, not there, chosen twice, or out of order", chosen, free, member)
+				t.Fatalf("chose %v of %v: %s is not free, not there, chosen twice, or out of order",
+					chosen, free, member)
 			}
 			load = free[i].Running
 			free = slices.Delete(free, i, i+1)
@@ -188,7 +209,8 @@ func TestChooseIsEven(t *testing.T) {
 		}
 		for _, next := range candidates {
 			if n := pairs[c.Member+next.Member]; n < 50 || n > 150 {
-				t.Errorf("%s was followed by %s %d times of %d; want about %d", c.Member, next.Member, n, keys, keys/members/members)
+				t.Errorf("%s was followed by %s %d times of %d; want about %d",
+					c.Member, next.Member, n, keys, keys/members/members)
 			}
 		}
 	}
@@ -208,17 +230,39 @@ func TestShortfall(t *testing.T) {
 		candidates []Candidate
 		want       string
 	}{
-		"somebody matches":                   {Placement{Tags: tags{"role": "web:2"}}, cluster, ""},
-		"no tags":                            {Placement{}, cluster, ""},
-		"nobody is there":                    {Placement{}, nil, "no member is alive"},
-		"an unknown value":                   {Placement{Tags: tags{"rack": "7", "role": "db"}}, cluster, "no member has rack=7; db1 has rack=07, role=db"},
-		"the count is not part of the value": {Placement{Tags: tags{"rack": "7:2"}}, cluster, "no member has rack=7; db1 has rack=07"},
-		"each alone, not together":           {Placement{Tags: tags{"rack": "12", "role": "db"}}, cluster, "no member has rack=12 and role=db; db1 has rack=07, role=db; web1 has role=web, rack=12"},
-		"an unknown name":                    {Placement{Tags: tags{"rak": "12", "role": "web"}}, cluster, "no member has rak=12; web1 has rack=12, role=web; web2 has no rak, role=web"},
-		"nothing like it":                    {Placement{Tags: tags{"gpu": "yes"}}, lineup("a dc=dc1", "b dc=dc1"), "no member has gpu=yes; a has no gpu; b has no gpu"},
-		"a value of several words":           {Placement{Tags: tags{"os": "Debian 12"}}, cluster[:1], `no member has os="Debian 12"; db1 has no os`},
-		"an executor":                        {Placement{Tags: tags{"role": "db"}, Executor: "shell"}, http, "no matching member offers the executor shell: db1"},
-		"all are full":                       {Placement{}, full, "no free slot on a, b, c and 2 more"},
+		"somebody matches": {Placement{Tags: tags{"role": "web:2"}}, cluster, ""},
+		"no tags":          {Placement{}, cluster, ""},
+		"nobody is there":  {Placement{}, nil, "no member is alive"},
+		"an unknown value": {
+			Placement{Tags: tags{"rack": "7", "role": "db"}}, cluster, "no member has rack=7; db1 has rack=07, role=db",
+		},
+		"the count is not part of the value": {
+			Placement{Tags: tags{"rack": "7:2"}}, cluster, "no member has rack=7; db1 has rack=07",
+		},
+		"each alone, not together": {
+			Placement{Tags: tags{"rack": "12", "role": "db"}},
+			cluster,
+			"no member has rack=12 and role=db; db1 has rack=07, role=db; web1 has role=web, rack=12",
+		},
+		"an unknown name": {
+			Placement{Tags: tags{"rak": "12", "role": "web"}},
+			cluster,
+			"no member has rak=12; web1 has rack=12, role=web; web2 has no rak, role=web",
+		},
+		"nothing like it": {
+			Placement{Tags: tags{"gpu": "yes"}},
+			lineup("a dc=dc1", "b dc=dc1"),
+			"no member has gpu=yes; a has no gpu; b has no gpu",
+		},
+		"a value of several words": {
+			Placement{Tags: tags{"os": "Debian 12"}}, cluster[:1], `no member has os="Debian 12"; db1 has no os`,
+		},
+		"an executor": {
+			Placement{Tags: tags{"role": "db"}, Executor: "shell"},
+			http,
+			"no matching member offers the executor shell: db1",
+		},
+		"all are full": {Placement{}, full, "no free slot on a, b, c and 2 more"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := test.placement.Shortfall(test.candidates); got != test.want {
@@ -284,19 +328,26 @@ func TestObstaclesHaveTheirKind(t *testing.T) {
 		member Candidate
 		want   ObstacleKind
 	}{
-		"a free member":      {Placement{}, Candidate{}, NoObstacle},
-		"a tag":              {Placement{Tags: map[string]string{"state": "is draining"}}, busy, MissingTag},
-		"a tag of the scope": {Placement{Confinement: &Confinement{Members: map[string]string{"team": "a"}}}, busy, OutOfScope},
-		"the scope's user":   {Placement{Confinement: &Confinement{User: "ann"}}, busy, OutOfScope},
-		"an executor":        {Placement{Executor: "docker"}, Candidate{Executors: []string{"shell"}}, MissingExecutor},
-		"parameters":         {Placement{Params: true}, Candidate{NoParams: true}, TooOld},
-		"more than it has":   {Placement{Uses: map[string]int64{"slots": 2}}, busy, TooSmall},
-		"draining and full":  {Placement{}, Candidate{Drains: true, Slots: 1, Running: 1}, Draining},
-		"no slot":            {Placement{}, busy, Full},
-		"a resource in use":  {Placement{Uses: map[string]int64{"gpu": 1}}, Candidate{Has: map[string]int64{"gpu": 1}, Used: map[string]int64{"gpu": 1}}, Full},
+		"a free member": {Placement{}, Candidate{}, NoObstacle},
+		"a tag":         {Placement{Tags: map[string]string{"state": "is draining"}}, busy, MissingTag},
+		"a tag of the scope": {
+			Placement{Confinement: &Confinement{Members: map[string]string{"team": "a"}}}, busy, OutOfScope,
+		},
+		"the scope's user":  {Placement{Confinement: &Confinement{User: "ann"}}, busy, OutOfScope},
+		"an executor":       {Placement{Executor: "docker"}, Candidate{Executors: []string{"shell"}}, MissingExecutor},
+		"parameters":        {Placement{Params: true}, Candidate{NoParams: true}, TooOld},
+		"more than it has":  {Placement{Uses: map[string]int64{"slots": 2}}, busy, TooSmall},
+		"draining and full": {Placement{}, Candidate{Drains: true, Slots: 1, Running: 1}, Draining},
+		"no slot":           {Placement{}, busy, Full},
+		"a resource in use": {
+			Placement{Uses: map[string]int64{"gpu": 1}},
+			Candidate{Has: map[string]int64{"gpu": 1}, Used: map[string]int64{"gpu": 1}},
+			Full,
+		},
 	} {
 		c.member.Member = "m1"
-		if one, all := ObstacleOf(c.p, c.member), ShortfallOf(c.p, []Candidate{c.member}); one.Kind != c.want || all.Kind != c.want {
+		one, all := ObstacleOf(c.p, c.member), ShortfallOf(c.p, []Candidate{c.member})
+		if one.Kind != c.want || all.Kind != c.want {
 			t.Errorf("%s: got %+v and %+v, want the kind %d", name, one, all, c.want)
 		}
 	}

@@ -20,7 +20,8 @@ const (
 	anyScope = "*"
 )
 
-// Remote is what a remote worker was admitted for. The worker cannot change it. The zero value is that of other members.
+// Remote is what a remote worker was admitted for. The worker cannot change it. The zero value is that
+// of other members.
 type Remote struct {
 	Admission uint64            // tells apart the workers that have had a name
 	Scope     string            // whose jobs it may get; "*": those of any scope, or of none
@@ -32,7 +33,7 @@ func (r Remote) IsZero() bool { return r.Admission == 0 }
 
 // Takes reports whether work is meant for the worker, whichever tags it gives itself: the job is of its scope, and
 // the job or its scope names one of the token's tags and contradicts none. The zero Remote takes all work.
-func (r Remote) Takes(p Placement) bool { return r.IsZero() || r.serves(p.Scope) && r.namedBy(p) }
+func (r Remote) Takes(p Placement) bool { return r.IsZero() || (r.serves(p.Scope) && r.namedBy(p)) }
 
 func (r Remote) serves(scope string) bool { return r.Scope == anyScope || r.Scope == scope }
 
@@ -89,7 +90,10 @@ func (r Remote) WithTags(own map[string]string) map[string]string {
 // CheckWorkerTags checks the tags of a token for remote workers. The error has code Invalid.
 func CheckWorkerTags(tags map[string]string) error {
 	if len(tags) == 0 {
-		return check.Fieldf("tags", "missing: a remote worker gets only jobs that name a tag of its token; expected one such as site=berlin")
+		return check.Fieldf(
+			"tags",
+			"missing: a remote worker gets only jobs that name a tag of its token; expected one such as site=berlin",
+		)
 	}
 	size, seen := 0, map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
@@ -98,12 +102,19 @@ func CheckWorkerTags(tags map[string]string) error {
 		switch size += len(key) + len(value); {
 		case size > maxWorkerTagBytes:
 			return check.Fieldf("tags", "too long: must be at most %d bytes in all", maxWorkerTagBytes)
-		case strings.TrimSpace(key) == "" || strings.TrimSpace(value) == "" || strings.ContainsFunc(key+value, unicode.IsControl):
-			return check.Valuef(field, "%s: expected a printable name and value, such as site=berlin", check.Quote(value))
+		case strings.TrimSpace(key) == "" ||
+			strings.TrimSpace(value) == "" ||
+			strings.ContainsFunc(key+value, unicode.IsControl):
+			return check.Valuef(field, "%s: expected a printable name and value, such as site=berlin",
+				check.Quote(value))
 		case equalFold(key, "server") || requireTag(key, value).implicit():
-			return check.Valuef(field, "%s: this tag has a meaning for all members; expected one of your own, such as site=berlin", check.Quote(value))
+			return check.Valuef(
+				field, "%s: this tag has a meaning for all members; expected one of your own, such as site=berlin",
+				check.Quote(value),
+			)
 		case twice:
-			return check.Valuef(field, "%s: the name is given twice, as case is ignored; remove one", check.Quote(value))
+			return check.Valuef(field, "%s: the name is given twice, as case is ignored; remove one",
+				check.Quote(value))
 		}
 		seen[key] = value
 	}

@@ -8,7 +8,11 @@ import (
 func TestARemoteWorkerTakesOnlyWhatNamesIt(t *testing.T) {
 	type tags = map[string]string
 	remote := Remote{Admission: 1, Scope: "shop", Tags: tags{"site": "berlin", "role": "till"}}
-	worker := Candidate{Member: "w1", Remote: remote, Tags: remote.WithTags(tags{"gpu": "yes", "Site": "munich", "Server": "true"})}
+	worker := Candidate{
+		Member: "w1",
+		Remote: remote,
+		Tags:   remote.WithTags(tags{"gpu": "yes", "Site": "munich", "Server": "true"}),
+	}
 	const unnamed = "is a remote worker, only for jobs with the tag role=till or site=berlin"
 	for name, test := range map[string]struct {
 		scope        string
@@ -21,15 +25,20 @@ func TestARemoteWorkerTakesOnlyWhatNamesIt(t *testing.T) {
 		"the worker's own tag":   {"shop", tags{"gpu": "yes"}, tags{"gpu": "yes"}, unnamed},
 		"tags that match anyone": {"shop", tags{"role": "dkron", "server": "false"}, nil, unnamed},
 		"an overridden tag":      {"shop", tags{"Site": "munich"}, tags{"role": "till"}, "lacks the tag Site=munich"},
-		"another scope":          {"bank", tags{"site": "berlin"}, nil, "is a remote worker, only for jobs of scope shop"},
-		"no scope":               {"", tags{"site": "berlin"}, nil, "is a remote worker, only for jobs of scope shop"},
+		"another scope": {
+			"bank", tags{"site": "berlin"}, nil, "is a remote worker, only for jobs of scope shop",
+		},
+		"no scope": {"", tags{"site": "berlin"}, nil, "is a remote worker, only for jobs of scope shop"},
 	} {
-		p, want := Placement{Scope: test.scope, Tags: test.job, Confinement: &Confinement{Members: test.members}}, test.against == ""
-		if remote.Takes(p) != want || (p.Choose([]Candidate{worker}, 0) != nil) != want || !strings.HasPrefix(p.Against(worker), test.against) {
+		p := Placement{Scope: test.scope, Tags: test.job, Confinement: &Confinement{Members: test.members}}
+		want := test.against == ""
+		if remote.Takes(p) != want || (p.Choose([]Candidate{worker}, 0) != nil) != want ||
+			!strings.HasPrefix(p.Against(worker), test.against) {
 			t.Errorf("%s: takes: %t, %q", name, remote.Takes(p), p.Against(worker))
 		}
 	}
-	if why := (Placement{Executor: "docker"}).Shortfall([]Candidate{worker, {Member: "m1", Executors: []string{"shell"}}}); !strings.HasSuffix(why, "executor docker: m1") {
+	why := (Placement{Executor: "docker"}).Shortfall([]Candidate{worker, {Member: "m1", Executors: []string{"shell"}}})
+	if !strings.HasSuffix(why, "executor docker: m1") {
 		t.Errorf("beside a worker that is not named: %s", why)
 	}
 }

@@ -49,7 +49,11 @@ func (r Resource) Problems() []error {
 	if BuiltinResource(r.Name) {
 		name = check.Valuef("resource", "%q: each member has its own; choose another name", r.Name)
 	}
-	return check.Failed([]error{name, check.Definition("description", r.Description, []string{r.Scope}), checkAmount("capacity", r.Capacity, 0)})
+	return check.Failed([]error{
+		name,
+		check.Definition("description", r.Description, []string{r.Scope}),
+		checkAmount("capacity", r.Capacity, 0),
+	})
 }
 
 func checkAmount(field string, n, least int64) error {
@@ -134,5 +138,5 @@ func (p Placement) Lacks(c Candidate) (resources []string) {
 
 // full reports whether the work lacks anything on a member.
 func (p Placement) full(c *Candidate) bool {
-	return c.slotsFull() || len(p.Uses) > 0 && p.Lacks(*c) != nil
+	return c.slotsFull() || (len(p.Uses) > 0 && p.Lacks(*c) != nil)
 }

@@ -11,7 +11,8 @@ import (
 // wantProblem checks that err is Invalid and contains want, or that it is nil if want is "".
 func wantProblem(t *testing.T, err error, want string) {
 	t.Helper()
-	if (err == nil) != (want == "") || err != nil && (check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), want)) {
+	if (err == nil) != (want == "") ||
+		(err != nil && (check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), want))) {
 		t.Errorf("got the error %v, want %q", err, want)
 	}
 }
@@ -32,11 +33,15 @@ func TestAMemberNeedsEveryResourceFree(t *testing.T) {
 		{Placement{Uses: amounts{"slots": 7}}, "b"},
 		{Placement{Uses: amounts{"gpu": 2, "slots": 3}}, "a"},
 		{Placement{Uses: amounts{"gpu": 1, "slots": 4}}, "not enough free gpu or slots on a and b"},
-		{Placement{Uses: amounts{"memory": 16 << 30}}, "no matching member can run it: a has 8GB of memory, and the job uses 16GB"},
+		{
+			Placement{Uses: amounts{"memory": 16 << 30}},
+			"no matching member can run it: a has 8GB of memory, and the job uses 16GB",
+		},
 	} {
 		got := c.p.Shortfall(members)
 		for _, avoid := range [][]string{nil, {"gone"}} { // the fast path, and the other
-			if chosen := c.p.Choose(members, 1, avoid...); got == "" && !slices.Equal(chosen, []string{c.want}) || got != "" && got != c.want {
+			chosen := c.p.Choose(members, 1, avoid...)
+			if (got == "" && !slices.Equal(chosen, []string{c.want})) || (got != "" && got != c.want) {
 				t.Errorf("%+v: got %v, %q; want %q", c.p, chosen, got, c.want)
 			}
 		}

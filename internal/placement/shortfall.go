@@ -29,7 +29,9 @@ const (
 	TooSmall                     // it has less of a resource than the job uses, even when idle
 	Draining                     // it gets no new work
 	Full                         // it has too little of a resource free, slots included
-	NotNamed                     // it is a remote worker, and the job is not meant for it; this is checked after OutOfScope
+
+	// It is a remote worker, and the job is not meant for it; this is checked after OutOfScope.
+	NotNamed
 )
 
 // Obstacle is why one candidate cannot run the work now. The zero value means that it can.
@@ -75,11 +77,15 @@ func ShortfallOf(p Placement, candidates []Candidate) Shortfall {
 		return Shortfall{Kind: kind, Summary: summary + names, Members: names}
 	}
 	required := p.sortedRequired()
-	match := slices.DeleteFunc(slices.Clone(candidates), func(c Candidate) bool { has, _ := matchAll(required, c.Tags); return !has })
+	match := slices.DeleteFunc(slices.Clone(candidates), func(c Candidate) bool {
+		has, _ := matchAll(required, c.Tags)
+		return !has
+	})
 	if len(match) == 0 {
 		return missingTags(required, candidates)
 	}
-	if named := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.Remote.Takes(p) }); len(named) > 0 {
+	named := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.Remote.Takes(p) })
+	if len(named) > 0 {
 		match = named // the others would hide the reason
 	}
 	offer := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.offers(p.Executor) })
@@ -89,7 +95,8 @@ func ShortfallOf(p Placement, candidates []Candidate) Shortfall {
 	if c := p.Confinement; c != nil {
 		if offer = slices.DeleteFunc(offer, func(m Candidate) bool { return !c.hasTags(m.Tags) }); len(offer) == 0 {
 			s := missingTags(Placement{Tags: c.Members}.sortedRequired(), match)
-			s.Kind, s.Summary = OutOfScope, "in scope "+c.Scope+", "+s.Summary
+			s.Kind = OutOfScope
+			s.Summary = "in scope " + c.Scope + ", " + s.Summary
 			return s
 		}
 	}
@@ -128,7 +135,11 @@ func ObstacleOf(p Placement, c Candidate) Obstacle {
 	}
 	switch short := p.exceeds(&c); {
 	case len(unmet) > 0:
-		return Obstacle{MissingTag, "lacks the tag " + check.AndList(unmet[:min(len(unmet), shownTags)]) + "; it has " + actualTags(required, c.Tags)}
+		return Obstacle{
+			MissingTag,
+			"lacks the tag " + check.AndList(unmet[:min(len(unmet), shownTags)]) +
+				"; it has " + actualTags(required, c.Tags),
+		}
 	case !p.Confinement.Admits(c):
 		return Obstacle{OutOfScope, p.Confinement.Against(c)}
 	case !c.Remote.Takes(p):
@@ -139,7 +150,11 @@ func ObstacleOf(p Placement, c Candidate) Obstacle {
 		return Obstacle{TooOld, upgradePhrase(p.unmet(&c))}
 	case short != "":
 		has, _ := c.amounts(short)
-		return Obstacle{TooSmall, "has " + FormatAmount(short, has) + " of " + short + ", and the job uses " + FormatAmount(short, p.Uses[short])}
+		return Obstacle{
+			TooSmall,
+			"has " + FormatAmount(short, has) + " of " + short +
+				", and the job uses " + FormatAmount(short, p.Uses[short]),
+		}
 	case c.Drains:
 		return Obstacle{Draining, "is draining"}
 	case c.slotsFull():
@@ -180,7 +195,11 @@ func missingTags(required []requiredTag, candidates []Candidate) Shortfall {
 	for _, c := range closestMembers(required, unmet, candidates) {
 		have = append(have, c.Member+" has "+actualTags(required, c.Tags))
 	}
-	return Shortfall{Kind: MissingTag, Summary: "no member has " + check.AndList(wanted), Closest: strings.Join(have, "; ")}
+	return Shortfall{
+		Kind:    MissingTag,
+		Summary: "no member has " + check.AndList(wanted),
+		Closest: strings.Join(have, "; "),
+	}
 }
 
 // closestMembers returns the candidates that match most tags, then those whose values are similar to
@@ -222,7 +241,7 @@ func closestMembers(required, unmet []requiredTag, candidates []Candidate) []Can
 	})
 	var best []Candidate
 	for _, n := range all[:min(len(all), shownMembers)] {
-		if len(best) == 0 || n.met == all[0].met && n.alike == all[0].alike && n.other == all[0].other {
+		if len(best) == 0 || (n.met == all[0].met && n.alike == all[0].alike && n.other == all[0].other) {
 			best = append(best, n.Candidate)
 		}
 	}

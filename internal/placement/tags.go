@@ -78,7 +78,9 @@ func TagOf(tags map[string]string, key string) (value string, has bool) {
 	found := ""
 	for name, v := range tags {
 		if equalFold(name, key) && (!has || name < found) { // the first of several, independent of map order
-			found, value, has = name, v, true
+			found = name
+			value = v
+			has = true
 		}
 	}
 	return value, has
@@ -102,7 +104,8 @@ func splitTag(tag string) (value string, n int, err error) {
 	case err != nil || n > maxTagMembers:
 		return tag, 0, nil
 	case n < 1:
-		return tag, 0, check.Invalidf("%s: expected a number of members from 1 to %d after the last colon", check.Quote(tag), maxTagMembers)
+		return tag, 0, check.Invalidf("%s: expected a number of members from 1 to %d after the last colon",
+			check.Quote(tag), maxTagMembers)
 	}
 	return tag[:i], n, nil
 }
@@ -118,7 +121,10 @@ func CheckTags(tags map[string]string, targets Targets) error {
 			return check.OfValue(check.Key("tags", key), err)
 		}
 		if n > 0 && targets == TargetsAll {
-			return check.Valuef(check.Key("tags", key), "%s: a count of %d conflicts with targets all; remove one of them", check.Quote(tags[key]), n)
+			return check.Valuef(
+				check.Key("tags", key), "%s: a count of %d conflicts with targets all; remove one of them",
+				check.Quote(tags[key]), n,
+			)
 		}
 	}
 	return targetsNames.Check(targets)
@@ -131,7 +137,11 @@ func CheckMemberTags(tags map[string]string) error {
 	}
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		if _, n, err := splitTag(tags[key]); n > 0 || err != nil {
-			return check.Valuef(check.Key("members", key), "%s: expected a tag's value without a count; it covers all members that match", check.Quote(tags[key]))
+			return check.Valuef(
+				check.Key("members", key),
+				"%s: expected a tag's value without a count; it covers all members that match",
+				check.Quote(tags[key]),
+			)
 		}
 	}
 	return nil

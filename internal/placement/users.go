@@ -47,10 +47,12 @@ func (u Users) owner(entry string, m Candidate) *Confinement {
 	return nil
 }
 
-// choose returns the entry of a member's run-as for a job that avoids these users: the one that su names, or else the first
-// that is free. It is "" if there is none, or su names a scope's. owner is a scope that has a user on the member, or nil.
+// choose returns the entry of a member's run-as for a job that avoids these users: the one that su names, or else the
+// first that is free. It is "" if there is none, or su names a scope's. owner is a scope that has a user on the member,
+// or nil.
 //
-// Any other su gets the first free entry too. The member then accepts it only as another spelling of that user, such as a uid.
+// Any other su gets the first free entry too. The member then accepts it only as another spelling of that user, such as
+// a uid.
 func (u Users) choose(su string, m Candidate) (user string, owner *Confinement) {
 	var chosen string
 	for entry := range strings.SplitSeq(m.RunAs, ",") {

@@ -43,7 +43,7 @@ type declarations struct {
 func (f goFile) folderOf(name string) (folder string, ours, imported bool) {
 	for _, spec := range f.Imports {
 		importPath, _ := strconv.Unquote(spec.Path.Value)
-		if spec.Name != nil && spec.Name.Name == name || spec.Name == nil && path.Base(importPath) == name {
+		if (spec.Name != nil && spec.Name.Name == name) || (spec.Name == nil && path.Base(importPath) == name) {
 			rest, ours := strings.CutPrefix(importPath, module)
 			return path.Clean("./" + rest), ours, true
 		}
@@ -129,7 +129,7 @@ func namesOf(spec ast.Spec) (names []string) {
 // has reports whether a folder declares Name or Type.Member.
 func (d declarations) has(folder, name string) bool {
 	owner, member, _ := strings.Cut(name, ".")
-	return d.names[folder+"."+name] || member != "" && d.inheritsMember(folder+"."+owner, member)
+	return d.names[folder+"."+name] || (member != "" && d.inheritsMember(folder+"."+owner, member))
 }
 
 func (d declarations) inheritsMember(owner, member string) bool {
@@ -187,7 +187,7 @@ func staleComments(t *testing.T, root fs.FS) (stale []string) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && (entry.Name() == "testdata" || name == "out" || name != "." && entry.Name()[0] == '.'):
+		case entry.IsDir() && (entry.Name() == "testdata" || name == "out" || (name != "." && entry.Name()[0] == '.')):
 			return fs.SkipDir
 		case path.Ext(name) != ".go":
 			return nil
@@ -200,7 +200,8 @@ func staleComments(t *testing.T, root fs.FS) (stale []string) {
 		if err != nil {
 			return err
 		}
-		if d.add(goFile{parsed, name}); !ast.IsGenerated(parsed) {
+		d.add(goFile{parsed, name})
+		if !ast.IsGenerated(parsed) {
 			files = append(files, goFile{parsed, name})
 		}
 		return nil
@@ -212,13 +213,15 @@ func staleComments(t *testing.T, root fs.FS) (stale []string) {
 		for _, group := range f.Comments {
 			for _, link := range docLink.FindAllStringSubmatch(group.Text(), -1) {
 				if !d.resolves(f, link[1]) {
-					stale = append(stale, fmt.Sprintf("%s:%d: %s does not exist", f.path, fset.Position(group.Pos()).Line, link[1]))
+					stale = append(stale, fmt.Sprintf("%s:%d: %s does not exist",
+						f.path, fset.Position(group.Pos()).Line, link[1]))
 				}
 			}
 		}
 		for _, decl := range f.Decls {
 			if doc, word := misnamed(decl); doc != nil {
-				stale = append(stale, fmt.Sprintf("%s:%d: the comment begins with another name, %s", f.path, fset.Position(doc.Pos()).Line, word))
+				stale = append(stale, fmt.Sprintf("%s:%d: the comment begins with another name, %s",
+					f.path, fset.Position(doc.Pos()).Line, word))
 			}
 		}
 	}

@@ -37,21 +37,32 @@ var mayImport = map[string][]string{
 	"internal/schedule":     {"internal/check", "internal/execution"},
 	"internal/option":       {"internal/check", "internal/schedule"},
 	"internal/placement":    {"internal/check", "internal/execution", "internal/option"},
-	"internal/job":          {"internal/check", "internal/execution", "internal/schedule", "internal/option", "internal/placement"},
-	"internal/pause":        {"internal/check", "internal/execution", "internal/schedule", "internal/placement", "internal/job"},
-	"internal/access":       {"internal/check", "internal/option", "internal/placement", "internal/job"},
+	"internal/job": {
+		"internal/check", "internal/execution", "internal/schedule", "internal/option", "internal/placement",
+	},
+	"internal/pause": {
+		"internal/check", "internal/execution", "internal/schedule", "internal/placement", "internal/job",
+	},
+	"internal/access": {"internal/check", "internal/option", "internal/placement", "internal/job"},
 	".": {"internal/check", "internal/instrument", "internal/execution", "internal/schedule", "internal/option",
 		"internal/placement", "internal/job", "internal/pause", "internal/access"},
 
 	"proto/orrerypb":         {},
 	"proto":                  {".", "internal/placement", "proto/orrerypb"},
 	"store/internal/kv":      {"internal/snapshotfile"},
-	"store/internal/peek": {},
+	"store/internal/peek":    {},
 	"store/internal/records": {"internal/snapshotfile", "proto/orrerypb", "store/internal/kv"},
-	"store":                  {".", "store/internal/kv", "store/internal/peek", "store/internal/records", "internal/attention", "internal/feature", "internal/gate", "internal/job", "internal/placement", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb"},
-	"store/logtest":          {".", "proto", "proto/orrerypb", "store"},
-	"store/storetest":        {".", "proto", "proto/orrerypb", "store"},
-	"actors":                 {".", "internal/feature", "internal/job", "internal/message", "internal/placement", "internal/schedule", "proto", "proto/orrerypb", "store"},
+	"store": {
+		".", "store/internal/kv", "store/internal/peek", "store/internal/records",
+		"internal/attention", "internal/feature", "internal/gate", "internal/job",
+		"internal/placement", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb",
+	},
+	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
+	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
+	"actors": {
+		".", "internal/feature", "internal/job", "internal/message", "internal/placement",
+		"internal/schedule", "proto", "proto/orrerypb", "store",
+	},
 	"actors/envtest":         {"proto/orrerypb", "actors"},
 	"actors/supervisortest":  {".", "proto/orrerypb", "actors"},
 	"scenarios":              {},
@@ -64,14 +75,32 @@ var mayImport = map[string][]string{
 	"sim/promise":            {".", "proto", "proto/orrerypb", "store"},
 	"sim/internal/reference": {"sim/scenario"},
 	"sim/blackbox":           {"proto/orrerypb", "sim/scenario", "sim/promise", "sim/internal/reference"},
-	"sim/script":             {".", "proto", "proto/orrerypb", "store", "netsim", "sim/scenario", "sim/promise", "sim/blackbox"},
-	"sim/disk":               {"netsim"},
-	"sim/files":              {"netsim", "sim/disk"},
-	"sim/process":            {".", "proto", "proto/orrerypb", "store", "actors", "netsim"},
-	"sim/gossip":             {"actors", "netsim"},
-	"sim/raft":               {".", "proto", "proto/orrerypb", "store", "actors", "netsim", "sim/disk"},
-	"sim": {".", "internal/feature", "internal/instrument", "internal/message", "proto", "proto/orrerypb", "store", "actors", "netsim",
-		"sim/scenario", "sim/promise", "sim/script", "sim/disk", "sim/process", "sim/gossip", "sim/raft"},
+	"sim/script": {
+		".", "proto", "proto/orrerypb", "store", "netsim", "sim/scenario", "sim/promise", "sim/blackbox",
+	},
+	"sim/disk":    {"netsim"},
+	"sim/files":   {"netsim", "sim/disk"},
+	"sim/process": {".", "proto", "proto/orrerypb", "store", "actors", "netsim"},
+	"sim/gossip":  {"actors", "netsim"},
+	"sim/raft":    {".", "proto", "proto/orrerypb", "store", "actors", "netsim", "sim/disk"},
+	"sim": {
+		".",
+		"internal/feature",
+		"internal/instrument",
+		"internal/message",
+		"proto",
+		"proto/orrerypb",
+		"store",
+		"actors",
+		"netsim",
+		"sim/scenario",
+		"sim/promise",
+		"sim/script",
+		"sim/disk",
+		"sim/process",
+		"sim/gossip",
+		"sim/raft",
+	},
 	"sim/simtest": {".", "proto", "proto/orrerypb", "sim", "sim/scenario", "sim/promise"},
 	"sim/report":  {".", "proto", "proto/orrerypb", "store", "sim", "sim/scenario", "sim/promise"},
 }
@@ -87,26 +116,35 @@ var forbiddenImports = []string{
 
 // exceptions are files or folders that may import or use what others may not, each for its reason.
 var exceptions = map[string][]string{
-	"orrery.go":                   {module + "/internal/schedule.UseZones"},     // forwards it
-	"internal/job":                {"net/url"},                                  // reads the text of an address; reaches nothing
-	"internal/option":             {"net/url"},                                  // the same
-	"internal/schedule/zone.go":   {"embed", "sync"},                            // the zone database is part of the binary; the memo of a pure function
-	"actors/props.go":             {"github.com/asynkron/protoactor-go/actor"},  // where actors become protoactor's
-	"sim/report/assets.go":        {"embed"},                                    // the page's script and style are part of the binary
-	"scenarios/scenarios.go":      {"embed"},                                    // and so are the scenarios
-	"sim/host.go":                 {"github.com/asynkron/", "log/slog", "sync"}, // where protoactor becomes deterministic
-	"proto/orrerypb/orrery.pb.go": {"sync", "unsafe"},                           // generated
-	"store/logtest":               {"testing"},                                  // a suite that others run
-	"actors/envtest":              {"testing"},                                  // another
-	"actors/supervisortest":       {"testing"},                                  // another
+	"orrery.go":       {module + "/internal/schedule.UseZones"}, // forwards it
+	"internal/job":    {"net/url"},                              // reads the text of an address; reaches nothing
+	"internal/option": {"net/url"},                              // the same
+	// The zone database is part of the binary; the memo of a pure function.
+	"internal/schedule/zone.go": {"embed", "sync"},
+	"actors/props.go":           {"github.com/asynkron/protoactor-go/actor"}, // where actors become protoactor's
+	// The page's script and style are part of the binary.
+	"sim/report/assets.go":   {"embed"},
+	"scenarios/scenarios.go": {"embed"}, // and so are the scenarios
+	// Where protoactor becomes deterministic.
+	"sim/host.go":                 {"github.com/asynkron/", "log/slog", "sync"},
+	"proto/orrerypb/orrery.pb.go": {"sync", "unsafe"}, // generated
+	"store/logtest":               {"testing"},        // a suite that others run
+	"actors/envtest":              {"testing"},        // another
+	"actors/supervisortest":       {"testing"},        // another
 }
 
 // forbiddenNames are functions of allowed packages that read a clock, wait, print, or draw
 // from the global source of chance.
 var forbiddenNames = map[string][]string{
-	"time":                        {"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker", "Local", "LoadLocation"},
-	"fmt":                         {"Print", "Printf", "Println", "Scan", "Scanf", "Scanln"},
-	"math/rand/v2":                {"Int", "IntN", "Int32", "Int32N", "Int64", "Int64N", "Uint", "UintN", "Uint32", "Uint32N", "Uint64", "Uint64N", "N", "Float32", "Float64", "NormFloat64", "ExpFloat64", "Perm", "Shuffle"},
+	"time": {
+		"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick",
+		"NewTimer", "NewTicker", "Local", "LoadLocation",
+	},
+	"fmt": {"Print", "Printf", "Println", "Scan", "Scanf", "Scanln"},
+	"math/rand/v2": {
+		"Int", "IntN", "Int32", "Int32N", "Int64", "Int64N", "Uint", "UintN", "Uint32", "Uint32N", "Uint64",
+		"Uint64N", "N", "Float32", "Float64", "NormFloat64", "ExpFloat64", "Perm", "Shuffle",
+	},
 	"runtime":                     {"GC", "Gosched", "NumGoroutine", "GOMAXPROCS"},
 	module + "/internal/schedule": {"UseZones"},
 	module:                        {"UseZones"},
@@ -155,7 +193,9 @@ func breaches(s source) []string {
 		case *ast.SelectStmt:
 			say(n.Pos(), "selects")
 		case *ast.SelectorExpr:
-			if id, ok := n.X.(*ast.Ident); ok && slices.Contains(forbiddenNames[names[id.Name]], n.Sel.Name) && !excepted(s.path, names[id.Name]+"."+n.Sel.Name) {
+			id, ok := n.X.(*ast.Ident)
+			if ok && slices.Contains(forbiddenNames[names[id.Name]], n.Sel.Name) &&
+				!excepted(s.path, names[id.Name]+"."+n.Sel.Name) {
 				say(n.Pos(), "uses %s.%s", names[id.Name], n.Sel.Name)
 			}
 		}
@@ -173,10 +213,12 @@ func cmdBreaches(s source, fset *token.FileSet, file *ast.File) []string {
 		ours, isOurs := own(name)
 		agent := strings.HasPrefix(s.path, "cmd/orrery/")
 		if agent && isOurs && (ours == "netsim" || ours == "sim" || strings.HasPrefix(ours, "sim/")) {
-			found = append(found, fmt.Sprintf("%s:%d: the agent may not import %s", s.path, fset.Position(spec.Pos()).Line, name))
+			found = append(found, fmt.Sprintf("%s:%d: the agent may not import %s",
+				s.path, fset.Position(spec.Pos()).Line, name))
 		}
 		if first, _, _ := strings.Cut(name, "/"); path.Dir(s.path) == "cmd/client" && strings.Contains(first, ".") {
-			found = append(found, fmt.Sprintf("%s:%d: the client may import only the standard library, not %s", s.path, fset.Position(spec.Pos()).Line, name))
+			found = append(found, fmt.Sprintf("%s:%d: the client may import only the standard library, not %s",
+				s.path, fset.Position(spec.Pos()).Line, name))
 		}
 	}
 	return found
@@ -203,14 +245,14 @@ func localName(spec *ast.ImportSpec, name string) string {
 
 func forbidden(name string) bool {
 	return slices.ContainsFunc(forbiddenImports, func(f string) bool {
-		return name == f || strings.HasSuffix(f, "/") && strings.HasPrefix(name, f)
+		return name == f || (strings.HasSuffix(f, "/") && strings.HasPrefix(name, f))
 	})
 }
 
 func excepted(file, name string) bool {
 	for _, where := range []string{file, path.Dir(file)} {
 		if slices.ContainsFunc(exceptions[where], func(f string) bool {
-			return name == f || strings.HasSuffix(f, "/") && strings.HasPrefix(name, f)
+			return name == f || (strings.HasSuffix(f, "/") && strings.HasPrefix(name, f))
 		}) {
 			return true
 		}
@@ -313,33 +355,71 @@ func TestPlantedBreachesAreFound(t *testing.T) {
 	planted := map[string]struct {
 		path, text, want string
 	}{
-		"a clock":                     {"store/x.go", in("var _ = time.Now()", `"time"`), "uses time.Now"},
-		"a clock by another name":     {"sim/x.go", in("var _ = t.Since", `t "time"`), "uses time.Since"},
-		"a system zone":               {"x.go", in("var _ = time.LoadLocation", `"time"`), "uses time.LoadLocation"},
-		"a goroutine":                 {"actors/x.go", in("func f() { go f() }"), "starts a goroutine"},
-		"a channel":                   {"netsim/x.go", in("var c chan int"), "has a channel"},
-		"a select":                    {"netsim/x.go", in("func f() { select {} }"), "selects"},
-		"a file":                      {"proto/x.go", in("", `"os"`), "only cmd may import os"},
-		"a socket":                    {"sim/raft/x.go", in("", `"net"`), "only cmd may import net"},
-		"a web server":                {"sim/raft/x.go", in("", `"net/http"`), "only cmd may import net/http"},
-		"printing":                    {"sim/x.go", in("func f() { fmt.Println() }", `"fmt"`), "uses fmt.Println"},
-		"chance that no seed makes":   {"sim/x.go", in("var _ = rand.IntN(3)", `"math/rand/v2"`), "uses math/rand/v2.IntN"},
-		"chance of the old package":   {"netsim/x.go", in("", `"math/rand"`), "only cmd may import math/rand"},
-		"secret chance":               {"store/x.go", in("", `"crypto/rand"`), "only cmd may import crypto/rand"},
-		"a lock":                      {"store/x.go", in("", `"sync"`), "only cmd may import sync"},
-		"protoactor in an actor":      {"actors/scheduler.go", in("", `"github.com/asynkron/protoactor-go/actor"`), "only cmd may import"},
-		"the real raft":               {"sim/raft/x.go", in("", `"github.com/hashicorp/raft"`), "only cmd may import"},
-		"an import against the arrow": {"store/x.go", in("", `"github.com/orrery-scheduler/orrery/actors"`), "store may not import github.com/orrery-scheduler/orrery/actors"},
-		"a schedule that knows jobs":  {"internal/schedule/x.go", in("", `"github.com/orrery-scheduler/orrery/internal/job"`), "internal/schedule may not import"},
-		"a way around the root":       {"store/x.go", in("", `"github.com/orrery-scheduler/orrery/internal/pause"`), "store may not import"},
-		"a clock in the domain":       {"internal/job/x.go", in("var _ = time.Now()", `"time"`), "uses time.Now"},
-		"other zones":                 {"internal/job/x.go", in("var _ = schedule.UseZones", `"github.com/orrery-scheduler/orrery/internal/schedule"`), "schedule.UseZones"},
-		"words that know the wire":    {"x.go", in("", `"github.com/orrery-scheduler/orrery/proto"`), ". may not import github.com/orrery-scheduler/orrery/proto"},
-		"a network that knows jobs":   {"netsim/x.go", in("", `"github.com/orrery-scheduler/orrery"`), "netsim may not import github.com/orrery-scheduler/orrery"},
-		"the world from outside":      {"actors/x.go", in("", `"github.com/orrery-scheduler/orrery/cmd/sim"`), "actors may not import github.com/orrery-scheduler/orrery/cmd/sim"},
-		"a folder nobody knows":       {"util/x.go", in(""), "not in the table of imports"},
-		"a client with the domain":    {"cmd/client/x.go", in("", `"net/http"`, `"github.com/orrery-scheduler/orrery"`), "only the standard library"},
-		"an agent with a simulator":   {"cmd/orrery/main.go", in("", `"github.com/orrery-scheduler/orrery/sim"`), "the agent may not import github.com/orrery-scheduler/orrery/sim"},
+		"a clock":                 {"store/x.go", in("var _ = time.Now()", `"time"`), "uses time.Now"},
+		"a clock by another name": {"sim/x.go", in("var _ = t.Since", `t "time"`), "uses time.Since"},
+		"a system zone":           {"x.go", in("var _ = time.LoadLocation", `"time"`), "uses time.LoadLocation"},
+		"a goroutine":             {"actors/x.go", in("func f() { go f() }"), "starts a goroutine"},
+		"a channel":               {"netsim/x.go", in("var c chan int"), "has a channel"},
+		"a select":                {"netsim/x.go", in("func f() { select {} }"), "selects"},
+		"a file":                  {"proto/x.go", in("", `"os"`), "only cmd may import os"},
+		"a socket":                {"sim/raft/x.go", in("", `"net"`), "only cmd may import net"},
+		"a web server":            {"sim/raft/x.go", in("", `"net/http"`), "only cmd may import net/http"},
+		"printing":                {"sim/x.go", in("func f() { fmt.Println() }", `"fmt"`), "uses fmt.Println"},
+		"chance that no seed makes": {
+			"sim/x.go", in("var _ = rand.IntN(3)", `"math/rand/v2"`), "uses math/rand/v2.IntN",
+		},
+		"chance of the old package": {"netsim/x.go", in("", `"math/rand"`), "only cmd may import math/rand"},
+		"secret chance":             {"store/x.go", in("", `"crypto/rand"`), "only cmd may import crypto/rand"},
+		"a lock":                    {"store/x.go", in("", `"sync"`), "only cmd may import sync"},
+		"protoactor in an actor": {
+			"actors/scheduler.go", in("", `"github.com/asynkron/protoactor-go/actor"`), "only cmd may import",
+		},
+		"the real raft": {"sim/raft/x.go", in("", `"github.com/hashicorp/raft"`), "only cmd may import"},
+		"an import against the arrow": {
+			"store/x.go",
+			in("", `"github.com/orrery-scheduler/orrery/actors"`),
+			"store may not import github.com/orrery-scheduler/orrery/actors",
+		},
+		"a schedule that knows jobs": {
+			"internal/schedule/x.go",
+			in("", `"github.com/orrery-scheduler/orrery/internal/job"`),
+			"internal/schedule may not import",
+		},
+		"a way around the root": {
+			"store/x.go", in("", `"github.com/orrery-scheduler/orrery/internal/pause"`), "store may not import",
+		},
+		"a clock in the domain": {"internal/job/x.go", in("var _ = time.Now()", `"time"`), "uses time.Now"},
+		"other zones": {
+			"internal/job/x.go",
+			in("var _ = schedule.UseZones", `"github.com/orrery-scheduler/orrery/internal/schedule"`),
+			"schedule.UseZones",
+		},
+		"words that know the wire": {
+			"x.go",
+			in("", `"github.com/orrery-scheduler/orrery/proto"`),
+			". may not import github.com/orrery-scheduler/orrery/proto",
+		},
+		"a network that knows jobs": {
+			"netsim/x.go",
+			in("", `"github.com/orrery-scheduler/orrery"`),
+			"netsim may not import github.com/orrery-scheduler/orrery",
+		},
+		"the world from outside": {
+			"actors/x.go",
+			in("", `"github.com/orrery-scheduler/orrery/cmd/sim"`),
+			"actors may not import github.com/orrery-scheduler/orrery/cmd/sim",
+		},
+		"a folder nobody knows": {"util/x.go", in(""), "not in the table of imports"},
+		"a client with the domain": {
+			"cmd/client/x.go",
+			in("", `"net/http"`, `"github.com/orrery-scheduler/orrery"`),
+			"only the standard library",
+		},
+		"an agent with a simulator": {
+			"cmd/orrery/main.go",
+			in("", `"github.com/orrery-scheduler/orrery/sim"`),
+			"the agent may not import github.com/orrery-scheduler/orrery/sim",
+		},
 	}
 	for name, p := range planted {
 		t.Run(name, func(t *testing.T) {
@@ -349,7 +429,11 @@ func TestPlantedBreachesAreFound(t *testing.T) {
 			}
 		})
 	}
-	if found := breaches(source{"cmd/sim/main.go", in("func main() { go main(); _ = time.Now() }", `"time"`, `"os"`, `"github.com/orrery-scheduler/orrery/sim"`)}); len(found) > 0 {
+	found := breaches(source{
+		"cmd/sim/main.go",
+		in("func main() { go main(); _ = time.Now() }", `"time"`, `"os"`, `"github.com/orrery-scheduler/orrery/sim"`),
+	})
+	if len(found) > 0 {
 		t.Errorf("cmd may do all this: %q", found)
 	}
 }

@@ -108,7 +108,9 @@ func TestArchitectureIsTrue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, span := range regexp.MustCompile("`(\\w+(?:/[\\w*.]+)+|\\w+\\.go)`").FindAllStringSubmatch(string(text), -1) {
+	for _, span := range regexp.MustCompile(
+		"`(\\w+(?:/[\\w*.]+)+|\\w+\\.go)`",
+	).FindAllStringSubmatch(string(text), -1) {
 		below, _ := filepath.Glob(programs + span[1])
 		if found, _ := filepath.Glob(span[1]); found == nil && below == nil {
 			t.Errorf("there is no %s", span[1])

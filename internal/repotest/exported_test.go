@@ -46,7 +46,8 @@ func loadAPI(t *testing.T, root string) *publicAPI {
 	}
 	var stderr bytes.Buffer
 	list := exec.Command("go", args...)
-	list.Dir, list.Stderr = root, &stderr
+	list.Dir = root
+	list.Stderr = &stderr
 	out, err := list.Output()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, &stderr)
@@ -54,10 +55,13 @@ func loadAPI(t *testing.T, root string) *publicAPI {
 	var modulePath string
 	var packages []*types.Package
 	exports := map[string]string{}
-	from := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
+	from := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		return os.Open(exports[path])
+	})
 	for line := range strings.Lines(string(out)) {
 		columns := strings.Split(strings.TrimSpace(line), "\t")
-		modulePath, exports[columns[1]] = columns[0], columns[2]
+		modulePath = columns[0]
+		exports[columns[1]] = columns[2]
 		p, err := from.Import(columns[1])
 		if err != nil {
 			t.Fatal(err)
@@ -74,9 +78,12 @@ func publicFolders(t *testing.T, root string) (folders []string) {
 		switch folder := path.Dir(p); {
 		case err != nil:
 			return err
-		case d.IsDir() && (p == "out" || d.Name() == "testdata" || p != "." && d.Name()[0] == '.' || folder == "cmd" && p != "cmd/client"):
+		case d.IsDir() &&
+			(p == "out" || d.Name() == "testdata" || (p != "." && d.Name()[0] == '.') ||
+				(folder == "cmd" && p != "cmd/client")):
 			return fs.SkipDir
-		case path.Ext(p) == ".go" && !strings.HasSuffix(p, "_test.go") && !isInternal(folder) && folder != "proto/orrerypb":
+		case path.Ext(p) == ".go" && !strings.HasSuffix(p, "_test.go") &&
+			!isInternal(folder) && folder != "proto/orrerypb":
 			folders = append(folders, folder)
 		}
 		return nil
@@ -98,7 +105,9 @@ func plantedAPI(t *testing.T, root, inner string) *publicAPI {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := (&types.Config{Importer: imports, IgnoreFuncBodies: true}).Check(importPath, fset, []*ast.File{file}, nil)
+		p, err := (&types.Config{Importer: imports, IgnoreFuncBodies: true}).Check(
+			importPath, fset, []*ast.File{file}, nil,
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,7 +154,9 @@ var qualifiedName = regexp.MustCompile(`[\w./-]+\.[A-Z]\w*`)
 func (a *publicAPI) compare(released []string) (broken, added []string) {
 	var current []string
 	for _, fact := range released { // a type may have a new name, if the old one is an alias
-		current = append(current, qualifiedName.ReplaceAllStringFunc(fact, func(name string) string { return cmp.Or(a.now[name], name) }))
+		current = append(current, qualifiedName.ReplaceAllStringFunc(fact, func(name string) string {
+			return cmp.Or(a.now[name], name)
+		}))
 	}
 	return missingFrom(a.facts, current), missingFrom(current, a.facts)
 }

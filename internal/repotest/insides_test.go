@@ -15,7 +15,9 @@ const reasonsForNames = "internal/repotest/testdata/reasons.txt"
 var insides = []string{"actors", "store"}
 
 func TestNewNamesOfTheInsidesHaveAReason(t *testing.T) {
-	for _, problem := range unreasoned(readLines(t, releasedNames), loadAPI(t, ".").facts, readLines(t, reasonsForNames)) {
+	for _, problem := range unreasoned(
+		readLines(t, releasedNames), loadAPI(t, ".").facts, readLines(t, reasonsForNames),
+	) {
 		t.Errorf("%s: %s", reasonsForNames, problem)
 	}
 }
@@ -39,7 +41,8 @@ func unreasoned(released, facts, lines []string) (problems []string) {
 		name, reason, _ := strings.Cut(line, ":")
 		switch {
 		case !isNew[name]:
-			problems = append(problems, fmt.Sprintf("%q is released, not exported, or listed twice: remove its line", name))
+			problems = append(problems, fmt.Sprintf("%q is released, not exported, or listed twice: remove its line",
+				name))
 		case strings.TrimSpace(reason) == "":
 			problems = append(problems, fmt.Sprintf("%q has no reason: write it after a colon", name))
 		}
@@ -76,7 +79,7 @@ func TestPlantedNamesOfTheInsidesAreFound(t *testing.T) {
 				return facts
 			}
 			got := unreasoned(factsOf(before), factsOf(c.after), slices.Collect(strings.Lines(c.list)))
-			if len(got) != min(len(c.want), 1) || c.want != "" && !strings.HasPrefix(got[0], c.want) {
+			if len(got) != min(len(c.want), 1) || (c.want != "" && !strings.HasPrefix(got[0], c.want)) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})

@@ -20,7 +20,10 @@ import (
 const programs = "cmd/internal/"
 
 // layers lists the folders of cmd/internal. Each imports only those before it.
-var layers = []string{"machine", "api", "archive", "cluster", "executor", "recording", "watch", "service", "notify", "web", "httpapi", "cli", "agent", "demo", "lab"}
+var layers = []string{
+	"machine", "api", "archive", "cluster", "executor", "recording", "watch", "service",
+	"notify", "web", "httpapi", "cli", "agent", "demo", "lab",
+}
 
 // walls are imports that the order of the layers would allow.
 var walls = []struct{ from, to, why string }{
@@ -30,12 +33,14 @@ var walls = []struct{ from, to, why string }{
 }
 
 // gatewayNames matches what it takes to read the cluster's version, or to see how a server answers a request.
-var gatewayNames = regexp.MustCompile(`^(store\.(Knows\w+|NeedsVersion|CheckRaised)|feature\.Has|orrerypb\.(Request|Request_\w+|Response))$`)
+var gatewayNames = regexp.MustCompile(
+	`^(store\.(Knows\w+|NeedsVersion|CheckRaised)|feature\.Has|orrerypb\.(Request|Request_\w+|Response))$`,
+)
 
 // within reports whether a path is the pattern or, if that ends in /..., below it.
 func within(p, pattern string) bool {
 	root, below := strings.CutSuffix(pattern, "/...")
-	return p == root || below && strings.HasPrefix(p, root+"/")
+	return p == root || (below && strings.HasPrefix(p, root+"/"))
 }
 
 // wallBreaches says, one line each, where a file below cmd/internal goes through a wall.
@@ -70,13 +75,15 @@ func wallBreaches(t *testing.T, s source) (found []string) {
 			}
 		}
 	}
-	if folder == "service/gateway" || !within(folder, "service/...") && !within(folder, "httpapi/...") {
+	if folder == "service/gateway" || (!within(folder, "service/...") && !within(folder, "httpapi/...")) {
 		return found
 	}
 	for node := range ast.Preorder(file) {
 		if selector, ok := node.(*ast.SelectorExpr); ok {
-			if id, ok := selector.X.(*ast.Ident); ok && gatewayNames.MatchString(packages[id.Name]+"."+selector.Sel.Name) {
-				say(node.Pos(), "uses %s.%s: only service/gateway asks the cluster, and knows its version", packages[id.Name], selector.Sel.Name)
+			id, ok := selector.X.(*ast.Ident)
+			if ok && gatewayNames.MatchString(packages[id.Name]+"."+selector.Sel.Name) {
+				say(node.Pos(), "uses %s.%s: only service/gateway asks the cluster, and knows its version",
+					packages[id.Name], selector.Sel.Name)
 			}
 		}
 	}
@@ -113,17 +120,29 @@ func TestPlantedBreachesOfWallsAreFound(t *testing.T) {
 		"the laboratory in the product": {"agent", ours(programs + "lab/live"), "", "of a higher layer"},
 		"a folder nobody knows":         {"util", `"fmt"`, "", "none of the layers"},
 		"HTTP in a service":             {"service/plan", `"net/http"`, "", "may not import net/http"},
-		"a part of HTTP":                {"service/gateway", `"net/http/httputil"`, "", "may not import net/http/httputil"},
+		"a part of HTTP": {
+			"service/gateway", `"net/http/httputil"`, "", "may not import net/http/httputil",
+		},
 		"a server in the client":        {"cli/client", ours(programs + "httpapi"), "", "are in api"},
 		"a server in the configuration": {"agent/config", ours(programs + "httpapi"), "", "are in httpapi/auth"},
-		"a handler with the version":    {"httpapi", ours("store"), "var _ = store.KnowsLists", "uses store.KnowsLists"},
-		"the same by another name":      {"service/status", "s " + ours("store"), "var _ = s.NeedsVersion", "uses store.NeedsVersion"},
-		"a service with a request":      {"service/runs", ours("proto/orrerypb"), "var _ orrerypb.Request_Run", "uses orrerypb.Request_Run"},
-		"a service with a response":     {"service/runs", ours("proto/orrerypb"), "var _ *orrerypb.Response", "uses orrerypb.Response"},
-		"the gateway with the version":  {"service/gateway", ours("store"), "var _ = store.KnowsLists", ""},
-		"the checks of tokens":          {"agent/config", ours(programs + "httpapi/auth"), "", ""},
+		"a handler with the version": {
+			"httpapi", ours("store"), "var _ = store.KnowsLists", "uses store.KnowsLists",
+		},
+		"the same by another name": {
+			"service/status", "s " + ours("store"), "var _ = s.NeedsVersion", "uses store.NeedsVersion",
+		},
+		"a service with a request": {
+			"service/runs", ours("proto/orrerypb"), "var _ orrerypb.Request_Run", "uses orrerypb.Request_Run",
+		},
+		"a service with a response": {
+			"service/runs", ours("proto/orrerypb"), "var _ *orrerypb.Response", "uses orrerypb.Response",
+		},
+		"the gateway with the version": {"service/gateway", ours("store"), "var _ = store.KnowsLists", ""},
+		"the checks of tokens":         {"agent/config", ours(programs + "httpapi/auth"), "", ""},
 	} {
-		found := wallBreaches(t, source{programs + planted.folder + "/x.go", "package p\nimport " + planted.imports + "\n" + planted.code})
+		found := wallBreaches(t, source{
+			programs + planted.folder + "/x.go", "package p\nimport " + planted.imports + "\n" + planted.code,
+		})
 		if len(found) != min(len(planted.want), 1) || !strings.Contains(strings.Join(found, ""), planted.want) {
 			t.Errorf("%s: found %q, want %q", name, found, planted.want)
 		}

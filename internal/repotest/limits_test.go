@@ -144,7 +144,8 @@ func TestDocOfLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, l := range limits {
-		found := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(l.row) + `[^|]*\|([^|]*)\|`).FindStringSubmatch(string(text))
+		found := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(l.row) + `[^|]*\|([^|]*)\|`).
+			FindStringSubmatch(string(text))
 		if found == nil {
 			t.Errorf("no row begins with %s", l.row)
 			continue
@@ -200,8 +201,12 @@ func constantOf(t *testing.T, dir, name string) int64 {
 			if !ok || len(spec.Values) != 1 || spec.Names[0].Name != name {
 				continue
 			}
-			units := strings.NewReplacer("time.Hour", "3600000000000", "time.Minute", "60000000000", "time.Second", "1000000000")
-			result, err := types.Eval(token.NewFileSet(), nil, token.NoPos, units.Replace(types.ExprString(spec.Values[0])))
+			units := strings.NewReplacer(
+				"time.Hour", "3600000000000", "time.Minute", "60000000000", "time.Second", "1000000000",
+			)
+			result, err := types.Eval(
+				token.NewFileSet(), nil, token.NoPos, units.Replace(types.ExprString(spec.Values[0])),
+			)
 			if err != nil {
 				t.Fatalf("%s: %s: %v", path, name, err)
 			}

@@ -49,7 +49,8 @@ func inspections(t *testing.T, s source) (found []string) {
 		holds := messageVariables{}
 		for node := range ast.Preorder(decl) {
 			if holds.isInspection(node) {
-				found = append(found, fmt.Sprintf("%s:%d: inspects the text of a message", s.path, fset.Position(node.Pos()).Line))
+				found = append(found, fmt.Sprintf("%s:%d: inspects the text of a message",
+					s.path, fset.Position(node.Pos()).Line))
 			}
 			holds.assign(node)
 		}
@@ -73,7 +74,8 @@ func (m messageVariables) assign(node ast.Node) {
 func (m messageVariables) isMessage(e ast.Expr) bool {
 	if call, ok := e.(*ast.CallExpr); ok && len(call.Args) > 0 {
 		switch name := types.ExprString(call.Fun); {
-		case name == "string", name == "strings.ToLower", strings.HasPrefix(name, "strings.Trim"), strings.HasPrefix(name, "strings.Cut"):
+		case name == "string", name == "strings.ToLower",
+			strings.HasPrefix(name, "strings.Trim"), strings.HasPrefix(name, "strings.Cut"):
 			return m.isMessage(call.Args[0])
 		}
 	}
@@ -85,9 +87,13 @@ func (m messageVariables) isInspection(node ast.Node) bool {
 	switch n := node.(type) {
 	case *ast.CallExpr:
 		name := types.ExprString(n.Fun)
-		return len(n.Args) > 0 && m.isMessage(n.Args[0]) && (matches.MatchString(name) && !namedPhrase.MatchString(name) || searches.MatchString(name) && !isFixed(n.Args[1]))
+		return len(n.Args) > 0 &&
+			m.isMessage(n.Args[0]) &&
+			((matches.MatchString(name) && !namedPhrase.MatchString(name)) ||
+				(searches.MatchString(name) && !isFixed(n.Args[1])))
 	case *ast.BinaryExpr:
-		return (n.Op == token.EQL || n.Op == token.NEQ) && (m.isMessage(n.X) && isSentence(n.Y) || m.isMessage(n.Y) && isSentence(n.X))
+		return (n.Op == token.EQL || n.Op == token.NEQ) &&
+			((m.isMessage(n.X) && isSentence(n.Y)) || (m.isMessage(n.Y) && isSentence(n.X)))
 	case *ast.SwitchStmt:
 		return n.Tag != nil && m.isMessage(n.Tag) && slices.ContainsFunc(n.Body.List, func(c ast.Stmt) bool {
 			return slices.ContainsFunc(c.(*ast.CaseClause).List, isSentence)
@@ -100,7 +106,7 @@ func (m messageVariables) isInspection(node ast.Node) bool {
 func isFixed(e ast.Expr) bool {
 	text := types.ExprString(e)
 	literal, err := strconv.Unquote(text)
-	return err == nil && strings.Trim(strings.TrimSpace(literal), `\"`) == "" || namedPhrase.MatchString(text)
+	return (err == nil && strings.Trim(strings.TrimSpace(literal), `\"`) == "") || namedPhrase.MatchString(text)
 }
 
 var namedPhrase = regexp.MustCompile(`^(fmt\.Sprintf\()?[\w.]+Phrase\b`)
@@ -123,7 +129,8 @@ func TestNoCodeInspectsOurMessages(t *testing.T) {
 		text, err := os.ReadFile(p)
 		files++
 		for _, line := range inspections(t, source{p, string(text)}) {
-			if excused[p] = readsMessages[p] != ""; !excused[p] {
+			excused[p] = readsMessages[p] != ""
+			if !excused[p] {
 				t.Error(line)
 			}
 		}

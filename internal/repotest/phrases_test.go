@@ -30,8 +30,10 @@ func TestPhrasesAreStillWritten(t *testing.T) {
 		}
 		for _, claim := range claims {
 			phrase, err := strconv.Unquote(claim[2])
-			if err != nil || !slices.ContainsFunc(stringsIn(t, claim[1]), func(s string) bool { return writes(s, phrase) }) {
-				t.Errorf("%s reads %s, which %s no longer writes: change both, and mind older servers", reader, claim[2], claim[1])
+			if err != nil ||
+				!slices.ContainsFunc(stringsIn(t, claim[1]), func(s string) bool { return writes(s, phrase) }) {
+				t.Errorf("%s reads %s, which %s no longer writes: change both, and mind older servers",
+					reader, claim[2], claim[1])
 			}
 		}
 		for _, part := range strings.Split(string(text), "\n\n") {
@@ -44,7 +46,7 @@ func TestPhrasesAreStillWritten(t *testing.T) {
 
 // writes reports whether a string has the phrase. One word or sign is part of many strings, so it must be the whole.
 func writes(s, phrase string) bool {
-	return s == phrase || len(strings.Fields(phrase)) > 1 && strings.Contains(s, phrase)
+	return s == phrase || (len(strings.Fields(phrase)) > 1 && strings.Contains(s, phrase))
 }
 
 // stringsIn returns the string literals of a package, without those of its tests.

@@ -46,7 +46,12 @@ func TestOnlyLinksCountAsClicks(t *testing.T) {
 		"docs/one.md":     "[two](dev/two.md)",
 		"docs/dev/two.md": "[three](../three.md)",
 	}, "README.md", 2)
-	for page, want := range map[string]bool{"docs/one.md": true, "docs/dev/two.md": true, "docs/three.md": false, "docs/code.md": false} {
+	for page, want := range map[string]bool{
+		"docs/one.md":     true,
+		"docs/dev/two.md": true,
+		"docs/three.md":   false,
+		"docs/code.md":    false,
+	} {
 		if near[page] != want {
 			t.Errorf("%s is within two clicks: %t, want %t", page, near[page], want)
 		}
@@ -62,7 +67,8 @@ func pagesWithin(pages map[string]string, start string, clicks int) map[string]b
 			for _, link := range markdownLink.FindAllStringSubmatch(codeSpan.ReplaceAllString(pages[page], ""), -1) {
 				target, _, _ := strings.Cut(link[1], "#")
 				if target = filepath.Join(filepath.Dir(page), target); !reached[target] {
-					reached[target], next = true, append(next, target)
+					reached[target] = true
+					next = append(next, target)
 				}
 			}
 		}

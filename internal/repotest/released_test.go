@@ -72,28 +72,95 @@ func TestReleasedScenariosAreThere(t *testing.T) {
 func TestPlantedChangesAreFound(t *testing.T) {
 	const inner = "type T struct{ A int }; func (T) M(t T) {}; const C = 1"
 	for name, c := range map[string]struct{ before, after, inner, broken, added, leaks string }{
-		"a type becomes an alias":  {before: inner, after: "type T = in.T; const C = in.C", inner: inner},
-		"an alias of another name": {before: "type T int; func F(T) {}", after: "type T = in.U; func F(in.U) {}", inner: "type U int"},
-		"a parameter is renamed":   {before: "func F(a func(b int)) {}", after: "func F(c func(int)) {}"},
-		"a private field":          {before: "type T struct{}", after: "type T struct{ a int }"},
+		"a type becomes an alias": {before: inner, after: "type T = in.T; const C = in.C", inner: inner},
+		"an alias of another name": {
+			before: "type T int; func F(T) {}",
+			after:  "type T = in.U; func F(in.U) {}",
+			inner:  "type U int",
+		},
+		"a parameter is renamed": {before: "func F(a func(b int)) {}", after: "func F(c func(int)) {}"},
+		"a private field":        {before: "type T struct{}", after: "type T struct{ a int }"},
 		"a type is renamed": {before: "type A []int; func F(A) {}", after: "type B []int; type A = B; func F(B) {}",
 			added: ". type B []int"},
 
-		"a name is gone":        {before: "func F() {}", broken: ". func F()"},
-		"a signature":           {before: "func F(...int) {}", after: "func F([]int) {}", broken: ". func F(...int)", added: ". func F([]int)"},
-		"a constant's value":    {before: "const C = 1", after: "const C = in.C", inner: "const C = 2", broken: ". const C untyped int = 1", added: ". const C untyped int = 2"},
-		"a constant's type":     {before: "const C = 1", after: "const C int = 1", broken: ". const C untyped int = 1", added: ". const C int = 1"},
-		"a variable's type":     {before: "var V = 1", after: "var V = 1.0", broken: ". var V int", added: ". var V float64"},
-		"a field's type":        {before: "type T struct{ A int }", after: "type T struct{ A uint }", broken: ". field T.A int", added: ". field T.A uint"},
-		"no longer comparable":  {before: "type T struct{}", after: "type T struct{ a []int }", broken: ". comparable T"},
-		"a pointer receiver":    {before: "type T int; func (T) M() {}", after: "type T int; func (*T) M() {}", broken: ". method T.M()", added: ". method (*T).M()"},
-		"an interface grows":    {before: "type I interface{}", after: "type I interface{ m() }", broken: ". type I interface{}", added: ". type I interface{m}"},
-		"a promoted field goes": {before: "type e struct{ A int }; type T struct{ e }", after: "type T struct{}", broken: ". field T.A int"},
+		"a name is gone": {before: "func F() {}", broken: ". func F()"},
+		"a signature": {
+			before: "func F(...int) {}",
+			after:  "func F([]int) {}",
+			broken: ". func F(...int)",
+			added:  ". func F([]int)",
+		},
+		"a constant's value": {
+			before: "const C = 1",
+			after:  "const C = in.C",
+			inner:  "const C = 2",
+			broken: ". const C untyped int = 1",
+			added:  ". const C untyped int = 2",
+		},
+		"a constant's type": {
+			before: "const C = 1",
+			after:  "const C int = 1",
+			broken: ". const C untyped int = 1",
+			added:  ". const C int = 1",
+		},
+		"a variable's type": {
+			before: "var V = 1",
+			after:  "var V = 1.0",
+			broken: ". var V int",
+			added:  ". var V float64",
+		},
+		"a field's type": {
+			before: "type T struct{ A int }",
+			after:  "type T struct{ A uint }",
+			broken: ". field T.A int",
+			added:  ". field T.A uint",
+		},
+		"no longer comparable": {
+			before: "type T struct{}",
+			after:  "type T struct{ a []int }",
+			broken: ". comparable T",
+		},
+		"a pointer receiver": {
+			before: "type T int; func (T) M() {}",
+			after:  "type T int; func (*T) M() {}",
+			broken: ". method T.M()",
+			added:  ". method (*T).M()",
+		},
+		"an interface grows": {
+			before: "type I interface{}",
+			after:  "type I interface{ m() }",
+			broken: ". type I interface{}",
+			added:  ". type I interface{m}",
+		},
+		"a promoted field goes": {
+			before: "type e struct{ A int }; type T struct{ e }",
+			after:  "type T struct{}",
+			broken: ". field T.A int",
+		},
 
-		"an alias publishes a method": {before: "type T int", after: "type T = in.T", inner: "type T int; func (T) M() {}", added: ". method T.M()"},
-		"an alias publishes a field":  {before: "type T struct{}", after: "type T = in.T", inner: "type T struct{ A int }", added: ". field T.A int"},
-		"an embedded type's method":   {before: "type T struct{}", after: "type e struct{}; func (e) M() {}; type T struct{ e }", added: ". method T.M()"},
-		"an internal type leaks":      {after: "var V in.T", inner: "type T int", added: ". var V internal/in.T", leaks: ". var V internal/in.T"},
+		"an alias publishes a method": {
+			before: "type T int",
+			after:  "type T = in.T",
+			inner:  "type T int; func (T) M() {}",
+			added:  ". method T.M()",
+		},
+		"an alias publishes a field": {
+			before: "type T struct{}",
+			after:  "type T = in.T",
+			inner:  "type T struct{ A int }",
+			added:  ". field T.A int",
+		},
+		"an embedded type's method": {
+			before: "type T struct{}",
+			after:  "type e struct{}; func (e) M() {}; type T struct{ e }",
+			added:  ". method T.M()",
+		},
+		"an internal type leaks": {
+			after: "var V in.T",
+			inner: "type T int",
+			added: ". var V internal/in.T",
+			leaks: ". var V internal/in.T",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			after := plantedAPI(t, c.after, c.inner)

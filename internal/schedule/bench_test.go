@@ -63,7 +63,11 @@ func BenchmarkParse(b *testing.B) {
 			}
 		})
 	}
-	for name, text := range map[string]string{"never due": "0 0 30 2 *", "a crontab's line": "0 3 * * * root /usr/bin/backup --all", "nonsense": strings.Repeat("a b ", maxScheduleText/4)} {
+	for name, text := range map[string]string{
+		"never due":        "0 0 30 2 *",
+		"a crontab's line": "0 3 * * * root /usr/bin/backup --all",
+		"nonsense":         strings.Repeat("a b ", maxScheduleText/4),
+	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				if _, err := Parse(Spec{Text: text}); err == nil {
@@ -87,7 +91,11 @@ func BenchmarkDescribe(b *testing.B) {
 
 // BenchmarkWalk goes through a year, with both of its transitions.
 func BenchmarkWalk(b *testing.B) {
-	for name, text := range map[string]string{"year of hours": "0 * * * *", "year of nights": "30 2 * * *", "year of minutes": "* * * * *"} {
+	for name, text := range map[string]string{
+		"year of hours":   "0 * * * *",
+		"year of nights":  "30 2 * * *",
+		"year of minutes": "* * * * *",
+	} {
 		b.Run(name, func(b *testing.B) {
 			s := mustParse(b, Spec{Text: text, Zone: "America/New_York"})
 			until := benchmarkNow.AddDate(1, 0, 0)

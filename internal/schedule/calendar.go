@@ -34,9 +34,13 @@ func (c Calendar) Validate() error { return cmp.Or(c.Problems()...) }
 
 // Problems returns an Error with code Invalid for each mistake. Each begins with its field.
 func (c Calendar) Problems() []error {
-	all := []error{check.Name("calendar", c.Name), check.Definition("dates", c.Description, append([]string{c.Scope}, c.Dates...))}
+	all := []error{
+		check.Name("calendar", c.Name),
+		check.Definition("dates", c.Description, append([]string{c.Scope}, c.Dates...)),
+	}
 	if all[0] == nil && !namesCalendar(c.Name) {
-		all[0] = check.Valuef("calendar", "%q: would be read as dates in a job's days; choose a name such as holidays", c.Name)
+		all[0] = check.Valuef("calendar", "%q: would be read as dates in a job's days; choose a name such as holidays",
+			c.Name)
 	}
 	for i := 0; i < len(c.Dates) && all[1] == nil; i++ {
 		_, err := parseDateEntry("dates", c.Dates[i])
@@ -143,7 +147,11 @@ func (cs *Calendars) Check(days Days) error {
 		if near := check.Nearest(name, slices.Sorted(maps.Keys(cs.sets()))); near != "" {
 			return check.At(check.Valuef(field, "%q: no such calendar: did you mean %s?", name, near), field, name)
 		}
-		return check.At(check.Valuef(field, "%q: no such calendar: define it first, or write dates such as 12-25 or SAT,SUN", name), field, name)
+		return check.At(
+			check.Valuef(field, "%q: no such calendar: define it first, or write dates such as 12-25 or SAT,SUN", name),
+			field,
+			name,
+		)
 	}
 	return nil
 }
@@ -152,7 +160,8 @@ func (cs *Calendars) Check(days Days) error {
 // that all else can be checked without a cluster.
 func AssumeCalendars(cs *Calendars, days Days) *Calendars {
 	for _, name := range days.Calendars() {
-		if c := (Calendar{Name: name}); cs.sets()[name] == nil {
+		c := Calendar{Name: name}
+		if cs.sets()[name] == nil {
 			if slices.Contains(days.Only, name) {
 				c.Dates = []string{"MON-SUN"}
 			}

@@ -32,9 +32,15 @@ func parseDateEntry(field, text string) (e dateEntry, err error) {
 	rest := strings.TrimLeft(strings.TrimPrefix(label, "to "), ",-– ")
 	switch {
 	case strings.ContainsFunc(text, unicode.IsControl):
-		return e, check.Entryf(field, text, "contains a line break or another control character; write one entry for each date")
-	case strings.HasPrefix(label, "..") || isDate(rest) || parseWeekdays(rest) != nil && parseWeekdays(strings.TrimRight(value, ",-")) != nil:
-		return e, check.Entryf(field, text, "%s would be a label; write ranges and lists without spaces, as in 12-24..12-31 or SAT,SUN", check.Quote(label))
+		return e, check.Entryf(
+			field, text, "contains a line break or another control character; write one entry for each date",
+		)
+	case strings.HasPrefix(label, "..") || isDate(rest) ||
+		(parseWeekdays(rest) != nil && parseWeekdays(strings.TrimRight(value, ",-")) != nil):
+		return e, check.Entryf(
+			field, text, "%s would be a label; write ranges and lists without spaces, as in 12-24..12-31 or SAT,SUN",
+			check.Quote(label),
+		)
 	case e.weekly != nil:
 		return e, nil
 	}
@@ -55,7 +61,9 @@ func parseDateEntry(field, text string) (e dateEntry, err error) {
 }
 
 // continuation matches a label that continues its entry: a word that joins, if any, and the next one.
-var continuation = regexp.MustCompile(`(?i)^(?:([-–—~]|(?:to|until|till|through|thru|bis)\s)|([,&+/]|(?:and|or|und)\s))?\s*([^\s,]+)\s*(.*)$`)
+var continuation = regexp.MustCompile(
+	`(?i)^(?:([-–—~]|(?:to|until|till|through|thru|bis)\s)|([,&+/]|(?:and|or|und)\s))?\s*([^\s,]+)\s*(.*)$`,
+)
 
 // misreadDates returns an error if the label of a valid entry begins with what was probably meant as more dates. Such
 // an entry still has its first dates, since earlier releases have stored some.
@@ -65,7 +73,10 @@ func misreadDates(field, text string) error {
 	if parts == nil {
 		return nil
 	}
-	isRange, isList, next, meant := parts[1] != "", parts[2] != "", parts[3], ""
+	isRange := parts[1] != ""
+	isList := parts[2] != ""
+	next := parts[3]
+	meant := ""
 	switch weekly := parseWeekdays(value) != nil; {
 	case weekly && strings.HasPrefix(next, "#") && parseWeekdays(value+next) != nil:
 		meant = value + next
@@ -80,7 +91,8 @@ func misreadDates(field, text string) error {
 	default:
 		return nil
 	}
-	return check.Entryf(field, text, "%s would be a label; write %s", check.Quote(label), check.Quote(strings.TrimSpace(meant+" "+parts[4])))
+	return check.Entryf(field, text, "%s would be a label; write %s",
+		check.Quote(label), check.Quote(strings.TrimSpace(meant+" "+parts[4])))
 }
 
 // misread returns misreadDates for each entry as a warning.
@@ -132,7 +144,8 @@ func parseWeekdays(text string) *dates {
 // namesCalendar reports whether an entry of [Days] is the name of a calendar. Entries of only digits, dots
 // and dashes count as dates, so that a mistyped one gets the right error.
 func namesCalendar(entry string) bool {
-	return !strings.ContainsAny(entry, " \t\n,#") && strings.Trim(entry, "0123456789.-") != "" && parseWeekdays(entry) == nil
+	return !strings.ContainsAny(entry, " \t\n,#") &&
+		strings.Trim(entry, "0123456789.-") != "" && parseWeekdays(entry) == nil
 }
 
 func (e dateEntry) has(date Date) bool {
@@ -178,7 +191,8 @@ func (s *dateSet) add(e dateEntry) {
 	case e.weekly != nil:
 		i := slices.IndexFunc(s.weekly, func(w dates) bool { return w.month == e.weekly.month })
 		if i < 0 {
-			i, s.weekly = len(s.weekly), append(s.weekly, *e.weekly)
+			i = len(s.weekly)
+			s.weekly = append(s.weekly, *e.weekly)
 		}
 		s.weekly[i].weekday |= e.weekly.weekday
 		s.weekly[i].nthOf |= e.weekly.nthOf

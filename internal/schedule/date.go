@@ -25,7 +25,8 @@ func DateOf(t time.Time, zone *time.Location) Date { return NewDate(t.In(zone).D
 func ParseDate(text string) (Date, error) {
 	t, err := time.Parse(time.DateOnly, text)
 	if err != nil || t.Year() < firstYear || t.Year() > lastYear {
-		return 0, check.Invalidf("%s: expected a date such as 2027-05-06, in the years %d to %d", check.Quote(text), firstYear, lastYear)
+		return 0, check.Invalidf("%s: expected a date such as 2027-05-06, in the years %d to %d",
+			check.Quote(text), firstYear, lastYear)
 	}
 	return NewDate(t.Date()), nil
 }
@@ -52,7 +53,8 @@ func (d Date) Start(zone *time.Location) time.Time {
 	if DateOf(t, zone) < d {
 		return until
 	}
-	if _, offset := from.Add(-1).Zone(); !from.IsZero() && DateOf(from.Add(-1), zone) == d { // midnight came twice
+	_, offset := from.Add(-1).Zone()
+	if !from.IsZero() && DateOf(from.Add(-1), zone) == d { // midnight came twice
 		return d.midnight().Add(-time.Duration(offset) * time.Second).In(zone)
 	}
 	return t

@@ -132,20 +132,23 @@ func parseDays(spec Spec) (*dayRule, error) {
 	r := &dayRule{only: sets[:len(days.Only)], except: sets[len(days.Only):], shift: int(spec.ForDate.Shift())}
 	r.move = [...]int{InsteadNext: 1, InsteadPrevious: -1}[spec.Instead]
 	r.first, r.last = r.bounds()
-	r.rules, r.former = OrCurrent(spec.Rules), spec.Former
+	r.rules = OrCurrent(spec.Rules)
+	r.former = spec.Former
 	return r, nil
 }
 
 // bounds spares a search the years before and after a list of allowed dates.
 func (r *dayRule) bounds() (first, last int64) {
 	const from, until = horizonFrom/secondsPerDay - 1, horizonUntil / secondsPerDay
-	if len(r.only) == 0 || slices.ContainsFunc(r.only, func(s *dateSet) bool { return s.weekly != nil || s.yearly != [12]uint32{} }) {
+	if len(r.only) == 0 ||
+		slices.ContainsFunc(r.only, func(s *dateSet) bool { return s.weekly != nil || s.yearly != [12]uint32{} }) {
 		return from, until
 	}
 	first, last = until, from
 	for _, s := range r.only {
 		if s.listed != nil {
-			first, last = min(first, dayNumber(s.firstYear, 1, 1)-1), max(last, dayNumber(s.firstYear+len(s.listed), 1, 1))
+			first = min(first, dayNumber(s.firstYear, 1, 1)-1)
+			last = max(last, dayNumber(s.firstYear+len(s.listed), 1, 1))
 		}
 	}
 	return first, last

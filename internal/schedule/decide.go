@@ -34,7 +34,9 @@ type MisfirePolicy struct {
 // old still fires.
 func WithDeadline(p MisfirePolicy, deadline time.Duration) MisfirePolicy {
 	if deadline > 0 {
-		p.After, p.Window, p.Deadline = min(p.After, deadline+1), min(p.Window, deadline), deadline
+		p.After = min(p.After, deadline+1)
+		p.Window = min(p.Window, deadline)
+		p.Deadline = deadline
 	}
 	return p
 }
@@ -224,7 +226,8 @@ func (z *zone) shiftsBefore(at time.Time) []time.Duration {
 	shifts := []time.Duration{0}
 	last := z.spanAt(unix)
 	for i := last; i >= 0 && z.until(i) > unix-2*366*secondsPerDay; i-- {
-		if shift := time.Duration(z.spans[i].offset-z.spans[last].offset) * time.Second; !slices.Contains(shifts, shift) {
+		shift := time.Duration(z.spans[i].offset-z.spans[last].offset) * time.Second
+		if !slices.Contains(shifts, shift) {
 			shifts = append(shifts, shift)
 		}
 	}

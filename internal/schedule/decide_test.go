@@ -35,7 +35,8 @@ func shown(d Decision) string {
 	}
 	var parts []string
 	if d.Skipped != (Span{}) {
-		parts = append(parts, fmt.Sprintf("skip %s-%s %s", since(d.Skipped.From), since(d.Skipped.To), d.Skipped.Reason))
+		parts = append(parts, fmt.Sprintf("skip %s-%s %s",
+			since(d.Skipped.From), since(d.Skipped.To), d.Skipped.Reason))
 	}
 	for _, f := range d.Fires {
 		star := ""
@@ -105,32 +106,65 @@ func inRelease(t rapid.TB, archive string, do func()) {
 func TestDecide(t *testing.T) {
 	once := MisfirePolicy{Policy: MisfireOnce, After: 10 * time.Second, Window: time.Hour, Max: 3}
 	skip, all := once, once
-	skip.Policy, all.Policy = MisfireSkip, MisfireAll
+	skip.Policy = MisfireSkip
+	all.Policy = MisfireAll
 	tests := map[string]struct {
 		schedule  string
 		policy    MisfirePolicy
 		head, now time.Duration
 		want      string
 	}{
-		"on time":                                 {"@every 1m", once, 60e9, 60e9, "fire 1m0s, next 2m0s"},
-		"too early, nothing is decided":           {"@every 1m", once, 60e9, 60e9 - 1, "next 1m0s"},
-		"late by less than after, it fires":       {"@every 1m", once, 60e9, 70e9 - 1, "fire 1m0s, next 2m0s"},
-		"late by after, it is missed":             {"@every 1m", once, 60e9, 70e9, "fire 1m0s*, next 2m0s"},
-		"missed and the policy is skip":           {"@every 1m", skip, 60e9, 70e9, "skip 1m0s-1m0s misfire, next 2m0s"},
-		"a failover loses nothing":                {"@every 4s", once, 40e9, 49e9, "fire 40s, fire 44s, fire 48s, next 52s"},
-		"once is the latest missed":               {"@every 1m", once, 60e9, 190e9, "skip 1m0s-2m0s misfire, fire 3m0s*, next 4m0s"},
-		"once, then what is merely late":          {"@every 4s", once, 40e9, 60e9, "skip 40s-44s misfire, fire 48s*, fire 52s, fire 56s, fire 1m0s, next 1m4s"},
-		"skip, then what is merely late":          {"@every 4s", skip, 40e9, 60e9, "skip 40s-48s misfire, fire 52s, fire 56s, fire 1m0s, next 1m4s"},
-		"once, and the one that is due now":       {"@every 10m", once, 600e9, 600e9 + 3600e9, "skip 10m0s-50m0s misfire, fire 1h0m0s*, fire 1h10m0s, next 1h20m0s"},
-		"once, as old as the window":              {"0 0 13 1 3 *", once, 3600e9, 7200e9, "fire 1h0m0s*, next 8785h0m0s"},
-		"once, older than the window":             {"0 0 13 1 3 *", once, 3600e9, 7200e9 + 1, "skip 1h0m0s-1h0m0s misfire, next 8785h0m0s"},
-		"all is as many as max":                   {"@every 1m", all, 60e9, 310e9, "skip 1m0s-2m0s misfire, fire 3m0s*, fire 4m0s*, fire 5m0s*, next 6m0s"},
-		"all, where max is enough":                {"@every 1m", all, 60e9, 190e9, "fire 1m0s*, fire 2m0s*, fire 3m0s*, next 4m0s"},
-		"all, within the window":                  {"@every 30m", all, 1800e9, 5400e9 + 11e9, "skip 30m0s-30m0s misfire, fire 1h0m0s*, fire 1h30m0s*, next 2h0m0s"},
-		"an instant that has passed is caught up": {"@at 2027-03-01T12:00:05Z", once, 5e9, 60e9, "fire 5s*, next never"},
-		"an instant that comes":                   {"@at 2027-03-01T12:00:05Z", once, 5e9, 5e9, "fire 5s, next never"},
-		"a head that the schedule does not know":  {"@every 1m", once, 61e9, 130e9, "skip 1m1s-1m1s misfire, fire 2m0s*, next 3m0s"},
-		"such a head alone":                       {"@every 1m", once, 61e9, 100e9, "fire 1m1s*, next 2m0s"},
+		"on time":                           {"@every 1m", once, 60e9, 60e9, "fire 1m0s, next 2m0s"},
+		"too early, nothing is decided":     {"@every 1m", once, 60e9, 60e9 - 1, "next 1m0s"},
+		"late by less than after, it fires": {"@every 1m", once, 60e9, 70e9 - 1, "fire 1m0s, next 2m0s"},
+		"late by after, it is missed":       {"@every 1m", once, 60e9, 70e9, "fire 1m0s*, next 2m0s"},
+		"missed and the policy is skip":     {"@every 1m", skip, 60e9, 70e9, "skip 1m0s-1m0s misfire, next 2m0s"},
+		"a failover loses nothing": {
+			"@every 4s", once, 40e9, 49e9, "fire 40s, fire 44s, fire 48s, next 52s",
+		},
+		"once is the latest missed": {
+			"@every 1m", once, 60e9, 190e9, "skip 1m0s-2m0s misfire, fire 3m0s*, next 4m0s",
+		},
+		"once, then what is merely late": {
+			"@every 4s", once, 40e9, 60e9, "skip 40s-44s misfire, fire 48s*, fire 52s, fire 56s, fire 1m0s, next 1m4s",
+		},
+		"skip, then what is merely late": {
+			"@every 4s", skip, 40e9, 60e9, "skip 40s-48s misfire, fire 52s, fire 56s, fire 1m0s, next 1m4s",
+		},
+		"once, and the one that is due now": {
+			"@every 10m",
+			once,
+			600e9,
+			600e9 + 3600e9,
+			"skip 10m0s-50m0s misfire, fire 1h0m0s*, fire 1h10m0s, next 1h20m0s",
+		},
+		"once, as old as the window": {
+			"0 0 13 1 3 *", once, 3600e9, 7200e9, "fire 1h0m0s*, next 8785h0m0s",
+		},
+		"once, older than the window": {
+			"0 0 13 1 3 *", once, 3600e9, 7200e9 + 1, "skip 1h0m0s-1h0m0s misfire, next 8785h0m0s",
+		},
+		"all is as many as max": {
+			"@every 1m", all, 60e9, 310e9, "skip 1m0s-2m0s misfire, fire 3m0s*, fire 4m0s*, fire 5m0s*, next 6m0s",
+		},
+		"all, where max is enough": {
+			"@every 1m", all, 60e9, 190e9, "fire 1m0s*, fire 2m0s*, fire 3m0s*, next 4m0s",
+		},
+		"all, within the window": {
+			"@every 30m",
+			all,
+			1800e9,
+			5400e9 + 11e9,
+			"skip 30m0s-30m0s misfire, fire 1h0m0s*, fire 1h30m0s*, next 2h0m0s",
+		},
+		"an instant that has passed is caught up": {
+			"@at 2027-03-01T12:00:05Z", once, 5e9, 60e9, "fire 5s*, next never",
+		},
+		"an instant that comes": {"@at 2027-03-01T12:00:05Z", once, 5e9, 5e9, "fire 5s, next never"},
+		"a head that the schedule does not know": {
+			"@every 1m", once, 61e9, 130e9, "skip 1m1s-1m1s misfire, fire 2m0s*, next 3m0s",
+		},
+		"such a head alone": {"@every 1m", once, 61e9, 100e9, "fire 1m1s*, next 2m0s"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -182,9 +216,13 @@ func TestDecideIsPaced(t *testing.T) {
 		policy  MisfirePolicy
 		catchUp int // of 2000 due times
 	}{
-		"late ones":                 {MisfirePolicy{Policy: MisfireOnce, After: time.Hour, Window: time.Hour}, 0},
-		"catch-ups":                 {MisfirePolicy{Policy: MisfireAll, After: time.Second, Window: time.Hour, Max: 10_000}, 1999},
-		"catch-ups, then late ones": {MisfirePolicy{Policy: MisfireAll, After: 1000 * time.Second, Window: time.Hour, Max: 10_000}, 1000},
+		"late ones": {MisfirePolicy{Policy: MisfireOnce, After: time.Hour, Window: time.Hour}, 0},
+		"catch-ups": {
+			MisfirePolicy{Policy: MisfireAll, After: time.Second, Window: time.Hour, Max: 10_000}, 1999,
+		},
+		"catch-ups, then late ones": {
+			MisfirePolicy{Policy: MisfireAll, After: 1000 * time.Second, Window: time.Hour, Max: 10_000}, 1000,
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -194,7 +232,8 @@ func TestDecideIsPaced(t *testing.T) {
 				d := Decide(s, test.policy, head, now)
 				left := int(now.Sub(head)/time.Second) + 1
 				if d.Skipped != (Span{}) || !d.Due.Equal(head) || len(d.Fires) != min(left, MaxFires) {
-					t.Fatalf("from %s: %d fires, skipped %v; want none skipped of %d", head.Sub(noon), len(d.Fires), d.Skipped, left)
+					t.Fatalf("from %s: %d fires, skipped %v; want none skipped of %d",
+						head.Sub(noon), len(d.Fires), d.Skipped, left)
 				}
 				for _, f := range d.Fires {
 					if !f.Due.Equal(due) {
@@ -223,10 +262,12 @@ func TestDecideAfterALongGap(t *testing.T) {
 			p := MisfirePolicy{Policy: policy, After: 10 * time.Second, Window: time.Hour, Max: 100}
 			d := Decide(s, p, noon, now)
 			if len(d.Fires) != fires || !d.Skipped.From.Equal(noon) || !d.Next.Equal(now.Add(time.Second)) {
-				t.Errorf("%s, %s: %d fires, skipped from %s, next %s", text, policy, len(d.Fires), d.Skipped.From, d.Next)
+				t.Errorf("%s, %s: %d fires, skipped from %s, next %s",
+					text, policy, len(d.Fires), d.Skipped.From, d.Next)
 			}
 		}
-		if d := Settle(s, noon, now, execution.ReasonPaused); !d.Skipped.To.Equal(now) || !d.Next.Equal(now.Add(time.Second)) {
+		d := Settle(s, noon, now, execution.ReasonPaused)
+		if !d.Skipped.To.Equal(now) || !d.Next.Equal(now.Add(time.Second)) {
 			t.Errorf("%s settled: %s", text, shown(d))
 		}
 	}
@@ -258,7 +299,8 @@ func TestDecideAgainstWalk(t *testing.T) {
 		now := head.Add(time.Duration(late)*time.Second + time.Duration(rapid.IntRange(0, 1).Draw(t, "nanosecond")))
 		got, want := Decide(s, p, head, now), decideSlowly(s, p, head, now)
 		if shown(got) != shown(want) || !got.Due.Equal(want.Due) {
-			t.Fatalf("%+v, head %s, now %s\ngot  %s\nwant %s", p, head.Sub(noon), now.Sub(noon), shown(got), shown(want))
+			t.Fatalf("%+v, head %s, now %s\ngot  %s\nwant %s",
+				p, head.Sub(noon), now.Sub(noon), shown(got), shown(want))
 		}
 	})
 }
@@ -268,16 +310,23 @@ func TestDecideAgainstWalk(t *testing.T) {
 func TestNewZoneDataMoveDueTimes(t *testing.T) {
 	const dayAndTime = "2006-01-02 15:04"
 	rapid.Check(t, func(t *rapid.T) {
-		names := []string{"Africa/Casablanca", "America/Havana", "America/Vancouver", "America/Winnipeg", "Europe/Chisinau"}
+		names := []string{
+			"Africa/Casablanca", "America/Havana", "America/Vancouver", "America/Winnipeg", "Europe/Chisinau",
+		}
 		zone := rapid.SampledFrom(names).Draw(t, "zone")
-		hours := rapid.SliceOfNDistinct(rapid.IntRange(2, 11), 1, 4, rapid.ID).Draw(t, "half the hours") // never during a clock change
+		// Never during a clock change.
+		hours := rapid.SliceOfNDistinct(rapid.IntRange(2, 11), 1, 4, rapid.ID).Draw(t, "half the hours")
 		slices.Sort(hours)
 		for i := range hours {
 			hours[i] *= 2
 		}
-		text := fmt.Sprintf("%d %s * * *", rapid.IntRange(0, 59).Draw(t, "minute"), strings.Trim(strings.Join(strings.Fields(fmt.Sprint(hours)), ","), "[]"))
+		text := fmt.Sprintf("%d %s * * *",
+			rapid.IntRange(0, 59).Draw(t, "minute"),
+			strings.Trim(strings.Join(strings.Fields(fmt.Sprint(hours)), ","), "[]"))
 		begins := changedZones[zone].Add(-72 * time.Hour)
-		known := begins.Add(time.Duration(rapid.IntRange(24, 9*24*60).Draw(t, "minutes until the newer data")) * time.Minute)
+		known := begins.Add(
+			time.Duration(rapid.IntRange(24, 9*24*60).Draw(t, "minutes until the newer data")) * time.Minute,
+		)
 
 		var former *Schedule
 		spec := Spec{Text: text, Zone: zone, Anchor: begins.UnixNano()}
@@ -299,7 +348,8 @@ func TestNewZoneDataMoveDueTimes(t *testing.T) {
 		}
 		for i, at := 0, begun; i < len(ran); i, at = i+1, wall.Next(at) {
 			if want := at.Format(dayAndTime); ran[i] != want {
-				t.Fatalf("%s in %s, newer data from %s on: ran at %s, want %s; all: %v", text, zone, known, ran[i], want, ran)
+				t.Fatalf("%s in %s, newer data from %s on: ran at %s, want %s; all: %v",
+					text, zone, known, ran[i], want, ran)
 			}
 		}
 	})
@@ -309,7 +359,12 @@ func TestNewZoneDataMoveDueTimes(t *testing.T) {
 func TestTheSameZoneDataMoveNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zone, from, until := drawStretch(t, 96*time.Hour)
-		s, err := Parse(Spec{Stored: true, Text: drawModel(t, zeroField, fixedField, anyField).text, Zone: zone.String(), DST: drawDST(t)})
+		s, err := Parse(Spec{
+			Stored: true,
+			Text:   drawModel(t, zeroField, fixedField, anyField).text,
+			Zone:   zone.String(),
+			DST:    drawDST(t),
+		})
 		if err != nil {
 			t.SkipNow() // never due
 		}
@@ -363,7 +418,8 @@ func TestFollow(t *testing.T) {
 			"2026-12-02T07:00:00Z", "2026-12-01T07:00:00Z", "2026-11-01T10:00:00Z", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := mustParse(t, c.spec).Follow(at(c.next), at(c.last), at(c.written), false); !got.Equal(at(c.want)) {
+			got := mustParse(t, c.spec).Follow(at(c.next), at(c.last), at(c.written), false)
+			if !got.Equal(at(c.want)) {
 				t.Errorf("%s, want %s", got, c.want)
 			}
 		})
@@ -375,7 +431,10 @@ func TestFollow(t *testing.T) {
 func TestFollowIsIdempotent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		hours := rapid.SliceOfNDistinct(rapid.IntRange(0, 23), 1, 4, rapid.ID).Draw(t, "hours")
-		zones := rapid.SampledFrom([]string{"Europe/Berlin", "Europe/Helsinki", "Europe/Moscow", "Asia/Tokyo", "Asia/Kolkata", "America/New_York", "UTC"})
+		zones := rapid.SampledFrom([]string{
+			"Europe/Berlin", "Europe/Helsinki", "Europe/Moscow", "Asia/Tokyo",
+			"Asia/Kolkata", "America/New_York", "UTC",
+		})
 		spec := Spec{Text: "0 " + strings.Trim(strings.Join(strings.Fields(fmt.Sprint(hours)), ","), "[]") + " * * *"}
 		in := func(zone string) *Schedule { spec.Zone = zone; return mustParse(t, spec) }
 		former, newer := in(zones.Draw(t, "from")), in(zones.Draw(t, "to"))
@@ -383,7 +442,8 @@ func TestFollowIsIdempotent(t *testing.T) {
 		last := former.Next(written.AddDate(0, 0, rapid.IntRange(1, 360).Draw(t, "day")))
 		moved := newer.Follow(former.Next(last), last, written, false)
 		if again := newer.Follow(moved, last, written, true); !again.Equal(moved) {
-			t.Fatalf("%v: %s was decided, then %s was next, which became %s and then %s", spec.Text, last, former.Next(last), moved, again)
+			t.Fatalf("%v: %s was decided, then %s was next, which became %s and then %s",
+				spec.Text, last, former.Next(last), moved, again)
 		}
 	})
 }

@@ -98,7 +98,9 @@ func (c *cron) describeSteps(first int64) string {
 		period = check.Plural(int(c.dates.step/7), "week")
 	}
 	second, _ := c.clock.from(0)
-	return fmt.Sprintf("every %s from %s at %s", strings.TrimPrefix(period, "1 "), (unixDate + Date(first)).midnight().Format("Monday 2006-01-02"), formatTime(second))
+	return fmt.Sprintf("every %s from %s at %s",
+		strings.TrimPrefix(period, "1 "),
+		(unixDate + Date(first)).midnight().Format("Monday 2006-01-02"), formatTime(second))
 }
 
 func formatInstant(unix int64) string {
@@ -232,7 +234,7 @@ func (c clock) stretches() []progression {
 		run := hours &^ (hours + hours&-hours) // the lowest run of ones
 		hours &^= run
 		even, ok := clock{c.second, c.minute, run}.even()
-		if !ok || even.step == 0 || all != nil && even.step != all[0].step || len(all) == maxStretches {
+		if !ok || even.step == 0 || (all != nil && even.step != all[0].step) || len(all) == maxStretches {
 			return nil
 		}
 		all = append(all, even)
@@ -261,7 +263,7 @@ func (p progression) of60(inner progression) (progression, bool) {
 		return whole, true
 	}
 	whole.step = inner.step
-	return whole, p.step == 0 || p.step == 1 && inner.last+inner.step == 60+inner.first
+	return whole, p.step == 0 || (p.step == 1 && inner.last+inner.step == 60+inner.first)
 }
 
 const (
@@ -353,7 +355,8 @@ func (d *dates) describeWeekdays() string {
 		text = append(text, series(members(d.weekday), name))
 	}
 	for _, n := range members(d.nthOf) {
-		text = append(text, fmt.Sprintf("the %s %s", [...]string{"first", "second", "third", "fourth", "fifth"}[n/7], name(n%7)))
+		text = append(text, fmt.Sprintf("the %s %s",
+			[...]string{"first", "second", "third", "fourth", "fifth"}[n/7], name(n%7)))
 	}
 	for _, n := range members(d.lastOf) {
 		text = append(text, "the last "+name(n))

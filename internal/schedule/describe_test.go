@@ -15,10 +15,12 @@ func drawSimilar(t *rapid.T) string {
 	}
 	if kind == 1 {
 		return fmt.Sprintf("@every %s%s", rapid.SampledFrom([]string{"1d", "7d", "1w", "14d", "2w"}).Draw(t, "period"),
-			rapid.SampledFrom([]string{"", " from 1970-01-01", " from 1970-01-08", " from 1970-01-01T00:00:01"}).Draw(t, "from"))
+			rapid.SampledFrom([]string{"", " from 1970-01-01", " from 1970-01-08", " from 1970-01-01T00:00:01"}).
+				Draw(t, "from"))
 	}
 	if kind == 0 {
-		return fmt.Sprintf("@every %ds", rapid.SampledFrom([]int{1, 2, 60, 90, 600, 3600, 5400, 7200, 86400}).Draw(t, "period"))
+		return fmt.Sprintf("@every %ds",
+			rapid.SampledFrom([]int{1, 2, 60, 90, 600, 3600, 5400, 7200, 86400}).Draw(t, "period"))
 	}
 	pick := func(name string, texts ...string) string { return rapid.SampledFrom(texts).Draw(t, name) }
 	text := pick("second", "0", "0", "0", "30", "*", "*/10", "5/10", "0-59/30") + " " +
@@ -54,7 +56,8 @@ func meaning(times timetable) string {
 	for year := 2020; year < 2048; year++ { // all pairs of a length and a first weekday
 		for month := 1; month <= 12; month++ {
 			if c.dates.hasYear(year) && has(c.dates.month, month) {
-				text += fmt.Sprintf(" %d-%d:%x", year, month, c.dates.in(newMonth(year, month), newMonth(year, month).workdays()))
+				text += fmt.Sprintf(" %d-%d:%x",
+					year, month, c.dates.in(newMonth(year, month), newMonth(year, month).workdays()))
 			}
 		}
 	}

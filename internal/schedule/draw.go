@@ -38,7 +38,8 @@ func DrawsOf(spec Spec) Draws {
 	return p.draws
 }
 
-// Append appends the values that a name draws. Specs that differ only in names with equal values have the same due times.
+// Append appends the values that a name draws. Specs that differ only in names with equal values have the
+// same due times.
 func (all Draws) Append(values []byte, name string) []byte {
 	for _, d := range all {
 		values = append(values, byte(d.of(name))) // a field has at most 60 values

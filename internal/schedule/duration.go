@@ -21,7 +21,8 @@ func ParseDuration(text string) (time.Duration, error) {
 		return 0, check.Invalidf("%s: expected a duration such as 90s, 10m, 1h30m or 2d", check.Quote(text))
 	}
 	if l.capitalM {
-		return 0, check.Invalidf("%s: M may mean minutes or months; use m for minutes, or days such as 30d", check.Quote(text))
+		return 0, check.Invalidf("%s: M may mean minutes or months; use m for minutes, or days such as 30d",
+			check.Quote(text))
 	}
 	return l.elapsed, nil
 }

@@ -7,9 +7,20 @@ import (
 
 func TestParseDuration(t *testing.T) {
 	for text, want := range map[string]time.Duration{
-		"90s": 90 * time.Second, "1h30m": 90 * time.Minute, "5 min": 5 * time.Minute, "1500 ms": 1500 * time.Millisecond,
-		"1d": 24 * time.Hour, "2 weeks": 14 * 24 * time.Hour, "PT5M": 5 * time.Minute, "P1DT2H": 26 * time.Hour, "1.5 hours": 90 * time.Minute,
-		"1H30M": 90 * time.Minute, "0": 0, "0s": 0, " 3 secs ": 3 * time.Second, "-5m": -5 * time.Minute,
+		"90s":       90 * time.Second,
+		"1h30m":     90 * time.Minute,
+		"5 min":     5 * time.Minute,
+		"1500 ms":   1500 * time.Millisecond,
+		"1d":        24 * time.Hour,
+		"2 weeks":   14 * 24 * time.Hour,
+		"PT5M":      5 * time.Minute,
+		"P1DT2H":    26 * time.Hour,
+		"1.5 hours": 90 * time.Minute,
+		"1H30M":     90 * time.Minute,
+		"0":         0,
+		"0s":        0,
+		" 3 secs ":  3 * time.Second,
+		"-5m":       -5 * time.Minute,
 	} {
 		if got, err := ParseDuration(text); got != want || err != nil {
 			t.Errorf("%q is %v, %v; want %v", text, got, err, want)

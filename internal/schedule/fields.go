@@ -10,7 +10,9 @@ type clock struct {
 
 // from returns the first time at or after a second of the day.
 func (c clock) from(second int64) (int64, bool) {
-	h, m, s := int(second/3600), int(second/60%60), int(second%60)
+	h := int(second / 3600)
+	m := int(second / 60 % 60)
+	s := int(second % 60)
 	if has(c.hour, h) {
 		if has(c.minute, m) {
 			if s, ok := lowest(c.second, s); ok {
@@ -32,7 +34,9 @@ func (c clock) from(second int64) (int64, bool) {
 
 // back returns the last time at or before a second of the day.
 func (c clock) back(second int64) (int64, bool) {
-	h, m, s := int(second/3600), int(second/60%60), int(second%60)
+	h := int(second / 3600)
+	m := int(second / 60 % 60)
+	s := int(second % 60)
 	if has(c.hour, h) {
 		if has(c.minute, m) {
 			if s, ok := highest(c.second, s); ok {
@@ -67,7 +71,8 @@ type dates struct {
 	lastOf   uint64 // 5L: bit w is the month's last day w of the week
 	nthOf    uint64 // MON#2: bit 7·(n-1)+w is the n-th day w of the week
 
-	first, step int64 // if step > 0, replaces all others: day first, counted from 1970-01-01, and every step-th day after it
+	// If step > 0, replaces all others: day first, counted from 1970-01-01, and every step-th day after it.
+	first, step int64
 
 	days *dayRule // drops or moves the days that the other fields name; nil: none
 }
@@ -97,10 +102,12 @@ func (d *dates) from(day, end int64) (int64, bool) {
 	}
 	year, month, date := civil(day)
 	endYear, endMonth, _ := civil(end)
-	for year < endYear || year == endYear && month <= endMonth {
+	for year < endYear || (year == endYear && month <= endMonth) {
 		switch {
 		case !d.hasYear(year):
-			year, month, date = year+1, 1, 1
+			year = year + 1
+			month = 1
+			date = 1
 			continue
 		case has(d.month, month):
 			m := newMonth(year, month)
@@ -127,10 +134,12 @@ func (d *dates) back(day, end int64) (int64, bool) {
 	}
 	year, month, date := civil(day)
 	endYear, endMonth, _ := civil(end)
-	for year > endYear || year == endYear && month >= endMonth {
+	for year > endYear || (year == endYear && month >= endMonth) {
 		switch {
 		case !d.hasYear(year):
-			year, month, date = year-1, 12, 31
+			year = year - 1
+			month = 12
+			date = 31
 			continue
 		case has(d.month, month):
 			m := newMonth(year, month)
@@ -241,7 +250,7 @@ func pick(set, ranks uint64) (picked uint64) {
 // nearest returns the bit of the member of a set that is nearest to n, the smaller of two; 0 for an empty set.
 func nearest(set uint64, n int) uint64 {
 	below, ok := highest(set, n)
-	if above, found := lowest(set, n); !ok || found && above-n < n-below {
+	if above, found := lowest(set, n); !ok || (found && above-n < n-below) {
 		return 1 << above
 	}
 	return 1 << below

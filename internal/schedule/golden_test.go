@@ -63,7 +63,8 @@ func checkSuggestions(t *testing.T, spec Spec, message string) {
 		other.Text = cure
 		if withSuggestion, err := Parse(other); err != nil {
 			t.Errorf("%s\nthe suggestion is invalid: %v", message, err)
-		} else if warnings := strings.Join(withSuggestion.Warnings(), "\n"); warnings != "" && !strings.Contains(warnings, "counts from the creation") {
+		} else if warnings := strings.Join(withSuggestion.Warnings(), "\n"); warnings != "" &&
+			!strings.Contains(warnings, "counts from the creation") {
 			t.Errorf("%s\nthe suggestion has warnings: %s", message, warnings)
 		}
 	}
@@ -177,7 +178,8 @@ func firstDifference(want, got string) string {
 	a, b := strings.Split(want, "\n"), strings.Split(got, "\n")
 	for i := range a {
 		if i >= len(b) || a[i] != b[i] {
-			return fmt.Sprintf("line %d\n  text: %s\n  code: %s", i+1, a[i], strings.Join(b[min(i, len(b)-1):min(i+1, len(b))], ""))
+			return fmt.Sprintf("line %d\n  text: %s\n  code: %s",
+				i+1, a[i], strings.Join(b[min(i, len(b)-1):min(i+1, len(b))], ""))
 		}
 	}
 	return fmt.Sprintf("the code says more than %d lines", len(a))
@@ -211,7 +213,8 @@ func TestScheduleText(t *testing.T) {
 					t.Fatal(err)
 				}
 			default:
-				t.Errorf("%s is out of date; check the difference, then run with -update\n%s", file, firstDifference(string(given), got))
+				t.Errorf("%s is out of date; check the difference, then run with -update\n%s",
+					file, firstDifference(string(given), got))
 			}
 		})
 	}

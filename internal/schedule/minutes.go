@@ -113,7 +113,9 @@ func joined(to, x, y []DueMinute) []DueMinute {
 		case x[0].Minute > y[0].Minute:
 			to, y = append(to, y[0]), y[1:]
 		default:
-			to, x, y = append(to, DueMinute{x[0].Minute, x[0].seconds | y[0].seconds}), x[1:], y[1:]
+			to = append(to, DueMinute{x[0].Minute, x[0].seconds | y[0].seconds})
+			x = x[1:]
+			y = y[1:]
 		}
 	}
 	return append(append(to, x...), y...)

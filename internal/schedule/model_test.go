@@ -66,8 +66,8 @@ func (m *modelSchedule) due(zone *time.Location, dst DST, from, until time.Time,
 	for i, local := range shown {
 		same := shownAt[local.Unix()]
 		if m.matches(local) && (m.interval() || dst.Repeat == RepeatBoth ||
-			dst.Repeat == RepeatFirst && instants[i].Equal(same[0]) ||
-			dst.Repeat == RepeatLast && instants[i].Equal(same[len(same)-1])) {
+			(dst.Repeat == RepeatFirst && instants[i].Equal(same[0])) ||
+			(dst.Repeat == RepeatLast && instants[i].Equal(same[len(same)-1]))) {
 			due[instants[i].Unix()] = instants[i]
 		}
 		if i == 0 || m.interval() || dst.Gap == GapSkip {
@@ -101,7 +101,12 @@ var modelRanges = [6]modelRange{
 	{0, 59, nil, time.Time.Minute},
 	{0, 23, nil, time.Time.Hour},
 	{1, 31, nil, time.Time.Day},
-	{1, 12, strings.Fields("jan feb mar apr may jun jul aug sep oct nov dec"), func(t time.Time) int { return int(t.Month()) }},
+	{
+		1,
+		12,
+		strings.Fields("jan feb mar apr may jun jul aug sep oct nov dec"),
+		func(t time.Time) int { return int(t.Month()) },
+	},
 	{0, 6, strings.Fields("sun mon tue wed thu fri sat"), func(t time.Time) int { return int(t.Weekday()) }},
 }
 
@@ -142,13 +147,17 @@ func (r modelRange) drawList(t *rapid.T, draw func(*rapid.T) modelField) modelFi
 
 // drawMember draws a list item that robfig accepts: * ? 5 1-5, each with or without a step.
 func (r modelRange) drawMember(t *rapid.T) modelField {
-	low, high, f := r.min, r.max, modelField{interval: true}
+	low := r.min
+	high := r.max
+	f := modelField{interval: true}
 	switch rapid.SampledFrom([]string{"star", "value", "range"}).Draw(t, "kind") {
 	case "star":
-		f.text, f.star = rapid.SampledFrom([]string{"*", "?"}).Draw(t, "star"), true
+		f.text = rapid.SampledFrom([]string{"*", "?"}).Draw(t, "star")
+		f.star = true
 	case "value":
 		low, f.text = r.drawValue(t, r.min)
-		high, f.interval = low, false
+		high = low
+		f.interval = false
 	case "range":
 		var a, b string
 		low, a = r.drawValue(t, r.min)
@@ -161,7 +170,8 @@ func (r modelRange) drawMember(t *rapid.T) modelField {
 		if !strings.Contains(f.text, "-") {
 			high = r.max
 		}
-		f.text, f.interval = fmt.Sprintf("%s/%d", f.text, step), true
+		f.text = fmt.Sprintf("%s/%d", f.text, step)
+		f.interval = true
 		f.star = f.star && step == 1
 	}
 	f.matches = func(at time.Time) bool {
@@ -226,5 +236,9 @@ func listField(r modelRange, values ...int) modelField {
 }
 
 func stepField(r modelRange, step int) modelField {
-	return modelField{text: fmt.Sprintf("*/%d", step), interval: true, matches: func(at time.Time) bool { return r.shown(at)%step == 0 }}
+	return modelField{
+		text:     fmt.Sprintf("*/%d", step),
+		interval: true,
+		matches:  func(at time.Time) bool { return r.shown(at)%step == 0 },
+	}
 }

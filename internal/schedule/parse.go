@@ -139,7 +139,7 @@ func (p *parser) schedule() (*Schedule, error) {
 		switch {
 		case err != nil:
 			return nil, err
-		case s.grace > 0 || times == nil && text != "@reboot":
+		case s.grace > 0 || (times == nil && text != "@reboot"):
 			p.semantic = true
 			return nil, p.errorf("cannot be combined with other schedules")
 		case times != nil:
@@ -155,7 +155,8 @@ func (p *parser) schedule() (*Schedule, error) {
 // scheduleTexts splits a list into schedules. A single schedule may span several lines: if
 // there are too few fields for a list, it is one.
 func scheduleTexts(text string) []string {
-	if !strings.ContainsAny(text, "\n;") || !strings.ContainsAny(text, "@;") && len(strings.Fields(text)) <= maxFields {
+	if !strings.ContainsAny(text, "\n;") ||
+		(!strings.ContainsAny(text, "@;") && len(strings.Fields(text)) <= maxFields) {
 		return []string{text}
 	}
 	var texts []string
@@ -180,13 +181,15 @@ func (p *parser) inZone(text string) (rest string, err error) {
 		return "", p.errorf("no schedule after %s%s: expected fields or a descriptor", prefix, name)
 	case p.zone != nil && name != "" && name != p.zone.location.String():
 		p.semantic = true
-		return "", p.errorf("the prefix names %s but the list uses %s; all schedules in a list share one zone", name, p.zone.location)
+		return "", p.errorf("the prefix names %s but the list uses %s; all schedules in a list share one zone",
+			name, p.zone.location)
 	case p.zone != nil:
 		return rest, nil
 	case name != "" && p.spec.Zone != "" && name != p.spec.Zone:
 		return "", p.errorf("the prefix names %s but the job's timezone is %s; set only one of them", name, p.spec.Zone)
 	}
-	if p.zone, err = loadZone(cmp.Or(name, p.spec.Zone)); err != nil {
+	p.zone, err = loadZone(cmp.Or(name, p.spec.Zone))
+	if err != nil {
 		return "", p.errorf("%v", err)
 	}
 	return rest, nil
@@ -246,7 +249,8 @@ func (p *parser) timetable(text string, s *Schedule) (timetable, error) {
 func (p *parser) at(text string) (timetable, error) {
 	due, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return nil, p.errorf("@at %q is not an RFC 3339 time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00:00+01:00", text)
+		return nil, p.errorf("@at %q is not an RFC 3339 time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00:00+01:00",
+			text)
 	}
 	return once(due.UnixNano()), p.inHorizon("@at", due)
 }
@@ -257,7 +261,10 @@ func (p *parser) after(text string, s *Schedule) (timetable, error) {
 	due, err := time.Parse(time.RFC3339, at)
 	late, ok := readLength(strings.TrimPrefix(grace, "<"))
 	if err != nil || !ok || grace[0] != '<' || late.elapsed <= 0 {
-		return nil, p.errorf("@after %q: expected an RFC 3339 time and a grace period, such as 2027-01-31T08:00:00Z <PT2H", text)
+		return nil, p.errorf(
+			"@after %q: expected an RFC 3339 time and a grace period, such as 2027-01-31T08:00:00Z <PT2H",
+			text,
+		)
 	}
 	s.grace = late.elapsed
 	return once(due.UnixNano()), p.inHorizon("@after", due)
@@ -274,15 +281,17 @@ const maxFields = 7
 
 // cron parses five, six or seven fields.
 func (p *parser) cron(texts []string) (timetable, error) {
-	p.dates, p.interval = dates{days: p.days}, false
+	p.dates = dates{days: p.days}
+	p.interval = false
 	crontab := len(texts) == 5
 	switch len(texts) {
 	case 5:
 		texts = append([]string{"0"}, texts...)
 	case 6, maxFields:
 	default:
-		return nil, p.errorf("%s: expected 5 (minute hour day-of-month month day-of-week), 6 (second first), 7 (year last), "+
-			"or a descriptor such as @daily or @every 90s", check.Plural(len(texts), "field"))
+		return nil,
+			p.errorf("%s: expected 5 (minute hour day-of-month month day-of-week), 6 (second first), 7 (year last), "+
+				"or a descriptor such as @daily or @every 90s", check.Plural(len(texts), "field"))
 	}
 	var sets [6]uint64
 	open := false // a day field has a * or ? without a step
@@ -291,7 +300,8 @@ func (p *parser) cron(texts []string) (timetable, error) {
 		if err != nil {
 			return nil, err
 		}
-		sets[i], open = set, open || star && !f.ofDay && f.name != monthField.name
+		sets[i] = set
+		open = open || (star && !f.ofDay && f.name != monthField.name)
 	}
 	if len(texts) == maxFields {
 		if err := p.years(texts[6]); err != nil {
@@ -305,7 +315,9 @@ func (p *parser) cron(texts []string) (timetable, error) {
 		interval: p.interval,
 		dst:      p.spec.DST,
 	}
-	c.dates.day, c.dates.month, c.dates.weekday = sets[3], sets[4], sets[5]
+	c.dates.day = sets[3]
+	c.dates.month = sets[4]
+	c.dates.weekday = sets[5]
 	c.dates.either = !open && !(crontab && (texts[3][0] == '*' || texts[5][0] == '*'))
 	return c, p.everDue(c)
 }
@@ -328,13 +340,16 @@ func (p *parser) everDue(c *cron) error {
 		return nil // an edit of a calendar may have taken its last day
 	}
 	if _, ok := c.dates.from(first, last); !ok {
-		if p.semantic, p.neverDue = true, true; p.days != nil {
+		p.semantic = true
+		p.neverDue = true
+		if p.days != nil {
 			return p.errorf("never due: days allows none of its dates")
 		}
 		return p.errorf("never due: no date matches this day, month, weekday and year")
 	}
 	if _, ok := c.next(horizonFrom*nanosPerSecond - 1); !ok {
-		p.semantic, p.neverDue = true, true
+		p.semantic = true
+		p.neverDue = true
 		return p.errorf("never due: clock changes in %s skip all of its times", c.zone.location)
 	}
 	return nil
@@ -369,13 +384,29 @@ type cronField struct {
 }
 
 var (
-	secondField  = cronField{name: "second", max: 59, open: 59, drawn: 59, ofDay: true}
-	minuteField  = cronField{name: "minute", max: 59, open: 59, drawn: 59, ofDay: true}
-	hourField    = cronField{name: "hour", max: 23, open: 23, drawn: 23, ofDay: true}
-	dayField     = cronField{name: "day-of-month", min: 1, max: 31, open: 31, drawn: 28}
-	monthField   = cronField{name: "month", min: 1, max: 12, open: 12, drawn: 12, words: []string{"JANUARY", "FEBRUARY", "MARCH", "APRIL", "MAY", "JUNE", "JULY", "AUGUST", "SEPTEMBER", "OCTOBER", "NOVEMBER", "DECEMBER"}}
-	weekdayField = cronField{name: "day-of-week", max: 7, open: 6, drawn: 6, words: []string{"SUNDAY", "MONDAY", "TUESDAY", "WEDNESDAY", "THURSDAY", "FRIDAY", "SATURDAY"}}
-	yearField    = cronField{name: "year", min: firstYear, max: lastYear, open: lastYear, drawn: lastYear}
+	secondField = cronField{name: "second", max: 59, open: 59, drawn: 59, ofDay: true}
+	minuteField = cronField{name: "minute", max: 59, open: 59, drawn: 59, ofDay: true}
+	hourField   = cronField{name: "hour", max: 23, open: 23, drawn: 23, ofDay: true}
+	dayField    = cronField{name: "day-of-month", min: 1, max: 31, open: 31, drawn: 28}
+	monthField  = cronField{
+		name:  "month",
+		min:   1,
+		max:   12,
+		open:  12,
+		drawn: 12,
+		words: []string{
+			"JANUARY", "FEBRUARY", "MARCH", "APRIL", "MAY", "JUNE", "JULY", "AUGUST",
+			"SEPTEMBER", "OCTOBER", "NOVEMBER", "DECEMBER",
+		},
+	}
+	weekdayField = cronField{
+		name:  "day-of-week",
+		max:   7,
+		open:  6,
+		drawn: 6,
+		words: []string{"SUNDAY", "MONDAY", "TUESDAY", "WEDNESDAY", "THURSDAY", "FRIDAY", "SATURDAY"},
+	}
+	yearField = cronField{name: "year", min: firstYear, max: lastYear, open: lastYear, drawn: lastYear}
 )
 
 // fieldValues is one item in a field's list: every step-th value from low to high.
@@ -403,7 +434,7 @@ func (p *parser) set(f cronField, text string) (set uint64, star bool, err error
 		if err != nil {
 			return 0, false, err
 		}
-		star = star || v.star && v.step == 1
+		star = star || (v.star && v.step == 1)
 		for n := v.low; n <= v.high; n += v.step {
 			set |= 1 << (n % (f.open + 1)) // Sunday is 0 and 7
 		}
@@ -438,7 +469,8 @@ func (p *parser) values(f cronField, item string) (v fieldValues, err error) {
 	base, stepText, stepped := strings.Cut(item, "/")
 	v.step = 1
 	if stepped {
-		if v.step, err = p.step(f, stepText, item); err != nil {
+		v.step, err = p.step(f, stepText, item)
+		if err != nil {
 			return fieldValues{}, err
 		}
 	}
@@ -446,16 +478,20 @@ func (p *parser) values(f cronField, item string) (v fieldValues, err error) {
 	switch {
 	case item == "":
 		return fieldValues{}, p.errorf("%s: empty list item; expected %s", f.name, f.expected())
-	case base == "?" && f.name != dayField.name && f.name != weekdayField.name && !p.spec.Stored && p.spec.Compat != CompatDkron:
+	case base == "?" && f.name != dayField.name && f.name != weekdayField.name &&
+		!p.spec.Stored && p.spec.Compat != CompatDkron:
 		return fieldValues{}, p.errorf("%s %q: ? is only allowed in the day fields; expected * (six fields are second minute hour day-of-month month day-of-week)", f.name, item)
 	case base == "*" || base == "?":
-		v.low, v.high, v.star = f.min, f.open, true
+		v.low = f.min
+		v.high = f.open
+		v.star = true
 	case strings.Contains(base, "~"):
 		v, err = p.drawn(f, item, v.step, stepped)
 	case isRange:
 		v.low, v.high, err = p.bounds(f, low, high, item)
 	default:
-		if v.low, err = p.value(f, base, item); stepped {
+		v.low, err = p.value(f, base, item)
+		if stepped {
 			v.high = max(v.low, f.open)
 		} else {
 			v.high = v.low
@@ -477,13 +513,15 @@ func (p *parser) drawn(f cronField, item string, step int, stepped bool) (v fiel
 		v.high = f.open
 	}
 	if lowText != "" {
-		if v.low, err = p.value(f, lowText, item); err != nil {
+		v.low, err = p.value(f, lowText, item)
+		if err != nil {
 			return fieldValues{}, err
 		}
 		v.high = max(v.low, f.open)
 	}
 	if highText != "" {
-		if v.high, err = p.value(f, highText, item); err != nil {
+		v.high, err = p.value(f, highText, item)
+		if err != nil {
 			return fieldValues{}, err
 		}
 	}
@@ -525,7 +563,8 @@ func (p *parser) bounds(f cronField, lowText, highText, item string) (low, high 
 		high = f.max // FRI-SUN
 	}
 	if high < low {
-		return 0, 0, p.errorf("%s range %s-%s is reversed: write %d-%d,%d-%d", f.name, lowText, highText, low, f.open, f.min, high)
+		return 0, 0, p.errorf("%s range %s-%s is reversed: write %d-%d,%d-%d",
+			f.name, lowText, highText, low, f.open, f.min, high)
 	}
 	return low, high, nil
 }
@@ -595,7 +634,8 @@ func (p *parser) specialDay(item string) (ok bool, err error) {
 		p.dates.lastWork |= 1
 	case strings.HasPrefix(item, "LW-"):
 		if n = check.Number(item[3:]); !check.IsNumber(item[3:]) || n > 30 {
-			return false, p.errorf("day-of-month %q: expected LW-0 to LW-30, that many working days before the last", item)
+			return false, p.errorf("day-of-month %q: expected LW-0 to LW-30, that many working days before the last",
+				item)
 		}
 		p.dates.lastWork |= 1 << n
 	case strings.HasPrefix(item, "W#"):
@@ -629,13 +669,17 @@ func (p *parser) specialWeekday(item string) (ok bool, err error) {
 		weekday, err := p.value(weekdayField, day, item)
 		n, _ := strconv.Atoi(nth)
 		if err != nil || !check.IsNumber(nth) || n < 1 || n > 5 {
-			return false, p.errorf("day-of-week %q: expected a day, # and 1-5, such as MON#2 for the second Monday", item)
+			return false, p.errorf("day-of-week %q: expected a day, # and 1-5, such as MON#2 for the second Monday",
+				item)
 		}
 		p.dates.nthOf |= 1 << (7*(n-1) + weekday%7)
 	case isLast:
 		weekday, err := p.value(weekdayField, last, item)
 		if err != nil {
-			return false, p.errorf("day-of-week %q: expected a day before the L, such as 5L or FRIL for the last Friday", item)
+			return false, p.errorf(
+				"day-of-week %q: expected a day before the L, such as 5L or FRIL for the last Friday",
+				item,
+			)
 		}
 		p.dates.lastOf |= 1 << (weekday % 7)
 	default:

@@ -136,11 +136,20 @@ func drawSpecial(t *rapid.T) (day, weekday modelField) {
 			return isWorkday(at)
 		}}, star
 	case "nW":
-		return modelField{text: fmt.Sprintf("%dW", d), matches: func(at time.Time) bool { return isNearestWorkday(at, d) }}, star
+		return modelField{
+			text:    fmt.Sprintf("%dW", d),
+			matches: func(at time.Time) bool { return isNearestWorkday(at, d) },
+		}, star
 	case "wL":
-		return star, modelField{text: fmt.Sprintf("%dL", w), matches: func(at time.Time) bool { return is(at) && monthOf(at, 7) != at.Month() }}
+		return star, modelField{
+			text:    fmt.Sprintf("%dL", w),
+			matches: func(at time.Time) bool { return is(at) && monthOf(at, 7) != at.Month() },
+		}
 	case "w#n":
-		return star, modelField{text: fmt.Sprintf("%d#%d", w, n), matches: func(at time.Time) bool { return is(at) && (at.Day()+6)/7 == n }}
+		return star, modelField{
+			text:    fmt.Sprintf("%d#%d", w, n),
+			matches: func(at time.Time) bool { return is(at) && (at.Day()+6)/7 == n },
+		}
 	}
 	return star, modelField{text: "7", matches: func(at time.Time) bool { return at.Weekday() == time.Sunday }}
 }
@@ -192,7 +201,11 @@ func TestListsAcrossDST(t *testing.T) {
 		var texts []string
 		var want []time.Time
 		for range rapid.IntRange(2, 3).Draw(t, "schedules") {
-			m := drawModel(t, zeroField, rapid.SampledFrom([]func(modelRange, *rapid.T) modelField{fixedField, anyField}).Draw(t, "minutes"), fixedField)
+			m := drawModel(t,
+				zeroField,
+				rapid.SampledFrom([]func(modelRange, *rapid.T) modelField{fixedField, anyField}).Draw(t, "minutes"),
+				fixedField,
+			)
 			if _, err := Parse(Spec{Stored: true, Text: m.text}); err != nil {
 				continue // never due, which a list cannot hold
 			}
@@ -210,11 +223,17 @@ func TestListsAcrossDST(t *testing.T) {
 func TestDaysAcrossDST(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zone, from, until := drawStretch(t, 10*24*time.Hour)
-		anchor := from.Add(time.Duration(rapid.IntRange(-30*24*60, 5*24*60).Draw(t, "minutes to the anchor")) * time.Minute)
+		anchor := from.Add(
+			time.Duration(rapid.IntRange(-30*24*60, 5*24*60).Draw(t, "minutes to the anchor")) * time.Minute,
+		)
 		days := rapid.IntRange(1, 9).Draw(t, "days")
 		shown := anchor.In(zone)
 		first := time.Date(shown.Year(), shown.Month(), shown.Day(), 0, 0, 0, 0, time.UTC)
-		m := timesModel(zeroField(modelRange{}, nil), listField(modelRanges[1], shown.Minute()), listField(modelRanges[2], shown.Hour()))
+		m := timesModel(
+			zeroField(modelRange{}, nil),
+			listField(modelRanges[1], shown.Minute()),
+			listField(modelRanges[2], shown.Hour()),
+		)
 		m.fields[3] = modelField{matches: func(at time.Time) bool {
 			passed := int(at.Truncate(24*time.Hour).Sub(first) / (24 * time.Hour))
 			return passed > 0 && passed%days == 0
@@ -243,7 +262,9 @@ func TestCrontabDays(t *testing.T) {
 		m.write()
 		from := time.Date(rapid.IntRange(1970, 2190).Draw(t, "year"), 1, 1, 0, 0, 0, 0, time.UTC)
 		until := from.AddDate(2, 0, 0)
-		checkStretch(t, Spec{Stored: true, Text: m.text[2:]}, m.due(time.UTC, DST{}, from, until, 24*time.Hour), from, until)
+		checkStretch(
+			t, Spec{Stored: true, Text: m.text[2:]}, m.due(time.UTC, DST{}, from, until, 24*time.Hour), from, until,
+		)
 	})
 }
 
@@ -269,8 +290,16 @@ func TestSecondsAcrossDST(t *testing.T) {
 			}
 			for _, m := range []*modelSchedule{
 				timesModel(stepField(modelRanges[0], 17), stepField(modelRanges[1], 1), stepField(modelRanges[2], 1)),
-				timesModel(listField(modelRanges[0], 13, 32), listField(modelRanges[1], 0, 30, 44, 59), stepField(modelRanges[2], 1)),
-				timesModel(listField(modelRanges[0], 5, 31), listField(modelRanges[1], 0, 1, 30, 56, 58, 59), listField(modelRanges[2], 0, 1, 2, 3, 11, 12, 23)),
+				timesModel(
+					listField(modelRanges[0], 13, 32),
+					listField(modelRanges[1], 0, 30, 44, 59),
+					stepField(modelRanges[2], 1),
+				),
+				timesModel(
+					listField(modelRanges[0], 5, 31),
+					listField(modelRanges[1], 0, 1, 30, 56, 58, 59),
+					listField(modelRanges[2], 0, 1, 2, 3, 11, 12, 23),
+				),
 			} {
 				for _, dst := range []DST{{}, {GapSkip, RepeatLast}, {GapShift, RepeatBoth}} {
 					from, until := shift.Add(-90*time.Minute), shift.Add(90*time.Minute)
@@ -301,7 +330,10 @@ func TestAgreesWithRobfig(t *testing.T) {
 		}
 		theirs.(*robfig.SpecSchedule).Location = zone
 		ours, err := Parse(Spec{Stored: true, Text: m.text, Zone: name})
-		at := time.Unix(rapid.Int64Range(0, 4e9).Draw(t, "at"), rapid.Int64Range(0, nanosPerSecond-1).Draw(t, "nanosecond")).UTC()
+		at := time.Unix(
+			rapid.Int64Range(0, 4e9).Draw(t, "at"),
+			rapid.Int64Range(0, nanosPerSecond-1).Draw(t, "nanosecond"),
+		).UTC()
 		for range 5 {
 			want := theirs.Next(at)
 			if want.IsZero() { // not within five years
@@ -352,7 +384,10 @@ func TestEveryKeepsItsPhase(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		period := time.Duration(rapid.Int64Range(int64(minEvery), int64(100*365*24*time.Hour)).Draw(t, "period"))
 		anchor := rapid.Int64Range(-2e18, 6e18).Draw(t, "anchor")
-		at := time.Unix(rapid.Int64Range(-2e9, 6e9).Draw(t, "at"), rapid.Int64Range(0, nanosPerSecond-1).Draw(t, "nanosecond"))
+		at := time.Unix(
+			rapid.Int64Range(-2e9, 6e9).Draw(t, "at"),
+			rapid.Int64Range(0, nanosPerSecond-1).Draw(t, "nanosecond"),
+		)
 		s, err := Parse(Spec{Text: "@every " + period.String(), Anchor: anchor})
 		if err != nil {
 			t.Fatal(err)
@@ -383,13 +418,21 @@ func TestEveryKeepsItsPhase(t *testing.T) {
 // StartsAt and ExpiresAt only cut off due times.
 func TestStartsAndExpiresCut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		text := rapid.SampledFrom([]string{"*/7 * * * *", "30 2 * * *", "@every 1h7m", "0 0 L * *", "@at 2026-03-29T01:00:00Z", "15 2,3 * * SUN"}).Draw(t, "text")
+		text := rapid.SampledFrom([]string{
+			"*/7 * * * *", "30 2 * * *", "@every 1h7m", "0 0 L * *", "@at 2026-03-29T01:00:00Z", "15 2,3 * * SUN",
+		}).Draw(t, "text")
 		base := time.Date(2026, 3, 28, 0, 0, 0, 0, time.UTC)
 		within := rapid.Int64Range(0, int64(72*time.Hour))
 		starts := base.UnixNano() + 1 + within.Draw(t, "starts")
 		expires := starts + 1 + within.Draw(t, "for")
 		whole := mustParse(t, Spec{Text: text, Zone: "Europe/Berlin", Anchor: base.UnixNano()})
-		cut := mustParse(t, Spec{Text: text, Zone: "Europe/Berlin", Anchor: base.UnixNano(), StartsAt: starts, ExpiresAt: expires})
+		cut := mustParse(t, Spec{
+			Text:      text,
+			Zone:      "Europe/Berlin",
+			Anchor:    base.UnixNano(),
+			StartsAt:  starts,
+			ExpiresAt: expires,
+		})
 		var want, forward, backward []time.Time
 		for due := whole.Next(base); !due.IsZero() && due.UnixNano() < expires; due = whole.Next(due) {
 			if due.UnixNano() >= starts {
@@ -421,7 +464,8 @@ func TestDrawnValues(t *testing.T) {
 		if due.Minute() < low || due.Minute() > high {
 			t.Fatalf("%s of %q: due at %s", spec.Text, name, due)
 		}
-		spec.Zone, spec.DST.Gap = "Asia/Tokyo", GapSkip
+		spec.Zone = "Asia/Tokyo"
+		spec.DST.Gap = GapSkip
 		if again := mustParse(t, spec).Next(at); again != due {
 			t.Fatalf("%s of %q: due at %s, and with another zone at %s", spec.Text, name, due, again)
 		}

@@ -22,8 +22,8 @@ const (
 // OrCurrent returns r, or [CurrentRules] for the zero value.
 func OrCurrent(r Rules) Rules { return cmp.Or(r, CurrentRules) }
 
-// FormerRules keeps a schedule's earlier months under earlier rules, so that no month loses a due time or gets one twice
-// when the rules change. The zero value keeps none.
+// FormerRules keeps a schedule's earlier months under earlier rules, so that no month loses a due time or gets one
+// twice when the rules change. The zero value keeps none.
 type FormerRules struct {
 	Rules Rules
 	Until Date // the first day of the first month that they do not cover
@@ -42,10 +42,11 @@ var (
 	everyPeriod = regexp.MustCompile(`(?i)@every\s+\S+`) // which may be in weeks
 )
 
-// DependsOnRules reports whether the due times of a spec may differ between rules: W counts other days if the runs are for
-// other dates than their own. Apply stores what follows from the result, so it must never change.
+// DependsOnRules reports whether the due times of a spec may differ between rules: W counts other days if the runs are
+// for other dates than their own. Apply stores what follows from the result, so it must never change.
 func DependsOnRules(s Spec) bool {
-	return s.ForDate != ForSame && s.Only+s.Except != "" && workingDay.MatchString(everyPeriod.ReplaceAllString(s.Text, ""))
+	return s.ForDate != ForSame && s.Only+s.Except != "" &&
+		workingDay.MatchString(everyPeriod.ReplaceAllString(s.Text, ""))
 }
 
 // MonthAfter returns the first day of the month that is some months after that of d.
@@ -54,8 +55,8 @@ func MonthAfter(d Date, months int) Date {
 	return NewDate(year, month+time.Month(months), 1)
 }
 
-// FirstMonthFor returns the first day of the first month in which the rules of spec can replace former ones at a time. That
-// is the current month, unless one of its due times has passed by one count and not by the other.
+// FirstMonthFor returns the first day of the first month in which the rules of spec can replace former ones at a time.
+// That is the current month, unless one of its due times has passed by one count and not by the other.
 func FirstMonthFor(spec Spec, former Rules, now time.Time) Date {
 	const lastTry = 2 // the next month may have begun already, as its first run can be on the last day of this one
 	spec.Former = FormerRules{}
@@ -80,12 +81,12 @@ func FirstMonthFor(spec Spec, former Rules, now time.Time) Date {
 	return MonthAfter(today, lastTry)
 }
 
-// FirstDifference returns the first due time after from, up to and including to, that only one of two schedules has. It is
-// zero if there is none. The schedules may differ only in their days, so it compares one due time of each day.
+// FirstDifference returns the first due time after from, up to and including to, that only one of two schedules has. It
+// is zero if there is none. The schedules may differ only in their days, so it compares one due time of each day.
 func FirstDifference(a, b *Schedule, from, to time.Time) time.Time {
 	for from.Before(to) {
 		first, second := a.Next(from), b.Next(from)
-		if first.IsZero() || !second.IsZero() && second.Before(first) {
+		if first.IsZero() || (!second.IsZero() && second.Before(first)) {
 			first, second = second, first
 		}
 		switch {

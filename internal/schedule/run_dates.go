@@ -106,9 +106,11 @@ func (s *Schedule) Backfill(from, to Date, now time.Time) (all []time.Time, err 
 		if len(all) < MaxFires {
 			all = append(all, due)
 		} else if date := s.DateOf(due); date > s.DateOf(all[0]) {
-			return nil, check.Invalidf("from %s to %s: more than %d due times; from %s to %s fits", from, to, MaxFires, from, date-1)
+			return nil, check.Invalidf("from %s to %s: more than %d due times; from %s to %s fits",
+				from, to, MaxFires, from, date-1)
 		} else {
-			return nil, check.Invalidf("from %s to %s: %s alone has more than %d due times, the most for one backfill", from, to, date, MaxFires)
+			return nil, check.Invalidf("from %s to %s: %s alone has more than %d due times, the most for one backfill",
+				from, to, date, MaxFires)
 		}
 	}
 	if all == nil {
@@ -178,11 +180,13 @@ func (s *Schedule) Excluded(day Date) (e Exclusion, excluded bool) {
 func (r *dayRule) exclusion(day Date) Exclusion {
 	e := Exclusion{Date: day + Date(r.shift)}
 	for _, set := range r.except {
-		if label, found := set.on(e.Date); found && (e.Calendar == "" || e.Label == "" && label != "") {
-			e.Calendar, e.Label = set.Name, label
+		if label, found := set.on(e.Date); found && (e.Calendar == "" || (e.Label == "" && label != "")) {
+			e.Calendar = set.Name
+			e.Label = label
 		}
 	}
-	if e.Only = e.Calendar == ""; e.Only {
+	e.Only = e.Calendar == ""
+	if e.Only {
 		var names []string
 		for _, set := range r.only {
 			names = append(names, set.Name)

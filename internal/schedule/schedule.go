@@ -91,8 +91,11 @@ func ParseRepeatRule(word string) (RepeatRule, error) {
 // Spec is everything that determines a schedule: equal specs have equal due times on
 // every member, at any time. It is comparable, so it serves as a cache key.
 type Spec struct {
-	Text                string // as written by the user
-	Zone                string // IANA name; "" = UTC, or the CRON_TZ= or TZ= prefix of Text, which Zone must not contradict
+	Text string // as written by the user
+
+	// IANA name; "" = UTC, or the CRON_TZ= or TZ= prefix of Text, which Zone must not contradict.
+	Zone string
+
 	DST                 DST
 	Name                string // the job's name, which determines the values of ~
 	Anchor              int64  // unix nanoseconds; the first due time of @every
@@ -153,8 +156,8 @@ type Occurrence struct {
 	Touched Touched
 }
 
-// Shared returns a spec without the name and the anchor where its due times do not depend on them, so that the jobs with
-// the same due times have the same spec. anchored reports that they depend on the anchor.
+// Shared returns a spec without the name and the anchor where its due times do not depend on them, so that the jobs
+// with the same due times have the same spec. anchored reports that they depend on the anchor.
 func Shared(s Spec) (shared Spec, anchored bool) {
 	if !strings.Contains(s.Text, "~") {
 		s.Name = ""
@@ -168,7 +171,8 @@ func Shared(s Spec) (shared Spec, anchored bool) {
 // Reaching returns s with an @every that reaches back from its Anchor to t, in the same phase. It is for jobs that
 // were created by a clock that was ahead. It returns s itself if t is zero or not before the Anchor, and for nil.
 func (s *Schedule) Reaching(t time.Time) *Schedule {
-	if s == nil || t.IsZero() || s.spec.StartsAt != 0 || horizonNanos(t) >= s.spec.Anchor || !strings.Contains(s.spec.Text, "@every") {
+	if s == nil || t.IsZero() || s.spec.StartsAt != 0 ||
+		horizonNanos(t) >= s.spec.Anchor || !strings.Contains(s.spec.Text, "@every") {
 		return s
 	}
 	spec := s.spec
@@ -201,7 +205,8 @@ func (s *Schedule) Grace() time.Duration { return s.grace }
 // is skipped after that.
 func (s *Schedule) Misfire(p MisfirePolicy) MisfirePolicy {
 	if s.grace > 0 {
-		return WithDeadline(MisfirePolicy{Policy: MisfireSkip, After: s.grace + 1}, p.Deadline) // a due time exactly that old still fires
+		// A due time exactly that old still fires.
+		return WithDeadline(MisfirePolicy{Policy: MisfireSkip, After: s.grace + 1}, p.Deadline)
 	}
 	return p
 }
@@ -290,7 +295,7 @@ func (m moment) time() time.Time {
 
 // EndingAt returns s without its due times from end on. A zero end is never.
 func EndingAt(s *Schedule, end time.Time) *Schedule {
-	if end.IsZero() || s.spec.ExpiresAt != 0 && s.spec.ExpiresAt <= SpecNanos(end) {
+	if end.IsZero() || (s.spec.ExpiresAt != 0 && s.spec.ExpiresAt <= SpecNanos(end)) {
 		return s
 	}
 	shorter := *s

@@ -50,10 +50,12 @@ func TestDSTRuleNames(t *testing.T) {
 	if (DST{gap, repeat}) != (DST{}) || gapErr != nil || repeatErr != nil {
 		t.Errorf("nothing is read as %s, %v, %s, %v", gap, gapErr, repeat, repeatErr)
 	}
-	if _, err := ParseGapRule("first"); check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), "shift or skip") {
+	_, err := ParseGapRule("first")
+	if check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), "shift or skip") {
 		t.Errorf("gap first: %v", err)
 	}
-	if _, err := ParseRepeatRule("Both"); check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), "first, last or both") {
+	if _, err := ParseRepeatRule("Both"); check.CodeOf(err) != check.Invalid ||
+		!strings.Contains(err.Error(), "first, last or both") {
 		t.Errorf("repeat Both: %v", err)
 	}
 }
@@ -68,7 +70,10 @@ func TestScheduleTextIsBounded(t *testing.T) {
 }
 
 func TestErrorsAreOneLine(t *testing.T) {
-	for _, text := range []string{"0 3 * * *\n0 61 * * *", "0 3 * * * /bin/x\x1b[2J\n", "'0 3 * * *'\r", "\n\n*\n*", "0 0 \x00 * *", "0 0 * * \xff", "@\u2028", "CRON_TZ=\x1b[2J * * * * *"} {
+	for _, text := range []string{
+		"0 3 * * *\n0 61 * * *", "0 3 * * * /bin/x\x1b[2J\n", "'0 3 * * *'\r", "\n\n*\n*",
+		"0 0 \x00 * *", "0 0 * * \xff", "@\u2028", "CRON_TZ=\x1b[2J * * * * *",
+	} {
 		_, err := Parse(Spec{Text: text})
 		if check.CodeOf(err) != check.Invalid {
 			t.Fatalf("%q: %v", text, err)
@@ -80,7 +85,14 @@ func TestErrorsAreOneLine(t *testing.T) {
 }
 
 func TestManual(t *testing.T) {
-	for text, want := range map[string]bool{"": true, " ": true, "@manually": true, "TZ=Asia/Tokyo @manually": true, "@daily": false, "@at 2001-01-01T00:00:00Z": false} {
+	for text, want := range map[string]bool{
+		"":                         true,
+		" ":                        true,
+		"@manually":                true,
+		"TZ=Asia/Tokyo @manually":  true,
+		"@daily":                   false,
+		"@at 2001-01-01T00:00:00Z": false,
+	} {
 		s := mustParse(t, Spec{Text: text})
 		if s.Manual() != want {
 			t.Errorf("%q: Manual() = %v", text, !want)
@@ -128,7 +140,14 @@ func TestAnswersAreUTC(t *testing.T) {
 }
 
 func TestOnBoot(t *testing.T) {
-	for text, want := range map[string]bool{"@reboot": true, " @reboot\n": true, "TZ=Asia/Tokyo @reboot": true, "": false, "@manually": false, "@daily": false} {
+	for text, want := range map[string]bool{
+		"@reboot":               true,
+		" @reboot\n":            true,
+		"TZ=Asia/Tokyo @reboot": true,
+		"":                      false,
+		"@manually":             false,
+		"@daily":                false,
+	} {
 		s := mustParse(t, Spec{Text: text})
 		if s.OnBoot() != want {
 			t.Errorf("%q: OnBoot() = %v", text, !want)
@@ -146,10 +165,14 @@ func TestGrace(t *testing.T) {
 	if s.Grace() != 2*time.Hour || !s.Next(time.Time{}).Equal(due) || !s.Next(due).IsZero() {
 		t.Fatalf("grace %s, due %s, then %s", s.Grace(), s.Next(time.Time{}), s.Next(due))
 	}
-	for _, policy := range []MisfirePolicy{{Policy: MisfireOnce, After: time.Second, Window: 24 * time.Hour}, {Policy: MisfireSkip}} {
+	for _, policy := range []MisfirePolicy{
+		{Policy: MisfireOnce, After: time.Second, Window: 24 * time.Hour},
+		{Policy: MisfireSkip},
+	} {
 		for late, fires := range map[time.Duration]int{0: 1, time.Hour: 1, 2 * time.Hour: 1, 2*time.Hour + 1: 0} {
 			d := Decide(s, policy, due, due.Add(late))
-			if len(d.Fires) != fires || !d.Next.IsZero() || (fires == 0) != (d.Skipped.Reason == execution.ReasonMisfire) {
+			if len(d.Fires) != fires || !d.Next.IsZero() ||
+				(fires == 0) != (d.Skipped.Reason == execution.ReasonMisfire) {
 				t.Errorf("%+v, %s late: %+v", policy, late, d)
 			}
 		}
@@ -181,37 +204,73 @@ func TestPreview(t *testing.T) {
 // AppendMinutes agrees with Next, especially around clock changes.
 func TestAppendMinutesAgreesWithNext(t *testing.T) {
 	texts := []string{
-		"* * * * *", "*/7 * * * *", "30 2 * * *", "30 0-3 * * *", "15,45 1,2,3 * * *", "*/20 30 2 * * *", "0-10/5 59 23 * * *", "* 30 2 * * *", "0 30 2 * * 0", "0 0 L * *", "@hourly",
-		"@every 90s", "@every 1500ms", "@every 37s", "@every 5h", "@every 1d", "@every 2w", "30 2 * * *; */30 * * * *", "@every 40s; * 2 * * *; 30 2 * * *", "@at 2026-03-29T01:00:00Z", "@manually", "@reboot", "~ ~ * * *",
+		"* * * * *",
+		"*/7 * * * *",
+		"30 2 * * *",
+		"30 0-3 * * *",
+		"15,45 1,2,3 * * *",
+		"*/20 30 2 * * *",
+		"0-10/5 59 23 * * *",
+		"* 30 2 * * *",
+		"0 30 2 * * 0",
+		"0 0 L * *",
+		"@hourly",
+		"@every 90s",
+		"@every 1500ms",
+		"@every 37s",
+		"@every 5h",
+		"@every 1d",
+		"@every 2w",
+		"30 2 * * *; */30 * * * *",
+		"@every 40s; * 2 * * *; 30 2 * * *",
+		"@at 2026-03-29T01:00:00Z",
+		"@manually",
+		"@reboot",
+		"~ ~ * * *",
 	}
-	zones := []string{"UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Africa/Cairo", "Asia/Kathmandu", "Africa/Monrovia", "Pacific/Apia"}
+	zones := []string{
+		"UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe",
+		"Africa/Cairo", "Asia/Kathmandu", "Africa/Monrovia", "Pacific/Apia",
+	}
 	shifts := []time.Time{
-		time.Date(2026, 3, 29, 1, 0, 0, 0, time.UTC), time.Date(2026, 10, 25, 1, 0, 0, 0, time.UTC), time.Date(2026, 3, 8, 7, 0, 0, 0, time.UTC), time.Date(2026, 11, 1, 6, 0, 0, 0, time.UTC),
-		time.Date(2026, 4, 4, 15, 0, 0, 0, time.UTC), time.Date(2026, 10, 3, 15, 30, 0, 0, time.UTC), time.Date(1972, 1, 7, 0, 44, 30, 0, time.UTC), time.Date(2011, 12, 30, 10, 0, 0, 0, time.UTC), time.Date(2026, 4, 23, 22, 0, 0, 0, time.UTC),
+		time.Date(2026, 3, 29, 1, 0, 0, 0, time.UTC),
+		time.Date(2026, 10, 25, 1, 0, 0, 0, time.UTC),
+		time.Date(2026, 3, 8, 7, 0, 0, 0, time.UTC),
+		time.Date(2026, 11, 1, 6, 0, 0, 0, time.UTC),
+		time.Date(2026, 4, 4, 15, 0, 0, 0, time.UTC),
+		time.Date(2026, 10, 3, 15, 30, 0, 0, time.UTC),
+		time.Date(1972, 1, 7, 0, 44, 30, 0, time.UTC),
+		time.Date(2011, 12, 30, 10, 0, 0, 0, time.UTC),
+		time.Date(2026, 4, 23, 22, 0, 0, 0, time.UTC),
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		near := rapid.SampledFrom(shifts).Draw(t, "turn").Add(time.Duration(rapid.Int64Range(-30*3600, 6*3600).Draw(t, "seconds")) * time.Second)
+		near := rapid.SampledFrom(shifts).Draw(t, "turn").
+			Add(time.Duration(rapid.Int64Range(-30*3600, 6*3600).Draw(t, "seconds")) * time.Second)
 		if rapid.Bool().Draw(t, "between seconds") {
 			near = near.Add(300 * time.Millisecond)
 		}
 		until := near.Add(time.Duration(rapid.Int64Range(-10, 40*3600).Draw(t, "length")) * time.Second)
 		spec := Spec{
 			Text: rapid.SampledFrom(texts).Draw(t, "text"), Zone: rapid.SampledFrom(zones).Draw(t, "zone"), Name: "a",
-			DST:    DST{GapRule(rapid.IntRange(0, 1).Draw(t, "gap")), RepeatRule(rapid.IntRange(0, 2).Draw(t, "repeat"))},
+			DST: DST{
+				GapRule(rapid.IntRange(0, 1).Draw(t, "gap")), RepeatRule(rapid.IntRange(0, 2).Draw(t, "repeat")),
+			},
 			Anchor: near.Add(-time.Duration(rapid.Int64Range(-3600, 1e6).Draw(t, "anchor")) * time.Second).UnixNano(),
 		}
 		if strings.Contains(spec.Text, ";") { // due times of a list within one second count once
 			spec.Anchor = time.Unix(0, spec.Anchor).Truncate(time.Second).UnixNano()
 		}
 		if rapid.Bool().Draw(t, "bounded") {
-			spec.StartsAt, spec.ExpiresAt = near.Add(time.Hour+time.Second).UnixNano(), near.Add(20*time.Hour+time.Second).UnixNano()
+			spec.StartsAt, spec.ExpiresAt = near.Add(time.Hour+time.Second).UnixNano(),
+				near.Add(20*time.Hour+time.Second).UnixNano()
 		}
 		s, err := Parse(spec)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got, want []string
-		for _, m := range s.AppendMinutes([]DueMinute{{near.Unix() / 60, 1}}, near, until)[1:] { // the caller's element is not extended
+		// The caller's element is not extended.
+		for _, m := range s.AppendMinutes([]DueMinute{{near.Unix() / 60, 1}}, near, until)[1:] {
 			got = append(got, fmt.Sprint(time.Unix(m.Minute*60, 0).UTC(), m.Times()))
 		}
 		for due := s.Next(near.Add(-1)); !due.IsZero() && due.Before(until); {
@@ -265,7 +324,7 @@ func TestMistakeAt(t *testing.T) {
 		want := strings.Index(marked, "^")
 		spec := Spec{Text: strings.Replace(marked, "^", "", 1)}
 		at, known := MistakeAt(spec)
-		if known != (want >= 0) || known && at != want {
+		if known != (want >= 0) || (known && at != want) {
 			t.Errorf("%q: %d, %t; want %d", marked, at, known, want)
 		}
 		if _, err := Parse(spec); known && err == nil {
@@ -277,14 +336,37 @@ func TestMistakeAt(t *testing.T) {
 // FuzzParseSchedule: no text panics; what is accepted is due sometime, and Next and Prev agree about when.
 func FuzzParseSchedule(f *testing.F) {
 	for _, text := range []string{
-		"* * * * *", "0 */5 * * * *", "30 2 * * *", "0 0 L-3,15W,LW * 5L,MON#2", "0 0 0 29 2 ? 2096-2199/4", "~ ~/7 1~5 * * FRI-SUN",
-		"@every 1h30m", "@at 2027-01-31T08:00:00+01:00", "@manually", "@reboot", "@monthly", "CRON_TZ=Africa/Cairo 0 0 * * *", "TZ=Nowhere * * * * *", "0 0 30 2 *", "59 59 23 31 12 ? 2199",
-		"0 3 * * *; @every 2w\n@reboot", "@every 3d from 1999-12-31T23:59", "@after 2027-01-31T08:00:00Z <P1DT2H", "0 10 ? * 2-6 *", "H(0-29)/10 H * * *", "Mon..Fri *-*-* 09:00:00", "R/2027-01-31T08:00:00Z/PT1H", "“0 3 * * 1–5”",
+		"* * * * *",
+		"0 */5 * * * *",
+		"30 2 * * *",
+		"0 0 L-3,15W,LW * 5L,MON#2",
+		"0 0 0 29 2 ? 2096-2199/4",
+		"~ ~/7 1~5 * * FRI-SUN",
+		"@every 1h30m",
+		"@at 2027-01-31T08:00:00+01:00",
+		"@manually",
+		"@reboot",
+		"@monthly",
+		"CRON_TZ=Africa/Cairo 0 0 * * *",
+		"TZ=Nowhere * * * * *",
+		"0 0 30 2 *",
+		"59 59 23 31 12 ? 2199",
+		"0 3 * * *; @every 2w\n@reboot",
+		"@every 3d from 1999-12-31T23:59",
+		"@after 2027-01-31T08:00:00Z <P1DT2H",
+		"0 10 ? * 2-6 *",
+		"H(0-29)/10 H * * *",
+		"Mon..Fri *-*-* 09:00:00",
+		"R/2027-01-31T08:00:00Z/PT1H",
+		"“0 3 * * 1–5”",
 	} {
 		f.Add(text, uint(0), uint8(0), uint8(0), int64(1774746000), int64(0), int64(0))
 		f.Add(text, uint(1), uint8(1), uint8(2), int64(1793000000), int64(1e18), int64(2e18))
 	}
-	zones := []string{"", "Europe/Berlin", "Africa/Cairo", "Pacific/Apia", "Australia/Lord_Howe", "America/New_York", "Africa/Monrovia"}
+	zones := []string{
+		"", "Europe/Berlin", "Africa/Cairo", "Pacific/Apia",
+		"Australia/Lord_Howe", "America/New_York", "Africa/Monrovia",
+	}
 	f.Fuzz(func(t *testing.T, text string, zone uint, gap, repeat uint8, second, starts, expires int64) {
 		spec := Spec{
 			Text: text, Zone: zones[zone%uint(len(zones))], Name: text,
@@ -297,7 +379,7 @@ func FuzzParseSchedule(f *testing.F) {
 			if check.CodeOf(err) != check.Invalid {
 				t.Fatalf("%v has the code %s", err, check.CodeOf(err))
 			}
-			if at, known := MistakeAt(spec); at < 0 || known && at >= len(text) {
+			if at, known := MistakeAt(spec); at < 0 || (known && at >= len(text)) {
 				t.Fatalf("%v is at %d of %d bytes", err, at, len(text))
 			}
 			return
@@ -352,7 +434,12 @@ func TestEveryReachesBackInItsPhase(t *testing.T) {
 
 func TestIsNeverDue(t *testing.T) {
 	for text, want := range map[string]bool{
-		"0 0 30 2 *": true, "@daily; 0 0 31 4 *": true, "0 0 29 2 *": false, "@manually": false, "0 99 * * *": false, "never due": false,
+		"0 0 30 2 *":         true,
+		"@daily; 0 0 31 4 *": true,
+		"0 0 29 2 *":         false,
+		"@manually":          false,
+		"0 99 * * *":         false,
+		"never due":          false,
 	} {
 		if got := IsNeverDue(Spec{Text: text}); got != want {
 			t.Errorf("%q: got %t", text, got)

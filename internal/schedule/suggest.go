@@ -27,7 +27,10 @@ var dialects = []dialect{
 	{"separate schedules with a semicolon or a newline", fromList},
 	{"Jenkins' H is ~ here", fromJenkins},
 	{"six fields are second minute hour day-of-month month day-of-week here, but minute to year in AWS", fromAWS},
-	{"six fields start with the second", func(_ *parser, text string) string { return minuteFirst(strings.Fields(text)) }},
+	{
+		"six fields start with the second",
+		func(_ *parser, text string) string { return minuteFirst(strings.Fields(text)) },
+	},
 	{"AWS' rate() is @every here, and at() is @at", fromAWSCall},
 	{"a one-time schedule needs @at and a UTC offset", fromTime},
 	{"times and dates are given as cron fields, minute first", fromClock},
@@ -67,7 +70,8 @@ func withSuggestion(p parser, err error) error {
 			}
 		}
 		if isCommand(rest) && p.parses(prefix+schedule, p.spec.Zone) {
-			return p.errorf("%s is not part of the schedule: write %q, and put any command in executor_config", check.Quote(rest), prefix+schedule)
+			return p.errorf("%s is not part of the schedule: write %q, and put any command in executor_config",
+				check.Quote(rest), prefix+schedule)
 		}
 	}
 	return err
@@ -77,13 +81,17 @@ func withSuggestion(p parser, err error) error {
 // or without a user.
 func isCommand(text string) bool {
 	word, _, _ := cutBlank(text)
-	return !slices.Contains([]string{"from", "at", "on"}, word) && !strings.ContainsAny(text[:1], "0123456789*?~") && strings.ContainsAny(text, " /.#")
+	return !slices.Contains([]string{"from", "at", "on"}, word) &&
+		!strings.ContainsAny(text[:1], "0123456789*?~") &&
+		strings.ContainsAny(text, " /.#")
 }
 
 // parses reports whether a text is a valid schedule in a zone.
 func (p *parser) parses(text, zone string) bool {
 	other := parser{spec: p.spec}
-	other.spec.Text, other.spec.Zone, other.spec.Stored = text, zone, false
+	other.spec.Text = text
+	other.spec.Zone = zone
+	other.spec.Stored = false
 	_, err := other.schedule()
 	return err == nil && text != ""
 }
@@ -103,7 +111,9 @@ func cleaned(text string) string {
 		}
 		return r
 	}, text)
-	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune("\"'`“”„‘’", r) })
+	return strings.TrimFunc(text, func(r rune) bool {
+		return unicode.IsSpace(r) || strings.ContainsRune("\"'`“”„‘’", r)
+	})
 }
 
 func withoutBlanks(_ *parser, text string) string {
@@ -139,7 +149,7 @@ func fromJenkins(_ *parser, text string) string {
 func fromAWS(_ *parser, text string) string {
 	inner, called := strings.CutPrefix(text, "cron(")
 	f := strings.Fields(strings.TrimSuffix(inner, ")"))
-	if len(f) != 6 || !called && f[2] != "?" && f[4] != "?" {
+	if len(f) != 6 || (!called && f[2] != "?" && f[4] != "?") {
 		return ""
 	}
 	f[2], f[4] = strings.Replace(f[2], "?", "*", 1), strings.Replace(weekdaysFromOne(f[4]), "?", "*", 1)
@@ -182,13 +192,17 @@ var clockSpellings = strings.NewReplacer("..", "-", " a.m.", "am", " p.m.", "pm"
 // fromClock translates 09:00, every monday at 9am and 5pm, and systemd's Mon..Fri *-*-*
 // 09:00:00.
 func fromClock(_ *parser, text string) string {
-	day, month, weekday, year := "*", "*", "*", "*"
+	day := "*"
+	month := "*"
+	weekday := "*"
+	year := "*"
 	var clocks []string
 	known := false
 	for part := range strings.FieldsSeq(clockSpellings.Replace(strings.ToLower(text))) {
 		part = strings.Trim(part, ",")
 		date := strings.SplitN(part, "-", 3)
-		switch named := strings.TrimSuffix(part, "s"); {
+		named := strings.TrimSuffix(part, "s")
+		switch {
 		case slices.Contains([]string{"every", "each", "at", "on", "and", "day", "daily", "@daily"}, part):
 			continue
 		case strings.Contains(to24Hour(part), ":"):
@@ -196,7 +210,9 @@ func fromClock(_ *parser, text string) string {
 				clocks = append(clocks, clockFields(to24Hour(item)))
 			}
 		case len(date) == 3:
-			year, month, day = date[0], date[1], date[2]
+			year = date[0]
+			month = date[1]
+			day = date[2]
 		case strings.ContainsAny(part, "0123456789*?"):
 			return ""
 		default:
@@ -228,7 +244,9 @@ func fromClock(_ *parser, text string) string {
 	}
 	for i, clock := range clocks {
 		if year == "*" {
-			clocks[i] = strings.Join([]string{strings.TrimPrefix(clock, "0 "), withoutZeros(day), withoutZeros(month), weekday}, " ")
+			clocks[i] = strings.Join([]string{
+				strings.TrimPrefix(clock, "0 "), withoutZeros(day), withoutZeros(month), weekday,
+			}, " ")
 		} else {
 			clocks[i] = strings.Join([]string{clock, withoutZeros(day), withoutZeros(month), weekday, year}, " ")
 		}
@@ -276,7 +294,8 @@ func to24Hour(text string) string {
 
 // otherNames are common names of schedules and periods elsewhere.
 var otherNames = map[string]string{
-	"minute": "@minutely", "hour": "@hourly", "day": "@daily", "week": "@weekly", "month": "@monthly", "year": "@yearly",
+	"minute": "@minutely", "hour": "@hourly", "day": "@daily",
+	"week": "@weekly", "month": "@monthly", "year": "@yearly",
 	"noon": "0 12 * * *", "fortnightly": "@every 2w", "biweekly": "@every 2w", "quarterly": "0 0 1 */3 *",
 	"manual": "@manually", "never": "@manually", "none": "@manually",
 }
@@ -434,16 +453,19 @@ func (r recurrence) fields() string {
 		}
 		clock[i] = cmp.Or(r.parts[key], open)
 	}
-	day, month, weekday := cmp.Or(r.parts["BYMONTHDAY"], "*"), cmp.Or(r.parts["BYMONTH"], "*"), weekdaysFromICalendar(r.parts["BYDAY"])
+	day := cmp.Or(r.parts["BYMONTHDAY"], "*")
+	month := cmp.Or(r.parts["BYMONTH"], "*")
+	weekday := weekdaysFromICalendar(r.parts["BYDAY"])
 	if day == "-1" {
 		day = "L"
 	}
 	switch {
 	case rank < 0, day != "*" && weekday != "*": // both must match there, and either is enough here
 		return ""
-	case freq == "YEARLY" && month == "*" && strings.ContainsAny(r.parts["BYDAY"], "0123456789"): // counted within the year
+	case freq == "YEARLY" && month == "*" && strings.ContainsAny(r.parts["BYDAY"], "0123456789"):
+		// Counted within the year.
 		return ""
-	case day != "*" || weekday != "*" || freq != "WEEKLY" && freq != "MONTHLY" && freq != "YEARLY":
+	case day != "*" || weekday != "*" || (freq != "WEEKLY" && freq != "MONTHLY" && freq != "YEARLY"):
 	case r.start.IsZero():
 		return ""
 	case freq == "WEEKLY":

@@ -56,7 +56,7 @@ func (c *cron) window(i int) window {
 		return w
 	}
 	gap, repeat := w.before < opens, w.before > opens
-	if gap && c.dst.Gap == GapShift || repeat && c.dst.Repeat == RepeatFirst {
+	if (gap && c.dst.Gap == GapShift) || (repeat && c.dst.Repeat == RepeatFirst) {
 		w.start = w.before
 	}
 	if c.dst.Repeat == RepeatLast {
@@ -224,16 +224,24 @@ func (p *parser) every(text string) (timetable, error) {
 	const day = int64(secondsPerDay * nanosPerSecond)
 	switch {
 	case !ok:
-		return nil, p.errorf("@every %q is not a duration: expected a value such as 90s, 1h30m or 3d, or 2w from 2027-01-31T17:00", lengthText)
+		return nil, p.errorf(
+			"@every %q is not a duration: expected a value such as 90s, 1h30m or 3d, or 2w from 2027-01-31T17:00",
+			lengthText,
+		)
 	case period.elapsed < minEvery:
 		return nil, p.errorf("@every %s is too short: expected at least %s", lengthText, minEvery)
 	case period.months:
-		return nil, p.errorf("@every %s: months vary in length; use cron fields, such as 0 0 1 */3 * for the 1st of every third month", lengthText)
+		return nil, p.errorf(
+			"@every %s: months vary in length; use cron fields, such as 0 0 1 */3 * for the 1st of every third month",
+			lengthText,
+		)
 	case period.days && int64(period.elapsed)%day != 0:
-		return nil, p.errorf("@every %s mixes days with hours: expected whole days, or @every %s", lengthText, FormatDuration(period.elapsed))
+		return nil, p.errorf("@every %s mixes days with hours: expected whole days, or @every %s",
+			lengthText, FormatDuration(period.elapsed))
 	}
 	anchor := p.spec.Anchor
-	if step := uint64(period.elapsed); p.spec.reach != 0 {
+	step := uint64(period.elapsed)
+	if p.spec.reach != 0 {
 		anchor -= int64((uint64(anchor) - uint64(p.spec.reach)) / step * step)
 	}
 	if from {
@@ -265,7 +273,10 @@ func (p *parser) from(text string) (time.Time, error) {
 			return at, p.inHorizon("from", at)
 		}
 	}
-	return time.Time{}, p.errorf("from %q: expected a time such as 2027-01-31T08:00 (local time in %s) or 2027-01-31T08:00:00Z", text, p.zone.location)
+	return time.Time{}, p.errorf(
+		"from %q: expected a time such as 2027-01-31T08:00 (local time in %s) or 2027-01-31T08:00:00Z",
+		text, p.zone.location,
+	)
 }
 
 // scheduleList is a list of schedules, due whenever one of them is.

@@ -39,7 +39,8 @@ func (s *Schedule) WarningsAt(now time.Time) []string {
 			w.capitalM()
 		case everyDays:
 			if s.spec.StartsAt == 0 && !strings.Contains(text, " from ") {
-				w.warn("counts from the creation of the job; to choose the start, set starts_at, or write %q", text+" from 2027-01-31T17:00")
+				w.warn("counts from the creation of the job; to choose the start, set starts_at, or write %q",
+					text+" from 2027-01-31T17:00")
 			}
 		}
 	}
@@ -73,7 +74,8 @@ func (w *warner) zone(name string) {
 		w.all = append(w.all, "timezone MST has no DST; for Denver time, use America/Denver")
 	case fixed && len(hours) > 1 && hours != "+0" && hours != "-0":
 		side := map[byte]string{'+': "behind", '-': "ahead of"}[hours[0]]
-		w.all = append(w.all, fmt.Sprintf("timezone %s is %s hours %s UTC: its sign is reversed", name, hours[1:], side))
+		w.all = append(w.all, fmt.Sprintf("timezone %s is %s hours %s UTC: its sign is reversed",
+			name, hours[1:], side))
 	}
 }
 
@@ -89,7 +91,8 @@ func (w *warner) period(e every, z *zone) {
 func (w *warner) capitalM() {
 	text, _, _ := strings.Cut(strings.TrimPrefix(w.text, "@every"), " from ")
 	if l, _ := readLength(strings.TrimSpace(text)); l.capitalM {
-		w.warn("M means minutes; if you mean that, write %q; for months, use cron fields such as 0 0 1 */3 *", strings.Replace(w.text, "M", "m", 1))
+		w.warn("M means minutes; if you mean that, write %q; for months, use cron fields such as 0 0 1 */3 *",
+			strings.Replace(w.text, "M", "m", 1))
 	}
 }
 
@@ -108,7 +111,8 @@ func (w *warner) fields(texts []string, c *cron) {
 		w.otherOrder("six fields start with the second; if yours starts with the minute", other)
 	}
 	crontab := len(texts) == 5
-	if crontab && texts[4] == "?" && texts[2] == "*" && texts[3] == "*" && strings.HasPrefix(texts[1], "0/") { // as only Quartz writes it
+	if crontab && texts[4] == "?" && texts[2] == "*" && texts[3] == "*" && strings.HasPrefix(texts[1], "0/") {
+		// As only Quartz writes it.
 		w.otherOrder("five fields start with the minute; if yours starts with the second", quartzMinutes(texts))
 		return
 	}
@@ -126,12 +130,15 @@ func (w *warner) fields(texts []string, c *cron) {
 		}
 	}
 	for item := range strings.SplitSeq(texts[5], ",") {
-		if base, step, ok := strings.Cut(item, "/"); ok && base != "*" && step != "1" && !strings.ContainsAny(base, "-~") {
-			w.warn("day-of-week %s steps through the days of one week; for every other week, write %q", item, "@every 2w from 2027-01-31T17:00")
+		base, step, ok := strings.Cut(item, "/")
+		if ok && base != "*" && step != "1" && !strings.ContainsAny(base, "-~") {
+			w.warn("day-of-week %s steps through the days of one week; for every other week, write %q",
+				item, "@every 2w from 2027-01-31T17:00")
 		}
 	}
 	if days := weekdaysFromOne(texts[5]); texts[3] == "?" && days != texts[5] {
-		w.warn("day-of-week %s counts from 0 for Sunday; if you mean Quartz's 1 for Sunday, write %q", texts[5], strings.Join(slices.Concat(texts[:5], []string{days}, texts[6:]), " "))
+		w.warn("day-of-week %s counts from 0 for Sunday; if you mean Quartz's 1 for Sunday, write %q",
+			texts[5], strings.Join(slices.Concat(texts[:5], []string{days}, texts[6:]), " "))
 	}
 }
 
@@ -212,10 +219,12 @@ func (w *warner) days(day, weekday string, d *dates, crontab bool) {
 	case bits.OnesCount64(d.weekday) != 1:
 	case last:
 		name := weekdayField.words[bits.TrailingZeros64(d.weekday)][:3]
-		w.warn("due on the last day of the month and on each %s; for the last %s of the month, write %q", name, name, w.with(map[int]string{3: "*", 5: name + "L"}))
+		w.warn("due on the last day of the month and on each %s; for the last %s of the month, write %q",
+			name, name, w.with(map[int]string{3: "*", 5: name + "L"}))
 	case d.day != 0 && d.day == 0x7f<<(7*week+1):
 		name := weekdayField.words[bits.TrailingZeros64(d.weekday)][:3]
-		w.warn("due on day-of-month %s and on each %s; for the one %s among those days, write %q", day, name, name, w.with(map[int]string{3: "*", 5: name + "#" + strconv.Itoa(week+1)}))
+		w.warn("due on day-of-month %s and on each %s; for the one %s among those days, write %q",
+			day, name, name, w.with(map[int]string{3: "*", 5: name + "#" + strconv.Itoa(week+1)}))
 	}
 }
 
@@ -239,8 +248,10 @@ func (w *warner) everyUnit(c *cron) {
 	case t.minute != allMinutes || t.second == allMinutes:
 	case isSparse(t.hour):
 		w.warn("due every minute of the matching hours; for once an hour, write %q", w.with(map[int]string{1: "0"}))
-	case t.hour == allHours && c.dates.describe() != "" && (isSparse(c.dates.day) || isSparse(c.dates.weekday) || isSparse(c.dates.month)):
-		w.warn("due every minute of the matching days; for once a day, write %q", w.with(map[int]string{1: "0", 2: "0"}))
+	case t.hour == allHours && c.dates.describe() != "" &&
+		(isSparse(c.dates.day) || isSparse(c.dates.weekday) || isSparse(c.dates.month)):
+		w.warn("due every minute of the matching days; for once a day, write %q",
+			w.with(map[int]string{1: "0", 2: "0"}))
 	}
 }
 
@@ -251,7 +262,7 @@ func isSparse(set uint64) bool { return set&(set<<1) == 0 }
 func (w *warner) step(f cronField, item string) {
 	base, text, _ := strings.Cut(item, "/")
 	n, _ := strconv.Atoi(text)
-	if base != "*" && base != "0" || n < 2 || f.name != dayField.name && (f.open-f.min+1)%n == 0 {
+	if (base != "*" && base != "0") || n < 2 || (f.name != dayField.name && (f.open-f.min+1)%n == 0) {
 		return
 	}
 	switch cycle, unit := f.cycle(); {

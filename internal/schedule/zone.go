@@ -130,7 +130,8 @@ func (db *zoneDatabase) read(name string) (*time.Location, error) {
 	}
 	file := db.file(name)
 	if file == nil {
-		return nil, check.Invalidf("unknown time zone %q: expected an IANA name such as %s", name, strings.Join(nearestZones(name), ", "))
+		return nil, check.Invalidf("unknown time zone %q: expected an IANA name such as %s",
+			name, strings.Join(nearestZones(name), ", "))
 	}
 	data, err := readZipped(file)
 	if err != nil {
@@ -145,7 +146,9 @@ func (db *zoneDatabase) read(name string) (*time.Location, error) {
 
 // file returns the file of a zone, or nil.
 func (db *zoneDatabase) file(name string) *zip.File {
-	i, ok := slices.BinarySearchFunc(db.files, name, func(f *zip.File, name string) int { return strings.Compare(f.Name, name) })
+	i, ok := slices.BinarySearchFunc(db.files, name, func(f *zip.File, name string) int {
+		return strings.Compare(f.Name, name)
+	})
 	if !ok {
 		return nil
 	}
@@ -265,7 +268,9 @@ func nearestZones(name string) []string {
 	var candidates []candidate
 	for _, file := range zonesInUse().files {
 		known := strings.ToLower(file.Name)
-		c := candidate{file.Name, check.EditDistance(path.Base(wrong), path.Base(known)), check.EditDistance(wrong, known)}
+		c := candidate{
+			file.Name, check.EditDistance(path.Base(wrong), path.Base(known)), check.EditDistance(wrong, known),
+		}
 		if min(c.city, c.full) < nearest {
 			nearest, candidates = min(c.city, c.full), nil
 		}
@@ -306,7 +311,7 @@ func zoneKey(name string) string { return strings.ToLower(strings.ReplaceAll(nam
 func offsetKey(name string) string {
 	name = strings.ToUpper(name)
 	name = strings.TrimSpace(strings.TrimPrefix(strings.TrimPrefix(name, "UTC"), "GMT"))
-	if name == "" || name[0] != '+' && name[0] != '-' {
+	if name == "" || (name[0] != '+' && name[0] != '-') {
 		return ""
 	}
 	sign, digits := name[:1], strings.Replace(name[1:], ":", "", 1)

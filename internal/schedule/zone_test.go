@@ -36,7 +36,9 @@ func TestLoadZone(t *testing.T) {
 	if again, _ := LoadZone("Europe/Berlin"); again != berlin {
 		t.Error("the same name yields two pointers")
 	}
-	for _, name := range []string{"Local", "europe/berlin", "Europe", "Europe/", "/etc/localtime", strings.Repeat("Europe/", 100)} {
+	for _, name := range []string{
+		"Local", "europe/berlin", "Europe", "Europe/", "/etc/localtime", strings.Repeat("Europe/", 100),
+	} {
 		if got, err := LoadZone(name); check.CodeOf(err) != check.Invalid {
 			t.Errorf("LoadZone(%q) = %v, %v, want an invalid name", name, got, err)
 		}
@@ -57,7 +59,8 @@ func TestSpansOutlastTheirTransitions(t *testing.T) {
 			turned := z.spans[i].offset - z.spans[i-1].offset
 			before, after := z.spans[i].from-z.spans[i-1].from, z.until(i)-z.spans[i].from
 			if turned == 0 || max(turned, -turned) >= min(before, after) {
-				t.Errorf("%s: at %d the clock is turned by %d s between spans of %d and %d s", name, z.spans[i].from, turned, before, after)
+				t.Errorf("%s: at %d the clock is turned by %d s between spans of %d and %d s",
+					name, z.spans[i].from, turned, before, after)
 			}
 		}
 	}
@@ -83,7 +86,10 @@ func TestSpansAgreeWithPackageTime(t *testing.T) {
 			agree(name, z, unix)
 		}
 	}
-	for _, name := range []string{"America/New_York", "Africa/Casablanca", "Africa/Cairo", "Australia/Lord_Howe", "Europe/Dublin", "America/Sao_Paulo", "Asia/Gaza"} {
+	for _, name := range []string{
+		"America/New_York", "Africa/Casablanca", "Africa/Cairo", "Australia/Lord_Howe",
+		"Europe/Dublin", "America/Sao_Paulo", "Asia/Gaza",
+	} {
 		z, err := loadZone(name)
 		if err != nil {
 			t.Fatal(err)
@@ -137,7 +143,8 @@ func TestZoneNames(t *testing.T) {
 			}
 			_, a := winter.In(location).Zone()
 			_, b := summer.In(location).Zone()
-			if offset := time.Unix(0, 0).In(time.FixedZone("", min(a, b))).Format("-07:00"); offsetKey(name) != "" && offset != name {
+			offset := time.Unix(0, 0).In(time.FixedZone("", min(a, b))).Format("-07:00")
+			if offsetKey(name) != "" && offset != name {
 				t.Errorf("%s is not the standard time of %s, which is %s", name, zone, offset)
 			}
 		}
@@ -145,7 +152,8 @@ func TestZoneNames(t *testing.T) {
 	for name, z := range allZones(t) {
 		for _, at := range []time.Time{winter, summer} {
 			short, _ := at.In(z.location).Zone()
-			if _, err := LoadZone(short); err != nil && zonesByAlias(short) == nil && strings.Trim(short, "+-0123456789") != "" {
+			_, err := LoadZone(short)
+			if err != nil && zonesByAlias(short) == nil && strings.Trim(short, "+-0123456789") != "" {
 				t.Errorf("%s, the time of %s, is not in the table", short, name)
 			}
 		}

@@ -1,5 +1,5 @@
-// Package snapshotfile is the format of a snapshot: its frames, its checksums, and what passes between releases. It does
-// not know what the records mean.
+// Package snapshotfile is the format of a snapshot: its frames, its checksums, and what passes between releases. It
+// does not know what the records mean.
 package snapshotfile
 
 import (
@@ -59,7 +59,8 @@ type Reader struct {
 	unpacked []byte // memory for the next chunk
 }
 
-// NewReader returns a reader at the start of a snapshot. Its errors have the code Invalid, or Unavailable if from fails.
+// NewReader returns a reader at the start of a snapshot. Its errors have the code Invalid, or Unavailable
+// if from fails.
 func NewReader(from io.Reader) *Reader { return &Reader{from: bufio.NewReader(from)} }
 
 // Frame returns the next frame. The body is valid until the next call.

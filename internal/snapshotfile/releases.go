@@ -42,25 +42,28 @@ func (r *Reader) checkNewer(h *orrerypb.SnapshotHeader, cause error) error {
 }
 
 // The command lines up to 1.1.0 keep a snapshot only if their own store can open it, and all of them send the same
-// request. So a snapshot for them is plain, and differs from the state in two records, which every later release undoes.
+// request. So a snapshot for them is plain, and differs from the state in two records, which every
+// later release undoes.
 const (
 	// MetaKey is the key of the state's StateMeta.
 	MetaKey = "meta"
 
-	// OldVersion is the newest version of the state that the command line of 48d6b2b opens. It must not be lower: a server
-	// of version 2 has no audit log, and would not stop at GuardKey.
+	// OldVersion is the newest version of the state that the command line of 48d6b2b opens. It must not be lower: a
+	// server of version 2 has no audit log, and would not stop at GuardKey.
 	OldVersion = 5
 
 	// oldVersionField is appended to the StateMeta: field 1 again, with OldVersion. Decoders take the last value.
 	oldVersionField = "\x08\x05"
 
 	// GuardKey is that of an empty row of the audit log. The old command lines do not read that log. The old servers
-	// parse the last 16 bytes of its keys as numbers before a restore changes anything, and abort the request at this one.
+	// parse the last 16 bytes of its keys as numbers before a restore changes anything, and abort the request
+	// at this one.
 	GuardKey = "audit/~upgrade to read"
 )
 
-// ForOldClients copies a snapshot into the form that the command lines up to 1.1.0 keep, and their servers refuse. It needs
-// the memory of one chunk. Damage in the original remains damage in the copy. Errors are those of [Reader], or of w.
+// ForOldClients copies a snapshot into the form that the command lines up to 1.1.0 keep, and their servers refuse. It
+// needs the memory of one chunk. Damage in the original remains damage in the copy. Errors are those of [Reader],
+// or of w.
 func ForOldClients(w io.Writer, from io.Reader) error {
 	r, h := NewReader(from), new(orrerypb.SnapshotHeader)
 	if err := r.ReadHeader(h); err != nil {
@@ -80,7 +83,10 @@ func ForOldClients(w io.Writer, from io.Reader) error {
 			if err := proto.Unmarshal(body, &whole); err != nil {
 				return r.Invalid("invalid trailer: %v", err)
 			}
-			return writeFrame(w, Trailer, &orrerypb.SnapshotTrailer{Records: whole.Records + added.Records, Hash: whole.Hash + added.Hash})
+			return writeFrame(w, Trailer, &orrerypb.SnapshotTrailer{
+				Records: whole.Records + added.Records,
+				Hash:    whole.Hash + added.Hash,
+			})
 		}
 		c, err := r.DecodeChunk(h.Format, body)
 		if err != nil {
@@ -93,7 +99,8 @@ func ForOldClients(w io.Writer, from io.Reader) error {
 	}
 }
 
-// changeForOldClients makes those of the two changes that belong in a chunk, and adds their effect on the trailer to added.
+// changeForOldClients makes those of the two changes that belong in a chunk, and adds their effect on the
+// trailer to added.
 func changeForOldClients(c *orrerypb.SnapshotChunk, added *orrerypb.SnapshotTrailer) {
 	find := func(key string) (int, bool) {
 		return slices.BinarySearchFunc(c.Keys, []byte(key), slices.Compare[[]byte])
