@@ -15,7 +15,11 @@ func BenchmarkSend(b *testing.B) {
 	}{
 		"calm": {config: LAN(), faults: func(*Net) {}},
 		"noise": {config: LAN(), faults: func(n *Net) {
-			n.Disturb("rain", Noise{Drop: 20_000, Duplicate: 10_000, Delay: Range{time.Millisecond, 80 * time.Millisecond}}, Everywhere)
+			n.Disturb("rain", Noise{
+				Drop:      20_000,
+				Duplicate: 10_000,
+				Delay:     Range{time.Millisecond, 80 * time.Millisecond},
+			}, Everywhere)
 		}},
 		"corrupt": {config: LAN(), faults: func(n *Net) {
 			n.Disturb("rays", Noise{Corrupt: 10_000}, Everywhere)
@@ -37,7 +41,12 @@ func BenchmarkSend(b *testing.B) {
 			b.ReportAllocs()
 			for i := range b.N {
 				now := time.Duration(i) * time.Microsecond
-				due, _ = n.Send(due[:0], now, chance, Frame{ID: uint64(i), From: names[i%5], To: names[(i+1)%5], Bytes: body})
+				due, _ = n.Send(due[:0], now, chance, Frame{
+					ID:    uint64(i),
+					From:  names[i%5],
+					To:    names[(i+1)%5],
+					Bytes: body,
+				})
 				for _, d := range due {
 					again, _ = n.Arrives(again[:0], d.At, d)
 				}

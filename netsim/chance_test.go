@@ -39,12 +39,14 @@ func TestStreamIsStable(t *testing.T) {
 		name string
 		want [3]uint64
 	}{
-		"the empty name":       {0, "", [3]uint64{0x4804aa119d5cf611, 0xb6f7032b55b35a7b, 0x91d10144cc84bb82}},
-		"a concern":            {1, "network", [3]uint64{0xbf93be211d9de3ae, 0x56cc45d294bd35eb, 0xd8d4f4e299e71590}},
-		"the next seed":        {2, "network", [3]uint64{0x07f75cf36c0e8070, 0x6eb31fa9bd612d36, 0xaa729241fd8d0fdb}},
-		"a similar name":       {1, "networl", [3]uint64{0x6e0e81e38d8a9680, 0xc5fd456b2b124cb1, 0xcab1ee53beef11f1}},
-		"a name beyond ASCII":  {1, "уеб", [3]uint64{0x47b182a76187c3cb, 0xf2ff4fabae5f511f, 0xe936d583a40aa729}},
-		"the largest seed":     {1<<64 - 1, "network", [3]uint64{0x2f00c959d8d5367b, 0x04937a6fd2ebf786, 0x55dab07a8e6fe759}},
+		"the empty name":      {0, "", [3]uint64{0x4804aa119d5cf611, 0xb6f7032b55b35a7b, 0x91d10144cc84bb82}},
+		"a concern":           {1, "network", [3]uint64{0xbf93be211d9de3ae, 0x56cc45d294bd35eb, 0xd8d4f4e299e71590}},
+		"the next seed":       {2, "network", [3]uint64{0x07f75cf36c0e8070, 0x6eb31fa9bd612d36, 0xaa729241fd8d0fdb}},
+		"a similar name":      {1, "networl", [3]uint64{0x6e0e81e38d8a9680, 0xc5fd456b2b124cb1, 0xcab1ee53beef11f1}},
+		"a name beyond ASCII": {1, "уеб", [3]uint64{0x47b182a76187c3cb, 0xf2ff4fabae5f511f, 0xe936d583a40aa729}},
+		"the largest seed": {
+			1<<64 - 1, "network", [3]uint64{0x2f00c959d8d5367b, 0x04937a6fd2ebf786, 0x55dab07a8e6fe759},
+		},
 		"a name with a number": {7, "disk/m3", [3]uint64{0x75eb98cb0bb2ae33, 0xb51f13b8693fe3ea, 0x0bea9fdfddf4abca}},
 	}
 	for name, test := range tests {
@@ -65,7 +67,9 @@ func TestStreamsDiffer(t *testing.T) {
 	}
 	seen := make(map[uint64]key)
 	for seed := range uint64(500) {
-		for _, name := range []string{"", "a", "b", "aa", "ab", "network", "workload", "disk/m1", "disk/m2", "disk/m3"} {
+		for _, name := range []string{
+			"", "a", "b", "aa", "ab", "network", "workload", "disk/m1", "disk/m2", "disk/m3",
+		} {
 			first := Stream(seed, name).Uint64()
 			if other, found := seen[first]; found {
 				t.Fatalf("streams (%d, %q) and %v both start %#x", seed, name, other, first)

@@ -26,7 +26,8 @@ func storm(t *testing.T, seed uint64, frames int, extra func(n *Net)) []string {
 	w.judged = func(d Delivery, v Verdict) {
 		hash := fnv.New32a()
 		hash.Write(d.Frame.Bytes)
-		say("%s→%s %d %v double=%v corrupt=%v %08x", d.Frame.From, d.Frame.To, d.Frame.ID, v, d.Double, d.Corrupt, hash.Sum32())
+		say("%s→%s %d %v double=%v corrupt=%v %08x",
+			d.Frame.From, d.Frame.To, d.Frame.ID, v, d.Double, d.Corrupt, hash.Sum32())
 	}
 	extra(w.net)
 	w.net.Disturb("rain", Noise{Drop: 50_000, Duplicate: 50_000, Corrupt: 50_000, Delay: Range{0, 20 * ms}}, Everywhere)
@@ -46,7 +47,12 @@ func storm(t *testing.T, seed uint64, frames int, extra func(n *Net)) []string {
 			w.net.Up("m4")
 		}
 		from := Below(deeds, 4)
-		f := Frame{From: names[from], To: names[(from+1+Below(deeds, 3))%4], Packet: PPM(deeds, 200_000), Bulk: PPM(deeds, 300_000)}
+		f := Frame{
+			From:   names[from],
+			To:     names[(from+1+Below(deeds, 3))%4],
+			Packet: PPM(deeds, 200_000),
+			Bulk:   PPM(deeds, 300_000),
+		}
 		f.Bytes = Seal([]byte(fmt.Sprint("frame ", i)))
 		v := w.send(f)
 		say("%s→%s %d %v", f.From, f.To, w.lastID, v)
@@ -88,7 +94,8 @@ func TestStormIsStable(t *testing.T) {
 		gotLines, wantLines := strings.Split(got, "\n"), strings.Split(string(want), "\n")
 		for i := range min(len(gotLines), len(wantLines)) {
 			if gotLines[i] != wantLines[i] {
-				t.Fatalf("%s:%d: got\n%s\nwant\n%s\n(if that is meant: go test ./netsim -update)", path, i+1, gotLines[i], wantLines[i])
+				t.Fatalf("%s:%d: got\n%s\nwant\n%s\n(if that is meant: go test ./netsim -update)",
+					path, i+1, gotLines[i], wantLines[i])
 			}
 		}
 		t.Fatalf("%d lines, %s has %d", len(gotLines), path, len(wantLines))

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Any, as an end of a fault's [Link], matches every endpoint except the other end, including endpoints that come up later.
+// Any, as an end of a fault's [Link], matches every endpoint except the other end, including endpoints that
+// come up later.
 const Any = "*"
 
 // Link is one direction between two endpoints.
@@ -42,11 +43,21 @@ type Noise struct {
 }
 
 func (a Noise) plus(b Noise) Noise {
-	return Noise{a.Drop + b.Drop, a.Duplicate + b.Duplicate, a.Corrupt + b.Corrupt, Range{a.Delay.Lo + b.Delay.Lo, a.Delay.Hi + b.Delay.Hi}}
+	return Noise{
+		a.Drop + b.Drop,
+		a.Duplicate + b.Duplicate,
+		a.Corrupt + b.Corrupt,
+		Range{a.Delay.Lo + b.Delay.Lo, a.Delay.Hi + b.Delay.Hi},
+	}
 }
 
 func (a Noise) minus(b Noise) Noise {
-	return Noise{a.Drop - b.Drop, a.Duplicate - b.Duplicate, a.Corrupt - b.Corrupt, Range{a.Delay.Lo - b.Delay.Lo, a.Delay.Hi - b.Delay.Hi}}
+	return Noise{
+		a.Drop - b.Drop,
+		a.Duplicate - b.Duplicate,
+		a.Corrupt - b.Corrupt,
+		Range{a.Delay.Lo - b.Delay.Lo, a.Delay.Hi - b.Delay.Hi},
+	}
 }
 
 // fault affects a set of links. Faults have names, so that overlapping ones can end independently.
@@ -229,7 +240,7 @@ func (n *Net) resolve(links []Link) (known []pair, wild []Link) {
 		}
 		for _, i := range n.matching(l.From) {
 			for _, j := range n.matching(l.To) {
-				if i != j || l.From == l.To && l.From != Any {
+				if i != j || (l.From == l.To && l.From != Any) {
 					known = append(known, pair{i, j})
 				}
 			}

@@ -107,7 +107,8 @@ func New(config Config) *Net {
 // never up get the verdict [Nobody].
 func (n *Net) Up(name string) {
 	end := &n.ends[n.intern(name)]
-	end.known, end.up = true, true
+	end.known = true
+	end.up = true
 }
 
 // Down crashes the endpoint name. Streams to it break and lose everything in transit, but frames it sent

@@ -156,7 +156,9 @@ func TestRules(t *testing.T) {
 				w.send(Frame{From: "a", To: "c"})
 				w.run(0)
 			},
-			arrived: "1 2 4", sends: map[Verdict]uint64{Sent: 3, Cut: 1, Dropped: 1}, arrivals: map[Verdict]uint64{Delivered: 3},
+			arrived:  "1 2 4",
+			sends:    map[Verdict]uint64{Sent: 3, Cut: 1, Dropped: 1},
+			arrivals: map[Verdict]uint64{Delivered: 3},
 		},
 		"healing all ends every fault": {
 			config: slow,
@@ -402,7 +404,9 @@ func TestRules(t *testing.T) {
 				w.send(ab())
 				w.run(0)
 			},
-			arrived: "1 3", sends: map[Verdict]uint64{Sent: 2, Full: 1}, arrivals: map[Verdict]uint64{Held: 1, Delivered: 2},
+			arrived:  "1 3",
+			sends:    map[Verdict]uint64{Sent: 2, Full: 1},
+			arrivals: map[Verdict]uint64{Held: 1, Delivered: 2},
 		},
 		"bytes take their time on a narrow link": {
 			config: Config{Bandwidth: 1000}, // a millisecond a byte
@@ -565,12 +569,20 @@ func TestNoiseRates(t *testing.T) {
 		noise                     Noise
 		dropped, doubled, corrupt int
 	}{
-		"no noise":             {},
-		"drop a quarter":       {noise: Noise{Drop: Million / 4}, dropped: frames / 4},
-		"duplicate a quarter":  {noise: Noise{Duplicate: Million / 4}, doubled: frames / 4},
-		"corrupt a quarter":    {noise: Noise{Corrupt: Million / 4}, corrupt: frames / 4},
-		"both copies can flip": {noise: Noise{Duplicate: Million, Corrupt: Million / 4}, doubled: frames, corrupt: frames / 2},
-		"two in a hundred":     {noise: Noise{Drop: 20_000, Duplicate: 10_000}, dropped: frames / 50, doubled: frames / 100},
+		"no noise":            {},
+		"drop a quarter":      {noise: Noise{Drop: Million / 4}, dropped: frames / 4},
+		"duplicate a quarter": {noise: Noise{Duplicate: Million / 4}, doubled: frames / 4},
+		"corrupt a quarter":   {noise: Noise{Corrupt: Million / 4}, corrupt: frames / 4},
+		"both copies can flip": {
+			noise:   Noise{Duplicate: Million, Corrupt: Million / 4},
+			doubled: frames,
+			corrupt: frames / 2,
+		},
+		"two in a hundred": {
+			noise:   Noise{Drop: 20_000, Duplicate: 10_000},
+			dropped: frames / 50,
+			doubled: frames / 100,
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -584,7 +596,7 @@ func TestNoiseRates(t *testing.T) {
 			near := func(what string, got uint64, want int) {
 				t.Helper()
 				// Five standard deviations of the widest case, and exactly none where none is wanted.
-				if diff := int(got) - want; want == 0 && got != 0 || max(diff, -diff) > 5*150 {
+				if diff := int(got) - want; (want == 0 && got != 0) || max(diff, -diff) > 5*150 {
 					t.Errorf("%s %d, want about %d", what, got, want)
 				}
 			}
@@ -617,7 +629,8 @@ func TestLatencyFillsItsRange(t *testing.T) {
 	}
 	// 9 in 10 of the body, 1 in 10 with the least latency, 1 in 4 with the least delay.
 	if got := seen[1010]; got < 2_000 || got > 2_500 {
-		t.Errorf("%d frames have both the least latency and the least delay, want about 2250 if they are independent", got)
+		t.Errorf("%d frames have both the least latency and the least delay, want about 2250 if they are independent",
+			got)
 	}
 }
 
@@ -703,7 +716,8 @@ func TestConnectedAndFaults(t *testing.T) {
 		t.Error("not connected after ending")
 	}
 	w.net.Down("b")
-	if w.net.Connected("a", "b") || w.net.Connected("b", "a") || w.net.IsUp("b") || !w.net.IsUp("a") || w.net.IsUp("x") {
+	if w.net.Connected("a", "b") || w.net.Connected("b", "a") ||
+		w.net.IsUp("b") || !w.net.IsUp("a") || w.net.IsUp("x") {
 		t.Error("connected while down, or down while up")
 	}
 }

@@ -96,7 +96,12 @@ func (m *machine) link(t *rapid.T) Link {
 // Send sends one frame and checks the verdict and the deliveries.
 func (m *machine) Send(t *rapid.T) {
 	l := m.link(t)
-	f := Frame{From: l.From, To: l.To, Bulk: rapid.Bool().Draw(t, "bulk"), Packet: rapid.IntRange(0, 3).Draw(t, "packet") == 0}
+	f := Frame{
+		From:   l.From,
+		To:     l.To,
+		Bulk:   rapid.Bool().Draw(t, "bulk"),
+		Packet: rapid.IntRange(0, 3).Draw(t, "packet") == 0,
+	}
 	m.lastID++
 	f.ID = m.lastID
 	f.Bytes = Seal(binary.BigEndian.AppendUint64(nil, f.ID))
@@ -143,7 +148,7 @@ func (m *machine) checkAdmission(t *rapid.T, f Frame, got Verdict, waiting int) 
 	switch {
 	case !knowsFrom || !knowsTo:
 		allowed = []Verdict{Nobody}
-	case !m.up[f.From] || !m.up[f.To] && !f.Packet:
+	case !m.up[f.From] || (!m.up[f.To] && !f.Packet):
 		allowed = []Verdict{Down}
 	case m.on("cut", f.From, f.To):
 		allowed = []Verdict{Cut}
@@ -208,7 +213,8 @@ func (m *machine) Run(t *rapid.T) {
 	m.run(m.now + rapid.SampledFrom([]time.Duration{0, 1, ms, 7 * ms, 50 * ms}).Draw(t, "for"))
 }
 
-// Jump moves the clock to the next delivery without handling it, so that faults start and end exactly when frames are due.
+// Jump moves the clock to the next delivery without handling it, so that faults start and end exactly when
+// frames are due.
 func (m *machine) Jump(*rapid.T) {
 	if len(m.queue) > 0 {
 		m.now = m.queue[0].At
@@ -238,7 +244,9 @@ func (m *machine) Begin(t *rapid.T) {
 	case "noise":
 		rate := rapid.SampledFrom([]uint32{0, Million / 5})
 		delay := rapid.SampledFrom([]time.Duration{0, 20 * ms}).Draw(t, "delay")
-		m.net.Disturb(f.name, Noise{rate.Draw(t, "drop"), rate.Draw(t, "duplicate"), rate.Draw(t, "corrupt"), Range{0, delay}}, f.links...)
+		m.net.Disturb(f.name, Noise{
+			rate.Draw(t, "drop"), rate.Draw(t, "duplicate"), rate.Draw(t, "corrupt"), Range{0, delay},
+		}, f.links...)
 	}
 	m.faults = append(m.faults, f)
 }

@@ -50,7 +50,11 @@ func roll(r *rand.Rand) (d dice) {
 	d.drop, d.double = r.Uint64(), r.Uint64()
 	for i := range d.copies {
 		c := &d.copies[i]
-		c.latency, c.tail, c.delay, c.corrupt, c.bit = r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64()
+		c.latency = r.Uint64()
+		c.tail = r.Uint64()
+		c.delay = r.Uint64()
+		c.corrupt = r.Uint64()
+		c.bit = r.Uint64()
 	}
 	return d
 }
@@ -76,7 +80,9 @@ func (n *Net) admit(f Frame) (pair, Verdict) {
 		return pair{}, Nobody
 	}
 	on := pair{i, j}
-	from, to, l := &n.ends[i], &n.ends[j], n.link(on)
+	l := n.link(on)
+	from := &n.ends[i]
+	to := &n.ends[j]
 	limit := n.config.MaxQueue
 	if f.Bulk {
 		limit -= limit / 4
@@ -84,7 +90,7 @@ func (n *Net) admit(f Frame) (pair, Verdict) {
 	switch {
 	case !from.known || !to.known:
 		return on, Nobody
-	case !from.up || !to.up && !f.Packet:
+	case !from.up || (!to.up && !f.Packet):
 		return on, Down
 	case l.cuts > 0, l.thins > 0 && len(f.Bytes) > MaxThin:
 		return on, Cut
@@ -99,7 +105,8 @@ func (n *Net) carry(dst []Delivery, now time.Duration, d *dice, on pair, f Frame
 	l := n.link(on)
 	if conn := (connection{n.ends[on.from].life, n.ends[on.to].life}); conn != l.conn {
 		// A new connection does not wait for frames of the previous one.
-		l.conn, l.lanes = conn, [2]lane{}
+		l.conn = conn
+		l.lanes = [2]lane{}
 	}
 	class := control
 	if f.Bulk {
@@ -176,7 +183,8 @@ func (l *link) transmit(now time.Duration, class int, cost time.Duration) time.D
 func (n *Net) Arrives(dst []Delivery, now time.Duration, d Delivery) ([]Delivery, Verdict) {
 	l := n.link(d.on)
 	if now < d.At || l.inFlight == 0 {
-		panic(fmt.Sprintf("netsim: frame %d is due at %v, but Arrives was called early or twice, at %v", d.Frame.ID, d.At, now))
+		panic(fmt.Sprintf("netsim: frame %d is due at %v, but Arrives was called early or twice, at %v",
+			d.Frame.ID, d.At, now))
 	}
 	if l.queueBehindBurst(&d) {
 		d.At = now
@@ -233,7 +241,8 @@ func (l *link) release(dst []Delivery, now time.Duration) []Delivery {
 	l.burst++
 	l.returning = len(l.held)
 	for _, d := range l.held {
-		d.At, d.burst = now, l.burst
+		d.At = now
+		d.burst = l.burst
 		dst = append(dst, d)
 	}
 	clear(l.held) // release their bytes

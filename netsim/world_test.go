@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// world is a minimal owner of a network: a clock, a queue ordered by time and then by insertion, and a record of arrivals.
+// world is a minimal owner of a network: a clock, a queue ordered by time and then by insertion, and a
+// record of arrivals.
 type world struct {
 	t       failer
 	net     *Net

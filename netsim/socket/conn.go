@@ -93,7 +93,8 @@ func (c *Conn) CanRead() bool {
 // CanWrite reports whether there is enough buffer space to write, or Write would fail immediately. As on Linux, a
 // third of the buffer must be free, so that a writer does not wake up for each acknowledged segment.
 func (c *Conn) CanWrite() bool {
-	return c.state == gone || c.closed || c.state == open && (c.out.fin || c.out.waiting() <= c.stack.buffer-c.stack.buffer/3)
+	return c.state == gone || c.closed ||
+		(c.state == open && (c.out.fin || c.out.waiting() <= c.stack.buffer-c.stack.buffer/3))
 }
 
 // Read reads received data. It returns [ErrWouldBlock] if there is none, [io.EOF] after the peer's last byte, the
@@ -180,7 +181,7 @@ func (c *Conn) update(f func()) {
 	switch {
 	case waited && c.state == open:
 		c.listener.enqueue(c)
-	case c.ready != nil && (c.CanRead() && !couldRead || c.CanWrite() && !couldWrite):
+	case c.ready != nil && ((c.CanRead() && !couldRead) || (c.CanWrite() && !couldWrite)):
 		c.ready()
 	}
 }
@@ -216,7 +217,10 @@ func (c *Conn) leave() {
 		c.listener.pending--
 	}
 	c.state = gone
-	c.retryAt, c.ackAt, c.endAt, c.armedAt = never, never, never, never
+	c.retryAt = never
+	c.ackAt = never
+	c.endAt = never
+	c.armedAt = never
 	if c.disarm != nil {
 		c.disarm()
 		c.disarm = nil
@@ -253,7 +257,8 @@ func (c *Conn) arm() {
 
 // wake handles the timer.
 func (c *Conn) wake() {
-	c.armedAt, c.disarm = never, nil
+	c.armedAt = never
+	c.disarm = nil
 	c.update(func() {
 		now := c.stack.host.Now()
 		if now >= c.endAt {

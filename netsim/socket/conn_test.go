@@ -215,7 +215,8 @@ func TestBackPressure(t *testing.T) {
 	fill := func() {
 		for {
 			n, err := a.Write(piece)
-			if written += n; err != nil {
+			written += n
+			if err != nil {
 				if err != ErrWouldBlock {
 					t.Fatal(err)
 				}
@@ -392,7 +393,8 @@ func TestLateDuplicates(t *testing.T) {
 func TestSimultaneousOpen(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	a, b := w.stacks["a"], w.stacks["b"]
-	a.nextPort, b.nextPort = 1, 2
+	a.nextPort = 1
+	b.nextPort = 2
 	first := a.Dial(Address{"b", firstFreePort + 2})
 	second := b.Dial(Address{"a", firstFreePort + 1})
 	w.Pass(5 * ms)

@@ -139,7 +139,9 @@ func (l *Listener) Close() {
 	if l.closed {
 		return
 	}
-	l.closed, l.queue, l.ready = true, nil, nil
+	l.closed = true
+	l.queue = nil
+	l.ready = nil
 	delete(l.stack.listeners, l.port)
 	for _, c := range l.stack.inOrder() {
 		if c.listener == l {
@@ -232,7 +234,15 @@ func (f *timeWaits) receive(s *Stack, at peer, g *segment) bool {
 		// answer to a late copy of our SYN.
 		return !g.has(flagACK) && g.seq == w.first
 	case g.has(flagFIN) || len(g.data) > 0:
-		ack := segment{flags: flagACK, from: g.to, to: g.from, seq: w.seq, ack: w.ack, stamp: stamp(s.host.Now()), echo: g.stamp}
+		ack := segment{
+			flags: flagACK,
+			from:  g.to,
+			to:    g.from,
+			seq:   w.seq,
+			ack:   w.ack,
+			stamp: stamp(s.host.Now()),
+			echo:  g.stamp,
+		}
 		s.send(at.remote.Host, ack.frame(0))
 	}
 	return true

@@ -53,7 +53,8 @@ func parseFragment(b []byte) (f fragment, ok bool) {
 		data:  b[fragmentHeader:],
 	}
 	begin := int(f.index) * fragmentMax
-	fits := f.size <= PacketMax && (begin < int(f.size) || f.index == 0) && len(f.data) == min(fragmentMax, int(f.size)-begin)
+	fits := f.size <= PacketMax && (begin < int(f.size) || f.index == 0) &&
+		len(f.data) == min(fragmentMax, int(f.size)-begin)
 	return f, fits
 }
 
@@ -134,8 +135,8 @@ func (s *Stack) ListenPacket(port uint16) (*Packets, error) {
 	return p, nil
 }
 
-// Ready sets a function to call when CanReceive becomes true. It is called from within [Stack.Receive] or a timer, never from
-// within a method of a socket, and may use all sockets.
+// Ready sets a function to call when CanReceive becomes true. It is called from within [Stack.Receive] or a timer,
+// never from within a method of a socket, and may use all sockets.
 func (p *Packets) Ready(f func()) { p.ready = f }
 
 // CanReceive reports whether ReceiveFrom would not block. Sending never blocks.
@@ -144,7 +145,8 @@ func (p *Packets) CanReceive() bool { return p.closed || len(p.queue) > 0 }
 // Address returns the address at which it receives packets.
 func (p *Packets) Address() Address { return Address{p.stack.name, p.port} }
 
-// SendTo sends a packet, which may be lost silently. Errors are [ErrTooLarge], for more than [PacketMax] bytes, and [ErrClosed].
+// SendTo sends a packet, which may be lost silently. Errors are [ErrTooLarge], for more than [PacketMax]
+// bytes, and [ErrClosed].
 func (p *Packets) SendTo(to Address, b []byte) error {
 	switch {
 	case p.closed:
@@ -194,7 +196,12 @@ func (p *Packets) Close() {
 	}
 }
 
-func (p *Packets) shut() { p.closed, p.queue, p.bytes, p.ready = true, nil, 0, nil }
+func (p *Packets) shut() {
+	p.closed = true
+	p.queue = nil
+	p.bytes = 0
+	p.ready = nil
+}
 
 func (p *Packets) receive(from Address, data []byte) {
 	if len(p.queue) >= waitingPackets || p.bytes+len(data) > waitingBytes {

@@ -59,7 +59,8 @@ func TestPacketWithoutAFragmentIsLost(t *testing.T) {
 	a, b := packetPair(t, w)
 	n := 0
 	w.fate = func(string, string, []byte) []time.Duration {
-		if n++; n%3 == 0 {
+		n++
+		if n%3 == 0 {
 			return nil
 		}
 		return []time.Duration{ms}

@@ -53,7 +53,8 @@ func (k *talker) listen(t *rapid.T, n int) {
 			}
 			k.heard++
 		}
-		if k.eof = k.eof || err == io.EOF; err != nil {
+		k.eof = k.eof || err == io.EOF
+		if err != nil {
 			return
 		}
 		n -= got
@@ -85,8 +86,18 @@ func TestStreamsArriveWhole(t *testing.T) {
 		}
 		size := rapid.IntRange(0, min(100_000, 400*buffer))
 		l := w.listen("b", 80)
-		a := &talker{say: *rand.NewPCG(1, 1), hear: *rand.NewPCG(2, 2), left: size.Draw(t, "from a"), buffer: make([]byte, 4096)}
-		b := &talker{say: *rand.NewPCG(2, 2), hear: *rand.NewPCG(1, 1), left: size.Draw(t, "from b"), buffer: make([]byte, 4096)}
+		a := &talker{
+			say:    *rand.NewPCG(1, 1),
+			hear:   *rand.NewPCG(2, 2),
+			left:   size.Draw(t, "from a"),
+			buffer: make([]byte, 4096),
+		}
+		b := &talker{
+			say:    *rand.NewPCG(2, 2),
+			hear:   *rand.NewPCG(1, 1),
+			left:   size.Draw(t, "from b"),
+			buffer: make([]byte, 4096),
+		}
 		fromA, fromB := a.left, b.left
 		a.c = w.stacks["a"].Dial(Address{"b", 80})
 		talk := func(n int) {

@@ -48,7 +48,8 @@ func (g *segment) end() uint64 { return g.seq + uint64(len(g.data)) }
 // frame returns a new frame with g's header and space for n bytes of data.
 func (g *segment) frame(n int) []byte {
 	b := make([]byte, streamHeader+n)
-	b[0], b[1] = kindStream, g.flags
+	b[0] = kindStream
+	b[1] = g.flags
 	binary.BigEndian.PutUint16(b[2:], g.from)
 	binary.BigEndian.PutUint16(b[4:], g.to)
 	binary.BigEndian.PutUint64(b[6:], g.seq)

@@ -9,7 +9,11 @@ func TestInspect(t *testing.T) {
 	g := segment{from: 4711, to: 80, flags: flagSYN}
 	stream := append(g.frame(0), "abc"...)
 	packet := make([]byte, fragmentHeader)
-	packet[0], packet[1], packet[2], packet[3], packet[4] = kindPacket, 0x12, 0x34, 0x56, 0x78
+	packet[0] = kindPacket
+	packet[1] = 0x12
+	packet[2] = 0x34
+	packet[3] = 0x56
+	packet[4] = 0x78
 	for name, c := range map[string]struct {
 		frame []byte
 		want  Seen

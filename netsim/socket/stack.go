@@ -95,7 +95,8 @@ func (s *Stack) init() {
 	s.listeners = make(map[uint16]*Listener)
 	s.packets = make(map[uint16]*Packets)
 	s.finished = timeWaits{}
-	s.partial, s.loop = nil, nil
+	s.partial = nil
+	s.loop = nil
 	s.packetID = s.chance.Uint32()
 	s.nextPort = s.chance.Uint32N(freePorts)
 }
@@ -170,7 +171,8 @@ func (s *Stack) send(to string, frame []byte) {
 // deliverLoopback delivers the frames that this machine sent to itself.
 func (s *Stack) deliverLoopback() {
 	frames, life := s.loop, s.life
-	s.loop, s.stopLoop = nil, nil
+	s.loop = nil
+	s.stopLoop = nil
 	for _, frame := range frames {
 		if s.life != life {
 			return
@@ -206,8 +208,8 @@ func (s *Stack) freePort(taken func(port uint16) bool) (uint16, error) {
 // first, and closes everything else. Connections that the process had already closed end normally. No Ready function
 // is called. The stack is then ready for the next process.
 //
-// Linux would instead close the connections normally and deliver written data. Here, peers notice the death immediately,
-// and data in transit may be lost.
+// Linux would instead close the connections normally and deliver written data. Here, peers notice the death
+// immediately, and data in transit may be lost.
 func (s *Stack) Reset() {
 	for _, c := range s.inOrder() {
 		if !c.closed {
@@ -216,7 +218,9 @@ func (s *Stack) Reset() {
 		}
 	}
 	for _, l := range s.listeners { // in any order: their connections are gone, so nothing is sent
-		l.closed, l.queue, l.ready = true, nil, nil
+		l.closed = true
+		l.queue = nil
+		l.ready = nil
 	}
 	for _, p := range s.packets {
 		p.shut()
@@ -232,7 +236,9 @@ func (s *Stack) PowerLoss() {
 		c.closed = true
 	}
 	for _, l := range s.listeners {
-		l.closed, l.queue, l.ready = true, nil, nil
+		l.closed = true
+		l.queue = nil
+		l.ready = nil
 	}
 	for _, p := range s.packets {
 		p.shut()
@@ -265,11 +271,14 @@ func (a Address) String() string { return a.Host + ":" + strconv.Itoa(int(a.Port
 
 // The errors of this package, besides [io.EOF]. They are never wrapped and can be compared with ==.
 var (
-	ErrWouldBlock = errors.New("socket: would block")                   // try again when Ready calls back
-	ErrInUse      = errors.New("socket: address in use")                // EADDRINUSE; for Dial and port 0: no port is free
-	ErrRefused    = errors.New("socket: connection refused")            // nothing listens there
-	ErrReset      = errors.New("socket: connection reset by peer")      // the peer no longer knows the connection
-	ErrTimedOut   = errors.New("socket: connection timed out")          // the peer has not answered for minutes
-	ErrClosed     = errors.New("socket: closed")                        // closed by this side; for Write also after CloseWrite
-	ErrTooLarge   = errors.New("socket: message too long for a packet") // EMSGSIZE
+	ErrWouldBlock = errors.New("socket: would block")              // try again when Ready calls back
+	ErrInUse      = errors.New("socket: address in use")           // EADDRINUSE; for Dial and port 0: no port is free
+	ErrRefused    = errors.New("socket: connection refused")       // nothing listens there
+	ErrReset      = errors.New("socket: connection reset by peer") // the peer no longer knows the connection
+	ErrTimedOut   = errors.New("socket: connection timed out")     // the peer has not answered for minutes
+
+	// Closed by this side; for Write also after CloseWrite.
+	ErrClosed = errors.New("socket: closed")
+
+	ErrTooLarge = errors.New("socket: message too long for a packet") // EMSGSIZE
 )

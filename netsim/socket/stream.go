@@ -32,7 +32,10 @@ type recvState struct {
 // start initializes the state from the peer's SYN.
 func (in *recvState) start(g *segment) {
 	in.first = g.seq
-	in.read, in.next, in.right, in.acked = g.seq+1, g.seq+1, g.seq+1, g.seq+1
+	in.read = g.seq + 1
+	in.next = g.seq + 1
+	in.right = g.seq + 1
+	in.acked = g.seq + 1
 	in.recent = g.stamp
 }
 
@@ -75,7 +78,9 @@ func (in *recvState) take(g *segment) {
 		in.store(seq, data)
 	}
 	if in.hasFIN && !in.done && !before(in.next, in.fin) {
-		in.done, in.next, in.early = true, in.fin+1, nil
+		in.done = true
+		in.next = in.fin + 1
+		in.early = nil
 	}
 }
 
@@ -100,7 +105,8 @@ func (in *recvState) trim(g *segment) (uint64, []byte) {
 // store buffers data that lies within the window.
 func (in *recvState) store(seq uint64, data []byte) {
 	piece := span{seq, seq + uint64(len(data))}
-	i, _ := slices.BinarySearchFunc(in.early, piece, func(a, b span) int { return int(int64(a.to - b.from)) }) // the first that ends there or later
+	// The first that ends there or later.
+	i, _ := slices.BinarySearchFunc(in.early, piece, func(a, b span) int { return int(int64(a.to - b.from)) })
 	j := i
 	for ; j < len(in.early) && !after(in.early[j].from, piece.to); j++ {
 		piece.from = earliest(piece.from, in.early[j].from)
@@ -175,7 +181,7 @@ func (c *Conn) receiveOpen(g *segment) {
 	c.push()
 	isProbe := len(g.data) == 0 && !g.has(flagFIN) && g.seq == c.in.next-1 && !c.in.done
 	switch {
-	case c.in.unacked > 0 && c.in.now || isProbe:
+	case (c.in.unacked > 0 && c.in.now) || isProbe:
 		c.acknowledge()
 	case c.in.unacked > 0 && c.ackAt == never:
 		c.ackAt = c.stack.host.Now() + ackDelay
@@ -226,10 +232,14 @@ type sendState struct {
 }
 
 func (o *sendState) start(first uint64) {
-	o.first, o.una = first, first
-	o.next, o.max, o.end = first+1, first+1, first+1
+	o.first = first
+	o.una = first
+	o.next = first + 1
+	o.max = first + 1
+	o.end = first + 1
 	o.mark = first
-	o.cwnd, o.ssthresh = initialCwnd, maxCwnd
+	o.cwnd = initialCwnd
+	o.ssthresh = maxCwnd
 	o.timeout = synTimeout
 }
 
@@ -246,8 +256,11 @@ func (o *sendState) append(p []byte) {
 func (c *Conn) emit(flags uint8, seq uint64, n int) {
 	g := segment{flags: flags, from: c.at.port, to: c.at.remote.Port, seq: seq, stamp: stamp(c.stack.host.Now())}
 	if c.state != synSent {
-		g.ack, g.window, g.echo = c.in.next, c.in.window(c.stack.buffer), c.in.recent
-		c.in.acked, c.in.unacked = c.in.next, 0
+		g.window = c.in.window(c.stack.buffer)
+		g.ack = c.in.next
+		g.echo = c.in.recent
+		c.in.acked = c.in.next
+		c.in.unacked = 0
 		c.ackAt = never
 	}
 	frame := g.frame(n)
@@ -402,7 +415,8 @@ func (o *sendState) sample(micros uint32) {
 		return
 	}
 	if o.srtt == 0 {
-		o.srtt, o.rttvar = rtt, rtt/2
+		o.srtt = rtt
+		o.rttvar = rtt / 2
 	} else {
 		off := o.srtt - rtt
 		o.rttvar += (max(off, -off) - o.rttvar) / 4

@@ -102,7 +102,8 @@ func (n *Net) Transmit(f netsim.Frame) {
 	n.Frames++
 	f.ID, f.Bytes = n.Frames, netsim.Seal(append(make([]byte, 0, len(f.Bytes)+4), f.Bytes...))
 	var v netsim.Verdict
-	if n.arrived, v = n.Send(n.arrived[:0], n.Now, n.chance, f); v == netsim.Sent {
+	n.arrived, v = n.Send(n.arrived[:0], n.Now, n.chance, f)
+	if v == netsim.Sent {
 		n.File(n.arrived)
 	}
 }
@@ -143,7 +144,11 @@ func (a *Agent) Begin() {
 }
 
 // End ends the current life and drops its pending calls.
-func (a *Agent) End() { a.Life, a.Paused, a.held = 0, false, nil }
+func (a *Agent) End() {
+	a.Life = 0
+	a.Paused = false
+	a.held = nil
+}
 
 // Guard calls f during the given life only: now, or after the current pause.
 func (a *Agent) Guard(life int, f func()) {
@@ -159,7 +164,8 @@ func (a *Agent) Guard(life int, f func()) {
 // Resume ends a pause.
 func (a *Agent) Resume() {
 	held := a.held
-	a.Paused, a.held = false, nil
+	a.Paused = false
+	a.held = nil
 	for _, f := range held {
 		f()
 	}
