@@ -43,7 +43,14 @@ type modelAgent struct {
 }
 
 func newModelAgent(m *member, d *disk.Disk, p *Process, release uint32, incarnation uint64) *modelAgent {
-	l := &modelAgent{member: m, disk: d, release: release, incarnation: incarnation, lane: p.lane, stalled: map[string]*lane{}}
+	l := &modelAgent{
+		member:      m,
+		disk:        d,
+		release:     release,
+		incarnation: incarnation,
+		lane:        p.lane,
+		stalled:     map[string]*lane{},
+	}
 	l.lane.onPanic = func(p panicked) { l.fail("agent", p) }
 	l.host = newHost(l)
 	l.lane.actorsTurn = l.host.stepAny
@@ -57,9 +64,17 @@ func (l *modelAgent) start(model model) {
 		Server:     m.server,
 		Supervisor: m.supervisor, Membership: nil, Notify: notifyPort{l},
 		Executor: actors.ExecutorBoot{
-			Processes: m.supervisor.Found(), Former: m.supervisor.Former(l.incarnation), Slots: m.slots, Executors: []string{"shell", "http"}, Server: m.server,
-			Resources: m.resources, RunAs: m.runAs, NoParams: !feature.Has(l.release, feature.Scopes), NoOffers: !feature.Has(l.release, feature.Offers),
-			ApplyVersion: l.release, Start: fmt.Sprintf("%s/%d", m.name, m.powerOns),
+			Processes:    m.supervisor.Found(),
+			Former:       m.supervisor.Former(l.incarnation),
+			Slots:        m.slots,
+			Executors:    []string{"shell", "http"},
+			Server:       m.server,
+			Resources:    m.resources,
+			RunAs:        m.runAs,
+			NoParams:     !feature.Has(l.release, feature.Scopes),
+			NoOffers:     !feature.Has(l.release, feature.Offers),
+			ApplyVersion: l.release,
+			Start:        fmt.Sprintf("%s/%d", m.name, m.powerOns),
 		},
 		Roster: actors.RosterBoot{Member: l.gossipMember()},
 	}
@@ -95,11 +110,16 @@ func (l *modelAgent) openMembership(ports *actors.Ports) (join func()) {
 	m, w := l.member, l.member.world
 	if m.remote != nil {
 		l.dialled = newWorkerLinks(l)
-		ports.Membership, l.links = l.dialled, &l.dialled.links
+		ports.Membership = l.dialled
+		l.links = &l.dialled.links
 		return l.dialled.start
 	}
 	l.gossip = gossip.New(gossipHost{l}, w.stream("gossip/"+m.name), gossip.Config{
-		Self: m.identity(), Incarnation: l.incarnation, Server: m.server, Tags: m.gossipTags(), Join: w.scenario.Gossiping(),
+		Self:        m.identity(),
+		Incarnation: l.incarnation,
+		Server:      m.server,
+		Tags:        m.gossipTags(),
+		Join:        w.scenario.Gossiping(),
 	})
 	ports.Membership = l.gossip
 	return l.gossip.Start
@@ -125,14 +145,21 @@ func (l *modelAgent) openServer(ports *actors.Ports) {
 		cfg.Break(k.Name)
 	}
 	l.raft = raft.New(raftHost{l}, w.stream("raft/"+m.name+"/"+Clock(w.now)), cfg, l.disk.Records("raft/"))
-	ports.Log, ports.State = l.raft, state
+	ports.Log = l.raft
+	ports.State = state
 	l.openReplica(ports)
 }
 
 // gossipMember returns the member's description of itself for gossip.
 func (l *modelAgent) gossipMember() actors.Member {
 	m := l.member
-	return actors.Member{Name: m.identity(), Incarnation: l.incarnation, Status: actors.MemberAlive, Server: m.server, Tags: m.gossipTags()}
+	return actors.Member{
+		Name:        m.identity(),
+		Incarnation: l.incarnation,
+		Status:      actors.MemberAlive,
+		Server:      m.server,
+		Tags:        m.gossipTags(),
+	}
 }
 
 // delivered adds a message to the trace just before it is processed. It returns false if a knob drops it.
@@ -143,7 +170,14 @@ func (l *modelAgent) delivered(box *mailbox, msg any, cause uint64) bool {
 	}
 	msg = unwrap(msg)
 	w.messages++
-	w.current = w.trace.add(Record{Cause: cause, At: w.now, Kind: Delivered, Member: l.member.name, Actor: box.actor, Data: msg}, nil)
+	w.current = w.trace.add(Record{
+		Cause:  cause,
+		At:     w.now,
+		Kind:   Delivered,
+		Member: l.member.name,
+		Actor:  box.actor,
+		Data:   msg,
+	}, nil)
 	if w.cover != nil {
 		w.cover.begin(box.actor, w.trace.nameOf(msg))
 	}
@@ -308,7 +342,12 @@ func (l *modelAgent) envelope(to actors.Address, msg proto.Message) []byte {
 func (l *modelAgent) deliver(to actors.Address, msg proto.Message) {
 	w, body := l.member.world, l.envelope(to, msg)
 	if l.streamStalled(to.Member, frameOverhead+len(body)) {
-		w.drop(netsim.Frame{From: l.member.name, To: to.Member}, w.trace.nameOf(msg), "behind a frame that is too large", w.current)
+		w.drop(
+			netsim.Frame{From: l.member.name, To: to.Member},
+			w.trace.nameOf(msg),
+			"behind a frame that is too large",
+			w.current,
+		)
 		return
 	}
 	w.transmit(l.member.name, to.Member, frameActor, w.trace.nameOf(msg), body, netsim.Frame{})

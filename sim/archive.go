@@ -18,7 +18,11 @@ type archivePort struct{ agent *modelAgent }
 func (p archivePort) Write(file actors.WriteArchive) {
 	l, w := p.agent, p.agent.member.world
 	chance, n := w.chance("archive"), len(w.history.Archive.Writes)
-	w.history.Archive.Writes = append(w.history.Archive.Writes, promise.ArchiveWrite{At: w.now, Name: file.Name, Rows: file.Rows})
+	w.history.Archive.Writes = append(w.history.Archive.Writes, promise.ArchiveWrite{
+		At:   w.now,
+		Name: file.Name,
+		Rows: file.Rows,
+	})
 	apply := func() {
 		w.history.Archive.Writes[n].Stored = true
 		w.note(Noted, l.member.name, "archive", nil, "%s is stored, with %d rows", file.Name, len(file.Rows))
@@ -73,9 +77,13 @@ func (w *World) setArchive() {
 	c, admin := w.newClient("archive", 2*time.Second), &orrerypb.Author{Who: "admin"}
 	var flush func()
 	flush = func() {
-		c.ask(&orrerypb.Request{Author: admin, Body: &orrerypb.Request_FlushArchive{FlushArchive: &orrerypb.FlushArchive{}}}, script.Patience,
+		c.ask(&orrerypb.Request{
+			Author: admin,
+			Body:   &orrerypb.Request_FlushArchive{FlushArchive: &orrerypb.FlushArchive{}},
+		}, script.Patience,
 			func(*orrerypb.Response) { w.after(flushEvery, flush) })
 	}
-	c.ask(&orrerypb.Request{Author: admin, Body: &orrerypb.Request_SetArchive{SetArchive: set}}, script.Patience+w.scenario.Lasts,
+	c.ask(&orrerypb.Request{Author: admin, Body: &orrerypb.Request_SetArchive{SetArchive: set}},
+		script.Patience+w.scenario.Lasts,
 		func(*orrerypb.Response) { w.whenHealed(flush) })
 }

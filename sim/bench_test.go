@@ -78,7 +78,10 @@ func playPingPong(w *World) {
 		w.net.Up(m.name)
 		emptyAgent(m).host.spawn(actors.Named{Name: actors.RosterName, New: func(env actors.Env) actors.Actor {
 			return actorFunc(func(any) {
-				env.Send(actors.Address{Member: other, Actor: actors.RosterName}, &orrerypb.LeaderKnown{Term: 1, Leader: other})
+				env.Send(
+					actors.Address{Member: other, Actor: actors.RosterName},
+					&orrerypb.LeaderKnown{Term: 1, Leader: other},
+				)
 			})
 		}})
 	}

@@ -28,7 +28,8 @@ const (
 )
 
 // budgetText is a scenario of scenarios/budgets without its fault. All have this form, so that their numbers mean the
-// same and none can waive a promise. The counts are there because "within" accepts a later run in place of a skipped one.
+// same and none can waive a promise. The counts are there because "within" accepts a later run in place of
+// a skipped one.
 const budgetText = `
 members  3 servers, 2 agents
 seeds    1..50
@@ -63,7 +64,12 @@ func budgetOf(s *scenario.Scenario) faultBudget {
 			counts[job] = max(counts[job], p.Claim.Times)
 		}
 	}
-	return faultBudget{first: limits["first"], later: limits["later"], long: limits["long"] - longTakes, lost: firstDue - counts["first"]}
+	return faultBudget{
+		first: limits["first"],
+		later: limits["later"],
+		long:  limits["long"] - longTakes,
+		lost:  firstDue - counts["first"],
+	}
 }
 
 // budgets returns the scenarios of scenarios/budgets, by their names in that folder.
@@ -104,10 +110,18 @@ func TestBudgetsCanFail(t *testing.T) {
 		budget faultBudget
 		broken string
 	}{
-		"a late start":       {"pause majority for 4s", faultBudget{2 * time.Second, ample, ample, 0}, "first starts within 2s"},
-		"a lasting delay":    {"delay 300ms..400ms", faultBudget{ample, 500 * time.Millisecond, ample, 0}, "later starts within 500ms"},
-		"a late retry":       {"power-loss m4, m5", faultBudget{ample, ample, 20 * time.Second, 0}, "long ends within 25s"},
-		"a skipped due time": {"pause majority for 20s", faultBudget{ample, ample, ample, 0}, "first runs at least 35 times"},
+		"a late start": {
+			"pause majority for 4s", faultBudget{2 * time.Second, ample, ample, 0}, "first starts within 2s",
+		},
+		"a lasting delay": {
+			"delay 300ms..400ms", faultBudget{ample, 500 * time.Millisecond, ample, 0}, "later starts within 500ms",
+		},
+		"a late retry": {
+			"power-loss m4, m5", faultBudget{ample, ample, 20 * time.Second, 0}, "long ends within 25s",
+		},
+		"a skipped due time": {
+			"pause majority for 20s", faultBudget{ample, ample, ample, 0}, "first runs at least 35 times",
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -117,7 +131,10 @@ func TestBudgetsCanFail(t *testing.T) {
 			for _, v := range r.Verdicts {
 				evidence = append(evidence, v.Evidence...)
 			}
-			if r.Kept || !slices.ContainsFunc(evidence, func(e promise.Evidence) bool { return strings.HasSuffix(e.Text, c.broken) }) {
+			if r.Kept ||
+				!slices.ContainsFunc(evidence, func(e promise.Evidence) bool {
+					return strings.HasSuffix(e.Text, c.broken)
+				}) {
 				t.Errorf("%q is not broken: %v", c.broken, evidence)
 			}
 		})
@@ -166,8 +183,10 @@ func TestDocOfBudgets(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		role, _, _ := strings.Cut(name, "-")
 		b := budgetOf(all[name])
-		rows[role] = append(rows[role], fmt.Sprintf("| [%s](../scenarios/budgets/%s.scenario) | %g s | %g s | %g s | %d |\n",
-			strings.TrimSuffix(all[name].About, "."), name, b.first.Seconds(), b.later.Seconds(), b.long.Seconds(), b.lost))
+		rows[role] = append(rows[role],
+			fmt.Sprintf("| [%s](../scenarios/budgets/%s.scenario) | %g s | %g s | %g s | %d |\n",
+				strings.TrimSuffix(all[name].About, "."), name, b.first.Seconds(),
+				b.later.Seconds(), b.long.Seconds(), b.lost))
 	}
 	page := string(text)
 	for role, lines := range rows {
@@ -177,7 +196,8 @@ func TestDocOfBudgets(t *testing.T) {
 			t.Fatalf("%s lacks the line %s", path, marker)
 		}
 		_, after, _ := strings.Cut(table, "\n\n")
-		page = before + marker + "| fault | start | start after 30 s | running job | lost |\n|---|--:|--:|--:|--:|\n" + strings.Join(lines, "") + "\n" + after
+		page = before + marker + "| fault | start | start after 30 s | running job | lost |\n|---|--:|--:|--:|--:|\n" +
+			strings.Join(lines, "") + "\n" + after
 	}
 	switch {
 	case page == string(text):

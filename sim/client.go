@@ -40,7 +40,13 @@ type pendingRequest struct {
 }
 
 func (w *World) newClient(name string, timeout time.Duration) *client {
-	c := &client{world: w, name: name, chance: w.stream("client/" + name), timeout: timeout, open: map[uint64]*pendingRequest{}}
+	c := &client{
+		world:   w,
+		name:    name,
+		chance:  w.stream("client/" + name),
+		timeout: timeout,
+		open:    map[uint64]*pendingRequest{},
+	}
 	w.clients = append(w.clients, c)
 	w.cluster.Client(name)
 	return c
@@ -52,7 +58,12 @@ func (c *client) ask(r *orrerypb.Request, patience time.Duration, done func(*orr
 	c.requests++
 	r.RequestId = w.cluster.RequestID(script.Key(c.name, c.requests, r))
 	r.IssuedNs = w.wall().UnixNano()
-	w.history.Requests = append(w.history.Requests, promise.Request{Client: c.name, Request: r, Sent: w.now, Answered: -1})
+	w.history.Requests = append(w.history.Requests, promise.Request{
+		Client:   c.name,
+		Request:  r,
+		Sent:     w.now,
+		Answered: -1,
+	})
 	c.try(&pendingRequest{record: len(w.history.Requests) - 1, done: done, until: w.now + patience})
 }
 
@@ -62,7 +73,8 @@ func (c *client) try(a *pendingRequest) {
 	h := &w.history.Requests[a.record]
 	m := w.named[w.gossiping[netsim.Below(c.chance, uint64(len(w.gossiping)))]]
 	a.tries++
-	h.Tries, h.Member = a.tries, m.name
+	h.Tries = a.tries
+	h.Member = m.name
 	c.ids++
 	id := c.ids
 	c.open[id] = a
@@ -112,7 +124,8 @@ func (c *client) answered(id uint64, r *orrerypb.Response) {
 func (c *client) finish(a *pendingRequest, r *orrerypb.Response) {
 	w := c.world
 	h := &w.history.Requests[a.record]
-	if h.Response = r; r != nil {
+	h.Response = r
+	if r != nil {
 		h.Answered = w.now
 	}
 	w.note(Asked, c.name, h.Member, r, "is told %s", answerText(r))
@@ -137,7 +150,15 @@ func (w *World) addClients() {
 	for _, group := range w.scenario.Clients {
 		for range group.N {
 			c := w.newClient(fmt.Sprintf("c%d", len(w.clients)+1), group.Timeout)
-			v := &randomClient{c, script.Visitor{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}}
+			v := &randomClient{
+				c,
+				script.Visitor{
+					Chance: c.chance,
+					Group:  group,
+					Jobs:   w.jobs,
+					Pool:   []string{c.name + "-a", c.name + "-b"},
+				},
+			}
 			for _, name := range v.Pool {
 				w.jobs.Defs[name] = script.PoolJob
 			}
@@ -158,11 +179,13 @@ func (w *World) setUp() {
 		return
 	}
 	c := w.newClient("setup", 2*time.Second)
-	c.askInTurn(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) orrery.Job { return script.Definition(name, j, w.scenario.Starts) }))
+	c.askInTurn(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) orrery.Job {
+		return script.Definition(name, j, w.scenario.Starts)
+	}))
 }
 
-// askInTurn sends requests one after the other. The newer ones wait until the state is raised to a version that supports them,
-// and are dropped if the run has been healed by then, unless remote workers wait for their tokens.
+// askInTurn sends requests one after the other. The newer ones wait until the state is raised to a version that
+// supports them, and are dropped if the run has been healed by then, unless remote workers wait for their tokens.
 func (c *client) askInTurn(plain, newer []*orrerypb.Request) {
 	switch w := c.world; {
 	case len(plain) > 0 && plain[0].GetPutJob() != nil && w.now < w.jobsFrom:
@@ -173,7 +196,7 @@ func (c *client) askInTurn(plain, newer []*orrerypb.Request) {
 			patience += w.scenario.Lasts // the promises depend on the settings and the tokens
 		}
 		c.ask(plain[0], patience, func(*orrerypb.Response) { c.askInTurn(plain[1:], newer) })
-	case len(newer) == 0 || w.nemesis.Stopped() && len(w.scenario.Remotes) == 0:
+	case len(newer) == 0 || (w.nemesis.Stopped() && len(w.scenario.Remotes) == 0):
 	case w.knowsNewer():
 		c.askInTurn(newer, nil)
 	default:
@@ -200,7 +223,8 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 	case scenario.StepCancel:
 		c.cancel(s.Job, done)
 	case scenario.StepPutFile, scenario.StepDeleteFile, scenario.StepPutMessage:
-		if w.changeSource(s); done != nil {
+		w.changeSource(s)
+		if done != nil {
 			done(&orrerypb.Response{})
 		}
 	case scenario.StepCancelBackfill, scenario.StepRepair, scenario.StepRelease:
@@ -220,13 +244,17 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 // last answer and may be nil.
 func (c *client) cancel(job string, done func(*orrerypb.Response)) {
 	list := &orrerypb.ListExecutionsRequest{Job: job, Open: true, Limit: 1}
-	c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}, 0, func(r *orrerypb.Response) {
-		if r != nil && len(r.GetExecutions()) > 0 {
-			c.ask(script.Cancel(r.GetExecutions()[0].GetId()), 0, done)
-		} else if done != nil {
-			done(r)
-		}
-	})
+	c.ask(
+		&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}},
+		0,
+		func(r *orrerypb.Response) {
+			if r != nil && len(r.GetExecutions()) > 0 {
+				c.ask(script.Cancel(r.GetExecutions()[0].GetId()), 0, done)
+			} else if done != nil {
+				done(r)
+			}
+		},
+	)
 }
 
 // cancelExecution cancels an execution. A client of the API must have seen it in a list.
@@ -265,14 +293,16 @@ func (v *randomClient) sendNext() {
 func (w *World) processPlan(run *orrerypb.RunAttempt) process.Plan {
 	a := run.GetAttempt()
 	j := w.jobs.Defs[run.GetJob()]
-	chance := netsim.Stream(w.seed, fmt.Sprintf("plan/%s/%d/%d/%d", run.GetJob(), a.GetExecution(), a.GetSlot(), a.GetN()))
+	chance := netsim.Stream(w.seed, fmt.Sprintf("plan/%s/%d/%d/%d",
+		run.GetJob(), a.GetExecution(), a.GetSlot(), a.GetN()))
 	p := process.Plan{
 		Takes:       netsim.Between(chance, j.Takes.Lo, j.Takes.Hi),
 		Hangs:       netsim.PPM(chance, uint32(j.Hangs)),
 		IgnoresTERM: j.IgnoresTerm,
 	}
 	item := run.GetParams().GetPlain()[j.Each.Name]
-	if fails := netsim.PPM(chance, uint32(j.Fails)); fails || int(a.GetN()) <= j.FailsFirst || slices.Contains(j.FailsFor, item) {
+	fails := netsim.PPM(chance, uint32(j.Fails))
+	if fails || int(a.GetN()) <= j.FailsFirst || slices.Contains(j.FailsFor, item) {
 		p.ExitCode = 1 + int(netsim.Below(chance, 100))
 	}
 	id, _ := wire.ToAttempt(a)

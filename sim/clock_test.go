@@ -12,7 +12,10 @@ import (
 // TestMachineClocks checks that a timer fires as soon as it is due by the machine's own clock, at any drift.
 func TestMachineClocks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		c := machineClock{quartz: rapid.Int64Range(-maxQuartz, maxQuartz).Draw(t, "quartz"), drift: rapid.Int64Range(-100_000, 100_000).Draw(t, "drift")}
+		c := machineClock{
+			quartz: rapid.Int64Range(-maxQuartz, maxQuartz).Draw(t, "quartz"),
+			drift:  rapid.Int64Range(-100_000, 100_000).Draw(t, "drift"),
+		}
 		d := time.Duration(rapid.Int64Range(0, int64(400*24*time.Hour)).Draw(t, "d"))
 		takes := c.toWorld(d)
 		if c.toLocal(takes) < d {

@@ -27,7 +27,12 @@ type comparisons struct {
 
 func compared(t *testing.T, text string, seed uint64, engine Engine) *comparisons {
 	t.Helper()
-	c := &comparisons{verdicts: map[string][]actors.Verdict{}, found: map[string]time.Duration{}, rebuilt: map[string]time.Duration{}, from: map[string]string{}}
+	c := &comparisons{
+		verdicts: map[string][]actors.Verdict{},
+		found:    map[string]time.Duration{},
+		rebuilt:  map[string]time.Duration{},
+		from:     map[string]string{},
+	}
 	c.Result = run(t, load(t, text), seed, Options{Engine: engine, Watch: func(r Record) {
 		out := c.found[r.Member] != 0 && r.At > c.found[r.Member] && c.rebuilt[r.Member] == 0
 		switch e := r.Data.(type) {
@@ -38,7 +43,8 @@ func compared(t *testing.T, text string, seed uint64, engine Engine) *comparison
 			}
 		case actors.Rebuilt:
 			if e.Err == "" {
-				c.rebuilt[r.Member], c.from[r.Member] = r.At, e.From
+				c.rebuilt[r.Member] = r.At
+				c.from[r.Member] = e.From
 			}
 		case actors.LeadershipGained:
 			if out {
@@ -79,11 +85,13 @@ func TestADivergedServerIsRebuilt(t *testing.T) {
 		lines  string
 		within time.Duration // of the start, it is rebuilt
 	}{
-		"any server":              {"at 20s put skipped-by-m1 manually", 30 * time.Second},
-		"the leader":              {"at 20s put skipped-by-leader manually", 35 * time.Second},
-		"while another is down":   {"at 10s crash m3 for 30s\nat 20s put skipped-by-m1 manually", 55 * time.Second},
-		"while it replays":        {"at 15s crash m1 for 15s\nat 20s put skipped-by-m1 manually", 37 * time.Second},
-		"while leadership passes": {"at 20s put skipped-by-m1 manually\nat 21s..40s transfer-leader every 1s", time.Minute},
+		"any server":            {"at 20s put skipped-by-m1 manually", 30 * time.Second},
+		"the leader":            {"at 20s put skipped-by-leader manually", 35 * time.Second},
+		"while another is down": {"at 10s crash m3 for 30s\nat 20s put skipped-by-m1 manually", 55 * time.Second},
+		"while it replays":      {"at 15s crash m1 for 15s\nat 20s put skipped-by-m1 manually", 37 * time.Second},
+		"while leadership passes": {
+			"at 20s put skipped-by-m1 manually\nat 21s..40s transfer-leader every 1s", time.Minute,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := uint64(1); seed <= 3; seed++ {
@@ -92,7 +100,8 @@ func TestADivergedServerIsRebuilt(t *testing.T) {
 					t.Fatalf("seed %d: rebuilt %v, %d states at the end", seed, c.rebuilt, c.states())
 				}
 				for member, at := range c.rebuilt {
-					if verdicts := c.verdicts[member]; at > test.within || verdicts[len(verdicts)-1] != actors.VerdictAgrees {
+					verdicts := c.verdicts[member]
+					if at > test.within || verdicts[len(verdicts)-1] != actors.VerdictAgrees {
 						t.Errorf("seed %d: %s was rebuilt at %v, with the verdicts %v", seed, member, at, verdicts)
 					}
 				}
@@ -138,7 +147,9 @@ func withComparer(edit func(*actors.Ports, *actors.Env), started func(actors.Env
 func TestADivergedServerStaysOutOfUseOverARestart(t *testing.T) {
 	text := "members 3 servers" + skipping + "starts 2026-01-05T00:00:00Z\nat 20s put skipped-by-m1 manually\nat 40s crash all for 2s\nat 45s..70s transfer-leader every 2s"
 	until := time.Date(2026, 1, 5, 0, 1, 15, 0, time.UTC)
-	engine := withComparer(func(p *actors.Ports, env *actors.Env) { p.Replica = slowReplica{p.Replica, env, until} }, func(actors.Env) {})
+	engine := withComparer(func(p *actors.Ports, env *actors.Env) {
+		p.Replica = slowReplica{p.Replica, env, until}
+	}, func(actors.Env) {})
 	elected := 0
 	for seed := uint64(1); seed <= 5; seed++ {
 		c := compared(t, text, seed, engine)
@@ -166,18 +177,23 @@ func TestWithoutAMajorityTheOperatorChooses(t *testing.T) {
 		text   string
 		states int
 	}{
-		"two servers":  {"members 2 servers" + skipping + "at 20s put skipped-by-m1 manually", 2},
-		"three states": {"members 3 servers" + skipping + "at 20s put skipped-by-m1 manually\nat 20s put skipped-by-m3 manually", 3},
+		"two servers": {"members 2 servers" + skipping + "at 20s put skipped-by-m1 manually", 2},
+		"three states": {
+			"members 3 servers" + skipping + "at 20s put skipped-by-m1 manually\nat 20s put skipped-by-m3 manually", 3,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := compared(t, test.text, 1, nil)
-			if !slices.Equal(c.verdicts["m2"], []actors.Verdict{actors.VerdictAgrees, actors.VerdictSplit}) || len(c.found) > 0 || c.states() != test.states {
+			if !slices.Equal(c.verdicts["m2"], []actors.Verdict{actors.VerdictAgrees, actors.VerdictSplit}) ||
+				len(c.found) > 0 || c.states() != test.states {
 				t.Errorf("without a choice: verdicts %v, %d states at the end", c.verdicts, c.states())
 			}
 			for seed := uint64(1); seed <= 3; seed++ {
 				c = compared(t, test.text, seed, choosing)
-				if len(c.rebuilt) != test.states-1 || c.found["m2"] != 0 || c.found["m1"] < time.Minute || c.states() != 1 {
-					t.Errorf("seed %d: found %v, rebuilt from %v, %d states at the end", seed, c.found, c.from, c.states())
+				if len(c.rebuilt) != test.states-1 || c.found["m2"] != 0 ||
+					c.found["m1"] < time.Minute || c.states() != 1 {
+					t.Errorf("seed %d: found %v, rebuilt from %v, %d states at the end",
+						seed, c.found, c.from, c.states())
 				}
 			}
 		})

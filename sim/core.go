@@ -9,11 +9,11 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// A member talks to the leader directly, and nobody relays for it. So a member of the core is as broken as its link to a
-// leader outside the core. docs/troubleshooting.md states this limit.
+// A member talks to the leader directly, and nobody relays for it. So a member of the core is as broken as its link to
+// a leader outside the core. docs/troubleshooting.md states this limit.
 
-// dropCutOffFromCore removes the members from the core that a remaining fault separates from the leader. Workers stay if
-// they are so many that the leader must hand over, which it never does for remote workers.
+// dropCutOffFromCore removes the members from the core that a remaining fault separates from the leader. Workers stay
+// if they are so many that the leader must hand over, which it never does for remote workers.
 func (w *World) dropCutOffFromCore() {
 	h := w.history
 	i := slices.IndexFunc(w.members, func(m *member) bool { return m.leadsOutside(h) })
@@ -27,7 +27,8 @@ func (w *World) dropCutOffFromCore() {
 	workers, unreached := 0, 0
 	for _, m := range w.members {
 		if !m.server && m.remote == nil {
-			if workers++; cutOff(m) {
+			workers++
+			if cutOff(m) {
 				unreached++
 			}
 		}
@@ -42,8 +43,8 @@ func (w *World) dropCutOffFromCore() {
 	}
 }
 
-// failLeadersDisk makes a disk error that stays with a leader outside the core strike at once. That leader hands over at its
-// first error, and the core can only settle afterwards. By chance alone, that might be at any later time.
+// failLeadersDisk makes a disk error that stays with a leader outside the core strike at once. That leader hands over
+// at its first error, and the core can only settle afterwards. By chance alone, that might be at any later time.
 func (w *World) failLeadersDisk() {
 	isDiskError := func(f *scenario.Fault) bool { return f.Verb == scenario.DiskError }
 	for _, m := range w.members {
@@ -83,6 +84,7 @@ func separated(h *promise.History, a, b string) bool {
 	return slices.ContainsFunc(h.Faults, func(f promise.Fault) bool {
 		verb := scenario.Verb(f.Verb)
 		return f.To < 0 && (verb == scenario.Partition || verb == scenario.Clog) &&
-			slices.Contains(f.Members, a) && slices.Contains(f.Members, b) && slices.Contains(f.Others, a) != slices.Contains(f.Others, b)
+			slices.Contains(f.Members, a) && slices.Contains(f.Members, b) &&
+			slices.Contains(f.Others, a) != slices.Contains(f.Others, b)
 	})
 }

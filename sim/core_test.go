@@ -26,7 +26,7 @@ func TestAMemberThatIsCutOffFromTheLeaderLeavesTheCore(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if first := r.History.Leaders[0]; first.Member != "m1" || first.To >= 0 && first.To < 8*time.Second {
+				if first := r.History.Leaders[0]; first.Member != "m1" || (first.To >= 0 && first.To < 8*time.Second) {
 					continue
 				}
 				if !slices.Equal(r.History.Core, want) {

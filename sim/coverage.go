@@ -55,11 +55,27 @@ var ownProbes = orrery.Probes{
 	{Name: probeEndedUnwatched, Component: "supervisor", Marks: "a process ended while the agent was down"},
 	{Name: probeOtherSecret, Component: "network", Marks: "a member received a frame from one with a different secret"},
 	{Name: probeReplaced, Component: "agent", Marks: "gossip gave the name of a member to another machine"},
-	{Name: probeLostRetried, Component: "cluster", Marks: "an attempt was lost because its member was silent, and its retry started"},
-	{Name: probeLostFailed, Component: "cluster", Marks: "an attempt of a job with on_lost fail was lost because its member was silent"},
+	{
+		Name:      probeLostRetried,
+		Component: "cluster",
+		Marks:     "an attempt was lost because its member was silent, and its retry started",
+	},
+	{
+		Name:      probeLostFailed,
+		Component: "cluster",
+		Marks:     "an attempt of a job with on_lost fail was lost because its member was silent",
+	},
 	{Name: probeLinkSilent, Component: "link", Marks: "a link was closed because its pings were not answered"},
-	{Name: probeLinkReplaced, Component: "link", Marks: "a remote worker dialled a server that still held its dead link"},
-	{Name: probeLinkViolated, Component: "link", Marks: "the gate closed a link for a message that remote workers may not send"},
+	{
+		Name:      probeLinkReplaced,
+		Component: "link",
+		Marks:     "a remote worker dialled a server that still held its dead link",
+	},
+	{
+		Name:      probeLinkViolated,
+		Component: "link",
+		Marks:     "the gate closed a link for a message that remote workers may not send",
+	},
 	{Name: probeReadmitted, Component: "link", Marks: "another machine took the name of a removed worker"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
@@ -129,7 +145,8 @@ func (c *cover) end() {
 		slices.Sort(c.kinds)
 		c.seen[c.current+" → "+strings.Join(c.kinds, ", ")]++
 	}
-	c.current, c.kinds = "", c.kinds[:0]
+	c.current = ""
+	c.kinds = c.kinds[:0]
 }
 
 // reactions returns all reactions; nil if they were not recorded.

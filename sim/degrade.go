@@ -55,11 +55,13 @@ func (m *member) applyDegradations() {
 				drag *= float64(scenario.Always) / float64(f.Chance)
 				continue
 			}
-			m.slow.Lo, m.slow.Hi = m.slow.Lo+f.Amount.Lo, m.slow.Hi+f.Amount.Hi
+			m.slow.Lo = m.slow.Lo + f.Amount.Lo
+			m.slow.Hi = m.slow.Hi + f.Amount.Hi
 		case scenario.DiskFull:
 			config.Full = true
 		case scenario.DiskSlow:
-			syncs.Lo, syncs.Hi = syncs.Lo+f.Amount.Lo, syncs.Hi+f.Amount.Hi
+			syncs.Lo = syncs.Lo + f.Amount.Lo
+			syncs.Hi = syncs.Hi + f.Amount.Hi
 		case scenario.DiskRot:
 			config.RotPPM = min(config.RotPPM+uint32(f.Chance), netsim.Million)
 		case scenario.DiskError:
@@ -127,5 +129,10 @@ func (m *member) setClock(ahead time.Duration, drift int64) {
 // recordClock records the new state of the clocks in the history.
 func (m *member) recordClock() {
 	h := m.world.history
-	h.Clocks = append(h.Clocks, promise.Clock{Member: m.name, At: m.world.now, Offset: m.clock.offset, PPM: m.clock.drift})
+	h.Clocks = append(h.Clocks, promise.Clock{
+		Member: m.name,
+		At:     m.world.now,
+		Offset: m.clock.offset,
+		PPM:    m.clock.drift,
+	})
 }

@@ -181,7 +181,12 @@ func (s *Site) Wrong(reason string) { s.Bug(reason) }
 // Bug records a bug that did not crash a member.
 func (s *Site) Bug(reason string) {
 	w := s.world
-	w.history.Panics = append(w.history.Panics, promise.Panic{At: w.now, Member: "world", Actor: "outside", Reason: reason})
+	w.history.Panics = append(w.history.Panics, promise.Panic{
+		At:     w.now,
+		Member: "world",
+		Actor:  "outside",
+		Reason: reason,
+	})
 }
 
 // Place is the engine's view of one member. It is unrelated to [orrerypb.Place].

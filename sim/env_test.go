@@ -17,7 +17,9 @@ func TestEnvConformance(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			envtest.Run(t, func(t *testing.T, test func(*testing.T, envtest.Member)) {
 				m := &suiteMember{}
-				w, err := newWorld(s, seed, Options{Engine: model{func(string, uint64, actors.Ports) []actors.Named { return m.actors }}})
+				w, err := newWorld(s, seed, Options{
+					Engine: model{func(string, uint64, actors.Ports) []actors.Named { return m.actors }},
+				})
 				if err != nil {
 					t.Fatal(err)
 				}

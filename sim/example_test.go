@@ -55,7 +55,10 @@ func ExampleOpen() {
 
 	run.Pass(20 * time.Second)
 	first := run.Leader()
-	if _, err := run.Strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{scenario.Leader}}); err != nil {
+	if _, err := run.Strike(scenario.Fault{
+		Verb:    scenario.Crash,
+		Targets: []scenario.Target{scenario.Leader},
+	}); err != nil {
 		log.Fatal(err)
 	}
 	run.Pass(10 * time.Second)

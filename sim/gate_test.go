@@ -42,20 +42,60 @@ type obstacle struct {
 const door = "resource door capacity 1\nat 45s put resource door capacity 0\nat 60s put resource door capacity 1\n"
 
 var conditions = []obstacle{
-	{"pause", func(r gate.Rules) gate.Effect { return r.Pause }, "uses door=1", door + "pause hold from 55s until 90s jobs j"},
-	{"schedule paused", func(r gate.Rules) gate.Effect { return r.SchedulePaused }, "uses door=1", door + "at 55s pause scheduler\nat 90s resume scheduler"},
-	{"disabled", func(r gate.Rules) gate.Effect { return r.Disabled }, "uses door=1", door + "at 55s toggle j\nat 90s toggle j"},
-	{"`wait_for`", func(r gate.Rules) gate.Effect { return r.WaitFor }, "waits for other", `job other cron "0 0 13 * * *" takes 40s` + "\nat 50s run other"},
-	{"overlap", func(r gate.Rules) gate.Effect { return r.Overlap }, "", "at 4s put j manually takes 85s\nat 5s run j\nat 10s put JOB\nat 45s put JOB overlap skip"},
-	{"resources", func(r gate.Rules) gate.Effect { return r.Resources }, "uses door=1", strings.Replace(door, "60s", "90s", 1)},
+	{
+		"pause",
+		func(r gate.Rules) gate.Effect { return r.Pause },
+		"uses door=1",
+		door + "pause hold from 55s until 90s jobs j",
+	},
+	{
+		"schedule paused",
+		func(r gate.Rules) gate.Effect { return r.SchedulePaused },
+		"uses door=1",
+		door + "at 55s pause scheduler\nat 90s resume scheduler",
+	},
+	{
+		"disabled",
+		func(r gate.Rules) gate.Effect { return r.Disabled },
+		"uses door=1",
+		door + "at 55s toggle j\nat 90s toggle j",
+	},
+	{
+		"`wait_for`",
+		func(r gate.Rules) gate.Effect { return r.WaitFor },
+		"waits for other",
+		`job other cron "0 0 13 * * *" takes 40s` + "\nat 50s run other",
+	},
+	{
+		"overlap",
+		func(r gate.Rules) gate.Effect { return r.Overlap },
+		"",
+		"at 4s put j manually takes 85s\nat 5s run j\nat 10s put JOB\nat 45s put JOB overlap skip",
+	},
+	{
+		"resources",
+		func(r gate.Rules) gate.Effect { return r.Resources },
+		"uses door=1",
+		strings.Replace(door, "60s", "90s", 1),
+	},
 	{"scope", func(r gate.Rules) gate.Effect { return r.Scope }, "scope shop misfire-window 32s",
 		"scope shop run-as any\nat 45s put scope shop members role=none run-as any\nat 90s put scope shop run-as any"},
-	{"member", func(r gate.Rules) gate.Effect { return r.Member }, "misfire-window 32s", "tag m1 role=db\npause hold from 45s until 90s members role=db"},
+	{
+		"member",
+		func(r gate.Rules) gate.Effect { return r.Member },
+		"misfire-window 32s",
+		"tag m1 role=db\npause hold from 45s until 90s members role=db",
+	},
 }
 
 var edits = []obstacle{
 	{"edit", func(r gate.Rules) gate.Effect { return r.Edit }, "uses door=1", door + "at 55s put JOB timeout 1m"},
-	{"edit that removes a parameter", func(r gate.Rules) gate.Effect { return r.Unfit }, "uses door=1", door + "at 55s put PLAIN"},
+	{
+		"edit that removes a parameter",
+		func(r gate.Rules) gate.Effect { return r.Unfit },
+		"uses door=1",
+		door + "at 55s put PLAIN",
+	},
 	{"delete", func(r gate.Rules) gate.Effect { return r.Delete }, "uses door=1", door + "at 55s delete j"},
 }
 
@@ -66,7 +106,8 @@ func cellScenario(source gate.Source, o obstacle) string {
 	if source == gate.Backfill && o.title == "`wait_for`" { // it holds only among the jobs of a backfill
 		a.lines = strings.Replace(a.lines, "backfill j", "backfill j, other", 1)
 	}
-	return strings.NewReplacer("JOB", job, "PLAIN", plain).Replace("members 1 server\nlasts 2m\njob JOB\n" + a.lines + "\n" + o.lines + "\n")
+	return strings.NewReplacer("JOB", job, "PLAIN", plain).
+		Replace("members 1 server\nlasts 2m\njob JOB\n" + a.lines + "\n" + o.lines + "\n")
 }
 
 // observe returns what happened to a slot of the run of j that arrived at 50s.
@@ -110,7 +151,8 @@ func TestEachCellOfTheGate(t *testing.T) {
 			rules := gate.Of(source)
 			row := "| " + rules.Name + " |"
 			for _, o := range columns {
-				if row += fmt.Sprintf(" %s |", o.effect(rules)); source < gate.TestRun {
+				row += fmt.Sprintf(" %s |", o.effect(rules))
+				if source < gate.TestRun {
 					t.Run(rules.Name+"/"+o.title, func(t *testing.T) { testCell(t, source, o, i == 1, 0) })
 				}
 			}
@@ -144,13 +186,28 @@ func testCell(t *testing.T, source gate.Source, o obstacle, isEdit bool, slot ui
 // The second item of a run has its turn at 54s.
 var obstaclesOfItems = []obstacle{
 	{"pause", func(r gate.Rules) gate.Effect { return r.Pause }, "", "pause hold from 52s until 90s jobs j"},
-	{"schedule paused", func(r gate.Rules) gate.Effect { return r.SchedulePaused }, "", "at 52s pause scheduler\nat 90s resume scheduler"},
+	{
+		"schedule paused",
+		func(r gate.Rules) gate.Effect { return r.SchedulePaused },
+		"",
+		"at 52s pause scheduler\nat 90s resume scheduler",
+	},
 	{"disabled", func(r gate.Rules) gate.Effect { return r.Disabled }, "", "at 52s toggle j\nat 90s toggle j"},
 	{"overlap", func(r gate.Rules) gate.Effect { return r.Overlap }, "", "at 52s put JOB overlap skip"},
-	{"resources", func(r gate.Rules) gate.Effect { return r.Resources }, "uses door=1", strings.NewReplacer("45s", "52s", "60s", "90s").Replace(door)},
+	{
+		"resources",
+		func(r gate.Rules) gate.Effect { return r.Resources },
+		"uses door=1",
+		strings.NewReplacer("45s", "52s", "60s", "90s").Replace(door),
+	},
 	{"scope", func(r gate.Rules) gate.Effect { return r.Scope }, "scope shop",
 		"scope shop run-as any\nat 52s put scope shop members role=none run-as any\nat 90s put scope shop run-as any"},
-	{"member", func(r gate.Rules) gate.Effect { return r.Member }, "", "tag m1 role=db\npause hold from 52s until 90s members role=db"},
+	{
+		"member",
+		func(r gate.Rules) gate.Effect { return r.Member },
+		"",
+		"tag m1 role=db\npause hold from 52s until 90s members role=db",
+	},
 	{"edit", func(r gate.Rules) gate.Effect { return r.Edit }, "", "at 52s put JOB timeout 1m"},
 	{"edit that removes a parameter", func(r gate.Rules) gate.Effect { return r.Unfit }, "", "at 52s put PLAIN"},
 	{"delete", func(r gate.Rules) gate.Effect { return r.Delete }, "", "at 52s delete j"},
@@ -162,8 +219,11 @@ func TestEachCellOfTheGateForAnItem(t *testing.T) {
 			if own := o.effect(gate.Of(gate.Item)); own != gate.Inherits {
 				o.effect = func(gate.Rules) gate.Effect { return own }
 			}
-			if o.job += " each 2 parallel 1 takes 4s"; source != gate.Retry {
-				t.Run(gate.Of(source).Name+"/"+o.title, func(t *testing.T) { testCell(t, source, o, strings.HasPrefix(o.title, "edit"), 1) })
+			o.job += " each 2 parallel 1 takes 4s"
+			if source != gate.Retry {
+				t.Run(gate.Of(source).Name+"/"+o.title, func(t *testing.T) {
+					testCell(t, source, o, strings.HasPrefix(o.title, "edit"), 1)
+				})
 			}
 		}
 	}
@@ -178,7 +238,8 @@ func checkTables(t *testing.T, page string, tables []string) {
 	blocks := strings.SplitAfter(string(was), "\n\n")
 	for i, block := range blocks {
 		if strings.HasPrefix(block, "| source |") && len(tables) > 0 {
-			blocks[i], tables = tables[0]+"\n", tables[1:]
+			blocks[i] = tables[0] + "\n"
+			tables = tables[1:]
 		}
 	}
 	switch now := strings.Join(blocks, ""); {

@@ -47,8 +47,10 @@ func faultLog(t *testing.T, text string) string {
 	var b strings.Builder
 	r := run(t, load(t, text), 1, Options{Watch: func(r Record) {
 		life := r.Kind == Noted && r.Actor == "" && r.At > 10*time.Millisecond // after the first start
-		if r.Kind == Faulted || life || r.Kind == Asked && r.Member == "user" {
-			fmt.Fprintln(&b, strings.Join(strings.Fields(strings.Join([]string{Clock(r.At), r.Kind.String(), r.Member, r.What}, " ")), " "))
+		if r.Kind == Faulted || life || (r.Kind == Asked && r.Member == "user") {
+			fmt.Fprintln(&b, strings.Join(
+				strings.Fields(strings.Join([]string{Clock(r.At), r.Kind.String(), r.Member, r.What}, " ")), " ",
+			))
 		}
 	}})
 	for _, v := range r.Verdicts {

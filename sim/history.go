@@ -69,7 +69,13 @@ func (w *World) emitted(m *member, actor string, event any) {
 	case actors.Probe:
 		w.probe(string(e))
 	case actors.StateHash:
-		w.history.Hashes = append(w.history.Hashes, promise.StateHash{At: w.now, Member: m.name, Index: e.Index, Hash: e.Hash, Restored: e.Restored})
+		w.history.Hashes = append(w.history.Hashes, promise.StateHash{
+			At:       w.now,
+			Member:   m.name,
+			Index:    e.Index,
+			Hash:     e.Hash,
+			Restored: e.Restored,
+		})
 		content = binary.LittleEndian.AppendUint64(nil, e.Hash)
 	}
 	w.trace.add(Record{Cause: w.current, At: w.now, Kind: Emitted, Member: m.name, Actor: actor, Data: event}, content)
@@ -104,7 +110,12 @@ func (w *World) raftNoted(m *member, e raft.Event) {
 	w.note(Noted, m.name, "raft", e, "%v", e)
 	switch e.Kind {
 	case raft.BecameLeader:
-		w.history.Leaders = append(w.history.Leaders, promise.Leadership{Member: m.name, Term: e.Term, From: w.now, To: -1})
+		w.history.Leaders = append(w.history.Leaders, promise.Leadership{
+			Member: m.name,
+			Term:   e.Term,
+			From:   w.now,
+			To:     -1,
+		})
 	case raft.SteppedDown:
 		w.endLeadership(m)
 	case raft.BecameCandidate:
@@ -134,10 +145,20 @@ func (w *World) processStarted(m *member, p *process.Process) {
 	}
 	m.processIndex[fence] = len(w.history.Processes)
 	note := promise.Process{
-		Member: m.name, Incarnation: p.Run.GetIncarnation(), Attempt: id, Fence: fence,
-		Job: p.Run.GetJob(), UID: orrery.UID(p.Run.GetUid()), Exclusive: p.Run.GetExclusive(),
-		Date: orrery.Date(p.Run.GetDate()), Cause: orrery.CauseKind(p.Run.GetCause()),
-		Params: p.Run.GetParams().GetPlain(), Index: int(p.Run.GetIndex()), Total: int(p.Run.GetTotal()), Started: w.now, Ended: -1,
+		Member:      m.name,
+		Incarnation: p.Run.GetIncarnation(),
+		Attempt:     id,
+		Fence:       fence,
+		Job:         p.Run.GetJob(),
+		UID:         orrery.UID(p.Run.GetUid()),
+		Exclusive:   p.Run.GetExclusive(),
+		Date:        orrery.Date(p.Run.GetDate()),
+		Cause:       orrery.CauseKind(p.Run.GetCause()),
+		Params:      p.Run.GetParams().GetPlain(),
+		Index:       int(p.Run.GetIndex()),
+		Total:       int(p.Run.GetTotal()),
+		Started:     w.now,
+		Ended:       -1,
 	}
 	users := m.runAs // as in the real supervisor; that of an older release knows no scopes
 	if feature.Has(m.release, feature.Scopes) {
@@ -167,11 +188,15 @@ func (w *World) processEnded(m *member, p *process.Process) {
 	if h.Ended >= 0 {
 		return
 	}
-	h.Ended, h.Result = w.now, p.Result
+	h.Ended = w.now
+	h.Result = p.Result
 	if !m.up() {
 		w.probe(probeEndedUnwatched)
 	}
-	w.note(Noted, m.name, "process", nil, "%s %s ended: %s", p.Run.GetJob(), attemptText(p.Run.GetAttempt()), resultText(p))
+	w.note(
+		Noted, m.name, "process", nil, "%s %s ended: %s", p.Run.GetJob(),
+		attemptText(p.Run.GetAttempt()), resultText(p),
+	)
 	w.nemesis.trigger(scenario.Finishing, p.Run.GetJob())
 }
 
@@ -190,6 +215,11 @@ func resultText(p *process.Process) string {
 // panicked records a panic and ends the member.
 func (w *World) panicked(m *member, actor string, p panicked) {
 	w.note(Noted, m.name, actor, nil, "panicked: %s", stableText(p.reason))
-	w.history.Panics = append(w.history.Panics, promise.Panic{At: w.now, Member: m.name, Actor: actor, Reason: fmt.Sprintf("%v\n%s", p.reason, p.stack)})
+	w.history.Panics = append(w.history.Panics, promise.Panic{
+		At:     w.now,
+		Member: m.name,
+		Actor:  actor,
+		Reason: fmt.Sprintf("%v\n%s", p.reason, p.stack),
+	})
 	m.crash()
 }

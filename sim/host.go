@@ -47,7 +47,13 @@ func (h *host) spawn(a actors.Named) {
 	props := actors.Props(func() actors.Actor { return a.New(&env{agent: h.agent, actor: a.Name}) },
 		actor.WithDispatcher(&w.runs),
 		actor.WithMailbox(func() actor.Mailbox {
-			box := &mailbox{lane: h.agent.lane, runs: &w.runs, member: h.agent.member.name, actor: a.Name, delivered: h.agent.delivered}
+			box := &mailbox{
+				lane:      h.agent.lane,
+				runs:      &w.runs,
+				member:    h.agent.member.name,
+				actor:     a.Name,
+				delivered: h.agent.delivered,
+			}
 			h.boxes = append(h.boxes, box)
 			return box
 		}))
@@ -106,7 +112,9 @@ func (r *remoteActor) Stop(*actor.PID)                   {}
 // newSystem returns an actor system for one incarnation of a member. Its event stream has no
 // subscribers, so that a dead letter starts no ticker. Its process ids begin at the
 // incarnation, so that a late reply to the previous one is dropped.
-func newSystem(member string, incarnation uint64, fail actor.SupervisorStrategy, remote actor.AddressResolver) *actor.ActorSystem {
+func newSystem(
+	member string, incarnation uint64, fail actor.SupervisorStrategy, remote actor.AddressResolver,
+) *actor.ActorSystem {
 	s := *template()
 	s.ID = member
 	s.ProcessRegistry = &actor.ProcessRegistryValue{
@@ -159,7 +167,9 @@ type mailbox struct {
 	suspended bool
 	queued    bool // in runs.ready
 	invoker   actor.MessageInvoker
-	delivered func(m *mailbox, msg any, cause uint64) bool // called before a user message is processed; false: it is lost
+
+	// Called before a user message is processed; false: it is lost.
+	delivered func(m *mailbox, msg any, cause uint64) bool
 }
 
 func (m *mailbox) PostUserMessage(msg any) {
@@ -182,7 +192,7 @@ func (m *mailbox) Start() {}
 func (m *mailbox) UserMessageCount() int { return m.user.len() }
 
 func (m *mailbox) hasWork() bool {
-	return m.system.len() > 0 || !m.suspended && m.user.len() > 0
+	return m.system.len() > 0 || (!m.suspended && m.user.len() > 0)
 }
 
 func (m *mailbox) schedule() {
@@ -246,7 +256,8 @@ func (f *fifo) push(v queuedMessage) {
 	if f.head > 0 && len(f.items) == cap(f.items) {
 		n := copy(f.items, f.items[f.head:])
 		clear(f.items[n:])
-		f.items, f.head = f.items[:n], 0
+		f.items = f.items[:n]
+		f.head = 0
 	}
 	f.items = append(f.items, v)
 }
@@ -254,8 +265,10 @@ func (f *fifo) push(v queuedMessage) {
 func (f *fifo) pop() queuedMessage {
 	v := f.items[f.head]
 	f.items[f.head] = queuedMessage{}
-	if f.head++; f.head == len(f.items) {
-		f.items, f.head = f.items[:0], 0
+	f.head++
+	if f.head == len(f.items) {
+		f.items = f.items[:0]
+		f.head = 0
 	}
 	return v
 }
@@ -272,7 +285,9 @@ type failFast struct {
 	failed func(actorName string, p panicked)
 }
 
-func (f *failFast) HandleFailure(_ *actor.ActorSystem, _ actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
+func (f *failFast) HandleFailure(
+	_ *actor.ActorSystem, _ actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason, _ any,
+) {
 	p, ok := reason.(panicked)
 	if !ok {
 		p = panicked{reason: reason}

@@ -79,7 +79,8 @@ func TestOneMessagePerStep(t *testing.T) {
 		l.host.post("b", 0)
 	}
 	w.runUntil(1, nil)
-	if turns := strings.Count(order.String(), "ab") + strings.Count(order.String(), "ba"); order.Len() != 100 || turns < 20 {
+	turns := strings.Count(order.String(), "ab") + strings.Count(order.String(), "ba")
+	if order.Len() != 100 || turns < 20 {
 		t.Errorf("%d turns in %s", turns, order.String())
 	}
 }
@@ -95,7 +96,9 @@ func TestPanicEndsTheMember(t *testing.T) {
 	}
 	l.host.post("other", 0)
 	w.runUntil(2, nil)
-	if h := w.history.Panics; len(h) != 1 || h[0].Actor != "fragile" || !strings.Contains(h[0].Reason, "on purpose") || !strings.Contains(h[0].Reason, "host_test.go") {
+	h := w.history.Panics
+	if len(h) != 1 || h[0].Actor != "fragile" || !strings.Contains(h[0].Reason, "on purpose") ||
+		!strings.Contains(h[0].Reason, "host_test.go") {
 		t.Errorf("panics: %+v", h)
 	}
 	if w.members[0].up() {

@@ -13,8 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
-// keyScenarios has, for the keys of a job and the settings of the cluster that affect a run, a scenario in which a promise
-// breaks if the key is ignored. Its lines are added to a cluster of three servers and two agents.
+// keyScenarios has, for the keys of a job and the settings of the cluster that affect a run, a scenario in which a
+// promise breaks if the key is ignored. Its lines are added to a cluster of three servers and two agents.
 var keyScenarios = map[string]string{
 	"job-schedule":              "job a every 10s",
 	"job-timezone":              "starts 2026-01-05T05:59:30Z\njob a cron \"0,30 * 7 * * *\" zone Europe/Berlin",
@@ -100,8 +100,8 @@ at 50s toggle a
 at 55s toggle a`
 
 // storedKeys are the keys that a simulated cluster only stores: it sends no mail, and all its processes are alike. The
-// promise jobs-linearizable breaks if a client reads the job back without the key. The value names the tests of the key's
-// other effects.
+// promise jobs-linearizable breaks if a client reads the job back without the key. The value names the tests of the
+// key's other effects.
 var storedKeys = map[string]string{
 	"job-description":     "none: it has no other effect",
 	"job-display-name":    "store: TestFindJobs",
@@ -169,11 +169,22 @@ func writeAndReadBack(t *testing.T, s *scenario.Scenario) *Result {
 	}
 	defer l.Close()
 	put := script.Put(orrery.Job{
-		Name: "a", Schedule: "@manually", DisplayName: "A", Description: "a job", Owner: "ops", OwnerEmail: "ops@example.org",
-		Metadata: map[string]string{"team": "ops"}, Labels: map[string]string{"tier": "1"}, Legacy: true,
-		Executor: "shell", ExecutorConfig: map[string]string{"command": "true"}, Processors: map[string]map[string]string{"log": {}},
+		Name:           "a",
+		Schedule:       "@manually",
+		DisplayName:    "A",
+		Description:    "a job",
+		Owner:          "ops",
+		OwnerEmail:     "ops@example.org",
+		Metadata:       map[string]string{"team": "ops"},
+		Labels:         map[string]string{"tier": "1"},
+		Legacy:         true,
+		Executor:       "shell",
+		ExecutorConfig: map[string]string{"command": "true"},
+		Processors:     map[string]map[string]string{"log": {}},
 	})
-	get := &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a", Consistent: true}}}
+	get := &orrerypb.Request{
+		Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a", Consistent: true}},
+	}
 	for _, r := range []*orrerypb.Request{put, get} {
 		l.Pass(5 * time.Second)
 		if err := l.Ask(r, nil); err != nil {

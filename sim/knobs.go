@@ -28,11 +28,23 @@ const (
 var knobAcceptForged = map[string]string{corrupt: knobAcceptCorrupt, foreign: knobAcceptForeign}
 
 var ownKnobs = orrery.Knobs{
-	{Name: knobCanary, Component: "simulator", Breaks: "the history has one due time decided twice; if no promise catches this, no other result can be trusted"},
+	{
+		Name:      knobCanary,
+		Component: "simulator",
+		Breaks:    "the history has one due time decided twice; if no promise catches this, no other result can be trusted",
+	},
 	{Name: knobAcceptCorrupt, Component: "codec", Breaks: "frames with a wrong checksum are accepted"},
 	{Name: knobAcceptForeign, Component: "codec", Breaks: "frames sealed for another cluster are accepted"},
-	{Name: knobHearNamesake, Component: "transport", Breaks: "any agent with a member's name is accepted as that member restarted, even if gossip disagrees"},
-	{Name: knobForgetSync, Component: "disk", Breaks: "the disk reports writes as durable that are only in memory and are lost with the power"},
+	{
+		Name:      knobHearNamesake,
+		Component: "transport",
+		Breaks:    "any agent with a member's name is accepted as that member restarted, even if gossip disagrees",
+	},
+	{
+		Name:      knobForgetSync,
+		Component: "disk",
+		Breaks:    "the disk reports writes as durable that are only in memory and are lost with the power",
+	},
 }
 
 // Knobs returns all rules that a scenario can break, by name. If two packages use the
@@ -54,8 +66,8 @@ func KnobNames() []string {
 	return slices.Compact(names)
 }
 
-// For each key of a job and each setting of the cluster there is a knob that ignores it: the log contains the key, but the
-// state machines apply the entry without it.
+// For each key of a job and each setting of the cluster there is a knob that ignores it: the log contains the key, but
+// the state machines apply the entry without it.
 
 // ignorable has the messages whose fields are the keys.
 var ignorable = map[string]protoreflect.MessageDescriptor{
@@ -70,7 +82,11 @@ var ignoredKnobs = func() (knobs orrery.Knobs) {
 		fields := ignorable[of].Fields()
 		for i := range fields.Len() {
 			key := string(fields.Get(i).Name())
-			knobs = append(knobs, orrery.Knob{Name: ignoredKnob(of, key), Component: "Store", Breaks: "the key " + key + " of a " + of + " is ignored"})
+			knobs = append(knobs, orrery.Knob{
+				Name:      ignoredKnob(of, key),
+				Component: "Store",
+				Breaks:    "the key " + key + " of a " + of + " is ignored",
+			})
 		}
 	}
 	return knobs

@@ -49,7 +49,9 @@ func (l liar) send(to actors.Address, msg proto.Message) {
 		l.deliver(to, msg)
 		return
 	}
-	w, other, topic := l.member.world, l.othersAttempt(), topics[l.below(len(topics))]
+	other := l.othersAttempt()
+	topic := topics[l.below(len(topics))]
+	w := l.member.world
 	l.deliver(to, l.alter(honest, topics, other))
 	w.history.Lies = append(w.history.Lies, promise.Lie{At: w.now, Worker: l.member.name})
 	if forged := l.forge(topic, honest, other); len(forged) > 0 {
@@ -91,7 +93,12 @@ func (l liar) othersAttempt() victim {
 	for _, x := range l.member.world.replica.Assigned(0, most) {
 		for i, slot := range x.Execution.GetSlots() {
 			if orrery.State(slot.GetState()) == orrery.StateRunning && slot.GetMember() != l.member.name {
-				ref := &orrerypb.AttemptRef{Execution: x.Execution.GetId(), Slot: uint32(i), N: slot.GetN(), Fence: slot.GetFence()}
+				ref := &orrerypb.AttemptRef{
+					Execution: x.Execution.GetId(),
+					Slot:      uint32(i),
+					N:         slot.GetN(),
+					Fence:     slot.GetFence(),
+				}
 				all = append(all, victim{ref, slot.GetMember(), slot.GetIncarnation()})
 			}
 		}
@@ -125,17 +132,42 @@ func (l liar) forge(topic scenario.Topic, h *orrerypb.Heartbeat, other victim) [
 	restarted := string(orrery.ReasonRestarted)
 	switch topic {
 	case scenario.AboutResults:
-		return []proto.Message{&orrerypb.AttemptDone{Member: h.Member, Incarnation: h.Incarnation, Attempt: other.ref, Result: result}}
+		return []proto.Message{
+			&orrerypb.AttemptDone{Member: h.Member, Incarnation: h.Incarnation, Attempt: other.ref, Result: result},
+		}
 	case scenario.AboutAttempts:
 		return []proto.Message{
 			&orrerypb.AttemptStarted{Term: h.Term, Member: h.Member, Incarnation: h.Incarnation, Attempt: other.ref},
-			&orrerypb.AttemptRefused{Term: h.Term, Member: h.Member, Incarnation: h.Incarnation, Attempt: other.ref, Reason: restarted},
+			&orrerypb.AttemptRefused{
+				Term:        h.Term,
+				Member:      h.Member,
+				Incarnation: h.Incarnation,
+				Attempt:     other.ref,
+				Reason:      restarted,
+			},
 		}
 	case scenario.AboutNames:
 		return []proto.Message{
-			&orrerypb.AttemptDone{Member: other.member, Incarnation: other.incarnation, Attempt: other.ref, Result: result},
-			&orrerypb.AttemptRefused{Term: h.Term, Member: other.member, Incarnation: other.incarnation, Attempt: other.ref, Reason: restarted},
-			&orrerypb.Heartbeat{Term: h.Term, Member: other.member, Incarnation: other.incarnation, Seq: h.Seq, Inventory: true},
+			&orrerypb.AttemptDone{
+				Member:      other.member,
+				Incarnation: other.incarnation,
+				Attempt:     other.ref,
+				Result:      result,
+			},
+			&orrerypb.AttemptRefused{
+				Term:        h.Term,
+				Member:      other.member,
+				Incarnation: other.incarnation,
+				Attempt:     other.ref,
+				Reason:      restarted,
+			},
+			&orrerypb.Heartbeat{
+				Term:        h.Term,
+				Member:      other.member,
+				Incarnation: other.incarnation,
+				Seq:         h.Seq,
+				Inventory:   true,
+			},
 		}
 	case scenario.AboutMessages:
 		return []proto.Message{
@@ -162,12 +194,23 @@ func (l liar) requests(topic scenario.Topic, h *orrerypb.Heartbeat) (all []proto
 		{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: job}}},
 	}
 	if topic == scenario.AboutBookings {
-		book := &orrerypb.BookRequest{Name: job, Key: orrery.FileKey([]byte(id)), Source: l.foreignFile(job), Member: h.Member, Unchecked: true}
+		book := &orrerypb.BookRequest{
+			Name:      job,
+			Key:       orrery.FileKey([]byte(id)),
+			Source:    l.foreignFile(job),
+			Member:    h.Member,
+			Unchecked: true,
+		}
 		requests = []*orrerypb.Request{{Body: &orrerypb.Request_Book{Book: book}}}
 	}
 	for _, r := range requests {
 		r.RequestId = id
-		all = append(all, &orrerypb.ClientRequest{Id: 1<<40 + uint64(len(w.history.Lies)), Member: h.Member, Incarnation: h.Incarnation, Request: r})
+		all = append(all, &orrerypb.ClientRequest{
+			Id:          1<<40 + uint64(len(w.history.Lies)),
+			Member:      h.Member,
+			Incarnation: h.Incarnation,
+			Request:     r,
+		})
 	}
 	return all
 }
@@ -176,7 +219,8 @@ func (l liar) requests(topic scenario.Topic, h *orrerypb.Heartbeat) (all []proto
 // members. For its own triggers, a worker could as well create the file.
 func (l liar) foreignFile(job string) string {
 	def, token := l.member.world.jobs.Defs[job], l.member.remote.Tags
-	if def.Watches == "" || def.Scope != "" || slices.ContainsFunc(def.On, func(p scenario.Place) bool { return token[p.Key] == p.Value }) {
+	if def.Watches == "" || def.Scope != "" ||
+		slices.ContainsFunc(def.On, func(p scenario.Place) bool { return token[p.Key] == p.Value }) {
 		return "/" + promise.Forged + "/" + promise.Forged
 	}
 	return strings.ReplaceAll(def.Watches, "*", promise.Forged)

@@ -100,7 +100,8 @@ func (ls *links) close(l *link, why string) {
 }
 
 func (ls *links) forget(l *link, why string) {
-	if m := ls.agent.member; l.incarnation != 0 {
+	m := ls.agent.member
+	if l.incarnation != 0 {
 		m.world.note(Noted, m.name, "link", nil, "to %s is down: %s", l.peer, why)
 	}
 	delete(ls.byPeer, l.peer)
@@ -131,12 +132,16 @@ func linkFrame(kind byte, id uint64, payload []byte) []byte {
 // refuseLink answers a frame for a connection that does not exist.
 func (m *member) refuseLink(peer string, frame []byte) {
 	if frame[0] != linkClose {
-		m.world.transmit(m.name, peer, frameLink, "link close", append([]byte{linkClose}, frame[1:linkHeader]...), netsim.Frame{})
+		m.world.transmit(
+			m.name, peer, frameLink, "link close", append([]byte{linkClose}, frame[1:linkHeader]...), netsim.Frame{},
+		)
 	}
 }
 
 func (ls *links) receive(peer string, frame []byte) {
-	kind, id, payload := frame[0], binary.BigEndian.Uint64(frame[1:]), frame[linkHeader:]
+	id := binary.BigEndian.Uint64(frame[1:])
+	kind := frame[0]
+	payload := frame[linkHeader:]
 	l := ls.byPeer[peer]
 	known := l != nil && l.id == id
 	switch {
@@ -151,7 +156,8 @@ func (ls *links) receive(peer string, frame []byte) {
 	case kind == linkClose:
 		ls.forget(l, "closed by the other end")
 	case l.incarnation != 0:
-		if l.heard = ls.agent.member.boot(); kind == linkEnvelope {
+		l.heard = ls.agent.member.boot()
+		if kind == linkEnvelope {
 			ls.role.received(l, payload)
 		}
 	}

@@ -47,12 +47,14 @@ func (ls *serverLinks) workersChanged(change actors.WorkersChanged) {
 // greeted accepts a dial with a member's key, in place of an older link. For an unknown key it asks for the admission,
 // which the next dial finds.
 func (ls *serverLinks) greeted(peer string, id uint64, g greeting) {
-	m, record, old := ls.agent.member, ls.workers[g.Name], ls.byPeer[peer]
+	m := ls.agent.member
+	record := ls.workers[g.Name]
+	old := ls.byPeer[peer]
 	known := bytes.Equal(record.GetKeyHash(), g.KeyHash)
 	if !known {
 		ls.admit(id, g)
 	}
-	if !known || record.GetRemovedNs() != 0 || old != nil && old.id > id {
+	if !known || record.GetRemovedNs() != 0 || (old != nil && old.id > id) {
 		m.refuseLink(peer, linkFrame(linkDial, id, nil))
 		return
 	}
@@ -62,14 +64,24 @@ func (ls *serverLinks) greeted(peer string, id uint64, g greeting) {
 	l := &link{id: id, peer: peer, incarnation: g.Incarnation, admission: record.GetAdmission()}
 	ls.open(l)
 	m.world.note(Noted, m.name, "link", nil, "to %s is up", peer)
-	ls.send(l, linkAccept, "link accept", greeting{Name: m.name, Incarnation: ls.agent.incarnation, Tags: wire.ToRemote(record).WithTags(g.Tags)}.encode())
+	ls.send(l,
+		linkAccept,
+		"link accept",
+		greeting{
+			Name:        m.name,
+			Incarnation: ls.agent.incarnation,
+			Tags:        wire.ToRemote(record).WithTags(g.Tags),
+		}.encode(),
+	)
 	ls.agent.host.post(actors.RosterName, actors.LinkChanged{Link: l.gate(), Up: true, Tags: g.Tags})
 }
 
 // admit passes a worker's token to the Gateway. Nobody waits for the answer.
 func (ls *serverLinks) admit(id uint64, g greeting) {
 	self := ls.agent.member.name
-	write := &orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Admit{Admit: &orrerypb.AdmitWorker{Name: g.Name, KeyHash: g.KeyHash}}}
+	write := &orrerypb.WriteWorker{
+		Change: &orrerypb.WriteWorker_Admit{Admit: &orrerypb.AdmitWorker{Name: g.Name, KeyHash: g.KeyHash}},
+	}
 	ls.agent.host.post(actors.GatewayName, actors.Ask{Ref: id, ReplyTo: actors.ClientName, Request: &orrerypb.Request{
 		Author: &orrerypb.Author{Who: g.Name, Member: self, Way: store.WayToken, Token: g.Token},
 		Body:   &orrerypb.Request_WriteWorker{WriteWorker: write},
@@ -114,7 +126,12 @@ func (ls *serverLinks) record(l *link, msg proto.Message) {
 	w := ls.agent.member.world
 	add := func(kind promise.DisclosureKind, uid uint64) {
 		w.history.Disclosures = append(w.history.Disclosures, promise.Disclosure{
-			At: w.now, Server: ls.agent.member.name, Worker: l.peer, Admission: l.admission, Kind: kind, Job: orrery.UID(uid),
+			At:        w.now,
+			Server:    ls.agent.member.name,
+			Worker:    l.peer,
+			Admission: l.admission,
+			Kind:      kind,
+			Job:       orrery.UID(uid),
 		})
 	}
 	switch m := msg.(type) {

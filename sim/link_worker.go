@@ -32,7 +32,8 @@ func newWorkerLinks(agent *modelAgent) *workerLinks {
 	return ls
 }
 
-// SetTags and Leave implement [actors.Membership]. Tags travel with each dial, and only an admin removes a remote worker.
+// SetTags and Leave implement [actors.Membership]. Tags travel with each dial, and only an admin removes
+// a remote worker.
 func (*workerLinks) SetTags(map[string]string) {}
 func (*workerLinks) Leave()                    {}
 
@@ -48,7 +49,13 @@ func (ls *workerLinks) dial(server string) {
 	m.world.connections++
 	l := &link{id: m.world.connections, peer: server}
 	key := sha256.Sum256(fmt.Appendf(nil, "%s/%d", m.name, m.replacements))
-	hello := greeting{Name: m.identity(), Incarnation: ls.agent.incarnation, Tags: ls.liar.tags(), KeyHash: key[:], Token: m.remote.token}
+	hello := greeting{
+		Name:        m.identity(),
+		Incarnation: ls.agent.incarnation,
+		Tags:        ls.liar.tags(),
+		KeyHash:     key[:],
+		Token:       m.remote.token,
+	}
 	ls.open(l)
 	ls.send(l, linkDial, "link dial", hello.encode())
 	ls.agent.lane.after(dialTimeout, func() {
@@ -60,7 +67,8 @@ func (ls *workerLinks) dial(server string) {
 
 func (ls *workerLinks) greeted(server string, _ uint64, g greeting) {
 	l, self := ls.byPeer[server], ls.agent.gossipMember()
-	l.incarnation, self.Tags = g.Incarnation, g.Tags
+	l.incarnation = g.Incarnation
+	self.Tags = g.Tags
 	delete(ls.redial, server)
 	ls.agent.host.post(actors.RosterName, actors.MemberChanged{Member: self})
 	ls.report(l, actors.MemberAlive)
@@ -76,7 +84,13 @@ func (ls *workerLinks) closed(l *link) {
 }
 
 func (ls *workerLinks) report(l *link, status actors.MemberStatus) {
-	server := actors.Member{Name: l.peer, Incarnation: l.incarnation, Status: status, Server: true, Tags: map[string]string{}}
+	server := actors.Member{
+		Name:        l.peer,
+		Incarnation: l.incarnation,
+		Status:      status,
+		Server:      true,
+		Tags:        map[string]string{},
+	}
 	ls.agent.host.post(actors.RosterName, actors.MemberChanged{Member: server})
 }
 

@@ -142,7 +142,8 @@ func (l *Live) Strike(f scenario.Fault) (hit bool, err error) {
 	if err := l.ready(); err != nil {
 		return false, fmt.Errorf("%s: %w", f, err)
 	}
-	f.When, f.Line = scenario.When{Kind: scenario.At, Span: scenario.Exactly(w.now)}, 0
+	f.When = scenario.When{Kind: scenario.At, Span: scenario.Exactly(w.now)}
+	f.Line = 0
 	if err := l.checkFault(f); err != nil {
 		return false, fmt.Errorf("%s: %w", f, err)
 	}
@@ -201,7 +202,8 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	if err := l.ready(); err != nil {
 		return fmt.Errorf("%s: %w", st.Verb, err)
 	}
-	st.When, st.Line = scenario.When{Kind: scenario.At, Span: scenario.Exactly(w.now)}, 0
+	st.When = scenario.When{Kind: scenario.At, Span: scenario.Exactly(w.now)}
+	st.Line = 0
 	s := l.given.Clone()
 	s.Steps = append(s.Steps, l.steps...)
 	s.Steps = append(s.Steps, st)

@@ -48,18 +48,37 @@ func loadFault(t testing.TB, text string) scenario.Fault {
 func TestLiveRunReplaysAsScenario(t *testing.T) {
 	s := load(t, byHand)
 	faults := []string{
-		"crash leader for 3s", "crash any", "restart it", "pause any for 1s", "partition leader | rest for 4s", "clog any-link for 2s",
-		"heal", "power-loss follower for 5s", "skew agent ahead 1s..5s for 10s", "delay 1ms..50ms for 3s", "transfer-leader", "disk-slow server 1ms..9ms",
+		"crash leader for 3s",
+		"crash any",
+		"restart it",
+		"pause any for 1s",
+		"partition leader | rest for 4s",
+		"clog any-link for 2s",
+		"heal",
+		"power-loss follower for 5s",
+		"skew agent ahead 1s..5s for 10s",
+		"delay 1ms..50ms for 3s",
+		"transfer-leader",
+		"disk-slow server 1ms..9ms",
 	}
 	steps := []scenario.Step{
 		{Verb: scenario.StepRun, Job: "report"},
 		{Verb: scenario.StepCancel, Job: "report"},
 		{Verb: scenario.StepToggle, Job: "backup"},
-		{Verb: scenario.StepPut, Job: "report", Put: scenario.Job{Name: "report", Schedule: scenario.Schedule{Kind: scenario.Every, Every: 3 * time.Second}, Takes: scenario.Exactly(time.Second)}},
+		{
+			Verb: scenario.StepPut,
+			Job:  "report",
+			Put: scenario.Job{
+				Name:     "report",
+				Schedule: scenario.Schedule{Kind: scenario.Every, Every: 3 * time.Second},
+				Takes:    scenario.Exactly(time.Second),
+			},
+		},
 	}
 	checks := 6
 	rapid.Check(t, func(rt *rapid.T) {
-		if checks--; checks < 0 {
+		checks--
+		if checks < 0 {
 			return // each is a run of a minute, twice
 		}
 		seed := rapid.Uint64().Draw(rt, "seed")
@@ -124,7 +143,8 @@ func TestTakeDeliversTheAnswer(t *testing.T) {
 	l := open(t, byHand, 1)
 	l.Pass(4 * time.Second)
 	var heard *orrerypb.Response
-	if err := l.Take(scenario.Step{Verb: scenario.StepRun, Job: "report"}, func(r *orrerypb.Response) { heard = r }); err != nil {
+	err := l.Take(scenario.Step{Verb: scenario.StepRun, Job: "report"}, func(r *orrerypb.Response) { heard = r })
+	if err != nil {
 		t.Fatal(err)
 	}
 	if heard != nil {
@@ -135,7 +155,8 @@ func TestTakeDeliversTheAnswer(t *testing.T) {
 		t.Errorf("answered %v, want an execution", heard)
 	}
 	list := &orrerypb.ListExecutionsRequest{Job: "report"}
-	if r := l.Read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}); len(r.GetExecutions()) != 1 {
+	r := l.Read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}})
+	if len(r.GetExecutions()) != 1 {
 		t.Errorf("the log says %v", r)
 	}
 }
@@ -143,7 +164,11 @@ func TestTakeDeliversTheAnswer(t *testing.T) {
 // TestPutChangesProcessesWhenItIsSent checks that the processes of a job keep their old behavior until the put
 // step.
 func TestPutChangesProcessesWhenItIsSent(t *testing.T) {
-	r := run(t, load(t, "members 1 server\nlasts 1m\njob a every 10s takes 1s\nat 35s put a every 10s takes 3s"), 1, Options{})
+	r := run(t,
+		load(t, "members 1 server\nlasts 1m\njob a every 10s takes 1s\nat 35s put a every 10s takes 3s"),
+		1,
+		Options{},
+	)
 	for _, p := range r.History.Processes {
 		want := time.Second
 		if p.Started > 35*time.Second {
@@ -163,12 +188,31 @@ func TestLiveRejectsInvalidActions(t *testing.T) {
 		do   func(*Live) error
 		want string
 	}{
-		"it without a fault":             {strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{scenario.It}}), "refers to a fault above"},
-		"an unknown member":              {strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{"m9"}}), "crash m9: there is no member m9; members are m1..m4"},
-		"a swarm":                        {strike(scenario.Fault{Verb: scenario.Swarm}), "must be in the scenario"},
-		"an upgrade to the same release": {strike(scenario.Fault{Verb: scenario.Upgrade, Targets: []scenario.Target{"m1"}}), "put an upgrade into the scenario"},
-		"an unknown job":                 {take(scenario.Step{Verb: scenario.StepRun, Job: "raport"}), "run raport: there is no job \"raport\"; did you mean report?"},
-		"an invalid job":                 {take(scenario.Step{Verb: scenario.StepPut, Job: "x", Put: scenario.Job{Name: "x", Schedule: scenario.Schedule{Kind: scenario.Cron, Cron: "61 * * * * *"}}}), "put x: "},
+		"it without a fault": {
+			strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{scenario.It}}),
+			"refers to a fault above",
+		},
+		"an unknown member": {
+			strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{"m9"}}),
+			"crash m9: there is no member m9; members are m1..m4",
+		},
+		"a swarm": {strike(scenario.Fault{Verb: scenario.Swarm}), "must be in the scenario"},
+		"an upgrade to the same release": {
+			strike(scenario.Fault{Verb: scenario.Upgrade, Targets: []scenario.Target{"m1"}}),
+			"put an upgrade into the scenario",
+		},
+		"an unknown job": {
+			take(scenario.Step{Verb: scenario.StepRun, Job: "raport"}),
+			"run raport: there is no job \"raport\"; did you mean report?",
+		},
+		"an invalid job": {
+			take(scenario.Step{
+				Verb: scenario.StepPut,
+				Job:  "x",
+				Put:  scenario.Job{Name: "x", Schedule: scenario.Schedule{Kind: scenario.Cron, Cron: "61 * * * * *"}},
+			}),
+			"put x: ",
+		},
 		"after the end": {func(l *Live) error {
 			l.Finish()
 			return strike(scenario.Fault{Verb: scenario.Heal})(l)

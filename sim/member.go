@@ -93,17 +93,25 @@ func (w *World) addMember(name string, server bool) error {
 
 // newMember returns an empty machine that is connected to the network.
 func (w *World) newMember(name string) *member {
-	m := &member{world: w, name: name, tags: map[string]string{}, chance: w.stream("member/" + name), processIndex: map[orrery.Fence]int{}}
+	m := &member{
+		world:        w,
+		name:         name,
+		tags:         map[string]string{},
+		chance:       w.stream("member/" + name),
+		processIndex: map[orrery.Fence]int{},
+	}
 	w.named[name] = m
 	m.clock = drawClock(m.chance)
-	m.naturalOffset, m.targetOffset = m.clock.offset, m.clock.offset
+	m.naturalOffset = m.clock.offset
+	m.targetOffset = m.clock.offset
 	return m
 }
 
 // setUp powers the machine on and prepares it for an agent.
 func (m *member) setUp() (err error) {
 	m.powerOn()
-	if m.machine, err = m.world.cluster.Machine(&Place{m}); err != nil {
+	m.machine, err = m.world.cluster.Machine(&Place{m})
+	if err != nil {
 		return fmt.Errorf("machine of %s: %w", m.name, err)
 	}
 	return nil
@@ -203,7 +211,8 @@ func (m *member) restartLater() {
 // launch starts the agent. A member that had left rejoins with the newest release in use,
 // since an older one may not be able to read the state.
 func (m *member) launch() {
-	m.starting, m.stopping = false, false
+	m.starting = false
+	m.stopping = false
 	if m.left {
 		for _, other := range m.world.members {
 			m.release = max(m.release, other.release)
@@ -258,7 +267,9 @@ func (m *member) shutDown(word string, leave bool) {
 	if !m.up() || m.stopping {
 		return
 	}
-	m.stopping, m.left, m.restartWanted = true, leave, false
+	m.stopping = true
+	m.left = leave
+	m.restartWanted = false
 	l := m.lane
 	m.agent.Stop(leave, func() {
 		if m.lane != l || !m.up() {
@@ -287,7 +298,11 @@ func (m *member) kill(powerLost bool) {
 	m.starting = false
 	m.startGen++
 	if m.namesakeOf == "" {
-		m.world.history.Crashes = append(m.world.history.Crashes, promise.Crash{Member: m.name, At: m.world.now, PowerLost: powerLost})
+		m.world.history.Crashes = append(m.world.history.Crashes, promise.Crash{
+			Member:    m.name,
+			At:        m.world.now,
+			PowerLost: powerLost,
+		})
 	}
 	callAll(&m.onResume)
 	if !m.up() {
@@ -344,7 +359,8 @@ func (h *processHost) Deliver(msg any) {
 
 func (h *processHost) Started(p *process.Process) {
 	h.world.processStarted(h.member, p)
-	if all := h.world.history.Processes; h.abandoned != nil {
+	all := h.world.history.Processes
+	if h.abandoned != nil {
 		all[len(all)-1].Abandoned = h.abandoned.at
 	} else if h.remote != nil && h.remote.removed { // the order was on its way
 		all[len(all)-1].Abandoned = h.world.now

@@ -53,7 +53,11 @@ func TestProcessesOutliveTheirAgent(t *testing.T) {
 	if completed == 0 {
 		t.Fatal("nothing runs")
 	}
-	for fault, want := range map[string]int{"at 24s crash m1": completed, "at 24s pause m1": completed, "at 24s power-loss m1": 0} {
+	for fault, want := range map[string]int{
+		"at 24s crash m1":      completed,
+		"at 24s pause m1":      completed,
+		"at 24s power-loss m1": 0,
+	} {
 		if got := running(fault); got != want {
 			t.Errorf("%s leaves %d processes, want %d", fault, got, want)
 		}

@@ -34,7 +34,11 @@ type modelCluster struct {
 func (c modelCluster) Machine(at *Place) (Machine, error) {
 	w := c.world
 	w.net.Up(at.name)
-	return &modelMachine{model: c.model, member: at.member, disk: disk.New(diskHost{w}, w.stream("disk/"+at.name), w.diskConfig())}, nil
+	return &modelMachine{
+		model:  c.model,
+		member: at.member,
+		disk:   disk.New(diskHost{w}, w.stream("disk/"+at.name), w.diskConfig()),
+	}, nil
 }
 
 func (c modelCluster) Client(name string) { c.world.net.Up(name) }
@@ -104,7 +108,8 @@ func (m *modelMachine) Boot(done func(err string)) {
 	lineage = append(lineage[max(0, len(lineage)-actors.MaxLineage+1):], incarnation)
 	value, _ := json.Marshal(lineage) // numbers cannot fail
 	m.disk.Write([]disk.Record{{Key: incarnationKey, Value: value}}, func(err string) {
-		m.incarnation, m.lineage = incarnation, lineage
+		m.incarnation = incarnation
+		m.lineage = lineage
 		done(err)
 	})
 }

@@ -24,7 +24,10 @@ func (w *World) namesake(of *member) *member {
 		return m
 	}
 	m := w.newMember(namesakePrefix + of.name)
-	m.namesakeOf, m.tags, m.release, m.remote = of.name, of.tags, of.release, of.remote
+	m.namesakeOf = of.name
+	m.tags = of.tags
+	m.release = of.release
+	m.remote = of.remote
 	if err := m.setUp(); err != nil {
 		panic("sim: " + err.Error())
 	}
@@ -51,15 +54,18 @@ func (w *World) endNamesakes() {
 // gossipRecovery is how long gossip may take to see a member as alive again after a fault.
 const gossipRecovery = 30 * time.Second
 
-// nameIsFree reports whether real gossip may consider a member failed or left, so that the next machine that asks for its
-// name gets it. Only the model
+// nameIsFree reports whether real gossip may consider a member failed or left, so that the next machine that asks for
+// its name gets it. Only the model
 // follows such a replacement; other engines remove the namesake before. The name of a remote worker is free until its
 // admission, and at any time if the scenario may remove it.
 func (w *World) nameIsFree(name string) bool {
 	if r := w.named[name].remote; r != nil {
-		return r.admission == 0 || slices.ContainsFunc(w.nemesis.Lines, func(l *script.Line) bool { return l.Does(scenario.Remove) })
+		return r.admission == 0 ||
+			slices.ContainsFunc(w.nemesis.Lines, func(l *script.Line) bool { return l.Does(scenario.Remove) })
 	}
-	harmless := []scenario.Verb{scenario.Namesake, scenario.Skew, scenario.Jump, scenario.Drift, scenario.Duplicate, scenario.TransferLeader}
+	harmless := []scenario.Verb{
+		scenario.Namesake, scenario.Skew, scenario.Jump, scenario.Drift, scenario.Duplicate, scenario.TransferLeader,
+	}
 	return w.overAPI && slices.ContainsFunc(w.history.Faults, func(f promise.Fault) bool {
 		hits := len(f.Members) == 0 || slices.Contains(f.Members, name)
 		return hits && (f.To < 0 || w.now < f.To+gossipRecovery) && !slices.Contains(harmless, scenario.Verb(f.Verb))
@@ -141,11 +147,16 @@ func (m *member) replace() {
 	w := m.world
 	m.replacements++
 	w.note(Noted, m.name, "", nil, "another machine took its name")
-	fault := w.history.BeginFault(promise.Fault{Verb: promise.Replaced, Text: "another machine takes the name " + m.name, Members: []string{m.name}}, w.now)
+	fault := w.history.BeginFault(promise.Fault{
+		Verb:    promise.Replaced,
+		Text:    "another machine takes the name " + m.name,
+		Members: []string{m.name},
+	}, w.now)
 	m.onStart = append(m.onStart, func() { w.history.EndFault(fault, w.now) })
 	m.abandonProcesses()
 	old := &abandoned{supervisor: m.supervisor, power: m.power, booted: m.booted, at: w.now}
-	w.abandoned, m.processHost.abandoned = append(w.abandoned, old), old
+	w.abandoned = append(w.abandoned, old)
+	m.processHost.abandoned = old
 	former := m.machine
 	m.kill(true)
 	m.machine.PowerLoss()
@@ -191,7 +202,9 @@ func (w *World) cancelOrphans(n int) {
 		return
 	}
 	var ids []orrery.ExecutionID
-	for _, id := range w.replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{}}}).GetCount().GetOrphaned() {
+	for _, id := range w.replica.Answer(&orrerypb.Request{
+		Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{}},
+	}).GetCount().GetOrphaned() {
 		ids = append(ids, orrery.ExecutionID(id))
 	}
 	for _, x := range w.replica.Executions(ids) {

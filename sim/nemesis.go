@@ -117,7 +117,7 @@ func (x executor) Shutdown(name string) { x.named[name].stop() }
 func (x executor) Start(name string) (ready func() bool) {
 	m, goal := x.named[name], x.replica.Index()
 	m.start()
-	return func() bool { return m.up() && (!m.server || m.agent.Applied() >= goal && x.leader() != nil) }
+	return func() bool { return m.up() && (!m.server || (m.agent.Applied() >= goal && x.leader() != nil)) }
 }
 
 func (x executor) TransferLeader() {

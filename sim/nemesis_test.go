@@ -49,7 +49,8 @@ func TestScheduleIsAScenario(t *testing.T) {
 		}
 		for i := range got {
 			if got[i].String() != want[i].String() || got[i].When.Span != want[i].When.Span {
-				t.Errorf("seed %d: at %v %v, want at %v %v", seed, got[i].When.Span.Lo, got[i], want[i].When.Span.Lo, want[i])
+				t.Errorf("seed %d: at %v %v, want at %v %v",
+					seed, got[i].When.Span.Lo, got[i], want[i].When.Span.Lo, want[i])
 			}
 		}
 	}
@@ -58,11 +59,14 @@ func TestScheduleIsAScenario(t *testing.T) {
 // TestLinesHaveIndependentRandomness checks that the times of a line do not depend on other lines.
 func TestLinesHaveIndependentRandomness(t *testing.T) {
 	clogs := func(text string) []string {
-		return slices.DeleteFunc(injectedAt(t, load(t, text), 3), func(line string) bool { return !strings.Contains(line, "clog") })
+		return slices.DeleteFunc(injectedAt(t, load(t, text), 3), func(line string) bool {
+			return !strings.Contains(line, "clog")
+		})
 	}
 	const alone = "members 3 servers\nlasts 2m\nabout every 10s clog any-link for 1s..2s\n"
 	want := clogs(alone)
-	if got := clogs(alone + "about every 7s crash any for 1s\nat 10s..20s drop 5% for 3s\n"); len(want) == 0 || !slices.Equal(got, want) {
+	got := clogs(alone + "about every 7s crash any for 1s\nat 10s..20s drop 5% for 3s\n")
+	if len(want) == 0 || !slices.Equal(got, want) {
 		t.Errorf("with other lines\n%v\nalone\n%v", got, want)
 	}
 }
@@ -77,7 +81,9 @@ func TestSwarmsDiffer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		verbs := slices.DeleteFunc(scenario.FaultVerbs(), func(v scenario.Verb) bool { return !w.nemesis.Lines[0].Does(v) })
+		verbs := slices.DeleteFunc(scenario.FaultVerbs(), func(v scenario.Verb) bool {
+			return !w.nemesis.Lines[0].Does(v)
+		})
 		for _, v := range verbs {
 			drawn[v] = true
 		}
@@ -85,7 +91,8 @@ func TestSwarmsDiffer(t *testing.T) {
 		w.close()
 	}
 	if drawn[scenario.Upgrade] || len(drawn) != len(scenario.FaultVerbs())-1 || len(parts) < 35 {
-		t.Errorf("40 seeds drew %d of %d faults, in %d different parts", len(drawn), len(scenario.FaultVerbs()), len(parts))
+		t.Errorf("40 seeds drew %d of %d faults, in %d different parts",
+			len(drawn), len(scenario.FaultVerbs()), len(parts))
 	}
 	for _, line := range injectedAt(t, load(t, "members 3 servers\nlasts 60s\nabout every 2s swarm pause, clog\n"), 1) {
 		if !strings.Contains(line, "pause") && !strings.Contains(line, "clog") {
@@ -131,7 +138,8 @@ func TestSomeSwarmsLast(t *testing.T) {
 		for range 100 {
 			w.nemesis.Draw(line, 0)
 		}
-		if n := len(line.Struck); n >= 1 && n <= 3 && !slices.ContainsFunc(line.Struck, func(f scenario.Fault) bool { return f.For.Hi > 0 }) {
+		n := len(line.Struck)
+		if n >= 1 && n <= 3 && !slices.ContainsFunc(line.Struck, func(f scenario.Fault) bool { return f.For.Hi > 0 }) {
 			lasting++
 		}
 	}
@@ -149,9 +157,12 @@ func TestBranchDivergesAtItsStep(t *testing.T) {
 	branch := func(salt uint64) *Result {
 		return run(t, s, 2, Options{Keep: true, Branch: &Branch{Step: step, Salt: salt}})
 	}
-	one, again, other := branch(1), branch(1), branch(2)
+	one := branch(1)
+	again := branch(1)
+	other := branch(2)
 	if one.Hash != again.Hash || one.Hash == other.Hash || one.Hash == trunk.Hash {
-		t.Errorf("hashes %s, %s with the same salt, %s with another, %s of the trunk", one.Hash, again.Hash, other.Hash, trunk.Hash)
+		t.Errorf("hashes %s, %s with the same salt, %s with another, %s of the trunk",
+			one.Hash, again.Hash, other.Hash, trunk.Hash)
 	}
 	for i := range step {
 		if a, b := trunk.Records[i].String(), one.Records[i].String(); a != b {
@@ -191,7 +202,10 @@ func TestSlowMembersAreDelayed(t *testing.T) {
 		l.lane.run(func() { at = append(at, w.now) })
 	}
 	w.runUntil(time.Second, nil)
-	want := []time.Duration{0, 20 * time.Millisecond, 30 * time.Millisecond, 40 * time.Millisecond, 50 * time.Millisecond} // at 10 ms the actor starts
+	// At 10 ms the actor starts.
+	want := []time.Duration{
+		0, 20 * time.Millisecond, 30 * time.Millisecond, 40 * time.Millisecond, 50 * time.Millisecond,
+	}
 	if !slices.Equal(at, want) {
 		t.Errorf("done at %v, want %v", at, want)
 	}
@@ -208,7 +222,11 @@ func TestClockFaults(t *testing.T) {
 			t.Errorf("%s the wall clock is ahead by %v, want %v", when, got, want)
 		}
 	}
-	skew := m.degrade(scenario.Fault{Verb: scenario.Skew, Way: scenario.Ahead, Amount: scenario.Exactly(3 * time.Second)})
+	skew := m.degrade(scenario.Fault{
+		Verb:   scenario.Skew,
+		Way:    scenario.Ahead,
+		Amount: scenario.Exactly(3 * time.Second),
+	})
 	jump := m.degrade(scenario.Fault{Verb: scenario.Jump, Way: scenario.Behind, Amount: scenario.Exactly(time.Second)})
 	wants("skewed and set back", 2*time.Second)
 	skew()

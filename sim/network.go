@@ -30,12 +30,23 @@ func (w *World) transmit(from, to string, tag byte, what string, payload []byte,
 	sealed = netsim.SealFor(ourCluster, append(sealed, payload...))
 	w.frames++
 	w.messages++
-	f.ID, f.From, f.To, f.Bytes = w.frames, from, to, sealed
+	f.ID = w.frames
+	f.From = from
+	f.To = to
+	f.Bytes = sealed
 	deliveries, verdict := w.net.Send(w.arrivals[:0], w.now, w.netChance, f)
 	if verdict == netsim.Cut && len(sealed) > netsim.MaxThin {
 		w.tooLarge[netsim.Link{From: from, To: to}] = w.now
 	}
-	step := w.trace.add(Record{Cause: w.current, At: w.now, Kind: Sent, Member: from, Actor: to, What: what, Data: verdictForTrace(verdict)}, sealed)
+	step := w.trace.add(Record{
+		Cause:  w.current,
+		At:     w.now,
+		Kind:   Sent,
+		Member: from,
+		Actor:  to,
+		What:   what,
+		Data:   verdictForTrace(verdict),
+	}, sealed)
 	w.scheduleDeliveries(deliveries, what, step)
 }
 
@@ -72,7 +83,14 @@ func (w *World) arrive(d netsim.Delivery, what string, cause uint64) {
 }
 
 func (w *World) drop(f netsim.Frame, what, why string, cause uint64) {
-	w.trace.add(Record{Cause: cause, At: w.now, Kind: Dropped, Member: f.To, Actor: f.From, What: what + " " + why}, nil)
+	w.trace.add(Record{
+		Cause:  cause,
+		At:     w.now,
+		Kind:   Dropped,
+		Member: f.To,
+		Actor:  f.From,
+		What:   what + " " + why,
+	}, nil)
 }
 
 // ourCluster seals the frames of this cluster; those of a stranger are sealed for anotherCluster.
@@ -98,7 +116,14 @@ func (w *World) receive(d netsim.Delivery, what string, cause uint64) {
 		w.drop(f, what, forgery, cause)
 		return
 	}
-	w.current = w.trace.add(Record{Cause: cause, At: w.now, Kind: Arrived, Member: f.To, Actor: f.From, What: what}, nil)
+	w.current = w.trace.add(Record{
+		Cause:  cause,
+		At:     w.now,
+		Kind:   Arrived,
+		Member: f.To,
+		Actor:  f.From,
+		What:   what,
+	}, nil)
 	if m, ok := w.named[f.To]; ok {
 		m.machine.Receive(f.From, body[0], body[1:])
 		return

@@ -19,7 +19,8 @@ func checkUpgradeFrom(s *scenario.Scenario) error {
 	if _, known := formerReleases[s.UpgradeFrom]; known || s.UpgradeFrom == "" {
 		return nil
 	}
-	return fmt.Errorf("%s: upgrade-from: unknown release %q; want one of %s", s.Name, s.UpgradeFrom, strings.Join(slices.Sorted(maps.Keys(formerReleases)), ", "))
+	return fmt.Errorf("%s: upgrade-from: unknown release %q; want one of %s",
+		s.Name, s.UpgradeFrom, strings.Join(slices.Sorted(maps.Keys(formerReleases)), ", "))
 }
 
 // releasesBySeed are those among which the seed picks, from seed 1. The list never grows: a scenario that was kept with

@@ -36,7 +36,14 @@ func newRemote(s *scenario.Scenario, member string) *remote {
 
 // describe returns the member for the history. The tags of a token override those that its worker claims.
 func (m *member) describe() promise.Member {
-	described := promise.Member{Name: m.name, Server: m.server, Tags: m.gossipTags(), Slots: m.slots, Resources: m.resources, RunAs: m.runAs}
+	described := promise.Member{
+		Name:      m.name,
+		Server:    m.server,
+		Tags:      m.gossipTags(),
+		Slots:     m.slots,
+		Resources: m.resources,
+		RunAs:     m.runAs,
+	}
 	if m.remote != nil {
 		described.Remote = &m.remote.Remote
 		maps.Copy(described.Tags, m.remote.Tags)
@@ -52,7 +59,8 @@ func (w *World) followWorkers(c *promise.Commit) {
 	for i, answer := range c.Answers {
 		token := c.Entry.GetCommands()[i].GetWriteToken().GetCreate()
 		if m := w.named[token.GetName()]; m != nil && m.remote != nil && len(answer.GetTokens()) > 0 {
-			m.remote.token, w.jobsFrom = answer.GetTokens()[0], w.now+admissionTakes
+			m.remote.token = answer.GetTokens()[0]
+			w.jobsFrom = w.now + admissionTakes
 		}
 	}
 	for _, e := range c.Events {
@@ -63,7 +71,11 @@ func (w *World) followWorkers(c *promise.Commit) {
 		case e.GetKind() == store.EventWorkerRemoved:
 			m.remote.removed = true
 			m.abandonProcesses()
-			w.history.BeginFault(promise.Fault{Verb: string(scenario.Remove), Text: "remove " + m.name, Members: []string{m.name}}, w.now)
+			w.history.BeginFault(promise.Fault{
+				Verb:    string(scenario.Remove),
+				Text:    "remove " + m.name,
+				Members: []string{m.name},
+			}, w.now)
 			if m.remote.wanted || w.nemesis.Stopped() { // the request has outlasted its fault
 				w.after(0, m.readmit)
 			}
@@ -82,7 +94,8 @@ func (x executor) remove(m *member, d time.Duration) {
 // readmit continues a removed worker on an empty machine, which has the token and draws a new key.
 func (m *member) readmit() {
 	w := m.world
-	if m.remote.wanted = true; !m.remote.removed {
+	m.remote.wanted = true
+	if !m.remote.removed {
 		return
 	}
 	m.remote.removed = false
@@ -92,7 +105,8 @@ func (m *member) readmit() {
 		}
 	}
 	w.probe(probeReadmitted)
-	if m.replace(); w.nemesis.Stopped() {
+	m.replace()
+	if w.nemesis.Stopped() {
 		w.switchOffAbandoned()
 	}
 }

@@ -20,17 +20,29 @@ func TestRecordsAreReadable(t *testing.T) {
 	}{
 		"a message between members": {
 			Record{Step: 7, Cause: 5, At: at, Kind: Delivered, Member: "m1", Actor: "executor", What: "RunAttempt",
-				Data: &orrerypb.RunAttempt{Term: 2, Attempt: &orrerypb.AttemptRef{Execution: 9, N: 1}, ExecutorConfig: map[string]string{"b": "2", "a": "1"}}},
+				Data: &orrerypb.RunAttempt{
+					Term:           2,
+					Attempt:        &orrerypb.AttemptRef{Execution: 9, N: 1},
+					ExecutorConfig: map[string]string{"b": "2", "a": "1"},
+				}},
 			"       7       <5 00:01:01.005 deliver m1   executor    RunAttempt term=2 attempt={execution=9 n=1} executor_config={a:1, b:2}",
 		},
 		"a list and bytes": {
 			Record{Step: 8, At: at, Kind: Delivered, Member: "m1", Actor: "dispatcher", What: "Heartbeat",
-				Data: &orrerypb.Heartbeat{Executors: []string{"shell", "http"}, Held: []*orrerypb.HeldAttempt{{Ended: true}}}},
+				Data: &orrerypb.Heartbeat{
+					Executors: []string{"shell", "http"},
+					Held:      []*orrerypb.HeldAttempt{{Ended: true}},
+				}},
 			"       8        - 00:01:01.005 deliver m1   dispatcher  Heartbeat held=[{ended=true}] executors=[shell, http]",
 		},
 		"a message inside a member": {
 			Record{Step: 9, At: at, Kind: Delivered, Member: "m2", Actor: "scheduler", What: "LeadershipGained",
-				Data: actors.LeadershipGained{Term: 3, Wall: time.Unix(3, 0), Boot: time.Minute, Config: orrery.ClusterConfig{Zone: "UTC"}}},
+				Data: actors.LeadershipGained{
+					Term:   3,
+					Wall:   time.Unix(3, 0),
+					Boot:   time.Minute,
+					Config: orrery.ClusterConfig{Zone: "UTC"},
+				}},
 			"       9        - 00:01:01.005 deliver m2   scheduler   LeadershipGained Term=3 Wall=00:00:03.000 Boot=1m0s Config={Zone=UTC}",
 		},
 		"records in a message": {
@@ -49,7 +61,15 @@ func TestRecordsAreReadable(t *testing.T) {
 			"      12        - 00:01:01.005 deliver m2   store       Committed Index=4 Entry=4 bytes",
 		},
 		"a probe": {
-			Record{Step: 13, At: at, Kind: Emitted, Member: "m2", Actor: "executor", What: "Probe", Data: actors.Probe("rare")},
+			Record{
+				Step:   13,
+				At:     at,
+				Kind:   Emitted,
+				Member: "m2",
+				Actor:  "executor",
+				What:   "Probe",
+				Data:   actors.Probe("rare"),
+			},
 			"      13        - 00:01:01.005 emit    m2   executor    Probe rare",
 		},
 		"a sentence": {

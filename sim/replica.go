@@ -47,7 +47,8 @@ func (p *replicaPort) SetDiverged(index uint64) {
 }
 
 func (p *replicaPort) Rebuild(from string) {
-	p.rebuilds, p.from = p.rebuilds+1, from
+	p.rebuilds = p.rebuilds + 1
+	p.from = from
 	p.send(from, "state request", binary.BigEndian.AppendUint64(nil, p.rebuilds))
 	p.stopWait = p.agent.lane.after(fetchWithin, func() {
 		p.from = ""
@@ -69,7 +70,9 @@ func (p *replicaPort) receive(from string, frame []byte) {
 	switch {
 	case len(frame) == number && !p.diverged:
 		state := p.agent.state
-		answer := bytes.NewBuffer(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(bytes.Clone(frame), state.Index()), state.Term()))
+		answer := bytes.NewBuffer(binary.BigEndian.AppendUint64(
+			binary.BigEndian.AppendUint64(bytes.Clone(frame), state.Index()), state.Term(),
+		))
 		snapshot := state.Snapshot()
 		defer snapshot.Close()
 		_, _ = snapshot.WriteTo(answer) // writes to a buffer cannot fail

@@ -45,8 +45,8 @@ type Result struct {
 // calmMargin is how long a run continues beyond the limit of the promise calm, so that there is a calm period to check.
 const calmMargin = 30 * time.Second
 
-// Check returns an error, with file and line, for jobs, zones, releases, knobs and probes that are valid in the language
-// but not in the product.
+// Check returns an error, with file and line, for jobs, zones, releases, knobs and probes that are valid in the
+// language but not in the product.
 func Check(s *scenario.Scenario) error {
 	if err := script.CheckJobs(s); err != nil {
 		return err
@@ -117,10 +117,13 @@ func (w *World) runSecond(end time.Duration, stop func() bool) bool {
 func (w *World) runGuarded(end time.Duration, stop func() bool) bool {
 	limit := w.steps + maxSteps
 	tooMuch := func() bool { return w.steps > limit }
-	completed := w.runUntil(end, func() bool { return tooMuch() || stop != nil && stop() })
+	completed := w.runUntil(end, func() bool { return tooMuch() || (stop != nil && stop()) })
 	if !completed && tooMuch() {
 		w.history.Panics = append(w.history.Panics, promise.Panic{
-			At: w.now, Member: "world", Actor: "clock", Reason: fmt.Sprintf("more than %d steps in a second of virtual time: there is an endless loop", maxSteps),
+			At:     w.now,
+			Member: "world",
+			Actor:  "clock",
+			Reason: fmt.Sprintf("more than %d steps in a second of virtual time: there is an endless loop", maxSteps),
 		})
 	}
 	return completed
@@ -129,7 +132,8 @@ func (w *World) runGuarded(end time.Duration, stop func() bool) bool {
 // result checks the history.
 func (w *World) result(stopped bool) *Result {
 	h := w.history
-	h.End, h.Stopped = w.now, stopped
+	h.End = w.now
+	h.Stopped = stopped
 	h.Finish(w.replica)
 	if w.knobs[knobCanary] {
 		plantCanary(h)
@@ -138,9 +142,19 @@ func (w *World) result(stopped bool) *Result {
 		h.FillIn()
 	}
 	r := &Result{
-		Scenario: w.scenario.Name, Seed: w.seed, Hash: w.trace.digest(), Stopped: stopped,
-		MustFail: len(w.scenario.MustBreaks) > 0, Virtual: w.now, Steps: w.steps, Messages: w.messages,
-		Probes: w.probes, Faults: len(w.nemesis.Injected), Schedule: w.nemesis.Injected, Records: w.trace.records(), History: h,
+		Scenario:  w.scenario.Name,
+		Seed:      w.seed,
+		Hash:      w.trace.digest(),
+		Stopped:   stopped,
+		MustFail:  len(w.scenario.MustBreaks) > 0,
+		Virtual:   w.now,
+		Steps:     w.steps,
+		Messages:  w.messages,
+		Probes:    w.probes,
+		Faults:    len(w.nemesis.Injected),
+		Schedule:  w.nemesis.Injected,
+		Records:   w.trace.records(),
+		History:   h,
 		Reactions: w.cover.reactions(),
 	}
 	r.Verdicts, r.Kept = script.Judge(w.scenario, w.jobs, h, nil)
@@ -175,7 +189,7 @@ func (w *World) sample() {
 		if core {
 			s.Stale += m.supervisor.Stale(staleBeats * w.history.Config.HeartbeatEvery)
 		}
-		if !m.server || !m.up() || !core && m.lane.paused {
+		if !m.server || !m.up() || (!core && m.lane.paused) {
 			continue
 		}
 		if term, ok := m.agent.Leading(); ok {
@@ -209,7 +223,8 @@ func Jobs(s *scenario.Scenario) (all []scenario.Job) {
 	jobs := script.JobsOf(s)
 	for _, name := range jobs.Names {
 		j := jobs.Defs[name]
-		j.Name, j.Times = name, 0
+		j.Name = name
+		j.Times = 0
 		all = append(all, j)
 	}
 	return all

@@ -26,7 +26,9 @@ func scenarios(t testing.TB) map[string]*scenario.Scenario {
 		if err != nil {
 			return err
 		}
-		name := strings.TrimSuffix(filepath.ToSlash(strings.TrimPrefix(path, root+string(filepath.Separator))), ".scenario")
+		name := strings.TrimSuffix(
+			filepath.ToSlash(strings.TrimPrefix(path, root+string(filepath.Separator))), ".scenario",
+		)
 		all[name], err = scenario.Parse(path, text)
 		return err
 	})
@@ -62,7 +64,7 @@ func TestScenarios(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	for name, s := range scenarios(t) {
-		if strings.Contains(name, "/") || len(s.Sets) > 0 && !slices.Contains(s.Sets, "smoke") {
+		if strings.Contains(name, "/") || (len(s.Sets) > 0 && !slices.Contains(s.Sets, "smoke")) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

@@ -17,7 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
-// This file models folders and a broker. Both are outside the cluster and survive its faults; the history is their state.
+// This file models folders and a broker. Both are outside the cluster and survive its faults; the history
+// is their state.
 
 // changeSource performs a step that writes or deletes a file, or publishes a message.
 func (w *World) changeSource(s scenario.Step) {
@@ -31,12 +32,20 @@ func (w *World) changeSource(s scenario.Step) {
 		return
 	}
 	for i, f := range h.Files {
-		if f.Path == s.Source && f.Deleted < 0 && slices.ContainsFunc(s.On, func(m string) bool { return slices.Contains(f.Members, m) }) {
+		if f.Path == s.Source && f.Deleted < 0 &&
+			slices.ContainsFunc(s.On, func(m string) bool { return slices.Contains(f.Members, m) }) {
 			h.Files[i].Deleted = w.now
 		}
 	}
 	if s.Verb == scenario.StepPutFile {
-		h.Files = append(h.Files, promise.File{Members: s.On, Path: s.Source, Size: sizeAfter(s.Takes), Begun: w.now, Complete: w.now + s.Takes, Deleted: -1})
+		h.Files = append(h.Files, promise.File{
+			Members:  s.On,
+			Path:     s.Source,
+			Size:     sizeAfter(s.Takes),
+			Begun:    w.now,
+			Complete: w.now + s.Takes,
+			Deleted:  -1,
+		})
 	}
 }
 
@@ -81,14 +90,21 @@ func (p sourcesPort) Scan(ref uint64, pattern string, _ *orrerypb.Confinement) {
 	p.later(func() {
 		scanned := actors.Scanned{Ref: ref}
 		for _, f := range w.history.Files {
-			if matches, _ := path.Match(pattern, f.Path); matches && f.Deleted < 0 && slices.Contains(f.Members, m.name) && !p.rarely("scan-misses") {
+			matches, _ := path.Match(pattern, f.Path)
+			if matches && f.Deleted < 0 && slices.Contains(f.Members, m.name) && !p.rarely("scan-misses") {
 				written := min(w.now, f.Complete)
 				at := w.scenario.Starts.Add(written)
-				scanned.Files = append(scanned.Files, actors.File{Path: f.Path, Size: sizeAfter(written - f.Begun), Modified: at, Changed: at})
+				scanned.Files = append(scanned.Files, actors.File{
+					Path:     f.Path,
+					Size:     sizeAfter(written - f.Begun),
+					Modified: at,
+					Changed:  at,
+				})
 			}
 		}
 		if p.rarely("scan-fails") {
-			scanned.Files, scanned.Err = nil, "stale file handle"
+			scanned.Files = nil
+			scanned.Err = "stale file handle"
 		}
 		p.answer(scanned)
 	})
@@ -106,8 +122,9 @@ func (p sourcesPort) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
 	})
 }
 
-// poll delivers the oldest message that the job has not acknowledged, even if another member has it too. Until its first
-// acknowledgement the broker has no position for it, and begins at the start of the trigger, or where it subscribed if that is earlier.
+// poll delivers the oldest message that the job has not acknowledged, even if another member has it too. Until its
+// first acknowledgement the broker has no position for it, and begins at the start of the trigger, or where it
+// subscribed if that is earlier.
 func (p sourcesPort) poll(ref uint64) {
 	w := p.agent.member.world
 	s, messages := p.open[ref], w.history.Messages

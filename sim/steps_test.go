@@ -32,7 +32,12 @@ job past    cron "0 0 12 * * *"
 at 10s run again date 2025-12-24
 at 10s backfill past dates 2026-01-02`), 1, Options{})
 	want := map[string]string{
-		"evening": "2026-01-05", "child": "2026-01-05", "night": "2026-01-06", "ledger": "2026-01-05", "again": "2025-12-24", "past": "2026-01-02",
+		"evening": "2026-01-05",
+		"child":   "2026-01-05",
+		"night":   "2026-01-06",
+		"ledger":  "2026-01-05",
+		"again":   "2025-12-24",
+		"past":    "2026-01-02",
 	}
 	if diff := cmp.Diff(want, firstDates(r)); diff != "" || !r.Kept {
 		t.Errorf("kept: %v; dates (-want +got):\n%s", r.Kept, diff)
@@ -81,7 +86,13 @@ at 20s put message other with n=8`), 1, Options{})
 			got[p.Job] = append(got[p.Job], n)
 		}
 	}
-	want := map[string][]string{"down": {"rows@1.0.1"}, "booked": {"1", "2"}, "repeated": {"2"}, "file": {"12001"}, "message": {"7"}}
+	want := map[string][]string{
+		"down":     {"rows@1.0.1"},
+		"booked":   {"1", "2"},
+		"repeated": {"2"},
+		"file":     {"12001"},
+		"message":  {"7"},
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("values of n (-want +got):\n%s", diff)
 	}

@@ -63,7 +63,11 @@ const (
 // start. Pass each record of a run to Add, then call End.
 func NewStory(starts time.Time, say func(line string)) *Story {
 	return &Story{
-		starts: starts.UTC(), say: say, leaders: map[string]bool{}, budgets: map[string]budget{}, count: map[string]int{},
+		starts:  starts.UTC(),
+		say:     say,
+		leaders: map[string]bool{},
+		budgets: map[string]budget{},
+		count:   map[string]int{},
 	}
 }
 
@@ -123,7 +127,9 @@ func (s *Story) fault(r Record) {
 	if verb == "end" {
 		label = "end of a fault"
 	}
-	s.addToLine(storyEvent{r.At, label, mark, text}, 0, func(texts []string) string { return mark + strings.Join(texts, "; ") })
+	s.addToLine(storyEvent{r.At, label, mark, text}, 0, func(texts []string) string {
+		return mark + strings.Join(texts, "; ")
+	})
 }
 
 func (s *Story) election(r Record, e raft.Event) {
@@ -167,17 +173,23 @@ func (s *Story) event(r Record, e *orrerypb.Event) {
 		s.printEvent(r.At, "pause of the scheduler", "  the scheduler is paused")
 	case store.EventUnpaused:
 		s.printEvent(r.At, "pause of the scheduler", "  the scheduler is resumed")
-	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted, store.EventResourcePut, store.EventResourceDeleted:
+	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut,
+		store.EventPauseDeleted, store.EventResourcePut, store.EventResourceDeleted:
 		kind, verb, _ := strings.Cut(strings.Replace(e.GetKind(), "put", "written", 1), "_")
-		s.addToLine(storyEvent{r.At, kind + " " + verb, verb, kind + " " + e.GetName()}, mergeWindow, func(texts []string) string {
-			return fmt.Sprintf("  %s %s", shorten(texts), verb)
-		})
+		s.addToLine(
+			storyEvent{r.At, kind + " " + verb, verb, kind + " " + e.GetName()},
+			mergeWindow,
+			func(texts []string) string {
+				return fmt.Sprintf("  %s %s", shorten(texts), verb)
+			},
+		)
 	case store.EventBackfillStarted, store.EventBackfillCancelled, store.EventBackfillEnded:
 		_, verb, _ := strings.Cut(e.GetKind(), "_")
 		s.printEvent(r.At, "backfill "+verb, fmt.Sprintf("  backfill %d of %s %s", e.GetBackfill(), e.GetJob(), verb))
 	case store.EventLate:
 		by := wallText(time.Unix(0, e.GetDueNs()).UTC(), s.starts)
-		s.printEvent(r.At, "late", fmt.Sprintf("! %s will not finish by %s, because of %s", e.GetJob(), by, e.GetReason()))
+		s.printEvent(r.At, "late", fmt.Sprintf("! %s will not finish by %s, because of %s",
+			e.GetJob(), by, e.GetReason()))
 	default:
 		s.count[e.GetKind()]++
 	}
@@ -199,12 +211,16 @@ func (s *Story) skipped(r Record, e *orrerypb.Event) {
 		return
 	}
 	span := s.span(e)
-	s.addToLine(storyEvent{r.At, "misfire", "misfire", e.GetJob() + " " + span}, mergeWindow, func(texts []string) string {
-		if len(texts) == 1 {
-			return fmt.Sprintf("! %s: due times %s skipped (misfire)", e.GetJob(), span)
-		}
-		return fmt.Sprintf("! due times skipped (misfire): %s", shorten(texts))
-	})
+	s.addToLine(
+		storyEvent{r.At, "misfire", "misfire", e.GetJob() + " " + span},
+		mergeWindow,
+		func(texts []string) string {
+			if len(texts) == 1 {
+				return fmt.Sprintf("! %s: due times %s skipped (misfire)", e.GetJob(), span)
+			}
+			return fmt.Sprintf("! due times skipped (misfire): %s", shorten(texts))
+		},
+	)
 }
 
 // Prefixes of the labels that have no entry in counted.

@@ -43,7 +43,11 @@ func misfire(at time.Duration, job string, from, to time.Duration) Record {
 
 func lost(at time.Duration, job, member string, reason orrery.Reason, execution uint64) Record {
 	return event(at, &orrerypb.Event{
-		Kind: store.EventAttemptLost, Job: job, Member: member, Reason: string(reason), Attempt: &orrerypb.AttemptRef{Execution: execution, N: 1},
+		Kind:    store.EventAttemptLost,
+		Job:     job,
+		Member:  member,
+		Reason:  string(reason),
+		Attempt: &orrerypb.AttemptRef{Execution: execution, N: 1},
 	})
 }
 
@@ -80,7 +84,11 @@ func TestStory(t *testing.T) {
 		want    []string
 	}{
 		"an election reports the time without a leader": {
-			[]Record{leads(437*time.Millisecond, "m3", 1), noted(time.Minute, "m3", "crashed"), leads(time.Minute+419*time.Millisecond, "m2", 2)},
+			[]Record{
+				leads(437*time.Millisecond, "m3", 1),
+				noted(time.Minute, "m3", "crashed"),
+				leads(time.Minute+419*time.Millisecond, "m2", 2),
+			},
 			[]string{
 				"  00:00:00.437  ★ m3 leads in term 1, after 437ms without a leader",
 				"  00:01:00.419  ★ m2 leads in term 2, after 419ms without a leader",
@@ -92,7 +100,12 @@ func TestStory(t *testing.T) {
 				event(time.Second, &orrerypb.Event{Kind: store.EventPausePut, Name: "move"}),
 				event(3*time.Second, &orrerypb.Event{Kind: store.EventPauseDeleted, Name: "move"}),
 				event(4*time.Second, &orrerypb.Event{Kind: store.EventBackfillStarted, Backfill: 7, Job: "a"}),
-				event(5*time.Second, &orrerypb.Event{Kind: store.EventLate, Job: "payroll", Reason: "extract", DueNs: monday.Add(7 * time.Hour).UnixNano()}),
+				event(5*time.Second, &orrerypb.Event{
+					Kind:   store.EventLate,
+					Job:    "payroll",
+					Reason: "extract",
+					DueNs:  monday.Add(7 * time.Hour).UnixNano(),
+				}),
 			},
 			[]string{
 				"  00:00:01.000    calendar holidays, pause move written",
@@ -102,11 +115,22 @@ func TestStory(t *testing.T) {
 			},
 		},
 		"or the leader that has not stepped down": {
-			[]Record{leads(time.Second, "m3", 1), leads(2*time.Second, "m2", 2), gaveUp(3*time.Second, "m3", "no majority answers")},
-			[]string{"  00:00:01.000  ★ m3 leads in term 1, after 1s without a leader", "  00:00:02.000  ★ m2 leads in term 2, while m3 has not stepped down yet"},
+			[]Record{
+				leads(time.Second, "m3", 1),
+				leads(2*time.Second, "m2", 2),
+				gaveUp(3*time.Second, "m3", "no majority answers"),
+			},
+			[]string{
+				"  00:00:01.000  ★ m3 leads in term 1, after 1s without a leader",
+				"  00:00:02.000  ★ m2 leads in term 2, while m3 has not stepped down yet",
+			},
 		},
 		"a leader steps down": {
-			[]Record{leads(0, "m3", 1), gaveUp(3*time.Second, "m3", "no majority answers"), leads(5*time.Second, "m3", 2)},
+			[]Record{
+				leads(0, "m3", 1),
+				gaveUp(3*time.Second, "m3", "no majority answers"),
+				leads(5*time.Second, "m3", 2),
+			},
 			[]string{
 				"  00:00:00.000  ★ m3 leads in term 1, after 0s without a leader",
 				"  00:00:03.000  ★ m3 no longer leads (no majority answers)",
@@ -114,11 +138,26 @@ func TestStory(t *testing.T) {
 			},
 		},
 		"a power loss ends a leadership; another member's crash does not": {
-			[]Record{leads(0, "m3", 1), noted(time.Second, "m1", "crashed"), noted(2*time.Second, "m3", "lost power"), leads(5*time.Second, "m1", 2)},
-			[]string{"  00:00:00.000  ★ m3 leads in term 1, after 0s without a leader", "  00:00:05.000  ★ m1 leads in term 2, after 3s without a leader"},
+			[]Record{
+				leads(0, "m3", 1),
+				noted(time.Second, "m1", "crashed"),
+				noted(2*time.Second, "m3", "lost power"),
+				leads(5*time.Second, "m1", 2),
+			},
+			[]string{
+				"  00:00:00.000  ★ m3 leads in term 1, after 0s without a leader",
+				"  00:00:05.000  ★ m1 leads in term 2, after 3s without a leader",
+			},
 		},
 		"simultaneous faults share a line, and repairs another": {
-			[]Record{fault(0, "drop 2%"), fault(0, "delay 1ms..40ms"), fault(time.Second, "crash m3"), fault(time.Second, "end of clog m1 | m2 (12)"), fault(2*time.Second, "restart m3"), fault(2*time.Second, "heal")},
+			[]Record{
+				fault(0, "drop 2%"),
+				fault(0, "delay 1ms..40ms"),
+				fault(time.Second, "crash m3"),
+				fault(time.Second, "end of clog m1 | m2 (12)"),
+				fault(2*time.Second, "restart m3"),
+				fault(2*time.Second, "heal"),
+			},
 			[]string{
 				"  00:00:00.000  ✗ drop 2%; delay 1ms..40ms", "  00:00:01.000  ✗ crash m3",
 				"  00:00:01.000    end of clog m1 | m2", "  00:00:02.000    restart m3; heal",
@@ -142,8 +181,11 @@ func TestStory(t *testing.T) {
 		},
 		"the gaps of one outage are one line": {
 			[]Record{
-				misfire(time.Minute, "a", 1*time.Second, 2*time.Second), misfire(time.Minute, "b", 3*time.Second, 3*time.Second), fired,
-				misfire(time.Minute+mergeWindow, "c", 4*time.Second, 5*time.Second), misfire(time.Minute+mergeWindow+1, "d", 6*time.Second, 6*time.Second),
+				misfire(time.Minute, "a", 1*time.Second, 2*time.Second),
+				misfire(time.Minute, "b", 3*time.Second, 3*time.Second),
+				fired,
+				misfire(time.Minute+mergeWindow, "c", 4*time.Second, 5*time.Second),
+				misfire(time.Minute+mergeWindow+1, "d", 6*time.Second, 6*time.Second),
 			},
 			[]string{
 				"                · 1 fired",
@@ -156,24 +198,54 @@ func TestStory(t *testing.T) {
 			[]string{"  00:01:00.000  ! due times skipped (misfire): a 00:00:00, a 00:00:00, a 00:00:00, a 00:00:00, and 3 more"},
 		},
 		"losses of one member for one reason": {
-			[]Record{lost(time.Second, "a", "m4", orrery.ReasonSilent, 12), lost(time.Second, "b", "m4", orrery.ReasonSilent, 13), lost(time.Second, "c", "m5", orrery.ReasonRestarted, 14)},
-			[]string{"  00:00:01.000  ! lost on m4 (silent): a (attempt 12.0.1), b (attempt 13.0.1)", "  00:00:01.000  ! lost on m5 (restarted): c (attempt 14.0.1)"},
+			[]Record{
+				lost(time.Second, "a", "m4", orrery.ReasonSilent, 12),
+				lost(time.Second, "b", "m4", orrery.ReasonSilent, 13),
+				lost(time.Second, "c", "m5", orrery.ReasonRestarted, 14),
+			},
+			[]string{
+				"  00:00:01.000  ! lost on m4 (silent): a (attempt 12.0.1), b (attempt 13.0.1)",
+				"  00:00:01.000  ! lost on m5 (restarted): c (attempt 14.0.1)",
+			},
 		},
 		"a pause of the scheduler": {
-			[]Record{event(time.Second, &orrerypb.Event{Kind: store.EventPaused}), event(2*time.Second, &orrerypb.Event{Kind: store.EventUnpaused})},
+			[]Record{
+				event(time.Second, &orrerypb.Event{Kind: store.EventPaused}),
+				event(2*time.Second, &orrerypb.Event{Kind: store.EventUnpaused}),
+			},
 			[]string{"  00:00:01.000    the scheduler is paused", "  00:00:02.000    the scheduler is resumed"},
 		},
 		"normal events are counted": {
 			[]Record{
-				fired, fired, closed(orrery.OutcomeSucceeded), closed(orrery.OutcomeFailed), closed(orrery.OutcomeLost), closed(orrery.OutcomeCancelled),
-				event(time.Second, &orrerypb.Event{Kind: store.EventBackoffSet}), skip(time.Second, orrery.ReasonOverlap), skip(time.Second, orrery.ReasonOverlap), skip(time.Second, orrery.ReasonQueueFull),
-				event(time.Second, &orrerypb.Event{Kind: store.EventJobPut}), event(time.Second, &orrerypb.Event{Kind: store.EventAttemptAssigned}),
+				fired,
+				fired,
+				closed(orrery.OutcomeSucceeded),
+				closed(orrery.OutcomeFailed),
+				closed(orrery.OutcomeLost),
+				closed(orrery.OutcomeCancelled),
+				event(time.Second, &orrerypb.Event{Kind: store.EventBackoffSet}),
+				skip(time.Second, orrery.ReasonOverlap),
+				skip(time.Second, orrery.ReasonOverlap),
+				skip(time.Second, orrery.ReasonQueueFull),
+				event(time.Second, &orrerypb.Event{Kind: store.EventJobPut}),
+				event(time.Second, &orrerypb.Event{Kind: store.EventAttemptAssigned}),
 			},
 			[]string{"                · 2 fired, 1 succeeded, 1 failed, 1 cancelled, 1 lost, 1 retry, 1 job written, 2 skipped (overlap), 1 skipped (queue full)"},
 		},
 		"counts do not interrupt close lines": {
-			[]Record{fired, fault(countsEvery-1, "crash m1"), fired, fault(countsEvery, "crash m2"), fault(2*countsEvery-1, "crash m3")},
-			[]string{"  00:00:14.999  ✗ crash m1", "                · 2 fired", "  00:00:15.000  ✗ crash m2", "  00:00:29.999  ✗ crash m3"},
+			[]Record{
+				fired,
+				fault(countsEvery-1, "crash m1"),
+				fired,
+				fault(countsEvery, "crash m2"),
+				fault(2*countsEvery-1, "crash m3"),
+			},
+			[]string{
+				"  00:00:14.999  ✗ crash m1",
+				"                · 2 fired",
+				"  00:00:15.000  ✗ crash m2",
+				"  00:00:29.999  ✗ crash m3",
+			},
 		},
 		"an event of the state is printed once": {
 			[]Record{{Kind: Emitted, Member: "m1", Data: &orrerypb.Event{Kind: store.EventExecutionCreated}}},

@@ -35,7 +35,17 @@ const (
 	Told = Asked // Deprecated: use [Asked].
 )
 
-var kindWords = [...]string{Delivered: "deliver", Sent: "send", Arrived: "arrive", Dropped: "drop", Emitted: "emit", Noted: "note", Faulted: "fault", Asked: "client", Said: "say"}
+var kindWords = [...]string{
+	Delivered: "deliver",
+	Sent:      "send",
+	Arrived:   "arrive",
+	Dropped:   "drop",
+	Emitted:   "emit",
+	Noted:     "note",
+	Faulted:   "fault",
+	Asked:     "client",
+	Said:      "say",
+}
 
 func (k Kind) String() string { return kindWords[k] }
 
@@ -53,7 +63,8 @@ type Record struct {
 
 // String formats the record as in `sim trace`.
 func (r Record) String() string {
-	s := fmt.Sprintf("%8d %8s %12s %-7s %-4s %-11s %s", r.Step, causeText(r.Cause), Clock(r.At), r.Kind, r.Member, r.Actor, r.What)
+	s := fmt.Sprintf("%8d %8s %12s %-7s %-4s %-11s %s",
+		r.Step, causeText(r.Cause), Clock(r.At), r.Kind, r.Member, r.Actor, r.What)
 	if text := r.Text(); text != "" {
 		s += " " + text
 	}

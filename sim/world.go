@@ -114,9 +114,19 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 		return nil, fmt.Errorf("open the replica: %w", err)
 	}
 	w := &World{
-		scenario: s, seed: seed, knobs: map[string]bool{}, named: map[string]*member{}, gossiping: s.Gossiping(),
-		trace: newTrace(opts.Keep, opts.Watch), replica: replica, probes: map[string]uint64{}, streams: map[string]*rand.Rand{},
-		rarePPM: map[string]uint32{}, branch: opts.Branch, entries: map[loggedKey]loggedAs{}, tooLarge: map[netsim.Link]time.Duration{},
+		scenario:  s,
+		seed:      seed,
+		knobs:     map[string]bool{},
+		named:     map[string]*member{},
+		gossiping: s.Gossiping(),
+		trace:     newTrace(opts.Keep, opts.Watch),
+		replica:   replica,
+		probes:    map[string]uint64{},
+		streams:   map[string]*rand.Rand{},
+		rarePPM:   map[string]uint32{},
+		branch:    opts.Branch,
+		entries:   map[loggedKey]loggedAs{},
+		tooLarge:  map[netsim.Link]time.Duration{},
 	}
 	if opts.Cover {
 		w.cover = &cover{seen: map[string]uint64{}}
@@ -132,7 +142,8 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	w.net = netsim.New(netConfig(s.Network))
 	w.history = &promise.History{Start: s.Starts, Config: script.Config(s)}
 	w.jobs = script.JobsOf(s)
-	if w.cluster, err = opts.engine().Open(&Site{w}); err != nil {
+	w.cluster, err = opts.engine().Open(&Site{w})
+	if err != nil {
 		replica.Close()
 		return nil, err
 	}
@@ -234,7 +245,15 @@ func (w *World) note(kind Kind, member, actor string, data any, format string, a
 	if len(args) > 0 {
 		what = fmt.Sprintf(format, args...)
 	}
-	w.trace.add(Record{Cause: w.current, At: w.now, Kind: kind, Member: member, Actor: actor, What: what, Data: data}, nil)
+	w.trace.add(Record{
+		Cause:  w.current,
+		At:     w.now,
+		Kind:   kind,
+		Member: member,
+		Actor:  actor,
+		What:   what,
+		Data:   data,
+	}, nil)
 }
 
 // probe counts that the run reached a probe.
@@ -361,7 +380,7 @@ func (q *queue) pop() *timer {
 
 func (q *queue) less(i, j int) bool {
 	a, b := q.timers[i], q.timers[j]
-	return a.at < b.at || a.at == b.at && a.seq < b.seq
+	return a.at < b.at || (a.at == b.at && a.seq < b.seq)
 }
 
 func (q *queue) up(i int) {

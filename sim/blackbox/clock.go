@@ -9,7 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// clusterClock estimates the cluster's time from the stamps of commands. The promise clocks-do-no-harm judges that time.
+// clusterClock estimates the cluster's time from the stamps of commands. The promise clocks-do-no-harm
+// judges that time.
 type clusterClock struct {
 	exact  bool    // no clock was ever wrong, so it is real time
 	recent []stamp // of the last few seconds

@@ -33,7 +33,8 @@ func (j *judge) commit(c *promise.Commit) {
 
 // request carries out what a user has asked for, if the command is such a request.
 func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
-	if settle := cmp.Or(c.GetPutJob().GetSettle(), c.GetSetEnabled().GetSettle(), c.GetDeleteJob().GetSettle()); !j.steady && settle.GetSkippedReason() == "paused" && settle.GetSkippedPause() == "" {
+	settle := cmp.Or(c.GetPutJob().GetSettle(), c.GetSetEnabled().GetSettle(), c.GetDeleteJob().GetSettle())
+	if !j.steady && settle.GetSkippedReason() == "paused" && settle.GetSkippedPause() == "" {
 		defer j.ref.PauseAll(j.ref.PauseAll(true)) // the edit has waited for the cluster since the schedule was paused
 	}
 	j.unreadable = j.define(c, a)
@@ -44,18 +45,32 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 			break
 		}
 		j.checkSource(j.jobs[body.Book.GetBase().GetUid()], r)
-		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], reference.Booking{Key: r.GetKey(), At: j.time(r.GetAtNs()), Values: r.GetValues().GetPlain(), Member: r.GetMember()})
+		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], reference.Booking{
+			Key:    r.GetKey(),
+			At:     j.time(r.GetAtNs()),
+			Values: r.GetValues().GetPlain(),
+			Member: r.GetMember(),
+		})
 	case *orrerypb.Command_CancelBooking:
 		j.ref.CancelBooking(j.jobs[a.GetUid()], body.CancelBooking.GetKey())
 	case *orrerypb.Command_ClearHistory:
 		j.ref.ClearHistory(j.jobs[a.GetUid()])
 	case *orrerypb.Command_Ping:
 		r, delayed := body.Ping.GetRequest(), !j.steady && body.Ping.GetDecision().GetDueNs() <= c.GetAtNs()
-		j.ref.Ping(j.jobs[body.Ping.GetBase().GetUid()], reference.Ping{RunID: r.GetRunId(), Start: r.GetStart(), Log: r.GetLog(), Exit: int(int32(r.GetExitCode()))}, delayed)
+		j.ref.Ping(j.jobs[body.Ping.GetBase().GetUid()], reference.Ping{
+			RunID: r.GetRunId(),
+			Start: r.GetStart(),
+			Log:   r.GetLog(),
+			Exit:  int(int32(r.GetExitCode())),
+		}, delayed)
 	case *orrerypb.Command_StartBackfill:
 		r := body.StartBackfill.GetRequest()
 		j.backfills[a.GetExecution()] = j.ref.Backfill(scenario.Backfill{
-			Jobs: r.GetNames(), From: dateOf(r.GetFromDate()), To: dateOf(r.GetToDate()), Parallel: int(r.GetParallel()), LatestFirst: r.GetLatestFirst(),
+			Jobs:          r.GetNames(),
+			From:          dateOf(r.GetFromDate()),
+			To:            dateOf(r.GetToDate()),
+			Parallel:      int(r.GetParallel()),
+			LatestFirst:   r.GetLatestFirst(),
 			StopOnFailure: r.GetStopOnFailure(),
 		}, r.GetValues().GetPlain())
 	case *orrerypb.Command_Holds:
@@ -72,7 +87,8 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 	if j.recall.on {
 		return // the events say what became of the others
 	}
-	if id := cmp.Or(c.GetRepair().GetExecution(), c.GetCancel().GetExecution(), c.GetSlow().GetExecution()); id != 0 && j.runs[id] == nil {
+	id := cmp.Or(c.GetRepair().GetExecution(), c.GetCancel().GetExecution(), c.GetSlow().GetExecution())
+	if id != 0 && j.runs[id] == nil {
 		j.breach("the log names execution %d, which was never created", id)
 	} else if manual := c.GetTrigger().GetManual(); manual != nil {
 		j.ref.RunByHand(j.jobs[a.GetUid()], j.askedDate[c.GetRequestId()], manual.GetValues().GetPlain())
@@ -94,14 +110,17 @@ func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
 			j.fire(item, e)
 		}
 	case *orrerypb.Command_Book:
-		j.openBooking(j.jobs[a.GetUid()], e, func(b *orrerypb.Event) bool { return b.GetExecution() == a.GetExecution() })
+		j.openBooking(j.jobs[a.GetUid()], e, func(b *orrerypb.Event) bool {
+			return b.GetExecution() == a.GetExecution()
+		})
 	case *orrerypb.Command_Assign:
 		for _, item := range body.Assign.GetItems() {
 			j.assign(item, e)
 		}
 	case *orrerypb.Command_Finish:
 		for _, item := range body.Finish.GetItems() {
-			if part := j.attempts.parts[item.GetAttempt().GetFence()]; part != nil && item.GetMember() != "" && item.GetMember() != part.Member {
+			part := j.attempts.parts[item.GetAttempt().GetFence()]
+			if part != nil && item.GetMember() != "" && item.GetMember() != part.Member {
 				continue // a member reports only on its own attempts
 			}
 			if e.take("attempt_ended", withFence(item.GetAttempt().GetFence())) != nil {
@@ -110,14 +129,17 @@ func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
 		}
 	case *orrerypb.Command_Lost:
 		for _, item := range body.Lost.GetItems() {
-			if event := e.take("attempt_lost attempt_withdrawn", withFence(item.GetAttempt().GetFence())); event != nil {
+			event := e.take("attempt_lost attempt_withdrawn", withFence(item.GetAttempt().GetFence()))
+			if event != nil {
 				j.lose(event)
 			}
 		}
 	case *orrerypb.Command_Cancel:
 		if kind, ok := timers[body.Cancel.GetReason()]; ok {
 			j.timer(kind, j.runs[body.Cancel.GetExecution()])
-		} else if event := e.take("attempt_lost", func(e *orrerypb.Event) bool { return e.GetExecution() == body.Cancel.GetExecution() }); event != nil {
+		} else if event := e.take("attempt_lost", func(e *orrerypb.Event) bool {
+			return e.GetExecution() == body.Cancel.GetExecution()
+		}); event != nil {
 			j.lose(event) // its machine has lost its name, and a person has decided
 		}
 	case *orrerypb.Command_Slow:
@@ -125,7 +147,10 @@ func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
 	case *orrerypb.Command_CheckFinish:
 		if late := body.CheckFinish.GetLate(); late != nil {
 			job := j.jobs[body.CheckFinish.GetUid()]
-			j.check(j.ref.ReportLate(job, dateOf(late.GetDate()), j.time(late.GetByNs())), "%s was reported as late for %s", job.Name, dateOf(late.GetDate()))
+			j.check(
+				j.ref.ReportLate(job, dateOf(late.GetDate()), j.time(late.GetByNs())), "%s was reported as late for %s",
+				job.Name, dateOf(late.GetDate()),
+			)
 		}
 	case *orrerypb.Command_Trigger:
 		if key := body.Trigger.GetChain(); key != nil {
@@ -152,9 +177,12 @@ func (j *judge) check(err error, format string, args ...any) {
 
 func (j *judge) fire(item *orrerypb.FireItem, e *effects) {
 	job, d := j.jobs[item.GetUid()], item.GetDecision()
-	for n := item.GetBookings(); n > 0 && j.openBooking(job, e, func(b *orrerypb.Event) bool { return b.GetUid() == item.GetUid() }); n-- {
+	for n := item.GetBookings(); n > 0 &&
+		j.openBooking(job, e, func(b *orrerypb.Event) bool { return b.GetUid() == item.GetUid() }); n-- {
 	}
-	if e.take("decided", func(e *orrerypb.Event) bool { return e.GetUid() == item.GetUid() && e.GetDueNs() == d.GetDueNs() }) == nil {
+	if e.take("decided", func(e *orrerypb.Event) bool {
+		return e.GetUid() == item.GetUid() && e.GetDueNs() == d.GetDueNs()
+	}) == nil {
 		return
 	}
 	if d.GetSkippedToNs() != 0 {
@@ -165,14 +193,16 @@ func (j *judge) fire(item *orrerypb.FireItem, e *effects) {
 		j.ref.Fire(job, j.time(f.GetDueNs()))
 		j.matchRuns(e)
 		for _, r := range j.ref.Runs[before:] {
-			if j.spent[r] = j.lateness(reference.Subject{Kind: reference.Fire, Job: job}); len(item.GetMembers()) > 0 && r.Phase == reference.Ready && j.going() {
+			j.spent[r] = j.lateness(reference.Subject{Kind: reference.Fire, Job: job})
+			if len(item.GetMembers()) > 0 && r.Phase == reference.Ready && j.going() {
 				j.start(r, e)
 			}
 		}
 	}
 }
 
-// checkSource checks that a file or message of the history is one that its job takes. With wrong clocks, that is unknown.
+// checkSource checks that a file or message of the history is one that its job takes. With wrong clocks,
+// that is unknown.
 func (j *judge) checkSource(job *reference.Job, r *orrerypb.BookRequest) {
 	arrived := time.Duration(-1)
 	for _, f := range j.history.Files {
@@ -190,10 +220,13 @@ func (j *judge) checkSource(job *reference.Job, r *orrerypb.BookRequest) {
 	}
 }
 
-// openBooking starts the first booking of a job if the cluster has started one that matches, and reports whether both have.
+// openBooking starts the first booking of a job if the cluster has started one that matches, and reports
+// whether both have.
 func (j *judge) openBooking(job *reference.Job, e *effects, match func(birth *orrerypb.Event) bool) bool {
 	step, before := reference.Subject{Kind: reference.OpenBooking, Job: job}, len(j.ref.Runs)
-	if slices.ContainsFunc(e.births, func(b *orrerypb.Event) bool { return causes[b.GetCause()] == reference.Booked && match(b) }) {
+	if slices.ContainsFunc(e.births, func(b *orrerypb.Event) bool {
+		return causes[b.GetCause()] == reference.Booked && match(b)
+	}) {
 		j.ref.Take(step)
 		j.matchRuns(e)
 	}
@@ -204,7 +237,8 @@ func (j *judge) openBooking(job *reference.Job, e *effects, match func(birth *or
 func (j *judge) boot(job *reference.Job, place *orrerypb.Place, e *effects) {
 	j.ref.Boot(job, place.GetMember())
 	r := j.ref.Runs[len(j.ref.Runs)-1]
-	if j.matchRuns(e); j.going() {
+	j.matchRuns(e)
+	if j.going() {
 		j.retry(r.Parts[0], &orrerypb.SlotAssignment{N: 1, Place: place}, e)
 	}
 }
@@ -234,7 +268,8 @@ func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
 		if r.Phase == reference.Ready {
 			j.ref.Take(reference.Subject{Kind: reference.Miss, Job: r.Job, Run: r})
 		}
-	case r.Phase == reference.Ready && r.LacksItems() && e.ends[j.ids[r]] != nil && e.ends[j.ids[r]].GetReason() != "start_deadline":
+	case r.Phase == reference.Ready && r.LacksItems() && e.ends[j.ids[r]] != nil &&
+		e.ends[j.ids[r]].GetReason() != "start_deadline":
 		j.check(j.ref.Assign(r, []string{slots[0].GetPlace().GetMember()}), "%s ended without items", j.name(r))
 	case r.Phase != reference.Started:
 		j.start(r, e)
@@ -258,7 +293,8 @@ func (j *judge) start(r *reference.Run, e *effects) {
 		if event == nil {
 			break
 		}
-		if fences = append(fences, event.GetAttempt().GetFence()); r.TakesTurns() {
+		fences = append(fences, event.GetAttempt().GetFence())
+		if r.TakesTurns() {
 			members = e.commit.MembersOf(event)
 		} else {
 			members = append(members, event.GetMember())
@@ -293,7 +329,10 @@ func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effec
 		j.ref.Take(reference.Subject{Kind: reference.Strand, Job: r.Job, Run: r, Part: p})
 	}
 	event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
-		return e.GetExecution() == j.ids[r] && e.GetAttempt().GetSlot() == slot.GetSlot() && e.GetAttempt().GetN() == slot.GetN() && e.GetMember() == slot.GetPlace().GetMember()
+		return e.GetExecution() == j.ids[r] &&
+			e.GetAttempt().GetSlot() == slot.GetSlot() &&
+			e.GetAttempt().GetN() == slot.GetN() &&
+			e.GetMember() == slot.GetPlace().GetMember()
 	})
 	if event == nil {
 		return
@@ -302,7 +341,8 @@ func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effec
 	step := reference.Subject{Kind: reference.Retry, Job: r.Job, Run: r, Part: p}
 	j.spent[r] = j.lateness(step)
 	prompt := j.mustBePrompt(step, event.GetMember())
-	j.check(j.ref.Retry(p, event.GetMember()), "%s: attempt %d of part %d was given to %s", j.name(r), slot.GetN(), slot.GetSlot(), event.GetMember())
+	j.check(j.ref.Retry(p, event.GetMember()), "%s: attempt %d of part %d was given to %s",
+		j.name(r), slot.GetN(), slot.GetSlot(), event.GetMember())
 	j.expectProcess(p, event.GetAttempt().GetFence(), prompt(event.GetMember()))
 }
 
@@ -325,6 +365,7 @@ func (j *judge) notBefore(at time.Duration, r *reference.Run, kind reference.Kin
 		early = cmp.Or(j.history.Config.MaxClockSkew, 2*time.Second)
 	}
 	if j.ref.Now < at-early && !r.Recalled {
-		j.breach("%s: the cluster had to %s at %s, and did so %v earlier", j.name(r), kind, promise.Moment(at), (at - j.ref.Now).Round(time.Millisecond))
+		j.breach("%s: the cluster had to %s at %s, and did so %v earlier",
+			j.name(r), kind, promise.Moment(at), (at - j.ref.Now).Round(time.Millisecond))
 	}
 }

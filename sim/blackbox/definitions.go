@@ -19,38 +19,76 @@ func word[W ~string](position uint32, words ...W) W { return words[position] }
 var shifts = []scenario.Shift{"", scenario.Previous, scenario.Next}
 
 func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
-	retry, notify, each := w.GetRetry(), w.GetNotify(), w.GetEach()
+	retry := w.GetRetry()
+	notify := w.GetNotify()
+	each := w.GetEach()
 	j := scenario.Job{
-		Name: w.GetName(), Schedule: l.scheduleOf(w), Zone: w.GetTimezone(), Days: daysOf(w.GetDays()), ForDate: word(w.GetForDate(), shifts...),
-		Gap: word(w.GetGap(), "", scenario.GapSkip), Repeat: word(w.GetRepeat(), "", scenario.RepeatLast, scenario.RepeatBoth),
-		StartsAt: l.time(w.GetStartsAtNs()), Expires: l.time(w.GetExpiresAtNs()), Disabled: w.GetDisabled(), Ephemeral: w.GetEphemeral(),
-		WaitsFor: needsOf(w.GetWaitFor()), FinishBy: w.GetFinishBy(), Elsewhere: w.GetExecutor() == "elsewhere",
+		Name:      w.GetName(),
+		Schedule:  l.scheduleOf(w),
+		Zone:      w.GetTimezone(),
+		Days:      daysOf(w.GetDays()),
+		ForDate:   word(w.GetForDate(), shifts...),
+		Gap:       word(w.GetGap(), "", scenario.GapSkip),
+		Repeat:    word(w.GetRepeat(), "", scenario.RepeatLast, scenario.RepeatBoth),
+		StartsAt:  l.time(w.GetStartsAtNs()),
+		Expires:   l.time(w.GetExpiresAtNs()),
+		Disabled:  w.GetDisabled(),
+		Ephemeral: w.GetEphemeral(),
+		WaitsFor:  needsOf(w.GetWaitFor()),
+		FinishBy:  w.GetFinishBy(),
+		Elsewhere: w.GetExecutor() == "elsewhere",
 
-		On: placesOf(w.GetTags()), Everywhere: w.GetTargets() == 1, Scope: w.GetMetadata()["orrery/scope"], Su: w.GetExecutorConfig()["su"],
-		Priority: int(w.GetPriority()), Compat: word(w.GetCompat(), "", scenario.CompatNone, scenario.CompatDkron),
+		On:         placesOf(w.GetTags()),
+		Everywhere: w.GetTargets() == 1,
+		Scope:      w.GetMetadata()["orrery/scope"],
+		Su:         w.GetExecutorConfig()["su"],
+		Priority:   int(w.GetPriority()),
+		Compat:     word(w.GetCompat(), "", scenario.CompatNone, scenario.CompatDkron),
 
-		Each:     scenario.Each{Name: each.GetName(), Items: each.GetList(), From: each.GetFrom(), Shards: int(each.GetShards())},
-		Parallel: scenario.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()}, StopAfter: int(w.GetStopAfter()),
-
-		Overlap:    word(w.GetOverlap(), "", scenario.OverlapSkip, scenario.OverlapQueue, scenario.OverlapReplace),
-		QueueLimit: int(w.GetQueueLimit()), QueueKeep: word(w.GetQueueKeep(), "", scenario.KeepLatest), MaxParallel: int(w.GetMaxParallel()),
-		Misfire: word(w.GetMisfire(), "", scenario.MisfireSkip, scenario.MisfireAll), MisfireWindow: time.Duration(w.GetMisfireWindowNs()), MisfireMax: int(w.GetMisfireMax()),
-		Timeout: time.Duration(w.GetTimeoutNs()), KillGrace: time.Duration(w.GetKillGraceNs()),
-		StartDeadline: time.Duration(w.GetStartDeadlineNs()), Deadline: time.Duration(w.GetDeadlineNs()),
-
-		History: int(w.GetHistory()), Retries: int(retry.GetMax()), PauseAfter: int(w.GetPauseAfter()),
-		ResourceQueue: int(w.GetResourceQueue()), Rules: cmp.Or(int(w.GetRules()), l.version),
-		RetryOn:    word(retry.GetNode(), "", scenario.RetryOnSame, scenario.RetryOnDifferent),
-		RetryAfter: word(retry.GetOn(), "", scenario.RetryAfterFailure, scenario.RetryAfterLoss),
-		Backoff: scenario.Backoff{
-			Initial: time.Duration(retry.GetInitialNs()), Factor: int(retry.GetFactor()), Max: time.Duration(retry.GetMaxNs()), Jitter: scenario.Chance(retry.GetJitter() * 1000),
+		Each: scenario.Each{
+			Name:   each.GetName(),
+			Items:  each.GetList(),
+			From:   each.GetFrom(),
+			Shards: int(each.GetShards()),
 		},
-		OnLost: word(w.GetOnLost(), "", scenario.LostFails, scenario.LostWaits), Delivery: word(w.GetDelivery(), "", scenario.Exclusive, scenario.AtLeastOnce),
+		Parallel:  scenario.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()},
+		StopAfter: int(w.GetStopAfter()),
 
-		SlowAfter: time.Duration(notify.GetSlowAfterNs()), NotifyBefore: notify.GetBefore().GetUrl() != "",
+		Overlap:       word(w.GetOverlap(), "", scenario.OverlapSkip, scenario.OverlapQueue, scenario.OverlapReplace),
+		QueueLimit:    int(w.GetQueueLimit()),
+		QueueKeep:     word(w.GetQueueKeep(), "", scenario.KeepLatest),
+		MaxParallel:   int(w.GetMaxParallel()),
+		Misfire:       word(w.GetMisfire(), "", scenario.MisfireSkip, scenario.MisfireAll),
+		MisfireWindow: time.Duration(w.GetMisfireWindowNs()),
+		MisfireMax:    int(w.GetMisfireMax()),
+		Timeout:       time.Duration(w.GetTimeoutNs()),
+		KillGrace:     time.Duration(w.GetKillGraceNs()),
+		StartDeadline: time.Duration(w.GetStartDeadlineNs()),
+		Deadline:      time.Duration(w.GetDeadlineNs()),
+
+		History:       int(w.GetHistory()),
+		Retries:       int(retry.GetMax()),
+		PauseAfter:    int(w.GetPauseAfter()),
+		ResourceQueue: int(w.GetResourceQueue()),
+		Rules:         cmp.Or(int(w.GetRules()), l.version),
+		RetryOn:       word(retry.GetNode(), "", scenario.RetryOnSame, scenario.RetryOnDifferent),
+		RetryAfter:    word(retry.GetOn(), "", scenario.RetryAfterFailure, scenario.RetryAfterLoss),
+		Backoff: scenario.Backoff{
+			Initial: time.Duration(retry.GetInitialNs()),
+			Factor:  int(retry.GetFactor()),
+			Max:     time.Duration(retry.GetMaxNs()),
+			Jitter:  scenario.Chance(retry.GetJitter() * 1000),
+		},
+		OnLost:   word(w.GetOnLost(), "", scenario.LostFails, scenario.LostWaits),
+		Delivery: word(w.GetDelivery(), "", scenario.Exclusive, scenario.AtLeastOnce),
+
+		SlowAfter:    time.Duration(notify.GetSlowAfterNs()),
+		NotifyBefore: notify.GetBefore().GetUrl() != "",
 	}
 	if notify.GetAfter().GetUrl() != "" && notify.GetWhen() == 0 {
-		j.NotifyOn = word(notify.GetOn(), scenario.NotifyAlways, scenario.NotifyAlways, scenario.NotifyFailure, scenario.NotifyNever)
+		j.NotifyOn = word(
+			notify.GetOn(), scenario.NotifyAlways, scenario.NotifyAlways, scenario.NotifyFailure, scenario.NotifyNever,
+		)
 	}
 	for _, trigger := range w.GetTriggers() {
 		if topic := trigger.GetOptions()["topic"]; topic != "" {
@@ -60,7 +98,11 @@ func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.GetParams())) {
-		j.Params = append(j.Params, scenario.Param{Name: name, Default: w.GetParams()[name].GetDefault(), From: w.GetParams()[name].GetFrom()})
+		j.Params = append(j.Params, scenario.Param{
+			Name:    name,
+			Default: w.GetParams()[name].GetDefault(),
+			From:    w.GetParams()[name].GetFrom(),
+		})
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.GetUses())) {
 		j.Uses = append(j.Uses, scenario.Pair{Name: name, Value: strconv.FormatInt(w.GetUses()[name], 10)})
@@ -78,7 +120,11 @@ func (l *ledger) scheduleOf(w *orrerypb.Job) scenario.Schedule {
 	}
 	switch {
 	case len(w.GetNeeds()) > 0:
-		return scenario.Schedule{Kind: scenario.After, Needs: needsOf(w.GetNeeds()), Join: word(w.GetJoin(), scenario.JoinAll, scenario.JoinAny)}
+		return scenario.Schedule{
+			Kind:  scenario.After,
+			Needs: needsOf(w.GetNeeds()),
+			Join:  word(w.GetJoin(), scenario.JoinAll, scenario.JoinAny),
+		}
 	case kind == "" || kind == "@manually":
 		return scenario.Schedule{Kind: scenario.Manually}
 	}
@@ -87,13 +133,20 @@ func (l *ledger) scheduleOf(w *orrerypb.Job) scenario.Schedule {
 
 func needsOf(needs []*orrerypb.Need) (all []scenario.Need) {
 	for _, n := range needs {
-		all = append(all, scenario.Need{Job: n.GetJob(), On: word(n.GetOn(), scenario.OnSuccess, scenario.OnFailure, scenario.OnLoss, scenario.OnAlways)})
+		all = append(all, scenario.Need{
+			Job: n.GetJob(),
+			On:  word(n.GetOn(), scenario.OnSuccess, scenario.OnFailure, scenario.OnLoss, scenario.OnAlways),
+		})
 	}
 	return all
 }
 
 func daysOf(w *orrerypb.Days) scenario.Days {
-	return scenario.Days{Only: w.GetOnly(), Except: w.GetExcept(), Instead: word(w.GetInstead(), "", scenario.Next, scenario.Previous)}
+	return scenario.Days{
+		Only:    w.GetOnly(),
+		Except:  w.GetExcept(),
+		Instead: word(w.GetInstead(), "", scenario.Next, scenario.Previous),
+	}
 }
 
 func placesOf(tags map[string]string) (all []scenario.Place) {
@@ -108,17 +161,28 @@ func placesOf(tags map[string]string) (all []scenario.Place) {
 func (l *ledger) definitionOf(w *orrerypb.Named) scenario.Definition {
 	p := w.GetPause()
 	d := scenario.Definition{
-		Kind: scenario.DefinitionKind(w.GetKind()), Name: w.GetName(), Dates: w.GetDates(), Capacity: int(w.GetCapacity()),
-		From: l.time(p.GetFromNs()), Until: l.time(p.GetUntilNs()), Cron: p.GetSchedule(), For: time.Duration(p.GetForNs()), Zone: p.GetTimezone(), Days: daysOf(p.GetDays()),
-		Jobs: p.GetJobs(), Scope: p.GetScope(), Members: placesOf(p.GetMembers()),
-		Missed: word(p.GetMissed(), "", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip),
-		Holds:  word(p.GetHolds(), "", scenario.HoldsAll, scenario.HoldsDue),
+		Kind:     scenario.DefinitionKind(w.GetKind()),
+		Name:     w.GetName(),
+		Dates:    w.GetDates(),
+		Capacity: int(w.GetCapacity()),
+		From:     l.time(p.GetFromNs()),
+		Until:    l.time(p.GetUntilNs()),
+		Cron:     p.GetSchedule(),
+		For:      time.Duration(p.GetForNs()),
+		Zone:     p.GetTimezone(),
+		Days:     daysOf(p.GetDays()),
+		Jobs:     p.GetJobs(),
+		Scope:    p.GetScope(),
+		Members:  placesOf(p.GetMembers()),
+		Missed:   word(p.GetMissed(), "", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip),
+		Holds:    word(p.GetHolds(), "", scenario.HoldsAll, scenario.HoldsDue),
 	}
 	if p != nil && l.version < versionHolds {
 		d.Holds = scenario.HoldsDue
 	}
 	if scope := w.GetTeam(); scope != nil {
-		d.Members, d.RunAs = placesOf(scope.GetMembers()), scope.GetRunAs()
+		d.Members = placesOf(scope.GetMembers())
+		d.RunAs = scope.GetRunAs()
 	}
 	return d
 }

@@ -26,7 +26,8 @@ func (j *judge) effectsOf(c *promise.Commit) *effects {
 		id := event.GetExecution()
 		switch event.GetKind() {
 		case "execution_created":
-			e.births, created[id] = append(e.births, event), true
+			e.births = append(e.births, event)
+			created[id] = true
 		case "execution_closed", "skipped":
 			if !created[id] && j.runs[id] == nil {
 				e.births = append(e.births, event)
@@ -57,10 +58,13 @@ func remove(events []*orrerypb.Event, i int) []*orrerypb.Event {
 }
 
 var causes = []reference.Cause{
-	reference.Scheduled, reference.CatchUp, reference.Manual, reference.Chained, reference.Backfilled, reference.Booted, reference.Booked, reference.Repaired, reference.Pinged,
+	reference.Scheduled, reference.CatchUp, reference.Manual, reference.Chained, reference.Backfilled,
+	reference.Booted, reference.Booked, reference.Repaired, reference.Pinged,
 }
 
-var outcomes = []reference.Outcome{reference.Open, reference.Succeeded, reference.Failed, reference.Lost, reference.Cancelled, reference.Skipped}
+var outcomes = []reference.Outcome{
+	reference.Open, reference.Succeeded, reference.Failed, reference.Lost, reference.Cancelled, reference.Skipped,
+}
 
 // matchRuns finds the execution of each new run of the reference.
 func (j *judge) matchRuns(e *effects) {
@@ -68,14 +72,17 @@ func (j *judge) matchRuns(e *effects) {
 		r := j.ref.Runs[e.runs]
 		i := slices.IndexFunc(e.births, func(b *orrerypb.Event) bool {
 			cause := causes[b.GetCause()]
-			return j.jobs[b.GetUid()] == r.Job && j.time(b.GetDueNs()) == r.Due && (cause == r.Cause || r.Cause == reference.CatchUp && cause == reference.Scheduled)
+			return j.jobs[b.GetUid()] == r.Job && j.time(b.GetDueNs()) == r.Due &&
+				(cause == r.Cause || (r.Cause == reference.CatchUp && cause == reference.Scheduled))
 		})
 		if i < 0 {
 			j.breach("%s was not created%s", j.name(r), j.instead(e))
 			return
 		}
 		birth := e.births[i]
-		e.births, j.runs[birth.GetExecution()], j.ids[r] = remove(e.births, i), r, birth.GetExecution()
+		e.births = remove(e.births, i)
+		j.runs[birth.GetExecution()] = r
+		j.ids[r] = birth.GetExecution()
 		if through := j.time(birth.GetSkippedToNs()); r.Through != 0 && max(through, r.Due) != r.Through {
 			j.breach("%s had to be skipped, but the cluster skipped those to %s", j.name(r), promise.Moment(through))
 		}
@@ -93,7 +100,12 @@ func (j *judge) instead(e *effects) string {
 }
 
 func (j *judge) describe(birth *orrerypb.Event) string {
-	r := &reference.Run{Def: j.jobs[birth.GetUid()].Version, Cause: causes[birth.GetCause()], Due: j.time(birth.GetDueNs()), Through: j.time(birth.GetSkippedToNs())}
+	r := &reference.Run{
+		Def:     j.jobs[birth.GetUid()].Version,
+		Cause:   causes[birth.GetCause()],
+		Due:     j.time(birth.GetDueNs()),
+		Through: j.time(birth.GetSkippedToNs()),
+	}
 	return j.name(r)
 }
 
@@ -114,8 +126,9 @@ func (j *judge) matchEnds(e *effects) {
 		switch outcome := outcomes[end.GetOutcome()]; {
 		case end == nil:
 			j.breach("%s had to end as %s, but stayed open", j.name(r), ending(r.Outcome, r.Reason))
-		case outcome != r.Outcome || r.Reason != "" && end.GetReason() != r.Reason:
-			j.breach("%s had to end as %s, but ended as %s", j.name(r), ending(r.Outcome, r.Reason), ending(outcome, end.GetReason()))
+		case outcome != r.Outcome || (r.Reason != "" && end.GetReason() != r.Reason):
+			j.breach("%s had to end as %s, but ended as %s",
+				j.name(r), ending(r.Outcome, r.Reason), ending(outcome, end.GetReason()))
 		}
 	}
 	var first *orrerypb.Event
@@ -125,7 +138,8 @@ func (j *judge) matchEnds(e *effects) {
 		}
 	}
 	if first != nil && j.going() {
-		j.breach("%s ended as %s without a reason", j.name(j.runs[first.GetExecution()]), ending(outcomes[first.GetOutcome()], first.GetReason()))
+		j.breach("%s ended as %s without a reason",
+			j.name(j.runs[first.GetExecution()]), ending(outcomes[first.GetOutcome()], first.GetReason()))
 	}
 }
 

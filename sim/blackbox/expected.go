@@ -19,14 +19,20 @@ type work struct {
 // expectedWork lists by job what has to start, whatever the faults: the due times outside of pauses, and the runs that
 // a client, a booking or a parent has started.
 func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) map[string][]work {
-	all, l, listed := map[string][]work{}, newLedger(s, h, zone), map[string]time.Duration{}
+	all := map[string][]work{}
+	l := newLedger(s, h, zone)
+	listed := map[string]time.Duration{}
 	l.ref.Recall()
 	var names []string
 	list := func(through time.Duration) {
 		for _, name := range names {
 			if job := l.ref.Job(name); job != nil && !job.Elsewhere {
 				for _, due := range l.ref.DueTimes(job, listed[name], through) {
-					all[name] = append(all[name], work{"due at " + promise.Moment(due), due - epoch, func(p *promise.Process) bool { return p.Due == due-epoch }})
+					all[name] = append(all[name], work{
+						"due at " + promise.Moment(due),
+						due - epoch,
+						func(p *promise.Process) bool { return p.Due == due-epoch },
+					})
 				}
 			}
 			listed[name] = max(listed[name], through)
@@ -44,7 +50,8 @@ func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *t
 				return all
 			}
 			if name := command.GetPutJob().GetJob().GetName(); name != "" && listed[name] == 0 {
-				names, listed[name] = append(names, name), max(c.At, l.ref.Now)
+				names = append(names, name)
+				listed[name] = max(c.At, l.ref.Now)
 			}
 		}
 		for _, e := range c.Events {
@@ -54,9 +61,12 @@ func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *t
 				list(c.At)
 				l.ref.Delete(l.jobs[e.GetUid()])
 			case "execution_ready":
-				if e.GetBackfill() == 0 && (cause == reference.Manual || cause == reference.Chained || cause == reference.Booked) {
+				if e.GetBackfill() == 0 &&
+					(cause == reference.Manual || cause == reference.Chained || cause == reference.Booked) {
 					what := fmt.Sprintf("execution %d, ready at %s,", id, promise.Moment(c.At))
-					all[e.GetJob()] = append(all[e.GetJob()], work{what, c.At, func(p *promise.Process) bool { return uint64(p.Attempt.Execution) == id }})
+					all[e.GetJob()] = append(all[e.GetJob()], work{
+						what, c.At, func(p *promise.Process) bool { return uint64(p.Attempt.Execution) == id },
+					})
 				}
 			}
 		}

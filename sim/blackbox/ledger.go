@@ -38,13 +38,24 @@ func newLedger(s *scenario.Scenario, h *promise.History, zone func(string) *time
 		c.Members = append(c.Members, memberOf(m))
 	}
 	return &ledger{
-		ref: reference.New(c), jobs: map[uint64]*reference.Job{}, runs: map[uint64]*reference.Run{}, ids: map[*reference.Run]uint64{},
-		backfills: map[uint64]*reference.Backfill{}, versions: map[*reference.Version]uint64{}, requests: map[string]bool{},
+		ref:       reference.New(c),
+		jobs:      map[uint64]*reference.Job{},
+		runs:      map[uint64]*reference.Run{},
+		ids:       map[*reference.Run]uint64{},
+		backfills: map[uint64]*reference.Backfill{},
+		versions:  map[*reference.Version]uint64{},
+		requests:  map[string]bool{},
 	}
 }
 
 func memberOf(m promise.Member) *reference.Member {
-	member := &reference.Member{Name: m.Name, Server: m.Server, Tags: m.Tags, Has: map[string]int{}, Users: strings.Split(m.RunAs, ",")}
+	member := &reference.Member{
+		Name:   m.Name,
+		Server: m.Server,
+		Tags:   m.Tags,
+		Has:    map[string]int{},
+		Users:  strings.Split(m.RunAs, ","),
+	}
 	for name, n := range m.Resources {
 		member.Has[name] = int(n)
 	}
@@ -65,20 +76,22 @@ func (l *ledger) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
 		former := reference.FormerRules{Rules: int(w.GetFormerRules()), Until: dateOf(w.GetFormerUntil())}
 		l.jobs[a.GetUid()], err = l.ref.PutKeeping(l.jobOf(w), former)
 	case *orrerypb.Command_SetEnabled:
-		if job := l.jobs[a.GetUid()]; a.GetChanged() {
+		job := l.jobs[a.GetUid()]
+		if a.GetChanged() {
 			l.ref.Enable(job, body.SetEnabled.GetEnabled())
 		}
 	case *orrerypb.Command_DeleteJob:
 		l.ref.Delete(l.jobs[a.GetUid()])
 	case *orrerypb.Command_RaiseVersion:
-		l.ref.Upgraded = l.ref.Upgraded || a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers
+		l.ref.Upgraded = l.ref.Upgraded || (a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers)
 		l.version = max(l.version, int(body.RaiseVersion.GetVersion()))
 	case *orrerypb.Command_SetPaused:
 		if !body.SetPaused.GetWrites() {
 			l.ref.Pause(body.SetPaused.GetPaused())
 		}
 	case *orrerypb.Command_WriteNamed:
-		switch d := l.definitionOf(body.WriteNamed.GetNamed()); {
+		d := l.definitionOf(body.WriteNamed.GetNamed())
+		switch {
 		case !a.GetChanged():
 		case body.WriteNamed.GetDelete():
 			l.ref.Undefine(d.Kind, d.Name)
@@ -94,7 +107,8 @@ func (l *ledger) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
 	return err
 }
 
-// accepted reports whether a command has had its effect now. A request that is repeated only gets its first answer again.
+// accepted reports whether a command has had its effect now. A request that is repeated only gets its
+// first answer again.
 func (l *ledger) accepted(c *orrerypb.Command, a *orrerypb.Answer) bool {
 	id := c.GetRequestId()
 	if a.GetCode() != "" || l.requests[id] {
@@ -127,7 +141,8 @@ func (l *ledger) name(r *reference.Run) string {
 		text += fmt.Sprintf(" %d", id)
 	}
 	if r.Through != 0 {
-		return fmt.Sprintf("%s: the due times from %s to %s", r.Def.Name, promise.Moment(r.Due), promise.Moment(r.Through))
+		return fmt.Sprintf("%s: the due times from %s to %s",
+			r.Def.Name, promise.Moment(r.Due), promise.Moment(r.Through))
 	} else if r.Due != 0 {
 		text += ", due at " + promise.Moment(r.Due)
 	}

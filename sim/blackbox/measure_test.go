@@ -18,7 +18,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/search"
 )
 
-var swarms = flag.Uint64("swarms", 10, "how many swarms TestTheJudgeNotices measures, with three times as many random scenarios")
+var swarms = flag.Uint64(
+	"swarms", 10, "how many swarms TestTheJudgeNotices measures, with three times as many random scenarios",
+)
 
 // The phases of a run.
 const (
@@ -27,8 +29,8 @@ const (
 	otherwise   = "during faults, and until the bound"
 )
 
-// TestTheJudgeNotices damages one run after another in real histories, and counts how often the judge notices. With -v it
-// prints the table of docs/simulator.md.
+// TestTheJudgeNotices damages one run after another in real histories, and counts how often the judge notices. With -v
+// it prints the table of docs/simulator.md.
 func TestTheJudgeNotices(t *testing.T) {
 	text, err := scenarios.Files.ReadFile("swarm.scenario")
 	if err != nil {
@@ -53,7 +55,7 @@ func TestTheJudgeNotices(t *testing.T) {
 				for _, phase := range []string{faultless, secondPhase, otherwise} {
 					c := counts[[2]string{damage, phase}]
 					t.Logf("%s %s: %v", damage, phase, c)
-					if phase != otherwise && c.noticed*100 < c.of*99 || c.of == 0 && phase == secondPhase {
+					if (phase != otherwise && c.noticed*100 < c.of*99) || (c.of == 0 && phase == secondPhase) {
 						t.Errorf("of the runs that were %s %s, the judge noticed only %v", damage, phase, c)
 					}
 				}
@@ -86,9 +88,13 @@ func (t tally) measure(s *scenario.Scenario, h *promise.History, seed uint64) {
 		for all := byPhase[phase]; len(all) > max(0, len(byPhase[phase])-4); all = all[1:] {
 			k := netsim.Below(chance, uint64(len(all)))
 			all[0], all[k] = all[k], all[0]
-			for damage, damaged := range map[string]*promise.History{"erased": erased(h, all[0]), "stalled": stalled(h, all[0])} {
+			for damage, damaged := range map[string]*promise.History{
+				"erased":  erased(h, all[0]),
+				"stalled": stalled(h, all[0]),
+			} {
 				c := t[[2]string{damage, phase}]
-				if c.of++; !blackbox.Timely(s, damaged, 0, zone).Kept() {
+				c.of++
+				if !blackbox.Timely(s, damaged, 0, zone).Kept() {
 					c.noticed++
 				}
 				t[[2]string{damage, phase}] = c
@@ -100,11 +106,14 @@ func (t tally) measure(s *scenario.Scenario, h *promise.History, seed uint64) {
 // phaseOf returns the phase of a process. In the second phase, only members of the core owe anything, and only
 // if it still has most servers: a leader outside it may be cut off from one of them.
 func phaseOf(s *scenario.Scenario, h *promise.History, p promise.Process) string {
-	servers := slices.DeleteFunc(slices.Clone(h.Members), func(m promise.Member) bool { return !m.Server || !h.InCore(m.Name) })
+	servers := slices.DeleteFunc(slices.Clone(h.Members), func(m promise.Member) bool {
+		return !m.Server || !h.InCore(m.Name)
+	})
 	switch {
 	case !h.Upgrade && !slices.ContainsFunc(h.Faults, func(f promise.Fault) bool { return f.From <= p.Started+stall }):
 		return faultless
-	case p.Started > h.Healed+promise.CalmBound(h.Config, script.JobsOf(s).Params(s, string(scenario.Calm)))+time.Second &&
+	case p.Started > h.Healed+
+		promise.CalmBound(h.Config, script.JobsOf(s).Params(s, string(scenario.Calm)))+time.Second &&
 		h.InCore(p.Member) && len(servers) > s.Members.Servers/2:
 		return secondPhase
 	}
@@ -114,12 +123,17 @@ func phaseOf(s *scenario.Scenario, h *promise.History, p promise.Process) string
 // erased returns a history without any trace of the execution of a process.
 func erased(h *promise.History, process int) *promise.History {
 	damaged, gone := *h, h.Processes[process]
-	damaged.Processes = slices.DeleteFunc(slices.Clone(h.Processes), func(p promise.Process) bool { return p.Attempt.Execution == gone.Attempt.Execution })
-	damaged.Effects = slices.DeleteFunc(slices.Clone(h.Effects), func(e promise.Effect) bool { return e.Execution == gone.Attempt.Execution })
+	damaged.Processes = slices.DeleteFunc(slices.Clone(h.Processes), func(p promise.Process) bool {
+		return p.Attempt.Execution == gone.Attempt.Execution
+	})
+	damaged.Effects = slices.DeleteFunc(slices.Clone(h.Effects), func(e promise.Effect) bool {
+		return e.Execution == gone.Attempt.Execution
+	})
 	damaged.Commits = slices.Clone(h.Commits)
 	for i, c := range damaged.Commits {
 		damaged.Commits[i].Events = slices.DeleteFunc(slices.Clone(c.Events), func(e *orrerypb.Event) bool {
-			decided := e.GetKind() == "decided" && e.GetJob() == gone.Job && e.GetDueNs() == h.Start.Add(gone.Due).UnixNano()
+			decided := e.GetKind() == "decided" && e.GetJob() == gone.Job &&
+				e.GetDueNs() == h.Start.Add(gone.Due).UnixNano()
 			return decided || e.GetExecution() == uint64(gone.Attempt.Execution)
 		})
 	}

@@ -40,15 +40,18 @@ func (j *judge) notifications() {
 	}
 	for _, n := range j.ref.Notices {
 		want := notice{n.Job.Name, j.ids[n.Run], n.Kind, n.Own}
-		if due[want] = true; !sent[want] && !dropped[want.execution] && !h.Stopped && n.At < h.Healed && n.Kind != "before" {
+		due[want] = true
+		if !sent[want] && !dropped[want.execution] && !h.Stopped && n.At < h.Healed && n.Kind != "before" {
 			j.now = n.At
-			j.breach("%s: the notification %q about execution %d never went to %s", want.job, want.kind, want.execution, want.receiver())
+			j.breach("%s: the notification %q about execution %d never went to %s",
+				want.job, want.kind, want.execution, want.receiver())
 		}
 	}
 	for _, e := range h.Effects {
 		if got := noticeOf(e); !due[got] {
 			j.now = e.At
-			j.breach("%s: the notification %q about execution %d went to %s without a reason", got.job, got.kind, got.execution, got.receiver())
+			j.breach("%s: the notification %q about execution %d went to %s without a reason",
+				got.job, got.kind, got.execution, got.receiver())
 		}
 	}
 }

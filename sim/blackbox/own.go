@@ -64,13 +64,17 @@ func newOwner(h *promise.History) *owner {
 	for i := range h.Processes {
 		o.processes = append(o.processes, &h.Processes[i])
 	}
-	slices.SortStableFunc(o.processes, func(a, b *promise.Process) int { return cmp.Compare(a.Started, b.Started) }) // real clusters report them only roughly in order
+	// Real clusters report them only roughly in order.
+	slices.SortStableFunc(o.processes, func(a, b *promise.Process) int { return cmp.Compare(a.Started, b.Started) })
 	o.runs = runsOf(h, o.processes)
 	return o
 }
 
 func (o *owner) breach(at time.Duration, format string, args ...any) {
-	o.found = append(o.found, promise.Evidence{At: at, Text: fmt.Sprintf(format, args...) + "; promised was: " + o.said})
+	o.found = append(o.found, promise.Evidence{
+		At:   at,
+		Text: fmt.Sprintf(format, args...) + "; promised was: " + o.said,
+	})
 }
 
 // jobNames is a set of jobs.
@@ -83,7 +87,8 @@ func each(jobs jobNames, f func(string)) {
 	}
 }
 
-// named returns the jobs of some names, which may be those of families. Jobs that only a step writes have no definition.
+// named returns the jobs of some names, which may be those of families. Jobs that only a step writes
+// have no definition.
 func (o *owner) named(s *scenario.Scenario, names []string) jobNames {
 	jobs := jobNames{}
 	for _, name := range names {
@@ -115,7 +120,8 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 		r := byID[id]
 		if r == nil {
 			r = &run{id: id, job: p.Job, since: -1}
-			byID[r.id], runs = r, append(runs, r)
+			byID[r.id] = r
+			runs = append(runs, r)
 			if p.Due > 0 && slices.Contains([]string{"scheduled", "catch_up", "booking"}, p.Cause.String()) {
 				r.since = p.Due
 			}
@@ -137,7 +143,8 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 
 // ranByHand reports whether a request has certainly started a run.
 func ranByHand(r *promise.Request) bool {
-	return (r.Request.GetRun() != nil || r.Request.GetRunForDate() != nil) && r.Answered >= 0 && !r.Doubtful && r.Response.GetAnswer().GetCode() == ""
+	return (r.Request.GetRun() != nil || r.Request.GetRunForDate() != nil) &&
+		r.Answered >= 0 && !r.Doubtful && r.Response.GetAnswer().GetCode() == ""
 }
 
 const forever = reference.Never
@@ -147,7 +154,8 @@ func (r *run) starts() (at time.Duration) {
 	begun := map[int]bool{}
 	for _, p := range r.processes {
 		if !begun[p.Attempt.Slot] {
-			begun[p.Attempt.Slot], at = true, p.Started
+			begun[p.Attempt.Slot] = true
+			at = p.Started
 		}
 	}
 	return at
@@ -217,16 +225,22 @@ func (o *owner) moments(job string, verb scenario.ClaimVerb) (all []time.Duratio
 
 // past says what a verb means of what has not happened.
 var past = map[scenario.ClaimVerb]string{
-	scenario.Starts: "started", scenario.Ends: "ended", scenario.Succeeds: "succeeded", scenario.Fails: "failed", scenario.Runs: "started",
+	scenario.Starts:   "started",
+	scenario.Ends:     "ended",
+	scenario.Succeeds: "succeeded",
+	scenario.Fails:    "failed",
+	scenario.Runs:     "started",
 }
 
 func (o *owner) count(job string, c scenario.Claim) {
 	all := o.moments(job, c.Verb)
-	switch n := len(all); {
+	n := len(all)
+	switch {
 	case c.Kind == scenario.ClaimAtMost:
 		o.judged++
 		if n > c.Times {
-			o.breach(all[c.Times], "%s: %d of its runs %s, the first one too many at %s", job, n, past[c.Verb], promise.Moment(all[c.Times]))
+			o.breach(all[c.Times], "%s: %d of its runs %s, the first one too many at %s",
+				job, n, past[c.Verb], promise.Moment(all[c.Times]))
 		}
 	case !o.history.Stopped:
 		o.judged++
@@ -241,7 +255,8 @@ func (o *owner) gaps(job string, c scenario.Claim) {
 	for _, at := range append(o.moments(job, c.Verb), o.history.End) {
 		o.judged++
 		if at-last > c.Limit {
-			o.breach(last+c.Limit, "%s: no run %s between %s and %s", job, past[c.Verb], promise.Moment(last), promise.Moment(at))
+			o.breach(last+c.Limit, "%s: no run %s between %s and %s",
+				job, past[c.Verb], promise.Moment(last), promise.Moment(at))
 		}
 		last = at
 	}
@@ -262,8 +277,8 @@ func (o *owner) on(jobs jobNames, tags []scenario.Place) {
 	}
 }
 
-// together judges which runs have processes at the same time. A run of some must not begin while as many others run, nor
-// the other way round.
+// together judges which runs have processes at the same time. A run of some must not begin while as many others run,
+// nor the other way round.
 func (o *owner) together(some, others jobNames, most int) {
 	var running []*promise.Process
 	for _, p := range o.processes {
@@ -274,7 +289,8 @@ func (o *owner) together(some, others jobNames, most int) {
 		running = slices.DeleteFunc(running, func(q *promise.Process) bool { return end(q) <= p.Started })
 		beside := map[uint64]*promise.Process{}
 		for _, q := range running {
-			if q.Attempt.Execution != p.Attempt.Execution && (some[p.Job] && others[q.Job] || others[p.Job] && some[q.Job]) {
+			if q.Attempt.Execution != p.Attempt.Execution &&
+				((some[p.Job] && others[q.Job]) || (others[p.Job] && some[q.Job])) {
 				beside[uint64(q.Attempt.Execution)] = q
 			}
 		}
@@ -286,7 +302,8 @@ func (o *owner) together(some, others jobNames, most int) {
 		for _, id := range slices.Sorted(maps.Keys(beside)) {
 			names = append(names, fmt.Sprintf("%s on %s", beside[id].Job, beside[id].Member))
 		}
-		o.breach(p.Started, "%s: attempt %v began on %s at %s beside %s", p.Job, p.Attempt, p.Member, promise.Moment(p.Started), strings.Join(names, ", "))
+		o.breach(p.Started, "%s: attempt %v began on %s at %s beside %s",
+			p.Job, p.Attempt, p.Member, promise.Moment(p.Started), strings.Join(names, ", "))
 	}
 }
 
@@ -300,11 +317,14 @@ func (o *owner) within(job string, c scenario.Claim) {
 		if r.since < 0 {
 			continue
 		}
-		o.intime(c, r.since, r.does(c.Verb), fmt.Sprintf("%s: execution %d, due at %s,", job, r.id, promise.Moment(r.since)))
+		o.intime(
+			c, r.since, r.does(c.Verb), fmt.Sprintf("%s: execution %d, due at %s,", job, r.id, promise.Moment(r.since)),
+		)
 	}
 	for _, w := range o.expected[job] {
 		if slices.ContainsFunc(mine, func(p *promise.Process) bool {
-			return w.is(p) || p.Started <= w.at+c.Limit && end(p) >= w.at // an earlier run was under way, or a later one made up for it
+			// An earlier run was under way, or a later one made up for it.
+			return w.is(p) || (p.Started <= w.at+c.Limit && end(p) >= w.at)
 		}) {
 			continue
 		}
@@ -338,8 +358,8 @@ func Nearest(s *scenario.Scenario, h *promise.History, held time.Duration) (p sc
 	return scenario.Promise{}, false
 }
 
-// newlyBroken lists, for each form of promises, the strictest ones that may have held until shortly before the end of h. Those that
-// say most come first.
+// newlyBroken lists, for each form of promises, the strictest ones that may have held until shortly before the end of
+// h. Those that say most come first.
 func newlyBroken(s *scenario.Scenario, h *promise.History) (all []scenario.Promise) {
 	say := func(job string, c scenario.Claim) {
 		all = append(all, scenario.Promise{Name: scenario.OwnPromises, Jobs: []string{job}, Claim: c})
@@ -369,14 +389,19 @@ func newlyBroken(s *scenario.Scenario, h *promise.History) (all []scenario.Promi
 	for i, j := range jobs {
 		for _, other := range jobs[i+1:] {
 			if len(running[j.Name]) > 0 && len(running[other.Name]) > 0 {
-				say(j.Name, scenario.Claim{Verb: scenario.Never, Kind: scenario.ClaimBeside, Others: []string{other.Name}})
+				say(j.Name, scenario.Claim{
+					Verb:   scenario.Never,
+					Kind:   scenario.ClaimBeside,
+					Others: []string{other.Name},
+				})
 			}
 		}
 	}
 	for _, verb := range []scenario.ClaimVerb{scenario.Fails, scenario.Runs, scenario.Succeeds} {
 		for _, j := range jobs {
 			moments := o.moments(j.Name, verb)
-			if n := len(moments); n > 0 && verb != scenario.Succeeds && (verb != scenario.Fails || j.Retries == 0) { // a retry may still succeed
+			if n := len(moments); n > 0 && verb != scenario.Succeeds && (verb != scenario.Fails || j.Retries == 0) {
+				// A retry may still succeed.
 				say(j.Name, scenario.Claim{Verb: verb, Kind: scenario.ClaimAtMost, Times: n - 1})
 			}
 			last := time.Duration(0)

@@ -22,15 +22,17 @@ type change struct {
 	worker string // the only member that it affects, if that is no server
 }
 
-// steadyPeriods returns the periods in which a majority of the servers is healthy, and no fault has begun or ended for a
-// fixed bound, except on one worker. The first begins once the first leader has heard of all members.
+// steadyPeriods returns the periods in which a majority of the servers is healthy, and no fault has begun or ended for
+// a fixed bound, except on one worker. The first begins once the first leader has heard of all members.
 func steadyPeriods(s *scenario.Scenario, h *promise.History) (all []period) {
 	var params promise.Params
 	if i := slices.IndexFunc(s.Promises, func(p scenario.Promise) bool { return p.Name == scenario.Calm }); i >= 0 {
 		params.Within = s.Promises[i].Within
 	}
 	bound := promise.CalmBound(h.Config, params)
-	faults := slices.DeleteFunc(slices.Clone(h.Faults), func(f promise.Fault) bool { return f.Verb == string(scenario.Namesake) })
+	faults := slices.DeleteFunc(slices.Clone(h.Faults), func(f promise.Fault) bool {
+		return f.Verb == string(scenario.Namesake)
+	})
 	changes, turns := changesOf(h, faults), []time.Duration{bound, h.End}
 	if len(h.Leaders) > 0 {
 		turns[0] = min(bound, h.Leaders[0].From+2*h.Config.HeartbeatEvery)
@@ -45,13 +47,15 @@ func steadyPeriods(s *scenario.Scenario, h *promise.History) (all []period) {
 		p, calm := period{from: turns[i-1], to: turns[i]}, true
 		for _, c := range changes {
 			if c.at <= p.from && p.from < c.at+bound {
-				calm, p.changing = calm && c.worker != "" && cmp.Or(p.changing, c.worker) == c.worker, c.worker
+				calm = calm && c.worker != "" && cmp.Or(p.changing, c.worker) == c.worker
+				p.changing = c.worker
 			}
 		}
 		if !calm {
 			continue
 		}
-		if p.faulty, calm = faultyAt(h, faults, p.from); p.changing != "" {
+		p.faulty, calm = faultyAt(h, faults, p.from)
+		if p.changing != "" {
 			calm = calm && !slices.ContainsFunc(p.faulty, func(m string) bool { return m != p.changing })
 			p.faulty = []string{p.changing}
 		}
@@ -64,13 +68,16 @@ func steadyPeriods(s *scenario.Scenario, h *promise.History) (all []period) {
 
 func changesOf(h *promise.History, faults []promise.Fault) (all []change) {
 	worker := func(members ...string) string {
-		if len(members) == 1 && slices.ContainsFunc(h.Members, func(m promise.Member) bool { return m.Name == members[0] && !m.Server }) {
+		if len(members) == 1 &&
+			slices.ContainsFunc(h.Members, func(m promise.Member) bool { return m.Name == members[0] && !m.Server }) {
 			return members[0]
 		}
 		return ""
 	}
 	for _, f := range faults {
-		only := cmp.Or(worker(f.Members...), worker(f.Others...), worker(f.Members[:max(0, len(f.Members)-len(f.Others))]...))
+		only := cmp.Or(
+			worker(f.Members...), worker(f.Others...), worker(f.Members[:max(0, len(f.Members)-len(f.Others))]...),
+		)
 		if hitsClock(f) {
 			only = "" // each clock has a say in the cluster's time
 		}
@@ -88,7 +95,7 @@ func faultyAt(h *promise.History, faults []promise.Fault, at time.Duration) (fau
 	var cuts []promise.Fault
 	for _, f := range faults {
 		switch {
-		case at < f.From || f.To >= 0 && at >= f.To:
+		case at < f.From || (f.To >= 0 && at >= f.To):
 		case len(f.Others) > 0:
 			cuts = append(cuts, f)
 		case len(f.Members) == 0: // noise on all links
@@ -98,7 +105,7 @@ func faultyAt(h *promise.History, faults []promise.Fault, at time.Duration) (fau
 		}
 	}
 	for _, m := range h.Members {
-		if h.Upgraded(m.Name) > at || at >= h.Healed && !h.InCore(m.Name) || clockIsWrong(h, m.Name, at) {
+		if h.Upgraded(m.Name) > at || (at >= h.Healed && !h.InCore(m.Name)) || clockIsWrong(h, m.Name, at) {
 			faulty = append(faulty, m.Name)
 		}
 		if m.Server {
@@ -107,7 +114,9 @@ func faultyAt(h *promise.History, faults []promise.Fault, at time.Duration) (fau
 	}
 	apart := func(a, b string) bool {
 		return slices.ContainsFunc(cuts, func(f promise.Fault) bool {
-			return slices.Contains(f.Members, a) && slices.Contains(f.Members, b) && slices.Contains(f.Others, a) != slices.Contains(f.Others, b)
+			return slices.Contains(f.Members, a) &&
+				slices.Contains(f.Members, b) &&
+				slices.Contains(f.Others, a) != slices.Contains(f.Others, b)
 		})
 	}
 	well := slices.DeleteFunc(slices.Clone(servers), func(m string) bool { return slices.Contains(faulty, m) })
@@ -115,7 +124,8 @@ func faultyAt(h *promise.History, faults []promise.Fault, at time.Duration) (fau
 	// Of two majorities, the one that leads counts: a member needs its own link to the leader.
 	for _, l := range h.Leaders {
 		if i := slices.Index(well, l.Member); i >= 0 && l.From <= at && (l.To < 0 || at < l.To) {
-			if led := largestClique(well[i:i+1], slices.Concat(well[:i], well[i+1:]), apart); len(led) > len(servers)/2 {
+			led := largestClique(well[i:i+1], slices.Concat(well[:i], well[i+1:]), apart)
+			if len(led) > len(servers)/2 {
 				core = led
 			}
 		}

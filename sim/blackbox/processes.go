@@ -28,7 +28,11 @@ type sighting struct {
 }
 
 func processesOf(h *promise.History) processes {
-	ps := processes{byFence: map[uint64]*promise.Process{}, parts: map[uint64]*reference.Part{}, prompt: map[*reference.Part]bool{}}
+	ps := processes{
+		byFence: map[uint64]*promise.Process{},
+		parts:   map[uint64]*reference.Part{},
+		prompt:  map[*reference.Part]bool{},
+	}
 	for i := range h.Processes {
 		ps.byFence[uint64(h.Processes[i].Fence)] = &h.Processes[i]
 	}
@@ -49,24 +53,30 @@ func (ps *processes) pop() sighting {
 }
 
 func (ps *processes) push(s sighting) {
-	i, _ := slices.BinarySearchFunc(ps.coming, s.at, func(o sighting, at time.Duration) int { return cmp.Compare(at, o.at) })
+	i, _ := slices.BinarySearchFunc(ps.coming, s.at, func(o sighting, at time.Duration) int {
+		return cmp.Compare(at, o.at)
+	})
 	ps.coming = slices.Insert(ps.coming, i, s)
 }
 
 // mustBePrompt says on which of some members the attempts of a step must start within the limit. In a steady cluster
-// that is all of them, unless the step could only be taken with a faulty member, or the cluster cannot know of the fault yet.
+// that is all of them, unless the step could only be taken with a faulty member, or the cluster cannot know of the
+// fault yet.
 func (j *judge) mustBePrompt(step reference.Subject, members ...string) func(member string) bool {
 	faulty := func(member string) bool { return j.members[member].Faulty }
-	avoidable := j.steady && !slices.Contains(members, j.periods[0].changing) && slices.ContainsFunc(members, faulty) && j.ref.Avoidable(step)
+	avoidable := j.steady && !slices.Contains(members, j.periods[0].changing) &&
+		slices.ContainsFunc(members, faulty) && j.ref.Avoidable(step)
 	return func(member string) bool { return avoidable || !faulty(member) }
 }
 
 // expectProcess notes the new attempt of a part.
 func (j *judge) expectProcess(part *reference.Part, fence uint64, prompt bool) {
 	ps := &j.attempts
-	ps.parts[fence], ps.prompt[part] = part, prompt
+	ps.parts[fence] = part
+	ps.prompt[part] = prompt
 	if p := ps.byFence[fence]; p != nil {
-		if ps.push(sighting{p.Started, false, fence}); p.Ended >= 0 {
+		ps.push(sighting{p.Started, false, fence})
+		if p.Ended >= 0 {
 			ps.push(sighting{max(p.Ended, p.Started), true, fence})
 		}
 	}
@@ -143,7 +153,13 @@ func (j *judge) end(fence uint64) *reference.Part {
 func (j *judge) finish(fence uint64, w *orrerypb.Result) {
 	result := reference.Result{Reason: w.GetReason(), Exit: int(w.GetExitCode()), Results: w.GetResults()}
 	if part := j.end(fence); part != nil {
-		j.check(j.ref.Report(part, result), "%s ended on %s with %q", j.name(part.Run), part.Member, cmp.Or(result.Reason, "success"))
+		j.check(
+			j.ref.Report(part, result),
+			"%s ended on %s with %q",
+			j.name(part.Run),
+			part.Member,
+			cmp.Or(result.Reason, "success"),
+		)
 	}
 }
 
@@ -159,6 +175,11 @@ func (j *judge) lose(e *orrerypb.Event) {
 	case prompt && !j.members[part.Member].Faulty:
 		j.breach("%s was lost (%s), but %s was healthy", j.name(part.Run), e.GetReason(), part.Member)
 	default:
-		j.check(j.ref.Report(part, reference.Result{Reason: e.GetReason()}), "%s was lost (%s)", j.name(part.Run), e.GetReason())
+		j.check(
+			j.ref.Report(part, reference.Result{Reason: e.GetReason()}),
+			"%s was lost (%s)",
+			j.name(part.Run),
+			e.GetReason(),
+		)
 	}
 }

@@ -30,7 +30,8 @@ func (j *judge) startRecall() {
 
 func (j *judge) tryTakeOver() {
 	if r := &j.recall; r.on && r.current && r.outbox == 0 && (j.steady || !r.stepped) {
-		r.on, r.stepped = false, false
+		r.on = false
+		r.stepped = false
 		j.ref.TakeOver()
 	}
 }
@@ -38,7 +39,8 @@ func (j *judge) tryTakeOver() {
 // recallCommit tells the reference of an entry, and reports whether that was necessary.
 func (j *judge) recallCommit(c *promise.Commit) bool {
 	if slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool { return e.GetKind() == "clock_set" }) {
-		if j.recall.stepped = true; !j.recall.on {
+		j.recall.stepped = true
+		if !j.recall.on {
 			j.startRecall()
 		}
 	}
@@ -71,7 +73,8 @@ func (j *judge) recallCommit(c *promise.Commit) bool {
 }
 
 func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
-	switch job := j.jobs[e.GetUid()]; e.GetKind() {
+	job := j.jobs[e.GetUid()]
+	switch e.GetKind() {
 	case "version_raised":
 		j.recall.current = e.GetVersion() >= version
 	case "clock_set":
@@ -96,17 +99,27 @@ func (j *judge) recallRun(c *promise.Commit, e *orrerypb.Event, cause reference.
 	r := j.runs[e.GetExecution()]
 	if r == nil {
 		m := reference.Memory{
-			Job: j.jobs[e.GetUid()], Cause: cause, Due: j.time(e.GetDueNs()), Through: j.time(e.GetSkippedToNs()), Booking: e.GetName(),
-			Parent: j.runs[e.GetParent()], Repairs: j.runs[e.GetRepairs()],
+			Job:     j.jobs[e.GetUid()],
+			Cause:   cause,
+			Due:     j.time(e.GetDueNs()),
+			Through: j.time(e.GetSkippedToNs()),
+			Booking: e.GetName(),
+			Parent:  j.runs[e.GetParent()],
+			Repairs: j.runs[e.GetRepairs()],
 		}
-		if i := slices.IndexFunc(c.Answers, func(a *orrerypb.Answer) bool { return a.GetExecution() == e.GetExecution() }); i >= 0 {
+		i := slices.IndexFunc(c.Answers, func(a *orrerypb.Answer) bool { return a.GetExecution() == e.GetExecution() })
+		if i >= 0 {
 			request := c.Entry.GetCommands()[i]
-			if m.Done, m.Values = request.GetRepair().GetDone(), request.GetTrigger().GetManual().GetValues().GetPlain(); m.Done {
+			m.Done = request.GetRepair().GetDone()
+			m.Values = request.GetTrigger().GetManual().GetValues().GetPlain()
+			if m.Done {
 				m.Values = request.GetRepair().GetResults()
 			}
 		}
 		r = j.ref.RecallRun(m)
-		j.runs[e.GetExecution()], j.ids[r], j.recall.ever = r, e.GetExecution(), true
+		j.runs[e.GetExecution()] = r
+		j.ids[r] = e.GetExecution()
+		j.recall.ever = true
 	}
 	if e.GetKind() == "execution_created" {
 		j.ref.RecallBirth(r, dateOf(e.GetDate()), j.backfills[e.GetBackfill()])
@@ -118,7 +131,8 @@ func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Ev
 	if attempt != nil && r.Parts == nil && r.TakesTurns() {
 		j.ref.RecallParts(r, c.MembersOf(e))
 	}
-	switch part := j.attempts.parts[attempt.GetFence()]; e.GetKind() {
+	part := j.attempts.parts[attempt.GetFence()]
+	switch e.GetKind() {
 	case "waiting":
 		j.ref.RecallPhase(r, reference.Waiting)
 	case "held":
@@ -134,7 +148,11 @@ func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Ev
 		j.ref.RecallPhase(r, reference.Ready)
 	case "attempt_assigned":
 		r.Cause = causes[e.GetCause()]
-		j.expectProcess(j.ref.RecallAttempt(r, int(attempt.GetSlot()), int(attempt.GetN()), e.GetMember()), attempt.GetFence(), false)
+		j.expectProcess(
+			j.ref.RecallAttempt(r, int(attempt.GetSlot()), int(attempt.GetN()), e.GetMember()),
+			attempt.GetFence(),
+			false,
+		)
 	case "attempt_ended", "attempt_lost":
 		if j.end(attempt.GetFence()) != nil {
 			j.ref.RecallAttemptEnd(part, outcomes[e.GetOutcome()], resultOf(c, e))
@@ -174,8 +192,10 @@ func (j *judge) recallUnplaced(item *orrerypb.AssignItem) {
 func resultOf(c *promise.Commit, e *orrerypb.Event) reference.Result {
 	for _, command := range c.Entry.GetCommands() {
 		for _, item := range command.GetFinish().GetItems() {
-			own := item.GetMember() == "" || item.GetMember() == e.GetMember() && item.GetAdmission() == e.GetAdmission()
-			if w := item.GetResult(); own && item.GetAttempt().GetFence() == e.GetAttempt().GetFence() && e.GetKind() == "attempt_ended" {
+			own := item.GetMember() == "" ||
+				(item.GetMember() == e.GetMember() && item.GetAdmission() == e.GetAdmission())
+			w := item.GetResult()
+			if own && item.GetAttempt().GetFence() == e.GetAttempt().GetFence() && e.GetKind() == "attempt_ended" {
 				return reference.Result{Reason: e.GetReason(), Exit: int(w.GetExitCode()), Results: w.GetResults()}
 			}
 		}

@@ -31,9 +31,15 @@ func begin(text *scenario.Scenario) *story {
 		if j.Schedule.Every > 0 {
 			put.Job.Schedule = "@every " + j.Schedule.Every.String()
 		}
-		command := &orrerypb.Command{RequestId: j.Name, AtNs: h.Start.Add(2 * s).UnixNano(), Body: &orrerypb.Command_PutJob{PutJob: put}}
+		command := &orrerypb.Command{
+			RequestId: j.Name,
+			AtNs:      h.Start.Add(2 * s).UnixNano(),
+			Body:      &orrerypb.Command_PutJob{PutJob: put},
+		}
 		h.Commits = append(h.Commits, promise.Commit{
-			At: 2 * s, Entry: &orrerypb.Entry{Commands: []*orrerypb.Command{command}}, Answers: []*orrerypb.Answer{{Uid: uint64(i + 1), Changed: true}},
+			At:      2 * s,
+			Entry:   &orrerypb.Entry{Commands: []*orrerypb.Command{command}},
+			Answers: []*orrerypb.Answer{{Uid: uint64(i + 1), Changed: true}},
 		})
 	}
 	return &story{h}
@@ -41,7 +47,14 @@ func begin(text *scenario.Scenario) *story {
 
 // ran adds the first attempt of an execution, which succeeds.
 func (t *story) ran(job, member string, due, started, takes time.Duration) *promise.Process {
-	p := promise.Process{Job: job, Member: member, Due: due, Started: started, Ended: started + takes, Result: orrery.Result{Succeeded: true}}
+	p := promise.Process{
+		Job:     job,
+		Member:  member,
+		Due:     due,
+		Started: started,
+		Ended:   started + takes,
+		Result:  orrery.Result{Succeeded: true},
+	}
 	p.Attempt = orrery.AttemptID{Execution: orrery.ExecutionID(len(t.Processes) + 1), N: 1}
 	t.Processes = append(t.Processes, p)
 	return &t.Processes[len(t.Processes)-1]

@@ -1,4 +1,5 @@
-// Package blackbox holds a run against the reference scheduler, and against the promises that its scenario makes itself.
+// Package blackbox holds a run against the reference scheduler, and against the promises that its scenario makes
+// itself.
 //
 // It shares no code with the product or with the checkers of package promise. The log tells it what users asked for and
 // in which order things happened. What had to follow from that, and when, it learns from package reference.
@@ -21,7 +22,9 @@ import (
 // majority of the servers is healthy.
 //
 // Judged counts the runs that started while it was steady. zone must know all zones of the scenario.
-func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location) promise.Verdict {
+func Timely(
+	s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location,
+) promise.Verdict {
 	if limit == 0 && h.RealTime {
 		limit = 5 * time.Second
 	}
@@ -32,7 +35,8 @@ func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone 
 			j.commit(c)
 		}
 	}
-	if j.advance(h.End); j.going() {
+	j.advance(h.End)
+	if j.going() {
 		j.notifications()
 	}
 	v := promise.Conclude(string(scenario.Timely), j.judged, j.found)
@@ -79,9 +83,16 @@ type pending struct {
 
 func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location) *judge {
 	j := &judge{
-		ledger: newLedger(s, h, zone), history: h, limit: limit, deaf: map[string]bool{}, askedDate: map[string]string{},
-		clock: clusterClock{exact: !slices.ContainsFunc(h.Faults, hitsClock)}, periods: steadyPeriods(s, h), members: map[string]*reference.Member{},
-		attempts: processesOf(h), spent: map[*reference.Run]time.Duration{},
+		ledger:    newLedger(s, h, zone),
+		history:   h,
+		limit:     limit,
+		deaf:      map[string]bool{},
+		askedDate: map[string]string{},
+		clock:     clusterClock{exact: !slices.ContainsFunc(h.Faults, hitsClock)},
+		periods:   steadyPeriods(s, h),
+		members:   map[string]*reference.Member{},
+		attempts:  processesOf(h),
+		spent:     map[*reference.Run]time.Duration{},
 	}
 	for _, m := range j.ref.Members {
 		j.members[m.Name] = m
@@ -124,7 +135,8 @@ func (j *judge) advance(to time.Duration) {
 		next := min(turn, j.attempts.next(), to)
 		j.demand(next)
 		j.now = max(j.now, next)
-		if j.ref.Now = j.now - j.clock.behind(); !j.steady {
+		j.ref.Now = j.now - j.clock.behind()
+		if !j.steady {
 			j.ref.NoteStarved()
 		}
 		switch next {
@@ -142,7 +154,8 @@ func (j *judge) advance(to time.Duration) {
 }
 
 func (j *judge) setSteady(steady bool) {
-	j.steady, j.seen = steady, nil
+	j.steady = steady
+	j.seen = nil
 	clear(j.attempts.prompt)
 	for _, m := range j.ref.Members {
 		m.Faulty = !steady || slices.Contains(j.periods[0].faulty, m.Name)
@@ -158,19 +171,22 @@ const (
 
 // demand requires that no step of the agenda is overdue while nothing happens until a given time.
 func (j *judge) demand(until time.Duration) {
-	if !j.steady || j.recall.on || until-j.now < shortGap && until-j.looked < lookEvery {
+	if !j.steady || j.recall.on || (until-j.now < shortGap && until-j.looked < lookEvery) {
 		return
 	}
 	j.looked = until
 	for end := until - j.clock.behind(); j.going(); j.ref.Take(reference.Subject{Kind: reference.Wake}) {
-		agenda, before, wake := j.ref.Agenda(), j.seen, end
+		agenda := j.ref.Agenda()
+		before := j.seen
+		wake := end
 		j.seen = make(map[reference.Subject]pending, len(agenda))
 		for _, st := range agenda {
 			since := j.ref.Now
 			if p, ok := before[st.Subject]; ok && p.at == st.At {
 				since = p.since
 			}
-			if j.seen[st.Subject] = (pending{st.At, since, max(st.By, since)}); st.Kind == reference.Wake {
+			j.seen[st.Subject] = pending{st.At, since, max(st.By, since)}
+			if st.Kind == reference.Wake {
 				wake = min(wake, st.At)
 			}
 		}
@@ -186,20 +202,23 @@ func (j *judge) demand(until time.Duration) {
 			j.breach("%s: the cluster had to %s at %s, and had not by %s", j.subject(first.Subject), first.Kind,
 				promise.Moment(j.seen[first.Subject].due+j.clock.behind()), promise.Moment(j.now))
 		}
-		if j.ref.Now = wake; wake == end {
+		j.ref.Now = wake
+		if wake == end {
 			return
 		}
 	}
 }
 
-// offerBudget is what docs/jobs.md allows a member that has just failed to add to the limit of a run on several members.
+// offerBudget is what docs/jobs.md allows a member that has just failed to add to the limit of a run
+// on several members.
 const offerBudget = time.Second
 
-// overdueAt returns when a step is too late. A member that is still faulty is given up after lost_after, twice if it can
-// send but not receive.
+// overdueAt returns when a step is too late. A member that is still faulty is given up after lost_after, twice if it
+// can send but not receive.
 func (j *judge) overdueAt(st reference.Step) time.Duration {
 	due, limit := j.seen[st.Subject].due, j.limit
-	faulty := st.Part != nil && st.Kind != reference.Retry && st.Kind != reference.Strand && j.members[st.Part.Member].Faulty
+	faulty := st.Part != nil && st.Kind != reference.Retry &&
+		st.Kind != reference.Strand && j.members[st.Part.Member].Faulty
 	faulty = faulty && !(st.Kind == reference.Launch && j.attempts.prompt[st.Part])
 	switch {
 	case st.Kind == reference.Wake:
@@ -210,7 +229,8 @@ func (j *judge) overdueAt(st reference.Step) time.Duration {
 		limit += 2*j.history.Config.LostAfter + 10*time.Second
 	case st.Kind == reference.Kill && !j.deaf[st.Job.Name]:
 		due = max(st.At, j.seen[st.Subject].since)
-	case st.Kind == reference.Launch && !st.Run.Def.Each.Given() && slices.ContainsFunc(st.Run.Parts, func(p *reference.Part) bool { return p.Member == j.periods[0].changing }):
+	case st.Kind == reference.Launch && !st.Run.Def.Each.Given() &&
+		slices.ContainsFunc(st.Run.Parts, func(p *reference.Part) bool { return p.Member == j.periods[0].changing }):
 		limit += offerBudget
 	case st.Kind == reference.Start, st.Kind == reference.Launch:
 		limit -= j.spent[st.Run]

@@ -73,7 +73,8 @@ func TestWhenStartsAreDemanded(t *testing.T) {
 				}
 			}
 			v := blackbox.Timely(s, h, limit, zone)
-			if v.Kept() == c.demanded || c.demanded && !strings.Contains(v.Evidence[0].Text, "had to start its process") {
+			if v.Kept() == c.demanded ||
+				(c.demanded && !strings.Contains(v.Evidence[0].Text, "had to start its process")) {
 				t.Errorf("got %v, want demanded: %v", v.Evidence, c.demanded)
 			}
 		})
@@ -82,7 +83,8 @@ func TestWhenStartsAreDemanded(t *testing.T) {
 
 func TestAScheduleThatTheReferenceCannotReadIsNamed(t *testing.T) {
 	s := parse(t, "members 1 server\nlasts 1m\njob a cron \"~ * * * * *\"")
-	if v := blackbox.Timely(s, run(t, s, 1), 0, zone); len(v.Notes) != 1 || !strings.Contains(v.Notes[0], `job a: the reference scheduler cannot read "~"`) {
+	v := blackbox.Timely(s, run(t, s, 1), 0, zone)
+	if len(v.Notes) != 1 || !strings.Contains(v.Notes[0], `job a: the reference scheduler cannot read "~"`) {
 		t.Errorf("notes: %q", v.Notes)
 	}
 }

@@ -121,9 +121,11 @@ func (d *Disk) Write(records []Record, done func(err string)) {
 }
 
 func (d *Disk) sync() {
-	d.syncing, d.waiting = d.waiting, nil
+	d.syncing = d.waiting
+	d.waiting = nil
 	took := netsim.Between(d.chance, d.config.Sync.Lo, d.config.Sync.Hi)
-	if slow := netsim.Between(d.chance, d.config.Slow.Lo, d.config.Slow.Hi); netsim.PPM(d.chance, d.config.SlowPPM) {
+	slow := netsim.Between(d.chance, d.config.Slow.Lo, d.config.Slow.Hi)
+	if netsim.PPM(d.chance, d.config.SlowPPM) {
 		took = slow
 	}
 	d.stop = d.host.After(took, d.finish)
@@ -141,7 +143,8 @@ func (d *Disk) DuringNextSync(f func()) { d.during = f }
 // written by done have to wait.
 func (d *Disk) finish() {
 	finished := d.syncing
-	d.syncing, d.stop = nil, nil
+	d.syncing = nil
+	d.stop = nil
 	failure := ""
 	switch broken := netsim.PPM(d.chance, d.config.FailPPM); {
 	case d.config.Full:
@@ -249,6 +252,8 @@ func (d *Disk) PowerLoss() {
 	if d.stop != nil {
 		d.stop()
 	}
-	d.syncing, d.waiting, d.stop = nil, nil, nil
+	d.syncing = nil
+	d.waiting = nil
+	d.stop = nil
 	clear(d.cached)
 }

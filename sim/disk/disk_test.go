@@ -156,7 +156,8 @@ func TestValuesAreCopied(t *testing.T) {
 	}
 }
 
-// TestSyncTakes checks that latencies come from the slow range as often as configured, and otherwise from the normal one.
+// TestSyncTakes checks that latencies come from the slow range as often as configured, and otherwise from
+// the normal one.
 func TestSyncTakes(t *testing.T) {
 	m := newMachine(1, Config{Sync: worldtest.Quick, SlowPPM: netsim.Million / 4, Slow: worldtest.Slow})
 	worldtest.SyncsTake(t, &m.Clock, func() { m.write("w", "a=1") })

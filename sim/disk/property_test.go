@@ -129,7 +129,8 @@ func TestCalmDiskIsMap(t *testing.T) {
 func TestSameSeedSameDisk(t *testing.T) {
 	worldtest.SameSeed(t, func(seed uint64) string {
 		config := DefaultConfig()
-		config.FailPPM, config.SlowPPM = 100_000, 100_000
+		config.FailPPM = 100_000
+		config.SlowPPM = 100_000
 		m := newMachine(seed, config)
 		var b strings.Builder
 		for i := range 300 {

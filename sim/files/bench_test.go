@@ -7,7 +7,10 @@ func BenchmarkAppendSync(b *testing.B) {
 	m := newMachine(1, steady())
 	f := m.open("log", Write|Create)
 	must(f.Truncate(16 << 20))
-	record, at := []byte("a record of a log, as long as records are: about a hundred bytes, a bit more or less, as it comes up."), int64(0)
+	record := []byte(
+		"a record of a log, as long as records are: about a hundred bytes, a bit more or less, as it comes up.",
+	)
+	at := int64(0)
 	b.ReportAllocs()
 	for b.Loop() {
 		f.WriteAt(record, at)

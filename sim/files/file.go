@@ -201,7 +201,8 @@ func (d *Disk) begin() {
 		}
 	}
 	took := netsim.Between(d.chance, d.config.Sync.Lo, d.config.Sync.Hi)
-	if slow := netsim.Between(d.chance, d.config.Slow.Lo, d.config.Slow.Hi); netsim.PPM(d.chance, d.config.SlowPPM) {
+	slow := netsim.Between(d.chance, d.config.Slow.Lo, d.config.Slow.Hi)
+	if netsim.PPM(d.chance, d.config.SlowPPM) {
 		took = slow
 	}
 	d.stop = d.host.After(took, d.finish)
@@ -232,7 +233,9 @@ func (d *Disk) finish() {
 		d.succeed()
 	}
 	clear(d.inFlight)
-	d.syncing, d.inFlight, d.stop = nil, d.inFlight[:0], nil
+	d.syncing = nil
+	d.inFlight = d.inFlight[:0]
+	d.stop = nil
 	if len(d.waiting) > 0 {
 		d.begin()
 	}

@@ -16,24 +16,60 @@ func TestReadAndWrite(t *testing.T) {
 		text string
 		used int64 // blocks
 	}{
-		"nothing":                   {func(f *File) error { return nil }, "", 0},
-		"a text":                    {func(f *File) error { _, err := f.WriteAt([]byte("text"), 0); return err }, "text", 1},
-		"over a text":               {func(f *File) error { f.Append([]byte("text")); _, err := f.WriteAt([]byte("s"), 2); return err }, "test", 1},
-		"at the end":                {func(f *File) error { f.Append([]byte("te")); _, err := f.Append([]byte("xt")); return err }, "text", 1},
-		"nothing written far off":   {func(f *File) error { _, err := f.WriteAt(nil, 100); return err }, "", 0},
-		"behind a hole":             {func(f *File) error { _, err := f.WriteAt([]byte("x"), 3*b); return err }, "0*12288 x", 1},
-		"across blocks":             {func(f *File) error { _, err := f.WriteAt([]byte(strings.Repeat("x", 2*b)), b-1); return err }, "0*4095 x*8192", 3},
-		"zeros":                     {func(f *File) error { _, err := f.WriteAt(make([]byte, 2*b), 0); return err }, "0*8192", 2},
-		"zeros over a text":         {func(f *File) error { f.Append([]byte("text")); _, err := f.WriteAt(make([]byte, 2), 1); return err }, "t00t", 1},
-		"zeros over a whole block":  {func(f *File) error { f.Append([]byte("text")); _, err := f.WriteAt(make([]byte, b), 0); return err }, "0*4096", 1},
-		"longer":                    {func(f *File) error { f.Append([]byte("text")); return f.Truncate(6) }, "text00", 1},
-		"shorter":                   {func(f *File) error { f.Append([]byte("text")); return f.Truncate(2) }, "te", 1},
-		"shorter, then longer":      {func(f *File) error { f.Append([]byte("text")); f.Truncate(2); return f.Truncate(4) }, "te00", 1},
-		"shorter by blocks":         {func(f *File) error { f.WriteAt([]byte("x"), 3*b); f.Append([]byte("y")); return f.Truncate(b) }, "0*4096", 0},
-		"emptied, then longer":      {func(f *File) error { f.Append([]byte("text")); f.Truncate(0); return f.Truncate(4) }, "0000", 0},
-		"very long":                 {func(f *File) error { f.Truncate(MaxSize); return f.Truncate(3) }, "000", 0},
-		"allocated":                 {func(f *File) error { return f.Allocate(b-1, 2) }, "0*4097", 2},
-		"allocated where a text is": {func(f *File) error { f.Append([]byte("text")); return f.Allocate(0, 2) }, "text", 1},
+		"nothing": {func(f *File) error { return nil }, "", 0},
+		"a text": {
+			func(f *File) error { _, err := f.WriteAt([]byte("text"), 0); return err }, "text", 1,
+		},
+		"over a text": {
+			func(f *File) error { f.Append([]byte("text")); _, err := f.WriteAt([]byte("s"), 2); return err },
+			"test",
+			1,
+		},
+		"at the end": {
+			func(f *File) error { f.Append([]byte("te")); _, err := f.Append([]byte("xt")); return err }, "text", 1,
+		},
+		"nothing written far off": {func(f *File) error { _, err := f.WriteAt(nil, 100); return err }, "", 0},
+		"behind a hole": {
+			func(f *File) error { _, err := f.WriteAt([]byte("x"), 3*b); return err }, "0*12288 x", 1,
+		},
+		"across blocks": {
+			func(f *File) error { _, err := f.WriteAt([]byte(strings.Repeat("x", 2*b)), b-1); return err },
+			"0*4095 x*8192",
+			3,
+		},
+		"zeros": {
+			func(f *File) error { _, err := f.WriteAt(make([]byte, 2*b), 0); return err }, "0*8192", 2,
+		},
+		"zeros over a text": {
+			func(f *File) error { f.Append([]byte("text")); _, err := f.WriteAt(make([]byte, 2), 1); return err },
+			"t00t",
+			1,
+		},
+		"zeros over a whole block": {
+			func(f *File) error { f.Append([]byte("text")); _, err := f.WriteAt(make([]byte, b), 0); return err },
+			"0*4096",
+			1,
+		},
+		"longer": {
+			func(f *File) error { f.Append([]byte("text")); return f.Truncate(6) }, "text00", 1,
+		},
+		"shorter": {func(f *File) error { f.Append([]byte("text")); return f.Truncate(2) }, "te", 1},
+		"shorter, then longer": {
+			func(f *File) error { f.Append([]byte("text")); f.Truncate(2); return f.Truncate(4) }, "te00", 1,
+		},
+		"shorter by blocks": {
+			func(f *File) error { f.WriteAt([]byte("x"), 3*b); f.Append([]byte("y")); return f.Truncate(b) },
+			"0*4096",
+			0,
+		},
+		"emptied, then longer": {
+			func(f *File) error { f.Append([]byte("text")); f.Truncate(0); return f.Truncate(4) }, "0000", 0,
+		},
+		"very long": {func(f *File) error { f.Truncate(MaxSize); return f.Truncate(3) }, "000", 0},
+		"allocated": {func(f *File) error { return f.Allocate(b-1, 2) }, "0*4097", 2},
+		"allocated where a text is": {
+			func(f *File) error { f.Append([]byte("text")); return f.Allocate(0, 2) }, "text", 1,
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -82,7 +118,10 @@ func TestHandles(t *testing.T) {
 	m := newMachine(1, steady())
 	m.put("f", "text")
 	must(m.Mkdir("d"))
-	reader, writer, dir, closed := m.open("f", Read), m.open("f", Write), m.open("d", Read), m.open("f", Read|Write)
+	reader := m.open("f", Read)
+	writer := m.open("f", Write)
+	dir := m.open("d", Read)
+	closed := m.open("f", Read|Write)
 	must(closed.Close())
 	other := newMachine(1, steady())
 	void := other.open("f", Read|Write|Create)
@@ -110,7 +149,9 @@ func TestHandles(t *testing.T) {
 		"read a directory":             {dir, read, IsDir},
 		"write a directory":            {dir, write, BadHandle},
 		"write too far":                {writer, far, TooBig},
-		"write before the beginning":   {writer, func(f *File) error { _, err := f.WriteAt(b, -1); return err }, Invalid},
+		"write before the beginning": {
+			writer, func(f *File) error { _, err := f.WriteAt(b, -1); return err }, Invalid,
+		},
 		"resize below nothing":         {writer, resize(-1), Invalid},
 		"resize too far":               {writer, resize(MaxSize + 1), TooBig},
 		"allocate nothing":             {writer, allocate(0, 0), Invalid},

@@ -5,9 +5,13 @@ import (
 	"testing"
 )
 
-// FuzzPaths passes arbitrary paths to all calls. None may panic, create an unreachable file, or remove an unrelated one.
+// FuzzPaths passes arbitrary paths to all calls. None may panic, create an unreachable file, or remove
+// an unrelated one.
 func FuzzPaths(f *testing.F) {
-	for _, path := range []string{"", "/", "a", "a/b", "../a", "a/../..", "a//b/", ".", "a/.", "x/y/z", "\x00", "a/\xff", strings.Repeat("n", 256)} {
+	for _, path := range []string{
+		"", "/", "a", "a/b", "../a", "a/../..", "a//b/", ".", "a/.", "x/y/z",
+		"\x00", "a/\xff", strings.Repeat("n", 256),
+	} {
 		f.Add(path, "a/new")
 		f.Add("a/b", path)
 	}

@@ -62,7 +62,8 @@ func (d *Disk) commit(upTo uint64) {
 	}
 	left := copy(d.journal, d.journal[n:])
 	clear(d.journal[left:])
-	d.journal, d.committed = d.journal[:left], upTo
+	d.journal = d.journal[:left]
+	d.committed = upTo
 }
 
 // apply makes a change on the disk. number is its number in the journal.
@@ -108,11 +109,15 @@ func (d *Disk) PowerLoss() {
 	if d.stop != nil {
 		d.stop()
 	}
-	d.syncing, d.waiting, d.inFlight, d.stop = nil, nil, nil, nil
+	d.syncing = nil
+	d.waiting = nil
+	d.inFlight = nil
+	d.stop = nil
 	d.keepJournalPrefix()
 	alive := d.reachable()
 	d.keepBlocks(alive)
-	d.nodes, d.used = len(alive)-1, 0
+	d.nodes = len(alive) - 1
+	d.used = 0
 	for _, n := range alive {
 		n.boot()
 		d.used += int64(len(n.pages))
@@ -194,13 +199,17 @@ func (d *Disk) tear(old, new *block) *block {
 
 // boot resets a node to what is on the disk.
 func (n *node) boot() {
-	n.open, n.covers, n.orphaned = 0, 0, false
+	n.open = 0
+	n.covers = 0
+	n.orphaned = false
 	if n.kind == Directory {
 		n.names = maps.Clone(n.kept)
 		return
 	}
 	n.clip(math.MaxUint64)
-	n.size, n.cut, n.dirty = n.diskSize, 0, nil
+	n.size = n.diskSize
+	n.cut = 0
+	n.dirty = nil
 	n.pages = make(map[int64]*page, len(n.diskBlocks))
 	for index, k := range n.diskBlocks {
 		n.pages[index] = &page{data: k.data, shared: true}

@@ -24,7 +24,8 @@ func broken() disk.Config { c := steady(); c.FailPPM = netsim.Million; return c 
 
 func lying() disk.Config { c := steady(); c.Lies = true; return c }
 
-// machine is a clock with timers for one disk, and records the results of syncs. Its methods panic on unexpected errors.
+// machine is a clock with timers for one disk, and records the results of syncs. Its methods panic
+// on unexpected errors.
 type machine struct {
 	*Disk
 	worldtest.Clock

@@ -34,7 +34,8 @@ func (d *Disk) Open(path string, flags Flags) (*File, error) {
 	case at.node == nil && strings.HasSuffix(path, "/"):
 		return nil, IsDir
 	case at.node == nil:
-		if at.node, err = d.create(at, Regular); err != nil {
+		at.node, err = d.create(at, Regular)
+		if err != nil {
 			return nil, err
 		}
 	case flags&Create != 0 && flags&Exclusive != 0:
@@ -170,8 +171,16 @@ func (d *Disk) Rename(from, to string) error {
 	delete(source.dir.names, source.name)
 	target.dir.names[target.name] = source.node
 	source.node.parent = target.dir
-	seq := d.log(journalEntry{kind: renamed, dir: source.dir, name: source.name, toDir: target.dir, toName: target.name, node: source.node})
-	source.dir.covers, target.dir.covers = seq, seq
+	seq := d.log(journalEntry{
+		kind:   renamed,
+		dir:    source.dir,
+		name:   source.name,
+		toDir:  target.dir,
+		toName: target.name,
+		node:   source.node,
+	})
+	source.dir.covers = seq
+	target.dir.covers = seq
 	return nil
 }
 

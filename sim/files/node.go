@@ -49,10 +49,13 @@ var zeros block
 // page is one block of a file as readers see it. A page shared with the disk or a running sync is
 // copied before it changes.
 type page struct {
-	data   *block // nil: zeros
-	born   uint64 // the last truncation before the page was created; the disk cannot have the page until that is committed
-	dirty  bool   // is in the node's list of dirty pages
-	shared bool   // data is also used by the disk or a sync
+	data *block // nil: zeros
+
+	// The last truncation before the page was created; the disk cannot have the page until that is committed.
+	born uint64
+
+	dirty  bool // is in the node's list of dirty pages
+	shared bool // data is also used by the disk or a sync
 }
 
 // kept is a block on the disk.
@@ -89,7 +92,8 @@ func newNode(number uint64, kind Kind) *node {
 	if kind == Directory {
 		n.names, n.kept = map[string]*node{}, map[string]*node{}
 	} else {
-		n.pages, n.diskBlocks = map[int64]*page{}, map[int64]kept{}
+		n.pages = map[int64]*page{}
+		n.diskBlocks = map[int64]kept{}
 	}
 	return n
 }
@@ -175,7 +179,8 @@ func (d *Disk) writeEarly(n *node, index int64, p *page) {
 func (p *page) put(part []byte, at int) {
 	whole := len(part) == blockSize
 	if (p.data == nil || whole) && bytes.Equal(part, zeros[:len(part)]) {
-		p.data, p.shared = nil, false
+		p.data = nil
+		p.shared = false
 		return
 	}
 	if p.data == nil || p.shared {
@@ -183,7 +188,8 @@ func (p *page) put(part []byte, at int) {
 		if p.data != nil && !whole {
 			*own = *p.data
 		}
-		p.data, p.shared = own, false
+		p.data = own
+		p.shared = false
 	}
 	copy(p.data[at:], part)
 }
@@ -199,7 +205,8 @@ func (n *node) markDirty(index int64, p *page) {
 // grow records that a write has extended a file. Until the next sync begins, further growth is part
 // of the same change.
 func (d *Disk) grow(n *node, size int64) {
-	if last := len(d.journal) - 1; last >= 0 && d.journal[last].kind == grown && d.journal[last].node == n && n.covers > d.sealed {
+	last := len(d.journal) - 1
+	if last >= 0 && d.journal[last].kind == grown && d.journal[last].node == n && n.covers > d.sealed {
 		d.journal[last].size = size
 	} else {
 		n.covers = d.log(journalEntry{kind: grown, node: n, from: n.size, size: size})

@@ -107,9 +107,12 @@ func (d *drive) reboot() {
 		for i := range (len(text) + blockSize - 1) / blockSize {
 			a.blocks[i] = []version{{data: pad(text[i*blockSize:])}}
 		}
-		m.names[path], m.sizes[a] = a, len(text)
+		m.names[path] = a
+		m.sizes[a] = len(text)
 	}
-	d.moments, d.sure, d.handles = []moment{m}, 0, nil
+	d.moments = []moment{m}
+	d.sure = 0
+	d.handles = nil
 }
 
 // found lists the paths that the disk has, directories with a slash.
@@ -164,7 +167,10 @@ func (d *drive) open(t *rapid.T) {
 	a := d.now().names[path]
 	if a == nil {
 		a = &account{blocks: map[int][]version{}, last: len(d.moments)}
-		d.happened(func(m *moment) { m.names[path], m.sizes[a] = a, 0 })
+		d.happened(func(m *moment) {
+			m.names[path] = a
+			m.sizes[a] = 0
+		})
 	}
 	d.handles = append(d.handles, handle{f, path, a})
 }
@@ -195,12 +201,17 @@ func (d *drive) write(t *rapid.T) {
 		t.Fatalf("wrote %d of %d: %v", n, length, err)
 	}
 	for i := offset / blockSize; i*blockSize < offset+length; i++ {
-		old, from, to := h.of.block(i), max(offset, i*blockSize), min(offset+length, (i+1)*blockSize)
+		old := h.of.block(i)
+		from := max(offset, i*blockSize)
+		to := min(offset+length, (i+1)*blockSize)
 		d.change(h.of, i, old[:from-i*blockSize]+text[:to-from]+old[to-i*blockSize:])
 	}
 	if size := offset + length; size > d.now().sizes[h.of] {
 		h.of.last = len(d.moments)
-		d.happened(func(m *moment) { m.sizes[h.of], m.grew = size, h.of })
+		d.happened(func(m *moment) {
+			m.sizes[h.of] = size
+			m.grew = h.of
+		})
 	}
 }
 
@@ -421,7 +432,9 @@ func (d *drive) explains(i int) string {
 // partly reports whether writes alone pass through a size between a moment and the next.
 func (d *drive) partly(i int, a *account, size int) bool {
 	for ; i+1 < len(d.moments) && d.moments[i+1].grew == a; i++ {
-		if size > d.moments[i].sizes[a] && size <= d.moments[i+1].sizes[a] && (size%blockSize == 0 || size == d.moments[i+1].sizes[a]) {
+		if size > d.moments[i].sizes[a] &&
+			size <= d.moments[i+1].sizes[a] &&
+			(size%blockSize == 0 || size == d.moments[i+1].sizes[a]) {
 			return true
 		}
 	}
@@ -459,7 +472,9 @@ func (a *account) may(moment, i int, got string) (whole, parts bool) {
 func TestSameSeedSameDisk(t *testing.T) {
 	worldtest.SameSeed(t, func(seed uint64) string {
 		config := steady()
-		config.FailPPM, config.SlowPPM, config.Slow = 100_000, 100_000, netsim.Range{Lo: ms, Hi: 9 * ms}
+		config.FailPPM = 100_000
+		config.SlowPPM = 100_000
+		config.Slow = netsim.Range{Lo: ms, Hi: 9 * ms}
 		m := newMachine(seed, config)
 		var b strings.Builder
 		for i := range 400 {

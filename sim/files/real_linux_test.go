@@ -82,7 +82,9 @@ func (p *pair) same(what string, model, real error) {
 }
 
 func (p *pair) open(*rapid.T) {
-	path, flags, real := p.path(), Flags(0), 0
+	path := p.path()
+	flags := Flags(0)
+	real := 0
 	switch rapid.IntRange(0, 3).Draw(p.t, "for") {
 	case 0:
 		flags, real = Read, syscall.O_RDONLY
@@ -97,7 +99,12 @@ func (p *pair) open(*rapid.T) {
 		for _, f := range []struct {
 			flag Flags
 			as   int
-		}{{Create, syscall.O_CREAT}, {Create | Exclusive, syscall.O_CREAT | syscall.O_EXCL}, {Truncate, syscall.O_TRUNC}, {AtEnd, syscall.O_APPEND}} {
+		}{
+			{Create, syscall.O_CREAT},
+			{Create | Exclusive, syscall.O_CREAT | syscall.O_EXCL},
+			{Truncate, syscall.O_TRUNC},
+			{AtEnd, syscall.O_APPEND},
+		} {
 			if rapid.Bool().Draw(p.t, "flag") {
 				flags, real = flags|f.flag, real|f.as
 			}

@@ -83,7 +83,8 @@ func TestSyncs(t *testing.T) {
 	}
 }
 
-// TestSyncTakes checks that latencies come from the slow range as often as configured, and otherwise from the normal one.
+// TestSyncTakes checks that latencies come from the slow range as often as configured, and otherwise from
+// the normal one.
 func TestSyncTakes(t *testing.T) {
 	m := newMachine(1, disk.Config{Sync: worldtest.Quick, SlowPPM: netsim.Million / 4, Slow: worldtest.Slow})
 	m.put("f", "")
@@ -175,7 +176,8 @@ func TestLies(t *testing.T) {
 	worldtest.WantOutcomes(t, lie(func(m *machine) { m.sync("f") }), "f=text")
 }
 
-// TestFailedSyncAfterATruncation checks that new data does not replace the old on disk before the truncation is durable.
+// TestFailedSyncAfterATruncation checks that new data does not replace the old on disk before the
+// truncation is durable.
 func TestFailedSyncAfterATruncation(t *testing.T) {
 	worldtest.WantOutcomes(t, after(func(m *machine) {
 		m.put("f", "old+")

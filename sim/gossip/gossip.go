@@ -38,9 +38,12 @@ type Config struct {
 
 	ProbeEvery   time.Duration // interval between pings; 0 is 1 s, memberlist's default on a LAN
 	ProbeTimeout time.Duration // time until indirect pings; 0 is 500 ms
-	Suspicion    time.Duration // time to refute, in a cluster of up to 7; 0 is 3 s, so a failure is known within about 5 s
-	SyncEvery    time.Duration // interval between full exchanges with one member; 0 is 30 s
-	Reconnect    time.Duration // interval between attempts to reach lost members; 0 is 5 s
+
+	// Time to refute, in a cluster of up to 7; 0 is 3 s, so a failure is known within about 5 s.
+	Suspicion time.Duration
+
+	SyncEvery time.Duration // interval between full exchanges with one member; 0 is 30 s
+	Reconnect time.Duration // interval between attempts to reach lost members; 0 is 5 s
 }
 
 func (c Config) withDefaults() Config {
@@ -201,7 +204,8 @@ func (n *Node) ReceiveOfNamesake(from string, bytes []byte) {
 	}
 }
 
-// NameIsFree reports whether this node considers a member failed or left, and would accept another machine under its name.
+// NameIsFree reports whether this node considers a member failed or left, and would accept another machine
+// under its name.
 func (n *Node) NameIsFree(name string) bool {
 	p, ok := n.peers[name]
 	return ok && p.Status >= actors.MemberFailed

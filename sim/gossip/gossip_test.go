@@ -306,7 +306,10 @@ func (w *world) randomFault(t *rapid.T) {
 	m := rapid.SampledFrom(w.members).Draw(t, "member")
 	up := m.Life > 0
 	faults := w.Faults()
-	switch fault := rapid.SampledFrom([]string{"crash", "start", "pause", "resume", "leave", "tags", "split", "deaf", "rain", "heal"}).Draw(t, "fault"); {
+	fault := rapid.SampledFrom([]string{
+		"crash", "start", "pause", "resume", "leave", "tags", "split", "deaf", "rain", "heal",
+	}).Draw(t, "fault")
+	switch {
 	case fault == "crash" && up:
 		m.crash()
 	case fault == "start" && !up:
@@ -337,7 +340,9 @@ func (w *world) randomFault(t *rapid.T) {
 // TestToleratesNoise checks that lost, duplicated, late and corrupt packets cause suspicions, which are refuted, so
 // that all members are right most of the time.
 func TestToleratesNoise(t *testing.T) {
-	suspects, wrong, looks := 0, 0, 0
+	suspects := 0
+	wrong := 0
+	looks := 0
 	each(t, func(t *testing.T, w *world) {
 		w.Disturb("rain", netsim.Noise{
 			Drop: 200_000, Duplicate: 100_000, Corrupt: 20_000, Delay: netsim.Range{Lo: 0, Hi: 100 * ms},
@@ -364,7 +369,11 @@ func TestSameSeedSameGossip(t *testing.T) {
 	worldtest.SameSeed(t, func(seed uint64) []string {
 		w := newWorld(t, seed, 5)
 		w.keep = true
-		w.Disturb("rain", netsim.Noise{Drop: 200_000, Duplicate: 100_000, Delay: netsim.Range{Lo: 0, Hi: 100 * ms}}, netsim.Everywhere)
+		w.Disturb("rain", netsim.Noise{
+			Drop:      200_000,
+			Duplicate: 100_000,
+			Delay:     netsim.Range{Lo: 0, Hi: 100 * ms},
+		}, netsim.Everywhere)
 		w.start()
 		for i := range 10 {
 			w.Pass(15 * time.Second)

@@ -38,7 +38,8 @@ func TestLargeCluster(t *testing.T) {
 	}
 }
 
-// BenchmarkIdle runs five converged members for ten virtual minutes. The goal is 60 ms, 10 000 times faster than real time.
+// BenchmarkIdle runs five converged members for ten virtual minutes. The goal is 60 ms, 10 000 times faster
+// than real time.
 func BenchmarkIdle(b *testing.B) {
 	for b.Loop() {
 		w := newWorld(b, 1, 5)

@@ -95,7 +95,8 @@ type reader struct {
 }
 
 func (r *reader) fail() {
-	r.bad, r.rest = true, nil
+	r.bad = true
+	r.rest = nil
 }
 
 func (r *reader) uvarint() uint64 {
@@ -148,12 +149,16 @@ func decode(b []byte) (packet, error) {
 
 func (r *reader) update() update {
 	var s update
-	s.Name, s.Incarnation, s.version = r.text(), r.uvarint(), r.uvarint()
+	s.Name = r.text()
+	s.Incarnation = r.uvarint()
+	s.version = r.uvarint()
 	status, server := r.byte(), r.byte()
 	if s.Name == "" || s.version < 1 || s.version > maxVersion || status > byte(actors.MemberLeft) || server > 1 {
 		r.fail()
 	}
-	s.Status, s.Server, s.Tags = actors.MemberStatus(status), server == 1, noTags
+	s.Status = actors.MemberStatus(status)
+	s.Server = server == 1
+	s.Tags = noTags
 	count := r.uvarint()
 	if count > 0 && !r.bad {
 		s.Tags = map[string]string{}

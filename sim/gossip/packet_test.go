@@ -14,9 +14,17 @@ import (
 
 // samples are one packet of each kind.
 func samples() map[string]packet {
-	alive := update{Member: actors.Member{Name: "m1", Incarnation: 1_790_000_000, Server: true, Tags: noTags}, version: 1}
+	alive := update{
+		Member:  actors.Member{Name: "m1", Incarnation: 1_790_000_000, Server: true, Tags: noTags},
+		version: 1,
+	}
 	left := update{
-		Member:  actors.Member{Name: "m2", Incarnation: 7, Status: actors.MemberLeft, Tags: map[string]string{"role": "db", "": "x"}},
+		Member: actors.Member{
+			Name:        "m2",
+			Incarnation: 7,
+			Status:      actors.MemberLeft,
+			Tags:        map[string]string{"role": "db", "": "x"},
+		},
 		version: maxVersion,
 	}
 	return map[string]packet{
@@ -156,7 +164,8 @@ func TestPacketsAreBounded(t *testing.T) {
 				}
 			}
 			if len(out.packets) != test.syncs || len(sent) != test.members {
-				t.Errorf("%d packets cover %d members, want %d of %d", len(out.packets), len(sent), test.syncs, test.members)
+				t.Errorf("%d packets cover %d members, want %d of %d",
+					len(out.packets), len(sent), test.syncs, test.members)
 			}
 		})
 	}
@@ -249,28 +258,63 @@ func TestMerge(t *testing.T) {
 		in           kind
 		want         word
 	}{
-		"a suspicion":                              {"m1", word{5, 1, alive}, word{5, 1, suspect}, ping, word{5, 1, suspect}},
-		"a failure by rumor":                       {"m1", word{5, 1, alive}, word{5, 1, failed}, ping, word{5, 1, failed}},
-		"a failure by exchange is doubted":         {"m1", word{5, 1, alive}, word{5, 1, failed}, all, word{5, 1, suspect}},
-		"a failure of a suspect is not":            {"m1", word{5, 1, suspect}, word{5, 1, failed}, all, word{5, 1, failed}},
-		"a refutation":                             {"m1", word{5, 1, failed}, word{5, 2, alive}, pong, word{5, 2, alive}},
-		"the same word does not refute":            {"m1", word{5, 1, suspect}, word{5, 1, alive}, pong, word{5, 1, suspect}},
-		"a new incarnation":                        {"m1", word{5, 9, failed}, word{6, 1, alive}, pong, word{6, 1, alive}},
-		"an older incarnation is ignored":          {"m1", word{5, 1, alive}, word{4, 9, failed}, ping, word{5, 1, alive}},
-		"left":                                     {"m1", word{5, 1, failed}, word{5, 2, left}, ping, word{5, 2, left}},
-		"back from left":                           {"m1", word{5, 2, left}, word{6, 1, alive}, ping, word{6, 1, alive}},
-		"of itself: a suspicion is refuted":        {"self", word{5, 1, alive}, word{5, 1, suspect}, ping, word{5, 2, alive}},
-		"of itself: a failure is refuted":          {"self", word{5, 1, alive}, word{5, 4, failed}, all, word{5, 5, alive}},
-		"of itself: a leave it did not say is too": {"self", word{5, 1, alive}, word{5, 2, left}, all, word{5, 3, alive}},
-		"of itself: old suspicions are over":       {"self", word{5, 3, alive}, word{5, 2, suspect}, ping, word{5, 3, alive}},
-		"of itself: its former life is over":       {"self", word{5, 1, alive}, word{4, 7, failed}, ping, word{5, 1, alive}},
-		"of itself: another life is not judged":    {"self", word{5, 1, alive}, word{6, 1, alive}, ping, word{5, 1, alive}},
+		"a suspicion": {
+			"m1", word{5, 1, alive}, word{5, 1, suspect}, ping, word{5, 1, suspect},
+		},
+		"a failure by rumor": {
+			"m1", word{5, 1, alive}, word{5, 1, failed}, ping, word{5, 1, failed},
+		},
+		"a failure by exchange is doubted": {
+			"m1", word{5, 1, alive}, word{5, 1, failed}, all, word{5, 1, suspect},
+		},
+		"a failure of a suspect is not": {
+			"m1", word{5, 1, suspect}, word{5, 1, failed}, all, word{5, 1, failed},
+		},
+		"a refutation": {
+			"m1", word{5, 1, failed}, word{5, 2, alive}, pong, word{5, 2, alive},
+		},
+		"the same word does not refute": {
+			"m1", word{5, 1, suspect}, word{5, 1, alive}, pong, word{5, 1, suspect},
+		},
+		"a new incarnation": {
+			"m1", word{5, 9, failed}, word{6, 1, alive}, pong, word{6, 1, alive},
+		},
+		"an older incarnation is ignored": {
+			"m1", word{5, 1, alive}, word{4, 9, failed}, ping, word{5, 1, alive},
+		},
+		"left": {
+			"m1", word{5, 1, failed}, word{5, 2, left}, ping, word{5, 2, left},
+		},
+		"back from left": {
+			"m1", word{5, 2, left}, word{6, 1, alive}, ping, word{6, 1, alive},
+		},
+		"of itself: a suspicion is refuted": {
+			"self", word{5, 1, alive}, word{5, 1, suspect}, ping, word{5, 2, alive},
+		},
+		"of itself: a failure is refuted": {
+			"self", word{5, 1, alive}, word{5, 4, failed}, all, word{5, 5, alive},
+		},
+		"of itself: a leave it did not say is too": {
+			"self", word{5, 1, alive}, word{5, 2, left}, all, word{5, 3, alive},
+		},
+		"of itself: old suspicions are over": {
+			"self", word{5, 3, alive}, word{5, 2, suspect}, ping, word{5, 3, alive},
+		},
+		"of itself: its former life is over": {
+			"self", word{5, 1, alive}, word{4, 7, failed}, ping, word{5, 1, alive},
+		},
+		"of itself: another life is not judged": {
+			"self", word{5, 1, alive}, word{6, 1, alive}, ping, word{5, 1, alive},
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			n := New(silent{}, netsim.Stream(1, "hear"), Config{Self: "self", Incarnation: 1})
 			say := func(w word) update {
-				return update{Member: actors.Member{Name: test.of, Incarnation: w.incarnation, Status: w.status, Tags: noTags}, version: w.version}
+				return update{
+					Member:  actors.Member{Name: test.of, Incarnation: w.incarnation, Status: w.status, Tags: noTags},
+					version: w.version,
+				}
 			}
 			n.apply(say(test.known))
 			n.rumors = nil

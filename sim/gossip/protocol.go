@@ -184,7 +184,8 @@ func (n *Node) apply(s update) {
 	case actors.MemberAlive:
 		n.enroll(s.Name)
 	}
-	if ok && !previous.sameMember(s) || !ok && s.Name != n.config.Self { // Start has already reported the node itself
+	if (ok && !previous.sameMember(s)) || (!ok && s.Name != n.config.Self) {
+		// Start has already reported the node itself.
 		n.notify(previous.Member, s.Member)
 	}
 }
@@ -220,7 +221,8 @@ func (n *Node) notify(previous, now actors.Member) {
 		stale = false
 	}
 	if forgets {
-		now.Tags, now.Server = nil, false
+		now.Tags = nil
+		now.Server = false
 		if server, ok := n.peers[now.Name].Tags["server"]; ok {
 			now.Tags = map[string]string{"server": server}
 		}

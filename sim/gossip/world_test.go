@@ -132,7 +132,8 @@ func (m *member) wrongOf(other *member) string {
 		!other.left && other.Life == 0 && got.Status != actors.MemberFailed && got.Status != actors.MemberLeft,
 		!other.left && other.Life > 0 && got.Status != actors.MemberAlive:
 		return fmt.Sprintf("%v", got)
-	case other.Life > 0 && !other.left && (got.Incarnation != uint64(other.Lives) || !maps.Equal(got.Tags, other.tags) || !got.Server):
+	case other.Life > 0 && !other.left &&
+		(got.Incarnation != uint64(other.Lives) || !maps.Equal(got.Tags, other.tags) || !got.Server):
 		return fmt.Sprintf("another: %v", got)
 	}
 	return ""
@@ -141,7 +142,8 @@ func (m *member) wrongOf(other *member) string {
 func (m *member) start() {
 	m.Begin()
 	m.left = false
-	m.roster, m.failed = map[string]actors.Member{}, map[string]int{}
+	m.roster = map[string]actors.Member{}
+	m.failed = map[string]int{}
 	m.w.Up(m.name)
 	config := Config{
 		Self: m.name, Incarnation: uint64(m.Lives), Server: true, Tags: m.tags, Join: m.w.names(),

@@ -29,7 +29,9 @@ type suiteMachine struct {
 }
 
 func (m *suiteMachine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessFound) {
-	m.down, m.delivered, m.hear = false, nil, hear
+	m.down = false
+	m.delivered = nil
+	m.hear = hear
 	return m.sup, m.sup.Found()
 }
 
@@ -41,7 +43,13 @@ func (m *suiteMachine) PowerLoss() {
 }
 
 func (m *suiteMachine) Order(fence orrery.Fence, p supervisortest.Process) *orrerypb.RunAttempt {
-	m.plans[fence] = Plan{StartFails: p.Missing, Output: []byte(p.Output), ExitCode: p.ExitCode, Hangs: p.Hangs, IgnoresTERM: p.IgnoresTERM}
+	m.plans[fence] = Plan{
+		StartFails:  p.Missing,
+		Output:      []byte(p.Output),
+		ExitCode:    p.ExitCode,
+		Hangs:       p.Hangs,
+		IgnoresTERM: p.IgnoresTERM,
+	}
 	return &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Fence: uint64(fence)}}
 }
 

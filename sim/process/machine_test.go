@@ -36,8 +36,11 @@ var epoch = time.Date(2026, time.March, 2, 12, 0, 0, 0, time.UTC)
 
 func newMachine(seed uint64) *machine {
 	m := &machine{
-		plans: map[orrery.Fence]Plan{}, asked: map[orrery.Fence]int{},
-		began: map[orrery.Fence][]time.Duration{}, died: map[orrery.Fence]time.Duration{}, lost: map[orrery.Fence]bool{},
+		plans: map[orrery.Fence]Plan{},
+		asked: map[orrery.Fence]int{},
+		began: map[orrery.Fence][]time.Duration{},
+		died:  map[orrery.Fence]time.Duration{},
+		lost:  map[orrery.Fence]bool{},
 	}
 	m.sup = New(m, netsim.Stream(seed, "process"), func(run *orrerypb.RunAttempt) Plan {
 		fence := orrery.Fence(run.GetAttempt().GetFence())

@@ -106,8 +106,10 @@ func (s *Supervisor) begin(p *Process) {
 		s.end(p, orrery.ReasonStartFailed, exitNotStarted)
 		return
 	}
-	p.step, p.ran = running, true
-	p.Result.Started, p.startedAt = s.host.Wall(), s.host.Boot()
+	p.step = running
+	p.ran = true
+	p.Result.Started = s.host.Wall()
+	p.startedAt = s.host.Boot()
 	s.host.Started(p)
 	s.answer(p)
 	p.left = p.plan.Takes
@@ -147,7 +149,8 @@ func (s *Supervisor) Drag(times float64) {
 	}
 }
 
-// Kill ends a random process with SIGKILL, as the kernel does when the machine is out of memory. It returns false if none runs.
+// Kill ends a random process with SIGKILL, as the kernel does when the machine is out of memory. It returns false if
+// none runs.
 func (s *Supervisor) Kill() bool {
 	run := slices.DeleteFunc(s.sorted(), func(p *Process) bool { return p.step != running })
 	if len(run) == 0 {
@@ -238,7 +241,8 @@ func (s *Supervisor) watch(p *Process) {
 func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
 	p.stop()
 	p.step = recording
-	p.Result.Reason, p.Result.ExitCode = reason, code
+	p.Result.Reason = reason
+	p.Result.ExitCode = code
 	p.Result.Succeeded = reason == orrery.ReasonNone
 	p.Result.Finished = s.host.Wall()
 	if p.ran {
@@ -248,7 +252,8 @@ func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
 		s.host.Ended(p)
 	}
 	p.at(s.host, s.draw(recordLatency), func() {
-		p.step, p.endedAt = ended, s.host.Boot()
+		p.step = ended
+		p.endedAt = s.host.Boot()
 		s.answer(p)
 	})
 }
@@ -367,7 +372,8 @@ func (s *Supervisor) Stale(age time.Duration) int {
 // the others are lost.
 func (s *Supervisor) PowerLoss() {
 	s.dropAnswers()
-	s.until, s.agents = 0, nil
+	s.until = 0
+	s.agents = nil
 	for _, p := range s.sorted() {
 		if p.step == ended {
 			continue

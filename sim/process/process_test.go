@@ -154,7 +154,11 @@ func TestWhenItEnds(t *testing.T) {
 			Plan{Takes: 20 * s}, func(m *machine) { m.sup.Drag(2) }, 35 * s, 36 * s, "ok",
 		},
 		"and at the usual speed again no longer": {
-			Plan{Takes: 20 * s}, func(m *machine) { m.sup.Drag(2); m.until(15 * s); m.sup.Drag(1) }, 25 * s, 25*s + 500*ms, "ok",
+			Plan{Takes: 20 * s},
+			func(m *machine) { m.sup.Drag(2); m.until(15 * s); m.sup.Drag(1) },
+			25 * s,
+			25*s + 500*ms,
+			"ok",
 		},
 		"the newest of many leases counts": {
 			stubborn, func(m *machine) { m.sup.SetLease(20 * s); m.sup.SetLease(200 * s); m.sup.SetLease(40 * s) },

@@ -29,9 +29,16 @@ func TestPromises(t *testing.T) {
 			"start": func(t *rapid.T) {
 				d.fences++
 				d.start(orrery.Fence(d.fences), Plan{
-					Takes: span(5 * s), Hangs: rapid.Bool().Draw(t, "hangs"), IgnoresTERM: rapid.Bool().Draw(t, "ignores TERM"),
-					StartFails: rapid.IntRange(0, 9).Draw(t, "start fails") == 0, ExitCode: rapid.IntRange(0, 1).Draw(t, "code"),
-				}, actors.StartProcess{Leased: rapid.Bool().Draw(t, "leased"), Grace: span(2 * s), Timeout: span(10 * s)})
+					Takes:       span(5 * s),
+					Hangs:       rapid.Bool().Draw(t, "hangs"),
+					IgnoresTERM: rapid.Bool().Draw(t, "ignores TERM"),
+					StartFails:  rapid.IntRange(0, 9).Draw(t, "start fails") == 0,
+					ExitCode:    rapid.IntRange(0, 1).Draw(t, "code"),
+				}, actors.StartProcess{
+					Leased:  rapid.Bool().Draw(t, "leased"),
+					Grace:   span(2 * s),
+					Timeout: span(10 * s),
+				})
 			},
 			"start again": func(*rapid.T) { d.startAgain(fence()) },
 			"end":         func(*rapid.T) { d.machine.sup.End(fence(), "user") },

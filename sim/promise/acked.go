@@ -125,7 +125,8 @@ func (t *checker) checkDeleted() {
 				gone[e.GetUid()] = true
 			case store.EventJobPut, store.EventJobEnabled, store.EventJobDisabled:
 				if gone[e.GetUid()] {
-					t.violation(t.Commits[i].At, "job %s (uid %d) was deleted and is back at %s", e.GetJob(), e.GetUid(), moment(t.Commits[i].At))
+					t.violation(t.Commits[i].At, "job %s (uid %d) was deleted and is back at %s",
+						e.GetJob(), e.GetUid(), moment(t.Commits[i].At))
 				}
 			}
 		}
@@ -145,7 +146,8 @@ func (t *checker) checkPausedWrites() {
 				since = nil
 			case store.EventJobPut:
 				if since != nil {
-					t.violation(t.Commits[i].At, "%s was written at %s; writes of jobs were paused at %s", e.GetJob(), moment(t.Commits[i].At), moment(since.At))
+					t.violation(t.Commits[i].At, "%s was written at %s; writes of jobs were paused at %s",
+						e.GetJob(), moment(t.Commits[i].At), moment(since.At))
 				}
 			}
 		}
@@ -155,10 +157,23 @@ func (t *checker) checkPausedWrites() {
 // isWrite reports whether a request asks for a change.
 func isWrite(r *orrerypb.Request) bool {
 	switch r.GetBody().(type) {
-	case *orrerypb.Request_PutJob, *orrerypb.Request_DeleteJob, *orrerypb.Request_Toggle, *orrerypb.Request_Run,
-		*orrerypb.Request_Cancel, *orrerypb.Request_Pause, *orrerypb.Request_Config, *orrerypb.Request_Backfill,
-		*orrerypb.Request_ClearHistory, *orrerypb.Request_WriteNamed, *orrerypb.Request_RunForDate, *orrerypb.Request_StartBackfill,
-		*orrerypb.Request_CancelBackfill, *orrerypb.Request_Book, *orrerypb.Request_CancelBooking, *orrerypb.Request_Repair, *orrerypb.Request_Release:
+	case *orrerypb.Request_PutJob,
+		*orrerypb.Request_DeleteJob,
+		*orrerypb.Request_Toggle,
+		*orrerypb.Request_Run,
+		*orrerypb.Request_Cancel,
+		*orrerypb.Request_Pause,
+		*orrerypb.Request_Config,
+		*orrerypb.Request_Backfill,
+		*orrerypb.Request_ClearHistory,
+		*orrerypb.Request_WriteNamed,
+		*orrerypb.Request_RunForDate,
+		*orrerypb.Request_StartBackfill,
+		*orrerypb.Request_CancelBackfill,
+		*orrerypb.Request_Book,
+		*orrerypb.Request_CancelBooking,
+		*orrerypb.Request_Repair,
+		*orrerypb.Request_Release:
 		return true
 	}
 	return false

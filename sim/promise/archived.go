@@ -33,11 +33,15 @@ func (a *Archive) finish(replica *store.State) {
 	}
 	for list := (&orrerypb.ListArchiveRowsRequest{}); ; {
 		page := replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListArchiveRows{ListArchiveRows: list}})
-		if a.Outbox, list.Before = append(a.Outbox, page.ArchiveRows...), page.More; page.More == 0 {
+		a.Outbox = append(a.Outbox, page.ArchiveRows...)
+		list.Before = page.More
+		if page.More == 0 {
 			break
 		}
 	}
-	for _, x := range replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}}}).Executions {
+	for _, x := range replica.Answer(&orrerypb.Request{
+		Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}},
+	}).Executions {
 		if x.Outcome != 0 {
 			a.Kept = append(a.Kept, orrery.ExecutionID(x.Id))
 		}
@@ -76,7 +80,7 @@ func archived(t *checker) {
 		c := &t.Commits[i]
 		for _, e := range c.Events {
 			isEnd := e.Kind == store.EventExecutionClosed || e.Kind == store.EventSkipped
-			if !isEnd || c.Index <= set.Index && (flushed == nil || !kept[e.Execution]) {
+			if !isEnd || (c.Index <= set.Index && (flushed == nil || !kept[e.Execution])) {
 				continue
 			}
 			t.checks++
@@ -84,7 +88,14 @@ func archived(t *checker) {
 			case !found.has(e) && !found.inGap(e):
 				t.violation(c.At, "execution %d of %s ended at %s, and is neither in a file of the archive, nor in its outbox, nor in a gap", e.Execution, e.Job, moment(c.At))
 			case flushed != nil && c.Index <= flushed.Index && !written.has(e) && !written.inGap(e):
-				t.violation(flushed.At, "execution %d of %s ended at %s, and is not written although the archive was flushed at %s", e.Execution, e.Job, moment(c.At), moment(flushed.At))
+				t.violation(
+					flushed.At,
+					"execution %d of %s ended at %s, and is not written although the archive was flushed at %s",
+					e.Execution,
+					e.Job,
+					moment(c.At),
+					moment(flushed.At),
+				)
 			case !found.has(e) && e.Kind == store.EventExecutionClosed:
 				inGaps++
 			}
@@ -115,14 +126,19 @@ func (t *checker) archiveCommits() (set, flushed *Commit) {
 
 // checkArchiveFiles checks that no name gets different rows, and no row two names. It returns the stored rows.
 func (t *checker) checkArchiveFiles() (stored []*orrerypb.ArchiveRow) {
-	first, isStored, nameOf := map[string]*ArchiveWrite{}, map[string]bool{}, map[uint64]string{}
+	first := map[string]*ArchiveWrite{}
+	isStored := map[string]bool{}
+	nameOf := map[uint64]string{}
 	for i := range t.Archive.Writes {
 		w := &t.Archive.Writes[i]
 		t.checks++
 		if former := first[w.Name]; former == nil {
 			first[w.Name] = w
-		} else if !slices.EqualFunc(former.Rows, w.Rows, func(a, b *orrerypb.ArchiveRow) bool { return proto.Equal(a, b) }) {
-			t.violation(w.At, "%s was written with %d rows at %s, and with %d other rows at %s", w.Name, len(former.Rows), moment(former.At), len(w.Rows), moment(w.At))
+		} else if !slices.EqualFunc(former.Rows, w.Rows, func(a, b *orrerypb.ArchiveRow) bool {
+			return proto.Equal(a, b)
+		}) {
+			t.violation(w.At, "%s was written with %d rows at %s, and with %d other rows at %s",
+				w.Name, len(former.Rows), moment(former.At), len(w.Rows), moment(w.At))
 		}
 		if !w.Stored || isStored[w.Name] {
 			continue
@@ -130,10 +146,12 @@ func (t *checker) checkArchiveFiles() (stored []*orrerypb.ArchiveRow) {
 		isStored[w.Name] = true
 		for _, row := range w.Rows {
 			if other := nameOf[row.Number]; other != "" {
-				t.violation(w.At, "row %d is in %s, and was written to %s too at %s", row.Number, other, w.Name, moment(w.At))
+				t.violation(w.At, "row %d is in %s, and was written to %s too at %s",
+					row.Number, other, w.Name, moment(w.At))
 				continue
 			}
-			nameOf[row.Number], stored = w.Name, append(stored, row)
+			nameOf[row.Number] = w.Name
+			stored = append(stored, row)
 		}
 	}
 	return stored
@@ -147,8 +165,10 @@ func (t *checker) checkRepeats(rows []*orrerypb.ArchiveRow) {
 			continue
 		}
 		x := proto.CloneOf(row.GetExecution())
-		if x.ArchiveRow = 0; proto.Equal(latest[x.Id], x) {
-			t.violation(t.wall(row.AddedNs), "execution %d of %s is in the archive twice, the second time as row %d", x.Id, x.JobName, row.Number)
+		x.ArchiveRow = 0
+		if proto.Equal(latest[x.Id], x) {
+			t.violation(t.wall(row.AddedNs), "execution %d of %s is in the archive twice, the second time as row %d",
+				x.Id, x.JobName, row.Number)
 		}
 		latest[x.Id] = x
 	}
@@ -166,9 +186,11 @@ func indexRows(rows []*orrerypb.ArchiveRow) rowIndex {
 	in := rowIndex{outcomes: map[uint64]uint32{}, skips: map[uint64][]*orrerypb.ExecutionRecord{}}
 	for _, row := range rows {
 		if gap := row.GetGap(); gap != nil {
-			in.gaps, in.gapped = append(in.gaps, gap), in.gapped+gap.Executions
+			in.gaps = append(in.gaps, gap)
+			in.gapped = in.gapped + gap.Executions
 		} else if x := row.GetExecution(); x != nil {
-			if in.outcomes[x.Id] = x.Outcome; x.Skips > 1 {
+			in.outcomes[x.Id] = x.Outcome
+			if x.Skips > 1 {
 				in.skips[x.Uid] = append(in.skips[x.Uid], x)
 			}
 		}
@@ -178,8 +200,10 @@ func indexRows(rows []*orrerypb.ArchiveRow) rowIndex {
 
 // has reports whether an end has its own row, or is one of the skips of another.
 func (in rowIndex) has(e *orrerypb.Event) bool {
-	return in.outcomes[e.Execution] == e.Outcome || e.Kind == store.EventSkipped &&
-		slices.ContainsFunc(in.skips[e.Uid], func(x *orrerypb.ExecutionRecord) bool { return x.DueNs <= e.DueNs && e.DueNs <= x.SkippedToNs })
+	return in.outcomes[e.Execution] == e.Outcome || (e.Kind == store.EventSkipped &&
+		slices.ContainsFunc(in.skips[e.Uid], func(x *orrerypb.ExecutionRecord) bool {
+			return x.DueNs <= e.DueNs && e.DueNs <= x.SkippedToNs
+		}))
 }
 
 // inGap reports whether an end may be in a gap. A row of several skips has the time of the last one.

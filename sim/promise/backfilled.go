@@ -21,7 +21,8 @@ type backfill struct {
 func (r *reader) backfill(id uint64) *backfill {
 	i := slices.IndexFunc(r.backfills, func(b *backfill) bool { return b.id == id })
 	if i < 0 {
-		i, r.backfills = len(r.backfills), append(r.backfills, &backfill{id: id})
+		i = len(r.backfills)
+		r.backfills = append(r.backfills, &backfill{id: id})
 	}
 	return r.backfills[i]
 }
@@ -76,7 +77,7 @@ func (b *backfill) stuck(p point) bool {
 func (t *checker) includes(b *backfill, name string) bool {
 	v := t.ledger().named(name, b.point)
 	return slices.Contains(b.request.GetNames(), name) ||
-		v != nil && slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool { return t.includes(b, n.Job) })
+		(v != nil && slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool { return t.includes(b, n.Job) }))
 }
 
 // checkDues compares the runs of a job in a backfill with the due times of its dates, by the calendars of that moment.
@@ -92,7 +93,8 @@ func (t *checker) checkDues(b *backfill, v *version) {
 		past.reach = int64(from-unixDate-2) * dayNanos
 		o, _ = t.ledger().oracleOf(&past)
 	}
-	for due := o.nextAsEdited(int64(from-unixDate-2) * dayNanos); due != 0 && due <= b.stamp && o.dateFor(due) <= to; due = o.nextAsEdited(due) {
+	for due := o.nextAsEdited(int64(from-unixDate-2) * dayNanos); due != 0 &&
+		due <= b.stamp && o.dateFor(due) <= to; due = o.nextAsEdited(due) {
 		if o.dateFor(due) >= from {
 			want = append(want, moment(t.wall(due)))
 		}
@@ -105,8 +107,10 @@ func (t *checker) checkDues(b *backfill, v *version) {
 			got = append(got, moment(t.wall(x.due)))
 		}
 	}
-	if t.checks++; !slices.Equal(got, want) {
-		t.violation(b.at, "the backfill of %s from %s to %s has runs for %v; it was due at %v", v.job.name, from, to, got, want)
+	t.checks++
+	if !slices.Equal(got, want) {
+		t.violation(b.at, "the backfill of %s from %s to %s has runs for %v; it was due at %v",
+			v.job.name, from, to, got, want)
 	}
 }
 
@@ -117,17 +121,20 @@ func (t *checker) checkTurn(b *backfill, x *execution) {
 	}
 	begun, running := x.attempts[0].assigned, uint32(1)
 	fail := func(format string, args ...any) {
-		t.violation(begun.at, "execution %d of %s, of a backfill, began at %s "+format, append([]any{x.id, x.job.name, moment(begun.at)}, args...)...)
+		t.violation(begun.at, "execution %d of %s, of a backfill, began at %s "+format,
+			append([]any{x.id, x.job.name, moment(begun.at)}, args...)...)
 	}
 	for _, y := range x.job.executions {
-		passed := y.openAt(x.permitted) && !y.waitsAt(x.permitted) && !y.heldAt(x.permitted) && !y.permitted.before(begun) && y.openAt(begun)
+		passed := y.openAt(x.permitted) && !y.waitsAt(x.permitted) &&
+			!y.heldAt(x.permitted) && !y.permitted.before(begun) && y.openAt(begun)
 		switch {
 		case y.backfill == b && y.openAt(begun) && len(y.attempts) > 0 && y.attempts[0].assigned.before(begun):
 			running++
 		case passed && y.backfill == b && y.id < x.id && !y.released.before(begun):
 			fail("before execution %d, which comes first", y.id)
 			return
-		case passed && y.backfill == nil && y.cause != orrery.CauseCatchUp && y.cause != orrery.CauseRepair && !y.missed.happened():
+		case passed && y.backfill == nil && y.cause != orrery.CauseCatchUp &&
+			y.cause != orrery.CauseRepair && !y.missed.happened():
 			fail("while execution %d, a run of today, waited for its turn", y.id)
 			return
 		}
@@ -143,19 +150,26 @@ func (t *checker) checkTurn(b *backfill, x *execution) {
 // checkStranded checks that a cancellation ends a run, and that one that is open in the end waits for something.
 func (t *checker) checkStranded(b *backfill, x *execution) {
 	cancel := b.cancelled
-	if slices.ContainsFunc(slices.Concat(x.attempts, x.withdrawn), func(a *attempt) bool { return a.assigned.before(cancel) }) || cancel.before(x.created) {
+	if slices.ContainsFunc(slices.Concat(x.attempts, x.withdrawn), func(a *attempt) bool {
+		return a.assigned.before(cancel)
+	}) ||
+		cancel.before(x.created) {
 		cancel = b.stopped
 	}
 	if cancel.happened() && t.orEnd(x.cancelled, x.closed).at > max(cancel.at, x.created.at) {
-		t.violation(cancel.at, "execution %d of %s stayed open when its backfill was cancelled at %s", x.id, x.job.name, moment(cancel.at))
+		t.violation(cancel.at, "execution %d of %s stayed open when its backfill was cancelled at %s",
+			x.id, x.job.name, moment(cancel.at))
 	}
 	end, others := t.orEnd(), x.job.executions
 	if x.waitsAt(end) {
 		others = b.executions
 	}
 	if x.openAt(end) && !x.heldAt(end) && !slices.ContainsFunc(others, func(y *execution) bool {
-		return y.openAt(end) && (y.permitted.happened() || y.heldAt(end) && x.waitsAt(end) || y.job != x.job && !y.waitsAt(end)) || y.closed.at > t.requiredUntil()
+		return (y.openAt(end) &&
+			(y.permitted.happened() || (y.heldAt(end) && x.waitsAt(end)) || (y.job != x.job && !y.waitsAt(end)))) ||
+			y.closed.at > t.requiredUntil()
 	}) {
-		t.violation(t.End, "execution %d of %s, of a backfill, still waited at %s, although nothing ran before it", x.id, x.job.name, moment(t.End))
+		t.violation(t.End, "execution %d of %s, of a backfill, still waited at %s, although nothing ran before it",
+			x.id, x.job.name, moment(t.End))
 	}
 }

@@ -33,7 +33,10 @@ func (x *execution) source() *orrerypb.BookRequest {
 // booked enters a booking. Its request is the first one for its key that changed the state in this commit.
 func (r *reader) booked(j *job, e *orrerypb.Event) {
 	b := &booking{point: r.point, due: e.GetDueNs(), version: j.current(), former: j.keys[e.GetName()]}
-	if i := slices.IndexFunc(r.books, func(q *orrerypb.BookRequest) bool { return q.GetName() == j.name && q.GetKey() == e.GetName() }); i >= 0 {
+	i := slices.IndexFunc(r.books, func(q *orrerypb.BookRequest) bool {
+		return q.GetName() == j.name && q.GetKey() == e.GetName()
+	})
+	if i >= 0 {
 		b.request = r.books[i]
 		r.books = slices.Delete(r.books, i, i+1)
 		b.due = cmp.Or(b.request.GetAtNs(), r.stamp)
@@ -41,7 +44,8 @@ func (r *reader) booked(j *job, e *orrerypb.Event) {
 	if b.former != nil && !b.former.withdrawn.happened() {
 		b.former.withdrawn = r.point
 	}
-	j.bookings, j.keys[e.GetName()] = append(j.bookings, b), b
+	j.bookings = append(j.bookings, b)
+	j.keys[e.GetName()] = b
 }
 
 // booked checks that each key that was confirmed becomes one execution, in its turn, when its time has come and its
@@ -59,14 +63,17 @@ func booked(t *checker) {
 		}
 	}
 	for _, j := range t.ledger().jobs {
-		if !t.covers(j.name) || j.bookings == nil && !slices.ContainsFunc(j.versions, func(v *version) bool { return v.def.Triggers != nil }) {
+		if !t.covers(j.name) ||
+			(j.bookings == nil &&
+				!slices.ContainsFunc(j.versions, func(v *version) bool { return v.def.Triggers != nil })) {
 			continue
 		}
 		blocked := join(slices.Concat(w.excused, t.held(j), t.withoutRoom(j)))
 		for _, b := range j.bookings {
 			t.checks++
 			if fault := w.bookingFault(b, blocked); fault != "" {
-				t.violation(b.at, "the booking %q of %s, made at %s, %s", b.request.GetKey(), j.name, moment(b.at), fault)
+				t.violation(b.at, "the booking %q of %s, made at %s, %s",
+					b.request.GetKey(), j.name, moment(b.at), fault)
 			}
 		}
 		t.checkFiles(j)
@@ -81,11 +88,14 @@ func (t *checker) checkConfirmed(r *orrerypb.BookRequest, answer *orrerypb.Answe
 	for run != nil && run.repairs != nil { // a booking follows its repairs
 		run = run.repairs
 	}
-	if t.checks++; j == nil || !slices.ContainsFunc(j.bookings, func(b *booking) bool {
-		known := b.request.GetKey() == r.GetKey() || b.request.GetKey() == r.GetOtherKey() && b.request.GetMember() == r.GetMember()
-		return known && b.at <= at && (answer.GetExecution() == 0 || b.runs != nil && b.runs[0] == run)
+	t.checks++
+	if j == nil || !slices.ContainsFunc(j.bookings, func(b *booking) bool {
+		known := b.request.GetKey() == r.GetKey() ||
+			(b.request.GetKey() == r.GetOtherKey() && b.request.GetMember() == r.GetMember())
+		return known && b.at <= at && (answer.GetExecution() == 0 || (b.runs != nil && b.runs[0] == run))
 	}) {
-		t.violation(at, "the booking %q of %s was confirmed at %s with execution %d, but not made", r.GetKey(), r.GetName(), moment(at), answer.GetExecution())
+		t.violation(at, "the booking %q of %s was confirmed at %s with execution %d, but not made",
+			r.GetKey(), r.GetName(), moment(at), answer.GetExecution())
 	}
 }
 
@@ -128,23 +138,30 @@ func (t *checker) withoutRoom(j *job) (all []span) {
 
 // bookingFault says what is wrong with a booking, or returns "".
 func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
-	j, former, end := b.version.job, b.former, w.orEnd(b.withdrawn, b.version.job.deleted)
+	end := w.orEnd(b.withdrawn, b.version.job.deleted)
+	j := b.version.job
+	former := b.former
 	if b.runs != nil {
 		end = b.runs[0].created
 	}
 	switch {
-	case former != nil && former.withdrawn == b.point && former.runs == nil && max(former.request.GetAtNs(), b.request.GetAtNs()) > b.stamp: // it is replaced
+	case former != nil && former.withdrawn == b.point && former.runs == nil &&
+		max(former.request.GetAtNs(), b.request.GetAtNs()) > b.stamp:
+		// It is replaced.
 	case former != nil && former.withdrawn != b.point && former.request.GetSource() == "": // it was cancelled
-	case former != nil && time.Duration(b.stamp-former.stamp) < orrery.BookingKept && !w.unknowable.touch(former.at, b.at):
+	case former != nil && time.Duration(b.stamp-former.stamp) < orrery.BookingKept &&
+		!w.unknowable.touch(former.at, b.at):
 		return "repeats the one made at " + Moment(former.at)
 	}
-	if by := blocked.calm(max(b.at, w.wall(b.due)), w.late); by < min(end.at, w.requiredUntil()) && !w.unknowable.touch(b.at, b.at) {
+	by := blocked.calm(max(b.at, w.wall(b.due)), w.late)
+	if by < min(end.at, w.requiredUntil()) && !w.unknowable.touch(b.at, b.at) {
 		return "had not started by " + Moment(by) + ", although its job had room"
 	}
 	if b.runs == nil {
 		return ""
 	}
-	x, stepped := b.runs[0], b.set != end.set && b.request.GetAtNs() == 0 // a step of the time moves those without a time
+	// A step of the time moves those without a time.
+	x, stepped := b.runs[0], b.set != end.set && b.request.GetAtNs() == 0
 	switch v, member := j.versionAt(end), b.request.GetMember(); {
 	case len(b.runs) > 1 || b.withdrawn.before(end):
 		return "ran twice, or after it was withdrawn"
@@ -152,12 +169,15 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 		return "started at " + Moment(end.at) + " instead of " + Moment(w.wall(b.due))
 	case v == nil || v.def.Disabled || w.ledger().pausedAt(v, end) || w.ledger().schedulerPausedAt(end):
 		return "started at " + Moment(end.at) + ", while its job was paused or disabled"
-	case w.orEnd(x.permitted).at > end.at && x.holds == nil && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
+	case w.orEnd(x.permitted).at > end.at && x.holds == nil &&
+		x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
 		return "became an execution at " + Moment(end.at) + ", when its job had no room"
-	case x.chosen != nil && member != "" && x.chosen[0] != member && (x.pinned || w.tookWork(member, x.firstAssigned())):
+	case x.chosen != nil && member != "" && x.chosen[0] != member &&
+		(x.pinned || w.tookWork(member, x.firstAssigned())):
 		return "ran on " + x.chosen[0] + ", but its file is on " + member
 	case slices.ContainsFunc(j.bookings, func(o *booking) bool {
-		return o.before(end) && o.set == end.set && b.set == end.set && o.due < b.due && !o.withdrawn.before(end) && (o.runs == nil || end.before(o.runs[0].created))
+		return o.before(end) && o.set == end.set && b.set == end.set && o.due < b.due &&
+			!o.withdrawn.before(end) && (o.runs == nil || end.before(o.runs[0].created))
 	}):
 		return "started before an earlier one"
 	}
@@ -169,8 +189,8 @@ func (w *timekeeping) tookWork(member string, p point) bool {
 	return !w.excused.touch(p.wrote, p.at) && w.pausedBetween(w.member(member).coveredBy, p.wrote-w.late, p.at) == nil
 }
 
-// checkSources checks that files and messages are booked, and messages before they are acknowledged. That is due for all that
-// each version of the job has selected since it arrived. It leaves out deleted jobs.
+// checkSources checks that files and messages are booked, and messages before they are acknowledged. That is due for
+// all that each version of the job has selected since it arrived. It leaves out deleted jobs.
 func (w *timekeeping) checkSources(j *job, blocked spans) {
 	const scans = 15 * time.Second // to notice a file, and to see that it has settled
 	if j.deleted.happened() {
@@ -191,9 +211,13 @@ func (w *timekeeping) checkSources(j *job, blocked spans) {
 	last := j.current()
 	for _, trigger := range last.def.Triggers {
 		for _, f := range w.Files {
-			first := j.selectsSince(func(t orrery.Trigger) bool { matches, _ := path.Match(t.Options["file"], f.Path); return matches })
+			first := j.selectsSince(func(t orrery.Trigger) bool {
+				matches, _ := path.Match(t.Options["file"], f.Path)
+				return matches
+			})
 			seen := slices.ContainsFunc(f.Members, func(m string) bool { return watches(w.member(m)) })
-			if trigger.Kind == orrery.TriggerFile && first != nil && seen && f.Begun > first.at+w.skew && f.Complete >= 0 && !w.unknowable.touch(first.at, f.Complete) {
+			if trigger.Kind == orrery.TriggerFile && first != nil && seen && f.Begun > first.at+w.skew &&
+				f.Complete >= 0 && !w.unknowable.touch(first.at, f.Complete) {
 				settle, _ := time.ParseDuration(cmp.Or(trigger.Options["settle"], "10s"))
 				w.checkFileBooked(j, f, settle+scans, ends)
 			}
@@ -205,11 +229,15 @@ func (w *timekeeping) checkSources(j *job, blocked spans) {
 				continue
 			}
 			w.checks++
-			b, offered := j.keys[m.Key], reachable && m.Published > first.at+w.skew && !w.unknowable.touch(first.at, first.at)
+			offered := reachable && m.Published > first.at+w.skew && !w.unknowable.touch(first.at, first.at)
+			b := j.keys[m.Key]
 			if acked, ok := m.Acked[j.name]; ok && watched && acked >= j.versions[0].at && (b == nil || b.at > acked) {
-				w.violation(acked, "the message %s was acknowledged for %s at %s, before it was booked", m.Key, j.name, moment(acked))
-			} else if by := blocked.calm(max(m.Published, last.at), time.Minute); b == nil && watched && offered && by < ends && !j.bookedSince(by-time.Minute) {
-				w.violation(by, "the message %s had not started %s by %s, although that had room", m.Key, j.name, moment(by))
+				w.violation(acked, "the message %s was acknowledged for %s at %s, before it was booked",
+					m.Key, j.name, moment(acked))
+			} else if by := blocked.calm(max(m.Published, last.at), time.Minute); b == nil &&
+				watched && offered && by < ends && !j.bookedSince(by-time.Minute) {
+				w.violation(by, "the message %s had not started %s by %s, although that had room",
+					m.Key, j.name, moment(by))
 			}
 		}
 	}
@@ -232,18 +260,22 @@ func (j *job) bookedSince(at time.Duration) bool {
 
 // watches reports whether a member watches the triggers of a job, when it is written and in the end.
 func (t *checker) watches(m Member, v *version) bool {
-	return t.InCore(m.Name) && t.suits(m, v, v.point) && t.suits(m, v, t.orEnd()) && t.pausedBetween(m.coveredBy, 0, t.End) == nil
+	return t.InCore(m.Name) && t.suits(m, v, v.point) &&
+		t.suits(m, v, t.orEnd()) && t.pausedBetween(m.coveredBy, 0, t.End) == nil
 }
 
-// checkFiles checks that a path has no more bookings than it has had complete files. For a job that runs on all members,
-// each member counts its own.
+// checkFiles checks that a path has no more bookings than it has had complete files. For a job that runs on all
+// members, each member counts its own.
 func (t *checker) checkFiles(j *job) {
 	for i, b := range j.bookings {
-		source, member, left := b.request.GetSource(), b.request.GetMember(), 0
+		source := b.request.GetSource()
+		member := b.request.GetMember()
+		left := 0
 		sharing := []string{member}
 		for _, f := range t.Files {
 			if f.Path == source && slices.Contains(f.Members, member) && 0 <= f.Complete && f.Complete <= b.at {
-				if left++; b.version.def.Targets != orrery.TargetsAll && len(f.Members) > len(sharing) {
+				left++
+				if b.version.def.Targets != orrery.TargetsAll && len(f.Members) > len(sharing) {
 					sharing = f.Members
 				}
 			}
@@ -254,7 +286,8 @@ func (t *checker) checkFiles(j *job) {
 			}
 		}
 		if member != "" && len(t.Files) > 0 && left < 0 {
-			t.violation(b.at, "%s started %s at %s, before it was complete or for the second time", source, j.name, moment(b.at))
+			t.violation(b.at, "%s started %s at %s, before it was complete or for the second time",
+				source, j.name, moment(b.at))
 		}
 	}
 }
@@ -265,12 +298,13 @@ const Broker = "broker.test:9092"
 // slowScan is the longest that a scan of the simulator takes.
 const slowScan = 4 * time.Second
 
-// checkFileBooked checks that a complete file is booked within some time of a calm cluster, member and folder, unless it is
-// deleted before. It settles anew after an edit.
+// checkFileBooked checks that a complete file is booked within some time of a calm cluster, member and folder, unless
+// it is deleted before. It settles anew after an edit.
 func (w *timekeeping) checkFileBooked(j *job, f File, within, ends time.Duration) {
 	w.checks++
 	excused := join(append(w.faultPeriods(func(fault *Fault) bool {
-		return stopsMembers(fault) && slices.ContainsFunc(fault.Members, func(m string) bool { return slices.Contains(f.Members, m) })
+		return stopsMembers(fault) &&
+			slices.ContainsFunc(fault.Members, func(m string) bool { return slices.Contains(f.Members, m) })
 	}), w.excused...))
 	limit, until := excused.calm(max(f.Complete, j.current().at), within), cmp.Or(max(f.Deleted, 0), w.End)
 	for _, at := range w.SourceFaults {
@@ -278,8 +312,11 @@ func (w *timekeeping) checkFileBooked(j *job, f File, within, ends time.Duration
 			limit = max(limit, excused.calm(at+slowScan, within))
 		}
 	}
-	booked := slices.ContainsFunc(j.bookings, func(b *booking) bool { return b.request.GetSource() == f.Path && f.Complete <= b.at && b.at <= limit })
+	booked := slices.ContainsFunc(j.bookings, func(b *booking) bool {
+		return b.request.GetSource() == f.Path && f.Complete <= b.at && b.at <= limit
+	})
 	if !booked && limit < min(until, ends) {
-		w.violation(limit, "%s was complete at %s, but had not started %s by %s", f.Path, moment(f.Complete), j.name, moment(limit))
+		w.violation(limit, "%s was complete at %s, but had not started %s by %s",
+			f.Path, moment(f.Complete), j.name, moment(limit))
 	}
 }

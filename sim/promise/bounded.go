@@ -106,7 +106,8 @@ func bounded(t *checker) {
 			continue
 		}
 		if most := b.limit(loads.at(p.At)); p.N > most {
-			t.violation(p.At, "%s of %s reached %d at %s; at most %d are expected: %s", p.What, ownerText(p.Member), p.N, moment(p.At), most, b.why)
+			t.violation(p.At, "%s of %s reached %d at %s; at most %d are expected: %s",
+				p.What, ownerText(p.Member), p.N, moment(p.At), most, b.why)
 		}
 	}
 }
@@ -128,12 +129,22 @@ type loads struct {
 
 func newLoads(h *History) *loads {
 	led := h.ledger()
-	l := &loads{h: h, load: load{members: len(h.Members), jobs: led.mostJobs, open: led.mostOpen, items: led.mostItems(), held: h.longestClog()}}
+	l := &loads{
+		h: h,
+		load: load{
+			members: len(h.Members),
+			jobs:    led.mostJobs,
+			open:    led.mostOpen,
+			items:   led.mostItems(),
+			held:    h.longestClog(),
+		},
+	}
 	closed, notable := map[*job]int{}, map[*job]int{}
 	for _, x := range led.executions {
 		if x.closed.happened() {
 			closed[x.job]++
-			if x.outcome != orrery.OutcomeSucceeded || x.cause == orrery.CauseRepair || x.cause == orrery.CauseCatchUp { // a catch-up may have been reported as missed
+			if x.outcome != orrery.OutcomeSucceeded || x.cause == orrery.CauseRepair || x.cause == orrery.CauseCatchUp {
+				// A catch-up may have been reported as missed.
 				notable[x.job]++
 			}
 			l.closed = append(l.closed, x.closed.at)
@@ -240,7 +251,9 @@ func (h *History) retained(replica *store.State) (ids []orrery.ExecutionID) {
 	if h.End < cfg.HistoryMaxAge && replica.Meta().GetHistoryBytes() <= cfg.HistoryMaxBytes {
 		return nil
 	}
-	all := replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Ascending: true}}})
+	all := replica.Answer(&orrerypb.Request{
+		Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Ascending: true}},
+	})
 	for _, x := range all.GetExecutions() {
 		ids = append(ids, orrery.ExecutionID(x.GetId()))
 	}
@@ -269,21 +282,26 @@ func (t *checker) checkRetention() {
 			continue
 		}
 		if !slices.ContainsFunc(record, young) {
-			t.violation(t.End, "execution %d of %s ended at %s and was still in the history at %s; history_max_age is %v",
+			t.violation(t.End,
+				"execution %d of %s ended at %s and was still in the history at %s; history_max_age is %v",
 				x.id, x.job.name, moment(x.closed.at), moment(t.End), cfg.HistoryMaxAge)
 			return
 		}
 		bytes += minRecordBytes
 	}
 	if bytes > cfg.HistoryMaxBytes {
-		t.violation(t.End, "the history had at least %d bytes of executions that ended before %s; history_max_bytes is %d", bytes, moment(swept), cfg.HistoryMaxBytes)
+		t.violation(
+			t.End, "the history had at least %d bytes of executions that ended before %s; history_max_bytes is %d",
+			bytes, moment(swept), cfg.HistoryMaxBytes,
+		)
 	}
 }
 
 // withSkipsAfter returns x and the executions that may share its record: skips in a row do, if they have one reason.
 func (x *execution) withSkipsAfter() []*execution {
 	rest, n := x.job.executions[slices.Index(x.job.executions, x):], 1
-	for n < len(rest) && x.outcome == orrery.OutcomeSkipped && rest[n].outcome == x.outcome && rest[n].reason == x.reason {
+	for n < len(rest) && x.outcome == orrery.OutcomeSkipped &&
+		rest[n].outcome == x.outcome && rest[n].reason == x.reason {
 		n++
 	}
 	return rest[:n]

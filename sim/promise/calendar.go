@@ -60,12 +60,12 @@ func (w *calendarWalk) walk() {
 // continues from before, which revision-atomic checks.
 func (w *calendarWalk) written(v *version) {
 	fired := w.version != nil && !w.version.def.Disabled
-	same := v.revised || w.version != nil && w.version.def.SameSchedule(v.def)
+	same := v.revised || (w.version != nil && w.version.def.SameSchedule(v.def))
 	w.version = v
 	if !same || v.revised || v.reach != 0 {
 		w.read(v)
 	}
-	if w.oracle == nil || v.def.Disabled || fired && same {
+	if w.oracle == nil || v.def.Disabled || (fired && same) {
 		return
 	}
 	w.checks++
@@ -92,22 +92,32 @@ func (w *calendarWalk) onlyDue(v *version) int64 {
 
 func (w *calendarWalk) read(v *version) {
 	var err error
-	if w.oracle, err = w.ledger().oracleOf(v); err != nil {
-		w.violation(v.at, "%s was written at %s with an invalid schedule, %q: %v", w.job.name, moment(v.at), v.def.Schedule, err)
+	w.oracle, err = w.ledger().oracleOf(v)
+	if err != nil {
+		w.violation(v.at, "%s was written at %s with an invalid schedule, %q: %v",
+			w.job.name, moment(v.at), v.def.Schedule, err)
 	}
 }
 
 // oracleOf returns the oracle of a version. An oracle lists whole days, so all promises share them.
 func (l *ledger) oracleOf(v *version) (*oracle, error) {
-	key := oracleKey{schedule: v.def.Schedule, zone: cmp.Or(v.def.Timezone, v.config.Zone), dst: v.def.DST, from: unixNanos(v.def.StartsAt), until: unixNanos(v.def.ExpiresAt)}
+	key := oracleKey{
+		schedule: v.def.Schedule,
+		zone:     cmp.Or(v.def.Timezone, v.config.Zone),
+		dst:      v.def.DST,
+		from:     unixNanos(v.def.StartsAt),
+		until:    unixNanos(v.def.ExpiresAt),
+	}
 	if !v.def.Days.IsZero() || v.def.ForDate != orrery.ForSame {
-		key.days, key.calendars = fmt.Sprint(v.def.Days, v.def.ForDate, v.def.Rules, v.def.Former), v.calendars
+		key.days = fmt.Sprint(v.def.Days, v.def.ForDate, v.def.Rules, v.def.Former)
+		key.calendars = v.calendars
 	}
 	if strings.Contains(key.schedule, "~") {
 		key.drawn = hashSourceOf(v.def, v.config)
 	}
 	if strings.Contains(key.schedule, "@every") {
-		key.created, key.reach = v.job.created, v.reach
+		key.created = v.job.created
+		key.reach = v.reach
 	}
 	if o := l.oracles[key]; o != nil {
 		return o, nil
@@ -118,7 +128,8 @@ func (l *ledger) oracleOf(v *version) (*oracle, error) {
 	}
 	if c := key.calendars; c != nil && c.former != nil {
 		former := *v
-		former.calendars, o.edited = c.former, c.edited
+		former.calendars = c.former
+		o.edited = c.edited
 		o.former, _ = l.oracleOf(&former)
 	}
 	l.oracles[key] = o
@@ -138,7 +149,8 @@ func (w *calendarWalk) decided(d *decision) {
 	if d.undone {
 		w.checks++
 		after := d.stamp
-		for due := w.oracle.next(after); due != 0 && due < d.next && w.job.hadFired(due, d.point); due = w.oracle.next(due) {
+		for due := w.oracle.next(after); due != 0 && due < d.next &&
+			w.job.hadFired(due, d.point); due = w.oracle.next(due) {
 			after = due // it fired early
 		}
 		w.follows(d, after, d.next, "undecided again, to be due at")
@@ -152,7 +164,8 @@ func (w *calendarWalk) decided(d *decision) {
 			what = "skipped from"
 		}
 		w.follows(d, cursor, e.due, what)
-		if cursor = e.due; e.to > e.due {
+		cursor = e.due
+		if e.to > e.due {
 			w.follows(d, e.to-1, e.to, "skipped up to")
 			cursor = e.to
 		}
@@ -168,7 +181,8 @@ func (w *calendarWalk) decided(d *decision) {
 // follows checks that a due time is the next one after a given time.
 func (w *calendarWalk) follows(d *decision, after, due int64, what string) {
 	if want := w.oracle.next(after); due != want {
-		w.violation(d.at, "%s was %s %s at %s; by the calendar %q is due at %s then", w.job.name, what, headText(w.History, due),
+		w.violation(d.at, "%s was %s %s at %s; by the calendar %q is due at %s then",
+			w.job.name, what, headText(w.History, due),
 			moment(d.at), w.version.def.Schedule, headText(w.History, want))
 	}
 }

@@ -15,7 +15,8 @@ func around(turned time.Time, jobs ...orrery.Job) func(*model) {
 	return func(m *model) {
 		m.until(turned.Add(-3 * time.Hour).Sub(epoch))
 		for _, j := range jobs {
-			j.Executor, j.Timezone = "shell", "Europe/Berlin"
+			j.Executor = "shell"
+			j.Timezone = "Europe/Berlin"
 			m.put(j)
 		}
 		m.until(turned.Add(27 * time.Hour).Sub(epoch))
@@ -51,22 +52,36 @@ func TestCalendar(t *testing.T) {
 		return honest(func(m *model) { m.events(nthOfBackup(kind, n, change)) })
 	}
 	runCases(t, "calendar", map[string]testCase{
-		"fired, toggled, edited":        {setup: honest(func(*model) {}), checks: 25},
-		"DST begins":                    {setup: around(forward, append(night, orrery.Job{Name: "once", Schedule: "@at 2026-03-29T02:30:00+01:00"})...), checks: 200},
+		"fired, toggled, edited": {setup: honest(func(*model) {}), checks: 25},
+		"DST begins": {
+			setup: around(forward, append(night, orrery.Job{
+				Name:     "once",
+				Schedule: "@at 2026-03-29T02:30:00+01:00",
+			})...),
+			checks: 200,
+		},
 		"DST ends":                      {setup: around(back, night...), checks: 200},
 		"misfires skip the right spans": {setup: silentFor(misfires(orrery.MisfireAll), 5*s, 80*s), checks: 8},
 		"a due time is an hour early": {setup: func(m *model) {
-			around(back, orrery.Job{Name: "last", Schedule: "30 2 * * *", DST: orrery.DST{Repeat: orrery.RepeatLast}})(m)
+			around(back, orrery.Job{
+				Name:     "last",
+				Schedule: "30 2 * * *",
+				DST:      orrery.DST{Repeat: orrery.RepeatLast},
+			})(m)
 			m.events(changed(store.EventExecutionCreated, func(e *orrerypb.Event) { e.DueNs -= int64(time.Hour) }))
 		}, violation: `by the calendar "30 2 * * *" is due at 7033:30:00 then`},
-		"a time is fired that is not due": {setup: of(store.EventExecutionCreated, 3, func(e *orrerypb.Event) { e.DueNs += int64(s) }),
-			violation: `backup was fired for 00:00:31 at 00:00:30; by the calendar "@every 10s" is due at 00:00:30 then`},
+		"a time is fired that is not due": {
+			setup:     of(store.EventExecutionCreated, 3, func(e *orrerypb.Event) { e.DueNs += int64(s) }),
+			violation: `backup was fired for 00:00:31 at 00:00:30; by the calendar "@every 10s" is due at 00:00:30 then`,
+		},
 		"a head is wrong": {setup: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs += int64(s) }),
 			violation: `backup was left to be due at 00:00:31 at 00:00:20; by the calendar "@every 10s" is due at 00:00:30 then`},
 		"a head is missing": {setup: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs = 0 }),
 			violation: `backup was left to be due at none at 00:00:20`},
-		"a write sets a wrong head": {setup: of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.NextNs += int64(20 * s) }),
-			violation: `backup was written at 00:00:50 to be due at 00:01:40 next; by the calendar "20,40 * * * * *" is due at 00:01:20`},
+		"a write sets a wrong head": {
+			setup:     of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.NextNs += int64(20 * s) }),
+			violation: `backup was written at 00:00:50 to be due at 00:01:40 next; by the calendar "20,40 * * * * *" is due at 00:01:20`,
+		},
 		"a job turned on sets a wrong head": {setup: func(m *model) {
 			honest(func(*model) {})(m)
 			m.events(changed(store.EventJobEnabled, func(e *orrerypb.Event) { e.NextNs += int64(s) }))
@@ -85,7 +100,9 @@ func TestCalendar(t *testing.T) {
 			m.until(20 * s)
 			once := wire.FromJob(orrery.Job{Name: "once", Schedule: "@at 2026-01-05T00:00:05Z", Executor: "shell"})
 			m.ask(&orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: once}}},
-				&orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: once, Base: &orrerypb.JobBase{}, NextNs: epoch.Add(5 * s).UnixNano()}})
+				&orrerypb.Command_PutJob{
+					PutJob: &orrerypb.PutJob{Job: once, Base: &orrerypb.JobBase{}, NextNs: epoch.Add(5 * s).UnixNano()},
+				})
 		}, violation: `once was written at 00:00:20 to be due at 00:00:05 next; by the calendar "@at 2026-01-05T00:00:05Z" is due at none`},
 	})
 }
@@ -101,7 +118,9 @@ func silentFor(j orrery.Job, from, to time.Duration) func(*model) {
 
 // TestCalendarIsCheap bounds the cost of three days of a job that is due every second.
 func TestCalendarIsCheap(t *testing.T) {
-	o, err := newOracle(orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, nil, epoch, 0)
+	o, err := newOracle(
+		orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, nil, epoch, 0,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +135,9 @@ func TestCalendarIsCheap(t *testing.T) {
 }
 
 func BenchmarkOracle(b *testing.B) {
-	o, err := newOracle(orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, nil, epoch, 0)
+	o, err := newOracle(
+		orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, nil, epoch, 0,
+	)
 	if err != nil {
 		b.Fatal(err)
 	}

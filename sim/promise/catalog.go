@@ -51,7 +51,10 @@ type namedWrite struct {
 // revise adds a catalog with a change. Jobs with days continue with a copy of their version if calendars have changed.
 func (r *reader) revise(change func(*catalog)) {
 	former := r.catalogAt(r.point)
-	c := &catalog{r.point, former.calendars, maps.Clone(former.pauses), maps.Clone(former.capacities), maps.Clone(former.scopes), r.config}
+	c := &catalog{
+		r.point, former.calendars, maps.Clone(former.pauses),
+		maps.Clone(former.capacities), maps.Clone(former.scopes), r.config,
+	}
 	change(c)
 	r.catalogs = append(r.catalogs, c)
 	for _, j := range r.jobs {
@@ -64,9 +67,14 @@ func (r *reader) revise(change func(*catalog)) {
 // putNamed enters a definition from its command. A pause that no client wrote is that of a job's pause_after.
 func (r *reader) putNamed(e *orrerypb.Event) {
 	job := strings.TrimPrefix(e.GetName(), failurePause)
-	write := namedWrite{WriteNamed: &orrerypb.WriteNamed{Named: wire.FromPause(orrery.Pause{Name: e.GetName(), Jobs: []string{job}, From: wire.Time(r.stamp)})}}
+	write := namedWrite{
+		WriteNamed: &orrerypb.WriteNamed{
+			Named: wire.FromPause(orrery.Pause{Name: e.GetName(), Jobs: []string{job}, From: wire.Time(r.stamp)}),
+		},
+	}
 	for _, w := range r.named {
-		if w.GetNamed().GetKind()+"_put" == e.GetKind() && w.GetNamed().GetName() == e.GetName() && w.version == e.GetVersion() {
+		if w.GetNamed().GetKind()+"_put" == e.GetKind() &&
+			w.GetNamed().GetName() == e.GetName() && w.version == e.GetVersion() {
 			write = w
 		}
 	}
@@ -94,10 +102,12 @@ func (c *catalog) put(w namedWrite) {
 	}
 	p, was := wire.ToPause(named), c.pauses[named.GetName()]
 	if w.GetResume() {
-		was.Resumed, was.ResumedMissed = wire.Time(c.stamp), p.Missed
+		was.Resumed = wire.Time(c.stamp)
+		was.ResumedMissed = p.Missed
 		p = was
 	} else if p.Schedule != "" && was.Schedule != "" {
-		p.Resumed, p.ResumedMissed = was.Resumed, was.ResumedMissed
+		p.Resumed = was.Resumed
+		p.ResumedMissed = was.ResumedMissed
 	}
 	c.pauses[named.GetName()] = p
 }
@@ -115,7 +125,9 @@ func (c *catalog) stepped(now int64) {
 
 // catalogAt returns the catalog in force at a point.
 func (l *ledger) catalogAt(p point) *catalog {
-	i, _ := slices.BinarySearchFunc(l.catalogs, p.seq+1, func(c *catalog, seq int) int { return cmp.Compare(c.seq, seq) })
+	i, _ := slices.BinarySearchFunc(l.catalogs, p.seq+1, func(c *catalog, seq int) int {
+		return cmp.Compare(c.seq, seq)
+	})
 	return l.catalogs[i-1]
 }
 
@@ -123,8 +135,12 @@ func (l *ledger) catalogAt(p point) *catalog {
 type coverage func(orrery.Pause) bool
 
 func (v *version) coveredBy(p orrery.Pause) bool {
-	named := slices.ContainsFunc(p.Jobs, func(pattern string) bool { ok, _ := path.Match(pattern, v.job.name); return ok })
-	return len(p.Members) == 0 && (len(p.Jobs) == 0 || named) && (p.Scope == "" || p.Scope == v.def.Metadata[orrery.ScopeKey])
+	named := slices.ContainsFunc(p.Jobs, func(pattern string) bool {
+		ok, _ := path.Match(pattern, v.job.name)
+		return ok
+	})
+	return len(p.Members) == 0 && (len(p.Jobs) == 0 || named) &&
+		(p.Scope == "" || p.Scope == v.def.Metadata[orrery.ScopeKey])
 }
 
 func (m Member) coveredBy(p orrery.Pause) bool {
@@ -146,9 +162,12 @@ func (l *ledger) windows(c *catalog, covers coverage, from, to int64) (all []win
 			continue
 		}
 		add := func(start, end int64) {
-			w := window{max(start, from, unixNanos(p.From)), min(end-1, to, cmp.Or(unixNanos(p.Until), end)-1), name, p.Missed}
+			w := window{
+				max(start, from, unixNanos(p.From)), min(end-1, to, cmp.Or(unixNanos(p.Until), end)-1), name, p.Missed,
+			}
 			if resumed := unixNanos(p.Resumed); resumed != 0 && start <= resumed {
-				w.last, w.missed = min(w.last, resumed-1), cmp.Or(p.ResumedMissed, p.Missed)
+				w.last = min(w.last, resumed-1)
+				w.missed = cmp.Or(p.ResumedMissed, p.Missed)
 			}
 			if w.first <= w.last {
 				all = append(all, w)
@@ -158,8 +177,20 @@ func (l *ledger) windows(c *catalog, covers coverage, from, to int64) (all []win
 			add(0, math.MaxInt64)
 			continue
 		}
-		starts := orrery.Job{Name: name, Schedule: p.Schedule, Timezone: p.Timezone, Days: p.Days, Compat: orrery.CompatNone}
-		if o, err := l.oracleOf(&version{job: &job{created: unixNanos(p.From)}, def: starts, config: c.config, calendars: c.calendars}); err == nil {
+		starts := orrery.Job{
+			Name:     name,
+			Schedule: p.Schedule,
+			Timezone: p.Timezone,
+			Days:     p.Days,
+			Compat:   orrery.CompatNone,
+		}
+		o, err := l.oracleOf(&version{
+			job:       &job{created: unixNanos(p.From)},
+			def:       starts,
+			config:    c.config,
+			calendars: c.calendars,
+		})
+		if err == nil {
 			for start := o.nextAsEdited(from - int64(p.For)); start != 0 && start <= to; start = o.nextAsEdited(start) {
 				add(start, start+int64(p.For))
 			}

@@ -19,7 +19,8 @@ func chainOnce(t *checker) {
 	}
 	for _, x := range t.ledger().executions {
 		if x.cause == orrery.CauseChain && !w.decided[x] && t.Opening == nil && t.covers(x.job.name) {
-			t.violation(x.created.at, "execution %d of %s was created at %s to run after others, but none had ended", x.id, x.job.name, moment(x.created.at))
+			t.violation(x.created.at, "execution %d of %s was created at %s to run after others, but none had ended",
+				x.id, x.job.name, moment(x.created.at))
 		}
 	}
 }
@@ -45,7 +46,9 @@ func walkChains(t *checker) *chainWalk {
 			w.chained(f.chained, f.point)
 		case f.repair != nil:
 			tr := cmp.Or(w.trees[f.repair.root], &tree{root: f.repair.root})
-			tr.open, tr.repaired, w.trees[tr.root] = tr.open+1, true, tr
+			w.trees[tr.root] = tr
+			tr.open = tr.open + 1
+			tr.repaired = true
 		}
 	}
 	return w
@@ -132,11 +135,13 @@ func (w *chainWalk) closed(x *execution) {
 		if tr.repaired && slices.Contains(tr.decided, child.job.uid) {
 			continue
 		}
-		if needs := child.def.Needs; len(needs) == 1 && satisfies(needs[0].On, x.outcome) && !(needs[0].On == orrery.NeedSuccess && x.partial()) {
+		needs := child.def.Needs
+		if len(needs) == 1 && satisfies(needs[0].On, x.outcome) && !(needs[0].On == orrery.NeedSuccess && x.partial()) {
 			w.require(tr, child, x.id, []*execution{x})
 		}
 	}
-	if tr.open--; tr.open == 0 {
+	tr.open--
+	if tr.open == 0 {
 		w.joins(tr)
 	}
 }
@@ -160,7 +165,9 @@ func (w *chainWalk) joins(tr *tree) {
 func joined(def orrery.Job, ended []*execution) (parents []*execution, ok bool) {
 	met := 0
 	for _, need := range def.Needs {
-		if slices.ContainsFunc(ended, func(x *execution) bool { return x.job.name == need.Job && satisfies(need.On, x.outcome) }) {
+		if slices.ContainsFunc(ended, func(x *execution) bool {
+			return x.job.name == need.Job && satisfies(need.On, x.outcome)
+		}) {
 			met++
 		}
 	}
@@ -169,7 +176,7 @@ func joined(def orrery.Job, ended []*execution) (parents []*execution, ok bool) 
 			parents = append(parents, x)
 		}
 	}
-	return parents, met == len(def.Needs) || def.Join == orrery.JoinAny && met > 0
+	return parents, met == len(def.Needs) || (def.Join == orrery.JoinAny && met > 0)
 }
 
 // satisfies reports whether an outcome satisfies a need.
@@ -190,7 +197,8 @@ func (w *chainWalk) require(tr *tree, child *version, parent orrery.ExecutionID,
 		key: chainKey{parent, child.job.uid}, child: child, parents: parents, tree: tr,
 		at: parents[len(parents)-1].closed.at,
 	}
-	tr.open, tr.decided = tr.open+1, append(tr.decided, child.job.uid)
+	tr.open = tr.open + 1
+	tr.decided = append(tr.decided, child.job.uid)
 	w.requiredByKey[d.key] = d
 	w.required = append(w.required, d)
 }
@@ -209,13 +217,15 @@ func (w *chainWalk) chained(s *chainDecision, p point) {
 		return
 	case d.taken != nil:
 		if w.covers(x.job.name) {
-			w.violation(p.at, "execution %d of %s was created at %s to run after execution %d, as execution %d was before",
+			w.violation(p.at,
+				"execution %d of %s was created at %s to run after execution %d, as execution %d was before",
 				x.id, x.job.name, moment(p.at), s.key.parent, d.taken.child.id)
 		}
 		d.tree.open++ // it will close twice
 		return
 	}
-	d.taken, w.parents[x] = s, d.parents
+	d.taken = s
+	w.parents[x] = d.parents
 	w.checkRefusal(x)
 }
 
@@ -227,7 +237,8 @@ func (w *chainWalk) checkRefusal(x *execution) {
 	case x.outcome != orrery.OutcomeSkipped || !w.covers(x.job.name):
 	case x.reason == orrery.ReasonDeleted && v == nil:
 	case x.reason == orrery.ReasonDisabled && v != nil && v.def.Disabled:
-	case x.reason == orrery.ReasonOver && v != nil && (v.def.Ephemeral || !v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp):
+	case x.reason == orrery.ReasonOver && v != nil &&
+		(v.def.Ephemeral || (!v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp)):
 	case x.reason == orrery.ReasonEarly && v != nil && v.def.StartsAt.UnixNano() > x.closed.stamp:
 	case x.reason == orrery.ReasonDeleted, x.reason == orrery.ReasonDisabled, x.reason == orrery.ReasonEarly:
 		w.violation(x.closed.at, "execution %d of %s was skipped at %s because the job was %s, but it was not",
@@ -266,7 +277,8 @@ func (w *chainWalk) checkOrder(parent, child *execution) bool {
 	for _, c := range l.processes[child.id] {
 		for _, p := range l.processes[parent.id] {
 			if p.until() > c.Started && !w.lostBy(p, c.Started) {
-				w.violation(c.Started, "execution %d of %s ran on %s at %s, before the end of execution %d of %s, which ran on %s %s",
+				w.violation(c.Started,
+					"execution %d of %s ran on %s at %s, before the end of execution %d of %s, which ran on %s %s",
 					child.id, c.Job, c.Member, moment(c.Started), parent.id, p.Job, p.Member, w.span(p))
 				return true
 			}

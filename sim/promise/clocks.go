@@ -56,7 +56,8 @@ func newTimekeeping(t *checker) *timekeeping {
 		}
 	}
 	if raised := t.raised(version6); len(w.unknowable) > 0 && w.unknowable[0].from < raised {
-		w.unknowable = append(w.unknowable, span{w.unknowable[0].from, max(raised, raised+clockRecovery)}) // a state of an older version cannot set its time
+		// A state of an older version cannot set its time.
+		w.unknowable = append(w.unknowable, span{w.unknowable[0].from, max(raised, raised+clockRecovery)})
 	}
 	w.unknowable = join(w.unknowable)
 	w.late = w.skew + 5*t.Config.WithDefaults().HeartbeatEvery
@@ -110,7 +111,8 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 	leaves := slices.DeleteFunc(slices.Clone(h.Faults), func(f Fault) bool { return f.Verb != "leave" })
 	var outages, cuts []Fault
 	for _, f := range h.Faults {
-		switch f.From += h.Config.WithDefaults().LostAfter; {
+		f.From += h.Config.WithDefaults().LostAfter
+		switch {
 		case f.From >= f.until(h):
 		case stopsMembers(&f):
 			outages = append(outages, f)
@@ -127,7 +129,10 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 		stamped = h.Commits[i].At
 	}
 	return h.periodsWhen(turns, clockRecovery, func(from, to time.Duration) bool {
-		off, near, left, undetectable := 0, 0, 0, false
+		off := 0
+		near := 0
+		left := 0
+		undetectable := false
 		trusted := false // a single server is restarting with a wrong clock
 		outvoted := 0    // among the members that have a vote: wrong clocks, less correct ones
 		for name, pieces := range clocks {
@@ -141,7 +146,8 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 				return p.At <= from && to <= p.to && max(p.ahead(from).Abs(), p.ahead(to).Abs()) > skew/2
 			}); i >= 0 {
 				off, vote = off+1, 1
-				undetectable = undetectable || pieces[i].At <= stamped || slices.ContainsFunc(pieces[:i+1], func(p piece) bool { return p.PPM != 0 })
+				undetectable = undetectable || pieces[i].At <= stamped ||
+					slices.ContainsFunc(pieces[:i+1], func(p piece) bool { return p.PPM != 0 })
 				for _, f := range restarts {
 					if h.servers() == 1 && h.member(name).Server && slices.Contains(f.Members, name) && f.From <= from {
 						trusted, undetectable = trusted || hits(f), true
@@ -160,7 +166,8 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 		if slices.ContainsFunc(restarts, func(f Fault) bool { return f.From <= from && to <= f.until(h) }) {
 			heard = h.servers()/2 + 1
 		}
-		return trusted || 2*off > len(clocks) || outvoted > 0 || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left || near > 0 && 2*near >= heard
+		return trusted || 2*off > len(clocks) || outvoted > 0 ||
+			((left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left) || (near > 0 && 2*near >= heard)
 	})
 }
 
@@ -168,7 +175,8 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 func (h *History) apartFromLeader(cut Fault, member string, from, to time.Duration) bool {
 	return slices.ContainsFunc(h.Leaders, func(l Leadership) bool {
 		led := l.From <= to && (l.To < 0 || from <= l.To)
-		return led && slices.Contains(cut.Members, l.Member) && slices.Contains(cut.Others, l.Member) != slices.Contains(cut.Others, member)
+		return led && slices.Contains(cut.Members, l.Member) &&
+			slices.Contains(cut.Others, l.Member) != slices.Contains(cut.Others, member)
 	})
 }
 
@@ -201,9 +209,11 @@ func (h *History) Misled() (from, to time.Duration) {
 		return 0, 0
 	}
 	for _, f := range h.Faults {
-		if (f.Verb == "power-loss" || f.Verb == "tear") && slices.ContainsFunc(h.clockOf(h.Members[0].Name), func(p piece) bool {
-			return p.At <= f.until(h) && f.From-clockRecovery <= p.to && p.ahead(p.to) > h.Config.WithDefaults().MaxClockSkew
-		}) {
+		if (f.Verb == "power-loss" || f.Verb == "tear") &&
+			slices.ContainsFunc(h.clockOf(h.Members[0].Name), func(p piece) bool {
+				return p.At <= f.until(h) && f.From-clockRecovery <= p.to &&
+					p.ahead(p.to) > h.Config.WithDefaults().MaxClockSkew
+			}) {
 			from, to = cmp.Or(from, f.From), f.until(h)+syncGrace+clockRecovery
 		}
 	}
@@ -235,7 +245,8 @@ func (h *History) disturbed() []span {
 	})...)
 }
 
-// periodsWhen returns the periods in which is reports true, each extended by rest. Its result changes only at the turns.
+// periodsWhen returns the periods in which is reports true, each extended by rest. Its result changes only
+// at the turns.
 func (h *History) periodsWhen(turns []time.Duration, rest time.Duration, is func(from, to time.Duration) bool) spans {
 	turns = append(turns, h.End)
 	slices.Sort(turns)
@@ -260,7 +271,8 @@ func (w *timekeeping) checkJob(j *job) {
 		for _, e := range d.elements {
 			w.checks++
 			if e.due <= latest {
-				w.violation(d.at, "%s was decided for %s at %s again, after it had been decided up to %s", j.name, moment(w.wall(e.due)), moment(d.at), moment(w.wall(latest)))
+				w.violation(d.at, "%s was decided for %s at %s again, after it had been decided up to %s",
+					j.name, moment(w.wall(e.due)), moment(d.at), moment(w.wall(latest)))
 				continue
 			}
 			latest = max(latest, e.due, e.to)
@@ -289,7 +301,8 @@ func (w *timekeeping) walkJob(j *job, paused bool) {
 // undone checks that only future due times are made undecided again.
 func (w *timekeeping) undone(j *job, d *decision) {
 	if next := w.wall(d.next); next < d.at-w.skew && !w.unknowable.touch(d.at, d.at) {
-		w.violation(d.at, "%s was made due again at %s for %s, which had been decided", j.name, moment(d.at), moment(next))
+		w.violation(d.at, "%s was made due again at %s for %s, which had been decided",
+			j.name, moment(d.at), moment(next))
 	}
 }
 
@@ -326,7 +339,8 @@ func (w *timekeeping) walk(v *version, end time.Duration, held spans, paused boo
 			decisions = decisions[1:]
 		}
 		by := held.calm(at, w.late)
-		if paused == (by > at+w.late) && by < min(w.requiredUntil(), w.orEnd(v.job.deleted, v.job.over).at) && !w.excused.touch(by-w.late, by) && !w.unknowable.touch(at, by) {
+		if paused == (by > at+w.late) && by < min(w.requiredUntil(), w.orEnd(v.job.deleted, v.job.over).at) &&
+			!w.excused.touch(by-w.late, by) && !w.unknowable.touch(at, by) {
 			w.checks++
 			w.decided(v.job, due, by, decisions)
 		}
@@ -345,7 +359,8 @@ func (w *timekeeping) decided(j *job, due int64, by time.Duration, decisions []*
 			continue
 		}
 		if d.at > by {
-			w.violation(d.at, "%s was due at %s and decided at %s, %v later, although %s", j.name, moment(at), moment(d.at), d.at-at, although)
+			w.violation(d.at, "%s was due at %s and decided at %s, %v later, although %s",
+				j.name, moment(at), moment(d.at), d.at-at, although)
 		}
 		return
 	}
@@ -365,14 +380,17 @@ func (w *timekeeping) checkDeadline(x *execution) {
 	if !end.happened() {
 		end = x.closed
 	}
-	start := later(x.created, later(later(x.freed, x.holdEnded()), x.released)) // waiting for other jobs, a pause or a backfill does not count
-	if x.waitsAt(end) || x.heldAt(end) || x.steppedBack && len(x.attempts) == 0 && x.reason != "deadline" || (x.backfill != nil || x.elsewhere()) && !x.released.happened() {
+	// Waiting for other jobs, a pause or a backfill does not count.
+	start := later(x.created, later(later(x.freed, x.holdEnded()), x.released))
+	if x.waitsAt(end) || x.heldAt(end) || (x.steppedBack && len(x.attempts) == 0 && x.reason != "deadline") ||
+		((x.backfill != nil || x.elsewhere()) && !x.released.happened()) {
 		return
 	}
 	created := start.wrote
 	limit := created + x.version.def.Deadline
 	stamped := w.wall(start.stamp) + x.version.def.Deadline // it may have waited before it was written
-	if end.happened() && x.reason == "deadline" && end.at < min(limit, stamped)-w.skew && !w.unknowable.touch(created, end.at) {
+	if end.happened() && x.reason == "deadline" &&
+		end.at < min(limit, stamped)-w.skew && !w.unknowable.touch(created, end.at) {
 		w.checks++
 		w.violation(end.at, "execution %d of %s was ended by its deadline of %v at %s, %v after its creation, although most clocks were correct",
 			x.id, x.job.name, x.version.def.Deadline, moment(end.at), end.at-created)

@@ -69,22 +69,33 @@ func TestClocksDoNoHarm(t *testing.T) {
 	const early = "backup was decided for 00:01:40 at 00:01:35, 5s before it was due, although most clocks were correct"
 	const late = "backup was due at 00:01:40 and decided at 00:02:20, 40s later, although only clocks were faulty"
 	runCases(t, "clocks-do-no-harm", map[string]testCase{
-		"all clocks are right":        {setup: func(m *model) { m.put(backup); m.heal() }, checks: 5},
-		"slightly early is allowed":   {setup: fail(98*s+500*time.Millisecond, 0, clocks(0, 0, 0)), checks: 10},
-		"early, with good clocks":     {setup: fail(95*s, 5*s, clocks(0, 0, 0)), violation: early},
-		"early, by one bad clock":     {setup: fail(95*s, 5*s, clocks(5*s, 0, 0)), violation: early},
-		"by most of the clocks":       {setup: fail(95*s, 5*s, clocks(5*s, 5*s, 5*s)), checks: 10},
-		"by a leader that just began": {setup: fail(95*s, 5*s, func(m *model) { m.Leaders[0].From = 92 * s }), violation: early},
-		"during another fault":        {setup: fail(95*s, 5*s, func(m *model) { m.Faults = []Fault{{Verb: "partition", From: 80 * s, To: 90 * s}} }), violation: early},
+		"all clocks are right":      {setup: func(m *model) { m.put(backup); m.heal() }, checks: 5},
+		"slightly early is allowed": {setup: fail(98*s+500*time.Millisecond, 0, clocks(0, 0, 0)), checks: 10},
+		"early, with good clocks":   {setup: fail(95*s, 5*s, clocks(0, 0, 0)), violation: early},
+		"early, by one bad clock":   {setup: fail(95*s, 5*s, clocks(5*s, 0, 0)), violation: early},
+		"by most of the clocks":     {setup: fail(95*s, 5*s, clocks(5*s, 5*s, 5*s)), checks: 10},
+		"by a leader that just began": {
+			setup:     fail(95*s, 5*s, func(m *model) { m.Leaders[0].From = 92 * s }),
+			violation: early,
+		},
+		"during another fault": {
+			setup: fail(95*s, 5*s, func(m *model) {
+				m.Faults = []Fault{{Verb: "partition", From: 80 * s, To: 90 * s}}
+			}),
+			violation: early,
+		},
 		"decided again after a jump back": {setup: func(m *model) {
 			m.state.Mutate("fire-without-check")
 			m.with(backup, 75*s)
 			m.fireNow("backup", fires(60*s))
 			m.until(90 * s)
 		}, violation: "backup was decided for 00:01:00 at 00:01:15 again, after it had been decided up to 00:01:10"},
-		"a long time undecided":          {setup: deaf(140*s, clocks(0, time.Hour, 0)), violation: late},
-		"most clocks were wrong":         {setup: deaf(140*s, clocks(time.Hour, time.Hour, time.Hour)), checks: 10},
-		"another fault was the cause":    {setup: deaf(140*s, func(m *model) { m.Faults = []Fault{{Verb: "drop", From: 96 * s, To: 130 * s}} }), checks: 10},
+		"a long time undecided":  {setup: deaf(140*s, clocks(0, time.Hour, 0)), violation: late},
+		"most clocks were wrong": {setup: deaf(140*s, clocks(time.Hour, time.Hour, time.Hour)), checks: 10},
+		"another fault was the cause": {
+			setup:  deaf(140*s, func(m *model) { m.Faults = []Fault{{Verb: "drop", From: 96 * s, To: 130 * s}} }),
+			checks: 10,
+		},
 		"a server's crash was the cause": {setup: deaf(140*s, stopped(96*s, "m1")), checks: 10},
 		"a long outage of one server does not excuse it": {setup: deaf(240*s, stopped(20*s, "m1")),
 			violation: "backup was due at 00:01:40 and decided at 00:04:00, 2m20s later"},
@@ -115,10 +126,13 @@ func TestClocksDoNoHarm(t *testing.T) {
 
 func TestClockPieces(t *testing.T) {
 	h := &History{Clocks: []Clock{
-		{Member: "m1", Offset: time.Second}, {Member: "m2"}, {Member: "m1", At: time.Minute, Offset: -time.Second, PPM: 500},
+		{Member: "m1", Offset: time.Second},
+		{Member: "m2"},
+		{Member: "m1", At: time.Minute, Offset: -time.Second, PPM: 500},
 	}}
 	pieces := h.clockOf("m1")
-	if len(pieces) != 2 || pieces[0].to != time.Minute || pieces[1].to != forever || !pieces[0].bad() || h.clockOf("m2")[0].bad() {
+	if len(pieces) != 2 || pieces[0].to != time.Minute ||
+		pieces[1].to != forever || !pieces[0].bad() || h.clockOf("m2")[0].bad() {
 		t.Fatalf("%+v", pieces)
 	}
 	if got := pieces[1].ahead(time.Minute + 1000*time.Second); got != -500*time.Millisecond {

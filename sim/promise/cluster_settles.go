@@ -75,7 +75,8 @@ func (c sampleCheck) work() {
 		c.report("orphans", "%d attempts counted as running, but had no process", s.Orphans)
 	}
 	if s.Mailboxes > maxQueued {
-		c.report("mailboxes", "%d messages waited in mailboxes (at most %d do in a calm cluster)", s.Mailboxes, maxQueued)
+		c.report("mailboxes", "%d messages waited in mailboxes (at most %d do in a calm cluster)",
+			s.Mailboxes, maxQueued)
 	}
 }
 

@@ -24,13 +24,15 @@ type Refusal struct {
 // Forged marks what a liar makes up: it is the output of its results, and part of the ids of its requests.
 const Forged = "forged-by-a-liar"
 
-// contained checks that lies have no effect beyond the liar's own attempts, and that no honest worker is taken for a liar.
-// What a liar has made up is recognized under any faults. What it may have caused indirectly counts if no other fault
-// explains it. Delays are left to the promise timely, for which only the liar is faulty.
+// contained checks that lies have no effect beyond the liar's own attempts, and that no honest worker is taken for a
+// liar. What a liar has made up is recognized under any faults. What it may have caused indirectly counts if no other
+// fault explains it. Delays are left to the promise timely, for which only the liar is faulty.
 func contained(t *checker) {
 	for _, r := range t.Refusals {
-		if t.checks++; !t.hasLied(r.Worker, r.At) {
-			t.violation(r.At, "the link of %s, which had not lied, was closed at %s: %s", r.Worker, moment(r.At), r.Reason)
+		t.checks++
+		if !t.hasLied(r.Worker, r.At) {
+			t.violation(r.At, "the link of %s, which had not lied, was closed at %s: %s",
+				r.Worker, moment(r.At), r.Reason)
 		}
 	}
 	if len(t.Lies) == 0 {
@@ -50,7 +52,8 @@ func contained(t *checker) {
 	t.checkLiarsCommands()
 	for _, l := range t.Leaders {
 		if l.To >= 0 && !excused.touch(l.To, l.To) {
-			t.violation(l.To, "%s lost its leadership at %s, although the only faults were lies", l.Member, moment(l.To))
+			t.violation(l.To, "%s lost its leadership at %s, although the only faults were lies",
+				l.Member, moment(l.To))
 		}
 	}
 }
@@ -68,12 +71,22 @@ func (t *checker) checkOthersAttempts(excused spans) {
 		for _, a := range x.attempts {
 			switch over := a.over(); {
 			case isForged(a.result):
-				t.violation(a.ended.at, "attempt %v of %s on %s ended at %s with a result that a remote worker had forged", a.id, x.job.name, a.member, moment(a.ended.at))
-			case !over.happened() || x.elsewhere() || t.hasLied(a.member, over.at) || excused.touch(a.assigned.at, over.at):
+				t.violation(
+					a.ended.at, "attempt %v of %s on %s ended at %s with a result that a remote worker had forged",
+					a.id, x.job.name, a.member, moment(a.ended.at),
+				)
+			case !over.happened() || x.elsewhere() || t.hasLied(a.member, over.at) ||
+				excused.touch(a.assigned.at, over.at):
 			case a.outcome == orrery.OutcomeLost:
-				t.violation(over.at, "attempt %v of %s on %s was lost at %s, although the only faults were the lies of others", a.id, x.job.name, a.member, moment(over.at))
+				t.violation(
+					over.at, "attempt %v of %s on %s was lost at %s, although the only faults were the lies of others",
+					a.id, x.job.name, a.member, moment(over.at),
+				)
 			case orrery.Reason(a.result.GetReason()) == orrery.ReasonUser && !x.cancelled.happened():
-				t.violation(over.at, "attempt %v of %s on %s was killed at %s, but only a remote worker had cancelled it", a.id, x.job.name, a.member, moment(over.at))
+				t.violation(
+					over.at, "attempt %v of %s on %s was killed at %s, but only a remote worker had cancelled it",
+					a.id, x.job.name, a.member, moment(over.at),
+				)
 			}
 		}
 	}
@@ -82,7 +95,9 @@ func (t *checker) checkOthersAttempts(excused spans) {
 // checkLiarsCommands checks that no forged request is carried out, and that the cluster's time does not run ahead while
 // the clocks of all trusted members are correct.
 func (t *checker) checkLiarsCommands() {
-	checksTime := !slices.ContainsFunc(t.Clocks, func(c Clock) bool { return piece{Clock: c}.bad() && t.member(c.Member).Remote == nil })
+	checksTime := !slices.ContainsFunc(t.Clocks, func(c Clock) bool {
+		return piece{Clock: c}.bad() && t.member(c.Member).Remote == nil
+	})
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		if !admitted(c) {
@@ -90,11 +105,13 @@ func (t *checker) checkLiarsCommands() {
 		}
 		for n, command := range c.Entry.GetCommands() {
 			if strings.Contains(command.GetRequestId(), Forged) && effective(c, n) {
-				t.violation(c.At, "index %d, committed at %s, carries out a request that a remote worker may not make", c.Index, moment(c.At))
+				t.violation(c.At, "index %d, committed at %s, carries out a request that a remote worker may not make",
+					c.Index, moment(c.At))
 			}
 			if ahead := t.wall(command.GetAtNs()) - c.At; checksTime && ahead > t.Config.WithDefaults().MaxClockSkew {
 				checksTime = false
-				t.violation(c.At, "at %s the cluster's time was %v ahead, which only remote workers had claimed", moment(c.At), ahead.Round(time.Second))
+				t.violation(c.At, "at %s the cluster's time was %v ahead, which only remote workers had claimed",
+					moment(c.At), ahead.Round(time.Second))
 			}
 		}
 	}

@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// HealCore records that the members of core and the links among them were repaired. Afterwards, each fault that has not ended is
-// on members outside Core, or on links with at least one end outside it. A fault that reached further is ended, and recorded again
-// with what remains of it. Members that no remaining fault touches are healthy too, and so they are part of Core.
+// HealCore records that the members of core and the links among them were repaired. Afterwards, each fault that has not
+// ended is on members outside Core, or on links with at least one end outside it. A fault that reached further is
+// ended, and recorded again with what remains of it. Members that no remaining fault touches are healthy too, and so
+// they are part of Core.
 //
 // stranded reports whether the agent of a member is down or has an old secret.
 func (h *History) HealCore(now time.Duration, core []string, stranded func(member string) bool) {
@@ -42,7 +43,8 @@ func (f Fault) remainders(outside []string, stranded func(member string) bool) [
 	switch f.Verb {
 	case "partition", "clog", "narrow":
 		one := except(f.Members, f.Others)
-		return append(f.between(intersect(one, outside), f.Others), f.between(except(one, outside), intersect(f.Others, outside))...)
+		return append(f.between(intersect(one, outside), f.Others),
+			f.between(except(one, outside), intersect(f.Others, outside))...)
 	case "drop", "duplicate", "delay", "corrupt":
 		left = outside
 	case "tear", "rolling-restart", "rekey": // they strike no more
@@ -54,7 +56,8 @@ func (f Fault) remainders(outside []string, stranded func(member string) bool) [
 		return nil
 	}
 	if !slices.Equal(left, f.Members) {
-		f.Members, f.Text = left, fmt.Sprintf("%s, only for %s", f.Text, strings.Join(left, ", "))
+		f.Members = left
+		f.Text = fmt.Sprintf("%s, only for %s", f.Text, strings.Join(left, ", "))
 	}
 	return []Fault{f}
 }
@@ -68,7 +71,8 @@ func (f Fault) between(one, other []string) []Fault {
 	if strings.Contains(f.Text, ">") {
 		cut = ">"
 	}
-	f.Members, f.Others = slices.Concat(one, other), other
+	f.Members = slices.Concat(one, other)
+	f.Others = other
 	f.Text = fmt.Sprintf("%s %s %s %s", f.Verb, strings.Join(one, ", "), cut, strings.Join(other, ", "))
 	return []Fault{f}
 }

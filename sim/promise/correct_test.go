@@ -33,7 +33,10 @@ func drawHonest(t *rapid.T, m *model) {
 	for n := range rapid.IntRange(1, 4).Draw(t, "jobs") {
 		m.put(drawJob(t, fmt.Sprint(rapid.SampledFrom([]string{"job", "http"}).Draw(t, "kind"), n)))
 	}
-	m.put(orrery.Job{Name: "child", Needs: []orrery.Need{{Job: m.anyJob(t), On: orrery.NeedOn(rapid.IntRange(0, 3).Draw(t, "on"))}}})
+	m.put(orrery.Job{
+		Name:  "child",
+		Needs: []orrery.Need{{Job: m.anyJob(t), On: orrery.NeedOn(rapid.IntRange(0, 3).Draw(t, "on"))}},
+	})
 	m.put(orrery.Job{Name: "other", Needs: []orrery.Need{{Job: m.anyJob(t), On: orrery.NeedAlways}}})
 	m.put(orrery.Job{
 		Name: "join", Needs: []orrery.Need{{Job: "child", On: orrery.NeedAlways}, {Job: "other"}},
@@ -50,15 +53,20 @@ func drawHonest(t *rapid.T, m *model) {
 
 func drawJob(t *rapid.T, name string) orrery.Job {
 	j := orrery.Job{
-		Name:          name,
-		Schedule:      rapid.SampledFrom([]string{"@every 7s", "@every 13s", "*/5 * * * * *", "0 * * * * *", "@at 2026-01-05T00:00:40Z", "@manually"}).Draw(t, "schedule"),
+		Name: name,
+		Schedule: rapid.SampledFrom([]string{
+			"@every 7s", "@every 13s", "*/5 * * * * *", "0 * * * * *", "@at 2026-01-05T00:00:40Z", "@manually",
+		}).Draw(t, "schedule"),
 		Overlap:       orrery.Overlap(rapid.IntRange(0, 3).Draw(t, "overlap")),
 		QueueKeep:     orrery.QueueKeep(rapid.IntRange(0, 1).Draw(t, "keep")),
 		Misfire:       orrery.Misfire(rapid.IntRange(0, 2).Draw(t, "misfire")),
 		MisfireMax:    rapid.IntRange(1, 3).Draw(t, "most"),
 		MisfireWindow: rapid.SampledFrom([]time.Duration{0, 25 * time.Second}).Draw(t, "window"),
 		Executor:      "shell",
-		Retry:         orrery.Retry{Max: rapid.IntRange(0, 2).Draw(t, "retries"), Backoff: orrery.Backoff{Initial: 2 * time.Second}},
+		Retry: orrery.Retry{
+			Max:     rapid.IntRange(0, 2).Draw(t, "retries"),
+			Backoff: orrery.Backoff{Initial: 2 * time.Second},
+		},
 	}
 	if name[0] == 'h' {
 		j.Executor = orrery.ExecutorHTTP
@@ -70,7 +78,8 @@ func drawJob(t *rapid.T, name string) orrery.Job {
 	case 0:
 		j.Tags = map[string]string{"role": "work:2"}
 	case 1:
-		j.Tags, j.Targets = map[string]string{"role": "web"}, orrery.TargetsAll
+		j.Tags = map[string]string{"role": "web"}
+		j.Targets = orrery.TargetsAll
 	}
 	return j
 }
@@ -81,7 +90,8 @@ func (m *model) anyJob(t *rapid.T) string {
 	var names []string
 	for _, c := range m.Commits {
 		for _, e := range c.Events {
-			if r, _ := m.state.Job(e.GetJob()); r != nil && len(r.GetJob().GetNeeds()) == 0 && !slices.Contains(names, e.GetJob()) {
+			r, _ := m.state.Job(e.GetJob())
+			if r != nil && len(r.GetJob().GetNeeds()) == 0 && !slices.Contains(names, e.GetJob()) {
 				names = append(names, e.GetJob())
 			}
 		}
@@ -123,7 +133,13 @@ func (m *model) act(t *rapid.T) {
 func (m *model) deaf(on bool) {
 	switch {
 	case on && !m.deafFire:
-		m.Faults = append(m.Faults, Fault{Verb: "pause", Text: "pause m1", Members: []string{"m1"}, From: m.now, To: -1})
+		m.Faults = append(m.Faults, Fault{
+			Verb:    "pause",
+			Text:    "pause m1",
+			Members: []string{"m1"},
+			From:    m.now,
+			To:      -1,
+		})
 	case !on && m.deafFire:
 		m.Faults[len(m.Faults)-1].To = m.now
 	}

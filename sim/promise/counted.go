@@ -40,7 +40,8 @@ func counted(t *checker) {
 				}
 				c := of(e.GetUid())
 				successes, errors := x.tally()
-				c.Successes, c.Errors = c.Successes+successes, c.Errors+errors
+				c.Successes = c.Successes + successes
+				c.Errors = c.Errors + errors
 			}
 		}
 	}
@@ -78,7 +79,8 @@ const (
 
 // byAgeAtLeast returns how many runs a job without a limit must have: its failures, and the latest runs after them.
 func (p *jobHistory) byAgeAtLeast() int {
-	return min(p.failures, mostByAge) + min(p.others, defaultHistory/2) // runs are kept by id, and may end in another order
+	// Runs are kept by id, and may end in another order.
+	return min(p.failures, mostByAge) + min(p.others, defaultHistory/2)
 }
 
 // jobHistories tracks the histories of all jobs through the log.
@@ -115,11 +117,13 @@ func (t *checker) checkHistories() {
 			kept, want := int(s.GetKept()-s.GetSkipsKept()-s.GetRunsAside()), min(past.runs, past.least)
 			switch {
 			case kept < want:
-				fail("has %d runs in its history; %d had ended, of which it had to keep %d", kept, past.runs, past.least)
+				fail("has %d runs in its history; %d had ended, of which it had to keep %d",
+					kept, past.runs, past.least)
 			case past.most > 0 && kept > past.most+1:
 				fail("has %d runs in its history, which may keep %d and the latest failure", kept, past.most)
 			case int(s.GetKept()-s.GetSkipsKept()) < past.byAgeAtLeast():
-				fail("has %d runs in its history; with the failures that it keeps by age, it needs %d", s.GetKept()-s.GetSkipsKept(), past.byAgeAtLeast())
+				fail("has %d runs in its history; with the failures that it keeps by age, it needs %d",
+					s.GetKept()-s.GetSkipsKept(), past.byAgeAtLeast())
 			case !past.byAge && s.GetRunsAside()+s.GetSkipsAside() > 0 && !s.GetMoved():
 				fail("keeps %d executions beyond its limit", s.GetRunsAside()+s.GetSkipsAside())
 			case s.GetLastFailure() != past.failure:
@@ -135,11 +139,13 @@ func (t *checker) checkHistories() {
 // before the state was raised, and for those removed because of their age.
 func (p *jobHistories) at(uid, index uint64) (past jobHistory, known bool) {
 	all := p.byUID[uid]
-	i, exact := slices.BinarySearchFunc(all, index, func(past jobHistory, index uint64) int { return cmp.Compare(past.index, index) })
+	i, exact := slices.BinarySearchFunc(all, index, func(past jobHistory, index uint64) int {
+		return cmp.Compare(past.index, index)
+	})
 	if !exact {
 		i--
 	}
-	if i < 0 || p.older[uid] || p.until != 0 && p.until <= index {
+	if i < 0 || p.older[uid] || (p.until != 0 && p.until <= index) {
 		return jobHistory{}, false
 	}
 	return all[i], true
@@ -178,8 +184,12 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 			p.byAge = true
 			for uid, all := range p.byUID {
 				if past := all[len(all)-1]; past.unlimited {
-					past.index, past.byAge, past.most = index, true, max(past.most, defaultHistory)
-					p.byUID[uid] = append(slices.DeleteFunc(all, func(old jobHistory) bool { return old.index == index }), past)
+					past.index = index
+					past.byAge = true
+					past.most = max(past.most, defaultHistory)
+					p.byUID[uid] = append(
+						slices.DeleteFunc(all, func(old jobHistory) bool { return old.index == index }), past,
+					)
 				}
 			}
 		}
@@ -187,7 +197,13 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 		p.until = cmp.Or(p.until, index)
 	case store.EventHistoryCleared:
 		change(func(past *jobHistory) {
-			*past = jobHistory{index: past.index, least: past.least, most: past.most, unlimited: past.unlimited, byAge: past.byAge}
+			*past = jobHistory{
+				index:     past.index,
+				least:     past.least,
+				most:      past.most,
+				unlimited: past.unlimited,
+				byAge:     past.byAge,
+			}
 		})
 	case store.EventJobPut:
 		if v := t.ledger().byUID[orrery.UID(e.GetUid())].version(e.GetVersion()); v != nil {
@@ -196,11 +212,14 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 				history = formerHistory
 			}
 			change(func(past *jobHistory) {
-				past.unlimited, past.byAge = v.def.History == 0, v.def.History == 0 && p.byAge
+				past.unlimited = v.def.History == 0
+				past.byAge = v.def.History == 0 && p.byAge
 				if !past.byAge {
-					past.failures, past.others = 0, 0
+					past.failures = 0
+					past.others = 0
 				}
-				past.least, past.most = min(cmp.Or(past.least, history), history), max(past.most, history)
+				past.least = min(cmp.Or(past.least, history), history)
+				past.most = max(past.most, history)
 			})
 		}
 	case store.EventSkipped, store.EventExecutionClosed:
@@ -217,7 +236,8 @@ func (p *jobHistory) closed(e *orrerypb.Event) {
 	case e.GetOutcome() == uint32(orrery.OutcomeFailed), e.GetOutcome() == uint32(orrery.OutcomeLost):
 		p.failure = e.GetExecution()
 		if p.byAge {
-			p.failures, p.others = p.failures+1, 0
+			p.failures = p.failures + 1
+			p.others = 0
 		}
 	case p.byAge:
 		p.others++

@@ -20,7 +20,15 @@ func raised(change func(m *model)) func(*model) {
 // listJobs makes a client list all jobs.
 func (m *model) listJobs() {
 	r := &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}
-	m.Requests = append(m.Requests, Request{Client: "c2", Member: "m1", Request: r, Sent: m.now, Answered: m.now, Tries: 1, Response: m.state.Answer(r)})
+	m.Requests = append(m.Requests, Request{
+		Client:   "c2",
+		Member:   "m1",
+		Request:  r,
+		Sent:     m.now,
+		Answered: m.now,
+		Tries:    1,
+		Response: m.state.Answer(r),
+	})
 }
 
 // once is an ephemeral job.
@@ -73,7 +81,12 @@ func TestJobsAreDeletedOnlyOnRequest(t *testing.T) {
 	expired := func(change func(m *model)) func(*model) {
 		return raised(func(m *model) {
 			change(m)
-			m.with(orrery.Job{Name: "past", Schedule: "@every 5s", Executor: "shell", ExpiresAt: epoch.Add(12 * time.Second)}, time.Minute)
+			m.with(orrery.Job{
+				Name:      "past",
+				Schedule:  "@every 5s",
+				Executor:  "shell",
+				ExpiresAt: epoch.Add(12 * time.Second),
+			}, time.Minute)
 			if forget := m.state.Retention(m.clock()); forget != nil {
 				m.propose(&orrerypb.Command{Body: &orrerypb.Command_Forget{Forget: forget}})
 			}
@@ -81,8 +94,13 @@ func TestJobsAreDeletedOnlyOnRequest(t *testing.T) {
 	}
 	runCases(t, "nothing-forged", map[string]testCase{
 		"past its end it stays": {setup: expired(func(*model) {})},
-		"a client deletes it":   {setup: expired(func(m *model) { m.after(30*time.Second, func() { m.drop("past") }) })},
-		"expiry deletes it":     {setup: expired(func(m *model) { m.state.Mutate("expiry-deletes") }), violation: "past was deleted at 00:01:00, but no client asked for it"},
+		"a client deletes it": {
+			setup: expired(func(m *model) { m.after(30*time.Second, func() { m.drop("past") }) }),
+		},
+		"expiry deletes it": {
+			setup:     expired(func(m *model) { m.state.Mutate("expiry-deletes") }),
+			violation: "past was deleted at 00:01:00, but no client asked for it",
+		},
 	})
 }
 
@@ -110,12 +128,23 @@ func TestReportedHistoriesMatchTheLog(t *testing.T) {
 	}
 	runCases(t, "counted", map[string]testCase{
 		"runs, skips and the failure": {setup: history(func(*model) {}), checks: 10},
-		"skips push runs out":         {setup: history(func(m *model) { m.state.Mutate("skips-push-runs") }), violation: "c2 read at 00:00:32 that long has 0 runs in its history; "},
-		"successes push the failure":  {setup: history(func(m *model) { m.state.Mutate("successes-push-failure") }), violation: "that long failed last in execution 0; it was 1"},
-		"another number of skips":     {setup: say(func(s *orrerypb.JobState) { s.SkipCount++ }), violation: "that long was skipped "},
+		"skips push runs out": {
+			setup:     history(func(m *model) { m.state.Mutate("skips-push-runs") }),
+			violation: "c2 read at 00:00:32 that long has 0 runs in its history; ",
+		},
+		"successes push the failure": {
+			setup:     history(func(m *model) { m.state.Mutate("successes-push-failure") }),
+			violation: "that long failed last in execution 0; it was 1",
+		},
+		"another number of skips": {
+			setup:     say(func(s *orrerypb.JobState) { s.SkipCount++ }),
+			violation: "that long was skipped ",
+		},
 		"after the history is cleared": {setup: func(m *model) {
 			history(func(*model) {})(m)
-			m.propose(&orrerypb.Command{Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "long"}}})
+			m.propose(&orrerypb.Command{
+				Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "long"}},
+			})
 			m.listJobs()
 		}, checks: 11},
 	})
@@ -125,7 +154,9 @@ func TestAPauseOfWritesHolds(t *testing.T) {
 	paused := func(change func(m *model)) func(*model) {
 		return raised(func(m *model) {
 			m.put(backup)
-			m.ask(&orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true, Writes: true}}},
+			m.ask(&orrerypb.Request{
+				Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true, Writes: true}},
+			},
 				&orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: true, Writes: true}})
 			change(m)
 			m.until(10 * time.Second)

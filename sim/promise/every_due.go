@@ -86,7 +86,8 @@ func (w *dueWalk) walk() {
 // end closes the current version. Everything due by then must have been decided.
 func (w *dueWalk) end(p point, what string) {
 	w.requireUntil(p.stamp, p.at, what)
-	w.version, w.schedule = nil, nil
+	w.version = nil
+	w.schedule = nil
 }
 
 // written starts a new version. An unchanged schedule continues, in a pause with what it is owed. Any other schedule
@@ -98,7 +99,9 @@ func (w *dueWalk) written(v *version) {
 	if former != nil && !v.revised && !(same && w.ledger().pausedAt(former, v.point)) {
 		w.requireUntil(v.stamp, v.at, "the job was written")
 	}
-	if w.version, w.oracle = v, nil; !v.def.Days.IsZero() {
+	w.version = v
+	w.oracle = nil
+	if !v.def.Days.IsZero() {
 		w.oracle, _ = w.ledger().oracleOf(v)
 	}
 	if v.def.Disabled {
@@ -175,7 +178,9 @@ func (w *dueWalk) requireUntil(until int64, at time.Duration, what string) {
 // decided compares a decision with the due times.
 func (w *dueWalk) decided(d *decision) {
 	if d.undone {
-		w.cursor, w.latest, w.stepped = d.stamp, d.stamp, d.point
+		w.cursor = d.stamp
+		w.latest = d.stamp
+		w.stepped = d.point
 		return
 	}
 	for _, e := range d.elements {
@@ -193,10 +198,12 @@ func (w *dueWalk) decided(d *decision) {
 // firesOnce checks that a due time fires unless it has before, whatever the clocks did.
 func (w *dueWalk) firesOnce(d *decision, e element) {
 	switch first := w.job.firedBefore(e.due, d.point); {
-	case e.passed && (!w.job.hadFired(e.due, d.point) || e.to != 0 && !w.job.hadFired(e.to, d.point)):
-		w.violation(d.at, "%s passed over %s at %s, which had not fired", w.job.name, moment(w.wall(e.due)), moment(d.at))
+	case e.passed && (!w.job.hadFired(e.due, d.point) || (e.to != 0 && !w.job.hadFired(e.to, d.point))):
+		w.violation(d.at, "%s passed over %s at %s, which had not fired",
+			w.job.name, moment(w.wall(e.due)), moment(d.at))
 	case e.execution != nil && first != nil && e.due > w.cursor: // else element reports it
-		w.violation(d.at, "%s was fired for %s at %s, and at %s before", w.job.name, moment(w.wall(e.due)), moment(d.at), moment(first.created.at))
+		w.violation(d.at, "%s was fired for %s at %s, and at %s before",
+			w.job.name, moment(w.wall(e.due)), moment(d.at), moment(first.created.at))
 	}
 }
 
@@ -225,11 +232,13 @@ func (w *dueWalk) element(d *decision, e element) {
 	due := moment(w.wall(e.due))
 	switch {
 	case w.schedule == nil:
-		w.violation(d.at, "%s was %s for %s at %s, while it was %s", w.job.name, what, due, moment(d.at), w.idleReason())
+		w.violation(d.at, "%s was %s for %s at %s, while it was %s",
+			w.job.name, what, due, moment(d.at), w.idleReason())
 		return
 	case e.due <= w.cursor:
 		if !w.removeMissed(e.due) {
-			w.violation(d.at, "%s was %s for %s at %s, which was decided before or is not due", w.job.name, what, due, moment(d.at))
+			w.violation(d.at, "%s was %s for %s at %s, which was decided before or is not due",
+				w.job.name, what, due, moment(d.at))
 		}
 		return
 	}
@@ -244,7 +253,8 @@ func (w *dueWalk) element(d *decision, e element) {
 // checkDue checks one due time, or the end of a span, against the schedule.
 func (w *dueWalk) checkDue(d *decision, due int64, what string) {
 	if w.next(due-1) != due {
-		w.violation(d.at, "%s was %s for %s at %s, which is not due by %q", w.job.name, what, moment(w.wall(due)), moment(d.at), w.version.def.Schedule)
+		w.violation(d.at, "%s was %s for %s at %s, which is not due by %q",
+			w.job.name, what, moment(w.wall(due)), moment(d.at), w.version.def.Schedule)
 	}
 }
 
@@ -272,7 +282,8 @@ func (w *dueWalk) idleReason() string {
 func (w *dueWalk) report() {
 	for _, m := range w.missed {
 		w.checks++
-		w.violation(w.wall(m.due), "%s was due at %s and has no decision; %s at %s", w.job.name, moment(w.wall(m.due)), m.why, moment(m.at))
+		w.violation(w.wall(m.due), "%s was due at %s and has no decision; %s at %s",
+			w.job.name, moment(w.wall(m.due)), m.why, moment(m.at))
 	}
 }
 
@@ -294,7 +305,8 @@ func (h *History) lagIn(s span) (lag time.Duration) {
 		if p.at > s.to || p.stamp == 0 {
 			continue
 		}
-		if lag = max(lag, p.at-h.wall(p.stamp)); p.at < s.from-clockRecovery {
+		lag = max(lag, p.at-h.wall(p.stamp))
+		if p.at < s.from-clockRecovery {
 			break
 		}
 	}
@@ -410,14 +422,17 @@ func (p policy) span(e element) {
 		}
 	case orrery.ReasonStartDeadline:
 		if p.Deadline == 0 || age <= p.Deadline {
-			p.fail("skipped due times up to %s because of the start_deadline, but the last was %v late; it is %v", last, age, p.Deadline)
+			p.fail("skipped due times up to %s because of the start_deadline, but the last was %v late; it is %v",
+				last, age, p.Deadline)
 		}
 	case orrery.ReasonMisfire:
 		switch {
 		case age < p.After:
-			p.fail("skipped due times up to %s as misfires, but the last was %v late; misfire_after is %v", last, age, p.After)
+			p.fail("skipped due times up to %s as misfires, but the last was %v late; misfire_after is %v",
+				last, age, p.After)
 		case p.catchUps < p.maxCatchUps() && age <= p.Window:
-			p.fail("skipped due times up to %s and caught up %d; its misfire policy catches up %d", last, p.catchUps, p.maxCatchUps())
+			p.fail("skipped due times up to %s and caught up %d; its misfire policy catches up %d",
+				last, p.catchUps, p.maxCatchUps())
 		}
 	default:
 		p.fail("skipped due times up to %s with reason %q, which no policy allows", last, e.reason)
@@ -433,23 +448,29 @@ func (t *checker) checkSkip(x *execution) {
 	t.checks++
 	allowed := false
 	if x.reason == orrery.ReasonUnmet { // the end of a backfill also skips the runs of a job that is being deleted
-		allowed = x.waitsAt(x.closed) && (t.tooLate(x, x.closed, x.version.def.WaitLimit()) || x.backfill != nil && x.backfill.stuck(x.closed))
+		allowed = x.waitsAt(x.closed) &&
+			(t.tooLate(x, x.closed, x.version.def.WaitLimit()) || (x.backfill != nil && x.backfill.stuck(x.closed)))
 	} else if v := x.skippedBy; v != nil {
 		switch x.reason {
 		case orrery.ReasonOverlap:
 			allowed = v.def.Overlap == orrery.OverlapSkip
 		case orrery.ReasonReplaced:
-			allowed = v.def.Overlap == orrery.OverlapReplace || x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
-				return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened()
-			})
+			allowed = v.def.Overlap == orrery.OverlapReplace ||
+				(x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+					return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened()
+				}))
 		case orrery.ReasonQueueFull:
-			allowed = v.def.Overlap == orrery.OverlapQueue || v.def.Overlap == orrery.OverlapAllow && v.def.MaxParallel > 0
+			allowed = v.def.Overlap == orrery.OverlapQueue ||
+				(v.def.Overlap == orrery.OverlapAllow && v.def.MaxParallel > 0)
 		case orrery.ReasonOver:
-			allowed = x.cause == orrery.CauseBooking && !v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp
+			allowed = x.cause == orrery.CauseBooking && !v.def.ExpiresAt.IsZero() &&
+				v.def.ExpiresAt.UnixNano() <= x.closed.stamp
 		case orrery.ReasonPaused:
 			allowed = x.cause == orrery.CauseChain && len(t.ledger().catalogs) > 1
 		case orrery.ReasonPiledUp:
-			allowed = x.missed.happened() && (x.cause == orrery.CauseScheduled && x.others >= cmp.Or(v.def.ResourceQueue, 10) || x.cause == orrery.CauseChain && x.others >= 100)
+			allowed = x.missed.happened() &&
+				((x.cause == orrery.CauseScheduled && x.others >= cmp.Or(v.def.ResourceQueue, 10)) ||
+					(x.cause == orrery.CauseChain && x.others >= 100))
 		case orrery.ReasonUnplaced:
 			allowed = mayGiveUp(x)
 		case orrery.ReasonStartDeadline:
@@ -460,7 +481,8 @@ func (t *checker) checkSkip(x *execution) {
 	case !allowed:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not allow",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
-	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver && x.reason != orrery.ReasonPaused:
+	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline &&
+		x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver && x.reason != orrery.ReasonPaused:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	}

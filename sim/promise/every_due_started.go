@@ -17,7 +17,8 @@ func (t *checker) checkNeverStarted() {
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		if a := l.assignmentOf(p); a != nil && a.withdrawn.happened() && t.covers(p.Job) {
-			t.violation(a.withdrawn.at, "attempt %v of %s was placed again at %s because it had never started, but it ran on %s from %s on",
+			t.violation(a.withdrawn.at,
+				"attempt %v of %s was placed again at %s because it had never started, but it ran on %s from %s on",
 				a.id, p.Job, moment(a.withdrawn.at), p.Member, moment(p.Started))
 		}
 	}
@@ -32,7 +33,8 @@ func (t *checker) checkNeverStarted() {
 			t.checks++
 			known := a.lostFor == orrery.ReasonRestarted || a.lostFor == orrery.ReasonRefused
 			if known && !t.mayHaveForgotten(a) {
-				t.violation(a.lost.at, "attempt %v of %s was declared lost at %s (%s), although %s could know that it had never started",
+				t.violation(a.lost.at,
+					"attempt %v of %s was declared lost at %s (%s), although %s could know that it had never started",
 					a.id, x.job.name, moment(a.lost.at), a.lostFor, a.member)
 			}
 		}
@@ -80,7 +82,8 @@ func (t *checker) checkLate() {
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		x := l.byID[p.Attempt.Execution]
-		if x == nil || x.version == nil || x.version.def.StartDeadline == 0 || x.backfill != nil || p.Attempt.N > 1 || x.created.at < from || !t.covers(p.Job) {
+		if x == nil || x.version == nil || x.version.def.StartDeadline == 0 ||
+			x.backfill != nil || p.Attempt.N > 1 || x.created.at < from || !t.covers(p.Job) {
 			continue
 		}
 		t.checks++
@@ -90,7 +93,8 @@ func (t *checker) checkLate() {
 			started = x.firstAssigned().wrote
 		}
 		if late := started - t.wall(startsFrom(x)); late > limit+t.Config.WithDefaults().MaxClockSkew {
-			t.violation(p.Started, "attempt %v of %s started on %s at %s, %v after it was due; its start_deadline is %v",
+			t.violation(p.Started,
+				"attempt %v of %s started on %s at %s, %v after it was due; its start_deadline is %v",
 				p.Attempt, p.Job, p.Member, moment(p.Started), late, limit)
 		}
 	}
@@ -134,12 +138,14 @@ func (t *checker) checkUnplaced() {
 	patience := t.Config.WithDefaults().MisfireAfter
 	for _, x := range t.ledger().executions {
 		at, ok := reported[x.id]
-		if !ok || !t.covers(x.job.name) || !x.permitted.happened() || at < x.released.at || at <= x.holdEnded().at { // it has stepped back since
+		if !ok || !t.covers(x.job.name) || !x.permitted.happened() || at < x.released.at || at <= x.holdEnded().at {
+			// It has stepped back since.
 			continue
 		}
 		t.checks++
 		if waited := at - x.permitted.at; waited < patience-patience/10 { // a clock may be this much too fast
-			t.violation(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one", x.id, x.job.name, waited, patience)
+			t.violation(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one",
+				x.id, x.job.name, waited, patience)
 		}
 	}
 }
@@ -193,7 +199,9 @@ func (t *checker) checkBootsOf(j *job, v *version, m Member) {
 // checkBoot counts the runs of a job between two starts of a machine. One is required if there
 // was enough time. A member that left in between counts as a new member when it returns.
 func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration) {
-	if slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Verb == "leave" && slices.Contains(f.Members, m.Name) }) {
+	if slices.ContainsFunc(t.Faults, func(f Fault) bool {
+		return f.Verb == "leave" && slices.Contains(f.Members, m.Name)
+	}) {
 		return
 	}
 	fired, ran := 0, 0
@@ -212,11 +220,14 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 	t.checks++
 	matches := v.def.Placement(v.config).Matches(m.Tags) && t.ledger().catalogAt(v.point).names(v, m)
 	late := join(t.pausedBetween(m.coveredBy, from, to)).calm(from, 2*CalmBound(t.Config, Params{}))
-	owed := matches && v.at < from && late < min(to, t.requiredUntil()) && v.def.Overlap == orrery.OverlapAllow && t.InCore(m.Name)
+	owed := matches && v.at < from && late < min(to, t.requiredUntil()) &&
+		v.def.Overlap == orrery.OverlapAllow && t.InCore(m.Name)
 	switch {
 	case ran > 1, fired > 0 && !matches:
-		t.violation(to, "%s ran %d times on %s after one start of the machine, at %s", j.name, ran, m.Name, moment(from))
+		t.violation(to, "%s ran %d times on %s after one start of the machine, at %s",
+			j.name, ran, m.Name, moment(from))
 	case fired == 0 && owed:
-		t.violation(late, "%s did not run on %s, whose machine was started again after %s", j.name, m.Name, moment(from))
+		t.violation(late, "%s did not run on %s, whose machine was started again after %s",
+			j.name, m.Name, moment(from))
 	}
 }

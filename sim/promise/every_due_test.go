@@ -38,7 +38,8 @@ func nthOfBackup(kind string, n int, f func(e *orrerypb.Event)) func(*Commit, *o
 	seen := 0
 	return changed(kind, func(e *orrerypb.Event) {
 		if e.GetJob() == "backup" {
-			if seen++; seen == n {
+			seen++
+			if seen == n {
 				f(e)
 			}
 		}
@@ -79,7 +80,8 @@ func silent(j orrery.Job, until time.Duration, d orrery.Decision) func(*model) {
 
 func misfires(policy orrery.Misfire) orrery.Job {
 	j := backup
-	j.Misfire, j.MisfireMax = policy, 2
+	j.Misfire = policy
+	j.MisfireMax = 2
 	return j
 }
 
@@ -108,7 +110,8 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 		}, violation: "backup was due at 00:01:40 and has no decision; the run ended at 00:02:20"},
 		"a run that was stopped owes nothing at its end": {setup: func(m *model) {
 			m.with(backup, 95*s)
-			m.deafFire, m.Stopped = true, true
+			m.deafFire = true
+			m.Stopped = true
 			m.until(140 * s)
 		}},
 		"one was passed over": {setup: silent(backup, 12*s, orrery.Decision{
@@ -142,7 +145,18 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 				if e.GetKind() != store.EventJobDisabled {
 					return []*orrerypb.Event{e}
 				}
-				return []*orrerypb.Event{e, {Kind: store.EventDecided, Uid: e.Uid, AtNs: e.AtNs}, {Kind: store.EventExecutionCreated, Execution: 99, Uid: e.Uid, Job: e.Job, AtNs: e.AtNs, DueNs: at(30 * s)}}
+				return []*orrerypb.Event{
+					e,
+					{Kind: store.EventDecided, Uid: e.Uid, AtNs: e.AtNs},
+					{
+						Kind:      store.EventExecutionCreated,
+						Execution: 99,
+						Uid:       e.Uid,
+						Job:       e.Job,
+						AtNs:      e.AtNs,
+						DueNs:     at(30 * s),
+					},
+				}
 			})
 			m.until(30 * s)
 		}, violation: "backup was fired for 00:00:30 at 00:00:25, while it was disabled"},
@@ -220,36 +234,80 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.until(31 * s)
 			m.fireNow("backup", fires(30*s))
 		}, violation: "backup at 00:00:31 was fired for 00:00:30 while the scheduler was paused"},
-		"skipped for a pause that did not happen": {setup: silent(backup, 62*s, span(orrery.ReasonPaused, 10*s, 50*s, plain(60*s))),
-			violation: "skipped due times up to 00:00:50 because of a pause, but there was none"},
+		"skipped for a pause that did not happen": {
+			setup:     silent(backup, 62*s, span(orrery.ReasonPaused, 10*s, 50*s, plain(60*s))),
+			violation: "skipped due times up to 00:00:50 because of a pause, but there was none",
+		},
 
-		"once: the latest is caught up": {setup: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)))},
-		"once: none is caught up": {setup: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s))),
-			violation: "skipped due times up to 00:00:50 and caught up 0; its misfire policy catches up 1"},
-		"once: two are caught up": {setup: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s))),
-			violation: "caught up 2 due times; its misfire policy allows 1"},
-		"skip: one is caught up": {setup: silent(misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
-			violation: "caught up 1 due times; its misfire policy allows 0"},
-		"all: as many as it may": {setup: silent(misfires(orrery.MisfireAll), 62*s, span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)))},
-		"all: fewer than it should": {setup: silent(misfires(orrery.MisfireAll), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
-			violation: "its misfire policy catches up 2"},
-		"skipped, and it was hardly late": {setup: silent(misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 60*s)),
-			violation: "skipped due times up to 00:01:00 as misfires, but the last was 2s late"},
-		"fired as if it were in time": {setup: silent(misfires(orrery.MisfireSkip), 62*s, fires(10*s, 20*s, 30*s, 40*s, 50*s, 60*s)),
-			violation: "was fired for 00:00:10 as if it were in time, 52s late; misfire_after is 10s"},
-		"caught up, and it was hardly late": {setup: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, caughtUp(60*s))),
-			violation: "caught up 00:01:00, which was 2s late"},
-		"beyond the window nothing is caught up": {setup: silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s)))},
-		"caught up beyond the window": {setup: silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
-			violation: "caught up 00:00:50, which was 12s late; its misfire window is 5s"},
+		"once: the latest is caught up": {
+			setup: silent(
+				misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
+			),
+		},
+		"once: none is caught up": {
+			setup:     silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s))),
+			violation: "skipped due times up to 00:00:50 and caught up 0; its misfire policy catches up 1",
+		},
+		"once: two are caught up": {
+			setup: silent(
+				misfires(orrery.MisfireOnce),
+				62*s,
+				span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)),
+			),
+			violation: "caught up 2 due times; its misfire policy allows 1",
+		},
+		"skip: one is caught up": {
+			setup: silent(
+				misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
+			),
+			violation: "caught up 1 due times; its misfire policy allows 0",
+		},
+		"all: as many as it may": {
+			setup: silent(
+				misfires(orrery.MisfireAll),
+				62*s,
+				span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)),
+			),
+		},
+		"all: fewer than it should": {
+			setup: silent(
+				misfires(orrery.MisfireAll), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
+			),
+			violation: "its misfire policy catches up 2",
+		},
+		"skipped, and it was hardly late": {
+			setup:     silent(misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 60*s)),
+			violation: "skipped due times up to 00:01:00 as misfires, but the last was 2s late",
+		},
+		"fired as if it were in time": {
+			setup:     silent(misfires(orrery.MisfireSkip), 62*s, fires(10*s, 20*s, 30*s, 40*s, 50*s, 60*s)),
+			violation: "was fired for 00:00:10 as if it were in time, 52s late; misfire_after is 10s",
+		},
+		"caught up, and it was hardly late": {
+			setup: silent(
+				misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, caughtUp(60*s)),
+			),
+			violation: "caught up 00:01:00, which was 2s late",
+		},
+		"beyond the window nothing is caught up": {
+			setup: silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s))),
+		},
+		"caught up beyond the window": {
+			setup:     silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
+			violation: "caught up 00:00:50, which was 12s late; its misfire window is 5s",
+		},
 		"skipped for no reason": {setup: silent(backup, 62*s, span("", 10*s, 40*s, caughtUp(50*s), plain(60*s))),
 			violation: "skipped due times up to 00:00:40 with reason \"\", which no policy allows"},
 
 		"overlap skips the one that finds another open": {setup: overlapping(orrery.Job{Overlap: orrery.OverlapSkip})},
 		"overlap queues one and skips the next":         {setup: overlapping(orrery.Job{Overlap: orrery.OverlapQueue})},
-		"overlap queues the latest":                     {setup: overlapping(orrery.Job{Overlap: orrery.OverlapQueue, QueueKeep: orrery.QueueKeepLatest})},
-		"overlap replaces":                              {setup: overlapping(orrery.Job{Overlap: orrery.OverlapReplace})},
-		"beyond a limit is a queue":                     {setup: overlapping(orrery.Job{MaxParallel: 1})},
+		"overlap queues the latest": {
+			setup: overlapping(orrery.Job{Overlap: orrery.OverlapQueue, QueueKeep: orrery.QueueKeepLatest}),
+		},
+		"overlap replaces": {
+			setup: overlapping(orrery.Job{Overlap: orrery.OverlapReplace}),
+		},
+		"beyond a limit is a queue": {setup: overlapping(orrery.Job{MaxParallel: 1})},
 		"skipped for an overlap that the job allows": {setup: func(m *model) {
 			overlapping(orrery.Job{Overlap: orrery.OverlapQueue})(m)
 			m.events(changed(store.EventSkipped, func(e *orrerypb.Event) { e.Reason = string(orrery.ReasonOverlap) }))
@@ -260,7 +318,13 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.with(j, 35*s)
 			m.events(func(c *Commit, e *orrerypb.Event) []*orrerypb.Event {
 				if e.GetKind() == store.EventExecutionCreated && e.GetDueNs() == at(30*s) {
-					skipped := &orrerypb.Event{Kind: store.EventSkipped, Execution: e.Execution, Uid: e.Uid, Job: e.Job, Reason: "overlap"}
+					skipped := &orrerypb.Event{
+						Kind:      store.EventSkipped,
+						Execution: e.Execution,
+						Uid:       e.Uid,
+						Job:       e.Job,
+						Reason:    "overlap",
+					}
 					return []*orrerypb.Event{e, skipped}
 				}
 				return []*orrerypb.Event{e}
@@ -270,7 +334,9 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 		"misfire_after defines late": {setup: func(m *model) {
 			config := m.Config
 			config.MisfireAfter = 30 * s
-			m.ask(&orrerypb.Request{}, &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)}})
+			m.ask(&orrerypb.Request{}, &orrerypb.Command_SetClusterConfig{
+				SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)},
+			})
 			silent(backup, 35*s, fires(10*s, 20*s, 30*s))(m)
 		}},
 		"caught up while the scheduler was paused": {setup: func(m *model) {
@@ -278,7 +344,11 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.put(backup)
 			m.pause(true)
 			m.until(35 * s)
-			m.fireNow("backup", orrery.Decision{Due: due(10 * s), Fires: []orrery.FireTime{caughtUp(10 * s)}, Next: due(20 * s)})
+			m.fireNow("backup", orrery.Decision{
+				Due:   due(10 * s),
+				Fires: []orrery.FireTime{caughtUp(10 * s)},
+				Next:  due(20 * s),
+			})
 		}, violation: "backup at 00:00:35 caught up 00:00:10 while the scheduler was paused"},
 		"the order does not matter": {setup: func(m *model) {
 			m.with(backup, 35*s)
@@ -316,7 +386,9 @@ func windowed() orrery.Job {
 // overlapping is a job that takes longer than its interval.
 func overlapping(j orrery.Job) func(*model) {
 	return func(m *model) {
-		j.Name, j.Schedule, j.Executor = backup.Name, backup.Schedule, backup.Executor
+		j.Name = backup.Name
+		j.Schedule = backup.Schedule
+		j.Executor = backup.Executor
 		m.plan = func(string, *orrerypb.AttemptRef) plan { return plan{takes: 25 * time.Second} }
 		m.play(j)
 	}
@@ -346,7 +418,10 @@ func TestUnplacedIsReportedOnlyAfterMisfireAfter(t *testing.T) {
 	runCases(t, "every-due-decided-once", map[string]testCase{
 		"after misfire_after, and is skipped":    {setup: withoutMember(orrery.MisfireSkip, 11*s, func(*model) {})},
 		"after misfire_after, and keeps waiting": {setup: withoutMember(orrery.MisfireOnce, 11*s, func(*model) {})},
-		"after a moment, and is skipped for it":  {setup: withoutMember(orrery.MisfireSkip, s, func(*model) {}), violation: "execution 10 of backup was reported to have no member after 1s; it may wait 10s for one"},
+		"after a moment, and is skipped for it": {
+			setup:     withoutMember(orrery.MisfireSkip, s, func(*model) {}),
+			violation: "execution 10 of backup was reported to have no member after 1s; it may wait 10s for one",
+		},
 		"skipped against its policy": {setup: func(m *model) {
 			withoutMember(orrery.MisfireSkip, 9500*time.Millisecond, func(*model) {})(m)
 			for _, c := range m.Commits {

@@ -109,12 +109,15 @@ func (h *History) excusedPeriods(counts func(*Fault) bool) spans {
 
 // electedWithBadClock reports whether a leader's clock was bad when it was elected.
 func (h *History) electedWithBadClock(l Leadership) bool {
-	return slices.ContainsFunc(h.clockOf(l.Member), func(p piece) bool { return p.bad() && p.At <= l.From && l.From < p.to })
+	return slices.ContainsFunc(h.clockOf(l.Member), func(p piece) bool {
+		return p.bad() && p.At <= l.From && l.From < p.to
+	})
 }
 
 // hitsServer reports whether a fault affects a server. Network noise affects all.
 func (h *History) hitsServer(f *Fault) bool {
-	return len(f.Members) == 0 || slices.ContainsFunc(h.Members, func(m Member) bool { return m.Server && slices.Contains(f.Members, m.Name) })
+	return len(f.Members) == 0 ||
+		slices.ContainsFunc(h.Members, func(m Member) bool { return m.Server && slices.Contains(f.Members, m.Name) })
 }
 
 // InCore reports whether a member must make progress after the last heal.

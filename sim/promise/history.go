@@ -117,12 +117,16 @@ func (c *Commit) MembersOf(e *orrerypb.Event) (members []string) {
 	for i, command := range c.Entry.GetCommands() {
 		var places []*orrerypb.Place
 		for _, item := range command.GetFire().GetItems() {
-			if item.GetUid() == e.GetUid() && slices.ContainsFunc(item.GetDecision().GetFires(), func(f *orrerypb.FireTime) bool { return f.GetDueNs() == e.GetDueNs() }) {
+			if item.GetUid() == e.GetUid() &&
+				slices.ContainsFunc(item.GetDecision().GetFires(), func(f *orrerypb.FireTime) bool {
+					return f.GetDueNs() == e.GetDueNs()
+				}) {
 				places = item.GetMembers()
 			}
 		}
 		for _, item := range command.GetAssign().GetItems() {
-			if item.GetExecution() == e.GetExecution() && (item.GetJobVersion() == 0 || item.GetJobVersion() == e.GetVersion()) && places == nil {
+			if item.GetExecution() == e.GetExecution() &&
+				(item.GetJobVersion() == 0 || item.GetJobVersion() == e.GetVersion()) && places == nil {
 				for _, slot := range item.GetSlots() {
 					places = append(places, slot.GetPlace())
 				}
@@ -224,19 +228,24 @@ type Panic struct {
 // Fault is a time during which something was broken on purpose. For instant faults, such as
 // a jump of a clock or a transfer of leadership, From equals To.
 type Fault struct {
-	Verb    string        // of the scenario: crash, partition, skew, …
-	Text    string        // complete: "crash m1", "partition m1 | m2, m3"
-	Members []string      // affected members: both sides of a partition; for noise none, or after a heal core those whose links keep it
-	Others  []string      // of a partition or a clog: those on its second side
-	Chance  uint32        // in millionths, of noise
-	Amount  time.Duration // the longest delay that it adds
-	From    time.Duration
-	To      time.Duration // < 0: it never ended, because of a heal core
+	Verb string // of the scenario: crash, partition, skew, …
+	Text string // complete: "crash m1", "partition m1 | m2, m3"
+
+	// Affected members: both sides of a partition; for noise none, or after a heal core those whose links keep it.
+	Members []string
+
+	Others []string      // of a partition or a clog: those on its second side
+	Chance uint32        // in millionths, of noise
+	Amount time.Duration // the longest delay that it adds
+	From   time.Duration
+	To     time.Duration // < 0: it never ended, because of a heal core
 }
 
 // Restarts reports whether the fault ends the agents of its members, which may start again.
 func (f Fault) Restarts() bool {
-	return slices.Contains([]string{"crash", "power-loss", "tear", "leave", "out-of-memory", "upgrade", "rolling-restart", "rekey", Replaced}, f.Verb)
+	return slices.Contains([]string{
+		"crash", "power-loss", "tear", "leave", "out-of-memory", "upgrade", "rolling-restart", "rekey", Replaced,
+	}, f.Verb)
 }
 
 // Clock is the error of a machine's clocks from a given time on. At virtual time t, the wall
@@ -344,10 +353,13 @@ var contents = crc64.MakeTable(crc64.ECMA)
 func EntryHash(content []byte) uint64 { return crc64.Checksum(content, contents) }
 
 // Commit applies an entry to the replica and records it. Internal entries of the log have no content.
-func (h *History) Commit(replica *store.State, at time.Duration, index, term uint64, content []byte) (events []*orrerypb.Event, err error) {
+func (h *History) Commit(
+	replica *store.State, at time.Duration, index, term uint64, content []byte,
+) (events []*orrerypb.Event, err error) {
 	c := Commit{At: at, Index: index, Term: term, EntryHash: EntryHash(content)}
 	if len(content) > 0 {
-		if c.Entry, err = wire.DecodeEntry(content); err != nil {
+		c.Entry, err = wire.DecodeEntry(content)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -359,7 +371,8 @@ func (h *History) Commit(replica *store.State, at time.Duration, index, term uin
 
 // BeginFault records the start of a fault and returns its index in Faults.
 func (h *History) BeginFault(f Fault, now time.Duration) int {
-	f.From, f.To = now, -1
+	f.From = now
+	f.To = -1
 	h.Faults = append(h.Faults, f)
 	return len(h.Faults) - 1
 }
@@ -388,7 +401,8 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 	const page = 512
 	due, _ := replica.Due(wall, page)
 	for _, d := range due {
-		pauses := replica.Catalog().Pauses().OfJob(d.Job.Name, d.Job.Scope()) // the promise paused checks what they hold
+		// The promise paused checks what they hold.
+		pauses := replica.Catalog().Pauses().OfJob(d.Job.Name, d.Job.Scope())
 		_, paused := pauses.At(wall)
 		if _, just := pauses.At(wall.Add(-time.Second)); !paused && !just && !replica.Paused() {
 			s.Undecided = max(s.Undecided, wall.Sub(d.Head))
@@ -407,7 +421,8 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 		for _, e := range batch {
 			for _, slot := range e.Execution.GetSlots() {
 				attempts := slot.GetAttempts()
-				if orrery.State(slot.GetState()) != orrery.StateRunning || len(attempts) == 0 || !h.InCore(slot.GetMember()) || e.Execution.GetElsewhere() {
+				if orrery.State(slot.GetState()) != orrery.StateRunning || len(attempts) == 0 ||
+					!h.InCore(slot.GetMember()) || e.Execution.GetElsewhere() {
 					continue
 				}
 				old := wall.UnixNano()-attempts[len(attempts)-1].GetAssignedNs() > int64(grace)
@@ -534,7 +549,8 @@ func (h *History) FillIn() {
 		if reported == nil || reported.GetCode() != "" || answer == nil {
 			continue
 		}
-		reported.Uid, reported.Changed = answer.GetUid(), answer.GetChanged()
+		reported.Uid = answer.GetUid()
+		reported.Changed = answer.GetChanged()
 		if reported.GetVersion() == 0 {
 			reported.Version = answer.GetVersion()
 		}
@@ -558,7 +574,7 @@ func (h *History) answers() map[string]*orrerypb.Answer {
 		}
 		for i, command := range c.Entry.GetCommands() {
 			id := command.GetRequestId()
-			if known := answers[id]; id != "" && (known == nil || c.Answers[i].GetChanged() && !known.GetChanged()) {
+			if known := answers[id]; id != "" && (known == nil || (c.Answers[i].GetChanged() && !known.GetChanged())) {
 				answers[id] = c.Answers[i]
 			}
 		}
@@ -576,9 +592,15 @@ func (h *History) agentRequests() (own []Request) {
 			if set == nil || !slices.ContainsFunc(h.Members, func(m Member) bool { return m.Name == member }) {
 				continue
 			}
-			own = append(own, Request{Client: member, Member: member, Answered: -1, Tries: 1, Request: &orrerypb.Request{
-				RequestId: command.GetRequestId(), Body: &orrerypb.Request_Config{Config: set},
-			}})
+			own = append(own, Request{
+				Client:   member,
+				Member:   member,
+				Answered: -1,
+				Tries:    1,
+				Request: &orrerypb.Request{
+					RequestId: command.GetRequestId(), Body: &orrerypb.Request_Config{Config: set},
+				},
+			})
 		}
 	}
 	return own

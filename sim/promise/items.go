@@ -30,7 +30,8 @@ func (t *checker) chainParents() map[*execution][]*execution {
 	return l.parents
 }
 
-// itemsOf returns the items of an execution by slot, or false if its list is none. A repair has those that had not succeeded.
+// itemsOf returns the items of an execution by slot, or false if its list is none. A repair has those that
+// had not succeeded.
 func (t *checker) itemsOf(x *execution) (all []item, ok bool) {
 	if old := x.continues(); old != nil && old.hasItems() {
 		former, _ := t.itemsOf(old)
@@ -64,7 +65,8 @@ func (t *checker) itemsOf(x *execution) (all []item, ok bool) {
 	}
 	distinct := len(slices.Compact(slices.Sorted(slices.Values(texts)))) == len(texts)
 	for i, text := range texts {
-		if all = append(all, item{i, len(texts), text, text}); !distinct {
+		all = append(all, item{i, len(texts), text, text})
+		if !distinct {
 			all[i].key = strconv.Itoa(i)
 		}
 	}
@@ -100,7 +102,8 @@ func eachItemOnce(t *checker) {
 		}
 		t.checkSuccesses(x, slots)
 		if !isList && x.outcome == orrery.OutcomeSucceeded {
-			t.violation(x.closed.at, "execution %d of %s succeeded at %s, although its list was none", x.id, x.job.name, moment(x.closed.at))
+			t.violation(x.closed.at, "execution %d of %s succeeded at %s, although its list was none",
+				x.id, x.job.name, moment(x.closed.at))
 		}
 	}
 }
@@ -111,20 +114,23 @@ func (t *checker) checkItems(x *execution, items []item) {
 	for _, p := range t.ledger().processes[x.id] {
 		t.checks++
 		if p.Attempt.Slot >= len(items) {
-			t.violation(p.Started, "attempt %v of %s started at %s, but its execution had %d items to run", p.Attempt, p.Job, moment(p.Started), len(items))
+			t.violation(p.Started, "attempt %v of %s started at %s, but its execution had %d items to run",
+				p.Attempt, p.Job, moment(p.Started), len(items))
 			continue
 		}
 		switch want := items[p.Attempt.Slot]; {
 		case name != "" && p.Params[name] != want.text:
-			t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q", p.Attempt, p.Job, name, p.Params[name], want.text)
+			t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q",
+				p.Attempt, p.Job, name, p.Params[name], want.text)
 		case !t.RealTime && (p.Index != want.index || p.Total != want.total):
-			t.violation(p.Started, "attempt %v of %s got the index %d of %d instead of %d of %d", p.Attempt, p.Job, p.Index, p.Total, want.index, want.total)
+			t.violation(p.Started, "attempt %v of %s got the index %d of %d instead of %d of %d",
+				p.Attempt, p.Job, p.Index, p.Total, want.index, want.total)
 		}
 	}
 }
 
-// checkSuccesses checks that no process of a slot follows a successful one, unless that was declared lost, and that each
-// slot of a successful execution has had one.
+// checkSuccesses checks that no process of a slot follows a successful one, unless that was declared lost, and that
+// each slot of a successful execution has had one.
 func (t *checker) checkSuccesses(x *execution, slots int) {
 	l, done := t.ledger(), map[int]*Process{}
 	for _, p := range l.processes[x.id] {
@@ -138,7 +144,8 @@ func (t *checker) checkSuccesses(x *execution, slots int) {
 	}
 	for slot := 0; slot < slots && x.outcome == orrery.OutcomeSucceeded; slot++ {
 		if p := done[slot]; p == nil || p.until() > x.closed.at {
-			t.violation(x.closed.at, "execution %d of %s succeeded at %s, before a process had succeeded for slot %d of %d",
+			t.violation(x.closed.at,
+				"execution %d of %s succeeded at %s, before a process had succeeded for slot %d of %d",
 				x.id, x.job.name, moment(x.closed.at), slot, slots)
 			return
 		}
@@ -157,13 +164,17 @@ func parallelRespected(t *checker) {
 		var running []*Process
 		for _, p := range l.processes[x.id] {
 			t.checks++
-			running = append(slices.DeleteFunc(running, func(o *Process) bool { return o.until() <= p.Started || t.mayOverlap(o, p.Started) }), p)
+			running = append(slices.DeleteFunc(running, func(o *Process) bool {
+				return o.until() <= p.Started || t.mayOverlap(o, p.Started)
+			}), p)
 			if limit > 0 && len(running) > limit {
-				t.violation(p.Started, "when attempt %v of %s started at %s, %d processes of its execution ran; parallel allows %d",
+				t.violation(p.Started,
+					"when attempt %v of %s started at %s, %d processes of its execution ran; parallel allows %d",
 					p.Attempt, p.Job, moment(p.Started), len(running), limit)
 			}
 			if a := l.assignmentOf(p); a != nil && a.id.N == 1 && stopped.before(a.assigned) {
-				t.violation(p.Started, "attempt %v of %s was assigned at %s and started, although stop_after %d was reached at %s",
+				t.violation(p.Started,
+					"attempt %v of %s was assigned at %s and started, although stop_after %d was reached at %s",
 					p.Attempt, p.Job, moment(a.assigned.at), x.version.def.StopAfter, moment(stopped.at))
 			}
 		}
@@ -194,7 +205,8 @@ func (x *execution) stoppedAt() point {
 	def := x.version.def
 	var ends []point
 	for _, a := range x.attempts {
-		retried := def.Retry.Again(a.id.N, a.outcome) && !(a.outcome == orrery.OutcomeLost && def.OnLost == orrery.OnLostFail)
+		retried := def.Retry.Again(a.id.N, a.outcome) &&
+			!(a.outcome == orrery.OutcomeLost && def.OnLost == orrery.OnLostFail)
 		if (a.outcome == orrery.OutcomeFailed || a.outcome == orrery.OutcomeLost) && !retried {
 			ends = append(ends, a.over())
 		}

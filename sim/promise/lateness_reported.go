@@ -38,8 +38,8 @@ const (
 	medianOf = 15
 )
 
-// latenessReported checks finish_by. A report needs a reason even if the medians are as long as they may be. It is required,
-// once, as soon as there is a reason although they are as short as they may be.
+// latenessReported checks finish_by. A report needs a reason even if the medians are as long as they may be. It is
+// required, once, as soon as there is a reason although they are as short as they may be.
 func latenessReported(t *checker) {
 	if t.Opening != nil {
 		return // earlier run times are not known
@@ -77,13 +77,16 @@ func (w *timekeeping) checkWarning(j *job, report warning, earlier []warning) {
 		fault = "for the second time"
 	case v == nil || v.def.Disabled || w.finishAfter(v, report.by-1) != report.by:
 		fault = "although it does not promise that"
-	case !late(report.point) && !late(w.pointAt(report.wrote-time.Second)) && !slices.ContainsFunc(w.ledger().commits, func(p point) bool {
-		return report.wrote-time.Second <= p.at && p.before(report.point) && late(p) // the leader judges what it has applied
-	}):
+	case !late(report.point) && !late(w.pointAt(report.wrote-time.Second)) &&
+		!slices.ContainsFunc(w.ledger().commits, func(p point) bool {
+			// The leader judges what it has applied.
+			return report.wrote-time.Second <= p.at && p.before(report.point) && late(p)
+		}):
 		fault = "although it could still finish in time"
 	}
 	if fault != "" {
-		w.violation(report.at, "%s was reported at %s to be late for %s, %s", j.name, moment(report.at), moment(by), fault)
+		w.violation(report.at, "%s was reported at %s to be late for %s, %s",
+			j.name, moment(report.at), moment(by), fault)
 	}
 }
 
@@ -96,18 +99,22 @@ func (w *timekeeping) checkWarned(v *version) {
 		late := func(at time.Duration) bool {
 			return (&outlook{w.checker, date, w.pointAt(at), w.stamp(at), by, false}).misses(v.job.name, by)
 		}
-		for at := max(v.at, w.wall(from)); date != 0 && at+w.late < w.requiredUntil(); at += max(time.Second, min(w.End, 24*time.Hour)/3600) {
+		for at := max(v.at, w.wall(from)); date != 0 && at+w.late < w.requiredUntil(); at += max(
+			time.Second, min(w.End, 24*time.Hour)/3600,
+		) {
 			then := w.pointAt(at + w.late)
 			if w.editedBetween(v, v.point, then) || w.unknowable.touch(v.at, then.at) ||
 				slices.ContainsFunc(v.job.warnings, func(e warning) bool { return e.by == by && e.before(then) }) ||
 				slices.ContainsFunc(v.job.executions, func(x *execution) bool {
-					kept := x.closed.before(v.point) && w.finishAfter(v, x.closed.stamp) == by // an edit does not reopen a promise
+					// An edit does not reopen a promise.
+					kept := x.closed.before(v.point) && w.finishAfter(v, x.closed.stamp) == by
 					return (x.date == date || kept) && x.outcome == orrery.OutcomeSucceeded && x.closed.before(then)
 				}) {
 				break
 			}
 			if !w.excused.touch(at, then.at) && late(at) && late(then.at) {
-				w.violation(at, "from %s on, %s could not finish by %s, but that was not reported by %s", moment(at), v.job.name, moment(w.wall(by)), moment(then.at))
+				w.violation(at, "from %s on, %s could not finish by %s, but that was not reported by %s",
+					moment(at), v.job.name, moment(w.wall(by)), moment(then.at))
 				break
 			}
 		}
@@ -122,7 +129,8 @@ func (t *checker) finishAfter(v *version, stamp int64) int64 {
 		return math.MaxInt64
 	}
 	for year, month, day := time.Unix(0, stamp).In(o.zone).Date(); ; day++ {
-		if by := time.Date(year, month, day, clock.Hour(), clock.Minute(), clock.Second(), 0, o.zone).UnixNano(); by > stamp {
+		by := time.Date(year, month, day, clock.Hour(), clock.Minute(), clock.Second(), 0, o.zone).UnixNano()
+		if by > stamp {
 			return by
 		}
 	}
@@ -131,14 +139,15 @@ func (t *checker) finishAfter(v *version, stamp int64) int64 {
 // promised returns the date of the last due time that leads to a run of a job from one stamp to before another, or 0.
 func (t *checker) promised(v *version, p point, from, by int64) (date orrery.Date) {
 	o, err := t.ledger().oracleOf(v)
-	if err != nil || from < unixNanos(v.def.StartsAt) || o.until != 0 && o.until < by {
+	if err != nil || from < unixNanos(v.def.StartsAt) || (o.until != 0 && o.until < by) {
 		return 0
 	}
 	for due := o.next(from - 1); due != 0 && due < by; due = o.next(due) {
 		date = o.dateFor(due)
 	}
 	for _, need := range v.def.Needs {
-		if parent := t.ledger().named(need.Job, p); date == 0 && o.next(from-1) == 0 && parent != nil && satisfies(need.On, orrery.OutcomeSucceeded) {
+		parent := t.ledger().named(need.Job, p)
+		if date == 0 && o.next(from-1) == 0 && parent != nil && satisfies(need.On, orrery.OutcomeSucceeded) {
 			date = t.promised(parent, p, from, by)
 		}
 	}
@@ -148,13 +157,16 @@ func (t *checker) promised(v *version, p point, from, by int64) (date orrery.Dat
 // editedBetween reports whether a job was written between two points, or one that leads to its runs.
 func (t *checker) editedBetween(v *version, from, to point) bool {
 	return v == nil || v.job.versionAt(to) != v ||
-		slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool { return t.editedBetween(t.ledger().named(n.Job, from), from, to) })
+		slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool {
+			return t.editedBetween(t.ledger().named(n.Job, from), from, to)
+		})
 }
 
 // pointAt returns the point after everything that was applied by a time.
 func (h *History) pointAt(at time.Duration) point {
 	commits := h.ledger().commits
-	if i, _ := slices.BinarySearchFunc(commits, at+1, func(p point, at time.Duration) int { return cmp.Compare(p.at, at) }); i > 0 {
+	i, _ := slices.BinarySearchFunc(commits, at+1, func(p point, at time.Duration) int { return cmp.Compare(p.at, at) })
+	if i > 0 {
 		return point{seq: commits[i-1].seq, at: at}
 	}
 	return point{seq: 1, at: at}
@@ -193,12 +205,15 @@ func (o *outlook) end(need orrery.Need) int64 {
 	if start, open := o.start(v.job); open {
 		return max(o.now, start+median)
 	}
-	start, due, parents := o.now, int64(0), []int64{}
+	start := o.now
+	due := int64(0)
+	parents := []int64{}
 	if slices.ContainsFunc(v.job.executions, func(x *execution) bool { return x.date == o.date && x.openAt(o.known) }) {
 		last = nil // one waits, and can make up for it
 	}
 	if schedule, err := o.ledger().oracleOf(v); err == nil {
-		if due = schedule.next(v.job.decidedBefore(o.known, v.dueAfter())); last != nil && (due == 0 || v.def.Disabled || schedule.dateFor(due) != o.date) {
+		due = schedule.next(v.job.decidedBefore(o.known, v.dueAfter()))
+		if last != nil && (due == 0 || v.def.Disabled || schedule.dateFor(due) != o.date) {
 			return never
 		} else if last != nil {
 			start = max(start, due)
@@ -218,21 +233,25 @@ func (o *outlook) end(need orrery.Need) int64 {
 	return slices.Max(append(parents, start)) + median
 }
 
-// unsettled reports whether a job, or one before it in its chain, has a run for the date that is open, to come or has failed.
+// unsettled reports whether a job, or one before it in its chain, has a run for the date that is open, to come
+// or has failed.
 func (o *outlook) unsettled(v *version) bool {
 	if schedule, err := o.ledger().oracleOf(v); err == nil {
-		if due := schedule.next(v.job.decidedBefore(o.known, v.dueAfter())); due != 0 && due < o.by && schedule.dateFor(due) == o.date {
+		due := schedule.next(v.job.decidedBefore(o.known, v.dueAfter()))
+		if due != 0 && due < o.by && schedule.dateFor(due) == o.date {
 			return true
 		}
 	}
-	return slices.ContainsFunc(v.job.executions, func(x *execution) bool { return x.date == o.date && x.openAt(o.known) }) ||
+	return slices.ContainsFunc(v.job.executions, func(x *execution) bool {
+		return x.date == o.date && x.openAt(o.known)
+	}) ||
 		slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool {
 			parent := o.ledger().named(n.Job, o.known)
 			if parent == nil {
 				return false
 			}
 			last := parent.job.endOn(o.date, o.known, nil)
-			return o.unsettled(parent) || last != nil && !satisfies(n.On, last.outcome)
+			return o.unsettled(parent) || (last != nil && !satisfies(n.On, last.outcome))
 		})
 }
 
@@ -265,11 +284,16 @@ func (o *outlook) start(j *job) (start int64, open bool) {
 		}
 		running, next := int64(0), int64(0)
 		for _, a := range x.attempts {
-			retried := slices.ContainsFunc(x.attempts, func(b *attempt) bool { return b.slotBefore() == a && b.assigned.before(o.known) })
+			retried := slices.ContainsFunc(x.attempts, func(b *attempt) bool {
+				return b.slotBefore() == a && b.assigned.before(o.known)
+			})
 			if over := a.over(); a.assigned.before(o.known) && !over.before(o.known) {
 				running = max(running, a.assigned.stamp)
-			} else if over.before(o.known) && !retried && a.outcome != orrery.OutcomeSucceeded && x.version.def.Retry.Again(a.id.N, a.outcome) {
-				next = max(next, over.stamp+int64(x.version.def.Retry.Delay(a.id.N, uint64(x.id)<<16|uint64(a.id.Slot))))
+			} else if over.before(o.known) && !retried && a.outcome != orrery.OutcomeSucceeded &&
+				x.version.def.Retry.Again(a.id.N, a.outcome) {
+				next = max(
+					next, over.stamp+int64(x.version.def.Retry.Delay(a.id.N, uint64(x.id)<<16|uint64(a.id.Slot))),
+				)
 			}
 		}
 		if running != 0 && next == 0 {
@@ -289,7 +313,8 @@ func (o *outlook) median(j *job) int64 {
 	}
 	var ran []success
 	for _, x := range j.executions {
-		if x.fansOut() && x.assigned && x.repairs == nil && x.outcome == orrery.OutcomeSucceeded && x.closed.before(o.known) {
+		if x.fansOut() && x.assigned && x.repairs == nil &&
+			x.outcome == orrery.OutcomeSucceeded && x.closed.before(o.known) {
 			ran = append(ran, success{x.closed, x.closed.stamp - x.firstAssigned().stamp})
 		}
 		for _, a := range x.attempts {
@@ -303,7 +328,8 @@ func (o *outlook) median(j *job) int64 {
 	}
 	slices.SortFunc(ran, func(a, b success) int { return a.ended.seq - b.ended.seq })
 	off := int64(medianError)
-	if i := slices.IndexFunc(ran, func(a success) bool { return o.raised(version7) < a.ended.at }); i >= 0 && len(ran)-i >= 5 {
+	i := slices.IndexFunc(ran, func(a success) bool { return o.raised(version7) < a.ended.at })
+	if i >= 0 && len(ran)-i >= 5 {
 		ran, off = ran[max(i, len(ran)-medianOf):], 0
 	}
 	var took []int64
@@ -320,14 +346,17 @@ func (o *outlook) median(j *job) int64 {
 
 // checkWarningsSent checks that each report became one notification for each receiver.
 func (t *checker) checkWarningsSent(j *job) {
-	rows, wanted, required := map[uint64]bool{}, 0, 0
+	rows := map[uint64]bool{}
+	wanted := 0
+	required := 0
 	for _, e := range t.Effects {
 		if e.Kind == store.NotificationLate && e.Job == j.name && j.versions[0].at <= e.At {
 			rows[e.ID] = true
 		}
 	}
 	for _, report := range j.warnings {
-		if wanted += report.receivers; max(report.at, t.Healed)+leaderWithin < t.requiredUntil() {
+		wanted += report.receivers
+		if max(report.at, t.Healed)+leaderWithin < t.requiredUntil() {
 			required = wanted
 		}
 	}

@@ -83,11 +83,14 @@ type job struct {
 	fired   map[int64][]*execution // by due time
 	initial *orrerypb.JobState     // nil unless it existed before the history
 
-	uid        orrery.UID
-	name       string
-	created    int64      // stamp of the first write
-	updated    int64      // stamp of the last write
-	reach      int64      // back to when @every reaches, if the job was created by a clock that was ahead; 0: it was not
+	uid     orrery.UID
+	name    string
+	created int64 // stamp of the first write
+	updated int64 // stamp of the last write
+
+	// Back to when @every reaches, if the job was created by a clock that was ahead; 0: it was not.
+	reach int64
+
 	versions   []*version // in order
 	deleted    point
 	decisions  []*decision
@@ -124,8 +127,11 @@ type version struct {
 	namesRules bool // otherwise def has those of the state that it was written in
 
 	calendars *calendars // current at the write
-	revised   bool       // it was not written, but continues the previous version with other calendars, settings or reach
-	reach     int64      // that of its job
+
+	// It was not written, but continues the previous version with other calendars, settings or reach.
+	revised bool
+
+	reach int64 // that of its job
 }
 
 // decision moves a job's head.
@@ -166,50 +172,56 @@ type element struct {
 type execution struct {
 	undone point // when a state before version 7 made its due time due again
 
-	id            orrery.ExecutionID
-	job           *job
-	fired         *version // under which it was created
-	version       *version // that it runs: it follows edits until it has members
-	edited        point    // when it last did
-	holds         []pause  // while its job was paused or disabled
-	forced        point    // when a user released it
-	cause         orrery.CauseKind
-	due           int64
-	root          orrery.ExecutionID
-	created       point
-	date          orrery.Date
-	backfill      *backfill         // that it belongs to; nil: none
-	booking       *booking          // that it was created for; nil: none
-	given         map[string]string // values of parameters
-	repairs       *execution        // nil: it is no repair
-	marked        *orrerypb.Repair  // that marked it as done; nil: none
-	pinned        bool              // its members were fixed when it was created
-	waiting       point             // when it began to wait for other jobs
-	freed         point             // when they had ended as required
-	released      point             // when its turn in a backfill last came
-	steppedBack   bool              // it has given that turn to a regular run
-	permitted     point             // when overlap allowed it to start
-	ready         point             // when it last began to wait for its first members
-	policy        *version          // current then
-	closed        point
-	cancelled     point // when further attempts were ruled out
-	sparesSkips   bool  // it ended under a version in which an attempt that never started is no error
-	dropped       bool  // it was cancelled with its backfill before it started
-	outcome       orrery.Outcome
-	reason        orrery.Reason
-	skippedBy     *version // current when it was skipped
-	others        int      // open executions of its job when it was skipped
-	attempts      []*attempt
-	withdrawn     []*attempt             // taken back, as they never started
-	placement     orrery.Placement       // asked for when its members were chosen
-	chosen        []string               // the member of the first attempt of each slot, also if that was withdrawn; "": none yet
+	id          orrery.ExecutionID
+	job         *job
+	fired       *version // under which it was created
+	version     *version // that it runs: it follows edits until it has members
+	edited      point    // when it last did
+	holds       []pause  // while its job was paused or disabled
+	forced      point    // when a user released it
+	cause       orrery.CauseKind
+	due         int64
+	root        orrery.ExecutionID
+	created     point
+	date        orrery.Date
+	backfill    *backfill         // that it belongs to; nil: none
+	booking     *booking          // that it was created for; nil: none
+	given       map[string]string // values of parameters
+	repairs     *execution        // nil: it is no repair
+	marked      *orrerypb.Repair  // that marked it as done; nil: none
+	pinned      bool              // its members were fixed when it was created
+	waiting     point             // when it began to wait for other jobs
+	freed       point             // when they had ended as required
+	released    point             // when its turn in a backfill last came
+	steppedBack bool              // it has given that turn to a regular run
+	permitted   point             // when overlap allowed it to start
+	ready       point             // when it last began to wait for its first members
+	policy      *version          // current then
+	closed      point
+	cancelled   point // when further attempts were ruled out
+	sparesSkips bool  // it ended under a version in which an attempt that never started is no error
+	dropped     bool  // it was cancelled with its backfill before it started
+	outcome     orrery.Outcome
+	reason      orrery.Reason
+	skippedBy   *version // current when it was skipped
+	others      int      // open executions of its job when it was skipped
+	attempts    []*attempt
+	withdrawn   []*attempt       // taken back, as they never started
+	placement   orrery.Placement // asked for when its members were chosen
+
+	// The member of the first attempt of each slot, also if that was withdrawn; "": none yet.
+	chosen []string
+
 	notifications []requiredNotification // required notifications
 	outboxFull    bool                   // the outbox was full, so a notification may be missing
-	missedUnasked bool                   // it was missed, which the lists of events leave out for the members' receivers
-	assigned      bool                   // an attempt was assigned, whether or not it ever started
-	missed        point                  // when it was found not to start in time
-	slow          point                  // when it was reported as slow
-	slowAfter     time.Duration          // time after which its job wants it reported as slow; 0: never
+
+	// It was missed, which the lists of events leave out for the members' receivers.
+	missedUnasked bool
+
+	assigned  bool          // an attempt was assigned, whether or not it ever started
+	missed    point         // when it was found not to start in time
+	slow      point         // when it was reported as slow
+	slowAfter time.Duration // time after which its job wants it reported as slow; 0: never
 }
 
 // requiredNotification is a required notification of an execution, to the job's own webhook or to the members'.
@@ -308,8 +320,19 @@ func readLog(h *History) *ledger {
 		processes: make(map[orrery.ExecutionID][]*Process, len(h.Processes)),
 	}
 	l.oracles = map[oracleKey]*oracle{}
-	l.catalogs = []*catalog{{calendars: &calendars{dates: map[string][]string{}}, pauses: map[string]orrery.Pause{}, capacities: map[string]int64{}, scopes: map[string]orrery.Scope{}}}
-	r := reader{ledger: l, config: orrery.ClusterConfig{}.WithDefaults(), wrote: make(map[uint64]*Logged, len(h.Logged))}
+	l.catalogs = []*catalog{
+		{
+			calendars:  &calendars{dates: map[string][]string{}},
+			pauses:     map[string]orrery.Pause{},
+			capacities: map[string]int64{},
+			scopes:     map[string]orrery.Scope{},
+		},
+	}
+	r := reader{
+		ledger: l,
+		config: orrery.ClusterConfig{}.WithDefaults(),
+		wrote:  make(map[uint64]*Logged, len(h.Logged)),
+	}
 	for i := range h.Logged {
 		r.wrote[h.Logged[i].Index] = &h.Logged[i] // the latest variant is the one that is committed
 	}
@@ -370,15 +393,21 @@ func (r *reader) begin(h *History) {
 	if o == nil {
 		return
 	}
-	r.at, r.term, r.stamp, r.seq = o.At, 0, h.stamp(o.At), 1
-	r.former, r.paused = orrery.ExecutionID(o.Meta.GetLastExecution()), o.Meta.GetPaused()
+	r.stamp = h.stamp(o.At)
+	r.at = o.At
+	r.term = 0
+	r.seq = 1
+	r.former = orrery.ExecutionID(o.Meta.GetLastExecution())
+	r.paused = o.Meta.GetPaused()
 	r.raised = uint64(o.Meta.GetVersion())
-	r.upgraded = o.Meta.GetSharesUsers() || r.raised > 1 && r.raised < version7
+	r.upgraded = o.Meta.GetSharesUsers() || (r.raised > 1 && r.raised < version7)
 	r.config = wire.ToConfig(o.Meta.GetConfig()).WithDefaults()
 	if r.paused {
 		r.pauses = append(r.pauses, pause{from: r.point})
 	}
-	for _, n := range slices.SortedFunc(slices.Values(o.Named), func(a, b *orrerypb.NamedRecord) int { return cmp.Compare(a.GetRevision(), b.GetRevision()) }) {
+	for _, n := range slices.SortedFunc(slices.Values(o.Named), func(a, b *orrerypb.NamedRecord) int {
+		return cmp.Compare(a.GetRevision(), b.GetRevision())
+	}) {
 		r.revise(func(c *catalog) {
 			c.put(namedWrite{WriteNamed: &orrerypb.WriteNamed{Named: n.GetNamed()}, latest: n.GetUpdatedNs()})
 		})
@@ -392,12 +421,28 @@ func (r *reader) begin(h *History) {
 func (r *reader) addExisting(view *orrerypb.JobView) {
 	record, state := view.GetRecord(), view.GetState()
 	j := &job{
-		uid: orrery.UID(record.GetUid()), name: record.GetJob().GetName(), created: record.GetCreatedNs(), keys: map[string]*booking{},
-		open: int(state.GetOpen()), ended: orrery.Outcome(state.GetLastOutcome()),
-		trouble: orrery.News(state.GetTrouble()), missed: state.GetMissedNs(), fired: map[int64][]*execution{}, initial: state,
+		uid:     orrery.UID(record.GetUid()),
+		name:    record.GetJob().GetName(),
+		created: record.GetCreatedNs(),
+		keys:    map[string]*booking{},
+		open:    int(state.GetOpen()),
+		ended:   orrery.Outcome(state.GetLastOutcome()),
+		trouble: orrery.News(state.GetTrouble()),
+		missed:  state.GetMissedNs(),
+		fired:   map[int64][]*execution{},
+		initial: state,
 	}
-	v := &version{point: r.point, job: j, number: record.GetVersion(), def: withCompat(wire.ToJob(record.GetJob()), r.config), config: r.config, toggle: true, next: state.GetNextNs()}
-	if v.calendars = r.catalogAt(r.point).calendars; v.next != 0 {
+	v := &version{
+		point:  r.point,
+		job:    j,
+		number: record.GetVersion(),
+		def:    withCompat(wire.ToJob(record.GetJob()), r.config),
+		config: r.config,
+		toggle: true,
+		next:   state.GetNextNs(),
+	}
+	v.calendars = r.catalogAt(r.point).calendars
+	if v.next != 0 {
 		v.stamp = v.next - 1
 	}
 	v.def.Disabled = state.GetDisabled() || state.GetOver()
@@ -405,8 +450,10 @@ func (r *reader) addExisting(view *orrerypb.JobView) {
 		j.over = r.point
 	}
 	j.versions = []*version{v}
-	r.byUID[j.uid], r.jobs = j, append(r.jobs, j)
-	r.alive, r.open = r.alive+1, r.open+j.open
+	r.byUID[j.uid] = j
+	r.jobs = append(r.jobs, j)
+	r.alive = r.alive + 1
+	r.open = r.open + j.open
 	r.mostJobs = max(r.mostJobs, r.alive)
 	r.facts = append(r.facts, fact{point: r.point, written: v})
 }
@@ -414,7 +461,7 @@ func (r *reader) addExisting(view *orrerypb.JobView) {
 // predatesHistory reports whether an execution, or the one that its chain began with, existed before
 // the history.
 func (r *reader) predatesHistory(x *execution) bool {
-	return x.id <= r.former || x.root != 0 && x.root <= r.former
+	return x.id <= r.former || (x.root != 0 && x.root <= r.former)
 }
 
 // begin enters the heads of the jobs that existed when the history began.
@@ -425,7 +472,13 @@ func (w *revisions) begin() {
 	for _, view := range w.Opening.Jobs {
 		s := view.GetState()
 		version := view.GetRecord().GetVersion()
-		w.jobs[orrery.UID(s.GetUid())] = &jobHead{version: version, under: version, disabled: s.GetDisabled(), head: s.GetNextNs(), latest: s.GetLastDecidedNs()}
+		w.jobs[orrery.UID(s.GetUid())] = &jobHead{
+			version:  version,
+			under:    version,
+			disabled: s.GetDisabled(),
+			head:     s.GetNextNs(),
+			latest:   s.GetLastDecidedNs(),
+		}
 	}
 }
 
@@ -442,7 +495,11 @@ func withCompat(def orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
 		return def
 	}
 	def.Retry.Node = cmp.Or(def.Retry.Node, orrery.RetrySame)
-	def.Retry.Backoff = cmp.Or(def.Retry.Backoff, orrery.Backoff{Initial: 500 * time.Millisecond, Max: 10 * time.Second, Jitter: -1})
+	def.Retry.Backoff = cmp.Or(def.Retry.Backoff, orrery.Backoff{
+		Initial: 500 * time.Millisecond,
+		Max:     10 * time.Second,
+		Jitter:  -1,
+	})
 	def.DST = cmp.Or(def.DST, orrery.DST{Gap: orrery.GapSkip, Repeat: orrery.RepeatBoth})
 	if strings.HasPrefix(def.Schedule, "@") {
 		def.Timezone = ""

@@ -21,7 +21,8 @@ func (r *reader) requireStart(x *execution) {
 	own, members := x.version.def.Notify.NotifiesStart(r.config.Notify)
 	r.require(x, store.NotificationBefore, own, members)
 	if r.raised >= newsFrom && x.version.def.Notify.SlowAfter > 0 {
-		if own, members := x.version.def.Notify.Receivers(r.config.Notify, orrery.Occasion{News: orrery.NewsSlow}); own || members != orrery.AudienceNone {
+		own, members := x.version.def.Notify.Receivers(r.config.Notify, orrery.Occasion{News: orrery.NewsSlow})
+		if own || members != orrery.AudienceNone {
 			x.slowAfter = x.version.def.Notify.SlowAfter
 		}
 	}
@@ -70,7 +71,8 @@ func (r *reader) requireNews(x *execution, kind string, o orrery.Occasion) bool 
 	}
 	own, members := notify.Receivers(cluster, o)
 	hasDeadline := x.version.def.StartDeadline > 0 || x.version.def.Elsewhere()
-	if r.raised >= missedByDefaultFrom && kind == store.NotificationMissed && hasDeadline && notify.When == 0 && notify.On != orrery.NotifyNever {
+	if r.raised >= missedByDefaultFrom && kind == store.NotificationMissed &&
+		hasDeadline && notify.When == 0 && notify.On != orrery.NotifyNever {
 		_, members = orrery.Notify{}.Receivers(cluster, o)
 		own = notify.After.URL != ""
 	}
@@ -88,13 +90,17 @@ func (r *reader) endOf(x *execution) orrery.Occasion {
 	switch x.outcome {
 	case orrery.OutcomeFailed, orrery.OutcomeLost:
 		o.News = orrery.NewsFailure
-		if len(x.attempts) == 0 && !x.missed.happened() && x.reason != orrery.ReasonParameters && !(x.fansOut() && (x.assigned || x.pinned)) {
+		if len(x.attempts) == 0 && !x.missed.happened() &&
+			x.reason != orrery.ReasonParameters && !(x.fansOut() && (x.assigned || x.pinned)) {
 			o.News |= orrery.NewsMissed
 		}
 		r.trouble(x.job, o.News)
 	case orrery.OutcomeSucceeded:
-		if r.trouble(x.job, 0); x.job.slow == 0 && !(x.ofBackfill() && r.raised >= version7) {
-			o.Recovers, x.job.trouble, x.job.missed = x.job.trouble, 0, 0
+		r.trouble(x.job, 0)
+		if x.job.slow == 0 && !(x.ofBackfill() && r.raised >= version7) {
+			o.Recovers = x.job.trouble
+			x.job.trouble = 0
+			x.job.missed = 0
 		}
 	}
 	return o
@@ -116,7 +122,12 @@ func (r *reader) missed(e *orrerypb.Event) {
 		x = r.execution(e)
 	} else {
 		j := r.job(e)
-		x = &execution{id: orrery.ExecutionID(e.GetExecution()), job: j, version: j.version(e.GetVersion()), created: r.point}
+		x = &execution{
+			id:      orrery.ExecutionID(e.GetExecution()),
+			job:     j,
+			version: j.version(e.GetVersion()),
+			created: r.point,
+		}
 		r.gaps = append(r.gaps, x)
 	}
 	x.missed = r.point

@@ -46,7 +46,10 @@ func (r *reader) read(c *Commit) {
 	if !admitted(c) {
 		return
 	}
-	r.commit, r.at, r.term, r.point.wrote = c, c.At, c.Term, c.At
+	r.commit = c
+	r.at = c.At
+	r.term = c.Term
+	r.point.wrote = c.At
 	if l := r.wrote[c.Index]; l != nil && l.Term == c.Term {
 		r.point.wrote = min(l.At, c.At)
 	}
@@ -59,7 +62,8 @@ func (r *reader) read(c *Commit) {
 	r.seq++ // for reports that cause no event
 	r.commits = append(r.commits, r.point)
 	for _, item := range r.finishes {
-		if a := r.attempt(wire.ToAttempt(item.GetAttempt())); a != nil && !a.reported.happened() && !isForged(item.GetResult()) {
+		a := r.attempt(wire.ToAttempt(item.GetAttempt()))
+		if a != nil && !a.reported.happened() && !isForged(item.GetResult()) {
 			a.reported = r.point
 		}
 	}
@@ -67,8 +71,15 @@ func (r *reader) read(c *Commit) {
 
 // commands collects the commands behind the events of a commit.
 func (r *reader) commands(c *Commit) {
-	r.puts, r.configs, r.named, r.stops, r.finishes, r.deletes = nil, nil, nil, nil, nil, nil
-	r.books, r.requested, r.exits = nil, nil, nil
+	r.puts = nil
+	r.configs = nil
+	r.named = nil
+	r.stops = nil
+	r.finishes = nil
+	r.deletes = nil
+	r.books = nil
+	r.requested = nil
+	r.exits = nil
 	for i, command := range c.Entry.GetCommands() {
 		r.latest = max(r.latest, command.GetAtNs())
 		switch body := command.GetBody().(type) {
@@ -97,7 +108,11 @@ func (r *reader) commands(c *Commit) {
 			}
 		case *orrerypb.Command_WriteNamed:
 			if effective(c, i) && !body.WriteNamed.GetDelete() {
-				r.named = append(r.named, namedWrite{WriteNamed: body.WriteNamed, version: c.Answers[i].GetVersion(), latest: r.latest})
+				r.named = append(r.named, namedWrite{
+					WriteNamed: body.WriteNamed,
+					version:    c.Answers[i].GetVersion(),
+					latest:     r.latest,
+				})
 			}
 		case *orrerypb.Command_Ping:
 			if code := body.Ping.GetRequest().GetExitCode(); code != 0 && effective(c, i) {
@@ -172,15 +187,27 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventDecided:
 		j := r.job(e)
 		r.revive(j)
-		j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: e.GetNextNs(), version: j.current(), config: r.config, paused: r.paused})
+		j.decisions = append(j.decisions, &decision{
+			point:   r.point,
+			due:     e.GetDueNs(),
+			next:    e.GetNextNs(),
+			version: j.current(),
+			config:  r.config,
+			paused:  r.paused,
+		})
 	case store.EventPassedOver:
 		r.decided(r.job(e), element{
-			due: e.GetDueNs(), to: e.GetSkippedToNs(), reason: orrery.Reason(e.GetReason()), passed: true, catchUp: orrery.CauseKind(e.GetCause()) == orrery.CauseCatchUp,
+			due:     e.GetDueNs(),
+			to:      e.GetSkippedToNs(),
+			reason:  orrery.Reason(e.GetReason()),
+			passed:  true,
+			catchUp: orrery.CauseKind(e.GetCause()) == orrery.CauseCatchUp,
 		})
 	case store.EventDueMoved:
 		r.moved(r.job(e), e)
 	case store.EventClockSet:
-		if r.set++; len(r.catalogs) > 1 {
+		r.set++
+		if len(r.catalogs) > 1 {
 			r.revise(func(c *catalog) { c.stepped(r.stamp + e.GetForNs()) })
 		}
 	case store.EventCalendarPut, store.EventPausePut, store.EventResourcePut, store.EventScopePut:
@@ -208,7 +235,8 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.released(r.execution(e))
 	case store.EventHeld:
 		if x := r.execution(e); !x.heldAt(r.point) {
-			x.holds, x.permitted = append(x.holds, pause{from: r.point}), point{}
+			x.holds = append(x.holds, pause{from: r.point})
+			x.permitted = point{}
 		}
 	case store.EventHoldEnded:
 		if x := r.execution(e); x.holds != nil {
@@ -218,7 +246,8 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.execution(e).forced = r.point
 	case store.EventExecutionUpdated:
 		x := r.execution(e)
-		x.version, x.edited = x.job.version(e.GetVersion()), r.point
+		x.version = x.job.version(e.GetVersion())
+		x.edited = r.point
 	case store.EventBackfillStarted:
 		r.backfill(e.GetBackfill()).point = r.point
 	case store.EventBackfillCancelled:
@@ -227,7 +256,8 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.warned(r.job(e), e)
 	case store.EventExecutionReady:
 		x := r.execution(e)
-		if r.permit(x); !x.assigned {
+		r.permit(x)
+		if !x.assigned {
 			x.ready = r.point
 		}
 	case store.EventExecutionClosed, store.EventSkipped:
@@ -256,7 +286,8 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventNotificationDropped:
 		r.execution(e).outboxFull = true
 	case store.EventVersionRaised:
-		r.raised, r.upgraded = e.GetVersion(), r.upgraded || e.GetVersion() < version7
+		r.raised = e.GetVersion()
+		r.upgraded = r.upgraded || e.GetVersion() < version7
 	case store.EventPaused:
 		r.paused = true
 		r.pauses = append(r.pauses, pause{from: r.point})
@@ -285,7 +316,8 @@ func (r *reader) configured() {
 		if len(j.decisions) > 0 {
 			v = r.continued(v)
 		}
-		v.def, v.config = withCompat(v.def, r.config), r.config
+		v.def = withCompat(v.def, r.config)
+		v.config = r.config
 		for _, x := range j.executions {
 			if !x.closed.happened() && x.version != nil && x.version.number == v.number {
 				if x.fired == x.version {
@@ -300,7 +332,8 @@ func (r *reader) configured() {
 // continued makes a copy of a job's current version the current one, and returns it.
 func (r *reader) continued(v *version) *version {
 	next := *v
-	next.point, next.revised = r.point, true
+	next.point = r.point
+	next.revised = true
 	v.job.versions = append(v.job.versions, &next)
 	return &next
 }
@@ -335,7 +368,13 @@ func (r *reader) job(e *orrerypb.Event) *job {
 	uid := orrery.UID(e.GetUid())
 	j := r.byUID[uid]
 	if j == nil {
-		j = &job{uid: uid, name: e.GetJob(), created: e.GetAtNs(), keys: map[string]*booking{}, fired: map[int64][]*execution{}}
+		j = &job{
+			uid:     uid,
+			name:    e.GetJob(),
+			created: e.GetAtNs(),
+			keys:    map[string]*booking{},
+			fired:   map[int64][]*execution{},
+		}
 		r.byUID[uid] = j
 		r.jobs = append(r.jobs, j)
 		r.alive++
@@ -375,7 +414,10 @@ func (r *reader) over(j *job) {
 		return
 	}
 	off := *v
-	off.point, off.toggle, off.def.Disabled, off.next = point{seq: r.seq, at: r.at, term: r.term}, true, true, 0
+	off.point = point{seq: r.seq, at: r.at, term: r.term}
+	off.toggle = true
+	off.def.Disabled = true
+	off.next = 0
 	j.versions = append(j.versions, &off)
 }
 
@@ -402,7 +444,8 @@ func (r *reader) inForce(j *job) *version {
 // its current definition.
 func (r *reader) fulfilled(x *execution) bool {
 	v := x.job.current()
-	if r.raised < version3 || x.outcome != orrery.OutcomeSucceeded || v == nil || !v.def.Ephemeral || x.version == nil || x.partial() {
+	if r.raised < version3 || x.outcome != orrery.OutcomeSucceeded ||
+		v == nil || !v.def.Ephemeral || x.version == nil || x.partial() {
 		return false
 	}
 	return x.version.def.SameWork(v.def)
@@ -411,17 +454,28 @@ func (r *reader) fulfilled(x *execution) bool {
 // written makes a version of a job the current one.
 func (r *reader) written(e *orrerypb.Event) {
 	j := r.job(e)
-	j.over, j.updated = point{}, r.stamp
+	j.over = point{}
+	j.updated = r.stamp
 	if r.stamp < j.created {
 		j.reach = min(r.stamp, cmp.Or(j.reach, r.stamp))
 	}
-	v := &version{point: r.point, job: j, reach: j.reach, number: e.GetVersion(), config: r.config, next: e.GetNextNs(), calendars: r.catalogAt(r.point).calendars}
+	v := &version{
+		point:     r.point,
+		job:       j,
+		reach:     j.reach,
+		number:    e.GetVersion(),
+		config:    r.config,
+		next:      e.GetNextNs(),
+		calendars: r.catalogAt(r.point).calendars,
+	}
 	if e.GetKind() == store.EventJobPut {
 		v.def = withCompat(wire.ToJob(r.puts[jobVersion{j.uid, v.number}]), r.config)
 		v.namesRules = v.def.Rules != 0
 		v.def.Rules = cmp.Or(v.def.Rules, orrery.Rules(r.raised))
 	} else if former := j.current(); former != nil {
-		v.def, v.namesRules, v.toggle = former.def, former.namesRules, true
+		v.def = former.def
+		v.namesRules = former.namesRules
+		v.toggle = true
 		v.def.Disabled = e.GetKind() == store.EventJobDisabled
 	}
 	j.versions = append(j.versions, v)
@@ -450,12 +504,15 @@ func (r *reader) execution(e *orrerypb.Event) *execution {
 
 func (r *reader) created(e *orrerypb.Event) {
 	x := r.execution(e)
-	x.cause, x.due, x.date = orrery.CauseKind(e.GetCause()), e.GetDueNs(), orrery.Date(e.GetDate())
+	x.cause = orrery.CauseKind(e.GetCause())
+	x.due = e.GetDueNs()
+	x.date = orrery.Date(e.GetDate())
 	if e.GetBackfill() != 0 {
 		x.backfill = r.backfill(e.GetBackfill())
 		x.backfill.executions = append(x.backfill.executions, x)
 	}
-	switch command := r.requested[x.id]; x.cause {
+	command := r.requested[x.id]
+	switch x.cause {
 	case orrery.CauseManual:
 		x.given = command.GetTrigger().GetManual().GetValues().GetPlain()
 	case orrery.CauseBackfill:
@@ -463,11 +520,13 @@ func (r *reader) created(e *orrerypb.Event) {
 			x.given = x.backfill.request.GetValues().GetPlain()
 		}
 	case orrery.CauseBooking:
-		if x.booking = x.job.keys[e.GetName()]; x.booking != nil {
+		x.booking = x.job.keys[e.GetName()]
+		if x.booking != nil {
 			x.given, x.booking.runs = x.source().GetValues().GetPlain(), append(x.booking.runs, x)
 		}
 	case orrery.CauseRepair:
-		if x.repairs = r.byID[orrery.ExecutionID(e.GetRepairs())]; command.GetRepair().GetDone() {
+		x.repairs = r.byID[orrery.ExecutionID(e.GetRepairs())]
+		if command.GetRepair().GetDone() {
 			x.marked = command.GetRepair()
 		}
 		if !r.predatesHistory(x) {
@@ -488,15 +547,17 @@ func (r *reader) decided(j *job, e element) {
 	last.elements = append(last.elements, e)
 }
 
-// released ends a wait for other jobs or for a turn. A run of a backfill that has stepped back is permitted again. Any other
-// run begins to wait for the members that it is pinned to.
+// released ends a wait for other jobs or for a turn. A run of a backfill that has stepped back is permitted again. Any
+// other run begins to wait for the members that it is pinned to.
 func (r *reader) released(x *execution) {
 	if x.waiting.happened() && !x.freed.happened() {
 		x.freed = r.point
 		return
 	}
 	x.steppedBack = false
-	if x.released, x.pinned = r.point, x.backfill == nil; len(x.attempts) == 0 {
+	x.released = r.point
+	x.pinned = x.backfill == nil
+	if len(x.attempts) == 0 {
 		x.permitted = point{}
 	}
 	r.permit(x)
@@ -524,9 +585,11 @@ func (r *reader) closed(e *orrerypb.Event) {
 	x.outcome = orrery.Outcome(e.GetOutcome())
 	if e.GetKind() == store.EventSkipped {
 		x.outcome = orrery.OutcomeSkipped
-		x.skippedBy, x.others = r.inForce(x.job), x.job.open
+		x.skippedBy = r.inForce(x.job)
+		x.others = x.job.open
 	}
-	x.dropped = r.raised >= version7 && x.outcome == orrery.OutcomeCancelled && len(x.attempts) == 0 && x.ofBackfill() && x.backfill.cancelled.happened()
+	x.dropped = r.raised >= version7 && x.outcome == orrery.OutcomeCancelled &&
+		len(x.attempts) == 0 && x.ofBackfill() && x.backfill.cancelled.happened()
 	if r.fulfilled(x) {
 		x.job.over = r.point
 	}
@@ -540,7 +603,8 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	x := r.execution(e)
 	id, fence := wire.ToAttempt(e.GetAttempt())
 	if e.GetKind() == store.EventAttemptAssigned {
-		if r.permit(x); !x.assigned && x.fansOut() && !x.hasItems() && !x.pinned {
+		r.permit(x)
+		if !x.assigned && x.fansOut() && !x.hasItems() && !x.pinned {
 			x.chosen = r.commit.MembersOf(e)
 		}
 		r.assigned(&attempt{id: id, fence: fence, member: e.GetMember(), x: x, assigned: r.point})
@@ -552,13 +616,18 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	case e.GetKind() == store.EventAttemptWithdrawn:
 		a.withdrawn = r.point
 		a.x.withdrawn = append(a.x.withdrawn, a)
-		if x.attempts = slices.DeleteFunc(x.attempts, func(b *attempt) bool { return b == a }); len(x.attempts) == 0 && len(x.chosen) == 1 && !x.fansOut() {
+		x.attempts = slices.DeleteFunc(x.attempts, func(b *attempt) bool { return b == a })
+		if len(x.attempts) == 0 && len(x.chosen) == 1 && !x.fansOut() {
 			x.chosen = nil // its members are chosen again
 		}
 	case e.GetKind() == store.EventAttemptLost:
-		a.lost, a.lostFor, a.outcome = r.point, orrery.Reason(e.GetReason()), orrery.OutcomeLost
+		a.lostFor = orrery.Reason(e.GetReason())
+		a.lost = r.point
+		a.outcome = orrery.OutcomeLost
 	case !a.ended.happened():
-		a.ended, a.result, a.pingedExit = r.point, r.result(e.GetAttempt()), r.exits[e.GetExecution()]
+		a.result = r.result(e.GetAttempt())
+		a.ended = r.point
+		a.pingedExit = r.exits[e.GetExecution()]
 		if !e.GetLate() {
 			a.outcome = orrery.Outcome(e.GetOutcome())
 		}
@@ -566,7 +635,8 @@ func (r *reader) attempted(e *orrerypb.Event) {
 }
 
 func (r *reader) assigned(a *attempt) {
-	if a.version = a.x.version; a.version != nil && (!a.x.assigned || a.x.chosen == nil) {
+	a.version = a.x.version
+	if a.version != nil && (!a.x.assigned || a.x.chosen == nil) {
 		a.x.placement = a.version.def.Placement(r.config)
 	}
 	if !a.x.assigned {

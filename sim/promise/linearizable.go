@@ -21,7 +21,12 @@ import (
 // the consistent option may be stale and are left out, and so are jobs that the cluster
 // deletes by itself.
 func jobsLinearizable(t *checker) {
-	c := &clientOps{checker: t, byJob: map[string][]porcupine.Operation{}, definitions: definitions{}, selfDeleting: map[string]bool{}}
+	c := &clientOps{
+		checker:      t,
+		byJob:        map[string][]porcupine.Operation{},
+		definitions:  definitions{},
+		selfDeleting: map[string]bool{},
+	}
 	for i := range t.Requests {
 		r := t.Requests[i]
 		if t.API {
@@ -40,7 +45,10 @@ func jobsLinearizable(t *checker) {
 func (t *checker) checkRegister(name string, ops []porcupine.Operation) {
 	ok, decided := linearizable(ops)
 	if !decided {
-		t.notes = append(t.notes, fmt.Sprintf("the answers about %s (%d requests) have too many possible orders to check", name, len(ops)))
+		t.notes = append(t.notes, fmt.Sprintf(
+			"the answers about %s (%d requests) have too many possible orders to check",
+			name, len(ops),
+		))
 		return
 	}
 	t.checks += len(ops)
@@ -53,7 +61,8 @@ func (t *checker) checkRegister(name string, ops []porcupine.Operation) {
 		op.request.Client, moment(at), name, op.text(fail.Output.(outcome)), moment(fail.Call))
 	if former != nil {
 		before := former.Input.(operation)
-		text += fmt.Sprintf(" (the answer before went to %s at %s: %s)", before.request.Client, moment(former.Return), before.text(former.Output.(outcome)))
+		text += fmt.Sprintf(" (the answer before went to %s at %s: %s)",
+			before.request.Client, moment(former.Return), before.text(former.Output.(outcome)))
 	}
 	t.violation(at, "%s", text)
 }
@@ -62,7 +71,9 @@ func (t *checker) checkRegister(name string, ops []porcupine.Operation) {
 // before that one was requested, or nil. An operation in progress at that time may or may
 // not have taken effect.
 func firstImpossible(ops []porcupine.Operation) (fail, former *porcupine.Operation) {
-	answered := slices.DeleteFunc(slices.Clone(ops), func(o porcupine.Operation) bool { return !o.Output.(outcome).known })
+	answered := slices.DeleteFunc(slices.Clone(ops), func(o porcupine.Operation) bool {
+		return !o.Output.(outcome).known
+	})
 	slices.SortStableFunc(answered, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
 	first, _ := slices.BinarySearchFunc(answered, true, func(o porcupine.Operation, _ bool) int {
 		if ok, decided := linearizable(upTo(ops, o.Return)); ok || !decided {
@@ -90,7 +101,8 @@ func upTo(ops []porcupine.Operation, at int64) []porcupine.Operation {
 		case o.Return > at && o.Input.(operation).verb == readJob:
 			continue
 		case o.Return > at:
-			o.Return, o.Output = math.MaxInt64, outcome{}
+			o.Return = math.MaxInt64
+			o.Output = outcome{}
 		}
 		known = append(known, o)
 	}
@@ -109,8 +121,13 @@ type clientOps struct {
 // addRequest adds a request.
 func (c *clientOps) addRequest(r *Request) {
 	answer := r.Response.GetAnswer()
-	out := outcome{known: r.Answered >= 0 && r.Response != nil, code: orrery.Code(answer.GetCode()), changed: answer.GetChanged()}
-	out.uid, out.version = answer.GetUid(), answer.GetVersion()
+	out := outcome{
+		known:   r.Answered >= 0 && r.Response != nil,
+		code:    orrery.Code(answer.GetCode()),
+		changed: answer.GetChanged(),
+	}
+	out.uid = answer.GetUid()
+	out.version = answer.GetVersion()
 	switch out.code {
 	case "":
 	case orrery.Unknown, orrery.Internal:
@@ -127,27 +144,34 @@ func (c *clientOps) addRequest(r *Request) {
 	switch b := r.Request.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
 		job := b.PutJob.GetJob()
-		op.verb, op.check = putJob, b.PutJob.GetCheckVersion()
-		op.definition, op.disabled = c.definitions.number(job), job.GetDisabled()
+		op.verb = putJob
+		op.check = b.PutJob.GetCheckVersion()
+		op.definition = c.definitions.number(job)
+		op.disabled = job.GetDisabled()
 		if job.GetEphemeral() || job.GetExpiresAtNs() != 0 {
 			c.selfDeleting[job.GetName()] = true
 		}
 		c.add(job.GetName(), op, out)
 	case *orrerypb.Request_DeleteJob:
-		op.verb, op.check = deleteJob, b.DeleteJob.GetCheckVersion()
+		op.verb = deleteJob
+		op.check = b.DeleteJob.GetCheckVersion()
 		c.add(b.DeleteJob.GetName(), op, out)
 	case *orrerypb.Request_Toggle:
-		op.verb, op.check, op.disabled = setJob, b.Toggle.GetCheckVersion(), !b.Toggle.GetEnabled()
+		op.verb = setJob
+		op.check = b.Toggle.GetCheckVersion()
+		op.disabled = !b.Toggle.GetEnabled()
 		if b.Toggle.GetFlip() {
 			op.verb = flipJob
 		}
 		c.add(b.Toggle.GetName(), op, out)
 	case *orrerypb.Request_GetJob:
-		if op.verb = readJob; b.GetJob.GetConsistent() && out.known {
+		op.verb = readJob
+		if b.GetJob.GetConsistent() && out.known {
 			c.addRead(b.GetJob.GetName(), op, out, r.Response.GetJobs())
 		}
 	case *orrerypb.Request_ListJobs:
-		if op.verb = readJob; b.ListJobs.GetConsistent() && out.known && out.code == "" {
+		op.verb = readJob
+		if b.ListJobs.GetConsistent() && out.known && out.code == "" {
 			c.addList(op, out, b.ListJobs)
 		}
 	}
@@ -157,7 +181,8 @@ func (c *clientOps) addRequest(r *Request) {
 func (c *clientOps) add(name string, op operation, out outcome) {
 	o := porcupine.Operation{Input: op, Call: int64(op.request.Sent), Output: out, Return: int64(op.request.Answered)}
 	if !out.known {
-		o.Output, o.Return = outcome{}, math.MaxInt64
+		o.Output = outcome{}
+		o.Return = math.MaxInt64
 	}
 	if _, met := c.byJob[name]; !met {
 		c.names = append(c.names, name)
@@ -169,7 +194,7 @@ func (c *clientOps) add(name string, op operation, out outcome) {
 func (c *clientOps) asWritten(record *orrerypb.JobRecord) *orrerypb.Job {
 	read := record.GetJob()
 	j := c.ledger().byUID[orrery.UID(record.GetUid())]
-	if read.GetRules() == 0 && read.GetFormerRules() == 0 || j == nil {
+	if (read.GetRules() == 0 && read.GetFormerRules() == 0) || j == nil {
 		return read
 	}
 	v := j.version(record.GetVersion())
@@ -181,7 +206,8 @@ func (c *clientOps) asWritten(record *orrerypb.JobRecord) *orrerypb.Job {
 		written.Rules = 0
 	}
 	if read.FormerRules == uint32(v.def.Former.Rules) && read.FormerUntil == int32(v.def.Former.Until) {
-		written.FormerRules, written.FormerUntil = 0, 0
+		written.FormerRules = 0
+		written.FormerUntil = 0
 	}
 	return written
 }
@@ -204,18 +230,22 @@ func (c *clientOps) addList(op operation, out outcome, list *orrerypb.ListJobsRe
 	for i, view := range jobs {
 		c.addRead(view.GetRecord().GetJob().GetName(), op, out, jobs[i:i+1])
 	}
-	plain := list.GetQuery() == "" && len(list.GetMetadata()) == 0 && len(list.GetLabels()) == 0 && list.GetStatus() == "" &&
-		list.GetDisabled() == 0 && (list.GetSort() == "" || list.GetSort() == "name") && !list.GetDescending() && list.GetStart() == 0
+	plain := list.GetQuery() == "" && len(list.GetMetadata()) == 0 &&
+		len(list.GetLabels()) == 0 && list.GetStatus() == "" &&
+		list.GetDisabled() == 0 && (list.GetSort() == "" || list.GetSort() == "name") &&
+		!list.GetDescending() && list.GetStart() == 0
 	if !plain {
 		return
 	}
 	whole := uint64(len(jobs)) == op.request.Response.GetTotal()
 	shown := func(name string) bool {
-		return slices.ContainsFunc(jobs, func(v *orrerypb.JobView) bool { return v.GetRecord().GetJob().GetName() == name })
+		return slices.ContainsFunc(jobs, func(v *orrerypb.JobView) bool {
+			return v.GetRecord().GetJob().GetName() == name
+		})
 	}
 	out.code = orrery.NotFound
 	for _, name := range c.names {
-		if !shown(name) && (whole || len(jobs) > 0 && name < jobs[len(jobs)-1].GetRecord().GetJob().GetName()) {
+		if !shown(name) && (whole || (len(jobs) > 0 && name < jobs[len(jobs)-1].GetRecord().GetJob().GetName())) {
 			c.add(name, op, out)
 		}
 	}
@@ -270,7 +300,8 @@ func step(state register, op operation, out outcome) (bool, register) {
 	case out.code != "":
 		return true, state // refused because of the version or another reason
 	case op.verb == readJob:
-		return state.agrees(out.register) && state.definition == out.definition && state.disabled == out.disabled, state.withUID(out.uid)
+		return state.agrees(out.register) && state.definition == out.definition &&
+			state.disabled == out.disabled, state.withUID(out.uid)
 	case !out.changed:
 		return op.verb == setJob && state.agrees(out.register) && state.disabled == op.disabled, state.withUID(out.uid)
 	}
@@ -299,13 +330,14 @@ func (op operation) effect(s register, uid uint64) register {
 			next.uid = max(s.uid, uid)
 		}
 		return next
-	case !s.exists || op.verb == setJob && s.disabled == op.disabled:
+	case !s.exists || (op.verb == setJob && s.disabled == op.disabled):
 		return s
 	case op.verb == deleteJob:
 		return register{}
 	case op.verb == setJob, op.verb == flipJob:
 		s = s.withUID(uid)
-		s.version, s.disabled = s.version+1, !s.disabled
+		s.version = s.version + 1
+		s.disabled = !s.disabled
 	}
 	return s
 }
@@ -332,7 +364,8 @@ func linearizable(ops []porcupine.Operation) (ok, decided bool) {
 	ok = porcupine.CheckOperations(porcupine.Model{
 		Init: func() any { return register{} },
 		Step: func(state, input, output any) (bool, any) {
-			if steps++; steps > patience {
+			steps++
+			if steps > patience {
 				return false, state
 			}
 			return stepAny(state, input, output)

@@ -22,7 +22,12 @@ type said struct{ m *model }
 func (s said) ask(client string, from, to int, body *orrerypb.Request, response *orrerypb.Response) *Request {
 	body.RequestId = fmt.Sprint(client, "-", len(s.m.Requests))
 	s.m.Requests = append(s.m.Requests, Request{
-		Client: client, Request: body, Sent: time.Duration(from) * time.Second, Answered: time.Duration(to) * time.Second, Tries: 1, Response: response,
+		Client:   client,
+		Request:  body,
+		Sent:     time.Duration(from) * time.Second,
+		Answered: time.Duration(to) * time.Second,
+		Tries:    1,
+		Response: response,
 	})
 	return &s.m.Requests[len(s.m.Requests)-1]
 }
@@ -32,7 +37,11 @@ func jobX(disabled bool, schedule string) *orrerypb.Job {
 }
 
 func put(schedule string, check uint64) *orrerypb.Request {
-	return &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: jobX(false, schedule), CheckVersion: check}}}
+	return &orrerypb.Request{
+		Body: &orrerypb.Request_PutJob{
+			PutJob: &orrerypb.PutJobRequest{Job: jobX(false, schedule), CheckVersion: check},
+		},
+	}
 }
 
 func flip() *orrerypb.Request {
@@ -48,7 +57,9 @@ func remove() *orrerypb.Request {
 }
 
 func get(consistent bool) *orrerypb.Request {
-	return &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "x", Consistent: consistent}}}
+	return &orrerypb.Request{
+		Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "x", Consistent: consistent}},
+	}
 }
 
 func listAll() *orrerypb.Request {
@@ -160,17 +171,27 @@ func TestJobsLinearizable(t *testing.T) {
 			other := &orrerypb.Job{Name: "a"}
 			page := shows(7, 1, other)
 			page.Total = 2
-			s.ask("c", 5, 6, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: other}}}, done(7, 1))
+			s.ask("c", 5, 6, &orrerypb.Request{
+				Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: other}},
+			}, done(7, 1))
 			s.ask("c", 7, 8, listAll(), page)
 		}), checks: 3},
 		"a job that the cluster deletes": {setup: record(func(s said) {
-			s.ask("a", 0, 1, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "x", Ephemeral: true}}}}, done(1, 1))
+			s.ask("a", 0, 1, &orrerypb.Request{
+				Body: &orrerypb.Request_PutJob{
+					PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "x", Ephemeral: true}},
+				},
+			}, done(1, 1))
 			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
-			s.ask("a", 9, 10, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "y"}}}}, done(2, 1))
+			s.ask("a", 9, 10, &orrerypb.Request{
+				Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "y"}}},
+			}, done(2, 1))
 		}), checks: 1},
 		"other jobs are not checked": {setup: written(func(s said) {
 			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
-			s.ask("a", 9, 10, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "y"}}}}, done(2, 1))
+			s.ask("a", 9, 10, &orrerypb.Request{
+				Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "y"}}},
+			}, done(2, 1))
 		}), params: Params{Jobs: []string{"y"}}, checks: 1},
 		"what the model's clients do": {setup: func(m *model) {
 			m.put(backup)
@@ -196,7 +217,8 @@ func TestTooManyOrders(t *testing.T) {
 	}
 	s.ask("a", 50, 51, get(true), shows(1, 60, jobX(false, "@hourly")))
 	v := m.check("jobs-linearizable", Params{})
-	if !v.Kept() || v.Judged != 0 || len(v.Notes) != 1 || !strings.Contains(v.Notes[0], "x (42 requests) have too many possible orders") {
+	if !v.Kept() || v.Judged != 0 || len(v.Notes) != 1 ||
+		!strings.Contains(v.Notes[0], "x (42 requests) have too many possible orders") {
 		t.Errorf("%+v", v)
 	}
 }
@@ -260,27 +282,34 @@ func chat(m *model, chance *rand.Rand, n int) {
 				uid++
 				state = register{exists: true, uid: uid}
 			}
-			state.version, state.disabled, state.definition = state.version+1, false, i
+			state.version = state.version + 1
+			state.disabled = false
+			state.definition = i
 			jobs[i] = request.GetPutJob().GetJob()
 			response = done(state.uid, state.version)
 		case kind == 2:
-			if request = flip(); state.exists {
-				state.version, state.disabled = state.version+1, !state.disabled
+			request = flip()
+			if state.exists {
+				state.version = state.version + 1
+				state.disabled = !state.disabled
 				response = done(state.uid, state.version)
 			}
 		case kind == 3:
-			if request = remove(); state.exists {
+			request = remove()
+			if state.exists {
 				response, state = done(state.uid, state.version), register{}
 			}
 		default:
-			if request = get(true); state.exists {
+			request = get(true)
+			if state.exists {
 				response = shows(state.uid, state.version, jobX(state.disabled, jobs[state.definition].GetSchedule()))
 			}
 		}
 		r := s.ask(fmt.Sprint("c", i%4), at[i].sent, at[i].answered, request, response)
 		switch chance.IntN(12) {
 		case 0:
-			r.Answered, r.Response = -1, nil
+			r.Answered = -1
+			r.Response = nil
 		case 1:
 			r.Response = coded(orrery.Unknown)
 		}

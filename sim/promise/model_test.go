@@ -99,7 +99,9 @@ func (m *model) first(x store.JobExecution, slot int) []string {
 
 // after schedules a call.
 func (m *model) after(d time.Duration, do func()) {
-	i, _ := slices.BinarySearchFunc(m.todo, m.now+d+1, func(t todo, at time.Duration) int { return cmp.Compare(t.at, at) })
+	i, _ := slices.BinarySearchFunc(m.todo, m.now+d+1, func(t todo, at time.Duration) int {
+		return cmp.Compare(t.at, at)
+	})
 	m.todo = slices.Insert(m.todo, i, todo{m.now + d, do})
 }
 
@@ -155,7 +157,9 @@ func (m *model) lead() {
 			x := m.state.Executions([]orrery.ExecutionID{t.Execution})[0]
 			m.assign(uint64(t.Execution), t.Slot, t.N+1, m.choose(x, t.Slot)...)
 		default:
-			m.commit(&orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(t.Execution), Reason: string(orrery.ReasonDeadline)}})
+			m.commit(&orrerypb.Command_Cancel{
+				Cancel: &orrerypb.Cancel{Execution: uint64(t.Execution), Reason: string(orrery.ReasonDeadline)},
+			})
 		}
 	}
 	for range 2 { // bounded, in case a knob keeps the row in the outbox
@@ -222,9 +226,24 @@ func (m *model) propose(commands ...*orrerypb.Command) *orrerypb.Answer {
 	entry := &orrerypb.Entry{Term: m.term, Commands: commands}
 	answers, events := m.state.Apply(m.index, m.term, entry)
 	hash := m.index<<16 | m.term
-	m.Logged = append(m.Logged, Logged{At: m.now, Member: "m1", Index: m.index, Term: m.term, PrevTerm: m.logTerm, EntryHash: hash})
+	m.Logged = append(m.Logged, Logged{
+		At:        m.now,
+		Member:    "m1",
+		Index:     m.index,
+		Term:      m.term,
+		PrevTerm:  m.logTerm,
+		EntryHash: hash,
+	})
 	m.logTerm = m.term
-	m.Commits = append(m.Commits, Commit{At: m.now, Index: m.index, Term: m.term, Entry: entry, Answers: answers, Events: events, EntryHash: hash})
+	m.Commits = append(m.Commits, Commit{
+		At:        m.now,
+		Index:     m.index,
+		Term:      m.term,
+		Entry:     entry,
+		Answers:   answers,
+		Events:    events,
+		EntryHash: hash,
+	})
 	for _, member := range []string{replay, "m1", "m2", "m3"} {
 		m.Hashes = append(m.Hashes, StateHash{At: m.now, Member: member, Index: m.index, Hash: m.state.Hash()})
 	}
@@ -284,7 +303,9 @@ func (m *model) begin(e *orrerypb.Event) {
 }
 
 func (m *model) lose(ref *orrerypb.AttemptRef, why orrery.Reason) {
-	m.commit(&orrerypb.Command_Lost{Lost: &orrerypb.Lost{Items: []*orrerypb.LostItem{{Attempt: ref, Reason: string(why)}}}})
+	m.commit(&orrerypb.Command_Lost{
+		Lost: &orrerypb.Lost{Items: []*orrerypb.LostItem{{Attempt: ref, Reason: string(why)}}},
+	})
 }
 
 func (m *model) kill(execution uint64, reason orrery.Reason) {
@@ -304,12 +325,15 @@ func (m *model) end(ref *orrerypb.AttemptRef, result orrery.Result, reported tim
 	delete(m.runs, ref.GetFence())
 	p := &m.Processes[i]
 	result.Started, result.Finished = p.Result.Started, m.clock()
-	p.Ended, p.Result = m.now, result
+	p.Ended = m.now
+	p.Result = result
 	m.after(reported, func() { m.finish(ref, result) })
 }
 
 func (m *model) finish(ref *orrerypb.AttemptRef, result orrery.Result) {
-	m.commit(&orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{Attempt: ref, Result: wire.FromResult(result)}}}})
+	m.commit(&orrerypb.Command_Finish{
+		Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{Attempt: ref, Result: wire.FromResult(result)}}},
+	})
 }
 
 // ask commits a client's request and records the answer.
@@ -367,7 +391,8 @@ func (m *model) put(j orrery.Job) *orrerypb.Answer {
 	if late && wire.Nanos(only) > e.state.GetLastDecidedNs() {
 		next = only
 	}
-	if e.record != nil && !e.state.GetDisabled() && !e.state.GetOver() && wire.ToJob(e.record.GetJob()).SameSchedule(j) {
+	if e.record != nil && !e.state.GetDisabled() && !e.state.GetOver() &&
+		wire.ToJob(e.record.GetJob()).SameSchedule(j) {
 		next = e.settled.Next
 	}
 	if j.Disabled {
@@ -401,7 +426,9 @@ func (m *model) idle(until time.Duration) {
 func (m *model) drop(name string) {
 	e := m.edit(name)
 	m.ask(&orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: name}}},
-		&orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{Name: name, Base: e.base(), Settle: wire.FromDecision(e.settled)}})
+		&orrerypb.Command_DeleteJob{
+			DeleteJob: &orrerypb.DeleteJob{Name: name, Base: e.base(), Settle: wire.FromDecision(e.settled)},
+		})
 }
 
 func (m *model) toggle(name string, enabled bool) {
@@ -410,7 +437,9 @@ func (m *model) toggle(name string, enabled bool) {
 	if enabled && e.record != nil {
 		c.NextNs = wire.Nanos(m.schedule(e.record).Next(m.clock()))
 	}
-	m.ask(&orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: name, Enabled: enabled}}},
+	m.ask(&orrerypb.Request{
+		Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: name, Enabled: enabled}},
+	},
 		&orrerypb.Command_SetEnabled{SetEnabled: c})
 }
 
@@ -421,7 +450,9 @@ func (m *model) pause(paused bool) {
 
 func (m *model) run(name string) *orrerypb.Answer {
 	return m.ask(&orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: name}}},
-		&orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: name}}}})
+		&orrerypb.Command_Trigger{
+			Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: name}}},
+		})
 }
 
 func (m *model) cancel(execution uint64) {
@@ -443,7 +474,11 @@ func (m *model) heal() *model {
 	for at := m.now; at <= end; at += time.Second {
 		m.until(at)
 		m.Samples = append(m.Samples, Sample{
-			At: at, Leaders: []string{m.Leaders[len(m.Leaders)-1].Member}, Term: m.term, MinApplied: m.index, MaxApplied: m.index,
+			At:         at,
+			Leaders:    []string{m.Leaders[len(m.Leaders)-1].Member},
+			Term:       m.term,
+			MinApplied: m.index,
+			MaxApplied: m.index,
 		})
 	}
 	return m

@@ -22,7 +22,9 @@ type mutant struct {
 }
 
 // process is a mutant that changes a process which ended and is like that.
-func process(promise string, like func(m *model, p *Process, a *attempt) bool, change func(m *model, p *Process)) mutant {
+func process(
+	promise string, like func(m *model, p *Process, a *attempt) bool, change func(m *model, p *Process),
+) mutant {
 	return mutant{promise, func(t *rapid.T, m *model) bool {
 		var found []int
 		for i := range m.Processes {
@@ -84,28 +86,44 @@ func (m *model) ran(e *orrerypb.Event) bool {
 func whole(_ *model, _ *Process, a *attempt) bool { return a != nil && !a.lost.happened() }
 
 var mutants = map[string]mutant{
-	"a decision is dropped": event("every-due-decided-once", store.EventExecutionCreated, scheduled, func(m *model, e *orrerypb.Event) {
-		m.events(func(_ *Commit, o *orrerypb.Event) []*orrerypb.Event {
-			if o.GetExecution() == e.GetExecution() {
-				return nil
-			}
-			return []*orrerypb.Event{o}
-		})
-	}),
-	"a decision is for another time": event("every-due-decided-once", store.EventExecutionCreated, scheduled, func(_ *model, e *orrerypb.Event) {
-		e.DueNs += int64(time.Millisecond)
-	}),
+	"a decision is dropped": event(
+		"every-due-decided-once",
+		store.EventExecutionCreated,
+		scheduled,
+		func(m *model, e *orrerypb.Event) {
+			m.events(func(_ *Commit, o *orrerypb.Event) []*orrerypb.Event {
+				if o.GetExecution() == e.GetExecution() {
+					return nil
+				}
+				return []*orrerypb.Event{o}
+			})
+		},
+	),
+	"a decision is for another time": event(
+		"every-due-decided-once",
+		store.EventExecutionCreated,
+		scheduled,
+		func(_ *model, e *orrerypb.Event) {
+			e.DueNs += int64(time.Millisecond)
+		},
+	),
 	"a process runs twice": process("one-attempt-at-a-time", whole, func(m *model, p *Process) {
 		again := *p
-		again.Started, again.Ended = p.Ended+time.Second, p.Ended+2*time.Second
+		again.Started = p.Ended + time.Second
+		again.Ended = p.Ended + 2*time.Second
 		m.Processes = append(m.Processes, again)
 	}),
-	"a process lasts into the next attempt": process("one-attempt-at-a-time", func(m *model, p *Process, a *attempt) bool {
-		return whole(m, p, a) && slices.ContainsFunc(m.Processes, func(o Process) bool {
-			return o.Attempt.Execution == p.Attempt.Execution && o.Attempt.Slot == p.Attempt.Slot && o.Attempt.N == p.Attempt.N+1
-		})
-	}, func(_ *model, p *Process) { p.Ended = -1 }),
-	"a process starts before its time": process("one-attempt-at-a-time", whole, func(_ *model, p *Process) { p.Started -= time.Second }),
+	"a process lasts into the next attempt": process("one-attempt-at-a-time",
+		func(m *model, p *Process, a *attempt) bool {
+			return whole(m, p, a) && slices.ContainsFunc(m.Processes, func(o Process) bool {
+				return o.Attempt.Execution == p.Attempt.Execution &&
+					o.Attempt.Slot == p.Attempt.Slot &&
+					o.Attempt.N == p.Attempt.N+1
+			})
+		}, func(_ *model, p *Process) { p.Ended = -1 }),
+	"a process starts before its time": process("one-attempt-at-a-time", whole, func(_ *model, p *Process) {
+		p.Started -= time.Second
+	}),
 	"a process lasts into the next execution": process("no-overlap", func(m *model, p *Process, a *attempt) bool {
 		return whole(m, p, a) && slices.ContainsFunc(m.Processes, func(o Process) bool {
 			x := m.ledger().byID[o.Attempt.Execution]
@@ -113,7 +131,9 @@ var mutants = map[string]mutant{
 				a.x.permitted.before(x.permitted)
 		})
 	}, func(_ *model, p *Process) { p.Ended = -1 }),
-	"an attempt is one too many": event("retries-bounded", store.EventAttemptAssigned, every, func(_ *model, e *orrerypb.Event) { e.Attempt.N += 10 }),
+	"an attempt is one too many": event(
+		"retries-bounded", store.EventAttemptAssigned, every, func(_ *model, e *orrerypb.Event) { e.Attempt.N += 10 },
+	),
 	"a retry is early": event("retries-bounded", store.EventAttemptAssigned, func(m *model, e *orrerypb.Event) bool {
 		a := m.ledger().attempt(wire.ToAttempt(e.GetAttempt()))
 		before := a.slotBefore()
@@ -161,19 +181,28 @@ var mutants = map[string]mutant{
 	}},
 	"an entry differs in one log": {"log-matching", func(t *rapid.T, m *model) bool {
 		e := rapid.SampledFrom(m.Logged).Draw(t, "entry")
-		e.Member, e.EntryHash = "m2", e.EntryHash+1
+		e.Member = "m2"
+		e.EntryHash = e.EntryHash + 1
 		m.Logged = append(m.Logged, e)
 		return true
 	}},
 	"a mailbox overflows": {"bounded", func(t *rapid.T, m *model) bool {
-		m.Peaks = append(m.Peaks, Peak{What: "mailbox", Member: "m1", N: rapid.IntRange(100_000, 1_000_000).Draw(t, "mail")})
+		m.Peaks = append(m.Peaks, Peak{
+			What:   "mailbox",
+			Member: "m1",
+			N:      rapid.IntRange(100_000, 1_000_000).Draw(t, "mail"),
+		})
 		return true
 	}},
 	"a head differs": event("calendar", store.EventDecided, func(_ *model, e *orrerypb.Event) bool {
 		return e.GetNextNs() != 0
 	}, func(_ *model, e *orrerypb.Event) { e.NextNs += int64(time.Second) / 2 }),
-	"a due time is decided for another version": event("revision-atomic", store.EventExecutionCreated, scheduled, func(_ *model, e *orrerypb.Event) { e.Version++ }),
-	"a due time is decided again":               event("clocks-do-no-harm", store.EventExecutionCreated, scheduled, doubled),
+	"a due time is decided for another version": event(
+		"revision-atomic", store.EventExecutionCreated, scheduled, func(_ *model, e *orrerypb.Event) { e.Version++ },
+	),
+	"a due time is decided again": event(
+		"clocks-do-no-harm", store.EventExecutionCreated, scheduled, doubled,
+	),
 	"an answer has another version": {"jobs-linearizable", func(t *rapid.T, m *model) bool {
 		r := &m.Requests[rapid.IntRange(0, len(m.Requests)-1).Draw(t, "request")]
 		if r.Request.GetPutJob() == nil || !r.Response.GetAnswer().GetChanged() {
@@ -229,9 +258,14 @@ func (m *model) copied() *model {
 	other, h := *m, *m.History
 	other.History = &h
 	h.log = nil
-	h.Processes, h.Requests, h.Leaders = slices.Clone(h.Processes), slices.Clone(h.Requests), slices.Clone(h.Leaders)
-	h.Logged, h.Peaks = slices.Clone(h.Logged), slices.Clone(h.Peaks)
-	h.Hashes, h.Samples, h.Commits = slices.Clone(h.Hashes), slices.Clone(h.Samples), slices.Clone(h.Commits)
+	h.Processes = slices.Clone(h.Processes)
+	h.Requests = slices.Clone(h.Requests)
+	h.Leaders = slices.Clone(h.Leaders)
+	h.Logged = slices.Clone(h.Logged)
+	h.Peaks = slices.Clone(h.Peaks)
+	h.Hashes = slices.Clone(h.Hashes)
+	h.Samples = slices.Clone(h.Samples)
+	h.Commits = slices.Clone(h.Commits)
 	for i := range h.Commits {
 		c := &h.Commits[i]
 		c.Entry = proto.CloneOf(c.Entry)

@@ -40,7 +40,8 @@ func nothingForged(t *checker) {
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		if x := t.ledger().byID[p.Attempt.Execution]; x != nil && (x.job.uid != p.UID || x.job.name != p.Job) {
-			t.violation(p.Started, "a process of %s (job %d) was started on %s at %s as attempt %v, which is of %s (job %d)",
+			t.violation(p.Started,
+				"a process of %s (job %d) was started on %s at %s as attempt %v, which is of %s (job %d)",
 				p.Job, p.UID, p.Member, moment(p.Started), p.Attempt, x.job.name, x.job.uid)
 		}
 	}
@@ -65,9 +66,12 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 		return // only Apply can refuse the booking of a liar
 	}
 	if b := command.GetBook().GetRequest(); b.GetSource() != "" && asked[command.GetRequestId()] == nil {
-		if t.checks++; t.Opening == nil && !t.API && !slices.ContainsFunc(t.Files, func(f File) bool { return f.Path == b.GetSource() }) &&
+		t.checks++
+		if t.Opening == nil && !t.API &&
+			!slices.ContainsFunc(t.Files, func(f File) bool { return f.Path == b.GetSource() }) &&
 			!slices.ContainsFunc(t.Messages, func(m Message) bool { return m.Key == b.GetKey() }) {
-			t.violation(c.At, "index %d, committed at %s, holds a booking for %s, where there was no file or message", c.Index, moment(c.At), b.GetSource())
+			t.violation(c.At, "index %d, committed at %s, holds a booking for %s, where there was no file or message",
+				c.Index, moment(c.At), b.GetSource())
 		}
 		return
 	}
@@ -75,7 +79,8 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 	if id == "" {
 		if what := clientOnlyCommand(command); what != "" {
 			t.checks++
-			t.violation(c.At, "index %d, committed at %s, holds a %s that no client asked for", c.Index, moment(c.At), what)
+			t.violation(c.At, "index %d, committed at %s, holds a %s that no client asked for",
+				c.Index, moment(c.At), what)
 		}
 		return
 	}
@@ -84,16 +89,22 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 	r := asked[first]
 	switch {
 	case r == nil:
-		t.violation(c.At, "index %d, committed at %s, holds request %s, which no client sent", c.Index, moment(c.At), id)
+		t.violation(c.At, "index %d, committed at %s, holds request %s, which no client sent",
+			c.Index, moment(c.At), id)
 	case c.At < r.Sent:
-		t.violation(c.At, "request %s (%s) was committed at %s, before %s sent it at %s", id, requestText(r.Request), moment(c.At), r.Client, moment(r.Sent))
-	case again && r.Request.GetPutJob().GetRunOnCreate() && command.GetTrigger().GetManual().GetJob() == r.Request.GetPutJob().GetJob().GetName():
-	case r.Request.GetRunForDate() != nil && command.GetTrigger().GetManual().GetJob() == r.Request.GetRunForDate().GetName() && !effective(c, n):
+		t.violation(c.At, "request %s (%s) was committed at %s, before %s sent it at %s",
+			id, requestText(r.Request), moment(c.At), r.Client, moment(r.Sent))
+	case again && r.Request.GetPutJob().GetRunOnCreate() &&
+		command.GetTrigger().GetManual().GetJob() == r.Request.GetPutJob().GetJob().GetName():
+	case r.Request.GetRunForDate() != nil &&
+		command.GetTrigger().GetManual().GetJob() == r.Request.GetRunForDate().GetName() && !effective(c, n):
 		// For a job that does not exist, the command has no values.
 	case again, !matchesRequest(r.Request, command):
-		t.violation(c.At, "request %s was committed at %s with other content than %s requested (%s)", id, moment(c.At), r.Client, requestText(r.Request))
+		t.violation(c.At, "request %s was committed at %s with other content than %s requested (%s)",
+			id, moment(c.At), r.Client, requestText(r.Request))
 	case r.Request.GetIssuedNs() != 0 && r.Request.GetIssuedNs() != command.GetIssuedNs():
-		t.violation(c.At, "request %s (%s) was committed at %s with the issue time %s instead of %s", id, requestText(r.Request),
+		t.violation(c.At, "request %s (%s) was committed at %s with the issue time %s instead of %s",
+			id, requestText(r.Request),
 			moment(c.At), moment(t.wall(command.GetIssuedNs())), moment(t.wall(r.Request.GetIssuedNs())))
 	}
 }
@@ -145,26 +156,31 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 		put := command.GetPutJob()
 		sent := proto.CloneOf(b.PutJob.GetJob())
 		if sent.GetForDate() != 0 { // the leader adds the months that stay under the former rules
-			sent.FormerRules, sent.FormerUntil = put.GetJob().GetFormerRules(), put.GetJob().GetFormerUntil()
+			sent.FormerRules = put.GetJob().GetFormerRules()
+			sent.FormerUntil = put.GetJob().GetFormerUntil()
 		}
 		return put != nil && put.GetCheckVersion() == b.PutJob.GetCheckVersion() && proto.Equal(put.GetJob(), sent)
 	case *orrerypb.Request_DeleteJob:
 		gone := command.GetDeleteJob()
-		return gone != nil && gone.GetName() == b.DeleteJob.GetName() && gone.GetCheckVersion() == b.DeleteJob.GetCheckVersion()
+		return gone != nil && gone.GetName() == b.DeleteJob.GetName() &&
+			gone.GetCheckVersion() == b.DeleteJob.GetCheckVersion()
 	case *orrerypb.Request_Toggle:
 		set := command.GetSetEnabled()
-		return set != nil && set.GetName() == b.Toggle.GetName() && set.GetCheckVersion() == b.Toggle.GetCheckVersion() &&
+		return set != nil && set.GetName() == b.Toggle.GetName() &&
+			set.GetCheckVersion() == b.Toggle.GetCheckVersion() &&
 			(b.Toggle.GetFlip() || set.GetEnabled() == b.Toggle.GetEnabled())
 	case *orrerypb.Request_Run:
 		manual := command.GetTrigger().GetManual()
 		return manual != nil && manual.GetJob() == b.Run.GetName()
 	case *orrerypb.Request_RunForDate:
 		manual := command.GetTrigger().GetManual()
-		return manual.GetJob() == b.RunForDate.GetName() && manual.GetDate() == cmp.Or(b.RunForDate.GetDate(), manual.GetDate()) &&
+		return manual.GetJob() == b.RunForDate.GetName() &&
+			manual.GetDate() == cmp.Or(b.RunForDate.GetDate(), manual.GetDate()) &&
 			maps.Equal(manual.GetValues().GetPlain(), b.RunForDate.GetValues().GetPlain())
 	case *orrerypb.Request_Book:
 		book := command.GetBook().GetRequest()
-		return book.GetName() == b.Book.GetName() && book.GetKey() == cmp.Or(b.Book.GetKey(), book.GetKey()) && book.GetAtNs() == b.Book.GetAtNs() &&
+		return book.GetName() == b.Book.GetName() &&
+			book.GetKey() == cmp.Or(b.Book.GetKey(), book.GetKey()) && book.GetAtNs() == b.Book.GetAtNs() &&
 			maps.Equal(book.GetValues().GetPlain(), b.Book.GetValues().GetPlain())
 	case *orrerypb.Request_CancelBooking:
 		return proto.Equal(command.GetCancelBooking(), b.CancelBooking)
@@ -181,24 +197,30 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 		if b.WriteNamed.GetDelete() {
 			named = &orrerypb.Named{Kind: named.GetKind(), Name: named.GetName()}
 		}
-		return proto.Equal(w.GetNamed(), named) && w.GetDelete() == b.WriteNamed.GetDelete() && w.GetResume() == b.WriteNamed.GetResume()
+		return proto.Equal(w.GetNamed(), named) &&
+			w.GetDelete() == b.WriteNamed.GetDelete() &&
+			w.GetResume() == b.WriteNamed.GetResume()
 	case *orrerypb.Request_StartBackfill:
 		return proto.Equal(command.GetStartBackfill().GetRequest(), b.StartBackfill)
 	case *orrerypb.Request_CancelBackfill:
 		return proto.Equal(command.GetCancelBackfill(), b.CancelBackfill)
 	case *orrerypb.Request_Backfill:
 		fill := command.GetTrigger().GetBackfill()
-		return fill != nil && fill.GetJob() == b.Backfill.GetName() && within(fill.GetDueNs(), b.Backfill.GetFromNs(), b.Backfill.GetToNs())
+		return fill != nil && fill.GetJob() == b.Backfill.GetName() &&
+			within(fill.GetDueNs(), b.Backfill.GetFromNs(), b.Backfill.GetToNs())
 	case *orrerypb.Request_Cancel:
 		cancel := command.GetCancel()
-		return cancel != nil && cancel.GetExecution() == b.Cancel.GetExecution() && orrery.Reason(cancel.GetReason()) == orrery.ReasonUser
+		return cancel != nil && cancel.GetExecution() == b.Cancel.GetExecution() &&
+			orrery.Reason(cancel.GetReason()) == orrery.ReasonUser
 	case *orrerypb.Request_Pause:
 		set := command.GetSetPaused()
-		return set != nil && set.GetPaused() == b.Pause.GetPaused() && (set.GetWrites() || set.GetForWrites()) == b.Pause.GetWrites()
+		return set != nil && set.GetPaused() == b.Pause.GetPaused() &&
+			(set.GetWrites() || set.GetForWrites()) == b.Pause.GetWrites()
 	case *orrerypb.Request_Config:
 		set := command.GetSetClusterConfig()
 		return set != nil && proto.Equal(set.GetConfig(), b.Config.GetConfig())
-	case *orrerypb.Request_GetJob, *orrerypb.Request_ListJobs, *orrerypb.Request_ListExecutions, *orrerypb.Request_GetExecution, *orrerypb.Request_Stats, *orrerypb.Request_Status:
+	case *orrerypb.Request_GetJob, *orrerypb.Request_ListJobs, *orrerypb.Request_ListExecutions,
+		*orrerypb.Request_GetExecution, *orrerypb.Request_Stats, *orrerypb.Request_Status:
 		return false // a read causes no command
 	}
 	return true
@@ -223,12 +245,17 @@ func (t *checker) checkResultOrigin(c *Commit, item *orrerypb.FinishItem) {
 	switch {
 	case isForged(item.GetResult()) && (a == nil || !isForged(a.result)): // only Apply can refuse the result of a liar
 	case a == nil:
-		t.violation(c.At, "index %d, committed at %s, holds a result of attempt %v under fence %d, which was never assigned", c.Index, moment(c.At), id, fence)
+		t.violation(
+			c.At, "index %d, committed at %s, holds a result of attempt %v under fence %d, which was never assigned",
+			c.Index, moment(c.At), id, fence,
+		)
 	case a.assigned.at > c.At:
-		t.violation(c.At, "index %d, committed at %s, holds a result of attempt %v of %s, which was not assigned before %s",
+		t.violation(c.At,
+			"index %d, committed at %s, holds a result of attempt %v of %s, which was not assigned before %s",
 			c.Index, moment(c.At), id, a.x.job.name, moment(a.assigned.at))
 	case item.GetResult().GetSucceeded() && t.ledger().processOf(id, fence) == nil:
-		t.violation(c.At, "index %d, committed at %s, reports the success of attempt %v of %s, but it never had a process",
+		t.violation(c.At,
+			"index %d, committed at %s, reports the success of attempt %v of %s, but it never had a process",
 			c.Index, moment(c.At), id, a.x.job.name)
 	}
 }

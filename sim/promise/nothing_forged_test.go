@@ -54,27 +54,49 @@ func TestNothingForged(t *testing.T) {
 		"one is accepted": {setup: history(func(m *model) {
 			m.Forged = []Forgery{{At: s, From: "m1", To: "m2", What: "RunAttempt", Kind: "foreign", Accepted: true}}
 		}), violation: "m2 accepted a foreign RunAttempt from m1 at 00:00:01"},
-		"no client sent it":       {setup: asked(1, func(c *orrerypb.Command) { c.RequestId = "c9-1" }), violation: "holds request c9-1, which no client sent"},
-		"another job was written": {setup: asked(0, func(c *orrerypb.Command) { c.GetPutJob().Job.Schedule = "@every 1s" }), violation: "request c1-1 was committed at 00:00:00 with other content than c1 requested (put backup)"},
-		"another job was run":     {setup: asked(1, func(c *orrerypb.Command) { c.GetTrigger().GetManual().Job = "other" }), violation: "with other content than c1 requested (run backup)"},
+		"no client sent it": {
+			setup:     asked(1, func(c *orrerypb.Command) { c.RequestId = "c9-1" }),
+			violation: "holds request c9-1, which no client sent",
+		},
+		"another job was written": {
+			setup:     asked(0, func(c *orrerypb.Command) { c.GetPutJob().Job.Schedule = "@every 1s" }),
+			violation: "request c1-1 was committed at 00:00:00 with other content than c1 requested (put backup)",
+		},
+		"another job was run": {
+			setup:     asked(1, func(c *orrerypb.Command) { c.GetTrigger().GetManual().Job = "other" }),
+			violation: "with other content than c1 requested (run backup)",
+		},
 		"toggled the wrong way": {setup: asked(2, func(c *orrerypb.Command) { c.GetSetEnabled().Enabled = true }),
 			violation: "with other content than c1 requested (toggle backup)"},
-		"a pause that was not requested": {setup: asked(3, func(c *orrerypb.Command) { c.RequestId = "" }), violation: "holds a pause of the scheduler that no client asked for"},
-		"a run that was not requested":   {setup: asked(1, func(c *orrerypb.Command) { c.RequestId = "" }), violation: "holds a run of backup that no client asked for"},
+		"a pause that was not requested": {
+			setup:     asked(3, func(c *orrerypb.Command) { c.RequestId = "" }),
+			violation: "holds a pause of the scheduler that no client asked for",
+		},
+		"a run that was not requested": {
+			setup:     asked(1, func(c *orrerypb.Command) { c.RequestId = "" }),
+			violation: "holds a run of backup that no client asked for",
+		},
 		"issued at another time": {setup: history(func(m *model) { m.Requests[1].Request.IssuedNs = at(s) }),
 			violation: "with the issue time 00:00:15 instead of 00:00:01"},
-		"done before it was asked": {setup: history(func(m *model) { m.Requests[1].Sent = 16 * s }), violation: "was committed at 00:00:15, before c1 sent it at 00:00:16"},
+		"done before it was asked": {
+			setup:     history(func(m *model) { m.Requests[1].Sent = 16 * s }),
+			violation: "was committed at 00:00:15, before c1 sent it at 00:00:16",
+		},
 		"a read that writes": {setup: history(func(m *model) {
 			m.Requests[1].Request.Body = &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "backup"}}
 		}), violation: "with other content than c1 requested (read)"},
 		"a put that runs the job": {setup: history(func(m *model) {
 			m.Requests[0].Request.GetPutJob().RunOnCreate = true
-			c := command(&orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: "backup"}}}})
+			c := command(&orrerypb.Command_Trigger{
+				Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: "backup"}}},
+			})
 			c.RequestId = "c1-1/run"
 			m.propose(c)
 		})},
 		"a put that asked for no run": {setup: history(func(m *model) {
-			c := command(&orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: "backup"}}}})
+			c := command(&orrerypb.Command_Trigger{
+				Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: "backup"}}},
+			})
 			c.RequestId = "c1-1/run"
 			m.propose(c)
 		}), violation: "request c1-1/run was committed"},
@@ -84,7 +106,10 @@ func TestNothingForged(t *testing.T) {
 		}), violation: "which was never assigned"},
 		"a success without a process": {setup: finish(func(m *model, _ *orrerypb.FinishItem) { m.Processes = nil }),
 			violation: "reports the success of attempt 1.0.1 of backup, but it never had a process"},
-		"a process of another job": {setup: history(func(m *model) { m.Processes[0].Job = "other" }), violation: "a process of other (job 1) was started on m1 at 00:00:10.010 as attempt"},
+		"a process of another job": {
+			setup:     history(func(m *model) { m.Processes[0].Job = "other" }),
+			violation: "a process of other (job 1) was started on m1 at 00:00:10.010 as attempt",
+		},
 		"deadlines are the cluster's own": {setup: func(m *model) {
 			j := backup
 			j.Deadline = 2 * s
@@ -94,15 +119,27 @@ func TestNothingForged(t *testing.T) {
 		"backfills and cancels": {setup: func(m *model) {
 			m.with(orrery.Job{Name: "a", Schedule: "@every 10s", Executor: "shell"}, 30*s)
 			fill := &orrerypb.Backfill{Job: "a", DueNs: []int64{at(10 * s), at(20 * s)}}
-			m.ask(&orrerypb.Request{Body: &orrerypb.Request_Backfill{Backfill: &orrerypb.BackfillRequest{Name: "a", FromNs: at(10 * s), ToNs: at(20 * s)}}},
-				&orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: fill}}})
+			m.ask(&orrerypb.Request{
+				Body: &orrerypb.Request_Backfill{
+					Backfill: &orrerypb.BackfillRequest{Name: "a", FromNs: at(10 * s), ToNs: at(20 * s)},
+				},
+			},
+				&orrerypb.Command_Trigger{
+					Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: fill}},
+				})
 			m.cancel(4)
 		}, checks: 3},
 		"a backfill of more": {setup: func(m *model) {
 			m.with(orrery.Job{Name: "a", Schedule: "@every 10s", Executor: "shell"}, 30*s)
 			fill := &orrerypb.Backfill{Job: "a", DueNs: []int64{at(10 * s), at(20 * s)}}
-			m.ask(&orrerypb.Request{Body: &orrerypb.Request_Backfill{Backfill: &orrerypb.BackfillRequest{Name: "a", FromNs: at(10 * s), ToNs: at(19 * s)}}},
-				&orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: fill}}})
+			m.ask(&orrerypb.Request{
+				Body: &orrerypb.Request_Backfill{
+					Backfill: &orrerypb.BackfillRequest{Name: "a", FromNs: at(10 * s), ToNs: at(19 * s)},
+				},
+			},
+				&orrerypb.Command_Trigger{
+					Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: fill}},
+				})
 		}, violation: "with other content than c1 requested (backfill a)"},
 	})
 }

@@ -22,8 +22,12 @@ type notificationKey struct {
 // an execution is slow, cannot be delivered, it is dropped a while after the next notification is due.
 func notified(t *checker) {
 	n := deliveries{
-		checker: t, delivered: map[uint64]*Effect{}, tries: map[notificationKey][]*Effect{},
-		former: map[notificationKey]notificationKey{}, followed: map[notificationKey]time.Duration{}, displaced: map[uint64]bool{},
+		checker:   t,
+		delivered: map[uint64]*Effect{},
+		tries:     map[notificationKey][]*Effect{},
+		former:    map[notificationKey]notificationKey{},
+		followed:  map[notificationKey]time.Duration{},
+		displaced: map[uint64]bool{},
 	}
 	of := map[uint64]notificationKey{} // by the row in the outbox
 	for i := range t.Effects {
@@ -74,7 +78,8 @@ func (n deliveries) order(x *execution) {
 			continue // it precedes the execution
 		}
 		if former, some := last[owed.own]; some && former != next { // one that is placed again may be slow again
-			n.former[next], n.followed[former] = former, owed.since
+			n.former[next] = former
+			n.followed[former] = owed.since
 		}
 		last[owed.own] = next
 	}
@@ -129,7 +134,8 @@ func (n deliveries) checkDelivered(x *execution, owed requiredNotification) {
 		reported := n.deliveredAt(former)
 		if len(tries) > 0 && tries[0].At < reported && !n.givenUp(former, tries[0].At) {
 			n.violation(tries[0].At, "%s was notified at %s that execution %d of %s had %s, but not yet that it had %s",
-				who, moment(tries[0].At), x.id, x.job.name, notificationVerbs[about.kind], notificationVerbs[former.kind])
+				who, moment(tries[0].At), x.id, x.job.name,
+				notificationVerbs[about.kind], notificationVerbs[former.kind])
 		}
 		last = max(last, min(reported, owed.since+startKept+answerWithin))
 	}
@@ -159,8 +165,12 @@ func (n deliveries) checkUnwanted(x *execution) {
 	for _, kind := range []string{store.NotificationBefore, store.NotificationAfter} {
 		for _, own := range []bool{true, false} {
 			tries := n.tries[notificationKey{x.id, kind, own}]
-			if len(tries) > 0 && !slices.ContainsFunc(x.notifications, func(o requiredNotification) bool { return o.kind == kind && o.own == own }) {
-				n.violation(tries[0].At, "a notification that execution %d of %s had %s was sent at %s, although notify.on excludes it",
+			if len(tries) > 0 &&
+				!slices.ContainsFunc(x.notifications, func(o requiredNotification) bool {
+					return o.kind == kind && o.own == own
+				}) {
+				n.violation(tries[0].At,
+					"a notification that execution %d of %s had %s was sent at %s, although notify.on excludes it",
 					x.id, x.job.name, notificationVerbs[kind], moment(tries[0].At))
 			}
 		}
@@ -201,7 +211,8 @@ func (n deliveries) checkSlowReported(x *execution) {
 	}
 	begun := x.attempts[0].assigned.at
 	if due := max(begun, n.Healed) + x.slowAfter + leaderWithin; due < until {
-		n.violation(due, "execution %d of %s has run since %s, longer than %s, but was not reported as slow", x.id, x.job.name, moment(begun), x.slowAfter)
+		n.violation(due, "execution %d of %s has run since %s, longer than %s, but was not reported as slow",
+			x.id, x.job.name, moment(begun), x.slowAfter)
 	}
 }
 

@@ -17,7 +17,12 @@ func TestTheStartIsNotifiedFirst(t *testing.T) {
 		return func(m *model) {
 			m.commit(&orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 2}})
 			hook := orrery.Webhook{URL: "http://receiver.test"}
-			m.play(orrery.Job{Name: "beat", Schedule: "@every 10s", Executor: "shell", Notify: orrery.Notify{Before: hook, After: hook}})
+			m.play(orrery.Job{
+				Name:     "beat",
+				Schedule: "@every 10s",
+				Executor: "shell",
+				Notify:   orrery.Notify{Before: hook, After: hook},
+			})
 			change(m, &m.Effects[0])
 		}
 	}
@@ -35,7 +40,10 @@ func TestTheStartIsNotifiedFirst(t *testing.T) {
 		"at a second try": {setup: late(time.Second), checks: 8},
 		"after the end": {setup: followed(func(m *model, start *Effect) { start.At = m.Effects[1].At + 1 }),
 			violation: "the job's webhook was notified at 00:00:11.020 that execution 1 of beat had ended, but not yet that it had started"},
-		"never, and the end immediately": {setup: followed(func(_ *model, start *Effect) { start.Had = false }), violation: "but not yet that it had started"},
+		"never, and the end immediately": {
+			setup:     followed(func(_ *model, start *Effect) { start.Had = false }),
+			violation: "but not yet that it had started",
+		},
 		"never, and the end a minute later": {setup: followed(func(m *model, start *Effect) {
 			start.Had = false
 			m.Effects[1].At += startKept

@@ -68,7 +68,7 @@ func (o *oracle) nextAsEdited(after int64) int64 {
 		after = max(after, o.from-1)
 	}
 	due := o.unbounded(after)
-	if due == 0 || o.until != 0 && due >= o.until {
+	if due == 0 || (o.until != 0 && due >= o.until) {
 		return 0
 	}
 	return due
@@ -85,7 +85,8 @@ func (o *oracle) unbounded(after int64) int64 {
 	case o.every != 0 && after < o.anchor && o.days.only == nil && o.days.except == nil:
 		return o.anchor
 	case o.fields != nil:
-		for day := max(firstDay, floor(after, dayNanos)); day <= lastDay && (o.until == 0 || day*dayNanos < o.until); day++ {
+		for day := max(firstDay, floor(after, dayNanos)); day <= lastDay &&
+			(o.until == 0 || day*dayNanos < o.until); day++ {
 			dues := o.on(day)
 			if i, _ := slices.BinarySearch(dues, after+1); i < len(dues) {
 				return dues[i]
@@ -114,7 +115,8 @@ func (o *oracle) on(day int64) []int64 {
 	if o.day == day && o.today != nil {
 		return o.today
 	}
-	o.day, o.today = day, o.today[:0]
+	o.day = day
+	o.today = o.today[:0]
 	for number := day - 1; number <= day+1; number++ {
 		for _, due := range o.of(number) {
 			if floor(due, dayNanos) == day {
@@ -239,7 +241,9 @@ type date struct {
 func dateOf(number int64) date {
 	t := time.Unix(number*daySeconds, 0).UTC()
 	year, month, day := t.Date()
-	return date{number, year, int(month), day, int(t.Weekday()), time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day()}
+	return date{
+		number, year, int(month), day, int(t.Weekday()), time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day(),
+	}
 }
 
 // fields is a schedule of five to seven fields: the times of day and the dates that it matches.
@@ -253,11 +257,12 @@ type fields struct {
 }
 
 func (f *fields) hasMonth(d date) bool {
-	return f.month[d.month] && (f.year == nil || d.year >= 1970 && d.year <= 2199 && f.year[d.year])
+	return f.month[d.month] && (f.year == nil || (d.year >= 1970 && d.year <= 2199 && f.year[d.year]))
 }
 
 func (f *fields) isWorking(c workingMonth) bool {
-	return f.hasMonth(c.date) && slices.ContainsFunc(f.working, func(matches func(workingMonth) bool) bool { return matches(c) })
+	return f.hasMonth(c.date) &&
+		slices.ContainsFunc(f.working, func(matches func(workingMonth) bool) bool { return matches(c) })
 }
 
 func (f *fields) onDate(d date) bool {
@@ -280,19 +285,27 @@ var namedSchedules = map[string]string{
 }
 
 // newOracle parses the schedule of a job created at the given time.
-func newOracle(def orrery.Job, cfg orrery.ClusterConfig, c *calendars, created time.Time, reach int64) (*oracle, error) {
+func newOracle(
+	def orrery.Job, cfg orrery.ClusterConfig, c *calendars, created time.Time, reach int64,
+) (*oracle, error) {
 	text, zone := ownZone(def.Schedule)
 	location, err := orrery.LoadZone(cmp.Or(zone, def.Timezone, cfg.Zone))
 	if err != nil {
 		return nil, err
 	}
-	o := &oracle{zone: location, dst: def.DST, days: daysOf(def, c), from: unixNanos(def.StartsAt), until: unixNanos(def.ExpiresAt)}
+	o := &oracle{
+		zone:  location,
+		dst:   def.DST,
+		days:  daysOf(def, c),
+		from:  unixNanos(def.StartsAt),
+		until: unixNanos(def.ExpiresAt),
+	}
 	o.anchor = cmp.Or(o.from, unixNanos(created.Truncate(time.Second)))
 	if o.from == 0 {
 		o.reach = reach
 	}
 	lines := regexp.MustCompile("[;\n]+").Split(text, -1)
-	if len(lines) == 1 || !strings.ContainsAny(text, ";@") && len(strings.Fields(text)) < 8 {
+	if len(lines) == 1 || (!strings.ContainsAny(text, ";@") && len(strings.Fields(text)) < 8) {
 		return o, o.read(text, hashSourceOf(def, cfg))
 	}
 	for _, line := range lines {
@@ -336,19 +349,27 @@ func (o *oracle) read(text string, job hashSource) (err error) {
 }
 
 // lengths are the units of a period, by their first letter.
-var lengths = map[string]time.Duration{"s": time.Second, "m": time.Minute, "h": time.Hour, "d": 24 * time.Hour, "w": 7 * 24 * time.Hour}
+var lengths = map[string]time.Duration{
+	"s": time.Second,
+	"m": time.Minute,
+	"h": time.Hour,
+	"d": 24 * time.Hour,
+	"w": 7 * 24 * time.Hour,
+}
 
 // readEvery parses a period. One in days keeps the time of day when clocks change.
 func (o *oracle) readEvery(text string) error {
 	text, from, _ := strings.Cut(text, " from ")
 	for _, layout := range []string{time.RFC3339, time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04:05"} {
 		if at, err := time.ParseInLocation(layout, strings.Replace(from, " ", "T", 1), o.zone); err == nil {
-			o.anchor, o.reach = at.UnixNano(), 0
+			o.anchor = at.UnixNano()
+			o.reach = 0
 		}
 	}
 	var err error
 	byDays := false
-	if o.every, err = time.ParseDuration(text); err != nil {
+	o.every, err = time.ParseDuration(text)
+	if err != nil {
 		for _, part := range regexp.MustCompile(`([0-9.]+) *([a-z])`).FindAllStringSubmatch(strings.ToLower(text), -1) {
 			many, _ := strconv.ParseFloat(part[1], 64)
 			o.every += time.Duration(many * float64(lengths[part[2]]))
@@ -371,8 +392,15 @@ func (o *oracle) readEvery(text string) error {
 func (o *oracle) eachDays(period int64) *fields {
 	reading := o.reads(floor(o.anchor, int64(time.Second)))
 	first, second := floor(reading, daySeconds), reading-floor(reading, daySeconds)*daySeconds
-	f := &fields{second: make([]bool, 60), minute: make([]bool, 60), hour: make([]bool, 24), month: slices.Repeat([]bool{true}, 13)}
-	f.hour[second/3600], f.minute[second/60%60], f.second[second%60] = true, true, true
+	f := &fields{
+		second: make([]bool, 60),
+		minute: make([]bool, 60),
+		hour:   make([]bool, 24),
+		month:  slices.Repeat([]bool{true}, 13),
+	}
+	f.hour[second/3600] = true
+	f.minute[second/60%60] = true
+	f.second[second%60] = true
 	f.day = []func(date) bool{func(d date) bool {
 		return d.number >= first && (d.number-first)%period == 0
 	}}

@@ -90,8 +90,8 @@ func (s days) counts(d date) (all []workingMonth) {
 	return all
 }
 
-// count lists the working days in the month of d. The offsets lead from each day to the local day that must be open, and to
-// the one that must be from Monday to Friday.
+// count lists the working days in the month of d. The offsets lead from each day to the local day that must be open,
+// and to the one that must be from Monday to Friday.
 func (s days) count(d date, toOpen, toWeekday int64) workingMonth {
 	c := workingMonth{date: d}
 	for day := 1; day <= d.length; day++ {
@@ -110,20 +110,24 @@ func (s days) rulesOn(d date) orrery.Rules {
 	return s.rules
 }
 
-// in reports whether an entry of a calendar has the date: 2027-05-06, 12-24..01-01, SAT,SUN or 11-THU#4, with a label or without.
+// in reports whether an entry of a calendar has the date: 2027-05-06, 12-24..01-01, SAT,SUN or 11-THU#4, with a label
+// or without.
 func (d date) in(entry string) bool {
 	entry, _, _ = strings.Cut(strings.TrimSpace(entry), " ")
 	text := fmt.Sprintf("%04d-%02d-%02d", d.year, d.month, d.day)
 	if strings.Trim(entry, "0123456789-.") != "" {
 		var r fieldReader
-		matches := r.dates(strings.TrimPrefix(entry, text[len("2027-"):len("2027-05-")]), weekdayField, weekdayOf, r.specialWeekday)
+		matches := r.dates(
+			strings.TrimPrefix(entry, text[len("2027-"):len("2027-05-")]), weekdayField, weekdayOf, r.specialWeekday,
+		)
 		return r.err == nil && slices.ContainsFunc(matches, func(is func(date) bool) bool { return is(d) })
 	}
 	from, to, ranged := strings.Cut(entry, "..")
 	if !ranged {
 		to = from
 	}
-	if text = text[max(0, len(text)-len(from)):]; from > to { // across New Year
+	text = text[max(0, len(text)-len(from)):]
+	if from > to { // across New Year
 		return text >= from || text <= to
 	}
 	return from <= text && text <= to
@@ -133,7 +137,8 @@ func (d date) in(entry string) bool {
 func (o *oracle) dateFor(stamp int64) orrery.Date {
 	unix := floor(stamp, nanos(1))
 	day := floor(o.reads(unix), daySeconds)
-	if o.fields != nil && o.reads(unix)-o.reads(unix-1) > 1 && slices.Contains(o.of(day-1), stamp) { // a gap moved it past midnight
+	if o.fields != nil && o.reads(unix)-o.reads(unix-1) > 1 && slices.Contains(o.of(day-1), stamp) {
+		// A gap moved it past midnight.
 		day--
 	}
 	return orrery.Date(unixDate + day + o.days.shift)

@@ -25,11 +25,19 @@ func readFields(texts []string, job hashSource, days days) (*fields, error) {
 	f.minute = r.values(texts[1], field60("minute"))
 	f.hour = r.values(texts[2], fieldKind{name: "hour", high: 23, last: 23, drawn: 23})
 	f.interval = r.elapsing
-	f.month = r.values(texts[4], fieldKind{name: "month", low: 1, high: 12, last: 12, drawn: 12, words: "JANUARY FEBRUARY MARCH APRIL MAY JUNE JULY AUGUST SEPTEMBER OCTOBER NOVEMBER DECEMBER"})
+	f.month = r.values(texts[4], fieldKind{
+		name:  "month",
+		low:   1,
+		high:  12,
+		last:  12,
+		drawn: 12,
+		words: "JANUARY FEBRUARY MARCH APRIL MAY JUNE JULY AUGUST SEPTEMBER OCTOBER NOVEMBER DECEMBER",
+	})
 	r.stars = 0
 	day := fieldKind{name: "day-of-month", low: 1, high: 31, last: 31, drawn: 28}
 	f.day = r.dates(texts[3], day, dayOf, r.specialDay)
-	f.working, f.days = r.working, days
+	f.working = r.working
+	f.days = days
 	f.weekday = r.dates(texts[5], weekdayField, weekdayOf, r.specialWeekday)
 	f.either = r.stars == 0
 	if crontab && (texts[3][0] == '*' || texts[5][0] == '*') {
@@ -37,14 +45,21 @@ func readFields(texts []string, job hashSource, days days) (*fields, error) {
 	}
 	if len(texts) == 7 {
 		r.stars = 0
-		if f.year = r.values(texts[6], fieldKind{name: "year", low: 1970, high: 2199, last: 2199}); r.stars > 0 {
+		f.year = r.values(texts[6], fieldKind{name: "year", low: 1970, high: 2199, last: 2199})
+		if r.stars > 0 {
 			f.year = nil
 		}
 	}
 	return f, r.err
 }
 
-var weekdayField = fieldKind{name: "day-of-week", high: 7, last: 6, drawn: 6, words: "SUNDAY MONDAY TUESDAY WEDNESDAY THURSDAY FRIDAY SATURDAY"}
+var weekdayField = fieldKind{
+	name:  "day-of-week",
+	high:  7,
+	last:  6,
+	drawn: 6,
+	words: "SUNDAY MONDAY TUESDAY WEDNESDAY THURSDAY FRIDAY SATURDAY",
+}
 
 // fieldKind describes one field of a schedule.
 type fieldKind struct {
@@ -82,7 +97,9 @@ func (r *fieldReader) values(text string, at fieldKind) []bool {
 }
 
 // dates parses a list that may have members such as L, which depend on the month.
-func (r *fieldReader) dates(text string, at fieldKind, of func(date) int, special func(string) func(date) bool) []func(date) bool {
+func (r *fieldReader) dates(
+	text string, at fieldKind, of func(date) int, special func(string) func(date) bool,
+) []func(date) bool {
 	var found []func(date) bool
 	for _, item := range strings.Split(text, ",") {
 		if matches := special(strings.ToUpper(item)); matches != nil {
@@ -128,7 +145,8 @@ func (r *fieldReader) member(item string, at fieldKind, set []bool) {
 		}
 	default:
 		low = r.value(base, at)
-		if high = low; stepped {
+		high = low
+		if stepped {
 			high = max(low, at.last)
 		}
 	}
@@ -199,7 +217,10 @@ func (r *fieldReader) specialDay(item string) func(date) bool {
 	case item == "L":
 		return func(d date) bool { return d.day == d.length }
 	case strings.HasPrefix(item, "LW"):
-		before := r.value(cmp.Or(strings.TrimPrefix(item[2:], "-"), "0"), fieldKind{name: "working days before the last", high: 30})
+		before := r.value(cmp.Or(strings.TrimPrefix(item[2:], "-"), "0"), fieldKind{
+			name: "working days before the last",
+			high: 30,
+		})
 		return r.workday(func(c workingMonth, i int) bool { return i == len(c.workdays)-1-before })
 	case strings.HasPrefix(item, "W#"):
 		nth := r.value(item[2:], fieldKind{name: "count of working days", low: 1, high: 31})
@@ -210,14 +231,15 @@ func (r *fieldReader) specialDay(item string) func(date) bool {
 	case strings.HasSuffix(item, "W"):
 		day := r.value(strings.TrimSuffix(item, "W"), fieldKind{name: "day-of-month", low: 1, high: 31})
 		return r.workday(func(c workingMonth, _ int) bool {
-			return day <= c.length && c.day == slices.MinFunc(c.workdays, func(a, b int) int { return max(a-day, day-a) - max(b-day, day-b) })
+			return day <= c.length &&
+				c.day == slices.MinFunc(c.workdays, func(a, b int) int { return max(a-day, day-a) - max(b-day, day-b) })
 		})
 	}
 	return nil
 }
 
-// workday adds an item that matches a working day by its position among all of its month. That may be another month than
-// the local day's, so the item is kept apart, and what workday returns matches no day.
+// workday adds an item that matches a working day by its position among all of its month. That may be another month
+// than the local day's, so the item is kept apart, and what workday returns matches no day.
 func (r *fieldReader) workday(is func(c workingMonth, i int) bool) func(date) bool {
 	r.working = append(r.working, func(c workingMonth) bool {
 		i := slices.Index(c.workdays, c.day)
@@ -229,7 +251,8 @@ func (r *fieldReader) workday(is func(c workingMonth, i int) bool) func(date) bo
 // specialWeekday parses 5L and MON#2. It returns nil for anything else.
 func (r *fieldReader) specialWeekday(item string) func(date) bool {
 	if name, count, numbered := strings.Cut(item, "#"); numbered {
-		weekday, nth := r.value(name, weekdayField)%7, r.value(count, fieldKind{name: "count of weeks", low: 1, high: 5})
+		weekday := r.value(name, weekdayField) % 7
+		nth := r.value(count, fieldKind{name: "count of weeks", low: 1, high: 5})
 		return func(d date) bool { return d.weekday == weekday && (d.day+6)/7 == nth }
 	}
 	if name, last := strings.CutSuffix(item, "L"); last {

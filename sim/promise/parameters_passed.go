@@ -11,25 +11,32 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// parametersPassed checks the parameters that processes got. The nearest value counts: the one given for the run, a result of
-// the last attempt of a job that it needs, the parameter of the chain's root, the default.
+// parametersPassed checks the parameters that processes got. The nearest value counts: the one given for the run, a
+// result of the last attempt of a job that it needs, the parameter of the chain's root, the default.
 func parametersPassed(t *checker) {
 	l := t.ledger()
 	if t.Opening != nil {
 		return // earlier values are not known
 	}
 	for _, x := range l.executions {
-		if x.version == nil || (len(x.version.def.Params) == 0 || len(x.attempts) == 0) && !x.hasItems() || !t.covers(x.job.name) {
+		if x.version == nil || ((len(x.version.def.Params) == 0 || len(x.attempts) == 0) && !x.hasItems()) ||
+			!t.covers(x.job.name) {
 			continue
 		}
 		t.checks++
-		missing := slices.ContainsFunc(slices.Collect(maps.Keys(x.original().given)), func(name string) bool { _, declared := x.version.def.Params[name]; return !declared })
+		missing := slices.ContainsFunc(slices.Collect(maps.Keys(x.original().given)), func(name string) bool {
+			_, declared := x.version.def.Params[name]
+			return !declared
+		})
 		for name, param := range x.version.def.Params {
 			want, found := t.valueOf(x, name, param)
 			missing = missing || !found || param.Type != orrery.ParamText || param.Choices != nil // it may not fit
 			for _, p := range l.processes[x.id] {
-				if got, has := p.Params[name]; !param.Secret && !strings.Contains(cmp.Or(param.From, name), "output") && (got != want || !has || !found) {
-					t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q", p.Attempt, p.Job, name, got, want)
+				got, has := p.Params[name]
+				if !param.Secret && !strings.Contains(cmp.Or(param.From, name), "output") &&
+					(got != want || !has || !found) {
+					t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q",
+						p.Attempt, p.Job, name, got, want)
 				}
 			}
 		}
@@ -38,7 +45,8 @@ func parametersPassed(t *checker) {
 			missing = missing || !isList || x.version.def.Each.Params != nil
 		}
 		if x.reason == orrery.ReasonParameters && !missing && x.source().GetSource() == "" {
-			t.violation(x.closed.at, "execution %d of %s failed at %s for its parameters, although each had a value", x.id, x.job.name, moment(x.closed.at))
+			t.violation(x.closed.at, "execution %d of %s failed at %s for its parameters, although each had a value",
+				x.id, x.job.name, moment(x.closed.at))
 		}
 	}
 }
@@ -58,7 +66,8 @@ func (t *checker) valueOf(x *execution, name string, param orrery.Param) (value 
 	}
 	for _, need := range x.version.def.Needs {
 		for _, parent := range parents {
-			if value, found = t.results(parent)[strings.TrimPrefix(cmp.Or(param.From, name), need.Job+".")]; found && parent.job.name == need.Job {
+			value, found = t.results(parent)[strings.TrimPrefix(cmp.Or(param.From, name), need.Job+".")]
+			if found && parent.job.name == need.Job {
 				return value, true
 			}
 		}
@@ -85,10 +94,12 @@ func (x *execution) lastAttempts() map[int]*attempt {
 	return last
 }
 
-// resultsByPart returns what the last attempts of a closed execution wrote, by member or item. A repair keeps those that it left out.
+// resultsByPart returns what the last attempts of a closed execution wrote, by member or item. A repair keeps those
+// that it left out.
 func (t *checker) resultsByPart(x *execution) map[string]map[string]string {
 	all := map[string]map[string]string{}
-	if x.repairs != nil && (x.marked != nil || x.onSeveral() && (x.continues() == nil || x.continues().hasItems() == x.hasItems())) {
+	if x.repairs != nil &&
+		(x.marked != nil || (x.onSeveral() && (x.continues() == nil || x.continues().hasItems() == x.hasItems()))) {
 		all = t.resultsByPart(x.repairs)
 	}
 	var items []item
@@ -102,7 +113,8 @@ func (t *checker) resultsByPart(x *execution) map[string]map[string]string {
 			if slot < len(items) {
 				key = items[slot].key
 			}
-			if delete(all, key); a.ended.before(x.closed) && len(a.result.GetResults()) > 0 {
+			delete(all, key)
+			if a.ended.before(x.closed) && len(a.result.GetResults()) > 0 {
 				all[key] = a.result.GetResults()
 			}
 		}
@@ -112,22 +124,27 @@ func (t *checker) resultsByPart(x *execution) map[string]map[string]string {
 
 func (x *execution) onSeveral() bool {
 	lostItems := x.continues() != nil && x.continues().hasItems() && x.marked == nil
-	return x.hasItems() || len(x.chosen) > 1 || x.repairs != nil && !lostItems && x.repairs.onSeveral() || x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
+	return x.hasItems() || len(x.chosen) > 1 || (x.repairs != nil && !lostItems && x.repairs.onSeveral()) ||
+		x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
 }
 
 // results returns what a closed execution hands on, by path. Those of several members or items are objects.
 func (t *checker) results(x *execution) map[string]string {
-	all, objects, exit := map[string]string{}, map[string]map[string]string{}, int64(0)
+	all := map[string]string{}
+	objects := map[string]map[string]string{}
+	exit := int64(0)
 	if x.version == nil {
 		return all
 	}
 	for member, results := range t.resultsByPart(x) {
 		for name, value := range results {
-			if all[name] = value; x.onSeveral() {
+			all[name] = value
+			if x.onSeveral() {
 				if objects[name] == nil {
 					objects[name] = map[string]string{}
 				}
-				objects[name][member], all[name+"."+member] = value, value
+				objects[name][member] = value
+				all[name+"."+member] = value
 			}
 		}
 	}
@@ -140,7 +157,8 @@ func (t *checker) results(x *execution) map[string]string {
 			exit = cmp.Or(exit, int64(a.result.GetExitCode()), a.pingedExit)
 		}
 	}
-	all["outcome"], all["exit_code"] = x.outcome.String(), strconv.FormatInt(exit, 10)
+	all["outcome"] = x.outcome.String()
+	all["exit_code"] = strconv.FormatInt(exit, 10)
 	maps.Copy(all, x.marked.GetResults())
 	return all
 }

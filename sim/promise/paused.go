@@ -12,7 +12,8 @@ import (
 func paused(t *checker) {
 	l, w := t.ledger(), newTimekeeping(t)
 	for _, j := range l.jobs {
-		if t.covers(j.name) && t.Opening == nil && slices.ContainsFunc(j.versions, func(v *version) bool { return v.def.PauseAfter > 0 }) {
+		if t.covers(j.name) && t.Opening == nil &&
+			slices.ContainsFunc(j.versions, func(v *version) bool { return v.def.PauseAfter > 0 }) {
 			t.checkPauseAfter(j)
 		}
 		if !t.covers(j.name) || len(l.catalogs) == 1 {
@@ -32,16 +33,23 @@ func paused(t *checker) {
 	}
 }
 
-// checkMember checks that an attempt was not assigned during a pause of its member, and did not start long after one began.
+// checkMember checks that an attempt was not assigned during a pause of its member, and did not start long
+// after one began.
 func (w *timekeeping) checkMember(a *attempt) {
 	w.checks++
-	l, covers, name := w.ledger(), w.member(a.member).coveredBy, a.x.job.name
+	l := w.ledger()
+	covers := w.member(a.member).coveredBy
+	name := a.x.job.name
 	if in := l.windows(l.catalogAt(a.assigned), covers, a.assigned.stamp, a.assigned.stamp); in != nil {
-		w.violation(a.assigned.at, "attempt %v of %s was assigned to %s at %s, during the pause %s", a.id, name, a.member, moment(a.assigned.at), in[0].pause)
-	} else if p := l.processOf(a.id, a.fence); p != nil && p.Started > a.assigned.at+w.skew && !w.excused.touch(p.Started-w.late, p.Started) {
+		w.violation(a.assigned.at, "attempt %v of %s was assigned to %s at %s, during the pause %s",
+			a.id, name, a.member, moment(a.assigned.at), in[0].pause)
+	} else if p := l.processOf(a.id, a.fence); p != nil &&
+		p.Started > a.assigned.at+w.skew && !w.excused.touch(p.Started-w.late, p.Started) {
 		from := p.Started - 2*w.skew
-		if in := join(w.pausedBetween(covers, from, p.Started)); len(in) == 1 && in[0].from <= from && p.Started <= in[0].to {
-			w.violation(p.Started, "attempt %v of %s started on %s at %s, during a pause", a.id, name, a.member, moment(p.Started))
+		in := join(w.pausedBetween(covers, from, p.Started))
+		if len(in) == 1 && in[0].from <= from && p.Started <= in[0].to {
+			w.violation(p.Started, "attempt %v of %s started on %s at %s, during a pause",
+				a.id, name, a.member, moment(p.Started))
 		}
 	}
 }
@@ -87,7 +95,10 @@ func (p pausedDecision) windowAt(stamp int64) (strictest window) {
 func (p pausedDecision) policyFor(due int64) (policy orrery.MisfirePolicy, missed bool) {
 	policy, w := p.version.def.MisfirePolicy(p.config), p.windowAt(due)
 	policy.Policy = map[orrery.Missed]orrery.Misfire{
-		orrery.MissedDefault: policy.Policy, orrery.MissedSkip: orrery.MisfireSkip, orrery.MissedOnce: orrery.MisfireOnce, orrery.MissedAll: orrery.MisfireAll,
+		orrery.MissedDefault: policy.Policy,
+		orrery.MissedSkip:    orrery.MisfireSkip,
+		orrery.MissedOnce:    orrery.MisfireOnce,
+		orrery.MissedAll:     orrery.MisfireAll,
 	}[w.missed]
 	return policy, w.pause != "" || time.Duration(p.stamp-due) >= policy.After
 }
@@ -98,14 +109,15 @@ func (p pausedDecision) owed(due int64) bool {
 	policy, missed := p.policyFor(due)
 	w, left := p.windowAt(due), policy.Waiting()
 	for later := p.oracle.next(due); left > 0 && later != 0 && later <= p.stamp; later = p.oracle.next(later) {
-		if then := p.windowAt(later); policy.Policy == orrery.MisfireAll && (then.missed != w.missed || (then.pause == "") != (w.pause == "")) {
+		then := p.windowAt(later)
+		if policy.Policy == orrery.MisfireAll && (then.missed != w.missed || (then.pause == "") != (w.pause == "")) {
 			break
 		}
 		if then, missed := p.policyFor(later); missed && then.Policy == policy.Policy {
 			left--
 		}
 	}
-	return !missed || left > 0 && time.Duration(p.stamp-due) <= policy.Window
+	return !missed || (left > 0 && time.Duration(p.stamp-due) <= policy.Window)
 }
 
 func (p pausedDecision) check() {
@@ -117,7 +129,8 @@ func (p pausedDecision) check() {
 		for due, n := e.due, 0; due != 0 && due <= max(e.due, e.to) && n < maxMissed; due, n = p.oracle.next(due), n+1 {
 			p.t.checks++
 			if fault := p.fault(e, due, now); fault != "" {
-				p.t.violation(p.at, "%s at %s: its due time %s %s", p.version.job.name, moment(p.at), moment(p.t.wall(due)), fault)
+				p.t.violation(p.at, "%s at %s: its due time %s %s",
+					p.version.job.name, moment(p.at), moment(p.t.wall(due)), fault)
 				break
 			}
 		}
@@ -140,10 +153,11 @@ func (p pausedDecision) fault(e element, due int64, now string) string {
 	return ""
 }
 
-// endsSchedule reports whether the decision belongs to a write that deletes or disables its job, or changes the schedule.
+// endsSchedule reports whether the decision belongs to a write that deletes or disables its job, or
+// changes the schedule.
 func (p pausedDecision) endsSchedule() bool {
 	j := p.version.job
-	return j.deleted.happened() && j.deleted.at == p.at || slices.ContainsFunc(j.versions, func(v *version) bool {
+	return (j.deleted.happened() && j.deleted.at == p.at) || slices.ContainsFunc(j.versions, func(v *version) bool {
 		return v.seq > p.seq && v.at == p.at && (v.def.Disabled || !v.def.SameSchedule(p.version.def))
 	})
 }
@@ -151,15 +165,20 @@ func (p pausedDecision) endsSchedule() bool {
 // failurePause, followed by the name of a job, is the pause that its pause_after begins.
 const failurePause = "failing-"
 
-// checkPauseAfter checks that a job is paused exactly when it has failed pause_after times in a row, until a later run succeeds. Runs
-// by hand, repairs and backfills do not count as failures.
+// checkPauseAfter checks that a job is paused exactly when it has failed pause_after times in a row, until a later run
+// succeeds. Runs by hand, repairs and backfills do not count as failures.
 func (t *checker) checkPauseAfter(j *job) {
-	name, failures, want, began := failurePause+j.name, 0, false, point{}
+	name := failurePause + j.name
+	failures := 0
+	want := false
+	began := point{}
 	pausedAt := func(p point) bool {
 		pause, exists := t.ledger().catalogAt(p).pauses[name]
 		return exists && pause.Resumed.IsZero()
 	}
-	ends := slices.DeleteFunc(slices.Clone(j.executions), func(x *execution) bool { return !x.closed.happened() || j.deleted.before(x.closed) })
+	ends := slices.DeleteFunc(slices.Clone(j.executions), func(x *execution) bool {
+		return !x.closed.happened() || j.deleted.before(x.closed)
+	})
 	slices.SortFunc(ends, func(a, b *execution) int { return a.closed.seq - b.closed.seq })
 	for i, x := range ends {
 		t.checks++
@@ -170,16 +189,22 @@ func (t *checker) checkPauseAfter(j *job) {
 			want = pausedAt(t.pointAt(x.closed.at - 1)) // a user may have resumed it
 		}
 		if x.outcome == orrery.OutcomeSucceeded {
-			older := len(x.attempts) > 0 && x.attempts[0].assigned.before(began) && began.happened() && t.raised(version7) < began.at
+			older := len(x.attempts) > 0 && x.attempts[0].assigned.before(began) &&
+				began.happened() && t.raised(version7) < began.at
 			failures, want = 0, want && older
 		} else if counts {
-			if failures++; failures >= limit && !want {
-				failures, want, began = 0, true, x.closed
+			failures++
+			if failures >= limit && !want {
+				failures = 0
+				want = true
+				began = x.closed
 			}
 		}
-		if last := i+1 == len(ends) || ends[i+1].closed.at > x.closed.at; last && pausedAt(t.pointAt(x.closed.at)) != want {
+		last := i+1 == len(ends) || ends[i+1].closed.at > x.closed.at
+		if last && pausedAt(t.pointAt(x.closed.at)) != want {
 			t.violation(x.closed.at, "%s was %s after execution %d had %s at %s; its pause_after is %d",
-				j.name, map[bool]string{true: "not paused", false: "paused"}[want], x.id, outcomeText(x.outcome), moment(x.closed.at), limit)
+				j.name, map[bool]string{true: "not paused", false: "paused"}[want],
+				x.id, outcomeText(x.outcome), moment(x.closed.at), limit)
 		}
 	}
 }

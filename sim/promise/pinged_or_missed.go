@@ -15,8 +15,8 @@ import (
 // elsewhere reports whether pings run an execution, instead of a member.
 func (x *execution) elsewhere() bool { return x.version != nil && x.version.def.Elsewhere() }
 
-// pingedOrMissed checks that each due time of a job elsewhere is claimed by a ping or reported as missed, once, and that
-// no ping counts twice. That each due time has an execution is every-due-decided-once.
+// pingedOrMissed checks that each due time of a job elsewhere is claimed by a ping or reported as missed, once, and
+// that no ping counts twice. That each due time has an execution is every-due-decided-once.
 func pingedOrMissed(t *checker) {
 	reports := map[orrery.ExecutionID]int{}
 	for i := range t.Commits {
@@ -32,7 +32,8 @@ func pingedOrMissed(t *checker) {
 		}
 		t.checks++
 		if fault := t.heardFault(x, reports[x.id]); fault != "" {
-			t.violation(t.orEnd(x.closed).at, "execution %d of %s, created at %s, %s", x.id, x.job.name, moment(x.created.at), fault)
+			t.violation(t.orEnd(x.closed).at, "execution %d of %s, created at %s, %s",
+				x.id, x.job.name, moment(x.created.at), fault)
 		}
 	}
 	t.checkRepeatedPings()
@@ -50,7 +51,8 @@ func (t *checker) heardFault(x *execution, reports int) string {
 		return "ran on a member"
 	case len(x.attempts)+reports > 1:
 		return "was claimed or reported more than once"
-	case !x.closed.happened() && max(max(from, x.created.at)+limit, t.Healed+CalmBound(t.Config, Params{})+limit) < t.requiredUntil():
+	case !x.closed.happened() &&
+		max(max(from, x.created.at)+limit, t.Healed+CalmBound(t.Config, Params{})+limit) < t.requiredUntil():
 		return "is still open, although its deadline has passed"
 	case started || !x.closed.happened() || x.cause != orrery.CauseScheduled || x.outcome == orrery.OutcomeCancelled:
 		return ""
@@ -67,7 +69,9 @@ func (t *checker) heardFault(x *execution, reports int) string {
 
 // superseded reports whether a later due time was decided by the time that an execution closed.
 func (x *execution) superseded() bool {
-	return slices.ContainsFunc(x.job.executions, func(y *execution) bool { return y.id > x.id && y.due != 0 && y.created.before(x.closed) })
+	return slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+		return y.id > x.id && y.due != 0 && y.created.before(x.closed)
+	})
 }
 
 // pingWhileWaiting returns a confirmed ping that must have claimed an execution, as it came while that waited:
@@ -75,7 +79,8 @@ func (x *execution) superseded() bool {
 func (t *checker) pingWhileWaiting(x *execution) *Request {
 	for i := range t.Requests {
 		r, p := &t.Requests[i], t.Requests[i].Request.GetPing()
-		if p.GetName() != x.job.name || p.GetLog() || p.GetRunId() != "" || r.Sent <= x.created.at || r.Answered < 0 || r.Answered >= x.closed.at || r.Response.GetAnswer().GetCode() != "" {
+		if p.GetName() != x.job.name || p.GetLog() || p.GetRunId() != "" || r.Sent <= x.created.at ||
+			r.Answered < 0 || r.Answered >= x.closed.at || r.Response.GetAnswer().GetCode() != "" {
 			continue
 		}
 		if p.GetStart() || !slices.ContainsFunc(x.job.executions, func(y *execution) bool {
@@ -107,8 +112,11 @@ func (t *checker) checkRepeatedPings() {
 				continue
 			}
 			x := t.ledger().byID[orrery.ExecutionID(c.Answers[n].GetExecution())]
-			if since := time.Duration(command.GetAtNs() - last[uid].GetAtNs()); equal && since.Abs() < 30*time.Second && x != nil && x.cause == orrery.CausePing && !command.GetPing().GetRequest().GetLog() {
-				t.violation(c.At, "a ping of %s was repeated after %v, and counted as execution %d", x.job.name, since, x.id)
+			since := time.Duration(command.GetAtNs() - last[uid].GetAtNs())
+			if equal && since.Abs() < 30*time.Second && x != nil &&
+				x.cause == orrery.CausePing && !command.GetPing().GetRequest().GetLog() {
+				t.violation(c.At, "a ping of %s was repeated after %v, and counted as execution %d",
+					x.job.name, since, x.id)
 			}
 			last[uid] = command
 		}

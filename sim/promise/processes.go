@@ -51,7 +51,8 @@ func (t *checker) checkStart(p *Process) {
 	a := t.ledger().assignmentOf(p)
 	switch {
 	case a == nil:
-		t.violation(p.Started, "attempt %v of %s was started on %s at %s under fence %d, which was never assigned to it",
+		t.violation(p.Started,
+			"attempt %v of %s was started on %s at %s under fence %d, which was never assigned to it",
 			p.Attempt, p.Job, p.Member, moment(p.Started), p.Fence)
 	case a.member != p.Member:
 		t.violation(p.Started, "attempt %v of %s was started on %s at %s; it was assigned to %s",
@@ -186,13 +187,14 @@ func (t *checker) exceedsLimit(x *execution, p *Process, alive []*Process) bool 
 	}
 	at := max(p.Started, first.Started)
 	t.violation(at, "execution %d of %s ran on %s at %s, while %d ran on %s %s; %s",
-		x.id, p.Job, p.Member, moment(at), first.Attempt.Execution, first.Member, t.span(first), limitText(x.policy, 1+len(beside)))
+		x.id, p.Job, p.Member, moment(at), first.Attempt.Execution,
+		first.Member, t.span(first), limitText(x.policy, 1+len(beside)))
 	return true
 }
 
 // excused reports whether a process of y does not count against a later execution.
 func (t *checker) excused(y *execution, other, p *Process) bool {
-	free := !other.Exclusive || y.version != nil && limitOf(y.version) == 0
+	free := !other.Exclusive || (y.version != nil && limitOf(y.version) == 0)
 	return free && t.lostBy(other, max(other.Started, p.Started))
 }
 
@@ -232,12 +234,16 @@ func (t *checker) checkQueue(x *execution) {
 		return
 	}
 	t.checks++
-	limit, others, older := max(1, x.skippedBy.def.QueueLimit), 0, 0
+	limit := max(1, x.skippedBy.def.QueueLimit)
+	others := 0
+	older := 0
 	passed := 0 // younger ones that came to the queue while x was held, or waited for other jobs
 	for _, y := range t.ledger().executions {
-		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill || y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) || y.heldAt(x.closed) ||
-			y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed)
-		if y == x || y.job != x.job || serial || !y.created.before(x.closed) || y.permitted.before(x.closed) || y.closed.before(x.closed) {
+		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill ||
+			y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) || y.heldAt(x.closed) ||
+			(y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed))
+		if y == x || y.job != x.job || serial || !y.created.before(x.closed) ||
+			y.permitted.before(x.closed) || y.closed.before(x.closed) {
 			continue
 		}
 		others++
@@ -249,10 +255,12 @@ func (t *checker) checkQueue(x *execution) {
 	}
 	switch latest := x.skippedBy.def.QueueKeep == orrery.QueueKeepLatest; {
 	case others < limit:
-		t.violation(x.closed.at, "execution %d of %s was skipped at %s because the queue was full, but only %d waited; its limit is %d",
+		t.violation(x.closed.at,
+			"execution %d of %s was skipped at %s because the queue was full, but only %d waited; its limit is %d",
 			x.id, x.job.name, moment(x.closed.at), others, limit)
 	case latest && older > 0, !latest && older+passed < others:
-		t.violation(x.closed.at, "execution %d of %s was skipped at %s because the queue was full, but %d of %d others in it were older",
+		t.violation(x.closed.at,
+			"execution %d of %s was skipped at %s because the queue was full, but %d of %d others in it were older",
 			x.id, x.job.name, moment(x.closed.at), older, others)
 	}
 }
@@ -300,9 +308,13 @@ func (t *checker) checkCount(x *execution) {
 	anyRelease := x.version.def.Params == nil && !confined
 	matching, there := 0, 0
 	for _, m := range t.Members {
-		if where.Matches(m.Tags) && (m.Remote == nil && x.version.def.Uses == nil && len(t.ledger().catalogAt(begun).scopes) == 0 && x.version.def.Scope() == "" || t.suits(m, x.version, begun)) {
+		if where.Matches(m.Tags) &&
+			((m.Remote == nil && x.version.def.Uses == nil &&
+				len(t.ledger().catalogAt(begun).scopes) == 0 && x.version.def.Scope() == "") ||
+				t.suits(m, x.version, begun)) {
 			matching++
-			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at+time.Second) == nil && (anyRelease || t.Upgraded(m.Name) <= t.Healed) {
+			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at+time.Second) == nil &&
+				(anyRelease || t.Upgraded(m.Name) <= t.Healed) {
 				there++
 			}
 		}
@@ -312,8 +324,9 @@ func (t *checker) checkCount(x *execution) {
 		asked = matching
 	}
 	calm := t.Healed > 0 && begun.at >= t.Healed+CalmBound(t.Config, Params{})
-	if len(members) > asked || len(members) < min(asked, there) && calm {
-		t.violation(begun.at, "execution %d of %s was started on %d members at %s (%v); %d were requested of %d that match",
+	if len(members) > asked || (len(members) < min(asked, there) && calm) {
+		t.violation(begun.at,
+			"execution %d of %s was started on %d members at %s (%v); %d were requested of %d that match",
 			x.id, x.job.name, len(members), moment(begun.at), members, asked, matching)
 	}
 }
@@ -361,8 +374,10 @@ func (t *checker) checkRecord(a *attempt, p *Process) {
 		fail("as %s, but its process died at %s in a power loss on %s", resultText(result), moment(p.Ended), p.Member)
 	case differ(result, p.Result) != "":
 		fail("with %s", differ(result, p.Result))
-	case !result.Started.IsZero() && !p.PowerLost && (result.Finished.Sub(result.Started)-(p.Ended-p.Started)).Abs() > time.Second+(p.Ended-p.Started)/4 && !t.API:
-		fail("with a run time of %v, but its process ran %s", result.Finished.Sub(result.Started), t.span(p)) // more than clocks may drift
+	case !result.Started.IsZero() && !p.PowerLost &&
+		(result.Finished.Sub(result.Started)-(p.Ended-p.Started)).Abs() > time.Second+(p.Ended-p.Started)/4 && !t.API:
+		// More than clocks may drift.
+		fail("with a run time of %v, but its process ran %s", result.Finished.Sub(result.Started), t.span(p))
 	case a.outcome != orrery.OutcomeLost && (a.outcome == orrery.OutcomeSucceeded) != p.Result.Succeeded:
 		fail("with outcome %d, but its process %s", a.outcome, resultText(p.Result))
 	}
@@ -379,7 +394,8 @@ func differ(recorded, real orrery.Result) string {
 	case !maps.Equal(recorded.Results, real.Results):
 		return fmt.Sprintf("the results %v, but its process wrote %v", recorded.Results, real.Results)
 	case !recorded.Started.Equal(real.Started) || !recorded.Finished.Equal(real.Finished):
-		return fmt.Sprintf("a run of %v, but its process ran for %v", recorded.Finished.Sub(recorded.Started), real.Finished.Sub(real.Started))
+		return fmt.Sprintf("a run of %v, but its process ran for %v",
+			recorded.Finished.Sub(recorded.Started), real.Finished.Sub(real.Started))
 	}
 	return ""
 }
@@ -404,9 +420,11 @@ func (t *checker) checkResultRecorded(a *attempt, p *Process) {
 	}
 	switch {
 	case !a.reported.happened():
-		t.violation(p.Ended, "attempt %v of %s ended on %s at %s (%s), but its result was never committed; the run ended at %s",
+		t.violation(p.Ended,
+			"attempt %v of %s ended on %s at %s (%s), but its result was never committed; the run ended at %s",
 			a.id, p.Job, p.Member, moment(p.Ended), resultText(p.Result), moment(t.End))
 	case !a.lost.happened():
-		t.violation(a.reported.at, "the result of attempt %v of %s was committed at %s but not recorded", a.id, p.Job, moment(a.reported.at))
+		t.violation(a.reported.at, "the result of attempt %v of %s was committed at %s but not recorded",
+			a.id, p.Job, moment(a.reported.at))
 	}
 }

@@ -28,7 +28,8 @@ func silentFirst(kept bool) func(string, *orrerypb.AttemptRef) plan {
 	return func(_ string, a *orrerypb.AttemptRef) plan {
 		p := plan{takes: 40 * time.Second}
 		if a.GetN() == 1 {
-			p.lost, p.kept = 10*time.Second, kept
+			p.lost = 10 * time.Second
+			p.kept = kept
 		}
 		return p
 	}
@@ -91,7 +92,8 @@ func TestOneAttemptAtATime(t *testing.T) {
 		}, checks: 5},
 		"an attempt was started twice": {setup: retried(fails, func(m *model) {
 			again := *m.process(1, 0, 3)
-			again.Started, again.Ended = again.Ended+s, again.Ended+2*s
+			again.Started = again.Ended + s
+			again.Ended = again.Ended + 2*s
 			m.Processes = append(m.Processes, again)
 		}), violation: "attempt 1.0.3 of flaky was started on m1 at"},
 		"an unassigned attempt": {setup: retried(fails, func(m *model) {
@@ -126,14 +128,26 @@ func TestNoOverlap(t *testing.T) {
 		}
 	}
 	runCases(t, "no-overlap", map[string]testCase{
-		"skip":                {setup: slow(orrery.Job{Overlap: orrery.OverlapSkip}, false), checks: 3},
-		"queue":               {setup: slow(orrery.Job{Overlap: orrery.OverlapQueue}, false), checks: 3},
-		"replace":             {setup: slow(orrery.Job{Overlap: orrery.OverlapReplace}, false), checks: 3},
-		"at most two":         {setup: slow(orrery.Job{MaxParallel: 2}, false), checks: 3},
-		"skip, broken":        {setup: slow(orrery.Job{Overlap: orrery.OverlapSkip}, true), violation: "execution 2 of backup ran on m1 at 00:00:20.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; its overlap policy was skip"},
-		"queue, broken":       {setup: slow(orrery.Job{Overlap: orrery.OverlapQueue}, true), violation: "its overlap policy was queue"},
-		"replace, broken":     {setup: slow(orrery.Job{Overlap: orrery.OverlapReplace}, true), violation: "its overlap policy was replace"},
-		"at most two, broken": {setup: slow(orrery.Job{MaxParallel: 2}, true), violation: "execution 3 of backup ran on m1 at 00:00:30.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; at most 2 may run concurrently, and 3 did"},
+		"skip":        {setup: slow(orrery.Job{Overlap: orrery.OverlapSkip}, false), checks: 3},
+		"queue":       {setup: slow(orrery.Job{Overlap: orrery.OverlapQueue}, false), checks: 3},
+		"replace":     {setup: slow(orrery.Job{Overlap: orrery.OverlapReplace}, false), checks: 3},
+		"at most two": {setup: slow(orrery.Job{MaxParallel: 2}, false), checks: 3},
+		"skip, broken": {
+			setup:     slow(orrery.Job{Overlap: orrery.OverlapSkip}, true),
+			violation: "execution 2 of backup ran on m1 at 00:00:20.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; its overlap policy was skip",
+		},
+		"queue, broken": {
+			setup:     slow(orrery.Job{Overlap: orrery.OverlapQueue}, true),
+			violation: "its overlap policy was queue",
+		},
+		"replace, broken": {
+			setup:     slow(orrery.Job{Overlap: orrery.OverlapReplace}, true),
+			violation: "its overlap policy was replace",
+		},
+		"at most two, broken": {
+			setup:     slow(orrery.Job{MaxParallel: 2}, true),
+			violation: "execution 3 of backup ran on m1 at 00:00:30.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; at most 2 may run concurrently, and 3 did",
+		},
 		"executions started under another policy continue": {setup: func(m *model) {
 			m.plan = takes(35 * s)
 			m.with(backup, 33*s)
@@ -143,7 +157,8 @@ func TestNoOverlap(t *testing.T) {
 		}, checks: 4},
 		"a late retry of the older execution": {setup: func(m *model) {
 			j := flaky
-			j.Schedule, j.Overlap = "@every 10s", orrery.OverlapSkip
+			j.Schedule = "@every 10s"
+			j.Overlap = orrery.OverlapSkip
 			m.plan = fails
 			m.play(j)
 			m.process(1, 0, 2).Started, m.process(1, 0, 2).Ended = 41*s, 43*s
@@ -151,7 +166,12 @@ func TestNoOverlap(t *testing.T) {
 		}, violation: "while 1 ran on m1 from 00:00:41 to 00:00:43"},
 		"a lost at-least-once attempt may finish beside the next": {setup: func(m *model) {
 			m.plan = silentFirst(true)
-			m.play(orrery.Job{Name: "mail", Schedule: "@every 15s", Executor: orrery.ExecutorHTTP, Overlap: orrery.OverlapSkip})
+			m.play(orrery.Job{
+				Name:     "mail",
+				Schedule: "@every 15s",
+				Executor: orrery.ExecutorHTTP,
+				Overlap:  orrery.OverlapSkip,
+			})
 		}},
 		"a lost exclusive attempt must have ended": {setup: func(m *model) {
 			m.plan = silentFirst(true)
@@ -206,9 +226,18 @@ func TestRetriesBounded(t *testing.T) {
 			m.plan = silentFirst(false)
 			m.play(flaky)
 		}, checks: 2},
-		"unlimited":     {setup: retried("retry-for-ever", nil), violation: "attempt 1.0.4 of flaky was assigned at 00:01:39.185, but the job has 2 retries"},
-		"at once":       {setup: retried("no-backoff", nil), violation: "attempt 1.0.2 of flaky was assigned at 00:01:02.020, 0s after attempt 1.0.1 was over; the back-off is "},
-		"at its stamps": {setup: retried("", nth(store.EventAttemptAssigned, 2, func(e *orrerypb.Event) { e.AtNs -= int64(s) })), violation: "after attempt 1.0.1 was over; the back-off is"},
+		"unlimited": {
+			setup:     retried("retry-for-ever", nil),
+			violation: "attempt 1.0.4 of flaky was assigned at 00:01:39.185, but the job has 2 retries",
+		},
+		"at once": {
+			setup:     retried("no-backoff", nil),
+			violation: "attempt 1.0.2 of flaky was assigned at 00:01:02.020, 0s after attempt 1.0.1 was over; the back-off is ",
+		},
+		"at its stamps": {
+			setup:     retried("", nth(store.EventAttemptAssigned, 2, func(e *orrerypb.Event) { e.AtNs -= int64(s) })),
+			violation: "after attempt 1.0.1 was over; the back-off is",
+		},
 		"the clocks of two leaders differ": {setup: func(m *model) {
 			m.plan = fails
 			m.with(flaky, 65*s)
@@ -223,8 +252,12 @@ func TestRetriesBounded(t *testing.T) {
 			m.heal()
 			nth(store.EventAttemptAssigned, 2, func(e *orrerypb.Event) { e.AtNs -= int64(time.Hour) })(m)
 		}, checks: 3},
-		"after a success": {setup: retried("", nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeSucceeded) })),
-			violation: "although attempt 1.0.1 had succeeded"},
+		"after a success": {
+			setup: retried("", nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) {
+				e.Outcome = uint32(orrery.OutcomeSucceeded)
+			})),
+			violation: "although attempt 1.0.1 had succeeded",
+		},
 		"after a loss that it does not retry": {setup: func(m *model) {
 			j := flaky
 			j.Retry.On = orrery.RetryOnFailure
@@ -240,18 +273,25 @@ func TestRetriesBounded(t *testing.T) {
 			nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeLost) })(m)
 		}, violation: "although attempt 1.0.1 had been lost"},
 		"before the former had ended": {setup: retried("", func(m *model) {
-			m.events(dropped(store.EventAttemptEnded, func(e *orrerypb.Event) bool { return e.GetAttempt().GetN() == 1 }))
+			m.events(dropped(store.EventAttemptEnded, func(e *orrerypb.Event) bool {
+				return e.GetAttempt().GetN() == 1
+			}))
 		}), violation: "before attempt 1.0.1 had ended or was declared lost"},
 		"while the former ran": {setup: retried("", func(m *model) {
 			m.process(1, 0, 1).Ended = m.process(1, 0, 2).Started + s
 		}), violation: "and ran from 00:01:0"},
 		"without the one before": {setup: retried("", func(m *model) {
-			m.events(dropped(store.EventAttemptAssigned, func(e *orrerypb.Event) bool { return e.GetAttempt().GetN() == 2 }))
+			m.events(dropped(store.EventAttemptAssigned, func(e *orrerypb.Event) bool {
+				return e.GetAttempt().GetN() == 2
+			}))
 		}), violation: "attempt 1.0.3 of flaky was assigned at"},
 		"after a cancel": {setup: retried("", func(m *model) {
 			m.events(func(c *Commit, e *orrerypb.Event) []*orrerypb.Event {
 				if e.GetKind() == store.EventAttemptEnded && e.GetAttempt().GetN() == 1 {
-					return []*orrerypb.Event{{Kind: store.EventCancelling, Execution: e.Execution, Uid: e.Uid, Job: e.Job, AtNs: e.AtNs}, e}
+					return []*orrerypb.Event{
+						{Kind: store.EventCancelling, Execution: e.Execution, Uid: e.Uid, Job: e.Job, AtNs: e.AtNs},
+						e,
+					}
 				}
 				return []*orrerypb.Event{e}
 			})
@@ -285,16 +325,37 @@ func TestTargetsRespected(t *testing.T) {
 		}
 	}
 	runCases(t, "targets-respected", map[string]testCase{
-		"one of all":              {setup: placed(nil, orrery.TargetsOne, nil), checks: 6},
-		"two of those that match": {setup: placed(map[string]string{"role": "web:2"}, orrery.TargetsOne, nil), checks: 9},
-		"as many as there are":    {setup: placed(map[string]string{"role": "work:7"}, orrery.TargetsOne, nil), checks: 9},
-		"all that match":          {setup: placed(map[string]string{"role": "web"}, orrery.TargetsAll, nil), checks: 12},
-		"a member that does not match": {setup: placed(map[string]string{"role": "web"}, orrery.TargetsOne, func(m *model) {
-			m.process(2, 0, 1).Member = "m5"
-		}), violation: "attempt 2.0.1 of sweep ran on m5 at 00:00:41.010, which does not match map[role:web]"},
-		"more than were asked for":          {setup: choose("m1", "m2", "m3"), violation: "execution 1 of sweep was started on 3 members at 00:00:21 ([m1 m2 m3]); 2 were requested of 3 that match"},
-		"two slots on one member":           {setup: choose("m1", "m1"), violation: "execution 1 of sweep has two slots on m1"},
-		"fewer, and all members were there": {setup: choose("m1"), violation: "was started on 1 members at 00:01:01 ([m1]); 2 were requested of 3 that match"},
+		"one of all": {setup: placed(nil, orrery.TargetsOne, nil), checks: 6},
+		"two of those that match": {
+			setup:  placed(map[string]string{"role": "web:2"}, orrery.TargetsOne, nil),
+			checks: 9,
+		},
+		"as many as there are": {
+			setup:  placed(map[string]string{"role": "work:7"}, orrery.TargetsOne, nil),
+			checks: 9,
+		},
+		"all that match": {
+			setup:  placed(map[string]string{"role": "web"}, orrery.TargetsAll, nil),
+			checks: 12,
+		},
+		"a member that does not match": {
+			setup: placed(map[string]string{"role": "web"}, orrery.TargetsOne, func(m *model) {
+				m.process(2, 0, 1).Member = "m5"
+			}),
+			violation: "attempt 2.0.1 of sweep ran on m5 at 00:00:41.010, which does not match map[role:web]",
+		},
+		"more than were asked for": {
+			setup:     choose("m1", "m2", "m3"),
+			violation: "execution 1 of sweep was started on 3 members at 00:00:21 ([m1 m2 m3]); 2 were requested of 3 that match",
+		},
+		"two slots on one member": {
+			setup:     choose("m1", "m1"),
+			violation: "execution 1 of sweep has two slots on m1",
+		},
+		"fewer, and all members were there": {
+			setup:     choose("m1"),
+			violation: "was started on 1 members at 00:01:01 ([m1]); 2 were requested of 3 that match",
+		},
 		"fewer, during faults": {setup: func(m *model) {
 			m.choose = func(store.JobExecution, int) []string { return []string{"m1"} }
 			m.put(orrery.Job{Name: "sweep", Schedule: "@every 20s", Tags: map[string]string{"role": "web:2"}})
@@ -313,32 +374,63 @@ func TestResultKept(t *testing.T) {
 	}
 	real := func(f func(*Process)) func(*model) { return kept(func(m *model) { f(m.process(3, 0, 1)) }) }
 	runCases(t, "result-kept", map[string]testCase{
-		"of each":                                 {setup: kept(func(*model) {}), checks: 14},
-		"of a failure":                            {setup: func(m *model) { m.plan = fails; kept(func(*model) {})(m) }, checks: 14},
-		"of one that comes late":                  {setup: func(m *model) { m.plan = silentFirst(false); m.put(flaky); m.heal() }},
-		"of one that was killed":                  {setup: func(m *model) { m.plan = takes(20 * s); m.put(backup); m.until(12 * s); m.cancel(1); m.heal() }},
-		"the output differs":                      {setup: real(func(p *Process) { p.Result.Output = []byte("else") }), violation: "attempt 3.0.1 of backup was recorded at 00:00:31.020 with the output \"backup 3.1\" (10 bytes), but its process wrote \"else\" (4 bytes)"},
-		"the output was cut":                      {setup: real(func(p *Process) { p.Result.Truncated = true }), violation: "with the output"},
-		"it had failed":                           {setup: real(func(p *Process) { p.Result.Succeeded, p.Result.ExitCode, p.Result.Reason = false, 3, orrery.ReasonExit }), violation: "with the end \"succeeded\", but its process ended with \"exit 3\""},
-		"it ran for longer":                       {setup: real(func(p *Process) { p.Result.Finished = p.Result.Finished.Add(s) }), violation: "with a run of 1s, but its process ran for 2s"},
-		"it kept running":                         {setup: real(func(p *Process) { p.Ended = -1 }), violation: "as ended, but its process on m1 ran from 00:00:30.010 on"},
-		"its machine lost power":                  {setup: real(func(p *Process) { p.PowerLost, p.Result = true, orrery.Result{} }), violation: "as succeeded, but its process died at 00:00:31.010 in a power loss on m1"},
+		"of each":                {setup: kept(func(*model) {}), checks: 14},
+		"of a failure":           {setup: func(m *model) { m.plan = fails; kept(func(*model) {})(m) }, checks: 14},
+		"of one that comes late": {setup: func(m *model) { m.plan = silentFirst(false); m.put(flaky); m.heal() }},
+		"of one that was killed": {
+			setup: func(m *model) { m.plan = takes(20 * s); m.put(backup); m.until(12 * s); m.cancel(1); m.heal() },
+		},
+		"the output differs": {
+			setup:     real(func(p *Process) { p.Result.Output = []byte("else") }),
+			violation: "attempt 3.0.1 of backup was recorded at 00:00:31.020 with the output \"backup 3.1\" (10 bytes), but its process wrote \"else\" (4 bytes)",
+		},
+		"the output was cut": {
+			setup:     real(func(p *Process) { p.Result.Truncated = true }),
+			violation: "with the output",
+		},
+		"it had failed": {setup: real(func(p *Process) {
+			p.Result.Succeeded = false
+			p.Result.ExitCode = 3
+			p.Result.Reason = orrery.ReasonExit
+		}), violation: "with the end \"succeeded\", but its process ended with \"exit 3\""},
+		"it ran for longer": {
+			setup:     real(func(p *Process) { p.Result.Finished = p.Result.Finished.Add(s) }),
+			violation: "with a run of 1s, but its process ran for 2s",
+		},
+		"it kept running": {
+			setup:     real(func(p *Process) { p.Ended = -1 }),
+			violation: "as ended, but its process on m1 ran from 00:00:30.010 on",
+		},
+		"its machine lost power": {setup: real(func(p *Process) {
+			p.PowerLost = true
+			p.Result = orrery.Result{}
+		}), violation: "as succeeded, but its process died at 00:00:31.010 in a power loss on m1"},
 		"its machine lost power after the report": {setup: real(func(p *Process) { p.PowerLost = true }), checks: 14},
-		"no process ever ran":                     {setup: kept(func(m *model) { m.Processes = m.Processes[:3] }), violation: "attempt 4.0.1 of backup was recorded at 00:00:41.020 as succeeded, but it never had a process"},
+		"no process ever ran": {
+			setup:     kept(func(m *model) { m.Processes = m.Processes[:3] }),
+			violation: "attempt 4.0.1 of backup was recorded at 00:00:41.020 as succeeded, but it never had a process",
+		},
 		"the outcome differs": {setup: kept(func(m *model) {
-			m.events(changed(store.EventAttemptEnded, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeFailed) }))
+			m.events(changed(store.EventAttemptEnded, func(e *orrerypb.Event) {
+				e.Outcome = uint32(orrery.OutcomeFailed)
+			}))
 		}), violation: "with outcome 2, but its process succeeded"},
-		"killed by a power loss":           {setup: powerLoss(orrery.ReasonRestarted), checks: 1},
-		"a power loss recorded as an exit": {setup: powerLoss(orrery.ReasonExit), violation: "died at 00:00:10.510 in a power loss on m1"},
+		"killed by a power loss": {setup: powerLoss(orrery.ReasonRestarted), checks: 1},
+		"a power loss recorded as an exit": {
+			setup:     powerLoss(orrery.ReasonExit),
+			violation: "died at 00:00:10.510 in a power loss on m1",
+		},
 		"it ended on a member that was left broken": {setup: kept(func(m *model) {
 			m.Core = []string{"m2", "m3"}
 			m.Commits = slices.DeleteFunc(m.Commits, func(c Commit) bool {
-				return c.Entry.Commands[0].GetFinish() != nil && c.Entry.Commands[0].GetFinish().Items[0].Attempt.Execution == 2
+				return c.Entry.Commands[0].GetFinish() != nil &&
+					c.Entry.Commands[0].GetFinish().Items[0].Attempt.Execution == 2
 			})
 		}), checks: 1},
 		"it was never committed": {setup: kept(func(m *model) {
 			m.Commits = slices.DeleteFunc(m.Commits, func(c Commit) bool {
-				return c.Entry.Commands[0].GetFinish() != nil && c.Entry.Commands[0].GetFinish().Items[0].Attempt.Execution == 2
+				return c.Entry.Commands[0].GetFinish() != nil &&
+					c.Entry.Commands[0].GetFinish().Items[0].Attempt.Execution == 2
 			})
 		}), violation: "attempt 2.0.1 of backup ended on m1 at 00:00:21.010 (succeeded), but its result was never committed; the run ended at 00:01:15"},
 		"it was committed and ignored": {setup: kept(func(m *model) {
@@ -359,7 +451,9 @@ func powerLoss(reason orrery.Reason) func(*model) {
 		m.with(backup, 10*time.Second+500*time.Millisecond+travels)
 		p := m.process(1, 0, 1)
 		delete(m.runs, uint64(p.Fence))
-		p.Ended, p.PowerLost, p.Result = m.now, true, orrery.Result{}
+		p.Ended = m.now
+		p.PowerLost = true
+		p.Result = orrery.Result{}
 		m.until(15 * time.Second)
 		m.finish(m.Commits[len(m.Commits)-1].Events[0].GetAttempt(), orrery.Result{Reason: reason})
 		m.until(19 * time.Second)

@@ -21,11 +21,27 @@ type Promise struct {
 // All lists the promises in the order of reports. None can be kept by doing nothing:
 // those that require progress require it after the cluster was healed and has settled.
 var All = []Promise{
-	newPromise("every-due-decided-once", "each due time of each enabled job has exactly one decision: an execution, or a skip with a reason that its policy allows", everyDueDecidedOnce),
+	newPromise(
+		"every-due-decided-once",
+		"each due time of each enabled job has exactly one decision: an execution, or a skip with a reason that its policy allows",
+		everyDueDecidedOnce,
+	),
 	newPromise("calendar", "due times match the calendar in the job's time zone", calendar),
-	newPromise("revision-atomic", "each due time is decided under exactly one version of its job, and an edit neither duplicates nor loses one", revisionAtomic),
-	newPromise("clocks-do-no-harm", "a wrong clock never makes a due time fire twice or early, or stay undecided", clocksDoNoHarm),
-	newPromise("one-attempt-at-a-time", "an attempt starts at most once, after it was committed, and two attempts of one slot never overlap", oneAttemptAtATime),
+	newPromise(
+		"revision-atomic",
+		"each due time is decided under exactly one version of its job, and an edit neither duplicates nor loses one",
+		revisionAtomic,
+	),
+	newPromise(
+		"clocks-do-no-harm",
+		"a wrong clock never makes a due time fire twice or early, or stay undecided",
+		clocksDoNoHarm,
+	),
+	newPromise(
+		"one-attempt-at-a-time",
+		"an attempt starts at most once, after it was committed, and two attempts of one slot never overlap",
+		oneAttemptAtATime,
+	),
 	newPromise("no-overlap", "a job never has more concurrent executions than its overlap policy allows", noOverlap),
 	newPromise("retries-bounded", "attempts ≤ 1 + retries; each starts only after the previous one ended or was declared lost, and after the back-off", retriesBounded),
 	newPromise("chain-once", "each qualifying parent execution has exactly one decision for each child, and the child starts only after the parent ended", chainOnce),
@@ -35,25 +51,65 @@ var All = []Promise{
 	newPromise("backfilled", "a backfill runs each due time once, in order and within parallel, gives way to the runs of today, and strands none when it is cancelled", backfilled),
 	newPromise("booked", "each confirmed booking, complete file and message becomes one execution, when its time has come and its job has room", booked),
 	newPromise("handed", "each parameter has the nearest value: the given one, a result of a parent's last attempt, the root's, or the default", parametersPassed),
-	newPromise("mended", "a repair runs only what did not succeed, once, and its chain continues as if it had been the first end", repairsOnlyFailures),
-	newPromise("within", "processes never use more of a resource than the cluster or their member has", capacityRespected),
-	newPromise("in-turn", "runs that wait for a resource get it by priority, then by age, however much they need", inTurn),
+	newPromise(
+		"mended",
+		"a repair runs only what did not succeed, once, and its chain continues as if it had been the first end",
+		repairsOnlyFailures,
+	),
+	newPromise(
+		"within", "processes never use more of a resource than the cluster or their member has", capacityRespected,
+	),
+	newPromise(
+		"in-turn", "runs that wait for a resource get it by priority, then by age, however much they need", inTurn,
+	),
 	newPromise("each-item-once", "each process gets its own item, none runs for an item that has succeeded, and a run succeeds only after all its items", eachItemOnce),
 	newPromise("parallel-respected", "at most parallel items or members of a run have processes at once, and none starts after stop_after have failed", parallelRespected),
-	newPromise("heard", "each due time of a job elsewhere is claimed by a ping or reported as missed, once, and no ping counts twice", pingedOrMissed),
+	newPromise(
+		"heard",
+		"each due time of a job elsewhere is claimed by a ping or reported as missed, once, and no ping counts twice",
+		pingedOrMissed,
+	),
 	newPromise("apart", "no attempt is placed, and no process runs, where or as whom its scope forbids; a remote worker gets only the jobs that name it", scopesRespected),
 	newPromise("contained", "a remote worker that lies changes only the outcomes of its own attempts", contained),
-	newPromise("result-kept", "the recorded outcome and output of each attempt match its process, and no result is lost", resultKept),
-	newPromise("targets-respected", "attempts run only on matching members, and on as many as requested", targetsRespected),
-	newPromise("timely", "the cluster does what the reference scheduler does, and within a second whenever it is steady", needsScenario),
-	newPromise("acked-is-durable", "confirmed changes are never lost or applied twice, and rejected ones are never applied", ackedIsDurable),
-	newPromise("jobs-linearizable", "writes and consistent reads of each job take effect in one order, each between its request and its answer", jobsLinearizable),
-	newPromise("states-agree", "servers at the same applied index have the same state, and a restored snapshot equals the replayed log", statesAgree),
+	newPromise(
+		"result-kept",
+		"the recorded outcome and output of each attempt match its process, and no result is lost",
+		resultKept,
+	),
+	newPromise(
+		"targets-respected", "attempts run only on matching members, and on as many as requested", targetsRespected,
+	),
+	newPromise(
+		"timely",
+		"the cluster does what the reference scheduler does, and within a second whenever it is steady",
+		needsScenario,
+	),
+	newPromise(
+		"acked-is-durable",
+		"confirmed changes are never lost or applied twice, and rejected ones are never applied",
+		ackedIsDurable,
+	),
+	newPromise(
+		"jobs-linearizable",
+		"writes and consistent reads of each job take effect in one order, each between its request and its answer",
+		jobsLinearizable,
+	),
+	newPromise(
+		"states-agree",
+		"servers at the same applied index have the same state, and a restored snapshot equals the replayed log",
+		statesAgree,
+	),
 	newPromise("one-leader-per-term", "a term has at most one leader", oneLeaderPerTerm),
-	newPromise("nothing-forged", "corrupted frames and frames from other clusters have no effect, and nothing happens that was not requested", nothingForged),
+	newPromise(
+		"nothing-forged",
+		"corrupted frames and frames from other clusters have no effect, and nothing happens that was not requested",
+		nothingForged,
+	),
 	newPromise("log-matching", "logs that share an entry's index and term are identical up to that entry, and committed entries match the logs", logMatching),
 	newPromise("bounded", "mailboxes, timers, logs, disks and the state stay within fixed bounds", bounded),
-	newPromise("notified", "each requested notification is delivered at least once before it leaves the outbox", notified),
+	newPromise(
+		"notified", "each requested notification is delivered at least once before it leaves the outbox", notified,
+	),
 	newPromise("counted", "each job's counts of successes and errors are correct", counted),
 	newPromise("archived", "each end is in exactly one file of the archive, in its outbox or in a named gap; a file's rows never change, and a flush empties the outbox", archived),
 	newPromise("own-promises", "the scenario's promises about its jobs hold", needsScenario),
@@ -123,7 +179,8 @@ func (h *History) requiredUntil() time.Duration {
 	return h.End - inProgressMargin(h.Config)
 }
 
-// needsScenario is a placeholder for the checkers of timely and own-promises, which need the scenario: see package blackbox.
+// needsScenario is a placeholder for the checkers of timely and own-promises, which need the scenario:
+// see package blackbox.
 func needsScenario(t *checker) {
 	t.notes = append(t.notes, "there is no scenario")
 }

@@ -63,7 +63,8 @@ func (c *catalog) names(v *version, m Member) bool {
 		return true
 	}
 	for key, value := range m.Remote.Tags {
-		if asked, _, _ := strings.Cut(v.def.Tags[key], ":"); asked == value || c.scopes[v.def.Scope()].Members[key] == value {
+		asked, _, _ := strings.Cut(v.def.Tags[key], ":")
+		if asked == value || c.scopes[v.def.Scope()].Members[key] == value {
 			return m.Remote.Scope == "" || m.Remote.Scope == v.def.Scope()
 		}
 	}
@@ -90,14 +91,17 @@ func (t *checker) checkDisclosures() {
 			why = "that job does not name"
 		}
 		if why != "" {
-			t.violation(d.At, "at %s, %s sent %s of %s to %s, which %s", moment(d.At), d.Server, d.Kind, j.name, d.Worker, why)
+			t.violation(d.At, "at %s, %s sent %s of %s to %s, which %s",
+				moment(d.At), d.Server, d.Kind, j.name, d.Worker, why)
 		}
 	}
 }
 
-// hasNamed reports whether a job has named a member by some time. An execution keeps its version, so earlier ones count.
+// hasNamed reports whether a job has named a member by some time. An execution keeps its version, so
+// earlier ones count.
 func (t *checker) hasNamed(j *job, m Member, by time.Duration) bool {
 	return slices.ContainsFunc(j.versions, func(v *version) bool {
-		return v.at <= by && slices.ContainsFunc(t.ledger().catalogs, func(c *catalog) bool { return c.at <= by && c.names(v, m) })
+		return v.at <= by &&
+			slices.ContainsFunc(t.ledger().catalogs, func(c *catalog) bool { return c.at <= by && c.names(v, m) })
 	})
 }

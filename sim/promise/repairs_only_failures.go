@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// repairsOnlyFailures checks repairs. Each takes the place of one execution that did not succeed, and runs only where that did not.
-// Its tree then continues as if that had been the first end, and nothing in it is decided twice.
+// repairsOnlyFailures checks repairs. Each takes the place of one execution that did not succeed, and runs only where
+// that did not. Its tree then continues as if that had been the first end, and nothing in it is decided twice.
 func repairsOnlyFailures(t *checker) {
 	repaired := map[*execution]*execution{}
 	for _, x := range t.ledger().executions {
@@ -30,7 +30,8 @@ func repairsOnlyFailures(t *checker) {
 		case x.marked == nil && len(old.chosen) > 1 && !old.hasItems() && !x.hasItems(): // eachItemOnce checks items
 			fault = x.memberFault()
 		}
-		if repaired[old] = x; fault != "" {
+		repaired[old] = x
+		if fault != "" {
 			t.violation(x.created.at, "execution %d of %s repairs execution %d, %s", x.id, x.job.name, old.id, fault)
 		}
 	}
@@ -47,7 +48,8 @@ func (x *execution) memberFault() string {
 			continue
 		}
 		again := slices.ContainsFunc(x.attempts, func(b *attempt) bool { return b.member == a.member })
-		if succeeded := a.outcome == orrery.OutcomeSucceeded; succeeded && again && !slices.ContainsFunc(slices.Collect(maps.Values(last)), func(b *attempt) bool {
+		succeeded := a.outcome == orrery.OutcomeSucceeded
+		if succeeded && again && !slices.ContainsFunc(slices.Collect(maps.Values(last)), func(b *attempt) bool {
 			return b.member == a.member && b.outcome != orrery.OutcomeSucceeded
 		}) {
 			return "but ran on " + a.member + ", where that had succeeded"

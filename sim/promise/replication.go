@@ -28,7 +28,8 @@ func logMatching(t *checker) {
 		e := &t.Logged[i]
 		t.checks++
 		if e.PrevTerm > e.Term {
-			t.violation(e.At, "%s wrote entry %d of term %d after one of term %d, but terms only grow", e.Member, e.Index, e.Term, e.PrevTerm)
+			t.violation(e.At, "%s wrote entry %d of term %d after one of term %d, but terms only grow",
+				e.Member, e.Index, e.Term, e.PrevTerm)
 		}
 		at := entryKey{e.Index, e.Term}
 		other := logged[at]
@@ -49,7 +50,8 @@ func logMatching(t *checker) {
 		case e == nil:
 			t.violation(c.At, "entry %d of term %d was committed at %s but is in no log", c.Index, c.Term, moment(c.At))
 		case c.At < e.At:
-			t.violation(c.At, "entry %d of term %d was committed at %s, before any server wrote it, which was at %s", c.Index, c.Term, moment(c.At), moment(e.At))
+			t.violation(c.At, "entry %d of term %d was committed at %s, before any server wrote it, which was at %s",
+				c.Index, c.Term, moment(c.At), moment(e.At))
 		case c.EntryHash != 0 && c.EntryHash != e.EntryHash:
 			t.violation(c.At, "entry %d of term %d was committed at %s with content %016x; %s wrote content %016x",
 				c.Index, c.Term, moment(c.At), c.EntryHash, e.Member, e.EntryHash)
@@ -81,7 +83,7 @@ const replay = "replay"
 func statesAgree(t *checker) {
 	expected := make(map[uint64]int, len(t.Commits)) // by index of the log, the position in the hashes
 	for i, s := range t.Hashes {
-		if known, ok := expected[s.Index]; !ok || s.Member == replay && t.Hashes[known].Member != replay {
+		if known, ok := expected[s.Index]; !ok || (s.Member == replay && t.Hashes[known].Member != replay) {
 			expected[s.Index] = i
 		}
 	}

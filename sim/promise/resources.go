@@ -40,7 +40,9 @@ func (t *checker) suits(m Member, v *version, p point) bool {
 // the cluster had when any of their runs got it. A lost attempt that may finish no longer counts.
 func capacityRespected(t *checker) {
 	l := t.ledger()
-	if !slices.ContainsFunc(l.executions, func(x *execution) bool { return x.version != nil && len(x.version.def.Uses) > 0 }) {
+	if !slices.ContainsFunc(l.executions, func(x *execution) bool {
+		return x.version != nil && len(x.version.def.Uses) > 0
+	}) {
 		return
 	}
 	var running []*Process
@@ -49,29 +51,38 @@ func capacityRespected(t *checker) {
 		if a == nil || a.x.version == nil {
 			continue
 		}
-		running = append(slices.DeleteFunc(running, func(o *Process) bool { return o.until() <= p.Started || t.mayOverlap(o, p.Started) }), p)
+		running = append(slices.DeleteFunc(running, func(o *Process) bool {
+			return o.until() <= p.Started || t.mayOverlap(o, p.Started)
+		}), p)
 		for _, name := range slices.Sorted(maps.Keys(a.x.version.def.Uses)) {
 			capacity, ofCluster := l.catalogAt(a.assigned).capacities[name]
-			used, where, counted := int64(0), "the cluster", map[*execution]bool{}
+			used := int64(0)
+			where := "the cluster"
+			counted := map[*execution]bool{}
 			if !ofCluster {
 				capacity, where = t.member(p.Member).has(name), p.Member
 			}
 			for _, o := range running {
 				b := l.assignmentOf(o)
 				if n := b.x.uses(name); n > 0 && ofCluster && (!counted[b.x] || b.x.hasItems()) {
-					used, capacity, counted[b.x] = used+n, max(capacity, l.catalogAt(b.heldSince()).capacities[name]), true
+					used = used + n
+					capacity = max(capacity, l.catalogAt(b.heldSince()).capacities[name])
+					counted[b.x] = true
 				} else if !ofCluster && o.Member == p.Member && !t.lostBy(o, p.Started) {
 					used += n
 				}
 			}
-			if t.checks++; used > capacity && t.covers(p.Job) {
-				t.violation(p.Started, "when attempt %v of %s started at %s, processes used %d of %s; %s has %d", p.Attempt, p.Job, moment(p.Started), used, name, where, capacity)
+			t.checks++
+			if used > capacity && t.covers(p.Job) {
+				t.violation(p.Started, "when attempt %v of %s started at %s, processes used %d of %s; %s has %d",
+					p.Attempt, p.Job, moment(p.Started), used, name, where, capacity)
 			}
 		}
 	}
 }
 
-// heldSince returns since when the execution of an attempt had held its resources: its members share them, its items do not.
+// heldSince returns since when the execution of an attempt had held its resources: its members share them, its
+// items do not.
 func (a *attempt) heldSince() point {
 	since := a.assigned
 	for _, b := range slices.Backward(a.x.attempts) {
@@ -87,18 +98,22 @@ func inTurn(t *checker) {
 	const notice = 2 * time.Second // for the leader to learn of a run, or to repeat an assignment
 	l, w := t.ledger(), newTimekeeping(t)
 	for _, x := range l.executions {
-		if x.version == nil || len(x.version.def.Uses) == 0 || !x.permitted.happened() || x.pinned || x.source().GetMember() != "" || !t.covers(x.job.name) {
+		if x.version == nil || len(x.version.def.Uses) == 0 || !x.permitted.happened() ||
+			x.pinned || x.source().GetMember() != "" || !t.covers(x.job.name) {
 			continue
 		}
 		t.checks++
-		since, served := later(later(x.permitted, x.released), x.ready), t.orEnd(x.firstAssigned(), x.cancelled, x.closed)
+		since := later(later(x.permitted, x.released), x.ready)
+		served := t.orEnd(x.firstAssigned(), x.cancelled, x.closed)
 		if x.missed.at > since.at { // it waits behind other catch-up runs
 			served = t.orEnd(served, x.missed)
 		}
 		for _, y := range l.executions {
 			begun := y.firstAssigned()
-			if begun.happened() && since.at+notice < begun.wrote && begun.at+notice < served.at && y.version != nil && !y.pinned && x.ahead(y) &&
-				(y.version == x.version && y.source().GetMember() == "" || !w.excused.touch(begun.wrote, begun.at) && t.competes(x, y, begun)) {
+			if begun.happened() && since.at+notice < begun.wrote &&
+				begun.at+notice < served.at && y.version != nil && !y.pinned && x.ahead(y) &&
+				((y.version == x.version && y.source().GetMember() == "") ||
+					(!w.excused.touch(begun.wrote, begun.at) && t.competes(x, y, begun))) {
 				t.violation(begun.at, "execution %d of %s got resources at %s, although execution %d of %s came first and had waited since %s",
 					y.id, y.job.name, moment(begun.at), x.id, x.job.name, moment(x.permitted.at))
 				break
@@ -119,7 +134,8 @@ func (x *execution) firstAssigned() (first point) {
 
 // ahead reports whether x is served before y: backfills last, then by priority, then by age.
 func (x *execution) ahead(y *execution) bool {
-	if p, q := x.version.def.Priority, y.version.def.Priority; x.ofBackfill() != y.ofBackfill() {
+	p, q := x.version.def.Priority, y.version.def.Priority
+	if x.ofBackfill() != y.ofBackfill() {
 		return y.ofBackfill()
 	} else if p != q && !x.ofBackfill() {
 		return p > q
@@ -127,12 +143,13 @@ func (x *execution) ahead(y *execution) bool {
 	return x.id < y.id
 }
 
-// competes reports whether y takes some of the only thing that x can lack: a resource of the cluster while a member has room, or
-// one of the only member that suits it.
+// competes reports whether y takes some of the only thing that x can lack: a resource of the cluster while a member has
+// room, or one of the only member that suits it.
 func (t *checker) competes(x, y *execution, p point) bool {
 	names := slices.Collect(maps.Keys(x.version.def.Uses))
 	members := slices.DeleteFunc(slices.Clone(t.Members), func(m Member) bool { return !t.suits(m, x.version, p) })
-	if len(names) > 1 || y.uses(names[0]) == 0 || x.onSeveral() || len(members) == 0 || t.pausedBetween(members[0].coveredBy, p.at-time.Minute, p.at) != nil {
+	if len(names) > 1 || y.uses(names[0]) == 0 || x.onSeveral() || len(members) == 0 ||
+		t.pausedBetween(members[0].coveredBy, p.at-time.Minute, p.at) != nil {
 		return false
 	}
 	if capacity, ofCluster := t.ledger().catalogAt(p).capacities[names[0]]; ofCluster {

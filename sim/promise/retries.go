@@ -44,7 +44,8 @@ func (t *checker) checkRetry(x *execution, a *attempt) {
 		fail("without an attempt %d before it", a.id.N-1)
 	case !former.over().before(a.assigned):
 		fail("before attempt %v had ended or was declared lost", former.id)
-	case !retry.Again(former.id.N, former.outcome), former.outcome == orrery.OutcomeLost && x.version.def.OnLost == orrery.OnLostFail:
+	case !retry.Again(former.id.N, former.outcome),
+		former.outcome == orrery.OutcomeLost && x.version.def.OnLost == orrery.OnLostFail:
 		fail("although attempt %v had %s", former.id, outcomeText(former.outcome))
 	case x.closed.before(a.assigned):
 		fail("after the execution had closed")
@@ -57,13 +58,16 @@ func (t *checker) checkRetry(x *execution, a *attempt) {
 	}
 }
 
-// givenUp reports whether an attempt was lost because a user cancelled it after another machine had taken its member's name.
+// givenUp reports whether an attempt was lost because a user cancelled it after another machine had taken
+// its member's name.
 func (t *checker) givenUp(a *attempt) bool {
 	replaced := slices.ContainsFunc(t.Faults, func(f Fault) bool {
-		return f.Verb == Replaced && slices.Contains(f.Members, a.member) && a.assigned.at <= f.From && f.From <= a.lost.at
+		return f.Verb == Replaced && slices.Contains(f.Members, a.member) &&
+			a.assigned.at <= f.From && f.From <= a.lost.at
 	})
 	return replaced && slices.ContainsFunc(t.Requests, func(r Request) bool {
-		return r.Request.GetCancel().GetExecution() == uint64(a.x.id) && r.Sent <= a.lost.at && (r.Answered < 0 || a.lost.at <= r.Answered)
+		return r.Request.GetCancel().GetExecution() == uint64(a.x.id) &&
+			r.Sent <= a.lost.at && (r.Answered < 0 || a.lost.at <= r.Answered)
 	})
 }
 
@@ -153,7 +157,8 @@ func (h *History) raised(version uint64) time.Duration {
 	return forever
 }
 
-// check checks what follows an attempt. The promise timely does that for runs that may wait for resources or be held between turns.
+// check checks what follows an attempt. The promise timely does that for runs that may wait for resources or be held
+// between turns.
 func (w stallCheck) check(x *execution, a *attempt) {
 	over := a.over()
 	if !over.happened() || over.at < w.from || w.next(x, over) {
@@ -168,11 +173,13 @@ func (w stallCheck) check(x *execution, a *attempt) {
 			next = b.assigned
 		}
 	}
-	if next.happened() && next.at <= late || late >= w.requiredUntil() || x.version.def.Uses != nil || x.fansOut() || !w.tied(x) && !w.free(x, late-within, late) {
+	if (next.happened() && next.at <= late) || late >= w.requiredUntil() ||
+		x.version.def.Uses != nil || x.fansOut() || (!w.tied(x) && !w.free(x, late-within, late)) {
 		return
 	}
 	if w.tied(x) && slices.ContainsFunc(slices.Concat(x.attempts, x.withdrawn), func(b *attempt) bool {
-		return b.outcome != orrery.OutcomeSucceeded && w.pausedBetween(w.member(b.member).coveredBy, over.at, late) != nil
+		return b.outcome != orrery.OutcomeSucceeded &&
+			w.pausedBetween(w.member(b.member).coveredBy, over.at, late) != nil
 	}) {
 		return // a part waits for the end of its member's pause
 	}
@@ -216,8 +223,11 @@ func (w stallCheck) tied(x *execution) bool {
 func (w stallCheck) free(x *execution, from, to time.Duration) bool {
 	where := x.placement
 	return slices.ContainsFunc(w.Members, func(m Member) bool {
-		hits := w.excusedPeriods(func(f *Fault) bool { return len(f.Members) == 0 || slices.Contains(f.Members, m.Name) })
-		return m.Slots == 0 && where.Matches(m.Tags) && (m.Remote == nil || x.version != nil && w.suits(m, x.version, w.orEnd())) &&
+		hits := w.excusedPeriods(func(f *Fault) bool {
+			return len(f.Members) == 0 || slices.Contains(f.Members, m.Name)
+		})
+		return m.Slots == 0 && where.Matches(m.Tags) &&
+			(m.Remote == nil || (x.version != nil && w.suits(m, x.version, w.orEnd()))) &&
 			!hits.touch(from, to) && w.pausedBetween(m.coveredBy, from, to) == nil
 	})
 }

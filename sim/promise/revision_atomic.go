@@ -28,7 +28,8 @@ func revisionAtomic(t *checker) {
 	}
 	for _, r := range t.ledger().revived {
 		if t.covers(r.job.name) {
-			t.violation(r.at, "%s is ephemeral and was decided at %s; it had succeeded at %s", r.job.name, moment(r.at), moment(r.over.at))
+			t.violation(r.at, "%s is ephemeral and was decided at %s; it had succeeded at %s",
+				r.job.name, moment(r.at), moment(r.over.at))
 		}
 	}
 }
@@ -103,7 +104,8 @@ func (w *revisions) event(c *Commit, e *orrerypb.Event) {
 		w.written(c, e)
 	case store.EventJobOver:
 		if j := w.jobs[orrery.UID(e.GetUid())]; j != nil {
-			j.disabled, j.head = true, 0
+			j.disabled = true
+			j.head = 0
 		}
 	case store.EventDecided:
 		w.decided(c, e)
@@ -139,14 +141,18 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), j.version)
 	}
 	if e.GetKind() == store.EventJobDeleted {
-		j.gone, j.deleted, j.head = true, c.At, 0
+		j.gone = true
+		j.deleted = c.At
+		j.head = 0
 		return
 	}
 	if e.GetVersion() != j.version+1 {
-		w.violation(c.At, "%s was %s at %s as version %d, after version %d", e.GetJob(), writeVerb(e.GetKind()), moment(c.At), e.GetVersion(), j.version)
+		w.violation(c.At, "%s was %s at %s as version %d, after version %d",
+			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), e.GetVersion(), j.version)
 	}
-	j.version, j.head = e.GetVersion(), e.GetNextNs()
-	j.disabled = e.GetKind() == store.EventJobDisabled || e.GetKind() == store.EventJobPut && w.putDisabled(c, e)
+	j.version = e.GetVersion()
+	j.head = e.GetNextNs()
+	j.disabled = e.GetKind() == store.EventJobDisabled || (e.GetKind() == store.EventJobPut && w.putDisabled(c, e))
 	if j.head != 0 && (j.head <= j.latest || j.disabled) {
 		w.violation(c.At, "%s was %s at %s, and is due at %s next; its due times are decided up to %s",
 			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), moment(w.wall(j.latest)))
@@ -157,7 +163,8 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 func (w *revisions) putDisabled(c *Commit, e *orrerypb.Event) bool {
 	for i, command := range c.Entry.GetCommands() {
 		put := command.GetPutJob()
-		if put != nil && i < len(c.Answers) && c.Answers[i].GetUid() == e.GetUid() && c.Answers[i].GetVersion() == e.GetVersion() {
+		if put != nil && i < len(c.Answers) && c.Answers[i].GetUid() == e.GetUid() &&
+			c.Answers[i].GetVersion() == e.GetVersion() {
 			return put.GetJob().GetDisabled()
 		}
 	}
@@ -174,18 +181,22 @@ func (w *revisions) decided(c *Commit, e *orrerypb.Event) {
 		w.violation(c.At, "%s was decided from %s on at %s, but it was never written", e.GetJob(), due, moment(c.At))
 		return
 	case j.gone:
-		w.violation(c.At, "%s was decided from %s on at %s; it was deleted at %s", e.GetJob(), due, moment(c.At), moment(j.deleted))
+		w.violation(c.At, "%s was decided from %s on at %s; it was deleted at %s",
+			e.GetJob(), due, moment(c.At), moment(j.deleted))
 	case j.disabled:
-		w.violation(c.At, "%s was decided from %s on at %s, while it was disabled by version %d", e.GetJob(), due, moment(c.At), j.version)
+		w.violation(c.At, "%s was decided from %s on at %s, while it was disabled by version %d",
+			e.GetJob(), due, moment(c.At), j.version)
 	case e.GetDueNs() <= j.latest:
 		w.violation(c.At, "%s was decided from %s on at %s under version %d; up to %s it was decided under version %d",
 			e.GetJob(), due, moment(c.At), j.version, moment(w.wall(j.latest)), j.under)
 	case e.GetDueNs() != j.head:
-		w.violation(c.At, "%s was decided from %s on at %s, and its next due time was %s", e.GetJob(), due, moment(c.At), headText(w.History, j.head))
+		w.violation(c.At, "%s was decided from %s on at %s, and its next due time was %s",
+			e.GetJob(), due, moment(c.At), headText(w.History, j.head))
 	default:
 		w.checkBase(c, e, j)
 	}
-	j.head, j.under = e.GetNextNs(), j.version
+	j.head = e.GetNextNs()
+	j.under = j.version
 	j.latest = max(j.latest, e.GetDueNs(), e.GetSkippedToNs())
 }
 

@@ -46,17 +46,25 @@ func TestRevisionAtomic(t *testing.T) {
 			m.pause(false)
 			m.until(60 * s)
 		}, checks: 4},
-		"a write lost what was due": {setup: of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.AtNs += int64(5 * s) }),
-			violation: "backup was written at 00:00:25, when the due time at 00:00:30 of version 1 was not decided"},
-		"turning off lost what was due": {setup: of(store.EventJobDisabled, 1, func(e *orrerypb.Event) { e.AtNs += int64(9 * s) }),
-			violation: "backup was disabled at 00:00:50, when the due time at"},
-		"a delete lost what was due": {setup: of(store.EventJobDeleted, 1, func(e *orrerypb.Event) { e.AtNs += int64(9 * s) }),
-			violation: "backup was deleted at 00:01:40, when the due time at"},
+		"a write lost what was due": {
+			setup:     of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.AtNs += int64(5 * s) }),
+			violation: "backup was written at 00:00:25, when the due time at 00:00:30 of version 1 was not decided",
+		},
+		"turning off lost what was due": {
+			setup:     of(store.EventJobDisabled, 1, func(e *orrerypb.Event) { e.AtNs += int64(9 * s) }),
+			violation: "backup was disabled at 00:00:50, when the due time at",
+		},
+		"a delete lost what was due": {
+			setup:     of(store.EventJobDeleted, 1, func(e *orrerypb.Event) { e.AtNs += int64(9 * s) }),
+			violation: "backup was deleted at 00:01:40, when the due time at",
+		},
 		"a decision was left out": {setup: edited(func(m *model) {
 			m.events(dropped(store.EventDecided, func(e *orrerypb.Event) bool { return e.GetDueNs() == at(10*s) }))
 		}), violation: "backup was decided from 00:00:20 on at 00:00:20, and its next due time was 00:00:10"},
-		"the new version begins too early": {setup: of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.NextNs = at(20 * s) }),
-			violation: "and is due at 00:00:20 next; its due times are decided up to 00:00:20"},
+		"the new version begins too early": {
+			setup:     of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.NextNs = at(20 * s) }),
+			violation: "and is due at 00:00:20 next; its due times are decided up to 00:00:20",
+		},
 		"one is decided under both": {setup: edited(func(m *model) {
 			m.events(changed(store.EventDecided, func(e *orrerypb.Event) {
 				if e.GetDueNs() > at(25*s) && e.GetDueNs() < at(30*s) {
@@ -89,7 +97,13 @@ func TestRevisionAtomic(t *testing.T) {
 			m.with(backup, 15*s)
 			m.drop("backup")
 			c := &m.Commits[len(m.Commits)-1]
-			c.Events = append(c.Events, &orrerypb.Event{Kind: store.EventDecided, Job: "backup", Uid: 1, Version: 1, DueNs: at(20 * s)})
+			c.Events = append(c.Events, &orrerypb.Event{
+				Kind:    store.EventDecided,
+				Job:     "backup",
+				Uid:     1,
+				Version: 1,
+				DueNs:   at(20 * s),
+			})
 		}, violation: "backup was decided from 00:00:20 on at 00:00:15; it was deleted at 00:00:15"},
 		"written after it was deleted": {setup: func(m *model) {
 			m.put(backup)
@@ -97,7 +111,10 @@ func TestRevisionAtomic(t *testing.T) {
 			c := &m.Commits[len(m.Commits)-1]
 			c.Events = append(c.Events, &orrerypb.Event{Kind: store.EventJobPut, Job: "backup", Uid: 1, Version: 2})
 		}, violation: "backup was written at 00:00:00; it was deleted at 00:00:00"},
-		"a version is left out": {setup: of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.Version = 3 }), violation: "as version 3, after version 1"},
+		"a version is left out": {
+			setup:     of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.Version = 3 }),
+			violation: "as version 3, after version 1",
+		},
 		"a put that turns it off": {setup: func(m *model) {
 			off := backup
 			off.Disabled = true

@@ -9,26 +9,29 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// scopesRespected checks that no attempt is placed on a member that its scope forbids, and that no process runs there, or as
-// another user than the scope's. In a new cluster, no other job runs as a scope's user. It has its own reading of a scope.
+// scopesRespected checks that no attempt is placed on a member that its scope forbids, and that no process runs there,
+// or as another user than the scope's. In a new cluster, no other job runs as a scope's user. It has its own reading of
+// a scope.
 func scopesRespected(t *checker) {
 	t.checkDisclosures()
 	l := t.ledger()
 	confined := len(l.catalogs[len(l.catalogs)-1].scopes) > 0 || len(t.trusted()) < len(t.Members)
 	for _, x := range l.executions {
-		if x.version == nil || !confined && x.version.def.Scope() == "" || x.elsewhere() || !t.covers(x.job.name) {
+		if x.version == nil || (!confined && x.version.def.Scope() == "") || x.elsewhere() || !t.covers(x.job.name) {
 			continue
 		}
 		for _, a := range slices.Concat(x.attempts, x.withdrawn) {
 			t.checks++
 			if why := l.catalogAt(a.assigned).forbids(cmp.Or(a.version, x.version), t.member(a.member)); why != "" {
-				t.violation(a.assigned.at, "attempt %v of %s was placed on %s at %s, which %s", a.id, x.job.name, a.member, moment(a.assigned.at), why)
+				t.violation(a.assigned.at, "attempt %v of %s was placed on %s at %s, which %s",
+					a.id, x.job.name, a.member, moment(a.assigned.at), why)
 			}
 		}
 		for _, p := range l.processes[x.id] {
 			t.checks++
 			if why := t.processFault(x.version, p); why != "" {
-				t.violation(p.Started, "attempt %v of %s ran on %s at %s, which %s", p.Attempt, x.job.name, p.Member, moment(p.Started), why)
+				t.violation(p.Started, "attempt %v of %s ran on %s at %s, which %s",
+					p.Attempt, x.job.name, p.Member, moment(p.Started), why)
 			}
 		}
 	}
@@ -51,7 +54,8 @@ func (t *checker) processFault(v *version, p *Process) (why string) {
 		if fault == "" {
 			return ""
 		}
-		if why = cmp.Or(why, fault); c.at < p.Started-t.Config.WithDefaults().LostAfter {
+		why = cmp.Or(why, fault)
+		if c.at < p.Started-t.Config.WithDefaults().LostAfter {
 			break
 		}
 	}

@@ -154,9 +154,14 @@ func dueTimesDecided(t *checker) string {
 		}
 	}
 	if once > 0 && ranges > 0 {
-		return amount(once, "due time", "due times") + " and " + amount(ranges, "range", "ranges") + " of missed ones were each fired or skipped exactly once"
+		return amount(once, "due time", "due times") + " and " + amount(ranges, "range", "ranges") +
+			" of missed ones were each fired or skipped exactly once"
 	}
-	return amount(once, "due time was fired or skipped exactly once", "due times were each fired or skipped exactly once")
+	return amount(
+		once,
+		"due time was fired or skipped exactly once",
+		"due times were each fired or skipped exactly once",
+	)
 }
 
 // countOf returns how many of all count.
@@ -171,7 +176,10 @@ func countOf[T any](all []T, counts func(*T) bool) (n int) {
 
 func attemptsStarted(t *checker) string {
 	n := countOf(t.Processes, func(p *Process) bool { return t.covers(p.Job) })
-	return amount(n, "attempt started only once, on the member that it was assigned to", "attempts each started only once, on the member that they were assigned to")
+	return amount(n,
+		"attempt started only once, on the member that it was assigned to",
+		"attempts each started only once, on the member that they were assigned to",
+	)
 }
 
 func attemptsLimited(t *checker) string {
@@ -179,7 +187,10 @@ func attemptsLimited(t *checker) string {
 		x := t.ledger().byID[p.Attempt.Execution]
 		return x != nil && t.covers(p.Job) && everLimited(x.job)
 	})
-	return amount(n, "attempt of a job that limits overlap stayed within that limit", "attempts of jobs that limit overlap stayed within that limit")
+	return amount(n,
+		"attempt of a job that limits overlap stayed within that limit",
+		"attempts of jobs that limit overlap stayed within that limit",
+	)
 }
 
 func retriesMade(t *checker) string {
@@ -197,12 +208,18 @@ func itemsRun(t *checker) string {
 		a := t.ledger().assignmentOf(p)
 		return a != nil && a.x.hasItems() && a.outcome == orrery.OutcomeSucceeded && t.covers(p.Job)
 	})
-	return amount(n, "item succeeded only once, with its own value", "items each succeeded only once, with their own value")
+	return amount(n,
+		"item succeeded only once, with its own value",
+		"items each succeeded only once, with their own value",
+	)
 }
 
 func childrenDecided(t *checker) string {
 	n := countOf(t.ledger().facts, func(f *fact) bool { return f.chained != nil && t.covers(f.chained.child.job.name) })
-	return amount(n, "chained run was fired or skipped exactly once, after its parent ended", "chained runs were each fired or skipped exactly once, after their parent ended")
+	return amount(n,
+		"chained run was fired or skipped exactly once, after its parent ended",
+		"chained runs were each fired or skipped exactly once, after their parent ended",
+	)
 }
 
 func resultsRecorded(t *checker) string {
@@ -210,14 +227,21 @@ func resultsRecorded(t *checker) string {
 		a := t.ledger().assignmentOf(p)
 		return a != nil && a.ended.happened() && !p.PowerLost && t.covers(p.Job)
 	})
-	return amount(n, "recorded result has the exit code and output of its process", "recorded results have the exit code and output of their process")
+	return amount(n,
+		"recorded result has the exit code and output of its process",
+		"recorded results have the exit code and output of their process",
+	)
 }
 
 func writesConfirmed(t *checker) string {
 	n := countOf(t.Requests, func(r *Request) bool {
-		return isWrite(r.Request) && r.Response != nil && r.Answered >= 0 && orrery.Code(r.Response.GetAnswer().GetCode()) == ""
+		return isWrite(r.Request) && r.Response != nil && r.Answered >= 0 &&
+			orrery.Code(r.Response.GetAnswer().GetCode()) == ""
 	})
-	return amount(n, "confirmed write was neither lost nor applied twice", "confirmed writes were neither lost nor applied twice")
+	return amount(n,
+		"confirmed write was neither lost nor applied twice",
+		"confirmed writes were neither lost nor applied twice",
+	)
 }
 
 func notificationsDelivered(t *checker) string {
@@ -227,9 +251,14 @@ func notificationsDelivered(t *checker) string {
 			delivered[e.ID] = true
 		}
 	}
-	return amount(len(delivered), "notification was delivered at least once", "notifications were each delivered at least once")
+	return amount(
+		len(delivered),
+		"notification was delivered at least once",
+		"notifications were each delivered at least once",
+	)
 }
 
 func settledInTime(t *checker) string {
-	return fmt.Sprintf("the cluster had one leader and no backlog from %g s after the last fault", CalmBound(t.Config, t.params).Seconds())
+	return fmt.Sprintf("the cluster had one leader and no backlog from %g s after the last fault",
+		CalmBound(t.Config, t.params).Seconds())
 }

@@ -10,7 +10,9 @@ import (
 // waits checks the date of each execution, and that one with wait_for waits exactly until its jobs have ended as
 // required on that date.
 func waits(t *checker) {
-	l, w, from := t.ledger(), newTimekeeping(t), t.raised(version6)
+	l := t.ledger()
+	w := newTimekeeping(t)
+	from := t.raised(version6)
 	requested, log := map[orrery.ExecutionID]orrery.Date{}, readRequests(t.History)
 	for _, r := range t.Requests {
 		for _, e := range log.effects[r.Request.GetRequestId()] {
@@ -27,7 +29,9 @@ func waits(t *checker) {
 		t.checkDate(x, requested[x.id])
 		if x.waiting.happened() || len(x.version.def.WaitFor) > 0 {
 			w.checkWait(x)
-			t.checkBlocker(x, "waited for other jobs", func(y *execution) bool { return y.waitsAt(x.closed) || y.heldAt(x.closed) })
+			t.checkBlocker(x, "waited for other jobs", func(y *execution) bool {
+				return y.waitsAt(x.closed) || y.heldAt(x.closed)
+			})
 		}
 	}
 }
@@ -45,7 +49,8 @@ func (t *checker) checkDate(x *execution, want orrery.Date) {
 		if o, err := l.oracleOf(x.booking.version); err == nil {
 			want = o.dateFor(x.booking.due)
 		}
-	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.cause == orrery.CauseBooking, err != nil, x.cause == orrery.CauseManual && len(t.Requests) == 0:
+	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.cause == orrery.CauseBooking,
+		err != nil, x.cause == orrery.CauseManual && len(t.Requests) == 0:
 		want = x.date // the history does not show it
 	case x.due != 0:
 		want = o.dateFor(x.due)
@@ -53,11 +58,13 @@ func (t *checker) checkDate(x *execution, want orrery.Date) {
 		want = o.dateFor(x.created.stamp)
 	}
 	if x.date != want {
-		t.violation(x.created.at, "execution %d of %s was created at %s for the date %q instead of %q", x.id, x.job.name, moment(x.created.at), x.date, want)
+		t.violation(x.created.at, "execution %d of %s was created at %s for the date %q instead of %q",
+			x.id, x.job.name, moment(x.created.at), x.date, want)
 	}
 	for _, p := range l.processes[x.id] {
 		if p.Date != x.date && !t.Upgrade { // the previous release passes none on
-			t.violation(p.Started, "attempt %v of %s was given the date %q; its execution is for %q", p.Attempt, p.Job, p.Date, x.date)
+			t.violation(p.Started, "attempt %v of %s was given the date %q; its execution is for %q",
+				p.Attempt, p.Job, p.Date, x.date)
 		}
 	}
 }
@@ -69,7 +76,8 @@ func (x *execution) waitsAt(p point) bool {
 
 // heldAt reports whether an execution was held just before a point.
 func (x *execution) heldAt(p point) bool {
-	return slices.ContainsFunc(x.holds, func(h pause) bool { return h.from.before(p) && !h.to.before(p) }) && !x.closed.before(p)
+	return slices.ContainsFunc(x.holds, func(h pause) bool { return h.from.before(p) && !h.to.before(p) }) &&
+		!x.closed.before(p)
 }
 
 // holdEnded returns when the last hold of an execution ended.
@@ -107,23 +115,29 @@ func (l *ledger) named(name string, p point) *version {
 // backfill, only its executions do.
 func (j *job) endOn(date orrery.Date, p point, b *backfill) (last *execution) {
 	for _, x := range j.executions {
-		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && x.reason != "over" && !x.dropped && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
+		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && x.reason != "over" &&
+			!x.dropped && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
 			last = x
 		}
 	}
 	return last
 }
 
-// awaited returns a job that an execution had to wait for just before a point. If there is none, since is when that began.
+// awaited returns a job that an execution had to wait for just before a point. If there is none, since is
+// when that began.
 func (t *checker) awaited(x *execution, p point) (name string, since point) {
 	v := x.job.versionAt(p)
-	if v == nil || x.date == 0 || slices.Contains([]orrery.CauseKind{orrery.CauseManual, orrery.CauseBoot, orrery.CauseBooking, orrery.CauseRepair}, x.cause) {
+	if v == nil ||
+		x.date == 0 ||
+		slices.Contains([]orrery.CauseKind{
+			orrery.CauseManual, orrery.CauseBoot, orrery.CauseBooking, orrery.CauseRepair,
+		}, x.cause) {
 		return "", p
 	}
 	since = later(v.point, x.created)
 	for _, need := range v.def.WaitFor {
 		other := t.ledger().named(need.Job, p)
-		if other == nil || x.backfill != nil && !t.includes(x.backfill, need.Job) {
+		if other == nil || (x.backfill != nil && !t.includes(x.backfill, need.Job)) {
 			continue
 		}
 		end := other.job.endOn(x.date, p, x.backfill)
@@ -143,8 +157,8 @@ func (t *checker) awaited(x *execution, p point) (name string, since point) {
 	return "", since
 }
 
-// lastStir returns when a job, or one before it in its chain, last changed before a point in a way that may settle a date. It is
-// p if one still has work.
+// lastStir returns when a job, or one before it in its chain, last changed before a point in a way that may settle a
+// date. It is p if one still has work.
 func (t *checker) lastStir(v *version, p point) point {
 	last := v.point
 	for _, x := range v.job.executions {
@@ -179,7 +193,8 @@ func later(p, q point) point {
 	return q
 }
 
-// checkWait checks the end of an execution's wait: not too early, not too late, and never beside a later one for the same date.
+// checkWait checks the end of an execution's wait: not too early, not too late, and never beside a later one for the
+// same date.
 func (w *timekeeping) checkWait(x *execution) {
 	end := w.orEnd(x.freed, x.permitted, x.closed)
 	if !x.waiting.happened() {
@@ -201,7 +216,8 @@ func (w *timekeeping) checkWait(x *execution) {
 		fail("waited until %s, although its jobs had ended as required at %s", moment(end.at), moment(since.at))
 	case replaced:
 		fail("kept waiting beside a later one for that date")
-	case x.backfill == nil && end.at > w.excused.calm(max(limit, x.created.at, x.edited.at), w.late) && !w.unknowable.touch(x.created.at, end.at):
+	case x.backfill == nil && end.at > w.excused.calm(max(limit, x.created.at, x.edited.at), w.late) &&
+		!w.unknowable.touch(x.created.at, end.at):
 		fail("waited until %s; it may wait until %s", moment(end.at), moment(limit))
 	}
 }
@@ -211,7 +227,10 @@ func (t *checker) checkBlocker(x *execution, what string, ignored func(*executio
 	if x.reason != orrery.ReasonOverlap && x.reason != orrery.ReasonQueueFull {
 		return
 	}
-	if !slices.ContainsFunc(x.job.executions, func(y *execution) bool { return y != x && y.openAt(x.closed) && !ignored(y) }) {
-		t.violation(x.closed.at, "execution %d of %s was skipped at %s (%s), although all other open ones %s", x.id, x.job.name, moment(x.closed.at), x.reason, what)
+	if !slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+		return y != x && y.openAt(x.closed) && !ignored(y)
+	}) {
+		t.violation(x.closed.at, "execution %d of %s was skipped at %s (%s), although all other open ones %s",
+			x.id, x.job.name, moment(x.closed.at), x.reason, what)
 	}
 }

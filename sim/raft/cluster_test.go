@@ -35,7 +35,9 @@ type server struct {
 }
 
 // newCluster returns a cluster of n servers that are down. tune may change their Config.
-func newCluster(t worldtest.T, seed uint64, n int, weather netsim.Config, drive disk.Config, tune func(*Config)) *cluster {
+func newCluster(
+	t worldtest.T, seed uint64, n int, weather netsim.Config, drive disk.Config, tune func(*Config),
+) *cluster {
 	c := &cluster{
 		t: t, seed: seed, Net: worldtest.NewNet(seed, weather),
 		buggify: func(string) bool { return false },
@@ -49,7 +51,8 @@ func newCluster(t worldtest.T, seed uint64, n int, weather netsim.Config, drive 
 	}
 	for i, name := range names {
 		s := &server{c: c, index: i, name: name, cfg: DefaultConfig()}
-		s.cfg.Self, s.cfg.Servers = name, names
+		s.cfg.Self = name
+		s.cfg.Servers = names
 		tune(&s.cfg)
 		s.disk = disk.New(c, netsim.Stream(seed, "disk/"+name), drive)
 		c.servers = append(c.servers, s)

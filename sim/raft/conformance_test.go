@@ -17,7 +17,9 @@ func TestConformance(t *testing.T) {
 	for name, end := range ends {
 		t.Run(name, func(t *testing.T) {
 			logtest.Run(t, func(t *testing.T, servers int) logtest.Cluster {
-				return suiteCluster{newCluster(t, 1, servers, netsim.LAN(), disk.DefaultConfig(), func(*Config) {}), end}
+				return suiteCluster{
+					newCluster(t, 1, servers, netsim.LAN(), disk.DefaultConfig(), func(*Config) {}), end,
+				}
 			})
 		})
 	}

@@ -8,7 +8,8 @@ func (n *Node) startPreVote() {
 	}
 	n.leader = ""
 	n.reportLeader()
-	n.role, n.forced = follower, false
+	n.role = follower
+	n.forced = false
 	if n.disk.failed {
 		n.host.Probe(probeCandidateDiskFails)
 		return // it could not write its own vote
@@ -27,7 +28,8 @@ func (n *Node) campaign(forced bool) {
 	n.term++
 	n.vote = n.cfg.Self
 	n.writeVote()
-	n.role, n.forced = candidate, forced
+	n.role = candidate
+	n.forced = forced
 	n.leader = ""
 	n.reportLeader()
 	if forced {
@@ -90,7 +92,7 @@ func (n *Node) won() bool {
 // hasOtherLeader reports whether this server still follows a leader other than from, or leads. As in hashicorp/raft,
 // it waits for its own timeout; so of three servers without a leader, the second one to time out is elected.
 func (n *Node) hasOtherLeader(from *peer) bool {
-	return n.role == leader || n.leader != "" && n.leader != from.name
+	return n.role == leader || (n.leader != "" && n.leader != from.name)
 }
 
 // onVote answers a candidate. If there is a leader, it ignores even a later term; otherwise a server that receives
@@ -207,10 +209,12 @@ func (n *Node) onTimeoutNow(m *message) {
 func (n *Node) becomeFollower(term uint64, newLeader, why string) {
 	n.stepDown(why)
 	if term > n.term {
-		n.term, n.vote = term, ""
+		n.term = term
+		n.vote = ""
 		n.writeVote()
 	}
-	n.role, n.forced = follower, false
+	n.role = follower
+	n.forced = false
 	n.leader = newLeader
 	n.reportLeader()
 }

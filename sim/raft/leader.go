@@ -44,7 +44,8 @@ type check struct{ seq, round uint64 }
 // becomeLeader makes the candidate the leader. It appends an entry of its own term, which commits all earlier entries
 // in its log.
 func (n *Node) becomeLeader() {
-	n.role, n.leader = leader, n.cfg.Self
+	n.role = leader
+	n.leader = n.cfg.Self
 	n.lead = leadership{first: n.log.last() + 1, leaseFrom: n.host.Now(), brief: n.host.Chance("raft/brief-leadership")}
 	for _, p := range n.peers {
 		p.begin(n.lead.first, n.host.Now())
@@ -62,7 +63,8 @@ func (n *Node) stepDown(why string) {
 	if n.role != leader {
 		return
 	}
-	n.role, n.leader = follower, ""
+	n.role = follower
+	n.leader = ""
 	n.note(Event{Kind: SteppedDown, Text: why})
 	n.heardAt = n.host.Now()
 	n.resetElectionTimer()
@@ -185,8 +187,8 @@ func (n *Node) majority(values []uint64) uint64 {
 	return values[len(values)-n.quorum()]
 }
 
-// advance commits entries that a majority has on disk. Entries of earlier terms are only committed through a later entry of
-// the current term (Raft, figure 8).
+// advance commits entries that a majority has on disk. Entries of earlier terms are only committed through a later
+// entry of the current term (Raft, figure 8).
 func (n *Node) advance() {
 	matches := append(n.matches[:0], n.disk.stable)
 	for _, p := range n.peers {
@@ -258,7 +260,8 @@ func (n *Node) TransferLeadership() {
 		return
 	}
 	n.host.Probe(probeTransferBegun)
-	n.lead.transferee, n.lead.until = n.successor(), n.host.Now()+n.cfg.ElectionTimeout.Hi
+	n.lead.transferee = n.successor()
+	n.lead.until = n.host.Now() + n.cfg.ElectionTimeout.Hi
 	n.maybeTimeoutNow()
 	n.settle()
 }
@@ -267,7 +270,7 @@ func (n *Node) TransferLeadership() {
 func (n *Node) successor() *peer {
 	best := n.peers[0]
 	for _, p := range n.peers {
-		if p.match > best.match || p.match == best.match && p.round > best.round {
+		if p.match > best.match || (p.match == best.match && p.round > best.round) {
 			best = p
 		}
 	}
@@ -377,13 +380,14 @@ func (n *Node) heartbeat(p *peer, now time.Duration) {
 			n.beginCatchUp(p)
 			return
 		}
-		m.index, m.logTerm = p.next-1, term
+		m.index = p.next - 1
+		m.logTerm = term
 	}
 	n.send(p, &m)
 }
 
-// replicate sends missing entries that were already passed to this server's disk. Entries proposed during a write are sent
-// together.
+// replicate sends missing entries that were already passed to this server's disk. Entries proposed during a write are
+// sent together.
 func (n *Node) replicate(p *peer) {
 	for p.mode == replicate && p.next <= n.disk.handed && len(p.inflight) < n.cfg.MaxFlights {
 		term, ok := n.log.term(p.next - 1)
@@ -417,7 +421,8 @@ func (n *Node) onAppend(p *peer, m *message) {
 	case m.index < n.log.base:
 		// A snapshot covers only committed entries, which match any leader's log.
 		covered := min(n.log.base-m.index, uint64(len(m.entries)))
-		m.index, m.entries = m.index+covered, m.entries[covered:]
+		m.index = m.index + covered
+		m.entries = m.entries[covered:]
 	case !known || term != m.logTerm:
 		n.host.Probe(probeLogGap)
 		answer.index = n.log.findConflict(m.index, m.logTerm)
@@ -455,8 +460,8 @@ func (n *Node) adopt(m *message) {
 	}
 }
 
-// onAppendAnswer handles a follower's answer. Any answer in the leader's term, even a refusal, proves that the follower knows
-// no later term.
+// onAppendAnswer handles a follower's answer. Any answer in the leader's term, even a refusal, proves that the follower
+// knows no later term.
 func (n *Node) onAppendAnswer(p *peer, m *message) {
 	if n.role != leader || m.term != n.term {
 		return
@@ -477,7 +482,9 @@ func (n *Node) accepted(p *peer, index uint64) {
 		return // it matched at index 0, or did so before it fell behind
 	}
 	if index > p.match {
-		p.match, p.progressAt, p.ackedAt = index, n.host.Now(), n.host.Now()
+		p.match = index
+		p.progressAt = n.host.Now()
+		p.ackedAt = n.host.Now()
 	}
 	p.next = max(p.next, index+1)
 	p.mode = replicate
@@ -485,7 +492,8 @@ func (n *Node) accepted(p *peer, index uint64) {
 	n.maybeTimeoutNow()
 }
 
-// refused goes back to where the logs may match and tries again. Duplicated or late refusals are recognized by their index.
+// refused goes back to where the logs may match and tries again. Duplicated or late refusals are recognized
+// by their index.
 func (n *Node) refused(p *peer, m *message) {
 	if p.mode == catchUp || m.asked <= p.match || m.asked >= p.next {
 		return

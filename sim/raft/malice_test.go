@@ -22,7 +22,10 @@ type watch struct {
 }
 
 func newWatch(t *testing.T, chance string) *watch {
-	w := &watch{storm: newStorm(t, 1, 3, func(cfg *Config) { cfg.MaxAppendEntries = 100 }), stepped: map[string]time.Duration{}}
+	w := &watch{
+		storm:   newStorm(t, 1, 3, func(cfg *Config) { cfg.MaxAppendEntries = 100 }),
+		stepped: map[string]time.Duration{},
+	}
 	odd := netsim.Stream(1, "odd")
 	w.buggify = func(what string) bool { return what == chance && netsim.PPM(odd, 500_000) }
 	noted, deliver := w.noted, w.deliver
@@ -63,8 +66,8 @@ func (w *watch) trouble() (proposals []*logtest.Proposal) {
 	return proposals
 }
 
-// TestAdversarialChoices enables one adversarial choice at a time and checks that it happens. A model that is kinder than its
-// port's contract tests nothing.
+// TestAdversarialChoices enables one adversarial choice at a time and checks that it happens. A model that is kinder
+// than its port's contract tests nothing.
 func TestAdversarialChoices(t *testing.T) {
 	unanswered := func(w *watch, proposals []*logtest.Proposal) bool {
 		return slices.ContainsFunc(proposals, func(p *logtest.Proposal) bool {
@@ -87,7 +90,9 @@ func TestAdversarialChoices(t *testing.T) {
 		},
 		"raft/abandon-snapshot": func(w *watch, _ []*logtest.Proposal) bool { return w.saw(SnapshotAbandoned, "") },
 		"nothing": func(w *watch, proposals []*logtest.Proposal) bool {
-			early := slices.ContainsFunc(w.events, func(e Event) bool { return e.Kind == SnapshotBegun && e.Index < 40 })
+			early := slices.ContainsFunc(w.events, func(e Event) bool {
+				return e.Kind == SnapshotBegun && e.Index < 40
+			})
 			return !unanswered(w, proposals) && !w.lateLoss && !early &&
 				!w.saw(SteppedDown, "by chance") && !w.saw(SnapshotAbandoned, "")
 		},
@@ -223,7 +228,8 @@ func TestVerifyBatches(t *testing.T) {
 		l.node.Verify(store.VerifySeq(store.VerifierGateway, i), term)
 	}
 	c.Pass(20 * time.Millisecond)
-	if rounds := l.node.lead.round - before; rounds > 3 || verified[actors.DispatcherName] != 50 || verified[actors.GatewayName] != 50 {
+	rounds := l.node.lead.round - before
+	if rounds > 3 || verified[actors.DispatcherName] != 50 || verified[actors.GatewayName] != 50 {
 		t.Errorf("%d rounds for 100 checks, of which %v were answered", rounds, verified)
 	}
 }
@@ -240,7 +246,8 @@ func TestConfigIsChecked(t *testing.T) {
 	for name, spoil := range tests {
 		t.Run(name, func(t *testing.T) {
 			cfg := DefaultConfig()
-			cfg.Self, cfg.Servers = "s1", []string{"s1"}
+			cfg.Self = "s1"
+			cfg.Servers = []string{"s1"}
 			New(&deaf{}, netsim.Stream(1, "config"), cfg, nil)
 			spoil(&cfg)
 			defer func() {
@@ -268,7 +275,8 @@ func TestBreakKnowsEachKnob(t *testing.T) {
 		seen[cfg.broken] = knob.Name
 	}
 	var cfg Config
-	if cfg.Break("ignore-fence"); cfg.broken != (knobs{}) {
+	cfg.Break("ignore-fence")
+	if cfg.broken != (knobs{}) {
 		t.Error("a knob of another package breaks something")
 	}
 }

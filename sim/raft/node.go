@@ -267,7 +267,7 @@ func (n *Node) deliver(msg any) { n.host.Deliver(actors.StoreName, msg) }
 // reportLeader notifies the Store of a new leader.
 func (n *Node) reportLeader() {
 	now := store.LeaderChanged{Term: n.term, Leader: n.leader}
-	if n.leader == "" && n.reported.Leader == "" || now == n.reported {
+	if (n.leader == "" && n.reported.Leader == "") || now == n.reported {
 		return
 	}
 	n.reported = now
@@ -355,14 +355,15 @@ func (l *log) truncate(index uint64) {
 func (l *log) compact(index uint64) {
 	term, _ := l.term(index)
 	l.entries = slices.Clone(l.entries[index-l.base:])
-	l.base, l.baseTerm = index, term
+	l.base = index
+	l.baseTerm = term
 }
 
 // reset empties the log, which then starts after (index, term).
 func (l *log) reset(index, term uint64) { *l = log{base: index, baseTerm: term} }
 
-// findConflict returns the greatest index up to index whose term is at most term. A log with (index, term) may match this one there.
-// The result is below base if there is no such entry.
+// findConflict returns the greatest index up to index whose term is at most term. A log with (index, term) may match
+// this one there. The result is below base if there is no such entry.
 func (l *log) findConflict(index, term uint64) uint64 {
 	for index = min(index, l.last()); index > 0; index-- {
 		if own, known := l.term(index); !known || own <= term {
@@ -375,7 +376,7 @@ func (l *log) findConflict(index, term uint64) uint64 {
 // isUpToDate reports whether a log that ends with (index, term) is at least as up to date as this one.
 func (l *log) isUpToDate(index, term uint64) bool {
 	own := l.lastTerm()
-	return term > own || term == own && index >= l.last()
+	return term > own || (term == own && index >= l.last())
 }
 
 // LogRecord parses an entry that a Node wrote to its disk, for comparing what servers

@@ -164,11 +164,14 @@ func (c *Config) check() {
 	switch {
 	case !slices.Contains(c.Servers, c.Self):
 		panic(fmt.Sprintf("raft: %q is not one of the servers %q", c.Self, c.Servers))
-	case c.HeartbeatEvery <= 0 || c.ElectionTimeout.Lo <= c.HeartbeatEvery || c.ElectionTimeout.Hi < c.ElectionTimeout.Lo:
-		panic(fmt.Sprintf("raft: heartbeat every %v, election timeout %v: want 0 < heartbeat < lo <= hi", c.HeartbeatEvery, c.ElectionTimeout))
+	case c.HeartbeatEvery <= 0 || c.ElectionTimeout.Lo <= c.HeartbeatEvery ||
+		c.ElectionTimeout.Hi < c.ElectionTimeout.Lo:
+		panic(fmt.Sprintf("raft: heartbeat every %v, election timeout %v: want 0 < heartbeat < lo <= hi",
+			c.HeartbeatEvery, c.ElectionTimeout))
 	case c.LeaseTimeout <= c.HeartbeatEvery:
 		panic(fmt.Sprintf("raft: lease of %v with a heartbeat every %v: want more", c.LeaseTimeout, c.HeartbeatEvery))
-	case min(c.MaxAppendEntries, c.MaxAppendBytes, c.MaxFlights, c.PieceBytes) < 1 || min(c.Window, c.SnapshotEvery) < 1:
+	case min(c.MaxAppendEntries, c.MaxAppendBytes, c.MaxFlights, c.PieceBytes) < 1 ||
+		min(c.Window, c.SnapshotEvery) < 1:
 		panic(fmt.Sprintf("raft: a limit below 1 in %+v", *c))
 	}
 }
@@ -176,11 +179,31 @@ func (c *Config) check() {
 // Knobs lists the rules that [Config.Break] can break.
 var Knobs = orrery.Knobs{
 	{Name: voteTwice, Component: "raft", Breaks: "a server forgets its vote, so a term may have two leaders"},
-	{Name: commitWithoutQuorum, Component: "raft", Breaks: "a leader commits entries that only it has written, so acknowledged entries may be lost with it"},
-	{Name: deliverUnpersisted, Component: "raft", Breaks: "servers answer and deliver before entries are on disk, so a power loss reverts acknowledged entries"},
-	{Name: staleVerify, Component: "raft", Breaks: "a leader confirms itself without asking a majority, so a deposed one grants leases"},
-	{Name: wantAll, Component: "raft", Breaks: "a leader waits for all servers instead of a majority, so one server that is cut off ends its term"},
-	{Name: gainedBeforeApplied, Component: "raft", Breaks: "leadership is announced before entries of earlier terms are applied, so decisions use an old state"},
+	{
+		Name:      commitWithoutQuorum,
+		Component: "raft",
+		Breaks:    "a leader commits entries that only it has written, so acknowledged entries may be lost with it",
+	},
+	{
+		Name:      deliverUnpersisted,
+		Component: "raft",
+		Breaks:    "servers answer and deliver before entries are on disk, so a power loss reverts acknowledged entries",
+	},
+	{
+		Name:      staleVerify,
+		Component: "raft",
+		Breaks:    "a leader confirms itself without asking a majority, so a deposed one grants leases",
+	},
+	{
+		Name:      wantAll,
+		Component: "raft",
+		Breaks:    "a leader waits for all servers instead of a majority, so one server that is cut off ends its term",
+	},
+	{
+		Name:      gainedBeforeApplied,
+		Component: "raft",
+		Breaks:    "leadership is announced before entries of earlier terms are applied, so decisions use an old state",
+	},
 }
 
 const (
@@ -254,7 +277,11 @@ const (
 
 // Probes lists all probes of a Node.
 var Probes = orrery.Probes{
-	{Name: probePreVoteSheltered, Component: "raft", Marks: "a pre-vote is refused because there was a leader a moment ago"},
+	{
+		Name:      probePreVoteSheltered,
+		Component: "raft",
+		Marks:     "a pre-vote is refused because there was a leader a moment ago",
+	},
 	{Name: probePreVoteBehind, Component: "raft", Marks: "a pre-vote is refused because the server's log is behind"},
 	{Name: probeVoteTaken, Component: "raft", Marks: "a vote is refused because another candidate of the term has it"},
 	{Name: probeVoteBehind, Component: "raft", Marks: "a vote is refused because the log of the candidate is behind"},
@@ -262,24 +289,52 @@ var Probes = orrery.Probes{
 	{Name: probeElectionLost, Component: "raft", Marks: "a candidate receives a message from the leader of its term"},
 	{Name: probeCandidateDiskFails, Component: "raft", Marks: "a server does not ask for votes because its disk fails"},
 	{Name: probeLeaseOver, Component: "raft", Marks: "a leader steps down because no majority answers"},
-	{Name: probeStuck, Component: "raft", Marks: "a leader steps down because a majority answers but accepts no entries"},
-	{Name: probeDiskSlow, Component: "raft", Marks: "a leader hands over because its disk is slower than those of a majority"},
+	{
+		Name:      probeStuck,
+		Component: "raft",
+		Marks:     "a leader steps down because a majority answers but accepts no entries",
+	},
+	{
+		Name:      probeDiskSlow,
+		Component: "raft",
+		Marks:     "a leader hands over because its disk is slower than those of a majority",
+	},
 	{Name: probeCheckFailed, Component: "raft", Marks: "a leader steps down while quorum checks are in progress"},
 	{Name: probeProposalsOpen, Component: "raft", Marks: "a leader steps down with entries that may yet be committed"},
-	{Name: probeOldTermUncounted, Component: "raft", Marks: "a majority has an entry of an earlier term, which is not committed by counting"},
+	{
+		Name:      probeOldTermUncounted,
+		Component: "raft",
+		Marks:     "a majority has an entry of an earlier term, which is not committed by counting",
+	},
 	{Name: probeTransferBegun, Component: "raft", Marks: "a leader starts a transfer of leadership"},
-	{Name: probeTransferTimedOut, Component: "raft", Marks: "the target of a leadership transfer did not take over in time"},
+	{
+		Name:      probeTransferTimedOut,
+		Component: "raft",
+		Marks:     "the target of a leadership transfer did not take over in time",
+	},
 	{Name: probeProposalInTransfer, Component: "raft", Marks: "a proposal is refused during a transfer of leadership"},
 	{Name: probeTimeoutNow, Component: "raft", Marks: "a follower becomes a candidate at its leader's request"},
-	{Name: probeLeaderRecalled, Component: "raft", Marks: "during a transfer, a server reports the old leader for the new term until the new one makes contact"},
+	{
+		Name:      probeLeaderRecalled,
+		Component: "raft",
+		Marks:     "during a transfer, a server reports the old leader for the new term until the new one makes contact",
+	},
 	{Name: probeStaleLeader, Component: "raft", Marks: "a message arrives from a leader of an earlier term"},
 	{Name: probeLogConflict, Component: "raft", Marks: "entries that were not committed are replaced"},
 	{Name: probeLogGap, Component: "raft", Marks: "a follower lacks the entry before those it receives"},
 	{Name: probeSearchedBack, Component: "raft", Marks: "a leader goes back to where the logs may match"},
 	{Name: probeSnapshotSent, Component: "raft", Marks: "a follower is so far behind that it gets the snapshot"},
 	{Name: probePieceResent, Component: "raft", Marks: "a piece of a snapshot was not answered and is sent again"},
-	{Name: probeSnapshotRestarted, Component: "raft", Marks: "a new snapshot arrives before the previous one was complete"},
-	{Name: probeSnapshotOvertaken, Component: "raft", Marks: "entries arrived before the snapshot that would replace them was on disk"},
+	{
+		Name:      probeSnapshotRestarted,
+		Component: "raft",
+		Marks:     "a new snapshot arrives before the previous one was complete",
+	},
+	{
+		Name:      probeSnapshotOvertaken,
+		Component: "raft",
+		Marks:     "entries arrived before the snapshot that would replace them was on disk",
+	},
 	{Name: probeSnapshotEndsTaking, Component: "raft", Marks: "a snapshot is installed while the server takes its own"},
 	{Name: probeSnapshotEndsLog, Component: "raft", Marks: "a snapshot replaces a log that does not reach it"},
 	{Name: probeAnswerLate, Component: "raft", Marks: "an answer is dropped because its term ended during the write"},

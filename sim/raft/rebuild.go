@@ -7,7 +7,8 @@ func (n *Node) Withhold(yes bool) {
 	n.withheld = yes
 	for _, p := range n.peers {
 		if !yes && p.mode == catchUp { // the snapshot may have been replaced
-			p.sending, p.has = n.snap, 0
+			p.sending = n.snap
+			p.has = 0
 		}
 	}
 }

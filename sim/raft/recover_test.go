@@ -32,14 +32,16 @@ func (h *deaf) Deliver(actor string, msg any) {
 	h.delivered = append(h.delivered, fmt.Sprintf("%s %T", actor, msg))
 }
 func (h *deaf) Write(records []disk.Record, done func(err string)) {
-	h.written, h.done = append(h.written, records...), done
+	h.written = append(h.written, records...)
+	h.done = done
 }
 
 func (h *deaf) Records() []disk.Record { return apply(h.found, h.written) }
 
 func boot(h *deaf, records ...disk.Record) *Node {
 	cfg := DefaultConfig()
-	cfg.Self, cfg.Servers = "s1", []string{"s1", "s2", "s3"}
+	cfg.Self = "s1"
+	cfg.Servers = []string{"s1", "s2", "s3"}
 	slices.SortFunc(records, func(a, b disk.Record) int { return strings.Compare(a.Key, b.Key) })
 	h.found = records
 	return New(h, netsim.Stream(1, "boot"), cfg, records)
@@ -103,7 +105,9 @@ func TestRecover(t *testing.T) {
 		},
 		"a snapshot alone": {whole, "11..10 (2) term 2 for , snapshot 3 at 10: the state at 10"},
 		"a snapshot with trailing and later entries": {
-			append(slices.Clone(whole), votedFor(5, "s3"), onDisk(9, 1, 1), onDisk(10, 2, 1), onDisk(11, 2, 2), onDisk(12, 5, 2)),
+			append(slices.Clone(whole),
+				votedFor(5, "s3"), onDisk(9, 1, 1), onDisk(10, 2, 1), onDisk(11, 2, 2), onDisk(12, 5, 2),
+			),
 			"9..12 (5) term 5 for s3, snapshot 3 at 10: the state at 10",
 		},
 		"trailing entries are kept above a gap": {

@@ -47,8 +47,15 @@ func (h *stage) Send(to string, frame []byte, _ bool) {
 	}
 	h.frames = append(h.frames, m)
 	text := map[kind]string{
-		preVote: "pre-vote", preVoteAnswer: "pre-vote answer", vote: "vote", voteAnswer: "vote answer", appendEntries: "append",
-		appendAnswer: "append answer", piece: "piece", pieceAnswer: "piece answer", timeoutNow: "timeout now",
+		preVote:       "pre-vote",
+		preVoteAnswer: "pre-vote answer",
+		vote:          "vote",
+		voteAnswer:    "vote answer",
+		appendEntries: "append",
+		appendAnswer:  "append answer",
+		piece:         "piece",
+		pieceAnswer:   "piece answer",
+		timeoutNow:    "timeout now",
 	}[m.kind]
 	switch m.kind {
 	case preVoteAnswer, voteAnswer:
@@ -91,7 +98,10 @@ func (h *stage) Records() []disk.Record { return apply(h.found, h.records) }
 // stageServer returns the started server s1 of three with records on its disk.
 func stageServer(t *testing.T, records ...disk.Record) *script {
 	cfg := DefaultConfig()
-	cfg.Self, cfg.Servers, cfg.PieceBytes, cfg.TrailingEntries = "s1", []string{"s1", "s2", "s3"}, 5, 2
+	cfg.Self = "s1"
+	cfg.Servers = []string{"s1", "s2", "s3"}
+	cfg.PieceBytes = 5
+	cfg.TrailingEntries = 2
 	slices.SortFunc(records, func(a, b disk.Record) int { return strings.Compare(a.Key, b.Key) })
 	h := &stage{found: records}
 	s := &script{Node: New(h, netsim.Stream(1, "script"), cfg, records), t: t, host: h}
@@ -127,7 +137,9 @@ func (s *script) says(want ...string) {
 // delivers is like says, for deliveries to the Store.
 func (s *script) delivers(want ...string) {
 	s.t.Helper()
-	got := slices.DeleteFunc(s.host.delivered, func(text string) bool { return strings.HasPrefix(text, "store.Leader") })
+	got := slices.DeleteFunc(s.host.delivered, func(text string) bool {
+		return strings.HasPrefix(text, "store.Leader")
+	})
 	if !slices.Equal(got, want) {
 		s.t.Fatalf("delivers %q, want %q", got, want)
 	}
@@ -145,7 +157,8 @@ func (s *script) leads() {
 	if s.role != leader {
 		s.t.Fatal("it does not lead")
 	}
-	s.host.sent, s.host.delivered = nil, nil
+	s.host.sent = nil
+	s.host.delivered = nil
 }
 
 func TestOldTermsAreNotCommittedByCounting(t *testing.T) {
@@ -154,7 +167,8 @@ func TestOldTermsAreNotCommittedByCounting(t *testing.T) {
 	s.written()
 	s.hears("s2", message{kind: appendAnswer, term: 4, yes: true, index: 2})
 	if s.Committed() != 0 {
-		t.Fatalf("committed %d: a majority has it, and another leader may still replace it (Raft, figure 8)", s.Committed())
+		t.Fatalf("committed %d: a majority has it, and another leader may still replace it (Raft, figure 8)",
+			s.Committed())
 	}
 	s.hears("s2", message{kind: appendAnswer, term: 4, yes: true, index: 3})
 	s.delivers("committed 1", "committed 2", "committed 3")
@@ -433,7 +447,15 @@ func TestASnapshotIsInstalled(t *testing.T) {
 // whole is a snapshot in one piece, from leader s2 of term 3.
 func whole(index, term uint64) message {
 	data := fmt.Appendf(nil, "the state at %d", index)
-	return message{kind: piece, term: 3, index: index, logTerm: term, size: uint64(len(data)), sum: checksum(data), data: data}
+	return message{
+		kind:    piece,
+		term:    3,
+		index:   index,
+		logTerm: term,
+		size:    uint64(len(data)),
+		sum:     checksum(data),
+		data:    data,
+	}
 }
 
 func TestASnapshotEndsALogThatContradictsIt(t *testing.T) {
@@ -444,7 +466,8 @@ func TestASnapshotEndsALogThatContradictsIt(t *testing.T) {
 			s.written()
 			s.says("s2 piece answer true of 2 has 0")
 			if _, last := s.Bounds(); last != test.last || len(apply(nil, s.host.records)) != wanted(s.Node) {
-				t.Errorf("the log ends at %d, want %d; %d records, want %d", last, test.last, len(apply(nil, s.host.records)), wanted(s.Node))
+				t.Errorf("the log ends at %d, want %d; %d records, want %d",
+					last, test.last, len(apply(nil, s.host.records)), wanted(s.Node))
 			}
 		})
 	}
@@ -480,7 +503,8 @@ func TestInstallAbandonsOwnSnapshot(t *testing.T) {
 	s.SnapshotChunk(1, 1, []byte(" at 1"), true)
 	s.written()
 	if s.snapshotIndex() != 10 || len(apply(nil, s.host.records)) != wanted(s.Node) {
-		t.Errorf("the snapshot is at %d, %d records, want 10 and %d", s.snapshotIndex(), len(apply(nil, s.host.records)), wanted(s.Node))
+		t.Errorf("the snapshot is at %d, %d records, want 10 and %d",
+			s.snapshotIndex(), len(apply(nil, s.host.records)), wanted(s.Node))
 	}
 }
 

@@ -67,8 +67,11 @@ func (n *Node) SnapshotChunk(id, index uint64, chunk []byte, last bool) {
 	if s == nil || s.id != id {
 		return
 	}
-	if index > n.delivered || s.pieces > 0 && s.index != index {
-		panic(fmt.Sprintf("raft: %s got a chunk at index %d of a snapshot that started at %d, with %d entries delivered", n.cfg.Self, index, s.index, n.delivered))
+	if index > n.delivered || (s.pieces > 0 && s.index != index) {
+		panic(fmt.Sprintf(
+			"raft: %s got a chunk at index %d of a snapshot that started at %d, with %d entries delivered",
+			n.cfg.Self, index, s.index, n.delivered,
+		))
 	}
 	s.index = index
 	n.writePiece(s, chunk)
@@ -150,7 +153,8 @@ func (n *Node) replaceBy(s *snapshot) {
 // restore passes the newest snapshot to the Store. Entries wait until the Store has read it.
 func (n *Node) restore() {
 	s := n.snap
-	n.delivered, n.restoring = s.index, s.id
+	n.delivered = s.index
+	n.restoring = s.id
 	n.deliver(store.Restore{ID: s.id, Index: s.index, Term: s.term, From: bytes.NewReader(s.data)})
 }
 
@@ -173,7 +177,9 @@ func (n *Node) Restored(id uint64, err error) {
 
 func (n *Node) beginCatchUp(p *peer) {
 	n.host.Probe(probeSnapshotSent)
-	p.mode, p.sending, p.has = catchUp, n.snap, 0
+	p.mode = catchUp
+	p.sending = n.snap
+	p.has = 0
 	p.inflight = p.inflight[:0]
 	n.sendPiece(p)
 }
@@ -191,8 +197,8 @@ func (n *Node) sendPiece(p *peer) {
 	})
 }
 
-// onPieceAnswer continues from the follower's position. A duplicated answer changes nothing. If the follower has less than
-// before, it has restarted; the next piece is then sent when the heartbeat notices that there is no progress.
+// onPieceAnswer continues from the follower's position. A duplicated answer changes nothing. If the follower has less
+// than before, it has restarted; the next piece is then sent when the heartbeat notices that there is no progress.
 func (n *Node) onPieceAnswer(p *peer, m *message) {
 	if n.role != leader || m.term != n.term || p.mode != catchUp || m.index != p.sending.index {
 		return
@@ -201,7 +207,9 @@ func (n *Node) onPieceAnswer(p *peer, m *message) {
 	switch {
 	case m.yes:
 		p.match = max(p.match, m.index)
-		p.mode, p.next, p.sending = replicate, p.match+1, nil
+		p.mode = replicate
+		p.next = p.match + 1
+		p.sending = nil
 		n.maybeTimeoutNow()
 	case m.offset > p.has && m.offset <= size:
 		p.has = m.offset
@@ -250,7 +258,12 @@ func (n *Node) onPiece(p *peer, m *message) {
 // received writes a complete snapshot to disk and then installs it.
 func (n *Node) received(p *peer, s *snapshot) {
 	if uint64(len(s.data)) != s.size || checksum(s.data) != s.sum {
-		n.note(Event{Kind: BadFrame, Index: s.index, Peer: p.name, Text: "the pieces of a snapshot do not make a whole"})
+		n.note(Event{
+			Kind:  BadFrame,
+			Index: s.index,
+			Peer:  p.name,
+			Text:  "the pieces of a snapshot do not make a whole",
+		})
 		n.incoming = nil
 		return
 	}
@@ -271,8 +284,8 @@ func (n *Node) received(p *peer, s *snapshot) {
 	})
 }
 
-// install makes s the newest snapshot, and passes it to the Store if that is behind. The log keeps only the entries that
-// follow s.
+// install makes s the newest snapshot, and passes it to the Store if that is behind. The log keeps only the entries
+// that follow s.
 func (n *Node) install(p *peer, s *snapshot) {
 	if s.index <= n.snapshotIndex() {
 		n.host.Probe(probeSnapshotOvertaken)

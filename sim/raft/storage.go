@@ -41,8 +41,8 @@ func pieceKey(id, piece uint64) string { return numberedKey(numberedKey(snapPref
 
 func headKey(id uint64) string { return numberedKey(snapPrefix, id) + "/" + headName }
 
-// writer writes records to disk in batches, one at a time. Records collected during a write go into the next batch. So after a
-// power loss, the disk has a prefix of what was written, plus any part of the last batch.
+// writer writes records to disk in batches, one at a time. Records collected during a write go into the next batch. So
+// after a power loss, the disk has a prefix of what was written, plus any part of the last batch.
 type writer struct {
 	collected []disk.Record
 	writing   []disk.Record
@@ -110,9 +110,11 @@ func (n *Node) flush() {
 	if len(w.collected) == 0 || len(w.writing) > 0 {
 		return
 	}
-	w.writing, w.collected = w.collected, nil
+	w.writing = w.collected
+	w.collected = nil
 	w.writingTo = n.log.last()
-	w.handed, w.began = w.writingTo, n.host.Now()
+	w.handed = w.writingTo
+	w.began = n.host.Now()
 	w.batch++
 	n.host.Write(w.writing, n.wrote)
 }
@@ -192,8 +194,8 @@ func (n *Node) compact(index uint64) {
 // recover reads the disk. A power loss may have torn unconfirmed records, and a failed write may have left some of its
 // records. Inconsistent records are deleted, so that they cannot come back later.
 //
-// The rest is written again and counts as durable only after that, because the previous run may have ended before it learned
-// that a write had failed.
+// The rest is written again and counts as durable only after that, because the previous run may have ended before it
+// learned that a write had failed.
 func (n *Node) recover(records []disk.Record) {
 	logged := map[uint64]*diskEntry{} // never iterated over
 	var indexes []uint64
@@ -217,11 +219,12 @@ func (n *Node) recover(records []disk.Record) {
 	}
 	n.recoverSnapshot(&kept)
 	n.recoverLog(logged)
-	// The vote may be older than the log. The server cannot have voted in the log's term, because it would have made that
-	// durable first.
+	// The vote may be older than the log. The server cannot have voted in the log's term, because it would have made
+	// that durable first.
 	if last := n.log.lastTerm(); last > n.term {
 		n.host.Probe(probeVoteOlder)
-		n.term, n.vote = last, ""
+		n.term = last
+		n.vote = ""
 	}
 	n.rewrite(logged)
 	n.dropStrays(indexes)
@@ -230,7 +233,8 @@ func (n *Node) recover(records []disk.Record) {
 func (n *Node) recoverVote(value []byte) {
 	term, size := binary.Uvarint(value)
 	if size > 0 {
-		n.term, n.vote = term, string(value[size:])
+		n.term = term
+		n.vote = string(value[size:])
 	}
 }
 
@@ -305,9 +309,10 @@ func (n *Node) owns(key string) bool {
 	if rest, ok := strings.CutPrefix(key, snapPrefix); ok {
 		id, _, _ := strings.Cut(rest, "/")
 		number, valid := numberIn(id)
-		return valid && slices.ContainsFunc([]*snapshot{n.snap, n.taking, n.incoming, n.adopting}, func(s *snapshot) bool {
-			return s != nil && s.id == number
-		})
+		return valid &&
+			slices.ContainsFunc([]*snapshot{n.snap, n.taking, n.incoming, n.adopting}, func(s *snapshot) bool {
+				return s != nil && s.id == number
+			})
 	}
 	return key == voteKey
 }
@@ -377,7 +382,9 @@ func (s *snapshotRecords) add(r disk.Record) {
 // open returns the snapshot, or nil if a part is missing or does not belong to it.
 func (b *recordGroup) open() *snapshot {
 	s, r := &snapshot{id: b.id}, reader{rest: b.head}
-	s.index, s.term, s.pieces = r.number(), r.number(), r.number()
+	s.index = r.number()
+	s.term = r.number()
+	s.pieces = r.number()
 	size := r.number()
 	s.sum = r.number()
 	if r.err != nil {

@@ -75,11 +75,14 @@ func stormActions(seed uint64, count int) []action {
 func drawDeeds(t *rapid.T) []action {
 	one := rapid.Custom(func(t *rapid.T) action {
 		return action{
-			kind:  deedKind(rapid.IntRange(0, int(deedKinds)-1).Draw(t, "kind")),
-			a:     rapid.IntRange(0, 4).Draw(t, "a"),
-			b:     rapid.IntRange(0, 4).Draw(t, "b"),
-			lasts: rapid.SampledFrom([]time.Duration{0, 3 * time.Second, time.Second, 100 * time.Millisecond}).Draw(t, "lasts"),
-			wait:  rapid.SampledFrom([]time.Duration{0, time.Millisecond, time.Second, 300 * time.Millisecond, 5 * time.Millisecond}).Draw(t, "wait"),
+			kind: deedKind(rapid.IntRange(0, int(deedKinds)-1).Draw(t, "kind")),
+			a:    rapid.IntRange(0, 4).Draw(t, "a"),
+			b:    rapid.IntRange(0, 4).Draw(t, "b"),
+			lasts: rapid.SampledFrom([]time.Duration{0, 3 * time.Second, time.Second, 100 * time.Millisecond}).
+				Draw(t, "lasts"),
+			wait: rapid.SampledFrom([]time.Duration{
+				0, time.Millisecond, time.Second, 300 * time.Millisecond, 5 * time.Millisecond,
+			}).Draw(t, "wait"),
 		}
 	})
 	return rapid.SliceOfN(one, 30, 100).Draw(t, "deeds")
@@ -99,15 +102,19 @@ type storm struct {
 func rough() disk.Config {
 	drive := disk.DefaultConfig()
 	drive.Sync.Hi = 5 * time.Millisecond
-	drive.SlowPPM, drive.FailPPM = 20_000, 20_000
+	drive.SlowPPM = 20_000
+	drive.FailPPM = 20_000
 	return drive
 }
 
 func newStorm(t worldtest.T, seed uint64, servers int, tune func(*Config)) *storm {
 	s := &storm{leaders: map[uint64]string{}, kinds: map[EventKind]int{}}
 	s.cluster = newCluster(t, seed, servers, netsim.LAN(), rough(), func(cfg *Config) {
-		cfg.SnapshotEvery, cfg.TrailingEntries, cfg.PieceBytes = 40, 10, 500
-		cfg.MaxAppendEntries, cfg.Window = 8, 16
+		cfg.SnapshotEvery = 40
+		cfg.TrailingEntries = 10
+		cfg.PieceBytes = 500
+		cfg.MaxAppendEntries = 8
+		cfg.Window = 16
 		tune(cfg)
 	})
 	odd := netsim.Stream(seed, "buggify")
@@ -179,7 +186,8 @@ func (s *storm) match(a, b *server) {
 		termB, dataB, _ := b.node.Entry(index)
 		agree = agree || termA == termB
 		if agree && (termA != termB || string(dataA) != string(dataB)) {
-			s.t.Fatalf("log matching: %s and %s agree above index %d, where one has term %d and the other %d", a.name, b.name, index, termA, termB)
+			s.t.Fatalf("log matching: %s and %s agree above index %d, where one has term %d and the other %d",
+				a.name, b.name, index, termA, termB)
 		}
 	}
 }
@@ -225,7 +233,12 @@ func (s *storm) do(d action) {
 	case clog:
 		s.Clog(fault, netsim.Link{From: on.name, To: other.name})
 	case rain:
-		s.Disturb(fault, netsim.Noise{Drop: 50_000, Duplicate: 100_000, Corrupt: 10_000, Delay: netsim.Range{Lo: 0, Hi: 80 * time.Millisecond}}, netsim.Everywhere)
+		s.Disturb(fault, netsim.Noise{
+			Drop:      50_000,
+			Duplicate: 100_000,
+			Corrupt:   10_000,
+			Delay:     netsim.Range{Lo: 0, Hi: 80 * time.Millisecond},
+		}, netsim.Everywhere)
 	case transfer:
 		if l := s.leader(); l != nil && !l.Paused {
 			l.node.TransferLeadership()
@@ -256,7 +269,9 @@ func (s *storm) wake(on *server) {
 // spring triggers the traps that wait for an event like e: right after it, the server crashes or loses power, or all
 // servers do.
 func (s *storm) spring(on *server, e Event) {
-	baits := [...]EventKind{CommitMoved, BecameLeader, Voted, SnapshotBegun, SnapshotTaken, SnapshotInstalled, DiskFailed}
+	baits := [...]EventKind{
+		CommitMoved, BecameLeader, Voted, SnapshotBegun, SnapshotTaken, SnapshotInstalled, DiskFailed,
+	}
 	s.traps = slices.DeleteFunc(s.traps, func(d action) bool {
 		if baits[(5*d.a+d.b)%len(baits)] != e.Kind && (d.kind == ambush || e.Kind != CommitMoved) {
 			return false

@@ -127,7 +127,8 @@ func decode(m *message, frame []byte) error {
 	if frame[2] > flagYes|flagForce {
 		return fmt.Errorf("flags %#x, want at most %#x", frame[2], flagYes|flagForce)
 	}
-	m.yes, m.force = frame[2]&flagYes != 0, frame[2]&flagForce != 0
+	m.yes = frame[2]&flagYes != 0
+	m.force = frame[2]&flagForce != 0
 	r := reader{rest: frame[3:]}
 	var fields [8]*uint64
 	for _, n := range m.numbers(fields[:0]) {
@@ -142,7 +143,8 @@ func decode(m *message, frame []byte) error {
 			m.entries = append(m.entries, e)
 		}
 	case piece:
-		m.data, r.rest = r.rest, nil
+		m.data = r.rest
+		r.rest = nil
 	}
 	if r.err == nil && len(r.rest) > 0 {
 		return fmt.Errorf("%d bytes too many", len(r.rest))
@@ -159,7 +161,8 @@ type reader struct {
 func (r *reader) number() uint64 {
 	v, n := binary.Uvarint(r.rest)
 	if n <= 0 {
-		r.err, r.rest = errTruncated, nil
+		r.err = errTruncated
+		r.rest = nil
 		return 0
 	}
 	r.rest = r.rest[n:]
@@ -171,7 +174,8 @@ func (r *reader) bytes(n uint64) []byte {
 		return nil
 	}
 	if n > uint64(len(r.rest)) {
-		r.err, r.rest = errRange, nil
+		r.err = errRange
+		r.rest = nil
 		return nil
 	}
 	b := r.rest[:n:n]

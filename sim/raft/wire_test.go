@@ -32,7 +32,10 @@ func drawMessage(t *rapid.T) *message {
 func equal(a, b *message) bool {
 	sameEntry := func(a, b entry) bool { return a.term == b.term && bytes.Equal(a.data, b.data) }
 	x, y := *a, *b
-	x.data, y.data, x.entries, y.entries = nil, nil, nil, nil
+	x.data = nil
+	y.data = nil
+	x.entries = nil
+	y.entries = nil
 	same := x.kind == y.kind && x.yes == y.yes && x.force == y.force
 	ofA, ofB := x.numbers(nil), y.numbers(nil)
 	for i := range ofA {
@@ -76,14 +79,18 @@ func TestWireRefuses(t *testing.T) {
 		frame []byte
 		want  string
 	}{
-		"nothing":                        {nil, "truncated"},
-		"another version":                {[]byte{2, byte(timeoutNow), 0, 5}, "version 2, want 1"},
-		"no kind":                        {[]byte{version, 0, 0, 5}, "kind 0, want 1 to 9"},
-		"a kind to come":                 {[]byte{version, byte(kinds), 0, 5}, "kind 10, want 1 to 9"},
-		"a flag to come":                 {[]byte{version, byte(timeoutNow), 4, 5}, "flags 0x4, want at most 0x3"},
-		"a number that never ends":       {append([]byte{version, byte(timeoutNow), 0}, bytes.Repeat([]byte{0xff}, 12)...), "truncated"},
-		"more entries than bytes":        {[]byte{version, byte(appendEntries), 0, 1, 0, 0, 0, 0, 200}, "truncated"},
-		"an entry longer than its frame": {[]byte{version, byte(appendEntries), 0, 1, 0, 0, 0, 0, 1, 1, 9, 0}, "a length beyond the end of the frame"},
+		"nothing":         {nil, "truncated"},
+		"another version": {[]byte{2, byte(timeoutNow), 0, 5}, "version 2, want 1"},
+		"no kind":         {[]byte{version, 0, 0, 5}, "kind 0, want 1 to 9"},
+		"a kind to come":  {[]byte{version, byte(kinds), 0, 5}, "kind 10, want 1 to 9"},
+		"a flag to come":  {[]byte{version, byte(timeoutNow), 4, 5}, "flags 0x4, want at most 0x3"},
+		"a number that never ends": {
+			append([]byte{version, byte(timeoutNow), 0}, bytes.Repeat([]byte{0xff}, 12)...), "truncated",
+		},
+		"more entries than bytes": {[]byte{version, byte(appendEntries), 0, 1, 0, 0, 0, 0, 200}, "truncated"},
+		"an entry longer than its frame": {
+			[]byte{version, byte(appendEntries), 0, 1, 0, 0, 0, 0, 1, 1, 9, 0}, "a length beyond the end of the frame",
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -16,8 +16,10 @@ var (
 	// script is a single text, because a page opened as a file may not load modules. At load time,
 	// each part uses only what precedes it; functions may also use what follows.
 	script = "(() => {\n" + strings.Join([]string{
-		asset("data.js"), asset("view.js"), asset("paint.js"), asset("density.js"), asset("lanes.js"), asset("arrows.js"),
-		asset("jobs.js"), asset("minimap.js"), asset("find.js"), asset("panel.js"), asset("input.js"), asset("report.js"),
+		asset("data.js"), asset("view.js"), asset("paint.js"),
+		asset("density.js"), asset("lanes.js"), asset("arrows.js"),
+		asset("jobs.js"), asset("minimap.js"), asset("find.js"),
+		asset("panel.js"), asset("input.js"), asset("report.js"),
 	}, "\n") + "})();"
 )
 

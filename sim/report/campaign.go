@@ -54,7 +54,10 @@ type Failed struct {
 	Scenario string   `json:"scenario,omitempty"` // the smallest failing one that was found
 }
 
-var campaignPage = template.Must(template.New("campaign").Funcs(template.FuncMap{"hours": hours, "title": promise.Title}).Parse(asset("campaign.html")))
+var campaignPage = template.Must(
+	template.New("campaign").Funcs(template.FuncMap{"hours": hours, "title": promise.Title}).
+		Parse(asset("campaign.html")),
+)
 
 func hours(seconds float64) float64 { return seconds / 3600 }
 
@@ -85,15 +88,19 @@ func CampaignPage(all []*Campaign) ([]byte, error) {
 	var views []view
 	for _, c := range all {
 		v := view{
-			Campaign: c, Judged: rows(c, func(s *Source) map[string]int { return s.Judged }),
-			Faults: rows(c, func(s *Source) map[string]int { return s.Faults }), Probes: rows(c, func(s *Source) map[string]int { return s.Probes }),
+			Campaign: c,
+			Judged:   rows(c, func(s *Source) map[string]int { return s.Judged }),
+			Faults:   rows(c, func(s *Source) map[string]int { return s.Faults }),
+			Probes:   rows(c, func(s *Source) map[string]int { return s.Probes }),
 		}
 		for i := range v.Judged {
 			v.Judged[i].Name = promise.Title(v.Judged[i].Name)
 		}
 		slices.SortFunc(v.Judged, func(a, b row) int { return cmp.Compare(a.Name, b.Name) })
 		for _, s := range c.Sources {
-			v.Runs, v.Virtual, v.Real = v.Runs+s.Runs, v.Virtual+s.VirtualSeconds, v.Real+s.RealSeconds
+			v.Runs = v.Runs + s.Runs
+			v.Virtual = v.Virtual + s.VirtualSeconds
+			v.Real = v.Real + s.RealSeconds
 		}
 		views = append(views, v)
 	}

@@ -93,15 +93,18 @@ func (p *picture) addJobs(h *promise.History, laneOf map[string]int) (left []str
 	r.idleLast()
 	slices.SortStableFunc(r.dues, func(a, b due) int { return cmp.Compare(a.At, b.At) })
 	if n := len(r.dues) - maxDues; n > 0 {
-		left = append(left, fmt.Sprintf("%d due times before %s", n, sim.Clock(time.Duration(r.dues[n].At)*time.Microsecond)))
+		left = append(left, fmt.Sprintf("%d due times before %s",
+			n, sim.Clock(time.Duration(r.dues[n].At)*time.Microsecond)))
 		r.dues = r.dues[n:]
 	}
 	if n := len(r.bars) - maxBars; n > 0 {
 		left = append(left, fmt.Sprintf("the first %d attempts", n))
 		r.bars = r.bars[n:]
 	}
-	p.Jobs, p.Reasons = append(p.Jobs, r.rows...), append(p.Reasons, r.reasons...)
-	p.Dues, p.Bars = append(p.Dues, r.dues...), append(p.Bars, r.bars...)
+	p.Jobs = append(p.Jobs, r.rows...)
+	p.Reasons = append(p.Reasons, r.reasons...)
+	p.Dues = append(p.Dues, r.dues...)
+	p.Bars = append(p.Bars, r.bars...)
 	return left
 }
 
@@ -119,7 +122,8 @@ func (r *jobReader) idleLast() {
 	for _, now := range []bool{true, false} {
 		for i, row := range r.rows {
 			if active[i] == now {
-				moved[i], rows = len(rows), append(rows, row)
+				moved[i] = len(rows)
+				rows = append(rows, row)
 			}
 		}
 	}
@@ -210,7 +214,8 @@ func (r *jobReader) over(at int64, e *orrerypb.Event) {
 		return
 	}
 	b := &r.bars[i]
-	b.Over, b.Outcome = at, uint8(e.GetOutcome())
+	b.Over = at
+	b.Outcome = uint8(e.GetOutcome())
 	if e.GetKind() == store.EventAttemptLost {
 		b.Outcome = uint8(orrery.OutcomeLost)
 	}
@@ -228,7 +233,9 @@ func (r *jobReader) process(p *promise.Process) {
 		i = r.addBar(key, p.Job, p.Member, -1)
 	}
 	b := &r.bars[i]
-	b.Started, b.Ended, b.Exit = micros(p.Started), until(p.Ended), r.reasonOf(exitText(p))
+	b.Started = micros(p.Started)
+	b.Ended = until(p.Ended)
+	b.Exit = r.reasonOf(exitText(p))
 }
 
 func exitText(p *promise.Process) string {
@@ -309,7 +316,13 @@ type plan struct {
 }
 
 func newCalendar(h *promise.History, missed func(job string, due int64)) *calendar {
-	return &calendar{history: h, config: h.Config.WithDefaults(), written: map[jobVersion]*orrerypb.Job{}, plans: map[uint64]*plan{}, missed: missed}
+	return &calendar{
+		history: h,
+		config:  h.Config.WithDefaults(),
+		written: map[jobVersion]*orrerypb.Job{},
+		plans:   map[uint64]*plan{},
+		missed:  missed,
+	}
 }
 
 // commit follows an entry of the log.
@@ -318,7 +331,8 @@ func (c *calendar) commit(entry *promise.Commit) {
 		if job := command.GetPutJob().GetJob(); job != nil && i < len(entry.Answers) {
 			c.written[jobVersion{entry.Answers[i].GetUid(), entry.Answers[i].GetVersion()}] = job
 		}
-		if n := command.GetWriteNamed().GetNamed(); n.GetKind() == wire.KindCalendar && i < len(entry.Answers) && entry.Answers[i].GetChanged() {
+		n := command.GetWriteNamed().GetNamed()
+		if n.GetKind() == wire.KindCalendar && i < len(entry.Answers) && entry.Answers[i].GetChanged() {
 			c.config.Calendars = c.config.Calendars.With(wire.ToCalendar(n))
 		}
 	}
@@ -368,12 +382,13 @@ func (c *calendar) planOf(e *orrerypb.Event) *plan {
 func (c *calendar) write(e *orrerypb.Event) {
 	p := c.planOf(e)
 	c.collectUntil(p, e.GetAtNs())
-	p.schedule, p.since = nil, e.GetAtNs()
+	p.schedule = nil
+	p.since = e.GetAtNs()
 	if job := c.written[jobVersion{e.GetUid(), e.GetVersion()}]; e.GetKind() == store.EventJobPut && job != nil {
 		c.written[jobVersion{uid: e.GetUid()}] = job // the last definition, in case it is enabled again
 	}
 	job := wire.ToJob(c.written[jobVersion{uid: e.GetUid()}])
-	if e.GetKind() == store.EventJobDisabled || e.GetKind() == store.EventJobPut && job.Disabled {
+	if e.GetKind() == store.EventJobDisabled || (e.GetKind() == store.EventJobPut && job.Disabled) {
 		return
 	}
 	if s, err := orrery.ParseSchedule(job.ScheduleSpec(c.config, wire.Time(p.created))); err == nil && !s.Manual() {
@@ -386,7 +401,8 @@ func (c *calendar) collectUntil(p *plan, to int64) {
 	if p.schedule == nil {
 		return
 	}
-	for t := p.schedule.Next(wire.Time(p.since)); !t.IsZero() && t.UnixNano() <= to && len(c.named) < maxComputed; t = p.schedule.Next(t) {
+	for t := p.schedule.Next(wire.Time(p.since)); !t.IsZero() &&
+		t.UnixNano() <= to && len(c.named) < maxComputed; t = p.schedule.Next(t) {
 		p.since = t.UnixNano()
 		c.named = append(c.named, namedDue{p, p.since})
 	}

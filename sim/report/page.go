@@ -51,9 +51,17 @@ func Page(run Run) ([]byte, error) {
 	}
 	var page bytes.Buffer
 	err = skeleton.Execute(&page, head{
-		Run: run, Start: run.Result.History.Start.Add(run.Begin).UTC().Format(time.DateTime), Lasted: (run.Result.Virtual - run.Begin).Truncate(time.Millisecond),
-		Source: string(scenario.Print(run.Scenario)), Verdicts: verdictsOf(run.Result.Verdicts), Summary: promise.Summarize(run.Result.Verdicts), Probes: probesOf(run.Result),
-		LeftOut: append(left, more...), Style: template.CSS(style), Script: template.JS(script), Data: template.HTML(data),
+		Run:      run,
+		Start:    run.Result.History.Start.Add(run.Begin).UTC().Format(time.DateTime),
+		Lasted:   (run.Result.Virtual - run.Begin).Truncate(time.Millisecond),
+		Source:   string(scenario.Print(run.Scenario)),
+		Verdicts: verdictsOf(run.Result.Verdicts),
+		Summary:  promise.Summarize(run.Result.Verdicts),
+		Probes:   probesOf(run.Result),
+		LeftOut:  append(left, more...),
+		Style:    template.CSS(style),
+		Script:   template.JS(script),
+		Data:     template.HTML(data),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("write the page of %s: %w", run.Title, err)
@@ -141,7 +149,8 @@ func pack(p *picture, run Run) (data string, left []string, err error) {
 func payload(p *picture, run Run) (plain []byte, left []string, err error) {
 	h, records := run.Result.History, run.Trace.records
 	lanes, laneOf := lanesOf(h, records)
-	p.Lanes, p.Records = lanes, len(records)
+	p.Lanes = lanes
+	p.Records = len(records)
 	p.addLeaders(h, laneOf)
 	p.addAbsences(h, laneOf, run.Trace.starts)
 	p.addFaults(h, laneOf)
@@ -291,14 +300,20 @@ func (p *picture) addLeaders(h *promise.History, laneOf map[string]int) {
 }
 
 // whyAbsent names the reason for an absence by faults other than crashes.
-var whyAbsent = map[string]string{"leave": "left", "rolling-restart": "restarting", "upgrade": "upgrading", "rekey": "restarting"}
+var whyAbsent = map[string]string{
+	"leave":           "left",
+	"rolling-restart": "restarting",
+	"upgrade":         "upgrading",
+	"rekey":           "restarting",
+}
 
 // addAbsences pairs each end of an agent with its next start.
 func (p *picture) addAbsences(h *promise.History, laneOf map[string]int, starts map[string][]time.Duration) {
 	for _, c := range h.Crashes {
 		a := absence{laneOf[c.Member], micros(c.At), -1, "crashed"}
 		for _, f := range h.Faults {
-			if why, known := whyAbsent[f.Verb]; known && f.From <= c.At && (f.To < 0 || c.At <= f.To) && slices.Contains(f.Members, c.Member) {
+			why, known := whyAbsent[f.Verb]
+			if known && f.From <= c.At && (f.To < 0 || c.At <= f.To) && slices.Contains(f.Members, c.Member) {
 				a.Why = why
 			}
 		}

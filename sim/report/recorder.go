@@ -271,7 +271,8 @@ func messages(records []sim.Record, budget int) (texts []string, left uint64) {
 				continue
 			}
 			text := shorten(r.Text())
-			if texts[i] = text; !seen[text] {
+			texts[i] = text
+			if !seen[text] {
 				seen[text] = true
 				budget -= len(text)
 			}

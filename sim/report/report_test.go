@@ -30,7 +30,15 @@ const ms = time.Millisecond
 // pageOf renders a fabricated run.
 func pageOf(t testing.TB, r *sim.Result, trace *Recorder) string {
 	t.Helper()
-	page, err := Page(Run{Scenario: &scenario.Scenario{Name: "made-up"}, Result: r, Trace: trace, Title: "made-up", Word: "kept", Good: true, Again: "sim run made-up"})
+	page, err := Page(Run{
+		Scenario: &scenario.Scenario{Name: "made-up"},
+		Result:   r,
+		Trace:    trace,
+		Title:    "made-up",
+		Word:     "kept",
+		Good:     true,
+		Again:    "sim run made-up",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,43 +62,115 @@ func small() (*sim.Result, *Recorder) {
 	due := start.Add(time.Second).UnixNano()
 	h := &promise.History{
 		Start: start, End: 10 * time.Second, Healed: 9 * time.Second,
-		Members:  []promise.Member{{Name: "m1", Server: true}, {Name: "m2", Tags: map[string]string{"role": "web", "disk": "ssd"}}},
+		Members: []promise.Member{
+			{Name: "m1", Server: true},
+			{Name: "m2", Tags: map[string]string{"role": "web", "disk": "ssd"}},
+		},
 		Requests: []promise.Request{{Client: "c1"}},
 		Leaders:  []promise.Leadership{{Member: "m1", Term: 1, From: 400 * ms, To: -1}},
-		Crashes:  []promise.Crash{{Member: "m1", At: 5 * time.Second}, {Member: "m2", At: 8 * time.Second, PowerLost: true}, {Member: "m2", At: 9 * time.Second}},
-		Panics:   []promise.Panic{{Member: "m1", At: 5 * time.Second, Actor: "chain", Reason: "a bug"}},
+		Crashes: []promise.Crash{
+			{Member: "m1", At: 5 * time.Second},
+			{Member: "m2", At: 8 * time.Second, PowerLost: true},
+			{Member: "m2", At: 9 * time.Second},
+		},
+		Panics: []promise.Panic{{Member: "m1", At: 5 * time.Second, Actor: "chain", Reason: "a bug"}},
 		Faults: []promise.Fault{
-			{Verb: "partition", Text: "partition m2 > m1", Members: []string{"m2", "m1"}, From: 2 * time.Second, To: 3 * time.Second},
+			{
+				Verb:    "partition",
+				Text:    "partition m2 > m1",
+				Members: []string{"m2", "m1"},
+				From:    2 * time.Second,
+				To:      3 * time.Second,
+			},
 			{Verb: "drop", Text: "drop 2%", From: 0, To: -1},
 			{Verb: "leave", Text: "leave m2", Members: []string{"m2"}, From: 9 * time.Second, To: 10 * time.Second},
 		},
 		Commits: []promise.Commit{
-			{At: 500 * ms, Entry: &orrerypb.Entry{Commands: []*orrerypb.Command{{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: &orrerypb.Job{Name: "a", Schedule: "@every 1s"}}}}}},
-				Events: []*orrerypb.Event{{Kind: store.EventJobPut, Job: "a"}}},
+			{
+				At: 500 * ms,
+				Entry: &orrerypb.Entry{
+					Commands: []*orrerypb.Command{
+						{
+							Body: &orrerypb.Command_PutJob{
+								PutJob: &orrerypb.PutJob{Job: &orrerypb.Job{Name: "a", Schedule: "@every 1s"}},
+							},
+						},
+					},
+				},
+				Events: []*orrerypb.Event{{Kind: store.EventJobPut, Job: "a"}},
+			},
 			{At: 1001 * ms, Events: []*orrerypb.Event{
 				{Kind: store.EventExecutionCreated, Job: "a", Execution: 7, DueNs: due},
 				{Kind: store.EventAttemptAssigned, Job: "a", Execution: 7, Attempt: attempt, Member: "m2"},
 			}},
 			{At: 3 * time.Second, Events: []*orrerypb.Event{
-				{Kind: store.EventAttemptEnded, Job: "a", Execution: 7, Attempt: attempt, Outcome: uint32(orrery.OutcomeFailed), Reason: "exit"},
-				{Kind: store.EventSkipped, Job: "a", DueNs: due + int64(time.Second), SkippedToNs: due + 2*int64(time.Second), Reason: "misfire"},
+				{
+					Kind:      store.EventAttemptEnded,
+					Job:       "a",
+					Execution: 7,
+					Attempt:   attempt,
+					Outcome:   uint32(orrery.OutcomeFailed),
+					Reason:    "exit",
+				},
+				{
+					Kind:        store.EventSkipped,
+					Job:         "a",
+					DueNs:       due + int64(time.Second),
+					SkippedToNs: due + 2*int64(time.Second),
+					Reason:      "misfire",
+				},
 			}},
 		},
 		Processes: []promise.Process{
-			{Member: "m2", Attempt: orrery.AttemptID{Execution: 7, N: 1}, Fence: 70, Job: "a", Started: 1010 * ms, Ended: 2 * time.Second, Result: orrery.Result{Reason: orrery.ReasonExit, ExitCode: 3}},
-			{Member: "m1", Attempt: orrery.AttemptID{Execution: 7, N: 1}, Fence: 70, Job: "a", Started: 1500 * ms, Ended: -1},
+			{
+				Member:  "m2",
+				Attempt: orrery.AttemptID{Execution: 7, N: 1},
+				Fence:   70,
+				Job:     "a",
+				Started: 1010 * ms,
+				Ended:   2 * time.Second,
+				Result:  orrery.Result{Reason: orrery.ReasonExit, ExitCode: 3},
+			},
+			{
+				Member:  "m1",
+				Attempt: orrery.AttemptID{Execution: 7, N: 1},
+				Fence:   70,
+				Job:     "a",
+				Started: 1500 * ms,
+				Ended:   -1,
+			},
 		},
 	}
 	r := &sim.Result{
 		Seed: 1<<63 + 1, Hash: "0123", Virtual: h.End, Probes: map[string]uint64{"b": 2, "a": 1}, History: h,
-		Verdicts: []promise.Verdict{{Promise: "calm", Judged: 1}, {Promise: "no-overlap", Judged: 2, Evidence: []promise.Evidence{{At: h.End, Text: "a <b> & c overlap"}}}},
+		Verdicts: []promise.Verdict{
+			{Promise: "calm", Judged: 1},
+			{Promise: "no-overlap", Judged: 2, Evidence: []promise.Evidence{{At: h.End, Text: "a <b> & c overlap"}}},
+		},
 	}
 	return r, recorded(100,
 		sim.Record{Step: 1, At: 0, Kind: sim.Noted, Member: "m1", What: "started, incarnation 1"},
-		sim.Record{Step: 2, At: 1 * ms, Kind: sim.Asked, Member: "c1", Actor: "m1", What: "asks", Data: &orrerypb.Heartbeat{Member: "m2"}},
+		sim.Record{
+			Step:   2,
+			At:     1 * ms,
+			Kind:   sim.Asked,
+			Member: "c1",
+			Actor:  "m1",
+			What:   "asks",
+			Data:   &orrerypb.Heartbeat{Member: "m2"},
+		},
 		sim.Record{Step: 3, Cause: 2, At: 1 * ms, Kind: sim.Sent, Member: "c1", Actor: "m1", What: "ClientRequest"},
 		sim.Record{Step: 4, Cause: 3, At: 2 * ms, Kind: sim.Arrived, Member: "m1", Actor: "c1", What: "ClientRequest"},
-		sim.Record{Step: 5, Cause: 4, At: 2 * ms, Kind: sim.Delivered, Member: "m1", Actor: "gateway", What: "ClientRequest", Data: &orrerypb.Heartbeat{Member: "m2"}},
+		sim.Record{
+			Step:   5,
+			Cause:  4,
+			At:     2 * ms,
+			Kind:   sim.Delivered,
+			Member: "m1",
+			Actor:  "gateway",
+			What:   "ClientRequest",
+			Data:   &orrerypb.Heartbeat{Member: "m2"},
+		},
 		sim.Record{Step: 6, At: 2 * time.Second, Kind: sim.Faulted, What: "partition m2 > m1"},
 		sim.Record{Step: 7, At: 6 * time.Second, Kind: sim.Noted, Member: "m1", What: "started, incarnation 2"},
 	)
@@ -105,7 +185,8 @@ func TestSmallRun(t *testing.T) {
 	}
 	got := string(drawn) + "\n"
 	for _, r := range u.records {
-		got += fmt.Sprintf("%d %d %v %v %q %q %q %v\n", r.Step, r.Cause, r.At, r.Kind, r.Member, r.Actor, r.What, r.Data)
+		got += fmt.Sprintf("%d %d %v %v %q %q %q %v\n",
+			r.Step, r.Cause, r.At, r.Kind, r.Member, r.Actor, r.What, r.Data)
 	}
 	const file = "testdata/small.txt"
 	if *update {
@@ -136,7 +217,9 @@ func TestColumnsKeepRecords(t *testing.T) {
 			at += time.Duration(rapid.Int64Range(0, int64(time.Hour)).Draw(t, "at")).Truncate(time.Microsecond)
 			r := sim.Record{Step: step, At: at, Kind: sim.Kind(rapid.IntRange(1, int(sim.Asked)).Draw(t, "kind"))}
 			r.Cause = rapid.Uint64Range(0, step-1).Draw(t, "cause")
-			r.Member, r.Actor, r.What = names.Draw(t, "member"), names.Draw(t, "actor"), names.Draw(t, "what")
+			r.Member = names.Draw(t, "member")
+			r.Actor = names.Draw(t, "actor")
+			r.What = names.Draw(t, "what")
 			if rapid.Bool().Draw(t, "has data") {
 				r.Data = text(rapid.StringMatching(`[a-zé=]{1,6}`).Draw(t, "data"))
 			}
@@ -150,7 +233,8 @@ func TestColumnsKeepRecords(t *testing.T) {
 		}
 		want := slices.Clone(records)
 		for i, r := range want {
-			if want[i].Data = nil; r.Text() != "" {
+			want[i].Data = nil
+			if r.Text() != "" {
 				want[i].Data = r.Text()
 			}
 		}
@@ -177,10 +261,12 @@ func TestEqualRunsGiveEqualPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if pages[i], err = Page(Run{Scenario: s, Result: r, Trace: trace, Title: "t"}); err != nil {
+		pages[i], err = Page(Run{Scenario: s, Result: r, Trace: trace, Title: "t"})
+		if err != nil {
 			t.Fatal(err)
 		}
-		if u := unpack(t, string(pages[i])); len(u.records) != u.picture.Records || len(u.records) < 100 || len(u.picture.Bars) < 5 {
+		u := unpack(t, string(pages[i]))
+		if len(u.records) != u.picture.Records || len(u.records) < 100 || len(u.picture.Bars) < 5 {
 			t.Errorf("%d records and %d attempts: the run is not in the page", len(u.records), len(u.picture.Bars))
 		}
 	}
@@ -199,8 +285,11 @@ func TestDueTimesWithoutDecision(t *testing.T) {
 		some bool
 	}{
 		"all are decided": {"", false},
-		"a holiday has none, and a pause decides late": {"calendar off 01-05\njob c cron \"*/2 * * * * *\" days except off\npause p from 10s until 45s jobs a, c\n" +
-			"at 15s put a every 3s\nat 30s put calendar off 01-06\nat 40s put calendar off 01-05", false},
+		"a holiday has none, and a pause decides late": {
+			"calendar off 01-05\njob c cron \"*/2 * * * * *\" days except off\npause p from 10s until 45s jobs a, c\n" +
+				"at 15s put a every 3s\nat 30s put calendar off 01-06\nat 40s put calendar off 01-05",
+			false,
+		},
 		"none is": {"knob forget-due\nmust-break every-due-decided-once", true},
 	}
 	for name, c := range cases {
@@ -227,7 +316,9 @@ func TestDueTimesWithoutDecision(t *testing.T) {
 }
 
 func TestIdleJobsAreLast(t *testing.T) {
-	s, err := scenario.Parse("t", []byte("members 1 server\nlasts 10s\njob idle cron \"0 3 * * *\"\njob busy every 3s takes 100ms\n"))
+	s, err := scenario.Parse(
+		"t", []byte("members 1 server\nlasts 10s\njob idle cron \"0 3 * * *\"\njob busy every 3s takes 100ms\n"),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +328,8 @@ func TestIdleJobsAreLast(t *testing.T) {
 	}
 	p := unpack(t, pageOf(t, r, NewRecorder())).picture
 	if len(p.Jobs) != 2 || p.Jobs[0].Name != "busy" || len(p.Dues) == 0 || len(p.Bars) == 0 ||
-		slices.ContainsFunc(p.Dues, func(d due) bool { return d.Job != 0 }) || slices.ContainsFunc(p.Bars, func(b bar) bool { return b.Job != 0 }) {
+		slices.ContainsFunc(p.Dues, func(d due) bool { return d.Job != 0 }) ||
+		slices.ContainsFunc(p.Bars, func(b bar) bool { return b.Job != 0 }) {
 		t.Errorf("jobs %v, due times %v, attempts %v", p.Jobs, p.Dues, p.Bars)
 	}
 }
@@ -248,14 +340,51 @@ func TestOddRuns(t *testing.T) {
 		result sim.Result
 		want   string
 	}{
-		"no records":                 {sim.Result{}, "made-up"},
-		"one member":                 {sim.Result{History: &promise.History{Members: []promise.Member{{Name: "m1", Server: true}}}}, "made-up"},
-		"a panic":                    {sim.Result{History: &promise.History{Members: []promise.Member{{Name: "m1"}}, Panics: []promise.Panic{{Member: "m1"}}, Crashes: []promise.Crash{{Member: "m1"}}}}, "made-up"},
-		"an unknown leader":          {sim.Result{History: &promise.History{Leaders: []promise.Leadership{{Member: "m9", To: -1}}}}, "made-up"},
-		"a fault of unknown members": {sim.Result{History: &promise.History{Faults: []promise.Fault{{Verb: "crash", Text: "crash m9", Members: []string{"m9"}}}}}, "made-up"},
-		"evidence at the end":        {sim.Result{Virtual: time.Minute, Verdicts: []promise.Verdict{{Promise: "calm", Evidence: []promise.Evidence{{At: time.Minute, Text: "not calm"}}}}}, `data-evidence="60000000"`},
-		"evidence before it began, with signs of HTML": {sim.Result{Verdicts: []promise.Verdict{{Promise: "calm", Evidence: []promise.Evidence{{At: -time.Second, Text: `</script><script>alert("x")`}}}}},
-			`&lt;/script&gt;&lt;script&gt;alert(&#34;x&#34;)`},
+		"no records": {sim.Result{}, "made-up"},
+		"one member": {
+			sim.Result{History: &promise.History{Members: []promise.Member{{Name: "m1", Server: true}}}}, "made-up",
+		},
+		"a panic": {
+			sim.Result{
+				History: &promise.History{
+					Members: []promise.Member{{Name: "m1"}},
+					Panics:  []promise.Panic{{Member: "m1"}},
+					Crashes: []promise.Crash{{Member: "m1"}},
+				},
+			},
+			"made-up",
+		},
+		"an unknown leader": {
+			sim.Result{History: &promise.History{Leaders: []promise.Leadership{{Member: "m9", To: -1}}}}, "made-up",
+		},
+		"a fault of unknown members": {
+			sim.Result{
+				History: &promise.History{
+					Faults: []promise.Fault{{Verb: "crash", Text: "crash m9", Members: []string{"m9"}}},
+				},
+			},
+			"made-up",
+		},
+		"evidence at the end": {
+			sim.Result{
+				Virtual: time.Minute,
+				Verdicts: []promise.Verdict{
+					{Promise: "calm", Evidence: []promise.Evidence{{At: time.Minute, Text: "not calm"}}},
+				},
+			},
+			`data-evidence="60000000"`,
+		},
+		"evidence before it began, with signs of HTML": {
+			sim.Result{
+				Verdicts: []promise.Verdict{
+					{
+						Promise:  "calm",
+						Evidence: []promise.Evidence{{At: -time.Second, Text: `</script><script>alert("x")`}},
+					},
+				},
+			},
+			`&lt;/script&gt;&lt;script&gt;alert(&#34;x&#34;)`,
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -274,13 +403,19 @@ func TestOddRuns(t *testing.T) {
 // TestRecorderDropsByPriority checks the order in which records of a long run are dropped.
 func TestRecorderDropsByPriority(t *testing.T) {
 	kinds := []sim.Record{
-		{Kind: sim.Sent, What: "gossip packet"}, {Kind: sim.Arrived, What: "raft frame"}, {Kind: sim.Delivered, What: "HeartbeatGranted"},
-		{Kind: sim.Delivered, What: "Committed"}, {Kind: sim.Sent, What: "RunAttempt"}, {Kind: sim.Delivered, What: "RunAttempt"}, {Kind: sim.Noted, What: "crashed"},
+		{Kind: sim.Sent, What: "gossip packet"},
+		{Kind: sim.Arrived, What: "raft frame"},
+		{Kind: sim.Delivered, What: "HeartbeatGranted"},
+		{Kind: sim.Delivered, What: "Committed"},
+		{Kind: sim.Sent, What: "RunAttempt"},
+		{Kind: sim.Delivered, What: "RunAttempt"},
+		{Kind: sim.Noted, What: "crashed"},
 	}
 	var records []sim.Record
 	for i := range 70 {
 		r := kinds[i%len(kinds)]
-		r.Step, r.At = uint64(i+1), time.Duration(i)*time.Second
+		r.Step = uint64(i + 1)
+		r.At = time.Duration(i) * time.Second
 		records = append(records, r)
 	}
 	cases := map[string]struct {
@@ -332,7 +467,9 @@ func TestPageIsBounded(t *testing.T) {
 	for i := range 1000 {
 		h.Members = append(h.Members, promise.Member{Name: fmt.Sprint("m", i)})
 	}
-	state, step, at := uint64(1), uint64(0), time.Duration(0)
+	state := uint64(1)
+	step := uint64(0)
+	at := time.Duration(0)
 	draw := func(below uint64) uint64 {
 		state = state*6364136223846793005 + 1442695040888963407
 		return (state >> 33) % below

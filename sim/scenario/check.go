@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// Check returns an error of type Errors if the parts of s do not fit together: for example members or jobs that do not exist, jobs
-// that depend on themselves, or faults after the end. Parse calls it; callers that change a Scenario must call it again. It assumes
-// that each word and number by itself is one that Parse accepts.
+// Check returns an error of type Errors if the parts of s do not fit together: for example members or jobs that do not
+// exist, jobs that depend on themselves, or faults after the end. Parse calls it; callers that change a Scenario must
+// call it again. It assumes that each word and number by itself is one that Parse accepts.
 func (s *Scenario) Check() error {
 	c := &checker{s: s, jobs: newJobIndex(s)}
 	c.settings()
@@ -253,13 +253,16 @@ func (w *cycleSearch) visit(i int) {
 		w.report(w.path[slices.Index(w.path, i):])
 		return
 	}
-	w.path, w.onPath[i] = append(w.path, i), true
+	w.path = append(w.path, i)
+	w.onPath[i] = true
 	for _, n := range w.c.s.Jobs[i].Upstream() {
 		if parent, found := w.c.jobs.find(n.Job); found {
 			w.visit(parent)
 		}
 	}
-	w.path, w.onPath[i], w.done[i] = w.path[:len(w.path)-1], false, true
+	w.path = w.path[:len(w.path)-1]
+	w.onPath[i] = false
+	w.done[i] = true
 }
 
 // report adds an error for a cycle, starting with the job that comes first in the file.
@@ -288,7 +291,8 @@ func (c *checker) steps() {
 			for _, name := range st.Backfill.Jobs {
 				c.job(st.Line, name)
 			}
-		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease:
+		case StepRun, StepToggle, StepDelete, StepClear, StepCancel,
+			StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease:
 			c.job(st.Line, st.Job)
 		}
 		for _, name := range st.On {
@@ -297,7 +301,7 @@ func (c *checker) steps() {
 		switch {
 		case st.Date != "" && (st.Key != "" || st.Due > 0):
 			c.failf(st.Line, "a booking has the date on which it is due; leave out date, or key and due")
-		case st.Start && st.Log || (st.Start || st.Log) && st.Exit > 0:
+		case (st.Start && st.Log) || ((st.Start || st.Log) && st.Exit > 0):
 			c.failf(st.Line, "a ping says only one of start, log and exit")
 		case st.Verb == StepCancelBooking && st.Key == "":
 			c.failf(st.Line, "the key is missing, such as: cancel booking %s key customer-42", st.Job)
@@ -337,10 +341,14 @@ func (c *checker) promises() {
 	}
 	for _, m := range c.s.MustBreaks {
 		if before, found := waived[m.Promise]; found {
-			c.failf(m.Line, "promise %s is waived on line %d, so it cannot be required to break", m.Promise.Title(), before)
+			c.failf(m.Line, "promise %s is waived on line %d, so it cannot be required to break",
+				m.Promise.Title(), before)
 		}
 		if given[m.Promise] == 0 && m.Promise == OwnPromises {
-			c.failf(m.Line, "%s must break, but the scenario makes none; add one, such as: promise etl starts within 3m", m.Promise)
+			c.failf(
+				m.Line, "%s must break, but the scenario makes none; add one, such as: promise etl starts within 3m",
+				m.Promise,
+			)
 		}
 	}
 }
@@ -378,7 +386,8 @@ func (c *checker) core() {
 	}
 	c.coreMajority(core)
 	if core.When.Kind != At {
-		c.failf(core.Line, "heal core must come once, last and at a fixed time, such as: at %s heal core", formatDuration(c.s.Lasts))
+		c.failf(core.Line, "heal core must come once, last and at a fixed time, such as: at %s heal core",
+			formatDuration(c.s.Lasts))
 		return
 	}
 	for j, f := range c.s.Faults {
@@ -412,7 +421,8 @@ func (c *checker) coreMajority(core Fault) {
 // beforeCore fails if something is timed after the heal core. A window without an end ends with it.
 func (c *checker) beforeCore(line int, w When, core Fault) {
 	if last := max(w.Span.Lo, w.Span.Hi); last > core.When.Span.Lo {
-		c.failf(line, "%s is after heal core, which comes last (line %d, at %s)", formatDuration(last), core.Line, core.When.Span)
+		c.failf(line, "%s is after heal core, which comes last (line %d, at %s)",
+			formatDuration(last), core.Line, core.When.Span)
 	}
 }
 
@@ -450,7 +460,7 @@ func (c *checker) cut(f Fault) {
 
 // alone fails if side contains word although that is not allowed, or together with others.
 func (c *checker) alone(f Fault, word Target, side []Target, allowed bool) {
-	if !slices.Contains(side, word) || allowed && len(side) == 1 {
+	if !slices.Contains(side, word) || (allowed && len(side) == 1) {
 		return
 	}
 	if word == Rest {

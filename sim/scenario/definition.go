@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Definition is a calendar, a named pause, a resource or a scope. Its dates, patterns, zone and cron expression are not validated here.
+// Definition is a calendar, a named pause, a resource or a scope. Its dates, patterns, zone and cron expression are not
+// validated here.
 type Definition struct {
 	Kind DefinitionKind
 	Name string
@@ -111,8 +112,8 @@ func (l *line) definitionName(kind DefinitionKind) string {
 	return name
 }
 
-// followsJob reports whether word can follow the name of a job in a step. It distinguishes "put calendar every 5s", which writes
-// a job called calendar, from "put calendar holidays 12-25".
+// followsJob reports whether word can follow the name of a job in a step. It distinguishes "put calendar every 5s",
+// which writes a job called calendar, from "put calendar holidays 12-25".
 func followsJob(word string) bool {
 	return scheduleWords.has(word) || slices.Contains(clauseWords, word)
 }
@@ -153,7 +154,8 @@ func days[T any](at func(*T) *Days) option[T] {
 	return option[T]{
 		word: "days",
 		read: func(l *line, t *T) {
-			if readKnownOptions(l, dayOptions, at(t)); at(t).Only == nil && at(t).Except == nil {
+			readKnownOptions(l, dayOptions, at(t))
+			if at(t).Only == nil && at(t).Except == nil {
 				l.fail(`days needs "only" or "except", such as: days except "SAT,SUN", holidays instead next`)
 			}
 		},
@@ -222,7 +224,8 @@ func readBackfill(l *line) Backfill {
 	if !found {
 		to = from
 	}
-	if b.From, b.To = l.checkDate(from), l.checkDate(to); to < from {
+	b.From, b.To = l.checkDate(from), l.checkDate(to)
+	if to < from {
 		l.failf("range %s runs backwards; write %s..%s", quote(dates), to, from)
 	}
 	readKnownOptions(l, backfillOptions, &b)
@@ -230,7 +233,8 @@ func readBackfill(l *line) Backfill {
 }
 
 func (b Backfill) what() string {
-	return strings.TrimSpace(fmt.Sprintf("%s dates %s..%s %s", join(b.Jobs), b.From, b.To, showOptions(backfillOptions, &b)))
+	return strings.TrimSpace(fmt.Sprintf("%s dates %s..%s %s",
+		join(b.Jobs), b.From, b.To, showOptions(backfillOptions, &b)))
 }
 
 // checkDate returns text, and fails unless it is a date.
@@ -244,7 +248,8 @@ func (l *line) checkDate(text string) string {
 // Defines reports whether s writes its Definition.
 func (s Step) Defines() bool { return s.Verb == StepPut+" "+StepVerb(s.Definition.Kind) }
 
-// definitions checks that no definition is on two lines, and that steps refer only to definitions that exist at some time.
+// definitions checks that no definition is on two lines, and that steps refer only to definitions that exist
+// at some time.
 func (c *checker) definitions() {
 	lines := map[string]int{}
 	for _, d := range c.s.Definitions {

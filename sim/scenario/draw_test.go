@@ -18,14 +18,18 @@ const drawnLasts = 20 * time.Minute
 func drawScenario(t *rapid.T) *Scenario {
 	s := blank("x.scenario")
 	s.About = rapid.StringMatching(`([A-Za-z#"][a-z ]{0,9}[a-z](\n[a-z]{0,5}){0,3})?`).Draw(t, "about")
-	s.Members = Members{Servers: rapid.IntRange(3, 7).Draw(t, "servers"), Agents: rapid.IntRange(1, 3).Draw(t, "agents")}
+	s.Members = Members{
+		Servers: rapid.IntRange(3, 7).Draw(t, "servers"),
+		Agents:  rapid.IntRange(1, 3).Draw(t, "agents"),
+	}
 	s.Seeds.First = rapid.Uint64Range(0, 100).Draw(t, "first seed")
 	s.Seeds.Last = s.Seeds.First + rapid.Uint64Range(0, 1<<40).Draw(t, "more seeds")
 	s.Lasts = drawnLasts
 	s.Starts = time.Unix(0, rapid.Int64Range(0, 5_000_000_000_000_000_000).Draw(t, "starts")).UTC()
 	s.Zone = drawZone(t)
 	s.UpgradeFrom = rapid.SampledFrom([]string{"", "1.1.0"}).Draw(t, "release")
-	if only := rapid.SliceOfNDistinct(rapid.SampledFrom(engines.words), 0, 2, rapid.ID).Draw(t, "engines"); len(only) > 0 {
+	only := rapid.SliceOfNDistinct(rapid.SampledFrom(engines.words), 0, 2, rapid.ID).Draw(t, "engines")
+	if len(only) > 0 {
 		s.Engines = Engines{Only: only, Why: rapid.StringMatching(`([!-~][ -~]{0,50}[!-~])?`).Draw(t, "why")}
 	}
 	s.Sets = rapid.SliceOfNDistinct(rapid.SampledFrom(sets.words), 0, 3, rapid.ID).Draw(t, "sets")
@@ -33,8 +37,19 @@ func drawScenario(t *rapid.T) *Scenario {
 	drawEquipment(t, s)
 	s.Jobs = rapid.SliceOfNDistinct(rapid.Custom(drawJob), 1, 6, func(j Job) string { return j.Name }).Draw(t, "jobs")
 	drawChains(t, s)
-	s.Definitions = []Definition{drawDefinition(t, KindCalendar), drawDefinition(t, KindPause), drawDefinition(t, KindResource), drawDefinition(t, KindScope)}
-	s.Remotes = []Remote{{Member: s.Members.Names()[s.Members.Servers], Tags: []Place{{Key: "site", Value: "berlin"}}, Scope: drawText(t, s.Definitions[3].Name)}}
+	s.Definitions = []Definition{
+		drawDefinition(t, KindCalendar),
+		drawDefinition(t, KindPause),
+		drawDefinition(t, KindResource),
+		drawDefinition(t, KindScope),
+	}
+	s.Remotes = []Remote{
+		{
+			Member: s.Members.Names()[s.Members.Servers],
+			Tags:   []Place{{Key: "site", Value: "berlin"}},
+			Scope:  drawText(t, s.Definitions[3].Name),
+		},
+	}
 	s.Users = []Users{{Member: "m1", Names: []string{"shop", "admin:admin"}}}
 	s.Clients = drawSome(t, "clients", drawClients)
 	s.Steps = drawSome(t, "steps", func(t *rapid.T) Step { return drawStep(t, s) })
@@ -66,7 +81,8 @@ func drawZone(t *rapid.T) string {
 
 // drawTime draws typical durations, and some odd ones.
 func drawTime(t *rapid.T, low, high time.Duration) time.Duration {
-	unit := rapid.SampledFrom([]time.Duration{1, time.Microsecond, time.Millisecond, time.Second, time.Minute}).Draw(t, "unit")
+	unit := rapid.SampledFrom([]time.Duration{1, time.Microsecond, time.Millisecond, time.Second, time.Minute}).
+		Draw(t, "unit")
 	if unit > high {
 		unit = 1
 	}
@@ -86,26 +102,45 @@ func drawRange(t *rapid.T, low, high time.Duration) Range {
 }
 
 func drawName(t *rapid.T) string {
-	names := []string{"report", "backup", "a-2", "m1", "for", "on", "and", "every", "firing", "core", "7", "X_y.z", "scheduler", "crush", "remove", "lie"}
+	names := []string{
+		"report", "backup", "a-2", "m1", "for", "on", "and", "every", "firing", "core",
+		"7", "X_y.z", "scheduler", "crush", "remove", "lie",
+	}
 	return rapid.SampledFrom(names).Draw(t, "name")
 }
 
 func drawEquipment(t *rapid.T, s *Scenario) {
 	for _, m := range s.Members.Names() {
 		if rapid.Bool().Draw(t, "tagged") {
-			s.Tags = append(s.Tags, Tag{Member: m, Key: "role", Value: drawName(t)}, Tag{Member: m, Key: "disk", Value: "ssd"})
+			s.Tags = append(s.Tags,
+				Tag{Member: m, Key: "role", Value: drawName(t)},
+				Tag{Member: m, Key: "disk", Value: "ssd"},
+			)
 		}
 		if rapid.Bool().Draw(t, "slotted") {
-			s.Slots = append(s.Slots, Slots{Member: m, N: rapid.IntRange(1, 9).Draw(t, "slots"), Resources: drawPairs(t)})
+			s.Slots = append(s.Slots, Slots{
+				Member:    m,
+				N:         rapid.IntRange(1, 9).Draw(t, "slots"),
+				Resources: drawPairs(t),
+			})
 		}
 	}
 	s.Cluster = Cluster{
-		LostAfter: drawOptional(t), MisfireAfter: drawOptional(t), Heartbeat: drawOptional(t), MaxClockSkew: drawOptional(t),
-		HistoryMaxBytes: rapid.IntRange(0, maxCount).Draw(t, "history"), HistoryMaxAge: drawOptional(t),
-		RequestsKept: rapid.IntRange(0, maxCount).Draw(t, "requests"), RequestsMaxAge: drawOptional(t), DkronPlacement: rapid.Bool().Draw(t, "dkron"),
-		Compat: drawMaybe(t, compats), NotifyWhen: drawMaybe(t, news),
-		ArchiveAt: drawOptional(t), ArchiveAway: drawRange(t, 0, time.Minute),
-		ArchiveFileBytes: rapid.IntRange(0, maxCount).Draw(t, "file"), ArchiveOutboxBytes: rapid.IntRange(0, maxCount).Draw(t, "outbox"),
+		LostAfter:          drawOptional(t),
+		MisfireAfter:       drawOptional(t),
+		Heartbeat:          drawOptional(t),
+		MaxClockSkew:       drawOptional(t),
+		HistoryMaxBytes:    rapid.IntRange(0, maxCount).Draw(t, "history"),
+		HistoryMaxAge:      drawOptional(t),
+		RequestsKept:       rapid.IntRange(0, maxCount).Draw(t, "requests"),
+		RequestsMaxAge:     drawOptional(t),
+		DkronPlacement:     rapid.Bool().Draw(t, "dkron"),
+		Compat:             drawMaybe(t, compats),
+		NotifyWhen:         drawMaybe(t, news),
+		ArchiveAt:          drawOptional(t),
+		ArchiveAway:        drawRange(t, 0, time.Minute),
+		ArchiveFileBytes:   rapid.IntRange(0, maxCount).Draw(t, "file"),
+		ArchiveOutboxBytes: rapid.IntRange(0, maxCount).Draw(t, "outbox"),
 	}
 }
 
@@ -115,26 +150,70 @@ func drawJob(t *rapid.T) Job {
 	chance := func(label string) Chance { return Chance(rapid.IntRange(0, int(Always)).Draw(t, label)) }
 	yes := func(label string) bool { return rapid.Bool().Draw(t, label) }
 	j := Job{
-		Name: drawName(t), Times: count("times"), Schedule: drawSchedule(t),
-		Takes: drawRange(t, 0, time.Hour), Hangs: chance("hangs"), IgnoresTerm: yes("ignores term"), Output: count("output"),
-		Retries: count("retries"), RetryOn: drawMaybe(t, retryOns), RetryAfter: drawMaybe(t, retryAfters), Priority: rapid.IntRange(-maxPriority, maxPriority).Draw(t, "priority"),
-		Overlap:    rapid.SampledFrom([]Overlap{"", OverlapAllow, OverlapSkip, OverlapQueue, OverlapReplace}).Draw(t, "overlap"),
-		QueueLimit: count("queue limit"), QueueKeep: drawMaybe(t, queueKeeps), MaxParallel: count("parallel"),
-		Misfire: drawMaybe(t, misfires), MisfireWindow: drawOptional(t), MisfireMax: count("misfires"),
-		Timeout: drawOptional(t), Deadline: drawOptional(t), StartDeadline: drawOptional(t), KillGrace: drawOptional(t),
-		Delivery: drawMaybe(t, deliveries), OnLost: drawMaybe(t, onLosts), Everywhere: yes("everywhere"),
-		Zone: rapid.SampledFrom([]string{"", "UTC", "Europe/Berlin"}).Draw(t, "zone"), Gap: drawMaybe(t, gaps), Repeat: drawMaybe(t, repeats),
-		StartsAt: drawOptional(t), Expires: drawOptional(t), Disabled: yes("disabled"), Ephemeral: yes("ephemeral"), History: count("history"), Compat: drawMaybe(t, compats),
-		NotifyOn: drawMaybe(t, notifyOns), NotifyBefore: yes("notify-before"),
-		Scope: rapid.SampledFrom([]string{"", "shop"}).Draw(t, "scope"), Days: drawDays(t), ForDate: drawMaybe(t, shifts),
-		FinishBy: rapid.SampledFrom([]string{"", "07:00"}).Draw(t, "finish by"),
-		Params:   []Param{{Name: "from"}, {Name: "n", Default: "1", From: "import.rows"}}[:count("params")%3], Results: drawEntries(t, 0),
-		Uses: drawPairs(t), PauseAfter: count("pause after"), Watches: drawText(t, "/in/*.csv"), Listens: drawText(t, "orders"),
-		ResourceQueue: count("resource queue"), Rules: count("rules"),
-		Settles: drawOptional(t), Broker: drawText(t, "typo:9092"),
-		Each:     rapid.SampledFrom([]Each{{}, {Shards: 3}, {Name: "in", Items: []string{"a", "b c"}}, {Name: "id", From: "import.ids"}}).Draw(t, "each"),
-		Parallel: rapid.SampledFrom([]Parallel{{}, {N: 2}, {N: 25, Percent: true}}).Draw(t, "parallel"), StopAfter: count("stop after"),
-		Lists: rapid.SampledFrom([]List{{}, {Name: "ids"}, {Name: "ids", Least: 1, Most: 4, Malformed: Always / 10}}).Draw(t, "lists"),
+		Name:        drawName(t),
+		Times:       count("times"),
+		Schedule:    drawSchedule(t),
+		Takes:       drawRange(t, 0, time.Hour),
+		Hangs:       chance("hangs"),
+		IgnoresTerm: yes("ignores term"),
+		Output:      count("output"),
+		Retries:     count("retries"),
+		RetryOn:     drawMaybe(t, retryOns),
+		RetryAfter:  drawMaybe(t, retryAfters),
+		Priority:    rapid.IntRange(-maxPriority, maxPriority).Draw(t, "priority"),
+		Overlap: rapid.SampledFrom([]Overlap{"", OverlapAllow, OverlapSkip, OverlapQueue, OverlapReplace}).
+			Draw(t, "overlap"),
+		QueueLimit:    count("queue limit"),
+		QueueKeep:     drawMaybe(t, queueKeeps),
+		MaxParallel:   count("parallel"),
+		Misfire:       drawMaybe(t, misfires),
+		MisfireWindow: drawOptional(t),
+		MisfireMax:    count("misfires"),
+		Timeout:       drawOptional(t),
+		Deadline:      drawOptional(t),
+		StartDeadline: drawOptional(t),
+		KillGrace:     drawOptional(t),
+		Delivery:      drawMaybe(t, deliveries),
+		OnLost:        drawMaybe(t, onLosts),
+		Everywhere:    yes("everywhere"),
+		Zone:          rapid.SampledFrom([]string{"", "UTC", "Europe/Berlin"}).Draw(t, "zone"),
+		Gap:           drawMaybe(t, gaps),
+		Repeat:        drawMaybe(t, repeats),
+		StartsAt:      drawOptional(t),
+		Expires:       drawOptional(t),
+		Disabled:      yes("disabled"),
+		Ephemeral:     yes("ephemeral"),
+		History:       count("history"),
+		Compat:        drawMaybe(t, compats),
+		NotifyOn:      drawMaybe(t, notifyOns),
+		NotifyBefore:  yes("notify-before"),
+		Scope:         rapid.SampledFrom([]string{"", "shop"}).Draw(t, "scope"),
+		Days:          drawDays(t),
+		ForDate:       drawMaybe(t, shifts),
+		FinishBy:      rapid.SampledFrom([]string{"", "07:00"}).Draw(t, "finish by"),
+		Params:        []Param{{Name: "from"}, {Name: "n", Default: "1", From: "import.rows"}}[:count("params")%3],
+		Results:       drawEntries(t, 0),
+		Uses:          drawPairs(t),
+		PauseAfter:    count("pause after"),
+		Watches:       drawText(t, "/in/*.csv"),
+		Listens:       drawText(t, "orders"),
+		ResourceQueue: count("resource queue"),
+		Rules:         count("rules"),
+		Settles:       drawOptional(t),
+		Broker:        drawText(t, "typo:9092"),
+		Each: rapid.SampledFrom([]Each{
+			{},
+			{Shards: 3},
+			{Name: "in", Items: []string{"a", "b c"}},
+			{Name: "id", From: "import.ids"},
+		}).Draw(t, "each"),
+		Parallel:  rapid.SampledFrom([]Parallel{{}, {N: 2}, {N: 25, Percent: true}}).Draw(t, "parallel"),
+		StopAfter: count("stop after"),
+		Lists: rapid.SampledFrom([]List{
+			{},
+			{Name: "ids"},
+			{Name: "ids", Least: 1, Most: 4, Malformed: Always / 10},
+		}).Draw(t, "lists"),
 	}
 	if yes("fails by chance") {
 		j.Fails = chance("fails")
@@ -158,7 +237,9 @@ func drawJob(t *rapid.T) Job {
 }
 
 func drawEntries(t *rapid.T, least int) []string {
-	entries := []string{"holidays", "except", "12-25..12-26", "SAT,SUN", "MON#2", "2027-05-06 Ascension", "tick-*", `a"b`}
+	entries := []string{
+		"holidays", "except", "12-25..12-26", "SAT,SUN", "MON#2", "2027-05-06 Ascension", "tick-*", `a"b`,
+	}
 	return rapid.SliceOfN(rapid.SampledFrom(entries), least, 3).Draw(t, "entries")
 }
 
@@ -180,13 +261,17 @@ func drawPairs(t *rapid.T) []Pair {
 }
 
 func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
-	d := Definition{Kind: kind, Name: rapid.SampledFrom([]string{"holidays", "calendar", "pause", "missed", "7"}).Draw(t, "name")}
+	d := Definition{
+		Kind: kind,
+		Name: rapid.SampledFrom([]string{"holidays", "calendar", "pause", "missed", "7"}).Draw(t, "name"),
+	}
 	if kind == KindCalendar {
 		d.Dates = drawEntries(t, 1)
 		return d
 	}
 	if kind == KindScope {
-		d.Members, d.RunAs = []Place{{Key: "team", Value: "shop"}}, []string{"shop", "admin:admin"}
+		d.Members = []Place{{Key: "team", Value: "shop"}}
+		d.RunAs = []string{"shop", "admin:admin"}
 		return d
 	}
 	if kind == KindResource {
@@ -194,8 +279,15 @@ func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
 		return d
 	}
 	maybe := func(text string) string { return drawText(t, text) }
-	d.From, d.Until, d.Cron, d.For, d.Zone = drawOptional(t), drawOptional(t), maybe("0 1 * * SUN"), drawOptional(t), maybe("UTC")
-	d.Days, d.Jobs, d.Scope, d.Missed = drawDays(t), drawEntries(t, 0), maybe("shop"), drawMaybe(t, misfires)
+	d.From = drawOptional(t)
+	d.Until = drawOptional(t)
+	d.Cron = maybe("0 1 * * SUN")
+	d.For = drawOptional(t)
+	d.Zone = maybe("UTC")
+	d.Days = drawDays(t)
+	d.Jobs = drawEntries(t, 0)
+	d.Scope = maybe("shop")
+	d.Missed = drawMaybe(t, misfires)
 	d.Holds = drawMaybe(t, holdsWords)
 	if rapid.Bool().Draw(t, "of members") {
 		d.Members = []Place{{Key: "role", Value: "db"}, {Key: "disk", Value: "ssd"}}
@@ -256,9 +348,12 @@ func drawExistingOrFamily(t *rapid.T, jobs []Job) string {
 
 func drawClients(t *rapid.T) Clients {
 	return Clients{
-		N:       rapid.IntRange(1, 99).Draw(t, "clients"),
-		Ops:     rapid.SliceOfNDistinct(rapid.SampledFrom(ops.words), 1, 9, rapid.ID).Draw(t, "ops"),
-		Rate:    Rate{rapid.IntRange(1, 99).Draw(t, "rate"), rapid.SampledFrom([]time.Duration{time.Second, time.Minute, time.Hour}).Draw(t, "per")},
+		N:   rapid.IntRange(1, 99).Draw(t, "clients"),
+		Ops: rapid.SliceOfNDistinct(rapid.SampledFrom(ops.words), 1, 9, rapid.ID).Draw(t, "ops"),
+		Rate: Rate{
+			rapid.IntRange(1, 99).Draw(t, "rate"),
+			rapid.SampledFrom([]time.Duration{time.Second, time.Minute, time.Hour}).Draw(t, "per"),
+		},
 		Timeout: drawTime(t, 1, time.Hour),
 	}
 }
@@ -311,16 +406,23 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 		i := slices.IndexFunc(s.Definitions, func(d Definition) bool { return d.Kind == st.Verb.kind() })
 		st.Definition = Definition{Kind: st.Verb.kind(), Name: s.Definitions[i].Name}
 	case StepPutFile:
-		st.Source, st.On, st.Takes = "/in/a-*.csv", []string{"m1", "m3"}, drawOptional(t)
+		st.Source = "/in/a-*.csv"
+		st.On = []string{"m1", "m3"}
+		st.Takes = drawOptional(t)
 	case StepDeleteFile:
-		st.Source, st.On = "/in/a.csv", []string{"m2"}
+		st.Source = "/in/a.csv"
+		st.On = []string{"m2"}
 	case StepPutMessage:
-		st.Source, st.Values = "orders", drawPairs(t)
+		st.Source = "orders"
+		st.Values = drawPairs(t)
 	case StepBackfill:
 		st.Values = drawPairs(t)
 		st.Backfill = Backfill{
-			Jobs: []string{drawExisting(t, s.Jobs)}, From: "2026-01-01", To: rapid.SampledFrom([]string{"2026-01-01", "2026-02-28"}).Draw(t, "to"),
-			Parallel: rapid.IntRange(0, 3).Draw(t, "parallel"), LatestFirst: rapid.Bool().Draw(t, "latest first"),
+			Jobs:        []string{drawExisting(t, s.Jobs)},
+			From:        "2026-01-01",
+			To:          rapid.SampledFrom([]string{"2026-01-01", "2026-02-28"}).Draw(t, "to"),
+			Parallel:    rapid.IntRange(0, 3).Draw(t, "parallel"),
+			LatestFirst: rapid.Bool().Draw(t, "latest first"),
 		}
 	default:
 		st.Job = drawExisting(t, s.Jobs)
@@ -333,15 +435,19 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 		}
 	case StepRun:
 		st.Date = rapid.SampledFrom([]string{"", "2026-01-04"}).Draw(t, "date")
-		if st.Values = drawPairs(t); st.Date == "" {
-			st.Key, st.Due = drawText(t, "c-*"), drawOptional(t)
+		st.Values = drawPairs(t)
+		if st.Date == "" {
+			st.Key = drawText(t, "c-*")
+			st.Due = drawOptional(t)
 		}
 	case StepPing:
-		st.Start, st.Key = rapid.Bool().Draw(t, "start"), drawText(t, "r-*")
+		st.Start = rapid.Bool().Draw(t, "start")
+		st.Key = drawText(t, "r-*")
 	case StepCancelBooking:
 		st.Key = "c-1"
 	case StepRepair:
-		st.Done, st.Values = rapid.Bool().Draw(t, "done"), drawPairs(t)
+		st.Done = rapid.Bool().Draw(t, "done")
+		st.Values = drawPairs(t)
 	case StepResumePause:
 		st.Definition.Missed = drawMaybe(t, misfires)
 	case StepCancelBackfill:
@@ -372,7 +478,8 @@ func drawPart(t *rapid.T, s *Scenario, p part, f *Fault) {
 	kind := kindOf(f.Verb)
 	switch p {
 	case someMembers:
-		if f.Targets = drawTargets(t, s); kind.remote {
+		f.Targets = drawTargets(t, s)
+		if kind.remote {
 			f.Targets = []Target{ARemote, Target(s.Remotes[0].Member)}
 		}
 	case maybeTopics:
@@ -426,7 +533,9 @@ func drawCut(t *rapid.T, s *Scenario, f *Fault) {
 	}
 	f.Targets = drawTargets(t, s)
 	f.Cut = rapid.SampledFrom([]Cut{CutBoth, CutOneWay}).Draw(t, "cut")
-	f.Others = slices.DeleteFunc(drawTargets(t, s), func(o Target) bool { return o.Member() > 0 && slices.Contains(f.Targets, o) })
+	f.Others = slices.DeleteFunc(drawTargets(t, s), func(o Target) bool {
+		return o.Member() > 0 && slices.Contains(f.Targets, o)
+	})
 	if len(f.Others) == 0 || rapid.Bool().Draw(t, "rest") {
 		f.Others = []Target{Rest}
 	}
@@ -447,7 +556,10 @@ func drawVerdicts(t *rapid.T, s *Scenario) {
 		}
 		switch rapid.IntRange(0, 3).Draw(t, "promise") {
 		case 0:
-			s.Waivers = append(s.Waivers, Waiver{Promise: name, Because: rapid.StringMatching(`[ -~]{0,20}[a-z]`).Draw(t, "because")})
+			s.Waivers = append(s.Waivers, Waiver{
+				Promise: name,
+				Because: rapid.StringMatching(`[ -~]{0,20}[a-z]`).Draw(t, "because"),
+			})
 		case 1:
 			s.Promises = append(s.Promises, drawPromise(t, s, name))
 		case 2:

@@ -9,8 +9,11 @@ import (
 
 // When says at which times something happens.
 type When struct {
-	Kind  WhenKind
-	Span  Range         // At: the time is drawn from it. Within: the window. About and Sometimes: the window, open-ended if Hi is 0
+	Kind WhenKind
+
+	// At: the time is drawn from it. Within: the window. About and Sometimes: the window, open-ended if Hi is 0.
+	Span Range
+
 	Every time.Duration // Within: exact, from the start of the window. About: on average
 	Event Event         // Upon
 	Job   string        // Upon: only events of this job, or of this family; "" for any
@@ -29,8 +32,8 @@ const (
 	Upon      WhenKind = "upon"      // with an event of the trace
 )
 
-// Event is a kind of event in the trace that triggers a fault or a step. That happens right after the event, before any message
-// that the event caused is delivered.
+// Event is a kind of event in the trace that triggers a fault or a step. That happens right after the event, before any
+// message that the event caused is delivered.
 type Event string
 
 // The events.
@@ -48,24 +51,36 @@ const (
 // jobEvents concern a job, the others a server.
 var (
 	jobEvents = []Event{Firing, Assigning, Starting, Finishing, Losing}
-	events    = vocabulary[Event]{kind: "event", words: append(slices.Clip(slices.Clone(jobEvents)), Electing, Committing, Snapshotting)}
+	events    = vocabulary[Event]{
+		kind:  "event",
+		words: append(slices.Clip(slices.Clone(jobEvents)), Electing, Committing, Snapshotting),
+	}
 )
 
 // Fault is one fault and its time. A line that drops, duplicates and delays yields several.
 type Fault struct {
-	When    When
-	Verb    Verb
-	Targets []Target // the members it hits; for partition, clog and narrow the first side, or any-link; for heal core the members to heal, empty for random ones
-	Cut     Cut      // for partition, clog and narrow, unless with any-link
-	Others  []Target // for partition, clog and narrow: the other side
-	Chance  Chance   // for drop, duplicate, corrupt and disk-error: the probability for each frame or sync; for drift: the error of the clock; for slow, in place of Amount: the speed of the machine; for heal core: the share of seeds that heal only a core, 0 for all
-	Amount  Range    // for delay, slow and disk-slow: the added time; for skew and jump: the offset
-	Way     Way      // for skew and jump: ahead or behind; for drift: fast or slow
-	Among   []Verb   // for swarm: the faults to choose from; empty for all but upgrade and those of remote workers
-	Topics  []Topic  // for lie; empty: the seed chooses some
-	For     Range    // duration; zero: until something ends it
-	Core    bool     // for heal: only a majority is healed, the rest stays broken
-	Line    int
+	When When
+	Verb Verb
+
+	// The members it hits; for partition, clog and narrow the first side, or any-link; for heal core the members to
+	// heal, empty for random ones.
+	Targets []Target
+
+	Cut    Cut      // for partition, clog and narrow, unless with any-link
+	Others []Target // for partition, clog and narrow: the other side
+
+	// For drop, duplicate, corrupt and disk-error: the probability for each frame or sync; for drift: the error of the
+	// clock; for slow, in place of Amount: the speed of the machine; for heal core: the share of seeds that heal only a
+	// core, 0 for all.
+	Chance Chance
+
+	Amount Range   // for delay, slow and disk-slow: the added time; for skew and jump: the offset
+	Way    Way     // for skew and jump: ahead or behind; for drift: fast or slow
+	Among  []Verb  // for swarm: the faults to choose from; empty for all but upgrade and those of remote workers
+	Topics []Topic // for lie; empty: the seed chooses some
+	For    Range   // duration; zero: until something ends it
+	Core   bool    // for heal: only a majority is healed, the rest stays broken
+	Line   int
 }
 
 // Cut is the direction in which a partition or clog works.
@@ -80,8 +95,8 @@ const (
 // Target is a member's name or one of the words below, which are resolved each time the fault is injected.
 type Target string
 
-// The targets that are not names. They only match members that the fault can affect: crash any takes one that is running, restart any
-// one that is not.
+// The targets that are not names. They only match members that the fault can affect: crash any takes one that is
+// running, restart any one that is not.
 const (
 	Leader   Target = "leader"   // the current leader, if any
 	Follower Target = "follower" // a random server that does not lead
@@ -128,8 +143,11 @@ type Step struct {
 	Backfill   Backfill   // for StepBackfill
 	Running    bool       // for StepCancelBackfill: also the running executions
 
-	Values []Pair        // the parameters of a run or backfill, the results of a repair that is Done, or a message
-	Key    string        // for StepRun, which is a booking if it has Key or Due; for StepCancelBooking; the run id of StepPing
+	Values []Pair // the parameters of a run or backfill, the results of a repair that is Done, or a message
+
+	// For StepRun, which is a booking if it has Key or Due; for StepCancelBooking; the run id of StepPing.
+	Key string
+
 	Due    time.Duration // for StepRun, after the start of the run; 0: now
 	Done   bool          // for StepRepair: it succeeds without running
 	Source string        // the path of a file, or the topic of a message
@@ -180,8 +198,10 @@ var stepVerbs = vocabulary[StepVerb]{
 	kind: "verb",
 	words: []StepVerb{
 		StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler,
-		StepPutCalendar, StepDeleteCalendar, StepPutPause, StepDeletePause, StepResumePause, StepBackfill, StepCancelBackfill,
-		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair, StepPutFile, StepDeleteFile, StepPutMessage, StepPing, StepPutScope,
+		StepPutCalendar, StepDeleteCalendar, StepPutPause, StepDeletePause,
+		StepResumePause, StepBackfill, StepCancelBackfill,
+		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair,
+		StepPutFile, StepDeleteFile, StepPutMessage, StepPing, StepPutScope,
 		StepRelease,
 	},
 }
@@ -206,11 +226,14 @@ const (
 	Delay     Verb = "delay"
 	Heal      Verb = "heal"
 
-	Corrupt        Verb = "corrupt"         // a bit flips, or a frame comes from another cluster
-	Skew           Verb = "skew"            // the wall clock is off until the fault ends
-	Drift          Verb = "drift"           // both clocks run too fast or too slow until the fault ends
-	Jump           Verb = "jump"            // the wall clock is set and stays wrong; "for" sets it back
-	Slow           Verb = "slow"            // the agent takes this long for each message, timer and frame, or the whole machine runs at this speed
+	Corrupt Verb = "corrupt" // a bit flips, or a frame comes from another cluster
+	Skew    Verb = "skew"    // the wall clock is off until the fault ends
+	Drift   Verb = "drift"   // both clocks run too fast or too slow until the fault ends
+	Jump    Verb = "jump"    // the wall clock is set and stays wrong; "for" sets it back
+
+	// The agent takes this long for each message, timer and frame, or the whole machine runs at this speed.
+	Slow Verb = "slow"
+
 	DiskFull       Verb = "disk-full"       // all writes fail
 	DiskSlow       Verb = "disk-slow"       // each sync takes this long
 	DiskError      Verb = "disk-error"      // each sync fails with this probability
@@ -222,14 +245,20 @@ const (
 	RollingRestart Verb = "rolling-restart" // the members restart one after the other, followers first
 	Upgrade        Verb = "upgrade"         // the agent restarts as this release; members start as the previous one
 	Namesake       Verb = "namesake"        // another machine starts an agent under the member's name
-	Rekey          Verb = "rekey"           // the members restart one after the other, followers first, with a new cluster secret
-	OutOfMemory    Verb = "out-of-memory"   // the kernel kills a job's process, or else the agent
-	Narrow         Verb = "narrow"          // only small frames pass between the two sides
-	Swarm          Verb = "swarm"           // one of a random subset of all faults, with a random strength
+
+	// The members restart one after the other, followers first, with a new cluster secret.
+	Rekey Verb = "rekey"
+
+	OutOfMemory Verb = "out-of-memory" // the kernel kills a job's process, or else the agent
+	Narrow      Verb = "narrow"        // only small frames pass between the two sides
+	Swarm       Verb = "swarm"         // one of a random subset of all faults, with a random strength
 
 	DropLinks Verb = "drop-links" // a NAT forgets the connections of a remote worker, and tells neither end
-	Remove    Verb = "remove"     // an admin removes a remote worker; after "for" an empty machine is admitted under its name
-	Lie       Verb = "lie"        // a remote worker sends well-formed messages that are false
+
+	// An admin removes a remote worker; after "for" an empty machine is admitted under its name.
+	Remove Verb = "remove"
+
+	Lie Verb = "lie" // a remote worker sends well-formed messages that are false
 )
 
 // Way is the direction in which a clock is wrong.
@@ -332,7 +361,10 @@ var faultKinds = []faultKind{
 var faultVerbs = vocabulary[Verb]{kind: "verb", words: verbsThat(func(faultKind) bool { return true })}
 
 // swarmVerbs are the verbs a swarm can choose: all that break something by themselves.
-var swarmVerbs = vocabulary[Verb]{kind: "fault", words: verbsThat(func(k faultKind) bool { return !k.repairs && k.verb != Swarm })}
+var swarmVerbs = vocabulary[Verb]{
+	kind:  "fault",
+	words: verbsThat(func(k faultKind) bool { return !k.repairs && k.verb != Swarm }),
+}
 
 func verbsThat(match func(faultKind) bool) []Verb {
 	var verbs []Verb

@@ -10,8 +10,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the expected output in testdata")
 
-// A golden file has cases separated by "====". A case is a scenario, "----", and the result of Parse: the printed scenario,
-// or the errors.
+// A golden file has cases separated by "====". A case is a scenario, "----", and the result of Parse: the printed
+// scenario, or the errors.
 const (
 	betweenCases = "====\n"
 	beforeOutput = "----\n"

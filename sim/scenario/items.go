@@ -65,7 +65,8 @@ func readEach(l *line, j *Job) {
 		j.Each.Shards = l.count("a number of shards", 1)
 		return
 	}
-	switch j.Each.Name = l.name("a number of shards, or the name of a parameter"); {
+	j.Each.Name = l.name("a number of shards, or the name of a parameter")
+	switch {
 	case l.accept("from"):
 		j.Each.From = l.word("a path (such as customers.ids)")
 	case l.accept("in"):
@@ -88,7 +89,7 @@ func showEach(j *Job) (string, bool) {
 func parseParallel(text string) (Parallel, error) {
 	number, percent := strings.CutSuffix(text, "%")
 	n, err := strconv.ParseUint(number, 10, 20)
-	if err != nil || n == 0 || percent && n > 100 {
+	if err != nil || n == 0 || (percent && n > 100) {
 		return Parallel{}, fmt.Errorf("%s is not a number from 1 or a percentage (such as 8 or 25%%)", quote(text))
 	}
 	return Parallel{int(n), percent}, nil
@@ -100,7 +101,8 @@ const maxListItems = 2048
 func readList(l *line, j *Job) {
 	name := l.name("the name of a result")
 	j.Lists = value(l, "a number of items or a range", parseLengths)
-	if j.Lists.Name = name; l.accept("malformed") {
+	j.Lists.Name = name
+	if l.accept("malformed") {
 		j.Lists.Malformed = l.chance()
 	}
 }
@@ -113,7 +115,8 @@ func parseLengths(text string) (List, error) {
 	least, errLo := strconv.ParseUint(lo, 10, 20)
 	most, errHi := strconv.ParseUint(hi, 10, 20)
 	if errLo != nil || errHi != nil || least > most || most > maxListItems {
-		return List{}, fmt.Errorf("%s is not a number of items (such as 5 or 0..8, up to %d)", quote(text), maxListItems)
+		return List{}, fmt.Errorf("%s is not a number of items (such as 5 or 0..8, up to %d)",
+			quote(text), maxListItems)
 	}
 	return List{Least: int(least), Most: int(most)}, nil
 }

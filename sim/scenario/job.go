@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Job is a job of the cluster and the behavior of its process. Zero fields mean the product's default, and a process that exits
-// immediately, succeeds, writes nothing and obeys signals.
+// Job is a job of the cluster and the behavior of its process. Zero fields mean the product's default, and a process
+// that exits immediately, succeeds, writes nothing and obeys signals.
 type Job struct {
 	Name     string
 	Times    int // 0 for a single job called Name; else a family of jobs called Name-1 … Name-Times
@@ -171,7 +171,10 @@ const (
 	RetryOnDifferent RetryOn = "different"
 )
 
-var retryOns = vocabulary[RetryOn]{kind: "member for retries", words: []RetryOn{RetryOnSame, RetryOnAny, RetryOnDifferent}}
+var retryOns = vocabulary[RetryOn]{
+	kind:  "member for retries",
+	words: []RetryOn{RetryOnSame, RetryOnAny, RetryOnDifferent},
+}
 
 // Compat selects the scheduler whose rules a job follows. A job defaults to the cluster's value, and the cluster to
 // CompatNone.
@@ -195,7 +198,10 @@ const (
 	RetryAfterLoss    RetryAfter = "lost"
 )
 
-var retryAfters = vocabulary[RetryAfter]{kind: "attempt outcome", words: []RetryAfter{RetryAfterAny, RetryAfterFailure, RetryAfterLoss}}
+var retryAfters = vocabulary[RetryAfter]{
+	kind:  "attempt outcome",
+	words: []RetryAfter{RetryAfterAny, RetryAfterFailure, RetryAfterLoss},
+}
 
 // Overlap is what happens when a job is due while it still runs.
 type Overlap string
@@ -272,7 +278,10 @@ const (
 	NotifyNever   NotifyOn = "never"
 )
 
-var notifyOns = vocabulary[NotifyOn]{kind: "notification rule", words: []NotifyOn{NotifyAlways, NotifyFailure, NotifyNever}}
+var notifyOns = vocabulary[NotifyOn]{
+	kind:  "notification rule",
+	words: []NotifyOn{NotifyAlways, NotifyFailure, NotifyNever},
+}
 
 // Gap is what happens to a due time that a DST transition skips.
 type Gap string

@@ -28,8 +28,8 @@ func (t token) show() string {
 	return quote(t.text)
 }
 
-// line reads one line of a scenario, word by word. After the first error all reads return zero values, so callers can read the
-// whole line and check for an error once at the end.
+// line reads one line of a scenario, word by word. After the first error all reads return zero values, so callers can
+// read the whole line and check for an error once at the end.
 type line struct {
 	no      int
 	toks    []token
@@ -88,7 +88,7 @@ func (l *line) takeString(text string) string {
 			return ""
 		case '\\':
 			i++
-			if i == len(text) || text[i] != '"' && text[i] != '\\' {
+			if i == len(text) || (text[i] != '"' && text[i] != '\\') {
 				l.fail(`a backslash in a string must be followed by " or \`)
 				return ""
 			}
@@ -331,8 +331,8 @@ func didYouMean[T ~string](word string, known []T) string {
 	return ""
 }
 
-// nearest returns the first of the known words that takes the fewest edits to reach. It allows at most two edits, and at most
-// half as many as the word has letters.
+// nearest returns the first of the known words that takes the fewest edits to reach. It allows at most two edits, and
+// at most half as many as the word has letters.
 func nearest[T ~string](word string, known []T) (best T, ok bool) {
 	limit := min(2, len(word)/2)
 	for _, k := range known {
@@ -340,7 +340,9 @@ func nearest[T ~string](word string, known []T) (best T, ok bool) {
 			continue // too far apart, and expensive for a long word
 		}
 		if d := orrery.TypoDistance(word, string(k)); d <= limit {
-			best, ok, limit = k, true, d-1
+			best = k
+			ok = true
+			limit = d - 1
 		}
 	}
 	return best, ok

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// Parse parses a scenario. name is the file's name, for errors. An error is always of type Errors, and the scenario is then nil.
-// Parse checks how the parts fit together only if every line is valid by itself, so that one typo does not cause ten errors.
+// Parse parses a scenario. name is the file's name, for errors. An error is always of type Errors, and the scenario is
+// then nil. Parse checks how the parts fit together only if every line is valid by itself, so that one typo does not
+// cause ten errors.
 func Parse(name string, text []byte) (*Scenario, error) {
 	p := &parser{s: blank(name), seen: map[string]int{}}
 	lines := strings.Split(string(text), "\n")
@@ -131,7 +132,8 @@ func needsTime(verb string) string {
 	return fmt.Sprintf("%s needs a time before it, such as: at 60s %s …", verb, verb)
 }
 
-// The limits of a scenario, far above what any needs. They keep the time for reading and checking proportional to the text.
+// The limits of a scenario, far above what any needs. They keep the time for reading and checking proportional
+// to the text.
 const (
 	maxMembers = 1000
 	maxTags    = 10_000
@@ -184,12 +186,14 @@ func (p *parser) starts(l *line) {
 	p.s.Starts = value(l, "a time (such as 2026-03-29T00:50:00Z)", parseStart)
 }
 
-// parseStart reads a wall clock time. The allowed years leave room for a century before nanoseconds since 1970 overflow 64 bits.
+// parseStart reads a wall clock time. The allowed years leave room for a century before nanoseconds since 1970 overflow
+// 64 bits.
 func parseStart(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, text)
 	t = t.UTC()
 	if err != nil || t.Year() < 1970 || t.Year() > 2150 {
-		return time.Time{}, fmt.Errorf("%s is not a time between 1970 and 2150 (such as 2026-03-29T00:50:00Z)", quote(text))
+		return time.Time{}, fmt.Errorf("%s is not a time between 1970 and 2150 (such as 2026-03-29T00:50:00Z)",
+			quote(text))
 	}
 	return t, nil
 }
@@ -199,7 +203,11 @@ func (p *parser) zone(l *line) { p.s.Zone = l.word("a time zone (such as Europe/
 func (p *parser) upgradeFrom(l *line) { p.s.UpgradeFrom = l.word("a release (such as 1.1.0)") }
 
 func (p *parser) engines(l *line) {
-	p.s.Engines = Engines{Only: unique(l, list(l, func() Engine { return engines.read(l) })), Why: l.comment, Line: l.no}
+	p.s.Engines = Engines{
+		Only: unique(l, list(l, func() Engine { return engines.read(l) })),
+		Why:  l.comment,
+		Line: l.no,
+	}
 }
 
 func (p *parser) sets(l *line) {
@@ -247,7 +255,8 @@ func (p *parser) tag(l *line) {
 func (l *line) tagPair() Place {
 	pair := value(l, "a tag (such as role=web)", parsePlace)
 	if l.ok() && pair.Count > 0 {
-		l.failf("%q has a number of members, which only works for jobs; write %s=%s", pair.String(), pair.Key, pair.Value)
+		l.failf("%q has a number of members, which only works for jobs; write %s=%s",
+			pair.String(), pair.Key, pair.Value)
 	}
 	return pair
 }

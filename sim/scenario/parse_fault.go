@@ -19,7 +19,7 @@ func (p *parser) at(l *line) {
 	case l.accept("every"):
 		w.Nth = 0
 		readEvent(l, &w)
-	case word != "" && (word[0] == '-' || '0' <= word[0] && word[0] <= '9'):
+	case word != "" && (word[0] == '-' || ('0' <= word[0] && word[0] <= '9')):
 		w = When{Kind: At, Span: l.span()}
 	default:
 		readEvent(l, &w)
@@ -50,12 +50,13 @@ func readEvent(l *line, w *When) {
 	}
 	w.Job = l.name("a job's name")
 	if l.ok() && !slices.Contains(jobEvents, w.Event) {
-		l.failf("%s is not about a job; leave out %s (events about a job are %s)", w.Event, quote(w.Job), join(jobEvents))
+		l.failf("%s is not about a job; leave out %s (events about a job are %s)",
+			w.Event, quote(w.Job), join(jobEvents))
 	}
 }
 
-// namesJob reports whether the next word is a job rather than a verb. If neither this word nor the next is a verb, one that is
-// nearly a verb counts as a misspelled one.
+// namesJob reports whether the next word is a job rather than a verb. If neither this word nor the next is a verb, one
+// that is nearly a verb counts as a misspelled one.
 func namesJob(l *line) bool {
 	word := l.ahead(0)
 	if word == "" || isVerb(word) {
@@ -75,7 +76,8 @@ func isVerb(word string) bool {
 
 // isSoftVerb reports whether word is a verb that jobs can be named like, because released scenarios could.
 func isSoftVerb(word string) bool {
-	return word == string(StepBackfill) || word == string(StepRepair) || word == string(StepPing) || word == string(StepRelease) ||
+	return word == string(StepBackfill) || word == string(StepRepair) ||
+		word == string(StepPing) || word == string(StepRelease) ||
 		HitsRemotes(Verb(word))
 }
 
@@ -123,12 +125,19 @@ func (v StepVerb) kind() DefinitionKind {
 // stepOptions are the options that can follow the name in a step.
 var stepOptions = map[StepVerb][]option[Step]{
 	StepRun: {
-		scalar("date", func(s *Step) *string { return &s.Date }, func(l *line) string { return l.checkDate(l.word("a date")) }, func(date string) string { return date }),
+		scalar(
+			"date",
+			func(s *Step) *string { return &s.Date },
+			func(l *line) string { return l.checkDate(l.word("a date")) },
+			func(date string) string { return date },
+		),
 		keyOption, duration("due", func(s *Step) *time.Duration { return &s.Due }), withOption,
 	},
 	StepPing: {
-		bare("start", func(s *Step) *bool { return &s.Start }), bare("log", func(s *Step) *bool { return &s.Log }),
-		number("exit", "an exit code", func(s *Step) *int { return &s.Exit }), plain("rid", "a run id", func(s *Step) *string { return &s.Key }),
+		bare("start", func(s *Step) *bool { return &s.Start }),
+		bare("log", func(s *Step) *bool { return &s.Log }),
+		number("exit", "an exit code", func(s *Step) *int { return &s.Exit }),
+		plain("rid", "a run id", func(s *Step) *string { return &s.Key }),
 	},
 	StepBackfill:       {withOption},
 	StepCancelBooking:  {keyOption},
@@ -188,7 +197,8 @@ func (p *parser) faults(l *line, w When, verb Verb) {
 	}
 	c.read(l)
 	for _, f := range all {
-		f.When, f.For = w, lasts
+		f.When = w
+		f.For = lasts
 		p.s.Faults = append(p.s.Faults, f)
 	}
 }
@@ -217,8 +227,11 @@ func (k faultKind) read(l *line, p part, f *Fault) {
 	case aSpeed:
 		if !l.accept("to") {
 			f.Amount = k.amount(l)
-		} else if f.Chance = l.chance(); l.ok() && f.Chance < minSpeed {
-			l.failf("%s works down to a speed of %s, not %s", k.verb, minSpeed, f.Chance)
+		} else {
+			f.Chance = l.chance()
+			if l.ok() && f.Chance < minSpeed {
+				l.failf("%s works down to a speed of %s, not %s", k.verb, minSpeed, f.Chance)
+			}
 		}
 	case maybeCore:
 		readCore(l, f)
@@ -309,7 +322,8 @@ var aTarget = "a target (" + targets.list() + ", or members such as m1, m2)"
 func readTarget(l *line) Target {
 	word := l.word(aTarget)
 	if l.ok() && memberNumber(word) == 0 && !targets.has(word) {
-		l.failf("unknown target %s%s (targets are %s, or members such as m1, m2)", quote(word), didYouMean(word, targets.words), targets.list())
+		l.failf("unknown target %s%s (targets are %s, or members such as m1, m2)",
+			quote(word), didYouMean(word, targets.words), targets.list())
 	}
 	return Target(word)
 }
@@ -383,7 +397,8 @@ func (c clauses) unexpected(word string) string {
 	if known == nil {
 		return fmt.Sprintf("unexpected %s; the line should end before it", quote(word))
 	}
-	return fmt.Sprintf("unexpected %s%s (expected one of: %s)", quote(word), didYouMean(word, known), strings.Join(examples, ", "))
+	return fmt.Sprintf("unexpected %s%s (expected one of: %s)",
+		quote(word), didYouMean(word, known), strings.Join(examples, ", "))
 }
 
 func readEvery(l *line, w *When) {
@@ -391,7 +406,8 @@ func readEvery(l *line, w *When) {
 	if l.ok() && (w.Kind != At || w.Span.Lo == w.Span.Hi) {
 		l.failf("every needs a window to repeat in, such as: at 2m..5m … every %s", formatDuration(every))
 	}
-	w.Kind, w.Every = Within, every
+	w.Kind = Within
+	w.Every = every
 }
 
 func readFrom(l *line, w *When) {

@@ -28,7 +28,10 @@ func readJob(l *line) Job {
 }
 
 // scheduleWords are the words that begin a schedule.
-var scheduleWords = vocabulary[string]{kind: "schedule", words: []string{"every", "cron", "at", "manually", "after", "needs"}}
+var scheduleWords = vocabulary[string]{
+	kind:  "schedule",
+	words: []string{"every", "cron", "at", "manually", "after", "needs"},
+}
 
 // scheduleExamples lists the forms of schedules for errors.
 const scheduleExamples = `schedules are every 10s, cron "0 * * * * *", at 2m, manually, after JOB on success, needs JOB and JOB`
@@ -207,11 +210,18 @@ var jobOptions = []option[Job]{
 	{word: "backoff", read: readBackoff, format: showBackoff},
 	choice("retry-on", retryOns, func(j *Job) *RetryOn { return &j.RetryOn }),
 	choice("retry-after", retryAfters, func(j *Job) *RetryAfter { return &j.RetryAfter }),
-	scalar("overlap", func(j *Job) *Overlap { return &j.Overlap }, readOverlap, func(o Overlap) string { return string(o) }),
+	scalar("overlap", func(j *Job) *Overlap { return &j.Overlap }, readOverlap, func(o Overlap) string {
+		return string(o)
+	}),
 	number("queue-limit", "a number of executions", func(j *Job) *int { return &j.QueueLimit }),
 	choice("queue-keep", queueKeeps, func(j *Job) *QueueKeep { return &j.QueueKeep }),
 	number("max-parallel", "a number of executions", func(j *Job) *int { return &j.MaxParallel }),
-	scalar("priority", func(j *Job) *int { return &j.Priority }, func(l *line) int { return value(l, "a priority", parsePriority) }, strconv.Itoa),
+	scalar(
+		"priority",
+		func(j *Job) *int { return &j.Priority },
+		func(l *line) int { return value(l, "a priority", parsePriority) },
+		strconv.Itoa,
+	),
 	choice("misfire", misfires, func(j *Job) *Misfire { return &j.Misfire }),
 	duration("misfire-window", func(j *Job) *time.Duration { return &j.MisfireWindow }),
 	number("misfire-max", "a number of due times", func(j *Job) *int { return &j.MisfireMax }),
@@ -272,7 +282,8 @@ func readTimes(l *line) int {
 func readWaits(l *line, j *Job) {
 	l.expect("for")
 	s := readNeeds(l)
-	if j.WaitsFor = s.Needs; s.Join == JoinAny {
+	j.WaitsFor = s.Needs
+	if s.Join == JoinAny {
 		l.fail(`a job waits for all of these jobs; join them with "and"`)
 	}
 }
@@ -319,7 +330,9 @@ const factorDecimals = 3
 
 // backoffOptions are the options after the initial wait.
 var backoffOptions = []option[Backoff]{
-	scalar("factor", func(b *Backoff) *int { return &b.Factor }, func(l *line) int { return value(l, "a factor", parseFactor) },
+	scalar("factor", func(b *Backoff) *int { return &b.Factor }, func(l *line) int {
+		return value(l, "a factor", parseFactor)
+	},
 		func(f int) string { return formatDecimal(f, factorDecimals) }),
 	duration("max", func(b *Backoff) *time.Duration { return &b.Max }),
 	scalar("jitter", func(b *Backoff) *Chance { return &b.Jitter }, (*line).chance, Chance.String),
@@ -329,7 +342,8 @@ func readBackoff(l *line, j *Job) {
 	b := Backoff{Initial: l.duration()}
 	readKnownOptions(l, backoffOptions, &b)
 	if l.ok() && b.Max > 0 && b.Max < b.Initial {
-		l.failf("the back-off starts at %s, which is more than its max %s", formatDuration(b.Initial), formatDuration(b.Max))
+		l.failf("the back-off starts at %s, which is more than its max %s",
+			formatDuration(b.Initial), formatDuration(b.Max))
 	}
 	j.Backoff = b
 }
@@ -345,7 +359,8 @@ const maxPriority = 100
 func parsePriority(text string) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < -maxPriority || n > maxPriority {
-		return 0, fmt.Errorf("%s is not a priority (a whole number from %d to %d)", quote(text), -maxPriority, maxPriority)
+		return 0, fmt.Errorf("%s is not a priority (a whole number from %d to %d)",
+			quote(text), -maxPriority, maxPriority)
 	}
 	return n, nil
 }
@@ -353,7 +368,8 @@ func parsePriority(text string) (int, error) {
 func parseFactor(text string) (int, error) {
 	n, ok := parseDecimal(text, factorDecimals)
 	if !ok || n < 1000 || n > maxCount {
-		return 0, fmt.Errorf("%s is not a factor (such as 2 or 1.5, at least 1, with up to %d decimals)", quote(text), factorDecimals)
+		return 0, fmt.Errorf("%s is not a factor (such as 2 or 1.5, at least 1, with up to %d decimals)",
+			quote(text), factorDecimals)
 	}
 	return n, nil
 }
@@ -378,7 +394,11 @@ func places[T any](word string, readOne func(*line) Place, at func(*T) *[]Place)
 			*at(t), seen[p.Key] = append(*at(t), p), true
 		}
 	}
-	return option[T]{word: word, read: read, format: func(t *T) (string, bool) { return showPlaces(*at(t)), len(*at(t)) > 0 }}
+	return option[T]{
+		word:   word,
+		read:   read,
+		format: func(t *T) (string, bool) { return showPlaces(*at(t)), len(*at(t)) > 0 },
+	}
 }
 
 func (l *line) place() Place { return value(l, "a tag (such as role=web or role=web:2)", parsePlace) }
@@ -403,8 +423,9 @@ func parsePlace(text string) (Place, error) {
 	tag, count, counted := strings.Cut(text, ":")
 	key, val, _ := strings.Cut(tag, "=")
 	n, err := strconv.ParseUint(count, 10, 20)
-	if !isName(key) || !isName(val) || counted && (err != nil || n == 0) {
-		return Place{}, fmt.Errorf("%s is not a tag (such as role=web, or role=web:2 for two such members)", quote(text))
+	if !isName(key) || !isName(val) || (counted && (err != nil || n == 0)) {
+		return Place{}, fmt.Errorf("%s is not a tag (such as role=web, or role=web:2 for two such members)",
+			quote(text))
 	}
 	return Place{Key: key, Value: val, Count: int(n)}, nil
 }

@@ -14,10 +14,21 @@ import (
 // alike compares scenarios or their parts, ignoring line numbers and the difference between nil and empty.
 var alike = cmp.Options{
 	cmpopts.EquateEmpty(),
-	cmpopts.IgnoreFields(Remote{}, "Line"), cmpopts.IgnoreFields(Tag{}, "Line"), cmpopts.IgnoreFields(Slots{}, "Line"), cmpopts.IgnoreFields(Users{}, "Line"), cmpopts.IgnoreFields(Job{}, "Line"), cmpopts.IgnoreFields(Definition{}, "Line"),
-	cmpopts.IgnoreFields(Clients{}, "Line"), cmpopts.IgnoreFields(Step{}, "Line"), cmpopts.IgnoreFields(Fault{}, "Line"),
-	cmpopts.IgnoreFields(Promise{}, "Line"), cmpopts.IgnoreFields(Waiver{}, "Line"), cmpopts.IgnoreFields(Expect{}, "Line"),
-	cmpopts.IgnoreFields(Knob{}, "Line"), cmpopts.IgnoreFields(MustBreak{}, "Line"), cmpopts.IgnoreFields(Engines{}, "Line"),
+	cmpopts.IgnoreFields(Remote{}, "Line"),
+	cmpopts.IgnoreFields(Tag{}, "Line"),
+	cmpopts.IgnoreFields(Slots{}, "Line"),
+	cmpopts.IgnoreFields(Users{}, "Line"),
+	cmpopts.IgnoreFields(Job{}, "Line"),
+	cmpopts.IgnoreFields(Definition{}, "Line"),
+	cmpopts.IgnoreFields(Clients{}, "Line"),
+	cmpopts.IgnoreFields(Step{}, "Line"),
+	cmpopts.IgnoreFields(Fault{}, "Line"),
+	cmpopts.IgnoreFields(Promise{}, "Line"),
+	cmpopts.IgnoreFields(Waiver{}, "Line"),
+	cmpopts.IgnoreFields(Expect{}, "Line"),
+	cmpopts.IgnoreFields(Knob{}, "Line"),
+	cmpopts.IgnoreFields(MustBreak{}, "Line"),
+	cmpopts.IgnoreFields(Engines{}, "Line"),
 }
 
 const preamble = "members 3 servers, 2 agents\nlasts 10m\njob report manually\njob backup manually\njob tick manually times 9\n"
@@ -80,10 +91,12 @@ func TestParseJobOptions(t *testing.T) {
 		"history 5":          {History: 5},
 		"times 100":          {Times: 100},
 
-		"backoff 5s jitter 50%":          {Backoff: Backoff{Initial: 5 * time.Second, Jitter: 500_000}},
-		"backoff 5s max 1m factor 1.5":   {Backoff: Backoff{Initial: 5 * time.Second, Factor: 1500, Max: time.Minute}},
-		"results rows, id":               {Results: []string{"rows", "id"}},
-		"params a, b=1, c from up.rows":  {Params: []Param{{Name: "a"}, {Name: "b", Default: "1"}, {Name: "c", From: "up.rows"}}},
+		"backoff 5s jitter 50%":        {Backoff: Backoff{Initial: 5 * time.Second, Jitter: 500_000}},
+		"backoff 5s max 1m factor 1.5": {Backoff: Backoff{Initial: 5 * time.Second, Factor: 1500, Max: time.Minute}},
+		"results rows, id":             {Results: []string{"rows", "id"}},
+		"params a, b=1, c from up.rows": {
+			Params: []Param{{Name: "a"}, {Name: "b", Default: "1"}, {Name: "c", From: "up.rows"}},
+		},
 		"uses db1=1 slots=4":             {Uses: []Pair{{"db1", "1"}, {"slots", "4"}}},
 		"each 4 parallel 50%":            {Each: Each{Shards: 4}, Parallel: Parallel{N: 50, Percent: true}},
 		"each id in a, b fails for b":    {Each: Each{Name: "id", Items: []string{"a", "b"}}, FailsFor: []string{"b"}},
@@ -114,7 +127,8 @@ func TestParseJobOptions(t *testing.T) {
 	covered := map[string]bool{}
 	for text, want := range tests {
 		covered[strings.Fields(text)[0]] = true
-		want.Name, want.Schedule = "a", manually
+		want.Name = "a"
+		want.Schedule = manually
 		t.Run(text, func(t *testing.T) {
 			s := mustParse(t, preamble+"job a manually "+text)
 			if diff := cmp.Diff(want, s.Jobs[3], alike); diff != "" {
@@ -254,8 +268,15 @@ must-break chain-once
 		},
 		Slots: []Slots{{Member: "m1", N: 2}, {Member: "m4", N: 2}},
 		Cluster: Cluster{
-			LostAfter: 30 * time.Second, MisfireAfter: 10 * time.Second, Heartbeat: time.Second,
-			MaxClockSkew: 500 * time.Millisecond, HistoryMaxBytes: 65536, HistoryMaxAge: time.Hour, RequestsKept: 100, RequestsMaxAge: 10 * time.Minute, DkronPlacement: true,
+			LostAfter:       30 * time.Second,
+			MisfireAfter:    10 * time.Second,
+			Heartbeat:       time.Second,
+			MaxClockSkew:    500 * time.Millisecond,
+			HistoryMaxBytes: 65536,
+			HistoryMaxAge:   time.Hour,
+			RequestsKept:    100,
+			RequestsMaxAge:  10 * time.Minute,
+			DkronPlacement:  true,
 		},
 		Network: Network{Latency: Exactly(2 * time.Millisecond)},
 		Clients: []Clients{
@@ -337,7 +358,10 @@ func TestNamesOfMembersAndOfFamilies(t *testing.T) {
 }
 
 func TestNamesOfMembers(t *testing.T) {
-	tests := map[string]int{"m1": 1, "m12": 12, "m0": 0, "m01": 0, "m": 0, "m+1": 0, "n1": 0, "leader": 0, "m1x": 0, "m1000": 1000, "m1001": 0}
+	tests := map[string]int{
+		"m1": 1, "m12": 12, "m0": 0, "m01": 0, "m": 0, "m+1": 0, "n1": 0,
+		"leader": 0, "m1x": 0, "m1000": 1000, "m1001": 0,
+	}
 	for name, want := range tests {
 		if got := Target(name).Member(); got != want {
 			t.Errorf("Member of %q is %d, want %d", name, got, want)
@@ -360,8 +384,10 @@ func TestNearestWord(t *testing.T) {
 
 func TestACloneIsIndependent(t *testing.T) {
 	s := mustParse(t, whole(strings.Join([]string{
-		"members 3 servers, 2 agents", "lasts 10m", "engines live", "set smoke", "job a manually", "tag m1 a=b", "slots m1 2", "clients 1 get", "at 1s run a",
-		"at 2s crash m1", "promise calm", `waive chain-once because "x"`, "expect probe p", "knob k", "must-break no-overlap",
+		"members 3 servers, 2 agents", "lasts 10m", "engines live", "set smoke",
+		"job a manually", "tag m1 a=b", "slots m1 2", "clients 1 get", "at 1s run a",
+		"at 2s crash m1", "promise calm", `waive chain-once because "x"`,
+		"expect probe p", "knob k", "must-break no-overlap",
 	}, "\n")))
 	before := string(Print(s))
 	c := s.Clone()
@@ -369,9 +395,18 @@ func TestACloneIsIndependent(t *testing.T) {
 		t.Fatalf("the clone differs:\n%s", diff)
 	}
 	c.Sets[0] = "soak"
-	c.Engines.Only[0], c.Tags[0].Key, c.Slots[0].N, c.Jobs[0].Name, c.Clients[0].N = "x", "x", 9, "x", 9
-	c.Steps[0].Job, c.Faults[0].Verb, c.Promises[0].Name, c.Waivers[0].Because = "x", Pause, StatesAgree, "y"
-	c.Expects[0].Probe, c.Knobs[0].Name, c.MustBreaks[0].Promise = "x", "x", Calm
+	c.Tags[0].Key = "x"
+	c.Slots[0].N = 9
+	c.Jobs[0].Name = "x"
+	c.Clients[0].N = 9
+	c.Engines.Only[0] = "x"
+	c.Steps[0].Job = "x"
+	c.Faults[0].Verb = Pause
+	c.Promises[0].Name = StatesAgree
+	c.Waivers[0].Because = "y"
+	c.Expects[0].Probe = "x"
+	c.Knobs[0].Name = "x"
+	c.MustBreaks[0].Promise = Calm
 	if after := string(Print(s)); after != before {
 		t.Errorf("writing to the clone changed the original:\n%s", cmp.Diff(before, after))
 	}
@@ -386,9 +421,12 @@ func TestSizeLimits(t *testing.T) {
 		return b.String()
 	}
 	tests := map[string]struct{ most, more string }{
-		"tags":   {lines(maxTags/2, "tag m1, m2 k%d=v"), "tag m1, m2 k=v"},
-		"jobs":   {lines(maxJobs, "job j%d manually"), "job j manually"},
-		"a name": {"job " + strings.Repeat("j", maxName) + " manually\n", "job " + strings.Repeat("i", maxName+1) + " manually"},
+		"tags": {lines(maxTags/2, "tag m1, m2 k%d=v"), "tag m1, m2 k=v"},
+		"jobs": {lines(maxJobs, "job j%d manually"), "job j manually"},
+		"a name": {
+			"job " + strings.Repeat("j", maxName) + " manually\n",
+			"job " + strings.Repeat("i", maxName+1) + " manually",
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// Print returns the text of s. Parse returns an equal scenario for it, except for line numbers. The text is in a standard form:
-// members before jobs, jobs before faults, no defaults, and no comments except the one at the top and the one on the engines line.
-// s must pass Check.
+// Print returns the text of s. Parse returns an equal scenario for it, except for line numbers. The text is in a
+// standard form: members before jobs, jobs before faults, no defaults, and no comments except the one at the top and
+// the one on the engines line. s must pass Check.
 func Print(s *Scenario) []byte {
 	var b bytes.Buffer
 	if s.About != "" {
@@ -19,7 +19,9 @@ func Print(s *Scenario) []byte {
 			b.WriteString(strings.TrimRight("# "+text, " ") + "\n")
 		}
 	}
-	for _, block := range [][]row{s.head(), s.memberRows(), s.definitionRows(), s.workload(), s.actions(), s.promiseRows()} {
+	for _, block := range [][]row{
+		s.head(), s.memberRows(), s.definitionRows(), s.workload(), s.actions(), s.promiseRows(),
+	} {
 		if b.Len() > 0 && len(block) > 0 {
 			b.WriteByte('\n')
 		}
@@ -56,7 +58,11 @@ func writeRows(b *bytes.Buffer, rows []row) {
 }
 
 func (s *Scenario) head() []row {
-	rows := []row{{"members", showMembers(s.Members)}, {"seeds", showSeeds(s.Seeds)}, {"lasts", formatDuration(s.Lasts)}}
+	rows := []row{
+		{"members", showMembers(s.Members)},
+		{"seeds", showSeeds(s.Seeds)},
+		{"lasts", formatDuration(s.Lasts)},
+	}
 	if !s.Starts.Equal(defaultStarts) {
 		rows = append(rows, row{"starts", s.Starts.UTC().Format(time.RFC3339Nano)})
 	}

@@ -11,8 +11,11 @@ import (
 
 // Promise sets parameters of a built-in promise, or is one of the scenario's own. Those are all named OwnPromises.
 type Promise struct {
-	Name   PromiseName
-	Jobs   []string      // for no-overlap: check only these jobs or families, empty for all; for an own promise: its jobs or families
+	Name PromiseName
+
+	// For no-overlap: check only these jobs or families, empty for all; for an own promise: its jobs or families.
+	Jobs []string
+
 	Within time.Duration // for cluster-settles: the limit after the last fault; for timely: the limit for each step
 	Claim  Claim         // for an own promise: the condition on its jobs
 	Line   int
@@ -105,7 +108,8 @@ var promiseNames = []PromiseName{
 	EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
-	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce, ParallelRespected, Heard, Apart, Contained, Archived, Calm, OwnPromises,
+	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce,
+	ParallelRespected, Heard, Apart, Contained, Archived, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.
@@ -145,7 +149,8 @@ type Claim struct {
 // ClaimVerb is the event of a run that a claim is about.
 type ClaimVerb string
 
-// The verbs. A run is an execution with all its attempts. It ends with the last one, and fails if it ends without success.
+// The verbs. A run is an execution with all its attempts. It ends with the last one, and fails if it
+// ends without success.
 const (
 	Starts   ClaimVerb = "starts"
 	Ends     ClaimVerb = "ends"
@@ -177,12 +182,15 @@ var claimForms = map[ClaimVerb][]struct{ word, example string }{
 	Ends:     {{"within", "ends within 10m"}, {"every", "ends every 1h"}},
 	Succeeds: {{"within", "succeeds within 10m"}, {"every", "succeeds every 1h"}, {"at", "succeeds at least 5 times"}},
 	Fails:    {{"at", "fails at most 2 times"}},
-	Runs:     {{"at", "runs at least 5 times, runs at most 2 at once"}, {"every", "runs every 1h"}, {"on", "runs on role=web"}},
-	Never:    {{"beside", "never beside backup"}, {"fails", "never fails"}},
+	Runs: {
+		{"at", "runs at least 5 times, runs at most 2 at once"}, {"every", "runs every 1h"}, {"on", "runs on role=web"},
+	},
+	Never: {{"beside", "never beside backup"}, {"fails", "never fails"}},
 }
 
-// isClaim reports whether a promise line is about a job, which may be named like a promise. Only no-overlap always means the
-// promise, since any word can follow it. A misspelled promise is taken for that promise unless a verb follows.
+// isClaim reports whether a promise line is about a job, which may be named like a promise. Only no-overlap always
+// means the promise, since any word can follow it. A misspelled promise is taken for that promise unless
+// a verb follows.
 func isClaim(l *line) bool {
 	next := l.ahead(1)
 	if next == "," || claimVerbs.has(next) {
@@ -212,7 +220,8 @@ func readClaim(l *line) Promise {
 
 // readRest reads a condition after its first word.
 func (c *Claim) readRest(l *line, word string) {
-	switch c.Kind = ClaimKind(word); word {
+	c.Kind = ClaimKind(word)
+	switch word {
 	case "within", "every":
 		c.Limit = l.duration()
 	case "on":
@@ -223,7 +232,8 @@ func (c *Claim) readRest(l *line, word string) {
 	case "beside":
 		c.Others = l.jobNames()
 	case "fails":
-		c.Verb, c.Kind = Fails, ClaimAtMost
+		c.Verb = Fails
+		c.Kind = ClaimAtMost
 	case "at":
 		c.readNumber(l)
 	}
@@ -232,8 +242,10 @@ func (c *Claim) readRest(l *line, word string) {
 // readNumber reads the rest of: at least 5 times, at most 2 times, at most 2 at once.
 func (c *Claim) readNumber(l *line) {
 	lowest := 0
-	if c.Kind = ClaimAtMost; l.accept("least") {
-		c.Kind, lowest = ClaimAtLeast, 1
+	c.Kind = ClaimAtMost
+	if l.accept("least") {
+		c.Kind = ClaimAtLeast
+		lowest = 1
 	} else {
 		l.expect("most")
 	}
@@ -241,7 +253,8 @@ func (c *Claim) readNumber(l *line) {
 	switch {
 	case c.Kind == ClaimAtMost && c.Verb == Runs && l.accept("at"):
 		l.expect("once")
-		if c.Kind = ClaimAtOnce; l.ok() && c.Times == 0 {
+		c.Kind = ClaimAtOnce
+		if l.ok() && c.Times == 0 {
 			l.failf("at most 0 at once would mean that it never runs; write runs at most 0 times")
 		}
 	case !l.accept("time"):

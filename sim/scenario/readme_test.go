@@ -41,7 +41,8 @@ func TestEveryExampleOfTheReferenceParses(t *testing.T) {
 	}
 }
 
-// allWords returns every word of the language, so that a word added to a table without an example in the reference is noticed.
+// allWords returns every word of the language, so that a word added to a table without an example in the
+// reference is noticed.
 func allWords() []string {
 	var all []string
 	for _, s := range statements {
@@ -61,8 +62,10 @@ func allWords() []string {
 	all = append(all, optionWords(networkOptions)...)
 	all = append(all, optionWords(clientOptions)...)
 	for _, list := range []string{
-		ops.list(), topics.list(), engines.list(), conditions.list(), retryOns.list(), overlaps.list(), queueKeeps.list(), misfires.list(), deliveries.list(),
-		onLosts.list(), gaps.list(), repeats.list(), events.list(), faultVerbs.list(), stepVerbs.list(), targets.list(), promises.list(), claimVerbs.list(), offsets.list(), rates.list(), sets.list(),
+		ops.list(), topics.list(), engines.list(), conditions.list(), retryOns.list(),
+		overlaps.list(), queueKeeps.list(), misfires.list(), deliveries.list(),
+		onLosts.list(), gaps.list(), repeats.list(), events.list(), faultVerbs.list(), stepVerbs.list(),
+		targets.list(), promises.list(), claimVerbs.list(), offsets.list(), rates.list(), sets.list(),
 		"to, term, factor, max, first, always, core, because, probe, within, of, heal, and, or, least, most, once, times, beside, server, servers, agents, |, >",
 	} {
 		all = append(all, strings.Split(list, ", ")...)

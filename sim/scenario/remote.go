@@ -44,8 +44,11 @@ const (
 )
 
 var topics = vocabulary[Topic]{
-	kind:  "topic",
-	words: []Topic{AboutResults, AboutAttempts, AboutNames, AboutClocks, AboutRole, AboutTags, AboutBookings, AboutRequests, AboutMessages},
+	kind: "topic",
+	words: []Topic{
+		AboutResults, AboutAttempts, AboutNames, AboutClocks, AboutRole,
+		AboutTags, AboutBookings, AboutRequests, AboutMessages,
+	},
 }
 
 // Topics returns all topics of lies.
@@ -61,7 +64,8 @@ var remoteOptions = []option[Remote]{
 
 func (p *parser) remote(l *line) {
 	members, r := unique(l, list(l, l.member)), Remote{Line: l.no}
-	if readOptions(l, "a remote worker", remoteOptions, &r); l.ok() && len(r.Tags) == 0 {
+	readOptions(l, "a remote worker", remoteOptions, &r)
+	if l.ok() && len(r.Tags) == 0 {
 		l.failf("the tags of the token are missing, such as: remote %s tags site=berlin", strings.Join(members, ", "))
 	}
 	for _, r.Member = range members {
@@ -80,7 +84,10 @@ func (c *checker) remotes() {
 			c.failf(r.Line, "%s is already remote on line %d", r.Member, before)
 		case memberNumber(r.Member) <= c.s.Members.Servers:
 			c.failf(r.Line, "%s is a server; only agents can be remote", r.Member)
-		case r.Scope != "" && !slices.ContainsFunc(c.s.Definitions, func(d Definition) bool { return d.Kind == KindScope && d.Name == r.Scope }):
+		case r.Scope != "" &&
+			!slices.ContainsFunc(c.s.Definitions, func(d Definition) bool {
+				return d.Kind == KindScope && d.Name == r.Scope
+			}):
 			c.failf(r.Line, "there is no scope %s; define it on a line that begins with scope", quote(r.Scope))
 		}
 		lines[r.Member] = r.Line
@@ -89,7 +96,8 @@ func (c *checker) remotes() {
 
 // remoteFault fails if a fault needs remote workers and can find none.
 func (c *checker) remoteFault(f Fault) {
-	needs := HitsRemotes(f.Verb) || slices.ContainsFunc(f.Among, HitsRemotes) || slices.Contains(f.Targets, ARemote) || slices.Contains(f.Others, ARemote)
+	needs := HitsRemotes(f.Verb) || slices.ContainsFunc(f.Among, HitsRemotes) ||
+		slices.Contains(f.Targets, ARemote) || slices.Contains(f.Others, ARemote)
 	if needs && len(c.s.Remotes) == 0 {
 		c.failf(f.Line, "there is no remote worker; add a line such as: remote m4 tags site=berlin")
 		return
@@ -98,7 +106,8 @@ func (c *checker) remoteFault(f Fault) {
 		return
 	}
 	for _, t := range f.Targets {
-		if _, remote := c.s.RemoteOf(string(t)); !remote && !slices.Contains([]Target{ARemote, AnAgent, Any, All, It}, t) {
+		_, remote := c.s.RemoteOf(string(t))
+		if !remote && !slices.Contains([]Target{ARemote, AnAgent, Any, All, It}, t) {
 			c.failf(f.Line, "%s hits only remote workers, not %s; name one, or write: %[1]s remote", f.Verb, t)
 		}
 	}

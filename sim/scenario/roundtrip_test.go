@@ -95,7 +95,8 @@ func FuzzParse(f *testing.F) {
 		}
 		lines := strings.Count(string(text), "\n") + 1
 		for i, e := range errs {
-			if e.Text == "" || strings.Contains(e.Text, "\n") || e.Line < 0 || e.Line > lines || i > 0 && e.Line < errs[i-1].Line {
+			if e.Text == "" || strings.Contains(e.Text, "\n") || e.Line < 0 ||
+				e.Line > lines || (i > 0 && e.Line < errs[i-1].Line) {
 				t.Errorf("error %d of %d lines is out of shape: %+v", i, lines, e)
 			}
 		}
@@ -134,7 +135,8 @@ func TestParseIsLinearOnWorstCases(t *testing.T) {
 		return strings.Join(names, ",")
 	}
 	tests := map[string]string{
-		"a chain of jobs":         fill(func(i int) string { return fmt.Sprintf("job j%d after j%d", i+1, i) }) + "job j0 manually",
+		"a chain of jobs": fill(func(i int) string { return fmt.Sprintf("job j%d after j%d", i+1, i) }) +
+			"job j0 manually",
 		"a cycle at every job":    fill(func(i int) string { return fmt.Sprintf("job j%d needs j%d or j0", i, i+1) }),
 		"unknown parents":         fill(func(i int) string { return fmt.Sprintf("job j%d after k%d", i, i) }),
 		"large cuts":              fill(func(int) string { return "at 1s partition " + side(100) + "|" + side(500) }),
@@ -144,10 +146,12 @@ func TestParseIsLinearOnWorstCases(t *testing.T) {
 		"swarms of all":           fill(func(int) string { return "at 1s swarm " + swarmVerbs.list() }),
 		"one swarm of many":       "at 1s swarm " + strings.Repeat("crash,", size/6) + "crash",
 		"many cores":              fill(func(int) string { return "at 1s heal core m1,m2" }),
-		"much after the core":     "at 1s heal core\n" + fill(func(int) string { return "at 2s slow m1, m2 1ms for 3s" }),
-		"verbs nearly right":      fill(func(int) string { return "at 1s crahs m1" }),
-		"a long word":             fill(func(int) string { return "at 1s " + strings.Repeat("crash", 20_000) }),
-		"one wide row and many":   fill(func(i int) string { return fmt.Sprintf("job j%d manually", i) }) + "job x cron \"" + strings.Repeat("0 ", 3000) + "\"",
+		"much after the core": "at 1s heal core\n" +
+			fill(func(int) string { return "at 2s slow m1, m2 1ms for 3s" }),
+		"verbs nearly right": fill(func(int) string { return "at 1s crahs m1" }),
+		"a long word":        fill(func(int) string { return "at 1s " + strings.Repeat("crash", 20_000) }),
+		"one wide row and many": fill(func(i int) string { return fmt.Sprintf("job j%d manually", i) }) +
+			"job x cron \"" + strings.Repeat("0 ", 3000) + "\"",
 		"a blank file":            strings.Repeat("\n", size),
 		"a million of every name": fill(func(i int) string { return fmt.Sprintf("job j%d manually times 1000000", i) }),
 	}

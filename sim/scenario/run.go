@@ -33,24 +33,29 @@ func (j Job) HasTriggers() bool { return j.Watches != "" || j.Listens != "" }
 
 // UsesTriggers reports whether a job has triggers, or a step writes files or messages.
 func (s *Scenario) UsesTriggers() bool {
-	return slices.ContainsFunc(s.Jobs, Job.HasTriggers) || slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Source != "" || st.Put.HasTriggers() })
+	return slices.ContainsFunc(s.Jobs, Job.HasTriggers) ||
+		slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Source != "" || st.Put.HasTriggers() })
 }
 
 // UsesPings reports whether a job runs elsewhere, or a step pings.
 func (s *Scenario) UsesPings() bool {
-	return slices.ContainsFunc(s.Jobs, func(j Job) bool { return j.Elsewhere }) || slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Verb == StepPing || st.Put.Elsewhere })
+	return slices.ContainsFunc(s.Jobs, func(j Job) bool { return j.Elsewhere }) ||
+		slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Verb == StepPing || st.Put.Elsewhere })
 }
 
 // UsesScopes reports whether a scope is defined, or a member has users.
 func (s *Scenario) UsesScopes() bool {
-	return len(s.Users) > 0 || slices.ContainsFunc(s.Definitions, func(d Definition) bool { return d.Kind == KindScope }) ||
+	return len(s.Users) > 0 ||
+		slices.ContainsFunc(s.Definitions, func(d Definition) bool { return d.Kind == KindScope }) ||
 		slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Verb == StepPutScope })
 }
 
 // Numbered returns the step as it is taken the nth time, with n for each * in its key, path and values.
 func (s Step) Numbered(n int) Step {
 	number := strings.NewReplacer("*", strconv.Itoa(n)).Replace
-	s.Key, s.Source, s.Values = number(s.Key), number(s.Source), slices.Clone(s.Values)
+	s.Key = number(s.Key)
+	s.Source = number(s.Source)
+	s.Values = slices.Clone(s.Values)
 	for i, v := range s.Values {
 		s.Values[i].Value = number(v.Value)
 	}
@@ -121,7 +126,8 @@ func readParams(l *line) []Param {
 func showParams(params []Param) string {
 	texts := make([]string, len(params))
 	for i, p := range params {
-		if texts[i] = p.Name; p.Default != "" {
+		texts[i] = p.Name
+		if p.Default != "" {
 			texts[i] += "=" + p.Default
 		}
 		if p.From != "" {
@@ -135,5 +141,10 @@ func showParams(params []Param) string {
 var (
 	withOption = pairs("with", parsePair, func(s *Step) *[]Pair { return &s.Values })
 	keyOption  = plain("key", "a key", func(s *Step) *string { return &s.Key })
-	onOption   = several("on", func(s *Step) *[]string { return &s.On }, func(l *line) []string { return unique(l, list(l, l.member)) }, join)
+	onOption   = several(
+		"on",
+		func(s *Step) *[]string { return &s.On },
+		func(l *line) []string { return unique(l, list(l, l.member)) },
+		join,
+	)
 )

@@ -1,9 +1,10 @@
-// Package scenario implements the scenario language, which describes a simulated cluster, its clients, the faults and the promises that
-// must hold. Parse turns text into a Scenario, Print turns a Scenario into text that parses to an equal one, and Check verifies that the
-// parts of a Scenario fit together.
+// Package scenario implements the scenario language, which describes a simulated cluster, its clients, the faults and
+// the promises that must hold. Parse turns text into a Scenario, Print turns a Scenario into text that parses to an
+// equal one, and Check verifies that the parts of a Scenario fit together.
 //
-// The package does not run anything: it opens no files and draws no random numbers. Cron expressions, time zones and the names of knobs and
-// probes are not validated here, but passed on as text with their line numbers. The language is documented in scenarios/README.md.
+// The package does not run anything: it opens no files and draws no random numbers. Cron expressions, time zones and
+// the names of knobs and probes are not validated here, but passed on as text with their line numbers. The language is
+// documented in scenarios/README.md.
 package scenario
 
 import (
@@ -12,9 +13,9 @@ import (
 	"time"
 )
 
-// Scenario is a parsed scenario. Its parts refer to each other by name or by order, never by pointer. So a shrinker can remove any element
-// of any slice, call Check, and run the result. Line is always the line in the file, or 0 for parts that come from no file; it has no
-// effect.
+// Scenario is a parsed scenario. Its parts refer to each other by name or by order, never by pointer. So a shrinker can
+// remove any element of any slice, call Check, and run the result. Line is always the line in the file, or 0 for parts
+// that come from no file; it has no effect.
 type Scenario struct {
 	Name  string // the file's name as given to Parse, for errors
 	About string // the comment block at the top, without its # signs
@@ -27,7 +28,8 @@ type Scenario struct {
 	Engines Engines
 	Sets    []string // the sets it belongs to, such as smoke
 
-	UpgradeFrom string // the release that members start as if there is an upgrade, not validated here; "": the seed picks one
+	// The release that members start as if there is an upgrade, not validated here; "": the seed picks one.
+	UpgradeFrom string
 
 	Remotes []Remote
 	Tags    []Tag
@@ -75,7 +77,8 @@ type Tag struct {
 	Line       int
 }
 
-// Slots is how many attempts a member runs concurrently, like the key slots of its configuration. Members without an entry use the agent's default.
+// Slots is how many attempts a member runs concurrently, like the key slots of its configuration. Members without an
+// entry use the agent's default.
 type Slots struct {
 	Member    string
 	N         int    // at least 1
@@ -102,7 +105,9 @@ type Cluster struct {
 	RequestsMaxAge  time.Duration
 	DkronPlacement  bool   // jobs without a number of members run on all that match
 	Compat          Compat // of jobs that name none
-	NotifyWhen      News   // what the members' receivers are notified of, besides starts and ends; "": the product's default
+
+	// What the members' receivers are notified of, besides starts and ends; "": the product's default.
+	NotifyWhen News
 
 	ArchiveAt          time.Duration // when the archive is set; 0: never
 	ArchiveAway        Range         // from when until when all writes to it fail or hang
@@ -125,7 +130,10 @@ const (
 	NewsAll      News = "all"
 )
 
-var news = vocabulary[News]{kind: "notification", words: []News{NewsFailure, NewsRecovery, NewsMissed, NewsSlow, NewsAll}}
+var news = vocabulary[News]{
+	kind:  "notification",
+	words: []News{NewsFailure, NewsRecovery, NewsMissed, NewsSlow, NewsAll},
+}
 
 // UsesCompat reports whether the cluster, a job, or a job that a step writes has the option compat.
 func (s *Scenario) UsesCompat() bool {
@@ -156,7 +164,8 @@ type Rate struct {
 // Op is a kind of request.
 type Op string
 
-// Put writes a whole job, edit changes an existing one, clear deletes its finished executions, pause pauses or resumes the cluster's scheduler.
+// Put writes a whole job, edit changes an existing one, clear deletes its finished executions, pause pauses or resumes
+// the cluster's scheduler.
 const (
 	OpPut    Op = "put"
 	OpGet    Op = "get"
@@ -178,8 +187,8 @@ var ops = vocabulary[Op]{
 // Engine is one way to run a scenario.
 type Engine string
 
-// The model runs the product's actors on models of raft, gossip, disk and processes; the sandbox runs the complete agent in a virtual machine; live runs
-// real agents on this machine, in real time.
+// The model runs the product's actors on models of raft, gossip, disk and processes; the sandbox runs the complete
+// agent in a virtual machine; live runs real agents on this machine, in real time.
 const (
 	EngineModel   Engine = "model"
 	EngineSandbox Engine = "sandbox"
@@ -203,7 +212,8 @@ func (e Engines) Include(engine Engine) bool {
 // String returns them as written in a scenario: model, live; "" for all.
 func (e Engines) String() string { return join(e.Only) }
 
-// sets are collections of scenarios that are run together: smoke for every change, faults to cover every fault, soak for runs of several hours.
+// sets are collections of scenarios that are run together: smoke for every change, faults to cover every fault, soak
+// for runs of several hours.
 var sets = vocabulary[string]{kind: "set", words: []string{"smoke", "faults", "soak"}}
 
 // Defaults.
@@ -230,8 +240,9 @@ func blank(name string) *Scenario {
 	}
 }
 
-// Clone returns a copy whose slices can be cut, reordered and written to without affecting s. Slices inside an element (the ops of clients,
-// the targets of a fault, the parents of a job) are shared: replace them instead of writing into them.
+// Clone returns a copy whose slices can be cut, reordered and written to without affecting s. Slices inside an element
+// (the ops of clients, the targets of a fault, the parents of a job) are shared: replace them instead of
+// writing into them.
 func (s *Scenario) Clone() *Scenario {
 	c := *s
 	c.Engines.Only = slices.Clone(s.Engines.Only)

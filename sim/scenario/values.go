@@ -52,7 +52,7 @@ func parseDuration(text string) (time.Duration, error) {
 		}
 		rest, total = after, time.Duration(n)*day
 	}
-	if rest != "" || total == 0 && rest == text {
+	if rest != "" || (total == 0 && rest == text) {
 		d, err := time.ParseDuration(rest)
 		if err != nil || strings.ContainsAny(rest, "+-") {
 			return 0, notDuration(text)
@@ -110,7 +110,8 @@ func parseChance(text string) (Chance, error) {
 	n, ok := parseDecimal(number, percentDecimals)
 	switch {
 	case !found || !ok:
-		return 0, fmt.Errorf("%s is not a percentage (such as 20%% or 0.5%%, with up to %d decimals)", quote(text), percentDecimals)
+		return 0, fmt.Errorf("%s is not a percentage (such as 20%% or 0.5%%, with up to %d decimals)",
+			quote(text), percentDecimals)
 	case n > int(Always):
 		return 0, fmt.Errorf("%s is more than 100%%", quote(text))
 	case n == 0:
@@ -122,7 +123,7 @@ func parseChance(text string) (Chance, error) {
 // parseDecimal reads a number with at most the given decimals and returns it times 10^decimals.
 func parseDecimal(text string, decimals int) (int, bool) {
 	whole, fraction, found := strings.Cut(text, ".")
-	if found && fraction == "" || len(fraction) > decimals {
+	if (found && fraction == "") || len(fraction) > decimals {
 		return 0, false
 	}
 	n, err := strconv.ParseUint(whole+fraction+strings.Repeat("0", decimals-len(fraction)), 10, 62)

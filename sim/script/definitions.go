@@ -13,10 +13,23 @@ import (
 )
 
 var (
-	insteadWords = map[scenario.Shift]orrery.Instead{scenario.Previous: orrery.InsteadPrevious, scenario.Next: orrery.InsteadNext}
-	forDateWords = map[scenario.Shift]orrery.ForDate{scenario.Previous: orrery.ForPrevious, scenario.Next: orrery.ForNext}
-	holdsWords   = map[scenario.Holds]orrery.PauseHolds{scenario.HoldsAll: orrery.HoldsAll, scenario.HoldsDue: orrery.HoldsDue}
-	missedWords  = map[scenario.Misfire]orrery.Missed{scenario.MisfireSkip: orrery.MissedSkip, scenario.MisfireOnce: orrery.MissedOnce, scenario.MisfireAll: orrery.MissedAll}
+	insteadWords = map[scenario.Shift]orrery.Instead{
+		scenario.Previous: orrery.InsteadPrevious,
+		scenario.Next:     orrery.InsteadNext,
+	}
+	forDateWords = map[scenario.Shift]orrery.ForDate{
+		scenario.Previous: orrery.ForPrevious,
+		scenario.Next:     orrery.ForNext,
+	}
+	holdsWords = map[scenario.Holds]orrery.PauseHolds{
+		scenario.HoldsAll: orrery.HoldsAll,
+		scenario.HoldsDue: orrery.HoldsDue,
+	}
+	missedWords = map[scenario.Misfire]orrery.Missed{
+		scenario.MisfireSkip: orrery.MissedSkip,
+		scenario.MisfireOnce: orrery.MissedOnce,
+		scenario.MisfireAll:  orrery.MissedAll,
+	}
 )
 
 func daysOf(d scenario.Days) orrery.Days {
@@ -37,16 +50,28 @@ func scopeOf(d scenario.Definition) orrery.Scope {
 
 func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {
 	return orrery.Pause{
-		Name: d.Name, From: timeOf(d.From, start), Until: timeOf(d.Until, start), Schedule: d.Cron, For: d.For, Timezone: d.Zone, Days: daysOf(d.Days),
-		Jobs: d.Jobs, Scope: d.Scope, Members: tagsOf(d.Members), Missed: missedWords[d.Missed], Holds: holdsWords[d.Holds],
+		Name:     d.Name,
+		From:     timeOf(d.From, start),
+		Until:    timeOf(d.Until, start),
+		Schedule: d.Cron,
+		For:      d.For,
+		Timezone: d.Zone,
+		Days:     daysOf(d.Days),
+		Jobs:     d.Jobs,
+		Scope:    d.Scope,
+		Members:  tagsOf(d.Members),
+		Missed:   missedWords[d.Missed],
+		Holds:    holdsWords[d.Holds],
 	}
 }
 
 // writeNamed returns the request that writes, deletes or resumes a definition, as the verb says; "" writes it.
 func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) *orrerypb.Request {
 	write := &orrerypb.WriteNamed{
-		Named:  wire.FromCalendar(calendarOf(d)),
-		Delete: verb == scenario.StepDeleteCalendar || verb == scenario.StepDeletePause || verb == scenario.StepDeleteResource,
+		Named: wire.FromCalendar(calendarOf(d)),
+		Delete: verb == scenario.StepDeleteCalendar ||
+			verb == scenario.StepDeletePause ||
+			verb == scenario.StepDeleteResource,
 		Resume: verb == scenario.StepResumePause,
 	}
 	switch d.Kind {
@@ -60,11 +85,16 @@ func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) 
 	return &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: write}}
 }
 
-// Setup returns the requests that create the settings, definitions, tokens and jobs of s, in order. Those in newer need the
-// latest version of the state, so after an upgrade they must wait until it is raised. define converts a job, as [Definition] does.
-func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.Job) orrery.Job) (plain, newer []*orrerypb.Request) {
+// Setup returns the requests that create the settings, definitions, tokens and jobs of s, in order. Those in newer need
+// the latest version of the state, so after an upgrade they must wait until it is raised. define converts a job, as
+// [Definition] does.
+func (b *Jobs) Setup(
+	s *scenario.Scenario, define func(name string, j scenario.Job) orrery.Job,
+) (plain, newer []*orrerypb.Request) {
 	plain = append(plain, Configure(Config(s)))
-	for _, kind := range []scenario.DefinitionKind{scenario.KindCalendar, scenario.KindPause, scenario.KindResource, scenario.KindScope} {
+	for _, kind := range []scenario.DefinitionKind{
+		scenario.KindCalendar, scenario.KindPause, scenario.KindResource, scenario.KindScope,
+	} {
 		for _, d := range s.Definitions {
 			if d.Kind == kind {
 				newer = append(newer, writeNamed("", d, s.Starts))
@@ -77,9 +107,13 @@ func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.J
 	isNewer := map[string]bool{}
 	for _, name := range b.Names {
 		j := b.Defs[name]
-		scoped := slices.ContainsFunc(s.Definitions, func(d scenario.Definition) bool { return d.Kind == scenario.KindScope && d.Name == j.Scope })
-		if j.NeedsUpgrade() || scoped || len(s.Remotes) > 0 || slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isNewer[n.Job] }) {
-			newer, isNewer[name] = append(newer, Put(define(name, j))), true
+		scoped := slices.ContainsFunc(s.Definitions, func(d scenario.Definition) bool {
+			return d.Kind == scenario.KindScope && d.Name == j.Scope
+		})
+		if j.NeedsUpgrade() || scoped || len(s.Remotes) > 0 ||
+			slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isNewer[n.Job] }) {
+			newer = append(newer, Put(define(name, j)))
+			isNewer[name] = true
 		} else {
 			plain = append(plain, Put(define(name, j)))
 		}

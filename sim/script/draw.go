@@ -29,7 +29,8 @@ func (s *Script) Draw(l *Line, now time.Duration) (scenario.Fault, bool) {
 
 func (s *Script) draw(l *Line, f scenario.Fault, now time.Duration) (scenario.Fault, bool) {
 	window := f.When
-	f.When, f.Line = scenario.When{Kind: scenario.At, Span: scenario.Exactly(now)}, 0
+	f.When = scenario.When{Kind: scenario.At, Span: scenario.Exactly(now)}
+	f.Line = 0
 	if f.Verb == scenario.Skew || f.Verb == scenario.Jump { // other amounts are drawn while the fault lasts
 		f.Amount = l.exactly(f.Amount)
 	}
@@ -44,7 +45,8 @@ func (s *Script) draw(l *Line, f scenario.Fault, now time.Duration) (scenario.Fa
 	case scenario.HitsLinks(f.Verb):
 		return s.drawCut(l, f)
 	case f.Verb == scenario.Heal && f.Core && len(f.Targets) == 0:
-		f.Targets, f.Chance = targets(s.drawCore(l)), 0
+		f.Targets = targets(s.drawCore(l))
+		f.Chance = 0
 	case scenario.HitsMembers(f.Verb):
 		hit := s.members(l, s.resolveIt(l, f.Targets), s.eligible(f.Verb))
 		if len(hit) == 0 {
@@ -97,7 +99,9 @@ func (s *Script) drawCut(l *Line, f scenario.Fault) (scenario.Fault, bool) {
 		if len(two) < 2 {
 			return f, false
 		}
-		f.Targets, f.Cut, f.Others = targets(two[:1]), scenario.CutBoth, targets(two[1:])
+		f.Targets = targets(two[:1])
+		f.Cut = scenario.CutBoth
+		f.Others = targets(two[1:])
 		return f, true
 	}
 	left, right := s.resolveIt(l, f.Targets), s.resolveIt(l, f.Others)
@@ -117,7 +121,8 @@ func (s *Script) drawCut(l *Line, f scenario.Fault) (scenario.Fault, bool) {
 	return f, len(one) > 0 && len(other) > 0
 }
 
-// drawCore picks the members to heal: more than half of the servers and of the agents, or all if the line's chance fails.
+// drawCore picks the members to heal: more than half of the servers and of the agents, or all if the
+// line's chance fails.
 func (s *Script) drawCore(l *Line) []string {
 	all := s.cluster.Members()
 	if l.Fault.Chance > 0 && !netsim.PPM(l.Chance, uint32(l.Fault.Chance)) {
@@ -243,7 +248,8 @@ type swarm struct {
 // drawSwarm includes each fault with a probability of one half, and at least one fault. One swarm in five has only
 // one to three faults, which last to the end: whether the cluster works during a fault shows only once it has settled.
 //
-// Upgrades must be listed: members then start as a previous release, which rejects newer features until all are upgraded.
+// Upgrades must be listed: members then start as a previous release, which rejects newer features until
+// all are upgraded.
 func drawSwarm(chance *rand.Rand, among []scenario.Verb) swarm {
 	if len(among) == 0 {
 		among = slices.DeleteFunc(scenario.FaultVerbs(), func(v scenario.Verb) bool { return v == scenario.Upgrade })
@@ -267,18 +273,23 @@ var (
 	swarmChance = [...]scenario.Chance{1_000, 10_000, 50_000, 200_000}
 	swarmDrift  = [...]scenario.Chance{20, 100, 500, 1_000} // a broken quartz is off by a tenth of a percent
 	swarmOff    = [...]time.Duration{100 * time.Millisecond, time.Second, 10 * time.Second, 2 * time.Hour}
-	swarmSlow   = [...]time.Duration{200 * time.Microsecond, time.Millisecond, 3 * time.Millisecond, 10 * time.Millisecond}
-	swarmSpeed  = [...]scenario.Chance{500_000, 200_000, 50_000, 10_000}
-	swarmDelay  = [...]time.Duration{5 * time.Millisecond, 50 * time.Millisecond, 300 * time.Millisecond, time.Second}
+	swarmSlow   = [...]time.Duration{
+		200 * time.Microsecond, time.Millisecond, 3 * time.Millisecond, 10 * time.Millisecond,
+	}
+	swarmSpeed = [...]scenario.Chance{500_000, 200_000, 50_000, 10_000}
+	swarmDelay = [...]time.Duration{5 * time.Millisecond, 50 * time.Millisecond, 300 * time.Millisecond, time.Second}
 )
 
 // The targets of a swarm. The leader is the most frequent one, because most depends on it.
 var (
 	swarmTargets = []scenario.Target{
-		scenario.Leader, scenario.Leader, scenario.Leader, scenario.Follower, scenario.Follower, scenario.Any, scenario.Any, scenario.AnAgent,
+		scenario.Leader, scenario.Leader, scenario.Leader, scenario.Follower,
+		scenario.Follower, scenario.Any, scenario.Any, scenario.AnAgent,
 		scenario.Minority, scenario.Majority, scenario.All,
 	}
-	swarmSides = []scenario.Target{scenario.Leader, scenario.Leader, scenario.Minority, scenario.AnAgent, scenario.Follower, scenario.AnyLink}
+	swarmSides = []scenario.Target{
+		scenario.Leader, scenario.Leader, scenario.Minority, scenario.AnAgent, scenario.Follower, scenario.AnyLink,
+	}
 )
 
 // pick returns the next fault of a swarm, in the form of a normal line.
@@ -298,7 +309,8 @@ func (s swarm) pick(chance *rand.Rand) scenario.Fault {
 	case scenario.Partition, scenario.Clog, scenario.Narrow:
 		f.Targets = []scenario.Target{side}
 		if side != scenario.AnyLink {
-			f.Cut, f.Others = scenario.CutBoth, []scenario.Target{scenario.Rest}
+			f.Cut = scenario.CutBoth
+			f.Others = []scenario.Target{scenario.Rest}
 		}
 		if oneWay && side != scenario.AnyLink {
 			f.Cut = scenario.CutOneWay
@@ -310,18 +322,22 @@ func (s swarm) pick(chance *rand.Rand) scenario.Fault {
 	case scenario.Drop, scenario.Duplicate, scenario.Corrupt, scenario.DiskError, scenario.DiskRot:
 		f.Chance = swarmChance[s.strength]
 	case scenario.Drift:
-		f.Chance, f.Way = swarmDrift[s.strength], scenario.Faster
+		f.Chance = swarmDrift[s.strength]
+		f.Way = scenario.Faster
 		if second {
 			f.Way = scenario.Slower
 		}
 	case scenario.Skew, scenario.Jump:
-		f.Amount, f.Way = upTo(swarmOff[s.strength]), scenario.Ahead
+		f.Amount = upTo(swarmOff[s.strength])
+		f.Way = scenario.Ahead
 		if second {
 			f.Way = scenario.Behind
 		}
 	case scenario.Slow:
-		if f.Amount = upTo(swarmSlow[s.strength]); second {
-			f.Amount, f.Chance = scenario.Range{}, swarmSpeed[s.strength]
+		f.Amount = upTo(swarmSlow[s.strength])
+		if second {
+			f.Amount = scenario.Range{}
+			f.Chance = swarmSpeed[s.strength]
 		}
 	case scenario.Delay, scenario.DiskSlow:
 		f.Amount = upTo(swarmDelay[s.strength])

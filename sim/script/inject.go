@@ -257,7 +257,10 @@ const readyTimeout = 30 * time.Second
 // A rekey does not wait: no member can catch up before a majority has the new secret.
 func (in *Injector) rollingRestart(f scenario.Fault) {
 	in.serial++
-	exec, heals, todo, rekey := in.exec, in.heals, Names(f.Targets), f.Verb == scenario.Rekey
+	todo := Names(f.Targets)
+	exec := in.exec
+	heals := in.heals
+	rekey := f.Verb == scenario.Rekey
 	if rekey {
 		exec.Rekey()
 		todo = slices.Clone(exec.Members())

@@ -17,12 +17,22 @@ import (
 // Config returns the cluster settings of a scenario.
 func Config(s *scenario.Scenario) orrery.ClusterConfig {
 	return orrery.ClusterConfig{
-		Zone: s.Zone, LostAfter: s.Cluster.LostAfter, MisfireAfter: s.Cluster.MisfireAfter,
-		HeartbeatEvery: s.Cluster.Heartbeat, MaxClockSkew: s.Cluster.MaxClockSkew,
-		HistoryMaxBytes: int64(s.Cluster.HistoryMaxBytes), HistoryMaxAge: s.Cluster.HistoryMaxAge,
-		RequestsKept: s.Cluster.RequestsKept, RequestsMaxAge: s.Cluster.RequestsMaxAge, DkronPlacement: s.Cluster.DkronPlacement,
-		Compat: compatWords[s.Cluster.Compat],
-		Notify: orrery.ClusterNotify{Before: true, After: orrery.NotifyEndsAll, When: newsWords[s.Cluster.NotifyWhen]},
+		Zone:            s.Zone,
+		LostAfter:       s.Cluster.LostAfter,
+		MisfireAfter:    s.Cluster.MisfireAfter,
+		HeartbeatEvery:  s.Cluster.Heartbeat,
+		MaxClockSkew:    s.Cluster.MaxClockSkew,
+		HistoryMaxBytes: int64(s.Cluster.HistoryMaxBytes),
+		HistoryMaxAge:   s.Cluster.HistoryMaxAge,
+		RequestsKept:    s.Cluster.RequestsKept,
+		RequestsMaxAge:  s.Cluster.RequestsMaxAge,
+		DkronPlacement:  s.Cluster.DkronPlacement,
+		Compat:          compatWords[s.Cluster.Compat],
+		Notify: orrery.ClusterNotify{
+			Before: true,
+			After:  orrery.NotifyEndsAll,
+			When:   newsWords[s.Cluster.NotifyWhen],
+		},
 	}.WithDefaults()
 }
 
@@ -62,23 +72,55 @@ func (b *Jobs) addAfterParents(name string) {
 // Definition returns the definition of a job for a cluster that starts at the given time.
 func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 	w := orrery.Job{
-		Name: name, Schedule: scheduleText(j.Schedule, start), Timezone: j.Zone,
-		Overlap: overlapWords[j.Overlap], QueueLimit: j.QueueLimit, QueueKeep: queueKeepWords[j.QueueKeep],
-		MaxParallel: j.MaxParallel, Priority: j.Priority, Misfire: misfireWords[j.Misfire], MisfireWindow: j.MisfireWindow, MisfireMax: j.MisfireMax,
-		Timeout: j.Timeout, Deadline: j.Deadline, StartDeadline: j.StartDeadline, KillGrace: j.KillGrace,
-		Delivery: deliveryWords[j.Delivery], OnLost: onLostWords[j.OnLost],
-		Disabled: j.Disabled, Ephemeral: j.Ephemeral, History: j.History, Compat: compatWords[j.Compat],
-		StartsAt: timeOf(j.StartsAt, start), ExpiresAt: timeOf(j.Expires, start), Tags: tagsOf(j.On), Needs: needsOf(j.Schedule.Needs),
-		Days: daysOf(j.Days), ForDate: forDateWords[j.ForDate], WaitFor: needsOf(j.WaitsFor), FinishBy: j.FinishBy,
-		Params: paramsOf(j.Params), Triggers: triggersOf(j), Uses: Amounts(j.Uses), PauseAfter: j.PauseAfter,
-		ResourceQueue: j.ResourceQueue, Rules: orrery.Rules(j.Rules),
-		Each:     orrery.Each{Name: j.Each.Name, List: j.Each.Items, From: j.Each.From, Shards: j.Each.Shards},
-		Parallel: orrery.Parallel(j.Parallel), StopAfter: j.StopAfter,
-		DST:      orrery.DST{Gap: gapWords[j.Gap], Repeat: repeatWords[j.Repeat]},
-		Executor: "shell", ExecutorConfig: map[string]string{"command": name},
+		Name:           name,
+		Schedule:       scheduleText(j.Schedule, start),
+		Timezone:       j.Zone,
+		Overlap:        overlapWords[j.Overlap],
+		QueueLimit:     j.QueueLimit,
+		QueueKeep:      queueKeepWords[j.QueueKeep],
+		MaxParallel:    j.MaxParallel,
+		Priority:       j.Priority,
+		Misfire:        misfireWords[j.Misfire],
+		MisfireWindow:  j.MisfireWindow,
+		MisfireMax:     j.MisfireMax,
+		Timeout:        j.Timeout,
+		Deadline:       j.Deadline,
+		StartDeadline:  j.StartDeadline,
+		KillGrace:      j.KillGrace,
+		Delivery:       deliveryWords[j.Delivery],
+		OnLost:         onLostWords[j.OnLost],
+		Disabled:       j.Disabled,
+		Ephemeral:      j.Ephemeral,
+		History:        j.History,
+		Compat:         compatWords[j.Compat],
+		StartsAt:       timeOf(j.StartsAt, start),
+		ExpiresAt:      timeOf(j.Expires, start),
+		Tags:           tagsOf(j.On),
+		Needs:          needsOf(j.Schedule.Needs),
+		Days:           daysOf(j.Days),
+		ForDate:        forDateWords[j.ForDate],
+		WaitFor:        needsOf(j.WaitsFor),
+		FinishBy:       j.FinishBy,
+		Params:         paramsOf(j.Params),
+		Triggers:       triggersOf(j),
+		Uses:           Amounts(j.Uses),
+		PauseAfter:     j.PauseAfter,
+		ResourceQueue:  j.ResourceQueue,
+		Rules:          orrery.Rules(j.Rules),
+		Each:           orrery.Each{Name: j.Each.Name, List: j.Each.Items, From: j.Each.From, Shards: j.Each.Shards},
+		Parallel:       orrery.Parallel(j.Parallel),
+		StopAfter:      j.StopAfter,
+		DST:            orrery.DST{Gap: gapWords[j.Gap], Repeat: repeatWords[j.Repeat]},
+		Executor:       "shell",
+		ExecutorConfig: map[string]string{"command": name},
 		Retry: orrery.Retry{
 			Max: j.Retries, Node: retryNodeWords[j.RetryOn], On: retryAfterWords[j.RetryAfter],
-			Backoff: orrery.Backoff{Initial: j.Backoff.Initial, Factor: j.Backoff.Factor, Max: j.Backoff.Max, Jitter: int(j.Backoff.Jitter / 1000)},
+			Backoff: orrery.Backoff{
+				Initial: j.Backoff.Initial,
+				Factor:  j.Backoff.Factor,
+				Max:     j.Backoff.Max,
+				Jitter:  int(j.Backoff.Jitter / 1000),
+			},
 		},
 	}
 	webhook := orrery.Webhook{URL: "http://receivers.test/" + name}
@@ -89,7 +131,8 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		}
 	}
 	if j.NotifyOn != "" {
-		w.Notify.On, w.Notify.After = notifyOnWords[j.NotifyOn], webhook
+		w.Notify.On = notifyOnWords[j.NotifyOn]
+		w.Notify.After = webhook
 	}
 	if j.NotifyBefore {
 		w.Notify.Before = webhook
@@ -98,7 +141,8 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		w.ExecutorConfig["su"] = j.Su
 	}
 	if j.Elsewhere {
-		w.Executor, w.ExecutorConfig = orrery.ExecutorElsewhere, nil
+		w.Executor = orrery.ExecutorElsewhere
+		w.ExecutorConfig = nil
 	}
 	if j.Everywhere {
 		w.Targets = orrery.TargetsAll
@@ -121,7 +165,9 @@ func timeOf(d time.Duration, start time.Time) time.Time {
 }
 
 func tagsOf(places []scenario.Place) map[string]string {
-	return mapOf(places, func(p scenario.Place) (string, string) { return p.Key, strings.TrimPrefix(p.String(), p.Key+"=") })
+	return mapOf(places, func(p scenario.Place) (string, string) {
+		return p.Key, strings.TrimPrefix(p.String(), p.Key+"=")
+	})
 }
 
 func needsOf(needs []scenario.Need) (all []orrery.Need) {
@@ -157,23 +203,62 @@ const undatedNews = orrery.NewsAll &^ orrery.NewsLate
 
 // These tables map words of the language to values of the product.
 var (
-	overlapWords    = map[scenario.Overlap]orrery.Overlap{scenario.OverlapSkip: orrery.OverlapSkip, scenario.OverlapQueue: orrery.OverlapQueue, scenario.OverlapReplace: orrery.OverlapReplace}
-	queueKeepWords  = map[scenario.QueueKeep]orrery.QueueKeep{scenario.KeepLatest: orrery.QueueKeepLatest}
-	misfireWords    = map[scenario.Misfire]orrery.Misfire{scenario.MisfireSkip: orrery.MisfireSkip, scenario.MisfireAll: orrery.MisfireAll}
-	deliveryWords   = map[scenario.Delivery]orrery.Delivery{scenario.Exclusive: orrery.DeliveryExclusive, scenario.AtLeastOnce: orrery.DeliveryAtLeastOnce}
-	onLostWords     = map[scenario.OnLost]orrery.OnLost{scenario.LostFails: orrery.OnLostFail, scenario.LostWaits: orrery.OnLostWait}
-	retryNodeWords  = map[scenario.RetryOn]orrery.RetryNode{scenario.RetryOnSame: orrery.RetrySame, scenario.RetryOnDifferent: orrery.RetryDifferent}
-	retryAfterWords = map[scenario.RetryAfter]orrery.RetryOn{scenario.RetryAfterFailure: orrery.RetryOnFailure, scenario.RetryAfterLoss: orrery.RetryOnLost}
-	gapWords        = map[scenario.Gap]orrery.GapRule{scenario.GapSkip: orrery.GapSkip}
-	repeatWords     = map[scenario.Repeat]orrery.RepeatRule{scenario.RepeatLast: orrery.RepeatLast, scenario.RepeatBoth: orrery.RepeatBoth}
-	compatWords     = map[scenario.Compat]orrery.Compat{scenario.CompatNone: orrery.CompatNone, scenario.CompatDkron: orrery.CompatDkron}
-	newsWords       = map[scenario.News]orrery.News{scenario.NewsFailure: orrery.NewsFailure, scenario.NewsRecovery: orrery.NewsRecovery, scenario.NewsMissed: orrery.NewsMissed, scenario.NewsSlow: orrery.NewsSlow, scenario.NewsAll: undatedNews}
-	notifyOnWords   = map[scenario.NotifyOn]orrery.NotifyOn{scenario.NotifyAlways: orrery.NotifyAlways, scenario.NotifyFailure: orrery.NotifyFailure, scenario.NotifyNever: orrery.NotifyNever}
-	needWords       = map[scenario.Condition]orrery.NeedOn{scenario.OnFailure: orrery.NeedFailure, scenario.OnLoss: orrery.NeedLost, scenario.OnAlways: orrery.NeedAlways}
+	overlapWords = map[scenario.Overlap]orrery.Overlap{
+		scenario.OverlapSkip:    orrery.OverlapSkip,
+		scenario.OverlapQueue:   orrery.OverlapQueue,
+		scenario.OverlapReplace: orrery.OverlapReplace,
+	}
+	queueKeepWords = map[scenario.QueueKeep]orrery.QueueKeep{scenario.KeepLatest: orrery.QueueKeepLatest}
+	misfireWords   = map[scenario.Misfire]orrery.Misfire{
+		scenario.MisfireSkip: orrery.MisfireSkip,
+		scenario.MisfireAll:  orrery.MisfireAll,
+	}
+	deliveryWords = map[scenario.Delivery]orrery.Delivery{
+		scenario.Exclusive:   orrery.DeliveryExclusive,
+		scenario.AtLeastOnce: orrery.DeliveryAtLeastOnce,
+	}
+	onLostWords = map[scenario.OnLost]orrery.OnLost{
+		scenario.LostFails: orrery.OnLostFail,
+		scenario.LostWaits: orrery.OnLostWait,
+	}
+	retryNodeWords = map[scenario.RetryOn]orrery.RetryNode{
+		scenario.RetryOnSame:      orrery.RetrySame,
+		scenario.RetryOnDifferent: orrery.RetryDifferent,
+	}
+	retryAfterWords = map[scenario.RetryAfter]orrery.RetryOn{
+		scenario.RetryAfterFailure: orrery.RetryOnFailure,
+		scenario.RetryAfterLoss:    orrery.RetryOnLost,
+	}
+	gapWords    = map[scenario.Gap]orrery.GapRule{scenario.GapSkip: orrery.GapSkip}
+	repeatWords = map[scenario.Repeat]orrery.RepeatRule{
+		scenario.RepeatLast: orrery.RepeatLast,
+		scenario.RepeatBoth: orrery.RepeatBoth,
+	}
+	compatWords = map[scenario.Compat]orrery.Compat{
+		scenario.CompatNone:  orrery.CompatNone,
+		scenario.CompatDkron: orrery.CompatDkron,
+	}
+	newsWords = map[scenario.News]orrery.News{
+		scenario.NewsFailure:  orrery.NewsFailure,
+		scenario.NewsRecovery: orrery.NewsRecovery,
+		scenario.NewsMissed:   orrery.NewsMissed,
+		scenario.NewsSlow:     orrery.NewsSlow,
+		scenario.NewsAll:      undatedNews,
+	}
+	notifyOnWords = map[scenario.NotifyOn]orrery.NotifyOn{
+		scenario.NotifyAlways:  orrery.NotifyAlways,
+		scenario.NotifyFailure: orrery.NotifyFailure,
+		scenario.NotifyNever:   orrery.NotifyNever,
+	}
+	needWords = map[scenario.Condition]orrery.NeedOn{
+		scenario.OnFailure: orrery.NeedFailure,
+		scenario.OnLoss:    orrery.NeedLost,
+		scenario.OnAlways:  orrery.NeedAlways,
+	}
 )
 
-// CheckJobs checks the jobs and definitions of the scenario against the product's rules for schedules, zones and limits,
-// which the parser does not know.
+// CheckJobs checks the jobs and definitions of the scenario against the product's rules for schedules, zones and
+// limits, which the parser does not know.
 func CheckJobs(s *scenario.Scenario) error {
 	if _, err := orrery.LoadZone(s.Zone); err != nil {
 		return fmt.Errorf("%s: zone: %w", s.Name, err)
@@ -181,7 +266,8 @@ func CheckJobs(s *scenario.Scenario) error {
 	for _, f := range s.Faults {
 		upgrades := f.Verb == scenario.Upgrade || slices.Contains(f.Among, scenario.Upgrade)
 		if upgrades && s.UsesCompat() {
-			return fmt.Errorf("%s:%d: with %s the members start as a previous release, which does not support compat", s.Name, f.Line, f.Verb)
+			return fmt.Errorf("%s:%d: with %s the members start as a previous release, which does not support compat",
+				s.Name, f.Line, f.Verb)
 		}
 	}
 	cfg, err := checkDefinitions(s)
@@ -227,23 +313,60 @@ func (b *Jobs) Params(s *scenario.Scenario, name string) (params promise.Params)
 }
 
 // JobLike converts a job of a cluster to a job of a scenario that starts at the given time. The behavior of its
-// processes is up to the caller. Parameters and triggers are left out. Items become shards: one, if each run has its own list.
+// processes is up to the caller. Parameters and triggers are left out. Items become shards: one, if each run has its
+// own list.
 func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenario.Job {
 	full, where := def.WithDefaults(cfg), def.Placement(cfg)
 	j := scenario.Job{
-		Name: def.Name, Schedule: scheduleLike(def), Zone: def.Timezone,
-		Overlap: wordOf(overlapWords, def.Overlap), QueueLimit: def.QueueLimit, QueueKeep: wordOf(queueKeepWords, def.QueueKeep),
-		MaxParallel: def.MaxParallel, Priority: def.Priority, Misfire: wordOf(misfireWords, def.Misfire), MisfireWindow: def.MisfireWindow, MisfireMax: def.MisfireMax,
-		Timeout: def.Timeout, Deadline: def.Deadline, StartDeadline: def.StartDeadline, KillGrace: def.KillGrace,
-		Delivery: wordOf(deliveryWords, full.Delivery), OnLost: wordOf(onLostWords, def.OnLost), Everywhere: where.Count() == 0,
-		Disabled: def.Disabled, Ephemeral: def.Ephemeral, History: def.History, Compat: wordOf(compatWords, cmp.Or(def.Compat, cfg.Compat)),
-		Scope: def.Scope(), ForDate: wordOf(forDateWords, def.ForDate), WaitsFor: needsLike(def.WaitFor), FinishBy: def.FinishBy, PauseAfter: def.PauseAfter,
-		ResourceQueue: def.ResourceQueue, Rules: int(def.Rules),
-		Elsewhere: def.Elsewhere(), Su: def.ExecutorConfig["su"], Parallel: scenario.Parallel(def.Parallel), StopAfter: def.StopAfter,
-		Days: scenario.Days{Only: def.Days.Only, Except: def.Days.Except, Instead: wordOf(insteadWords, def.Days.Instead)},
-		Gap:  wordOf(gapWords, def.DST.Gap), Repeat: wordOf(repeatWords, def.DST.Repeat),
-		Retries: def.Retry.Max, RetryOn: wordOf(retryNodeWords, def.Retry.Node), RetryAfter: wordOf(retryAfterWords, def.Retry.On),
-		Backoff: scenario.Backoff{Initial: def.Retry.Backoff.Initial, Factor: def.Retry.Backoff.Factor, Max: def.Retry.Backoff.Max, Jitter: scenario.Chance(max(def.Retry.Backoff.Jitter, 0) * 1000)},
+		Name:          def.Name,
+		Schedule:      scheduleLike(def),
+		Zone:          def.Timezone,
+		Overlap:       wordOf(overlapWords, def.Overlap),
+		QueueLimit:    def.QueueLimit,
+		QueueKeep:     wordOf(queueKeepWords, def.QueueKeep),
+		MaxParallel:   def.MaxParallel,
+		Priority:      def.Priority,
+		Misfire:       wordOf(misfireWords, def.Misfire),
+		MisfireWindow: def.MisfireWindow,
+		MisfireMax:    def.MisfireMax,
+		Timeout:       def.Timeout,
+		Deadline:      def.Deadline,
+		StartDeadline: def.StartDeadline,
+		KillGrace:     def.KillGrace,
+		Delivery:      wordOf(deliveryWords, full.Delivery),
+		OnLost:        wordOf(onLostWords, def.OnLost),
+		Everywhere:    where.Count() == 0,
+		Disabled:      def.Disabled,
+		Ephemeral:     def.Ephemeral,
+		History:       def.History,
+		Compat:        wordOf(compatWords, cmp.Or(def.Compat, cfg.Compat)),
+		Scope:         def.Scope(),
+		ForDate:       wordOf(forDateWords, def.ForDate),
+		WaitsFor:      needsLike(def.WaitFor),
+		FinishBy:      def.FinishBy,
+		PauseAfter:    def.PauseAfter,
+		ResourceQueue: def.ResourceQueue,
+		Rules:         int(def.Rules),
+		Elsewhere:     def.Elsewhere(),
+		Su:            def.ExecutorConfig["su"],
+		Parallel:      scenario.Parallel(def.Parallel),
+		StopAfter:     def.StopAfter,
+		Days: scenario.Days{
+			Only:    def.Days.Only,
+			Except:  def.Days.Except,
+			Instead: wordOf(insteadWords, def.Days.Instead),
+		},
+		Gap:        wordOf(gapWords, def.DST.Gap),
+		Repeat:     wordOf(repeatWords, def.DST.Repeat),
+		Retries:    def.Retry.Max,
+		RetryOn:    wordOf(retryNodeWords, def.Retry.Node),
+		RetryAfter: wordOf(retryAfterWords, def.Retry.On),
+		Backoff: scenario.Backoff{
+			Initial: def.Retry.Backoff.Initial,
+			Factor:  def.Retry.Backoff.Factor,
+			Max:     def.Retry.Backoff.Max,
+			Jitter:  scenario.Chance(max(def.Retry.Backoff.Jitter, 0) * 1000),
+		},
 	}
 	if !def.Each.IsZero() {
 		j.Each.Shards = max(1, def.Each.Shards, len(def.Each.List))

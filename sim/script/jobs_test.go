@@ -34,7 +34,8 @@ func TestJobLikeRoundTrips(t *testing.T) {
 			again := Definition(j.Name, JobLike(def, cfg, s.Starts), s.Starts)
 			again.Delivery, def.Delivery = again.WithDefaults(cfg).Delivery, def.WithDefaults(cfg).Delivery
 			def.Notify = orrery.Notify{} // a scenario has its own receivers
-			def.Params, def.Triggers = nil, nil
+			def.Params = nil
+			def.Triggers = nil
 			if def.Each.Name != "" {
 				def.Each = orrery.Each{Shards: max(1, len(def.Each.List))}
 			}

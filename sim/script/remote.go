@@ -24,5 +24,9 @@ func createToken(r scenario.Remote, start time.Time) *orrerypb.Request {
 		Name: r.Member, Hash: hash[:], Worker: true, Scope: cmp.Or(r.Scope, orrery.AllScopes), Tags: tagsOf(r.Tags),
 		ExpiresNs: start.Add(orrery.MaxTokenLife / 2).UnixNano(), // so that a leader with a wrong time accepts it too
 	}
-	return &orrerypb.Request{Body: &orrerypb.Request_WriteToken{WriteToken: &orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}}}}
+	return &orrerypb.Request{
+		Body: &orrerypb.Request_WriteToken{
+			WriteToken: &orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}},
+		},
+	}
 }

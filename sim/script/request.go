@@ -28,7 +28,9 @@ func Put(j orrery.Job) *orrerypb.Request {
 
 // Configure returns the request that writes the settings of the cluster.
 func Configure(c orrery.ClusterConfig) *orrerypb.Request {
-	return &orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(c)}}}
+	return &orrerypb.Request{
+		Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(c)}},
+	}
 }
 
 // Cancel returns the request that cancels an execution.
@@ -39,19 +41,30 @@ func Cancel(execution uint64) *orrerypb.Request {
 // Request is [RequestFrom] for steps that contain no times.
 func Request(s scenario.Step) *orrerypb.Request { return RequestFrom(s, time.Time{}) }
 
-// RequestFrom returns the request of a step. Its times count from start. It panics for steps that write a job, a file or a
-// message, cancel an execution, or need a [Lookup].
+// RequestFrom returns the request of a step. Its times count from start. It panics for steps that write a job, a file
+// or a message, cancel an execution, or need a [Lookup].
 func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 	r := &orrerypb.Request{}
 	switch s.Verb {
-	case scenario.StepPutCalendar, scenario.StepDeleteCalendar, scenario.StepPutPause, scenario.StepDeletePause, scenario.StepResumePause,
-		scenario.StepPutResource, scenario.StepDeleteResource, scenario.StepPutScope:
+	case scenario.StepPutCalendar,
+		scenario.StepDeleteCalendar,
+		scenario.StepPutPause,
+		scenario.StepDeletePause,
+		scenario.StepResumePause,
+		scenario.StepPutResource,
+		scenario.StepDeleteResource,
+		scenario.StepPutScope:
 		return writeNamed(s.Verb, s.Definition, start)
 	case scenario.StepBackfill:
 		b := s.Backfill
 		r.Body = &orrerypb.Request_StartBackfill{StartBackfill: &orrerypb.StartBackfillRequest{
-			Names: b.Jobs, FromDate: dateOf(b.From), ToDate: dateOf(b.To), Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst, StopOnFailure: b.StopOnFailure,
-			Values: givenOf(s),
+			Names:         b.Jobs,
+			FromDate:      dateOf(b.From),
+			ToDate:        dateOf(b.To),
+			Parallel:      uint32(b.Parallel),
+			LatestFirst:   b.LatestFirst,
+			StopOnFailure: b.StopOnFailure,
+			Values:        givenOf(s),
 		}}
 	case scenario.StepRun:
 		return run(s, start)
@@ -73,8 +86,8 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 	return r
 }
 
-// Key returns the key of a client's nth request. The HTTP API writes definitions and cancels backfills in lists, and appends to
-// the key which one a write is about; so does Key, so that the id of a request is the one in the log.
+// Key returns the key of a client's nth request. The HTTP API writes definitions and cancels backfills in lists, and
+// appends to the key which one a write is about; so does Key, so that the id of a request is the one in the log.
 func Key(client string, n int, r *orrerypb.Request) string {
 	if named := r.GetWriteNamed().GetNamed(); named != nil {
 		return fmt.Sprintf("%s-%d/%s/%s", client, n, named.GetKind(), named.GetName())
@@ -94,7 +107,11 @@ type Visitor struct {
 }
 
 // PoolJob is the behavior of the jobs that random clients create.
-var PoolJob = scenario.Job{Takes: scenario.Range{Lo: 100 * time.Millisecond, Hi: 3 * time.Second}, Fails: 50_000, Output: 40}
+var PoolJob = scenario.Job{
+	Takes:  scenario.Range{Lo: 100 * time.Millisecond, Hi: 3 * time.Second},
+	Fails:  50_000,
+	Output: 40,
+}
 
 // Pause returns the random time until its next request, which follows from the rate.
 func (v *Visitor) Pause() time.Duration {
@@ -120,7 +137,11 @@ func (v *Visitor) request(op scenario.Op) *orrerypb.Request {
 	case scenario.OpPut, scenario.OpEdit:
 		return Put(v.newJob(own))
 	case scenario.OpGet:
-		return &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: v.anyJob(), Consistent: v.below(2) == 0}}}
+		return &orrerypb.Request{
+			Body: &orrerypb.Request_GetJob{
+				GetJob: &orrerypb.GetJobRequest{Name: v.anyJob(), Consistent: v.below(2) == 0},
+			},
+		}
 	case scenario.OpRun:
 		return Request(scenario.Step{Verb: scenario.StepRun, Job: v.anyJob()})
 	case scenario.OpToggle:
@@ -128,7 +149,11 @@ func (v *Visitor) request(op scenario.Op) *orrerypb.Request {
 	case scenario.OpDelete:
 		return Request(scenario.Step{Verb: scenario.StepDelete, Job: own})
 	case scenario.OpList:
-		return &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Limit: 10, Consistent: v.below(2) == 0}}}
+		return &orrerypb.Request{
+			Body: &orrerypb.Request_ListJobs{
+				ListJobs: &orrerypb.ListJobsRequest{Limit: 10, Consistent: v.below(2) == 0},
+			},
+		}
 	case scenario.OpClear:
 		return Request(scenario.Step{Verb: scenario.StepClear, Job: v.anyJob()})
 	case scenario.OpPause:
@@ -159,16 +184,30 @@ func (v *Visitor) below(n int) int { return int(netsim.Below(v.Chance, uint64(n)
 func run(s scenario.Step, start time.Time) *orrerypb.Request {
 	switch {
 	case s.Key != "" || s.Due > 0:
-		book := &orrerypb.BookRequest{Name: s.Job, Key: s.Key, AtNs: wire.Nanos(timeOf(s.Due, start)), Values: givenOf(s)}
+		book := &orrerypb.BookRequest{
+			Name:   s.Job,
+			Key:    s.Key,
+			AtNs:   wire.Nanos(timeOf(s.Due, start)),
+			Values: givenOf(s),
+		}
 		return &orrerypb.Request{Body: &orrerypb.Request_Book{Book: book}}
 	case s.Date != "" || len(s.Values) > 0:
-		return &orrerypb.Request{Body: &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: s.Job, Date: dateOf(s.Date), Values: givenOf(s)}}}
+		return &orrerypb.Request{
+			Body: &orrerypb.Request_RunForDate{
+				RunForDate: &orrerypb.RunRequest{Name: s.Job, Date: dateOf(s.Date), Values: givenOf(s)},
+			},
+		}
 	}
 	return &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: s.Job}}}
 }
 
 func pingOf(s scenario.Step) *orrerypb.PingRequest {
-	p := &orrerypb.PingRequest{Name: s.Job, RunId: s.Key, From: "outside", Signal: &orrerypb.PingRequest_ExitCode{ExitCode: uint32(s.Exit)}}
+	p := &orrerypb.PingRequest{
+		Name:   s.Job,
+		RunId:  s.Key,
+		From:   "outside",
+		Signal: &orrerypb.PingRequest_ExitCode{ExitCode: uint32(s.Exit)},
+	}
 	if s.Start {
 		p.Signal = &orrerypb.PingRequest_Start{Start: true}
 	} else if s.Log {
@@ -177,17 +216,35 @@ func pingOf(s scenario.Step) *orrerypb.PingRequest {
 	return p
 }
 
-// Lookup returns the read that finds the backfill or execution that a step is about, or nil if it needs none. [Found] continues
-// with its response.
+// Lookup returns the read that finds the backfill or execution that a step is about, or nil if it needs none. [Found]
+// continues with its response.
 func Lookup(s scenario.Step) *orrerypb.Request {
 	const latest = 20 // executions, among which is a closed one unless the job is stuck
 	switch s.Verb {
 	case scenario.StepCancelBackfill:
-		return &orrerypb.Request{Body: &orrerypb.Request_ListBackfills{ListBackfills: &orrerypb.ListBackfillsRequest{Job: s.Job, Consistent: true}}}
+		return &orrerypb.Request{
+			Body: &orrerypb.Request_ListBackfills{
+				ListBackfills: &orrerypb.ListBackfillsRequest{Job: s.Job, Consistent: true},
+			},
+		}
 	case scenario.StepRepair:
-		return &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Job: s.Job, Limit: latest, Consistent: true}}}
+		return &orrerypb.Request{
+			Body: &orrerypb.Request_ListExecutions{
+				ListExecutions: &orrerypb.ListExecutionsRequest{Job: s.Job, Limit: latest, Consistent: true},
+			},
+		}
 	case scenario.StepRelease:
-		return &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Job: s.Job, Open: true, Ascending: true, Limit: latest, Consistent: true}}}
+		return &orrerypb.Request{
+			Body: &orrerypb.Request_ListExecutions{
+				ListExecutions: &orrerypb.ListExecutionsRequest{
+					Job:        s.Job,
+					Open:       true,
+					Ascending:  true,
+					Limit:      latest,
+					Consistent: true,
+				},
+			},
+		}
 	}
 	return nil
 }
@@ -195,7 +252,11 @@ func Lookup(s scenario.Step) *orrerypb.Request {
 // Found returns the request of a step for the response to its [Lookup], or nil if that found nothing.
 func Found(s scenario.Step, r *orrerypb.Response) *orrerypb.Request {
 	if all := r.GetBackfills(); len(all) > 0 && all[0].GetOpen() > 0 {
-		return &orrerypb.Request{Body: &orrerypb.Request_CancelBackfill{CancelBackfill: &orrerypb.CancelBackfill{Id: all[0].GetId(), Running: s.Running}}}
+		return &orrerypb.Request{
+			Body: &orrerypb.Request_CancelBackfill{
+				CancelBackfill: &orrerypb.CancelBackfill{Id: all[0].GetId(), Running: s.Running},
+			},
+		}
 	}
 	for _, x := range r.GetExecutions() {
 		if s.Verb == scenario.StepRelease && (x.GetHeld() != "" || len(x.GetWaitsFor()) > 0) {
@@ -203,10 +264,15 @@ func Found(s scenario.Step, r *orrerypb.Response) *orrerypb.Request {
 		}
 	}
 	i := slices.IndexFunc(r.GetExecutions(), func(x *orrerypb.ExecutionRecord) bool {
-		return orrery.State(x.GetState()) == orrery.StateClosed && orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped
+		return orrery.State(x.GetState()) == orrery.StateClosed &&
+			orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped
 	})
 	if i < 0 {
 		return nil
 	}
-	return &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: &orrerypb.Repair{Execution: r.GetExecutions()[i].GetId(), Done: s.Done, Results: Values(s.Values)}}}
+	return &orrerypb.Request{
+		Body: &orrerypb.Request_Repair{
+			Repair: &orrerypb.Repair{Execution: r.GetExecutions()[i].GetId(), Done: s.Done, Results: Values(s.Values)},
+		},
+	}
 }

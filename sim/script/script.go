@@ -50,7 +50,13 @@ type Line struct {
 
 // New returns the script of s for a cluster, still without faults.
 func New(s *scenario.Scenario, c Cluster) *Script {
-	return &Script{cluster: c, steps: s.Steps, gossiping: s.Gossiping(), quorum: s.Members.Servers/2 + 1, seen: map[int]int{}}
+	return &Script{
+		cluster:   c,
+		steps:     s.Steps,
+		gossiping: s.Gossiping(),
+		quorum:    s.Members.Servers/2 + 1,
+		seen:      map[int]int{},
+	}
 }
 
 // Add appends a fault.
@@ -117,7 +123,7 @@ func (s *Script) Upon(e scenario.Event, job string) (faults []*Line, steps []sce
 
 // triggered counts an event for a line and reports whether it triggers the line.
 func (s *Script) triggered(line int, when scenario.When, e scenario.Event, job string) bool {
-	if when.Kind != scenario.Upon || when.Event != e || when.Job != "" && !OfFamily(job, when.Job) {
+	if when.Kind != scenario.Upon || when.Event != e || (when.Job != "" && !OfFamily(job, when.Job)) {
 		return false
 	}
 	s.seen[line]++
@@ -127,22 +133,26 @@ func (s *Script) triggered(line int, when scenario.When, e scenario.Event, job s
 // OfFamily reports whether job is called name or belongs to the family name.
 func OfFamily(job, name string) bool {
 	number, isFamily := strings.CutPrefix(job, name+"-")
-	return job == name || isFamily && strings.Trim(number, "0123456789") == ""
+	return job == name || (isFamily && strings.Trim(number, "0123456789") == "")
 }
 
 // Judge checks the promises of s against the history of a run. kept reports whether the run did what s
 // requires: keep all promises, or break those that a knob must break. unseen lists the promises that
 // cannot be checked from this history, with the reason.
-func Judge(s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[string]string) (verdicts []promise.Verdict, kept bool) {
+func Judge(
+	s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[string]string,
+) (verdicts []promise.Verdict, kept bool) {
 	verdicts = append(verdicts, promise.Panics(h))
 	for _, p := range promise.All {
 		if slices.ContainsFunc(s.Waivers, func(x scenario.Waiver) bool { return string(x.Promise) == p.Name }) {
 			continue
 		}
-		if p.Name == string(scenario.OwnPromises) && !slices.ContainsFunc(s.Promises, func(x scenario.Promise) bool { return x.Name == scenario.OwnPromises }) {
+		if p.Name == string(scenario.OwnPromises) &&
+			!slices.ContainsFunc(s.Promises, func(x scenario.Promise) bool { return x.Name == scenario.OwnPromises }) {
 			continue
 		}
-		if p.Name == string(scenario.Archived) && !s.UsesArchive() || p.Name == string(scenario.Contained) && len(s.Remotes) == 0 {
+		if (p.Name == string(scenario.Archived) && !s.UsesArchive()) ||
+			(p.Name == string(scenario.Contained) && len(s.Remotes) == 0) {
 			continue
 		}
 		if why, not := unseen[p.Name]; not {
@@ -164,11 +174,14 @@ func Judge(s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[stri
 		return verdicts, !slices.ContainsFunc(verdicts, broken)
 	}
 	return verdicts, !slices.ContainsFunc(s.MustBreaks, func(must scenario.MustBreak) bool {
-		return !slices.ContainsFunc(verdicts, func(v promise.Verdict) bool { return v.Promise == string(must.Promise) && broken(v) })
+		return !slices.ContainsFunc(verdicts, func(v promise.Verdict) bool {
+			return v.Promise == string(must.Promise) && broken(v)
+		})
 	})
 }
 
-// Broken returns a promise about the jobs of s that held until the given time and is broken now. ok is false if there is none.
+// Broken returns a promise about the jobs of s that held until the given time and is broken now. ok is false if there
+// is none.
 func Broken(s *scenario.Scenario, h *promise.History, held, now time.Duration) (p scenario.Promise, ok bool) {
 	until := *h
 	until.End = now

@@ -63,10 +63,19 @@ func paramsOf(params []scenario.Param) orrery.Params {
 
 func triggersOf(j scenario.Job) (all []orrery.Trigger) {
 	if j.Watches != "" {
-		all = append(all, orrery.Trigger{Kind: orrery.TriggerFile, Options: map[string]string{orrery.TriggerFile: j.Watches, "settle": cmp.Or(j.Settles, scenario.Settle).String()}})
+		all = append(all, orrery.Trigger{
+			Kind: orrery.TriggerFile,
+			Options: map[string]string{
+				orrery.TriggerFile: j.Watches,
+				"settle":           cmp.Or(j.Settles, scenario.Settle).String(),
+			},
+		})
 	}
 	if j.Listens != "" {
-		all = append(all, orrery.Trigger{Kind: orrery.ExecutorKafka, Options: map[string]string{"brokerAddress": cmp.Or(j.Broker, promise.Broker), "topic": j.Listens}})
+		all = append(all, orrery.Trigger{
+			Kind:    orrery.ExecutorKafka,
+			Options: map[string]string{"brokerAddress": cmp.Or(j.Broker, promise.Broker), "topic": j.Listens},
+		})
 	}
 	return all
 }

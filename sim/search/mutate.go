@@ -45,7 +45,8 @@ const (
 // mutate makes one or a few changes until the result passes both checks. If nothing does, it only changes the seed.
 func (m *mutator) mutate(check func(*scenario.Scenario) error) (*scenario.Scenario, string) {
 	for range maxTries {
-		m.s, m.seed = m.entry.Scenario.Clone(), m.entry.Seed
+		m.s = m.entry.Scenario.Clone()
+		m.seed = m.entry.Seed
 		how := m.applyFew()
 		if how != "" && m.s.Check() == nil && check(m.s) == nil {
 			return m.s, how
@@ -57,7 +58,7 @@ func (m *mutator) mutate(check func(*scenario.Scenario) error) (*scenario.Scenar
 
 // applyFew makes one to four changes, each further one with a probability of one half.
 func (m *mutator) applyFew() (how string) {
-	for n := 0; n == 0 || n < 4 && m.half(); n++ {
+	for n := 0; n == 0 || (n < 4 && m.half()); n++ {
 		if did := one(m, mutations)(m); did != "" {
 			how = did
 		}
@@ -283,7 +284,9 @@ var jobChanges = []func(*mutator, *scenario.Job) string{
 	},
 	func(m *mutator, j *scenario.Job) string {
 		// Without a timeout it would hang forever and the cluster would never be calm.
-		j.Hangs, j.Timeout, j.KillGrace = 200_000, m.duration(time.Second, longest(*j)), time.Second
+		j.Timeout = m.duration(time.Second, longest(*j))
+		j.Hangs = 200_000
+		j.KillGrace = time.Second
 		return "hangs"
 	},
 	func(m *mutator, j *scenario.Job) string {
@@ -295,12 +298,16 @@ var jobChanges = []func(*mutator, *scenario.Job) string{
 		return "retry-on " + string(j.RetryOn)
 	},
 	func(m *mutator, j *scenario.Job) string {
-		j.Overlap, j.QueueLimit, j.MaxParallel = one(m, []scenario.Overlap{scenario.OverlapAllow, scenario.OverlapSkip, scenario.OverlapReplace}), 0, 0
+		j.Overlap = one(m, []scenario.Overlap{scenario.OverlapAllow, scenario.OverlapSkip, scenario.OverlapReplace})
+		j.QueueLimit = 0
+		j.MaxParallel = 0
 		j.QueueKeep = ""
 		return "overlap " + string(j.Overlap)
 	},
 	func(m *mutator, j *scenario.Job) string {
-		j.Misfire, j.MisfireMax, j.MisfireWindow = one(m, []scenario.Misfire{scenario.MisfireOnce, scenario.MisfireSkip, scenario.MisfireAll}), 0, 0
+		j.Misfire = one(m, []scenario.Misfire{scenario.MisfireOnce, scenario.MisfireSkip, scenario.MisfireAll})
+		j.MisfireMax = 0
+		j.MisfireWindow = 0
 		return "misfire " + string(j.Misfire)
 	},
 	func(m *mutator, j *scenario.Job) string {
@@ -327,7 +334,8 @@ func longest(j scenario.Job) time.Duration {
 
 // clientOps are the requests that can be added to clients. Pausing the scheduler is not among them.
 var clientOps = []scenario.Op{
-	scenario.OpPut, scenario.OpGet, scenario.OpRun, scenario.OpToggle, scenario.OpDelete, scenario.OpCancel, scenario.OpList, scenario.OpEdit,
+	scenario.OpPut, scenario.OpGet, scenario.OpRun, scenario.OpToggle,
+	scenario.OpDelete, scenario.OpCancel, scenario.OpList, scenario.OpEdit,
 }
 
 // changeClients changes the requests of a group of clients, or adds a group.
@@ -338,8 +346,13 @@ func (m *mutator) changeClients() string {
 			ops = append(ops, op)
 		}
 	}
-	c := scenario.Clients{N: 1 + m.below(3), Ops: ops, Rate: scenario.Rate{Count: 6 + m.below(55), Per: time.Minute}, Timeout: 5 * time.Second}
-	if n := len(m.s.Clients); n > 2 || n > 0 && m.half() {
+	c := scenario.Clients{
+		N:       1 + m.below(3),
+		Ops:     ops,
+		Rate:    scenario.Rate{Count: 6 + m.below(55), Per: time.Minute},
+		Timeout: 5 * time.Second,
+	}
+	if n := len(m.s.Clients); n > 2 || (n > 0 && m.half()) {
 		m.s.Clients[m.below(n)] = c
 	} else {
 		m.s.Clients = append(m.s.Clients, c)
@@ -354,8 +367,10 @@ func (m *mutator) addStep() string {
 	}
 	st := scenario.Step{
 		When: m.drawWhen(scenario.Crash),
-		Verb: one(m, []scenario.StepVerb{scenario.StepRun, scenario.StepToggle, scenario.StepDelete, scenario.StepCancel}),
-		Job:  one(m, one(m, m.s.Jobs).Names()),
+		Verb: one(m, []scenario.StepVerb{
+			scenario.StepRun, scenario.StepToggle, scenario.StepDelete, scenario.StepCancel,
+		}),
+		Job: one(m, one(m, m.s.Jobs).Names()),
 	}
 	m.s.Steps = append(m.s.Steps, st)
 	return fmt.Sprintf("%s %s added", st.Verb, st.Job)

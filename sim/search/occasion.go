@@ -9,10 +9,13 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// zones have offsets of half and quarter hours, DST in both hemispheres, by half an hour and at midnight, and both sides of the date line.
+// zones have offsets of half and quarter hours, DST in both hemispheres, by half an hour and at midnight, and both
+// sides of the date line.
 var zones = []string{
-	"UTC", "Europe/Berlin", "America/New_York", "America/St_Johns", "America/Santiago", "America/Havana", "Africa/Cairo",
-	"Asia/Kolkata", "Asia/Kathmandu", "Australia/Lord_Howe", "Pacific/Chatham", "Pacific/Kiritimati", "Pacific/Pago_Pago",
+	"UTC", "Europe/Berlin", "America/New_York", "America/St_Johns",
+	"America/Santiago", "America/Havana", "Africa/Cairo",
+	"Asia/Kolkata", "Asia/Kathmandu", "Australia/Lord_Howe",
+	"Pacific/Chatham", "Pacific/Kiritimati", "Pacific/Pago_Pago",
 }
 
 // occasion is the instant around which a scenario is built, such as a midnight or a DST change.
@@ -26,7 +29,9 @@ func (m *mutator) drawOccasion() occasion {
 	if err != nil {
 		panic("search: " + err.Error())
 	}
-	year, month, day := 2024+m.below(17), time.Month(1+m.below(12)), 1+m.below(31)
+	year := 2024 + m.below(17)
+	month := time.Month(1 + m.below(12))
+	day := 1 + m.below(31)
 	kind := m.below(12)
 	switch kind {
 	case 0, 1:
@@ -34,7 +39,9 @@ func (m *mutator) drawOccasion() occasion {
 	case 2:
 		month, day = time.January, 1
 	case 3:
-		year, month, day = year-year%4, time.February, 29+m.below(2)
+		year = year - year%4
+		month = time.February
+		day = 29 + m.below(2)
 	}
 	at := startOfDay(year, month, day, zone)
 	switch kind {
@@ -72,7 +79,8 @@ func nextChange(t time.Time) time.Time {
 // starts returns the wall clock at the start of the run.
 func (o occasion) starts() time.Time { return o.at.Add(-o.after).UTC() }
 
-// write describes the instant that is offset after the occasion, in the given form. An offset is a duration, or whole days such as -2d.
+// write describes the instant that is offset after the occasion, in the given form. An offset is a duration, or whole
+// days such as -2d.
 func (o occasion) write(form, offset string) string {
 	t := o.at
 	if days, err := strconv.Atoi(strings.TrimSuffix(offset, "d")); err == nil {
@@ -106,13 +114,21 @@ func (o occasion) write(form, offset string) string {
 
 // layouts are the forms that package time can write. minute is two fields of a cron expression.
 var layouts = map[string]string{
-	"date": time.DateOnly, "yearly": "01-02", "year": "2006", "month": "Jan", "day": "2", "weekday": "Mon", "clock": time.TimeOnly, "minute": "4 15",
+	"date":    time.DateOnly,
+	"yearly":  "01-02",
+	"year":    "2006",
+	"month":   "Jan",
+	"day":     "2",
+	"weekday": "Mon",
+	"clock":   time.TimeOnly,
+	"minute":  "4 15",
 }
 
 // workdays counts the days from Monday to Friday between two days of the month of t, both included.
 func workdays(t time.Time, from, to int) (n int) {
 	for day := from; day <= to; day++ {
-		if weekday := time.Date(t.Year(), t.Month(), day, 12, 0, 0, 0, time.UTC).Weekday(); weekday != time.Saturday && weekday != time.Sunday {
+		weekday := time.Date(t.Year(), t.Month(), day, 12, 0, 0, 0, time.UTC).Weekday()
+		if weekday != time.Saturday && weekday != time.Sunday {
 			n++
 		}
 	}

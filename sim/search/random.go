@@ -9,8 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults. For every
-// third salt it is [Faultless]. Most others end in a heal core, if they have servers to spare. Equal salts give equal scenarios, and all pass check, which must accept some.
+// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults. For
+// every third salt it is [Faultless]. Most others end in a heal core, if they have servers to spare. Equal salts give
+// equal scenarios, and all pass check, which must accept some.
 func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
 	if salt%3 == 0 {
 		return Faultless(salt, check)
@@ -18,7 +19,8 @@ func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenari
 	m := &mutator{chance: netsim.Stream(salt, "random"), own: ownTopics(salt)}
 	members := scenario.Members{Servers: one(m, []int{1, 3, 3, 5}), Agents: m.below(4)}
 	for {
-		text := m.drawWorkload(members, time.Duration(2+m.below(5))*time.Minute, one(m, []int{30, 60, 100})) + m.settings() + m.clients()
+		text := m.drawWorkload(members, time.Duration(2+m.below(5))*time.Minute, one(m, []int{30, 60, 100})) +
+			m.settings() + m.clients()
 		if m.half() {
 			text += m.choose(silence)
 		}
@@ -38,9 +40,9 @@ func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenari
 	}
 }
 
-// Faultless draws a small scenario without faults or random clients. Its three to seven jobs combine many features, and steps
-// edit them while work waits. It starts in any of a dozen zones between 2024 and 2040, mostly just before a midnight or a DST change.
-// Equal salts give equal scenarios, and all pass check, which must accept some.
+// Faultless draws a small scenario without faults or random clients. Its three to seven jobs combine many features, and
+// steps edit them while work waits. It starts in any of a dozen zones between 2024 and 2040, mostly just before a
+// midnight or a DST change. Equal salts give equal scenarios, and all pass check, which must accept some.
 func Faultless(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
 	m := &mutator{chance: netsim.Stream(salt, "faultless"), own: ownTopics(salt)}
 	members := scenario.Members{Servers: 1, Agents: 1 + m.below(3)}
@@ -48,7 +50,8 @@ func Faultless(salt uint64, check func(*scenario.Scenario) error) *scenario.Scen
 		members = scenario.Members{Servers: 3, Agents: m.below(2)}
 	}
 	for {
-		if m.parse(salt, m.drawWorkload(members, time.Duration(2+m.below(4))*time.Minute, 100)+m.settings()) && check(m.s) == nil {
+		if m.parse(salt, m.drawWorkload(members, time.Duration(2+m.below(4))*time.Minute, 100)+m.settings()) &&
+			check(m.s) == nil {
 			return m.s
 		}
 	}
@@ -62,8 +65,10 @@ func (m *mutator) parse(salt uint64, text string) bool {
 }
 
 var settings = []string{
-	"lost-after {25s|1m}", "misfire-after {5s|20s}", "heartbeat {500ms|2s}", "max-clock-skew {1s|5s}", "history-max-bytes 65536",
-	"history-max-age 1m", "requests-kept 10", "requests-max-age 1m", "dkron-placement", "compat {dkron|none}", "notify-when {missed|slow|all}",
+	"lost-after {25s|1m}", "misfire-after {5s|20s}", "heartbeat {500ms|2s}",
+	"max-clock-skew {1s|5s}", "history-max-bytes 65536",
+	"history-max-age 1m", "requests-kept 10", "requests-max-age 1m",
+	"dkron-placement", "compat {dkron|none}", "notify-when {missed|slow|all}",
 }
 
 // settings draws the line of the cluster's settings, which has each with a probability of one in eight.
@@ -83,7 +88,10 @@ func (m *mutator) clients() string {
 	if m.half() {
 		return ""
 	}
-	ops := []string{"get", "run", "put, get", "put, delete, get", "toggle, put", "edit, put, run", "run, cancel", "list, clear", "pause"}
+	ops := []string{
+		"get", "run", "put, get", "put, delete, get", "toggle, put",
+		"edit, put, run", "run, cancel", "list, clear", "pause",
+	}
 	return fmt.Sprintf("clients %d %s rate %d/m\n", 1+m.below(2), one(m, ops), 1+m.below(30))
 }
 
@@ -114,7 +122,7 @@ func (m *mutator) healCore() {
 	var core, outside []scenario.Target
 	servers, first := m.s.Members.Servers, m.below(m.s.Members.Servers)
 	for i, name := range m.s.Members.Names() {
-		if i < servers && (i+first)%servers <= servers/2 || i >= servers && m.half() {
+		if (i < servers && (i+first)%servers <= servers/2) || (i >= servers && m.half()) {
 			core = append(core, scenario.Target(name))
 		} else {
 			outside = append(outside, scenario.Target(name))
@@ -122,10 +130,13 @@ func (m *mutator) healCore() {
 	}
 	for range 1 + m.below(3) {
 		f, victim := m.drawFault(), []scenario.Target{one(m, outside)}
-		f.When, f.For = scenario.When{Kind: scenario.At, Span: scenario.Exactly(m.duration(0, m.s.Lasts))}, scenario.Range{}
+		f.When = scenario.When{Kind: scenario.At, Span: scenario.Exactly(m.duration(0, m.s.Lasts))}
+		f.For = scenario.Range{}
 		switch {
 		case scenario.HitsLinks(f.Verb):
-			f.Targets, f.Others, f.Cut = victim, []scenario.Target{one(m, []scenario.Target{scenario.Rest, scenario.Rest, one(m, core)})}, cmp.Or(f.Cut, scenario.CutBoth)
+			f.Others = []scenario.Target{one(m, []scenario.Target{scenario.Rest, scenario.Rest, one(m, core)})}
+			f.Targets = victim
+			f.Cut = cmp.Or(f.Cut, scenario.CutBoth)
 			if m.half() {
 				f.Targets, f.Others = f.Others, f.Targets
 			}
@@ -134,7 +145,12 @@ func (m *mutator) healCore() {
 		}
 		m.s.Faults = append(m.s.Faults, f)
 	}
-	m.s.Faults = append(m.s.Faults, scenario.Fault{When: scenario.When{Kind: scenario.At, Span: scenario.Exactly(m.s.Lasts)}, Verb: scenario.Heal, Core: true, Targets: core})
+	m.s.Faults = append(m.s.Faults, scenario.Fault{
+		When:    scenario.When{Kind: scenario.At, Span: scenario.Exactly(m.s.Lasts)},
+		Verb:    scenario.Heal,
+		Core:    true,
+		Targets: core,
+	})
 }
 
 // finishUpgrade upgrades all members if any is upgraded, since the reference scheduler knows only this release. That is
@@ -150,7 +166,11 @@ func (m *mutator) finishUpgrade() {
 	}
 	if upgrades {
 		when := scenario.When{Kind: scenario.At, Span: scenario.Exactly(at)}
-		m.s.Faults = append(m.s.Faults, scenario.Fault{When: when, Verb: scenario.Upgrade, Targets: []scenario.Target{scenario.All}})
+		m.s.Faults = append(m.s.Faults, scenario.Fault{
+			When:    when,
+			Verb:    scenario.Upgrade,
+			Targets: []scenario.Target{scenario.All},
+		})
 	}
 }
 
@@ -164,7 +184,9 @@ func (m *mutator) drawFor() scenario.Range {
 
 // The events that can trigger a fault: those of jobs and those of servers.
 var (
-	jobEvents    = []scenario.Event{scenario.Firing, scenario.Assigning, scenario.Starting, scenario.Finishing, scenario.Losing}
+	jobEvents = []scenario.Event{
+		scenario.Firing, scenario.Assigning, scenario.Starting, scenario.Finishing, scenario.Losing,
+	}
 	serverEvents = []scenario.Event{scenario.Electing, scenario.Committing, scenario.Snapshotting}
 )
 
@@ -201,7 +223,9 @@ func (m *mutator) drawTarget() scenario.Target {
 
 // roleTargets returns the roles that exist in this cluster.
 func (m *mutator) roleTargets() []scenario.Target {
-	parts := []scenario.Target{scenario.Leader, scenario.Leader, scenario.Any, scenario.AServer, scenario.Majority, scenario.All}
+	parts := []scenario.Target{
+		scenario.Leader, scenario.Leader, scenario.Any, scenario.AServer, scenario.Majority, scenario.All,
+	}
 	if m.s.Members.Servers > 1 {
 		parts = append(parts, scenario.Follower)
 	}
@@ -217,10 +241,14 @@ func (m *mutator) roleTargets() []scenario.Target {
 // drawCut draws the two sides of a cut: a target and the rest, in one or both directions, or any link.
 func (m *mutator) drawCut(f *scenario.Fault) {
 	if m.rarely() {
-		f.Targets, f.Cut, f.Others = []scenario.Target{scenario.AnyLink}, "", nil
+		f.Targets = []scenario.Target{scenario.AnyLink}
+		f.Cut = ""
+		f.Others = nil
 		return
 	}
-	f.Targets, f.Cut, f.Others = []scenario.Target{m.drawTarget()}, scenario.CutBoth, []scenario.Target{scenario.Rest}
+	f.Targets = []scenario.Target{m.drawTarget()}
+	f.Cut = scenario.CutBoth
+	f.Others = []scenario.Target{scenario.Rest}
 	if m.half() {
 		f.Cut = scenario.CutOneWay
 		if m.half() {

@@ -20,7 +20,11 @@ type shares struct {
 	counts map[string]int
 }
 
-func sharesOf(salts int, draw func(uint64, func(*scenario.Scenario) error) *scenario.Scenario, things func(s *scenario.Scenario, has func(string, bool))) shares {
+func sharesOf(
+	salts int,
+	draw func(uint64, func(*scenario.Scenario) error) *scenario.Scenario,
+	things func(s *scenario.Scenario, has func(string, bool)),
+) shares {
 	all := shares{salts, map[string]int{}}
 	for salt := range uint64(salts) {
 		found := map[string]bool{}
@@ -65,7 +69,10 @@ func TestFaultlessDrawsEveryOptionAndStep(t *testing.T) {
 			fields(j.Schedule, has)
 			fields(j.Backoff, has)
 			fields(j.Days, has)
-			has("a back-off that grows", j.Retries >= 2 && j.Backoff.Factor != 1000 && (j.FailsFirst >= 2 || j.Fails == scenario.Always))
+			has(
+				"a back-off that grows",
+				j.Retries >= 2 && j.Backoff.Factor != 1000 && (j.FailsFirst >= 2 || j.Fails == scenario.Always),
+			)
 			has("a join of any", j.Schedule.Join == scenario.JoinAny)
 			has("several resources", len(j.Uses) > 1)
 			has("waiting with resources", len(j.WaitsFor) > 0 && len(j.Uses) > 0)
@@ -117,8 +124,10 @@ func TestAnOccasionIsWrittenAsCronReadsIt(t *testing.T) {
 	}
 	o := occasion{at: nextChange(startOfDay(2024, time.January, 1, zone)), after: time.Minute} // DST skips midnight
 	for variable, want := range map[string]string{
-		"date 0d": "2024-03-10", "date -1s": "2024-03-09", "minute 0s": "0 01", "old-minute 20m": "20 00", "time -10s": "50s", "nth-weekday 0d": "SUN#2",
-		"last-weekday 1d": "1L", "from-last 0d": "L-21", "from-last 21d": "L", "nth-workday 1d": "W#7", "from-last-workday 18d": "LW-1",
+		"date 0d": "2024-03-10", "date -1s": "2024-03-09", "minute 0s": "0 01",
+		"old-minute 20m": "20 00", "time -10s": "50s", "nth-weekday 0d": "SUN#2",
+		"last-weekday 1d": "1L", "from-last 0d": "L-21", "from-last 21d": "L",
+		"nth-workday 1d": "W#7", "from-last-workday 18d": "LW-1",
 	} {
 		form, offset, _ := strings.Cut(variable, " ")
 		if got := o.write(form, offset); got != want {
@@ -139,7 +148,9 @@ func TestRandomIsRepeatableAndPassesTheCheck(t *testing.T) {
 	}
 	for salt := range uint64(12) {
 		s := Random(salt, check)
-		if err := check(s); err != nil || !bytes.Equal(scenario.Print(s), scenario.Print(Random(salt, check))) || (len(s.Faults) == 0) != (salt%3 == 0) {
+		err := check(s)
+		if err != nil || !bytes.Equal(scenario.Print(s), scenario.Print(Random(salt, check))) ||
+			(len(s.Faults) == 0) != (salt%3 == 0) {
 			t.Errorf("salt %d: %v\n%s", salt, err, scenario.Print(s))
 		}
 	}

@@ -63,7 +63,12 @@ type base struct {
 // New returns a search that starts from the given scenarios, each with its seeds from
 // first on. New scenarios must pass check as well as the language's own Check. Equal
 // salts give equal searches.
-func New(scenarios []*scenario.Scenario, first func(*scenario.Scenario) uint64, check func(*scenario.Scenario) error, salt uint64) *Search {
+func New(
+	scenarios []*scenario.Scenario,
+	first func(*scenario.Scenario) uint64,
+	check func(*scenario.Scenario) error,
+	salt uint64,
+) *Search {
 	s := &Search{chance: netsim.Stream(salt, "search"), check: check, seen: map[feature]bool{}}
 	for _, one := range scenarios {
 		s.bases = append(s.bases, base{one, first(one)})
@@ -138,7 +143,10 @@ func (c *Candidate) name() {
 		name, ext = name[:dot], name[dot:]
 	}
 	c.Scenario.Name = name + mark + ext
-	c.Scenario.About = strings.TrimPrefix(fmt.Sprintf("%s\n\nChanged %d times by a guided exploration, last: %s.", c.base.About, c.changes, c.Made), "\n\n")
+	c.Scenario.About = strings.TrimPrefix(
+		fmt.Sprintf("%s\n\nChanged %d times by a guided exploration, last: %s.", c.base.About, c.changes, c.Made),
+		"\n\n",
+	)
 }
 
 // feature is a probe or reaction with the magnitude of how often it occurred.
@@ -158,7 +166,8 @@ func (s *Search) addFeatures(seen Seen) (fresh, more int) {
 				s.seen[f] = true
 				more++
 			default:
-				s.seen[f], s.seen[feature{name: f.name}] = true, true
+				s.seen[f] = true
+				s.seen[feature{name: f.name}] = true
 				fresh++
 			}
 		}

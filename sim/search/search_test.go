@@ -107,8 +107,12 @@ func TestCandidatesAreValid(t *testing.T) {
 
 // alike compares scenarios, ignoring file positions.
 var alike = []cmp.Option{
-	cmpopts.IgnoreFields(scenario.Job{}, "Line"), cmpopts.IgnoreFields(scenario.Fault{}, "Line"), cmpopts.IgnoreFields(scenario.Step{}, "Line"),
-	cmpopts.IgnoreFields(scenario.Clients{}, "Line"), cmpopts.IgnoreFields(scenario.Tag{}, "Line"), cmpopts.IgnoreFields(scenario.Knob{}, "Line"),
+	cmpopts.IgnoreFields(scenario.Job{}, "Line"),
+	cmpopts.IgnoreFields(scenario.Fault{}, "Line"),
+	cmpopts.IgnoreFields(scenario.Step{}, "Line"),
+	cmpopts.IgnoreFields(scenario.Clients{}, "Line"),
+	cmpopts.IgnoreFields(scenario.Tag{}, "Line"),
+	cmpopts.IgnoreFields(scenario.Knob{}, "Line"),
 	cmpopts.EquateEmpty(),
 }
 
@@ -174,7 +178,8 @@ func TestHalfContinuesThroughTheSeeds(t *testing.T) {
 		}
 	}
 	want := []string{
-		"s0.scenario 300", "s1.scenario 0", "s2.scenario 100", "s0.scenario 301", "s1.scenario 1", "s2.scenario 101", // nothing to change yet
+		// Nothing to change yet.
+		"s0.scenario 300", "s1.scenario 0", "s2.scenario 100", "s0.scenario 301", "s1.scenario 1", "s2.scenario 101",
 		"s0.scenario 302", "s1.scenario 2", "s2.scenario 102",
 	}
 	if !slices.Equal(fresh, want) {
@@ -258,7 +263,10 @@ func TestEachMutationApplies(t *testing.T) {
 	strike.When.Span = scenario.Exactly(time.Second)
 	for range 3 {
 		for _, c := range s.Next(4) {
-			s.Learn(c, Seen{Probes: map[string]uint64{fmt.Sprint(len(s.corpus)): 1}, Schedule: []scenario.Fault{strike}})
+			s.Learn(c, Seen{
+				Probes:   map[string]uint64{fmt.Sprint(len(s.corpus)): 1},
+				Schedule: []scenario.Fault{strike},
+			})
 		}
 	}
 	for i, change := range mutations {
@@ -284,10 +292,12 @@ func TestImmutableEntryGetsAnotherSeed(t *testing.T) {
 	first := s.Next(1)[0]
 	s.Learn(first, Seen{Probes: map[string]uint64{"a": 1}})
 	c := s.Next(2)[1]
-	if len(c.Scenario.Faults)+len(c.Scenario.Steps)+len(c.Scenario.Clients) > 0 || c.Seed == first.Seed || !strings.HasPrefix(c.Made, "seed ") {
+	if len(c.Scenario.Faults)+len(c.Scenario.Steps)+len(c.Scenario.Clients) > 0 ||
+		c.Seed == first.Seed || !strings.HasPrefix(c.Made, "seed ") {
 		t.Errorf("%s: seed %d\n%s", c.Made, c.Seed, scenario.Print(c.Scenario))
 	}
-	if c.Scenario.Name != "scenarios/s1-guided.scenario" || !strings.HasPrefix(c.Scenario.About, "Changed 1 times by a guided exploration") {
+	if c.Scenario.Name != "scenarios/s1-guided.scenario" ||
+		!strings.HasPrefix(c.Scenario.About, "Changed 1 times by a guided exploration") {
 		t.Errorf("%s: %s", c.Scenario.Name, c.Scenario.About)
 	}
 }

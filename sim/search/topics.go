@@ -16,7 +16,8 @@ import (
 //	<any>       is any job, and <member> any member
 //	<now>       is a random time of the run, <later> is up to 45 s after it, and <end> is the end
 
-// topic is a group of features that a scenario uses or leaves out together, so that each is also tested undisturbed by the others.
+// topic is a group of features that a scenario uses or leaves out together, so that each is also tested undisturbed by
+// the others.
 type topic struct {
 	percent int // of the scenarios without faults
 	lines   []string
@@ -64,7 +65,8 @@ func days(offset string) string {
 // schedules are those of each kind of job.
 var schedules = map[string]string{
 	"often": `{every {5s|7s|10s|20s|30s|1m}|cron "{*/10|*/15|*/20|7,37|0} * * * * *"|cron "{* * * * *|*/2 * * * *}"|cron "*/15 * * ` + days("0s") + `"}`,
-	"daily": `cron "{{|0 |10 |0,20,40 }<minute 0s> ` + days("0s") + `|{|0 |5 }<minute 0s> * * *|{30|45|40,50,59} <minute -1s> ` + days("-1s") +
+	"daily": `cron "{{|0 |10 |0,20,40 }<minute 0s> ` + days("0s") +
+		`|{|0 |5 }<minute 0s> * * *|{30|45|40,50,59} <minute -1s> ` + days("-1s") +
 		`|{|15 }<minute 1m> ` + days("1m") + `|{|20 }<old-minute {0s|1m|20m}> * * *|{50 <minute -1s> * * *; 10 <minute 0s> * * *|5 <minute 0s> * * * <year 0s>}}"`,
 	"once":   "at {20s|45s|<time 0s>|<time 15s>}",
 	"manual": "manually",
@@ -138,7 +140,11 @@ var topics = []topic{
 		},
 		steps: []template{
 			{50, anyJob, "at <now> put " + calendarLine},
-			{15, anyJob, "{at <now> delete calendar closed|at <now> put calendar spare 12-31; at <later> delete calendar spare}"},
+			{
+				15,
+				anyJob,
+				"{at <now> delete calendar closed|at <now> put calendar spare 12-31; at <later> delete calendar spare}",
+			},
 			{40, localJob, "at <now> run <job> date <date {-2d|-1d|0d}>"},
 		},
 	},
@@ -156,7 +162,10 @@ var topics = []topic{
 	{ // waiting for other jobs
 		percent: 55,
 		options: []template{{55, waitingJob, "waits for {<first>|<second>} {||on always|on failure}"}},
-		steps:   []template{{40, localJob, "at <now> run <job> date <date {-1d|0d}>"}, {35, waitingJob, "at <now>..<end> release <job> every {15s|40s}"}},
+		steps: []template{
+			{40, localJob, "at <now> run <job> date <date {-1d|0d}>"},
+			{35, waitingJob, "at <now>..<end> release <job> every {15s|40s}"},
+		},
 	},
 	{ // finish-by. Run times count from five successes on.
 		percent: 45,
@@ -165,7 +174,10 @@ var topics = []topic{
 	},
 	{ // backfills
 		percent: 70,
-		steps:   []template{{100, dailyJob, "at <now> " + backfill + "{||; at <later> cancel backfill <job> {|running}}"}, {50, dailyJob, "at <now> " + backfill}},
+		steps: []template{
+			{100, dailyJob, "at <now> " + backfill + "{||; at <later> cancel backfill <job> {|running}}"},
+			{50, dailyJob, "at <now> " + backfill},
+		},
 	},
 	{ // parameters and results
 		percent: 60,
@@ -191,14 +203,20 @@ var topics = []topic{
 		percent: 65,
 		steps: []template{
 			{100, failingJob, "at <now>..<end> repair <job> {||done|done with rows=0} every {20s|45s}"},
-			{100, regexp.MustCompile(` fails always `), "at <time 10s>..<end> repair <job> {|done|done with rows=0} every 30s"},
+			{
+				100,
+				regexp.MustCompile(` fails always `),
+				"at <time 10s>..<end> repair <job> {|done|done with rows=0} every 30s",
+			},
 			{40, localJob, "at {<now>|<time 20s>} repair <job> {||done}"},
 		},
 	},
 	{ // resources
 		percent: 55,
 		lines:   []string{"resource db capacity {2|2|3|4}", "resource net capacity {1|1|3}"},
-		options: []template{{60, localJob, "uses {db=1|db=1|db=2|net=1|db=1 net=1|slots=2|gpu=1|db=1 slots=2|net=1 gpu={1|2}}"}},
+		options: []template{
+			{60, localJob, "uses {db=1|db=1|db=2|net=1|db=1 net=1|slots=2|gpu=1|db=1 slots=2|net=1 gpu={1|2}}"},
+		},
 		steps: []template{
 			{50, anyJob, "at <now> put resource db capacity {0|1|4}; at <later> put resource db capacity {2|3}"},
 			{15, anyJob, "at <now> delete resource net"},
@@ -206,15 +224,25 @@ var topics = []topic{
 	},
 	{ // scopes
 		percent: 35,
-		lines:   []string{"users m1 as {shop|shop, admin}", "{|users <member> as shop, admin|users <member> as admin}", scopeLine},
+		lines: []string{
+			"users m1 as {shop|shop, admin}",
+			"{|users <member> as shop, admin|users <member> as admin}",
+			scopeLine,
+		},
 		options: []template{{50, localJob, "scope shop {|||su admin}"}},
 		steps:   []template{{60, anyJob, "at <now> put " + scopeLine}},
 	},
 	{ // files and messages
 		percent: 35,
-		options: []template{{40, localJob, "{watches /in/*|watches /in/a* settle 20s|listens topic|listens topic broker typo:1}"}},
+		options: []template{
+			{40, localJob, "{watches /in/*|watches /in/a* settle 20s|listens topic|listens topic broker typo:1}"},
+		},
 		steps: []template{
-			{80, regexp.MustCompile(` watches `), "at <now>..<later> put file /in/{a|a-*} on <member> {|takes 8s} every 20s"},
+			{
+				80,
+				regexp.MustCompile(` watches `),
+				"at <now>..<later> put file /in/{a|a-*} on <member> {|takes 8s} every 20s",
+			},
 			{30, regexp.MustCompile(` watches `), "at <now> put file /in/b on m1; at <later> delete file /in/b on m1"},
 			{100, regexp.MustCompile(` listens `), "at <now>..<later> put message topic with n=* every {3s|20s}"},
 		},
@@ -249,9 +277,16 @@ func ownTopics(salt uint64) (used []topic) {
 // rules is about the rules of earlier releases, and the keys that choose what they did.
 var rules = topic{
 	percent: 15,
-	lines:   []string{"pause chains from {20s|<now>} until <later> {|jobs <any>} holds {due|due|all} {|missed skip|missed once}"},
-	options: []template{{50, localJob, "rules {6|6|7|8}"}, {60, regexp.MustCompile(` uses `), "resource-queue {1|2|20}"}},
-	steps:   []template{{40, anyJob, "at <now> put pause chains from 0s holds {due|all}; at <later> {resume|delete} pause chains"}},
+	lines: []string{
+		"pause chains from {20s|<now>} until <later> {|jobs <any>} holds {due|due|all} {|missed skip|missed once}",
+	},
+	options: []template{
+		{50, localJob, "rules {6|6|7|8}"},
+		{60, regexp.MustCompile(` uses `), "resource-queue {1|2|20}"},
+	},
+	steps: []template{
+		{40, anyJob, "at <now> put pause chains from 0s holds {due|all}; at <later> {resume|delete} pause chains"},
+	},
 }
 
 var items = topic{
@@ -259,7 +294,11 @@ var items = topic{
 	options: []template{
 		{60, localJob, "lists ids {0..3|0..6|4} {|malformed 20%}"},
 		{65, unless{childJob, severalJob}, "each id from {ids|<first>.ids}"},
-		{50, unless{localJob, turnsJob}, "each {1|3|7|id in a, b, c {|fails for a}|id in a, b, c, d, e fails for b, d|id in a, a, b}"},
+		{
+			50,
+			unless{localJob, turnsJob},
+			"each {1|3|7|id in a, b, c {|fails for a}|id in a, b, c, d, e fails for b, d|id in a, a, b}",
+		},
 		{70, turnsJob, "parallel {1|1|2|3|50%}"},
 		{40, turnsJob, "stop-after {1|1|2}"},
 	},

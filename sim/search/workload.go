@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// workload draws the text of a scenario without faults: a few jobs that have the options of several [topics] at once, and
-// steps that use and edit them.
+// workload draws the text of a scenario without faults: a few jobs that have the options of several [topics] at once,
+// and steps that use and edit them.
 type workload struct {
 	*mutator
 	members  scenario.Members
@@ -42,7 +42,8 @@ func (j *job) String() string {
 	return strings.Join(words, " ")
 }
 
-// drawWorkload returns the text of a scenario. density is the percentage of the topics' usual shares. Rarely, options exclude each other.
+// drawWorkload returns the text of a scenario. density is the percentage of the topics' usual shares. Rarely, options
+// exclude each other.
 func (m *mutator) drawWorkload(members scenario.Members, lasts time.Duration, density int) string {
 	w := &workload{mutator: m, members: members, lasts: lasts, occasion: m.drawOccasion()}
 	w.addCluster()
@@ -54,7 +55,8 @@ func (m *mutator) drawWorkload(members scenario.Members, lasts time.Duration, de
 	}
 	used = append(used, m.own...)
 	for _, t := range used {
-		w.options, w.steps = append(w.options, t.options...), append(w.steps, t.steps...)
+		w.options = append(w.options, t.options...)
+		w.steps = append(w.steps, t.steps...)
 	}
 	for range 3 + m.below(5) {
 		w.addJob()
@@ -72,9 +74,12 @@ func (m *mutator) drawWorkload(members scenario.Members, lasts time.Duration, de
 }
 
 func (w *workload) addCluster() {
-	w.lines = append(w.lines,
-		fmt.Sprintf("members %d servers, %d agents", w.members.Servers, w.members.Agents), fmt.Sprint("lasts ", w.lasts),
-		"starts "+w.occasion.starts().Format(time.RFC3339), "zone "+w.occasion.at.Location().String(),
+	w.lines = append(
+		w.lines,
+		fmt.Sprintf("members %d servers, %d agents", w.members.Servers, w.members.Agents),
+		fmt.Sprint("lasts ", w.lasts),
+		"starts "+w.occasion.starts().Format(time.RFC3339),
+		"zone "+w.occasion.at.Location().String(),
 	)
 	scarce := w.half()
 	for _, name := range w.members.Names() {
@@ -88,7 +93,10 @@ func (w *workload) addCluster() {
 }
 
 // kinds are the kinds of jobs. The first job is of one of the first five.
-var kinds = []string{"often", "daily", "often", "daily", "daily", "often", "once", "manual", "remote", "child", "child", "child", "join", "join", "join"}
+var kinds = []string{
+	"often", "daily", "often", "daily", "daily", "often", "once", "manual",
+	"remote", "child", "child", "child", "join", "join", "join",
+}
 
 // drawJob draws the kind of the next job, and the jobs that it may refer to.
 func (w *workload) drawJob() *job {
@@ -99,7 +107,10 @@ func (w *workload) drawJob() *job {
 	j := &job{kind: one(w.mutator, kinds), first: first.name, second: one(w.mutator, w.jobs).name}
 	if j.kind == "join" { // its parents must run from one root
 		j.kind = "child"
-		if related := slices.DeleteFunc(slices.Clone(w.jobs), func(o *job) bool { return o == first || o.root != first.root }); len(related) > 0 {
+		related := slices.DeleteFunc(slices.Clone(w.jobs), func(o *job) bool {
+			return o == first || o.root != first.root
+		})
+		if len(related) > 0 {
 			j.kind, j.second = "join", one(w.mutator, related).name
 		}
 	}
@@ -113,7 +124,8 @@ func (w *workload) addJob() {
 	j := w.drawJob()
 	j.name, j.hangs = fmt.Sprint(j.kind, len(w.jobs)+1), j.kind != "remote" && w.percent(6)
 	j.root = cmp.Or(j.root, j.name)
-	j.schedule, j.options = w.expand(schedules[j.kind], j), make([]string, len(w.options))
+	j.schedule = w.expand(schedules[j.kind], j)
+	j.options = make([]string, len(w.options))
 	for i, option := range w.options {
 		w.setOption(j, i, w.percent(option.percent))
 	}
@@ -124,10 +136,11 @@ func (w *workload) addJob() {
 func (w *workload) setOption(j *job, i int, given bool) {
 	option := w.options[i]
 	j.options[i] = ""
-	if (given || j.hangs && option.text == limits) && option.fits.MatchString(j.String()) {
+	if (given || (j.hangs && option.text == limits)) && option.fits.MatchString(j.String()) {
 		j.options[i] = w.expand(option.text, j)
 	}
-	if waits, ok := strings.CutPrefix(j.options[i], "waits for "); ok && strings.Contains(j.schedule, strings.Fields(waits)[0]) {
+	waits, ok := strings.CutPrefix(j.options[i], "waits for ")
+	if ok && strings.Contains(j.schedule, strings.Fields(waits)[0]) {
 		j.options[i] = "" // it needs that job
 	}
 }
@@ -189,7 +202,9 @@ var (
 // choose replaces each {a|b} in text by one of its alternatives, the innermost first.
 func (m *mutator) choose(text string) string {
 	for alternatives.MatchString(text) {
-		text = alternatives.ReplaceAllStringFunc(text, func(group string) string { return one(m, strings.Split(group[1:len(group)-1], "|")) })
+		text = alternatives.ReplaceAllStringFunc(text, func(group string) string {
+			return one(m, strings.Split(group[1:len(group)-1], "|"))
+		})
 	}
 	return text
 }

@@ -12,8 +12,9 @@ import (
 
 // The edits below remove lines and members.
 
-// pinFaults replaces random faults by the concrete ones they caused, so that each can be removed separately. This changes
-// other random draws, so the run may take another course; it is then retried with a smaller scenario and other seeds.
+// pinFaults replaces random faults by the concrete ones they caused, so that each can be removed separately. This
+// changes other random draws, so the run may take another course; it is then retried with a smaller scenario
+// and other seeds.
 func (k *shrinker) pinFaults() {
 	before, schedule := k.best, k.found.Schedule
 	if len(schedule) == 0 || !slices.ContainsFunc(k.best.Faults, isRandom) {
@@ -44,21 +45,48 @@ func isRandom(f scenario.Fault) bool {
 
 // removeLines drops whole lines and members.
 func (k *shrinker) removeLines() {
-	k.removeOf("without faults", len(k.best.Faults), func(s *scenario.Scenario, gone func(int) bool) { s.Faults = remaining(s.Faults, gone) })
-	k.removeOf("without jobs", len(k.best.Jobs), func(s *scenario.Scenario, gone func(int) bool) { s.Jobs = remaining(s.Jobs, gone) })
-	k.removeOf("without clients", len(k.best.Clients), func(s *scenario.Scenario, gone func(int) bool) { s.Clients = remaining(s.Clients, gone) })
-	k.removeOf("without steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) { s.Steps = remaining(s.Steps, gone) })
-	k.removeOf("without definitions", len(k.best.Definitions), func(s *scenario.Scenario, gone func(int) bool) { s.Definitions = remaining(s.Definitions, gone) })
+	k.removeOf("without faults", len(k.best.Faults), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Faults = remaining(s.Faults, gone)
+	})
+	k.removeOf("without jobs", len(k.best.Jobs), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Jobs = remaining(s.Jobs, gone)
+	})
+	k.removeOf("without clients", len(k.best.Clients), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Clients = remaining(s.Clients, gone)
+	})
+	k.removeOf("without steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Steps = remaining(s.Steps, gone)
+	})
+	k.removeOf("without definitions", len(k.best.Definitions), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Definitions = remaining(s.Definitions, gone)
+	})
 	k.fewerMembers()
-	k.removeOf("with fewer remote workers", len(k.best.Remotes), func(s *scenario.Scenario, gone func(int) bool) { s.Remotes = remaining(s.Remotes, gone) })
-	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) { s.Tags = remaining(s.Tags, gone) })
-	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) { s.Slots = remaining(s.Slots, gone) })
-	k.removeOf("without users", len(k.best.Users), func(s *scenario.Scenario, gone func(int) bool) { s.Users = remaining(s.Users, gone) })
-	k.removeOf("without expects", len(k.best.Expects), func(s *scenario.Scenario, gone func(int) bool) { s.Expects = remaining(s.Expects, gone) })
-	k.removeOf("without promises", len(k.best.Promises), func(s *scenario.Scenario, gone func(int) bool) { s.Promises = remaining(s.Promises, gone) })
-	k.removeOf("without knobs", len(k.best.Knobs), func(s *scenario.Scenario, gone func(int) bool) { s.Knobs = remaining(s.Knobs, gone) })
-	if len(k.best.MustBreaks) > 0 { // otherwise the waived promises would be checked, and stay broken after the bug is fixed
-		k.removeOf("without waivers", len(k.best.Waivers), func(s *scenario.Scenario, gone func(int) bool) { s.Waivers = remaining(s.Waivers, gone) })
+	k.removeOf("with fewer remote workers", len(k.best.Remotes), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Remotes = remaining(s.Remotes, gone)
+	})
+	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Tags = remaining(s.Tags, gone)
+	})
+	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Slots = remaining(s.Slots, gone)
+	})
+	k.removeOf("without users", len(k.best.Users), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Users = remaining(s.Users, gone)
+	})
+	k.removeOf("without expects", len(k.best.Expects), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Expects = remaining(s.Expects, gone)
+	})
+	k.removeOf("without promises", len(k.best.Promises), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Promises = remaining(s.Promises, gone)
+	})
+	k.removeOf("without knobs", len(k.best.Knobs), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Knobs = remaining(s.Knobs, gone)
+	})
+	if len(k.best.MustBreaks) > 0 {
+		// Without must-break, the waived promises would be checked, and stay broken after the bug is fixed.
+		k.removeOf("without waivers", len(k.best.Waivers), func(s *scenario.Scenario, gone func(int) bool) {
+			s.Waivers = remaining(s.Waivers, gone)
+		})
 	}
 	k.try("with defaults", settings)
 }
@@ -232,7 +260,9 @@ func withoutTopic(fault int, topic scenario.Topic) edit {
 func editsOf[T any](best *scenario.Scenario, list func(*scenario.Scenario) []T, changes []func(*T)) (edits []edit) {
 	for i := range list(best) {
 		for _, change := range changes {
-			edits = append(edits, func(s *scenario.Scenario) bool { return i < len(list(s)) && changed(&list(s)[i], change) })
+			edits = append(edits, func(s *scenario.Scenario) bool {
+				return i < len(list(s)) && changed(&list(s)[i], change)
+			})
 		}
 	}
 	return edits
@@ -251,7 +281,10 @@ var (
 	stepChanges = slices.Concat(
 		within(func(s *scenario.Step) *scenario.Job { return &s.Put }, jobChanges),
 		within(func(s *scenario.Step) *scenario.Definition { return &s.Definition }, definitionChanges),
-		within(func(s *scenario.Step) *scenario.Backfill { return &s.Backfill }, resets[scenario.Backfill]("Jobs", "From", "To")),
+		within(
+			func(s *scenario.Step) *scenario.Backfill { return &s.Backfill },
+			resets[scenario.Backfill]("Jobs", "From", "To"),
+		),
 		resets[scenario.Step]("When", "Verb", "Job", "Put", "Line", "Definition", "Backfill", "Source"),
 		[]func(*scenario.Step){
 			func(s *scenario.Step) { s.On = first(s.On) },
@@ -259,7 +292,8 @@ var (
 			func(s *scenario.Step) { s.Backfill.Jobs = first(s.Backfill.Jobs) },
 		},
 	)
-	definitionChanges = append(resets[scenario.Definition]("Kind", "Name", "Dates", "Line"), func(d *scenario.Definition) { d.Dates = first(d.Dates) })
+	definitionChanges = append(resets[scenario.Definition]("Kind", "Name", "Dates", "Line"),
+		func(d *scenario.Definition) { d.Dates = first(d.Dates) })
 )
 
 // first returns the first element, if there is one.
@@ -273,7 +307,9 @@ func changed[T any](thing *T, change func(*T)) bool {
 }
 
 // jobChanges simplify a job, largest effect first. They do nothing if they do not apply.
-var jobChanges = slices.Concat([]func(*scenario.Job){stripOptions, func(j *scenario.Job) { j.Times = 0 }}, jobDrops, jobLowerings)
+var jobChanges = slices.Concat(
+	[]func(*scenario.Job){stripOptions, func(j *scenario.Job) { j.Times = 0 }}, jobDrops, jobLowerings,
+)
 
 // stripOptions removes everything except the name and the schedule.
 func stripOptions(j *scenario.Job) {
@@ -282,7 +318,10 @@ func stripOptions(j *scenario.Job) {
 
 // jobDrops reset one option to its default.
 var jobDrops = append(resets[scenario.Job]("Name", "Times", "Schedule", "Line"),
-	func(j *scenario.Job) { j.Backoff.Factor, j.Backoff.Max = 0, 0 },
+	func(j *scenario.Job) {
+		j.Backoff.Factor = 0
+		j.Backoff.Max = 0
+	},
 	func(j *scenario.Job) { j.Backoff.Jitter = 0 },
 	func(j *scenario.Job) { j.Days.Instead = "" },
 	func(j *scenario.Job) { j.Lists.Malformed = 0 },
@@ -300,7 +339,8 @@ var jobLowerings = slices.Concat([]func(*scenario.Job){
 	slower(time.Minute), slower(30 * time.Second), slower(10 * time.Second), slower(5 * time.Second),
 }, lowered(counts, func(j *scenario.Job, n int) { j.Times = min(j.Times, n) }),
 	lowered(counts, func(j *scenario.Job, n int) {
-		j.Each.Shards, j.Each.Items = min(j.Each.Shards, n), j.Each.Items[:min(len(j.Each.Items), n)]
+		j.Each.Shards = min(j.Each.Shards, n)
+		j.Each.Items = j.Each.Items[:min(len(j.Each.Items), n)]
 	}),
 	lowered(counts, func(j *scenario.Job, n int) { j.Retries = min(j.Retries, n) }),
 	lowered(counts, func(j *scenario.Job, n int) { j.Output = min(j.Output, n) }),
@@ -313,8 +353,10 @@ var (
 	counts  = []int{1, 2, 3, 5, 10, 20, 50, 100, 200, 500, 1000}
 	lengths = []time.Duration{
 		time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond,
-		time.Second, 2 * time.Second, 3 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 20 * time.Second, 30 * time.Second, 45 * time.Second,
-		time.Minute, 90 * time.Second, 2 * time.Minute, 3 * time.Minute, 5 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour,
+		time.Second, 2 * time.Second, 3 * time.Second, 5 * time.Second, 10 * time.Second,
+		15 * time.Second, 20 * time.Second, 30 * time.Second, 45 * time.Second,
+		time.Minute, 90 * time.Second, 2 * time.Minute, 3 * time.Minute,
+		5 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour,
 	}
 	chances = []scenario.Chance{1_000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000}
 )
@@ -343,7 +385,10 @@ func slower(every time.Duration) func(*scenario.Job) {
 
 // rates are the rates to try for clients.
 var rates = []scenario.Rate{
-	{Count: 1, Per: time.Hour}, {Count: 1, Per: time.Minute}, {Count: 6, Per: time.Minute}, {Count: 1, Per: time.Second},
+	{Count: 1, Per: time.Hour},
+	{Count: 1, Per: time.Minute},
+	{Count: 6, Per: time.Minute},
+	{Count: 1, Per: time.Second},
 }
 
 func clientEdits(i int, ops []scenario.Op) []edit {

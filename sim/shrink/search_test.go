@@ -60,7 +60,8 @@ func TestEachStepFailsAndParses(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		odd := rapid.Uint64().Draw(t, "odd")
 		fails := func(s *scenario.Scenario) bool {
-			return s.Seeds.First == 7 && s.Members.Servers >= 1+int(odd%4) && len(s.Jobs) >= int(odd/4%5) && len(s.Faults) >= int(odd/20%7) && len(s.Clients) >= int(odd/140%2)
+			return s.Seeds.First == 7 && s.Members.Servers >= 1+int(odd%4) && len(s.Jobs) >= int(odd/4%5) &&
+				len(s.Faults) >= int(odd/20%7) && len(s.Clients) >= int(odd/140%2)
 		}
 		before := 1 << 20
 		_, err := Shrink(parse(t, big), judgeOf(fails), func(step Step) {
@@ -138,7 +139,8 @@ at 425s crash m6
 func needs(member scenario.Target, at time.Duration) func(*scenario.Scenario) bool {
 	return func(s *scenario.Scenario) bool {
 		return has(s.Faults, func(f scenario.Fault) bool {
-			return f.Verb == scenario.Crash && slices.Contains(f.Targets, member) && (f.When.Span.Lo-at).Abs() < 3*time.Second
+			return f.Verb == scenario.Crash && slices.Contains(f.Targets, member) &&
+				(f.When.Span.Lo-at).Abs() < 3*time.Second
 		}) && s.Members.Servers == 5
 	}
 }
@@ -155,11 +157,16 @@ func knowing(t testing.TB, fails func(*scenario.Scenario) bool) Judge {
 // separately.
 func TestRandomFaultsBecomeConcrete(t *testing.T) {
 	fails := needs("m3", 301*time.Second)
-	small, err := Shrink(parse(t, big), knowing(t, func(s *scenario.Scenario) bool { return fails(s) || len(s.Faults) == 8 }), func(Step) {})
+	small, err := Shrink(
+		parse(t, big),
+		knowing(t, func(s *scenario.Scenario) bool { return fails(s) || len(s.Faults) == 8 }),
+		func(Step) {},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "members 5 servers\nseeds 7\nlasts 5m\nat 5m crash m3 for 1ms\nmust-break every-due-decided-once"; body(small) != want {
+	want := "members 5 servers\nseeds 7\nlasts 5m\nat 5m crash m3 for 1ms\nmust-break every-due-decided-once"
+	if body(small) != want {
 		t.Errorf("got:\n%s\nwant:\n%s", body(small), want)
 	}
 }
@@ -180,7 +187,7 @@ func TestFaultsThatCannotBeReplayedStayAbstract(t *testing.T) {
 // TestAnotherSeedMayFail checks that a line is removed if another seed fails without it.
 func TestAnotherSeedMayFail(t *testing.T) {
 	small, err := Shrink(parse(t, big), judgeOf(func(s *scenario.Scenario) bool {
-		return s.Seeds.First == 7 && len(s.Jobs) >= 4 || s.Seeds.First == 3 && len(s.Jobs) == 2
+		return (s.Seeds.First == 7 && len(s.Jobs) >= 4) || (s.Seeds.First == 3 && len(s.Jobs) == 2)
 	}), func(Step) {})
 	if err != nil {
 		t.Fatal(err)
@@ -193,7 +200,7 @@ func TestAnotherSeedMayFail(t *testing.T) {
 // TestRareFailuresGetMoreSeeds checks that a failure that a handful of seeds misses still shrinks.
 func TestRareFailuresGetMoreSeeds(t *testing.T) {
 	small, err := Shrink(parse(t, big), judgeOf(func(s *scenario.Scenario) bool {
-		return s.Seeds.First == 7 && len(s.Jobs) == 5 || s.Seeds.First == 23 && len(s.Jobs) == 1
+		return (s.Seeds.First == 7 && len(s.Jobs) == 5) || (s.Seeds.First == 23 && len(s.Jobs) == 1)
 	}), func(Step) {})
 	if err != nil {
 		t.Fatal(err)
@@ -210,7 +217,7 @@ func TestFaultsBecomeConcreteInALaterRound(t *testing.T) {
 		return has(s.Faults, func(f scenario.Fault) bool { return f.When.Kind == scenario.Within })
 	}
 	small, err := Shrink(parse(t, big), knowing(t, func(s *scenario.Scenario) bool {
-		return s.Members.Servers == 5 && s.Lasts >= 5*time.Minute && (abstract(s) || len(s.Jobs) == 0 && fails(s))
+		return s.Members.Servers == 5 && s.Lasts >= 5*time.Minute && (abstract(s) || (len(s.Jobs) == 0 && fails(s)))
 	}), func(Step) {})
 	if err != nil {
 		t.Fatal(err)

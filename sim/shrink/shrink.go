@@ -1,9 +1,9 @@
-// Package shrink reduces a failing scenario: it removes and lowers whatever it can as long as the scenario still fails in
-// the same way.
+// Package shrink reduces a failing scenario: it removes and lowers whatever it can as long as the scenario still fails
+// in the same way.
 //
 // It works on the parsed scenario and runs nothing itself. A Judge decides whether candidates still fail, and may run
-// several concurrently; the result does not depend on how many. Each candidate is printed and parsed before it is run, so the
-// result is a valid file.
+// several concurrently; the result does not depend on how many. Each candidate is printed and parsed before it is run,
+// so the result is a valid file.
 package shrink
 
 import (
@@ -36,8 +36,8 @@ type Step struct {
 // ErrHolds is returned for a scenario that does not fail.
 var ErrHolds = errors.New("the scenario does not fail")
 
-// Shrink returns the smallest scenario it finds that fails like s does under its first seed, according to judge. It calls
-// progress for each accepted change. If judge runs out of time, it returns the best scenario so far.
+// Shrink returns the smallest scenario it finds that fails like s does under its first seed, according to judge. It
+// calls progress for each accepted change. If judge runs out of time, it returns the best scenario so far.
 func Shrink(s *scenario.Scenario, judge Judge, progress func(Step)) (*scenario.Scenario, error) {
 	s = withSeed(s, s.Seeds.First)
 	s.About = ""
@@ -76,7 +76,9 @@ func (k *shrinker) begin(s *scenario.Scenario) bool {
 	if !more || found.Index != 0 {
 		return false
 	}
-	k.best, k.text, k.found = s, text, found
+	k.best = s
+	k.text = text
+	k.found = found
 	return true
 }
 
@@ -98,8 +100,8 @@ func smaller(a, b *scenario.Scenario) *scenario.Scenario {
 	return a
 }
 
-// seedLevels lists how many other seeds to try for a smaller scenario: a failure that depends on chance often needs another
-// seed after a change. The last value is for failures that are too rare for a handful of seeds.
+// seedLevels lists how many other seeds to try for a smaller scenario: a failure that depends on chance often needs
+// another seed after a change. The last value is for failures that are too rare for a handful of seeds.
 var seedLevels = []int{0, 5, 25}
 
 // fixpoint changes the scenario until no change is possible. It tries few seeds as long as that makes progress.
@@ -165,8 +167,8 @@ func (k *shrinker) failing() (fail, all int) {
 // fails.
 const batchSize = 16
 
-// offer passes n candidates to the judge, in order. build creates each one from the best scenario so far, or returns nil
-// if it does not apply. took is called for each candidate that becomes the best.
+// offer passes n candidates to the judge, in order. build creates each one from the best scenario so far, or returns
+// nil if it does not apply. took is called for each candidate that becomes the best.
 func (k *shrinker) offer(what string, n int, build func(i int) *scenario.Scenario, took func(i int)) {
 	for next := 0; next < n && !k.timedOut; {
 		b := k.gather(next, n, build)
@@ -226,7 +228,9 @@ func (b *batch) add(tried map[string]bool, number int, s *scenario.Scenario, tex
 	if tried[text] || slices.Contains(b.texts, text) {
 		return
 	}
-	b.scenarios, b.texts, b.from = append(b.scenarios, s), append(b.texts, text), append(b.from, number)
+	b.scenarios = append(b.scenarios, s)
+	b.texts = append(b.texts, text)
+	b.from = append(b.from, number)
 }
 
 // withSeed returns the scenario with another seed.
@@ -248,7 +252,9 @@ func (k *shrinker) otherSeeds(n int) []uint64 {
 }
 
 func (k *shrinker) accept(what string, s *scenario.Scenario, text string, found Finding) {
-	k.best, k.text, k.found = s, text, found
+	k.best = s
+	k.text = text
+	k.found = found
 	k.progress(Step{What: what, Scenario: s})
 }
 
@@ -309,8 +315,8 @@ func backwards(gone []bool) []int {
 	return left
 }
 
-// tidy prints and parses a scenario, and returns it with its text. It drops lines that have become invalid, such as a job
-// without its parent or a fault after the end. It returns false if no valid scenario remains.
+// tidy prints and parses a scenario, and returns it with its text. It drops lines that have become invalid, such as a
+// job without its parent or a fault after the end. It returns false if no valid scenario remains.
 func tidy(s *scenario.Scenario) (*scenario.Scenario, string, bool) {
 	return tidyText(s.Name, scenario.Print(s))
 }
@@ -370,7 +376,10 @@ type Parts struct {
 }
 
 // requiredLines lists the first words of lines that cannot be removed: they define the run or what is checked.
-var requiredLines = []string{"members", "lasts", "seeds", "starts", "zone", "upgrade-from", "set", "engines", "promise", "waive", "expect", "must-break"}
+var requiredLines = []string{
+	"members", "lasts", "seeds", "starts", "zone", "upgrade-from", "set",
+	"engines", "promise", "waive", "expect", "must-break",
+}
 
 // PartsOf splits a scenario into its lines.
 func PartsOf(s *scenario.Scenario) Parts {

@@ -159,8 +159,11 @@ func TestShrinkKeepsOnlyWhatAFailureNeeds(t *testing.T) {
 		},
 		"noise, clients and a knob": {
 			func(s *scenario.Scenario) bool {
-				return has(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Drop && f.Chance >= 15_000 }) &&
-					len(s.Clients) > 0 && slices.Contains(s.Clients[0].Ops, scenario.OpRun) && has(s.Knobs, func(k scenario.Knob) bool { return k.Name == "no-backoff" })
+				return has(s.Faults, func(f scenario.Fault) bool {
+					return f.Verb == scenario.Drop && f.Chance >= 15_000
+				}) &&
+					len(s.Clients) > 0 && slices.Contains(s.Clients[0].Ops, scenario.OpRun) &&
+					has(s.Knobs, func(k scenario.Knob) bool { return k.Name == "no-backoff" })
 			},
 			"members 1 server\nseeds 7\nlasts 1s\nclients 1 run rate 1/h timeout 5s\nsometimes drop 2%\nknob no-backoff\nmust-break every-due-decided-once",
 		},

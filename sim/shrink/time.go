@@ -86,7 +86,8 @@ func earlier(from, by time.Duration) edit {
 		moved := false
 		for _, w := range whens(s) {
 			if w.Span.Lo >= from {
-				w.Span.Lo, moved = w.Span.Lo-by, true
+				w.Span.Lo = w.Span.Lo - by
+				moved = true
 			}
 			if w.Span.Hi >= from {
 				w.Span.Hi -= by
@@ -108,8 +109,8 @@ var units = []time.Duration{
 	100 * time.Millisecond, 10 * time.Millisecond, time.Millisecond,
 }
 
-// roundTimes rounds times and durations, first all together, then one by one. Durations are only rounded down, so that faults do
-// not get stronger.
+// roundTimes rounds times and durations, first all together, then one by one. Durations are only rounded down, so that
+// faults do not get stronger.
 func (k *shrinker) roundTimes() {
 	var edits []edit
 	for _, unit := range units {

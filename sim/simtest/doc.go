@@ -36,7 +36,8 @@
 // which needs neither rapid nor the property: sim run repeats it event for event, sim trace prints
 // it, and sim report draws it.
 //
-// Your checks are Go code, so they are not part of that scenario. If the language can express what a check found, such as
+// Your checks are Go code, so they are not part of that scenario. If the language can express what a check found, such
+// as
 //
 //	promise report runs at most 1 at once
 //

@@ -35,7 +35,8 @@ func (z Size) withDefaults() Size {
 	set(&z.Jobs, 4)
 	set(&z.Clients, 2)
 	set(&z.Faults, 6)
-	z.Servers, z.Jobs = max(z.Servers, 1), max(z.Jobs, 1)
+	z.Servers = max(z.Servers, 1)
+	z.Jobs = max(z.Jobs, 1)
 	if z.Lasts <= 0 {
 		z.Lasts = time.Minute
 	}
@@ -59,13 +60,18 @@ func Scenario(t *rapid.T, size Size) *scenario.Scenario {
 			size.Faults = 0
 		}
 	}
-	lines := []string{fmt.Sprintf("members %d servers, %d agents", members.Servers, members.Agents), "lasts " + size.Lasts.String()}
+	lines := []string{
+		fmt.Sprintf("members %d servers, %d agents", members.Servers, members.Agents),
+		"lasts " + size.Lasts.String(),
+	}
 	jobs := append(drawSome(t, "job", size.Jobs-1, drawJob), rapid.Custom(drawJob).Draw(t, "job"))
 	for i, j := range jobs {
 		lines = append(lines, j.line(i))
 	}
 	lines = append(lines, drawSome(t, "client", size.Clients, drawClient)...)
-	lines = append(lines, drawSome(t, "fault", size.Faults, func(t *rapid.T) string { return drawTimed(t, members, among, size.Lasts) })...)
+	lines = append(lines, drawSome(t, "fault", size.Faults, func(t *rapid.T) string {
+		return drawTimed(t, members, among, size.Lasts)
+	})...)
 	text := strings.Join(lines, "\n")
 	s, err := scenario.Parse("drawn", []byte(text))
 	if err != nil {
@@ -115,19 +121,24 @@ func (j job) line(above int) string {
 }
 
 func drawClient(t *rapid.T) string {
-	ops := drawOne(t, "ops", []string{"get", "run", "put, get", "put, delete, get", "toggle, put", "edit, put, run", "run, cancel", "list, put, toggle"})
+	ops := drawOne(t, "ops", []string{
+		"get", "run", "put, get", "put, delete, get", "toggle, put",
+		"edit, put, run", "run, cancel", "list, put, toggle",
+	})
 	return fmt.Sprintf("clients 1 %s rate %d/m", ops, 6+drawBelow(t, "rate", 55))
 }
 
 // drawTimed draws a fault and its time, often an event, because few bugs depend on the clock.
 func drawTimed(t *rapid.T, members scenario.Members, among []scenario.Verb, lasts time.Duration) string {
 	f := faults(members, among).Draw(t, "fault")
-	switch f.When.Kind = drawOne(t, "when", []scenario.WhenKind{scenario.At, scenario.Upon, scenario.About}); f.When.Kind {
+	f.When.Kind = drawOne(t, "when", []scenario.WhenKind{scenario.At, scenario.Upon, scenario.About})
+	switch f.When.Kind {
 	case scenario.At:
 		seconds := drawBelow(t, "seconds", int(lasts/time.Second)+1)
 		f.When.Span = scenario.Exactly(time.Duration(seconds) * time.Second)
 	case scenario.Upon:
-		f.When.Event, f.When.Nth = drawOne(t, "event", triggers), 1+drawBelow(t, "nth", 20)
+		f.When.Event = drawOne(t, "event", triggers)
+		f.When.Nth = 1 + drawBelow(t, "nth", 20)
 	case scenario.About:
 		f.When.Every = max(lasts/4, time.Second)
 	}
@@ -136,7 +147,8 @@ func drawTimed(t *rapid.T, members scenario.Members, among []scenario.Verb, last
 
 // triggers are the events that can trigger drawn faults.
 var triggers = []scenario.Event{
-	scenario.Firing, scenario.Assigning, scenario.Starting, scenario.Finishing, scenario.Losing, scenario.Electing, scenario.Committing,
+	scenario.Firing, scenario.Assigning, scenario.Starting, scenario.Finishing,
+	scenario.Losing, scenario.Electing, scenario.Committing,
 }
 
 // Keep runs a scenario under a random seed. It fails unless the run keeps all promises,
@@ -185,7 +197,7 @@ func possible(members scenario.Members) []scenario.Verb {
 	return slices.DeleteFunc(scenario.FaultVerbs(), func(v scenario.Verb) bool {
 		cut := scenario.HitsLinks(v)
 		alone := members.Servers+members.Agents == 1
-		return v == scenario.Upgrade || v == scenario.TransferLeader && members.Servers == 1 || cut && alone
+		return v == scenario.Upgrade || (v == scenario.TransferLeader && members.Servers == 1) || (cut && alone)
 	})
 }
 
@@ -230,15 +242,16 @@ func drawTarget(t *rapid.T, members scenario.Members) scenario.Target {
 
 // drawCut draws the two sides of a cut: some members and the rest, in one or both directions.
 func drawCut(t *rapid.T, members scenario.Members, f *scenario.Fault) {
-	f.Targets, f.Others = []scenario.Target{drawTarget(t, members)}, []scenario.Target{scenario.Rest}
+	f.Targets = []scenario.Target{drawTarget(t, members)}
+	f.Others = []scenario.Target{scenario.Rest}
 	f.Cut = drawOne(t, "cut", []scenario.Cut{scenario.CutBoth, scenario.CutOneWay})
 	if f.Cut == scenario.CutOneWay && rapid.Bool().Draw(t, "the other way") {
 		f.Targets, f.Others = f.Others, f.Targets
 	}
 }
 
-// The functions below draw numbers bit by bit. Rapid would draw a number with 53 bits, each of which may lead to another world,
-// and need hundreds of worlds to shrink it.
+// The functions below draw numbers bit by bit. Rapid would draw a number with 53 bits, each of which may lead to
+// another world, and need hundreds of worlds to shrink it.
 
 // seeds is the number of different seeds. Worlds also differ by everything else that is drawn.
 const seeds = 1 << 20

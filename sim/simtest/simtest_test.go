@@ -43,7 +43,8 @@ func failing(t *testing.T, property func(*simtest.World)) (said string) {
 		if r := recover(); r != nil && r != errFailed {
 			panic(r)
 		}
-		if said = l.said.String(); !l.failed {
+		said = l.said.String()
+		if !l.failed {
 			t.Errorf("the property holds:\n%s", said)
 		}
 	}()
@@ -80,7 +81,9 @@ func again(t *testing.T, said string) (*scenario.Scenario, *sim.Result) {
 // faults.
 func TestBrokenOverlapIsCaught(t *testing.T) {
 	said := failing(t, func(w *simtest.World) {
-		w.Cluster("members 3 servers, 1 agent", "job report every 10s takes 25s overlap forbid", "knob no-overlap-check")
+		w.Cluster(
+			"members 3 servers, 1 agent", "job report every 10s takes 25s overlap forbid", "knob no-overlap-check",
+		)
 		w.Check("at most one report runs", func() error {
 			if n := len(w.Running("report")); n > 1 {
 				return fmt.Errorf("%d run", n)
@@ -169,7 +172,12 @@ func TestFailedCheckBecomesAPromise(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			said := failing(t, func(w *simtest.World) {
-				w.Cluster("members 3 servers", "job load every 20s takes 25s", "job report every 30s takes 1s", "job rare every 5m")
+				w.Cluster(
+					"members 3 servers",
+					"job load every 20s takes 25s",
+					"job report every 30s takes 1s",
+					"job rare every 5m",
+				)
 				w.Check(name, func() error { return c.check(w) })
 				w.Pass(2 * time.Minute)
 			})
@@ -227,10 +235,16 @@ func TestInspection(t *testing.T) {
 		want("executions of no job", len(w.Executions("raport")), 0)
 		want("the put", w.Step("put second every 5s takes 1s"), error(nil))
 		want("the toggle", w.Step("toggle second"), error(nil))
-		want("jobs", fmt.Sprint(w.Jobs()[0].Name, w.Jobs()[1].Name, w.Jobs()[1].Disabled), fmt.Sprint("report", "second", true))
+		want(
+			"jobs",
+			fmt.Sprint(w.Jobs()[0].Name, w.Jobs()[1].Name, w.Jobs()[1].Disabled),
+			fmt.Sprint("report", "second", true),
+		)
 		want("the delete", w.Step("delete second"), error(nil))
 		want("deleting what is gone", orrery.CodeOf(w.Step("delete second")), orrery.NotFound)
-		r := w.Ask(&orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "report", Consistent: true}}})
+		r := w.Ask(&orrerypb.Request{
+			Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "report", Consistent: true}},
+		})
 		want("what was asked", r.GetJobs()[0].GetRecord().GetJob().GetName(), "report")
 		want("nobody to restart", w.Fault("restart any"), false)
 		want("somebody to crash", w.Fault("crash m4 for 2s"), true)
@@ -249,20 +263,36 @@ func TestMisuseIsReported(t *testing.T) {
 		property func(*simtest.World)
 		want     string
 	}{
-		"no cluster":          {func(w *simtest.World) { w.Pass(1) }, "Pass before Cluster"},
-		"two clusters":        {func(w *simtest.World) { cluster(w); cluster(w) }, "one cluster"},
-		"nobody there":        {func(w *simtest.World) { w.Cluster("job report manually") }, "the cluster has no members"},
-		"an unknown knob":     {func(w *simtest.World) { w.Cluster("members 1 server", "knob no-such") }, "unknown knob"},
-		"a misspelled fault":  {func(w *simtest.World) { cluster(w); w.Fault("crush leader") }, "did you mean crash?"},
-		"a step as a fault":   {func(w *simtest.World) { cluster(w); w.Fault("run report") }, "use Step"},
-		"a fault as a step":   {func(w *simtest.World) { cluster(w); _ = w.Step("crash leader") }, "use Fault"},
-		"an unknown job":      {func(w *simtest.World) { cluster(w); _ = w.Step("run raport") }, "did you mean report?"},
-		"it without a fault":  {func(w *simtest.World) { cluster(w); w.Fault("crash it") }, "refers to a fault above that hits members"},
-		"two lines":           {func(w *simtest.World) { cluster(w); w.Fault("crash m1\nat 1s crash m2") }, "a single line"},
-		"beyond the end":      {func(w *simtest.World) { cluster(w); w.Pass(2 * time.Minute) }, "no time is left at 1m0s"},
-		"after the end":       {func(w *simtest.World) { cluster(w); w.Finish(); w.Pass(1) }, "Pass after Finish"},
-		"a verb that repairs": {func(w *simtest.World) { cluster(w); w.DrawFault("restart") }, "not a fault that can be drawn"},
-		"a knob not noticed":  {func(w *simtest.World) { w.Cluster("members 1 server", "must-break calm") }, "that must break"},
+		"no cluster":   {func(w *simtest.World) { w.Pass(1) }, "Pass before Cluster"},
+		"two clusters": {func(w *simtest.World) { cluster(w); cluster(w) }, "one cluster"},
+		"nobody there": {
+			func(w *simtest.World) { w.Cluster("job report manually") }, "the cluster has no members",
+		},
+		"an unknown knob": {
+			func(w *simtest.World) { w.Cluster("members 1 server", "knob no-such") }, "unknown knob",
+		},
+		"a misspelled fault": {func(w *simtest.World) { cluster(w); w.Fault("crush leader") }, "did you mean crash?"},
+		"a step as a fault":  {func(w *simtest.World) { cluster(w); w.Fault("run report") }, "use Step"},
+		"a fault as a step":  {func(w *simtest.World) { cluster(w); _ = w.Step("crash leader") }, "use Fault"},
+		"an unknown job": {
+			func(w *simtest.World) { cluster(w); _ = w.Step("run raport") }, "did you mean report?",
+		},
+		"it without a fault": {
+			func(w *simtest.World) { cluster(w); w.Fault("crash it") }, "refers to a fault above that hits members",
+		},
+		"two lines": {
+			func(w *simtest.World) { cluster(w); w.Fault("crash m1\nat 1s crash m2") }, "a single line",
+		},
+		"beyond the end": {
+			func(w *simtest.World) { cluster(w); w.Pass(2 * time.Minute) }, "no time is left at 1m0s",
+		},
+		"after the end": {func(w *simtest.World) { cluster(w); w.Finish(); w.Pass(1) }, "Pass after Finish"},
+		"a verb that repairs": {
+			func(w *simtest.World) { cluster(w); w.DrawFault("restart") }, "not a fault that can be drawn",
+		},
+		"a knob not noticed": {
+			func(w *simtest.World) { w.Cluster("members 1 server", "must-break calm") }, "that must break",
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -76,7 +76,9 @@ func (w *World) Cluster(lines ...string) {
 		w.Fatalf("simtest: Cluster was called twice; a world has one cluster")
 	}
 	w.text = strings.Join(lines, "\n")
-	if !slices.ContainsFunc(strings.Split(w.text, "\n"), func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "lasts ") }) {
+	if !slices.ContainsFunc(strings.Split(w.text, "\n"), func(line string) bool {
+		return strings.HasPrefix(strings.TrimSpace(line), "lasts ")
+	}) {
 		w.text += "\n" + defaultLasts
 	}
 	s, err := scenario.Parse("cluster", []byte(w.text))
@@ -84,7 +86,8 @@ func (w *World) Cluster(lines ...string) {
 		w.Fatalf("simtest: %v", err)
 	}
 	w.seed = drawSeed(w.T)
-	if w.run, err = sim.Open(s, w.seed, sim.Options{}); err != nil {
+	w.run, err = sim.Open(s, w.seed, sim.Options{})
+	if err != nil {
 		w.Fatalf("simtest: %v", err)
 	}
 }
@@ -211,7 +214,8 @@ func (w *World) parseLine(what, line string) *scenario.Scenario {
 	if err != nil {
 		w.Fatalf("simtest: %s %q: %s", what, line, firstText(err))
 	}
-	s.Faults, s.Steps = s.Faults[len(before.Faults):], s.Steps[len(before.Steps):]
+	s.Faults = s.Faults[len(before.Faults):]
+	s.Steps = s.Steps[len(before.Steps):]
 	if what == "Fault" && len(s.Faults) == 0 {
 		w.Fatalf("simtest: %q is a user's step, not a fault; use Step", line)
 	}
@@ -319,7 +323,8 @@ func (w *World) logFailure() {
 // logScenario logs how to reproduce a run without rapid.
 func logScenario(t *rapid.T, s *scenario.Scenario, seed uint64, note string) {
 	t.Logf("The run as a scenario. Save it as failed.scenario and repeat it with\n"+
-		"  sim run failed.scenario --seed %d\n  sim report failed.scenario --seed %d -o failed.html%s\n\n%s", seed, seed, note, scenario.Print(s))
+		"  sim run failed.scenario --seed %d\n  sim report failed.scenario --seed %d -o failed.html%s\n\n%s",
+		seed, seed, note, scenario.Print(s))
 }
 
 // The methods below inspect a world. They change nothing, take no virtual time, and send no

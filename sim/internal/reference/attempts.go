@@ -68,11 +68,17 @@ func (s *Scheduler) Assign(r *Run, members []string) error {
 }
 
 func (s *Scheduler) start(r *Run, members []string) {
-	r.Phase, r.started, r.unplaced, r.starved = Started, s.Now, false, false
+	r.Phase = Started
+	r.started = s.Now
+	r.unplaced = false
+	r.starved = false
 	r.addParts(members)
 	s.giveTurns(r)
 	for i, p := range r.Parts[:min(len(members), r.StartsWith(len(members)))] {
-		p.Member, p.N, p.State, p.assigned = members[i], 1, Assigned, s.Now
+		p.Member = members[i]
+		p.N = 1
+		p.State = Assigned
+		p.assigned = s.Now
 	}
 	s.notifyStart(r)
 }
@@ -95,7 +101,12 @@ func (s *Scheduler) Retry(p *Part, member string) error {
 		r.started = s.Now
 		s.notifyStart(r)
 	}
-	p.former, p.Member, p.N, p.State, p.assigned, p.stranded = p.Member, member, p.N+1, Assigned, s.Now, false
+	p.former = p.Member
+	p.Member = member
+	p.N = p.N + 1
+	p.State = Assigned
+	p.assigned = s.Now
+	p.stranded = false
 	return err
 }
 
@@ -112,7 +123,9 @@ func (s *Scheduler) processStep(p *Part) Step {
 		return step(of, p.exited)
 	case p.State == Running:
 		at, _ := p.Limit()
-		of.Kind, at = Kill, min(at, Never-1) // without a limit it still ends, when it will
+		// Without a limit it still ends, when it will.
+		of.Kind = Kill
+		at = min(at, Never-1)
 		return Step{of, at, min(at+r.Def.KillGrace, Never)}
 	case r.stopping != "":
 		of.Kind = Report
@@ -133,7 +146,8 @@ func (s *Scheduler) memberIsFull(p *Part) bool {
 	needs := func(r *Run) int { _, member := s.uses(r); return member[slots] }
 	for i := 0; limited && free >= needs(p.Run) && i < len(s.open); i++ {
 		for _, o := range s.open[i].Parts {
-			if o != p && o.Member == p.Member && (o.State == Running || o.State == Assigned && o.assigned < p.assigned) {
+			if o != p && o.Member == p.Member &&
+				(o.State == Running || (o.State == Assigned && o.assigned < p.assigned)) {
 				free -= needs(o.Run)
 			}
 		}
@@ -154,7 +168,10 @@ func (p *Part) Limit() (at time.Duration, reason string) {
 }
 
 // Exit notes that a process has ended.
-func (s *Scheduler) Exit(p *Part) { p.State, p.exited = Exited, s.Now }
+func (s *Scheduler) Exit(p *Part) {
+	p.State = Exited
+	p.exited = s.Now
+}
 
 // lossReasons are those for which a process ends through no fault of its own.
 var lossReasons = []string{"cut_off", "shutdown", "restarted", "silent", "refused"}
@@ -183,14 +200,17 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 	case slices.Contains(lossReasons, result.Reason):
 		outcome = Lost
 	}
-	p.retried, p.outcome = true, outcome
+	p.retried = true
+	p.outcome = outcome
 	switch {
 	case r.stopping != "":
 		s.endPart(p, stopOutcome(r.stopping), r.stopping)
 	case r.retries(p, outcome):
 		delay := r.Def.backoff(p.N)
 		jitter := delay * time.Duration(r.Def.Backoff.Jitter) / time.Duration(scenario.Always)
-		p.State, p.retryAt, p.retryBy = Idle, s.Now+delay-jitter, s.Now+delay+jitter
+		p.State = Idle
+		p.retryAt = s.Now + delay - jitter
+		p.retryBy = s.Now + delay + jitter
 	default:
 		s.endPart(p, outcome, result.Reason)
 	}
@@ -257,7 +277,10 @@ func (s *Scheduler) Withdraw(p *Part) {
 	r := p.Run
 	defer s.settle(r.Job)
 	s.free(p)
-	p.State, p.N, p.retryAt, p.retryBy = Idle, p.N-1, s.Now, s.Now
+	p.State = Idle
+	p.N = p.N - 1
+	p.retryAt = s.Now
+	p.retryBy = s.Now
 	p.Member = cmp.Or(p.former, p.Member)
 	switch {
 	case r.stopping != "":
@@ -271,8 +294,11 @@ func (s *Scheduler) Withdraw(p *Part) {
 		if r.Cause == Scheduled && r.started == r.Created {
 			since = r.Due
 		}
-		r.Parts, r.Phase, r.ready = nil, Ready, s.Now
-		if s.followEdit(r); (r.hasDueTime() || r.Cause == Booked) && s.Now > s.expiry(r) {
+		r.Parts = nil
+		r.Phase = Ready
+		r.ready = s.Now
+		s.followEdit(r)
+		if (r.hasDueTime() || r.Cause == Booked) && s.Now > s.expiry(r) {
 			s.expire(r)
 		} else if !s.hold(r) && r.followsMisfire() && s.Now-since >= s.misfireAfter() {
 			s.miss(r)
@@ -293,7 +319,8 @@ func (s *Scheduler) stop(r *Run, reason string) {
 	if r.Phase == Closed || r.stopping != "" {
 		return
 	}
-	r.stopping, r.stopped = reason, s.Now
+	r.stopping = reason
+	r.stopped = s.Now
 	switch {
 	case r.Phase != Started:
 		s.close(r, stopOutcome(reason), reason)

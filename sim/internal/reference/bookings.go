@@ -32,7 +32,7 @@ const maxBookedAhead = 100
 func (s *Scheduler) Book(j *Job, b Booking) {
 	j.bookings.see(b)
 	i := slices.IndexFunc(j.bookings.waiting, func(old Booking) bool { return old.Key == b.Key })
-	if j.bookings.done[b.Key] || i >= 0 && j.bookings.waiting[i].At <= s.Now && b.At <= s.Now {
+	if j.bookings.done[b.Key] || (i >= 0 && j.bookings.waiting[i].At <= s.Now && b.At <= s.Now) {
 		return
 	}
 	s.CancelBooking(j, b.Key)
@@ -43,7 +43,9 @@ func (s *Scheduler) Book(j *Job, b Booking) {
 }
 
 func (bs *bookings) sort() {
-	slices.SortFunc(bs.waiting, func(a, b Booking) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(bs.waiting, func(a, b Booking) int {
+		return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key))
+	})
 }
 
 // redateBookings keeps the bookings that were made for now due after the time has stepped back, in their order.
@@ -100,8 +102,10 @@ func (s *Scheduler) openBooking(j *Job) {
 // startsBooking reports whether a booking takes the room that a run of its job has just left.
 func (s *Scheduler) startsBooking(j *Job) bool {
 	failing := s.pause(j.failurePause())
-	paused := s.paused || failing != nil && failing.From == s.Now || slices.ContainsFunc(s.holds, func(h *hold) bool { return covers(h.Definition, j) })
-	return len(j.bookings.waiting) > 0 && j.bookings.waiting[0].At <= s.Now && !paused && !j.Disabled && !j.over && s.takesBooking(j)
+	paused := s.paused || (failing != nil && failing.From == s.Now) ||
+		slices.ContainsFunc(s.holds, func(h *hold) bool { return covers(h.Definition, j) })
+	return len(j.bookings.waiting) > 0 && j.bookings.waiting[0].At <= s.Now &&
+		!paused && !j.Disabled && !j.over && s.takesBooking(j)
 }
 
 func (s *Scheduler) runBooking(j *Job) {

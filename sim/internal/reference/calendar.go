@@ -47,7 +47,8 @@ type FormerRules struct {
 }
 
 func (d days) under(rules int, former FormerRules) days {
-	d.rules, d.former = rules, former
+	d.rules = rules
+	d.former = former
 	return d
 }
 
@@ -78,15 +79,15 @@ func (d days) allow(due time.Time) bool {
 	return (d.only == nil || slices.ContainsFunc(d.only, has)) && !slices.ContainsFunc(d.except, has)
 }
 
-// namesWorking reports whether an expression names a day by W. With days, W selects the date that the run is for, in the
-// month of that date. Earlier rules counted in the month of the day itself.
+// namesWorking reports whether an expression names a day by W. With days, W selects the date that the run is for, in
+// the month of that date. Earlier rules counted in the month of the day itself.
 func (d days) namesWorking(expr *cron, due time.Time) bool {
 	shift := d.forDate
 	if d.only == nil && d.except == nil {
 		shift = 0
 	}
 	isWeekday := func(date time.Time) bool {
-		return d.only != nil || date.Weekday() != time.Saturday && date.Weekday() != time.Sunday
+		return d.only != nil || (date.Weekday() != time.Saturday && date.Weekday() != time.Sunday)
 	}
 	isWorking := func(date time.Time) bool { return d.allow(date.AddDate(0, 0, -d.forDate)) && isWeekday(date) }
 	if date := due.AddDate(0, 0, shift); d.rulesOn(date) >= currentRules && expr.namesWorking(date, isWorking) {
@@ -126,16 +127,20 @@ func lists(entry string, date time.Time) bool {
 	full := date.Format(time.DateOnly)
 	if from, to, ranged := strings.Cut(entry, ".."); ranged {
 		text := full[len(full)-len(from):]
-		return from <= text && text <= to || to < from && (from <= text || text <= to)
+		return (from <= text && text <= to) || (to < from && (from <= text || text <= to))
 	}
 	if entry == full || entry == date.Format("01-02") {
 		return true
 	}
 	weekday := week[3*date.Weekday():][:3]
-	return slices.ContainsFunc(strings.Split(strings.TrimPrefix(entry, date.Format("01-")), ","), func(item string) bool {
-		from, to, ranged := strings.Cut(item, "-")
-		_, rest, _ := strings.Cut(week+week, from)
-		between, _, found := strings.Cut(rest, to)
-		return item == weekday || slices.Contains(nthNames(date, weekday), item) || ranged && found && strings.Contains(from+between+to, weekday)
-	})
+	return slices.ContainsFunc(
+		strings.Split(strings.TrimPrefix(entry, date.Format("01-")), ","),
+		func(item string) bool {
+			from, to, ranged := strings.Cut(item, "-")
+			_, rest, _ := strings.Cut(week+week, from)
+			between, _, found := strings.Cut(rest, to)
+			return item == weekday || slices.Contains(nthNames(date, weekday), item) ||
+				(ranged && found && strings.Contains(from+between+to, weekday))
+		},
+	)
 }

@@ -30,12 +30,15 @@ func (f *Follow) Root() *Run { return f.Parents[0].tree.root }
 // Follows returns the runs that are due after their parents, oldest first. The caller must not change the slice.
 func (s *Scheduler) Follows() []*Follow { return s.follows }
 
-// continueChain notes the end of a run in its tree. It counts only if a job needs it by then. The jobs that need only it follow at once. Jobs with
-// several needs follow when nothing else in the tree is open.
+// continueChain notes the end of a run in its tree. It counts only if a job needs it by then. The jobs that need only
+// it follow at once. Jobs with several needs follow when nothing else in the tree is open.
 func (s *Scheduler) continueChain(r *Run) {
 	t := r.tree
-	r.counts = r.counts && slices.ContainsFunc(s.dependents, func(j *Job) bool { return names(j.Schedule.Needs, r.Job) })
-	if t.open, t.ended = t.open-1, append(t.ended, r); r.counts {
+	r.counts = r.counts &&
+		slices.ContainsFunc(s.dependents, func(j *Job) bool { return names(j.Schedule.Needs, r.Job) })
+	t.open = t.open - 1
+	t.ended = append(t.ended, r)
+	if r.counts {
 		s.decide(r, func(needs int) bool { return needs == 1 })
 	}
 	if t.open == 0 {
@@ -47,7 +50,7 @@ func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
 	t := last.tree
 	for _, j := range s.dependents {
 		needs := j.Schedule.Needs
-		if !among(len(needs)) || slices.Contains(t.decided, j) || len(needs) == 1 && needs[0].Job != last.Job.Name {
+		if !among(len(needs)) || slices.Contains(t.decided, j) || (len(needs) == 1 && needs[0].Job != last.Job.Name) {
 			continue
 		}
 		parents := t.parents(needs)
@@ -57,8 +60,9 @@ func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
 		if len(needs) == 1 && needs[0].On == scenario.OnSuccess && !last.fullSuccess() {
 			continue
 		}
-		if met == len(needs) || met > 0 && j.Schedule.Join == scenario.JoinAny {
-			t.open, t.decided = t.open+1, append(t.decided, j)
+		if met == len(needs) || (met > 0 && j.Schedule.Join == scenario.JoinAny) {
+			t.open = t.open + 1
+			t.decided = append(t.decided, j)
 			s.follows = append(s.follows, &Follow{Job: j, Parents: parents, at: s.Now, backfill: last.backfill})
 		}
 	}
@@ -74,7 +78,8 @@ func (s *Scheduler) follow(f *Follow) {
 	j, t := f.Job, f.Parents[0].tree
 	s.follows = without(s.follows, f)
 	r := s.create(j, Run{Cause: Chained, Date: t.root.Date, parents: f.Parents, tree: t, backfill: f.backfill})
-	if t.open--; f.backfill != nil {
+	t.open--
+	if f.backfill != nil {
 		f.backfill.runs = append(f.backfill.runs, r)
 	}
 	switch {
@@ -95,5 +100,9 @@ func (s *Scheduler) follow(f *Follow) {
 
 // runsAfter reports whether a job is another one, or follows it by needs.
 func (s *Scheduler) runsAfter(j, other *Job) bool {
-	return j == other || j != nil && slices.ContainsFunc(j.Schedule.Needs, func(n scenario.Need) bool { return s.runsAfter(s.named[n.Job], other) })
+	return j == other ||
+		(j != nil &&
+			slices.ContainsFunc(j.Schedule.Needs, func(n scenario.Need) bool {
+				return s.runsAfter(s.named[n.Job], other)
+			}))
 }

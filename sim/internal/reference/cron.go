@@ -20,7 +20,8 @@ type cron struct {
 }
 
 var numbered = strings.NewReplacer(
-	"JAN", "1", "FEB", "2", "MAR", "3", "APR", "4", "MAY", "5", "JUN", "6", "JUL", "7", "AUG", "8", "SEP", "9", "OCT", "10", "NOV", "11", "DEC", "12",
+	"JAN", "1", "FEB", "2", "MAR", "3", "APR", "4", "MAY", "5", "JUN", "6", "JUL",
+	"7", "AUG", "8", "SEP", "9", "OCT", "10", "NOV", "11", "DEC", "12",
 	"SUN", "0", "MON", "1", "TUE", "2", "WED", "3", "THU", "4", "FRI", "5", "SAT", "6", "?", "*",
 )
 
@@ -48,8 +49,13 @@ func readCron(text string) (c cron, err error) {
 		}
 		return values
 	}
-	c.seconds, c.minutes, c.hours = field(f[0], 0, 59, nil), field(f[1], 0, 59, nil), field(f[2], 0, 23, nil)
-	c.monthDays, c.months, c.weekdays, c.years = field(f[3], 1, 31, &c.special), field(f[4], 1, 12, nil), field(f[5], 0, 7, &c.nth), field(f[6], 1970, 2199, nil)
+	c.seconds = field(f[0], 0, 59, nil)
+	c.minutes = field(f[1], 0, 59, nil)
+	c.hours = field(f[2], 0, 23, nil)
+	c.monthDays = field(f[3], 1, 31, &c.special)
+	c.months = field(f[4], 1, 12, nil)
+	c.weekdays = field(f[5], 0, 7, &c.nth)
+	c.years = field(f[6], 1970, 2199, nil)
 	c.weekdays[0] = c.weekdays[0] || c.weekdays[7]
 	return c, err
 }
@@ -63,14 +69,17 @@ func mark(values []bool, item string, first int) (ok bool) {
 		return n
 	}
 	span, stride, stepped := strings.Cut(item, "/")
-	from, to, by := first, len(values)-1, 1
+	from := first
+	to := len(values) - 1
+	by := 1
 	if stepped {
 		by = number(stride)
 	}
 	if lo, hi, ranged := strings.Cut(span, "-"); ranged {
 		from, to = number(lo), number(hi)
 	} else if span != "*" {
-		if from = number(span); !stepped {
+		from = number(span)
+		if !stepped {
 			to = from
 		}
 	}
@@ -89,7 +98,8 @@ func (c *cron) names(date time.Time, d days) bool {
 	if !c.hasMonth(date) && !byWorking {
 		return false
 	}
-	inMonth := byWorking || c.monthDays[date.Day()] || slices.Contains(c.special, fromEnd("L", lastDay(date)-date.Day()))
+	inMonth := byWorking || c.monthDays[date.Day()] ||
+		slices.Contains(c.special, fromEnd("L", lastDay(date)-date.Day()))
 	inWeek := c.weekdays[date.Weekday()] || overlap(c.nth, nthNames(date, strconv.Itoa(int(date.Weekday()))))
 	if c.bothDays {
 		return inMonth && inWeek
@@ -143,7 +153,8 @@ func workingNames(date time.Time, working func(time.Time) bool) []string {
 	all := []string{fmt.Sprintf("W#%d", i+1), fromEnd("LW", len(workdays)-1-i)}
 	for d := 1; d <= last; d++ {
 		distance := func(to int) int { return max(to-d, d-to) }
-		if slices.MinFunc(workdays, func(a, b int) int { return distance(a) - distance(b) }) == date.Day() { // of two, the earlier
+		if slices.MinFunc(workdays, func(a, b int) int { return distance(a) - distance(b) }) == date.Day() {
+			// Of two, the earlier.
 			all = append(all, fmt.Sprintf("%dW", d))
 		}
 	}

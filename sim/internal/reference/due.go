@@ -67,7 +67,8 @@ func (s *Scheduler) Fire(j *Job, through time.Duration) {
 		if skipped == 0 {
 			s.fire(j, causes[0])
 		} else {
-			madeUp := j.Misfire == scenario.MisfireOnce && skipped < len(causes) && causes[skipped] == CatchUp && !s.held(j, j.overdue[skipped])
+			madeUp := j.Misfire == scenario.MisfireOnce && skipped < len(causes) &&
+				causes[skipped] == CatchUp && !s.held(j, j.overdue[skipped])
 			s.skipDue(j, skipped, !madeUp && !s.held(j, j.overdue[0]))
 		}
 		causes = causes[max(skipped, 1):]
@@ -120,7 +121,8 @@ func countThrough(sorted []time.Duration, last time.Duration) int {
 // fire turns the oldest overdue time into a run.
 func (s *Scheduler) fire(j *Job, cause Cause) *Run {
 	due := j.overdue[0]
-	j.overdue, j.decided = j.overdue[1:], due
+	j.overdue = j.overdue[1:]
+	j.decided = due
 	r := s.create(j, Run{Cause: cause, Due: due, Date: s.dateAt(j, due)})
 	s.stopWaitingForPings(r)
 	switch {
@@ -137,15 +139,16 @@ func (s *Scheduler) fire(j *Job, cause Cause) *Run {
 // nothing follows from it.
 func (s *Scheduler) skipDue(j *Job, n int, missed bool) {
 	r := s.create(j, Run{Cause: Scheduled, Due: j.overdue[0], Through: j.overdue[n-1]})
-	j.overdue, j.decided = j.overdue[n:], r.Through
+	j.overdue = j.overdue[n:]
+	j.decided = r.Through
 	if missed && !j.Elsewhere {
 		s.reportMissed(r)
 	}
 	s.close(r, Skipped, "")
 }
 
-// decideAll leaves no due time undecided, before a job changes. Those that a pause holds are skipped, unless keep is set
-// and the pause has a name.
+// decideAll leaves no due time undecided, before a job changes. Those that a pause holds are skipped, unless keep is
+// set and the pause has a name.
 func (s *Scheduler) decideAll(j *Job, keep bool) {
 	s.Fire(j, s.Now)
 	if held := s.held(j, s.Now); len(j.overdue) > 0 && !(keep && held) {

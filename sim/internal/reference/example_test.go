@@ -27,12 +27,16 @@ func ExamplePlay() {
 			s.Put(job)
 		}
 	}
-	s := reference.Play(cluster, []reference.Action{{At: time.Second, Do: setUp}}, func(p *reference.Part) (time.Duration, reference.Result) {
-		if p.Run.Def.Name == "import" && p.N == 1 {
-			return time.Minute, reference.Result{Reason: "exit", Exit: 1}
-		}
-		return 10 * time.Minute, reference.Result{Results: map[string]string{"rows": "7"}}
-	})
+	s := reference.Play(
+		cluster,
+		[]reference.Action{{At: time.Second, Do: setUp}},
+		func(p *reference.Part) (time.Duration, reference.Result) {
+			if p.Run.Def.Name == "import" && p.N == 1 {
+				return time.Minute, reference.Result{Reason: "exit", Exit: 1}
+			}
+			return 10 * time.Minute, reference.Result{Results: map[string]string{"rows": "7"}}
+		},
+	)
 	for _, r := range s.Runs {
 		values, _ := r.Values()
 		fmt.Println(r.Def.Name, r.Cause, r.Date, r.StartedAt().Round(time.Minute), values, r.Parts[0].N, r.Outcome)

@@ -33,13 +33,14 @@ func (s *Scheduler) promise(j *Job) promise {
 		if !slices.Contains(j.settled, p.next.date) && !s.kept(j, p.next) {
 			return p.next
 		}
-		p.since, p.next = p.next.by, promise{}
+		p.since = p.next.by
+		p.next = promise{}
 	}
 	return promise{by: Never}
 }
 
-// promiseAfter returns the first promise about due times after a time. If several of them precede finish_by, it is about
-// the date of the last one.
+// promiseAfter returns the first promise about due times after a time. If several of them precede finish_by, it is
+// about the date of the last one.
 func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
 	root := j
 	for len(root.Schedule.Needs) > 0 {
@@ -51,7 +52,8 @@ func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
 	}
 	following := func(due time.Duration) time.Duration { // calendars may have changed since the past ones
 		known := slices.Concat([]time.Duration{root.decided}, root.overdue, []time.Duration{root.next})
-		if root.decided > s.Now && s.scheduledAfter(root, root.decided-1) != root.decided { // a ping has claimed it before an edit
+		if root.decided > s.Now && s.scheduledAfter(root, root.decided-1) != root.decided {
+			// A ping has claimed it before an edit.
 			known = known[1:]
 		}
 		if i := slices.IndexFunc(known, func(d time.Duration) bool { return d > due }); i >= 0 {
@@ -90,8 +92,10 @@ func (s *Scheduler) kept(j *Job, p promise) bool {
 
 // unsettled reports whether a run for the date of a promise is open or to come, in a job or before it in its chain.
 func (s *Scheduler) unsettled(j *Job, p promise) bool {
-	return j.undecided() < p.by && s.dateAt(j, j.undecided()) == p.date ||
-		slices.ContainsFunc(j.open, func(r *Run) bool { return r.Date == p.date && r.backfill == nil && (r.Due != 0 || r.parents != nil) }) ||
+	return (j.undecided() < p.by && s.dateAt(j, j.undecided()) == p.date) ||
+		slices.ContainsFunc(j.open, func(r *Run) bool {
+			return r.Date == p.date && r.backfill == nil && (r.Due != 0 || r.parents != nil)
+		}) ||
 		slices.ContainsFunc(s.follows, func(f *Follow) bool { return f.Job == j }) ||
 		slices.ContainsFunc(j.Schedule.Needs, func(n scenario.Need) bool {
 			parent := s.named[n.Job]
@@ -115,8 +119,8 @@ func (s *Scheduler) lateStep(j *Job) Step {
 	return step(Subject{Kind: Late, Job: j}, s.promise(j).by)
 }
 
-// ReportLate reports that a job cannot succeed for a date by the time that it has promised. It fails if the job promises
-// nothing.
+// ReportLate reports that a job cannot succeed for a date by the time that it has promised. It fails if the job
+// promises nothing.
 func (s *Scheduler) ReportLate(j *Job, date string, by time.Duration) error {
 	if j.FinishBy == "" {
 		return errors.New("it has no finish_by")
@@ -124,8 +128,9 @@ func (s *Scheduler) ReportLate(j *Job, date string, by time.Duration) error {
 	if p := s.promise(j); p.by == by {
 		j.settled = append(j.settled, p.date)
 	}
-	j.settled, j.trouble.any = append(j.settled, date), true
+	j.settled = append(j.settled, date)
+	j.trouble.any = true
 	wanted := j.NotifyOn != scenario.NotifyNever
-	s.notify("late", j, nil, j.wantsAlerts() || j.NotifyOn != "" && wanted, wanted)
+	s.notify("late", j, nil, j.wantsAlerts() || (j.NotifyOn != "" && wanted), wanted)
 	return nil
 }

@@ -51,7 +51,8 @@ func (r *Run) items() (all []Item, err error) {
 	}
 	distinct := len(slices.Compact(slices.Sorted(slices.Values(texts)))) == len(texts)
 	for i, text := range texts {
-		if all = append(all, Item{i, len(texts), text, text}); !distinct {
+		all = append(all, Item{i, len(texts), text, text})
+		if !distinct {
 			all[i].key = strconv.Itoa(i)
 		}
 	}
@@ -72,7 +73,8 @@ func readList(text string) (texts []string, err error) {
 	return texts, nil
 }
 
-// LacksItems reports whether a run has nothing to start: its list is empty, or is none. It ends when it would get its first member.
+// LacksItems reports whether a run has nothing to start: its list is empty, or is none. It ends when it would get its
+// first member.
 func (r *Run) LacksItems() bool {
 	if !r.hasItems() {
 		return false
@@ -93,7 +95,8 @@ func (s *Scheduler) endWithoutItems(r *Run) {
 func (r *Run) addParts(members []string) {
 	items := r.again
 	if r.hasItems() != r.repairsItems() { // its job has gained or lost each since the run that it repairs
-		items, r.carried = nil, nil
+		items = nil
+		r.carried = nil
 	}
 	if r.hasItems() {
 		items, _ = r.items() // see LacksItems
@@ -101,7 +104,8 @@ func (r *Run) addParts(members []string) {
 	}
 	for i, m := range members {
 		p := &Part{Run: r, Member: m, State: Pending, Item: Item{Index: i, Total: len(members)}}
-		if r.Parts = append(r.Parts, p); i < len(items) {
+		r.Parts = append(r.Parts, p)
+		if i < len(items) {
 			p.Item = items[i]
 		}
 	}
@@ -132,14 +136,20 @@ func (s *Scheduler) giveTurns(r *Run) {
 	if r.stopping != "" || r.Job.deleted || len(r.Parts) == 0 {
 		return
 	}
-	failed := len(where(r.Parts, func(p *Part) bool { return p.State == Ended && (p.outcome == Failed || p.outcome == Lost) }))
+	failed := len(where(r.Parts, func(p *Part) bool {
+		return p.State == Ended && (p.outcome == Failed || p.outcome == Lost)
+	}))
 	free := r.Def.width(r.Parts[0].Total) - len(where(r.Parts, func(p *Part) bool { return p.State <= Idle }))
 	for _, p := range r.Parts {
 		switch {
 		case r.Def.StopAfter > 0 && failed >= r.Def.StopAfter && p.unstarted():
-			p.State, p.outcome = Ended, Skipped
+			p.State = Ended
+			p.outcome = Skipped
 		case p.State == Pending && free > 0:
-			p.State, p.retryAt, p.retryBy, free = Idle, s.Now, s.Now, free-1
+			p.State = Idle
+			p.retryAt = s.Now
+			p.retryBy = s.Now
+			free = free - 1
 		}
 	}
 }
@@ -149,7 +159,8 @@ func (p *Part) unstarted() bool { return p.N == 0 && p.waits() }
 
 func (p *Part) waits() bool { return p.State == Idle || p.State == Pending }
 
-// Holds reports whether a run waits for other jobs or is held, or its parts that have not started are. A user may release it.
+// Holds reports whether a run waits for other jobs or is held, or its parts that have not started are. A user may
+// release it.
 func (s *Scheduler) Holds(r *Run) bool {
 	return r.Phase <= Held || slices.ContainsFunc(r.Parts, s.holdsPart)
 }
@@ -165,13 +176,18 @@ func (c claim) givesWay() bool {
 	return c.Part != nil && c.Part.N == 0 && c.Run.hasItems() && c.Run.Def.Uses == nil && len(c.Run.busyMembers()) > 0
 }
 
-// absenceStep says when a part is given up whose member is not there at its turn. A retry waits for the longest back-off too.
+// absenceStep says when a part is given up whose member is not there at its turn. A retry waits for the longest
+// back-off too.
 func (s *Scheduler) absenceStep(p *Part) Step {
 	patience := s.misfireAfter()
 	if p.N > 0 {
 		patience = max(patience, p.Run.Def.Backoff.Max)
 	}
-	return Step{Subject{Kind: Strand, Job: p.Run.Job, Run: p.Run, Part: p}, p.retryAt + patience, p.retryBy + patience + 2*s.heartbeat()}
+	return Step{
+		Subject{Kind: Strand, Job: p.Run.Job, Run: p.Run, Part: p},
+		p.retryAt + patience,
+		p.retryBy + patience + 2*s.heartbeat(),
+	}
 }
 
 // GiveUp ends a part whose member was not there at its turn. It fails if the member could run it.
@@ -183,7 +199,8 @@ func (s *Scheduler) GiveUp(p *Part) (err error) {
 	switch m := s.member(p.Member); {
 	case s.holdsPart(p):
 		err = errors.New("it was held")
-	case !m.Faulty && s.matches(p.Run, m) && !s.memberPaused(m, s.Now) && max(s.lastPauseEnd(m), s.redefined) < s.Now-2*s.heartbeat():
+	case !m.Faulty && s.matches(p.Run, m) && !s.memberPaused(m, s.Now) &&
+		max(s.lastPauseEnd(m), s.redefined) < s.Now-2*s.heartbeat():
 		err = errors.New("it could run there")
 	}
 	s.endPart(p, cmp.Or(p.outcome, Lost), "")

@@ -16,19 +16,23 @@ func (s *Scheduler) Put(def scenario.Job) (*Job, error) { return s.PutKeeping(de
 // PutKeeping is Put for an edit that gives a job other rules, and leaves its months so far under the former ones.
 func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, error) {
 	v := &Version{Job: s.withDefaults(def), former: former}
-	v.several = def.Everywhere || v.count() > 1 || def.Compat == scenario.CompatDkron && v.Everywhere
+	v.several = def.Everywhere || v.count() > 1 || (def.Compat == scenario.CompatDkron && v.Everywhere)
 	v.zone = s.LoadZone(cmp.Or(v.Zone, s.Zone))
 	var err error
-	if v.schedule, err = readSchedule(v.Job); err != nil {
+	v.schedule, err = readSchedule(v.Job)
+	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", def.Name, err)
 	}
 	j := s.named[def.Name]
 	if j == nil {
 		j = &Job{Version: v, created: s.Now, reaches: s.Now, next: Never, decided: -Never, ends: map[string]*Run{}}
-		s.jobs, s.named[def.Name] = append(s.jobs, j), j
+		s.jobs = append(s.jobs, j)
+		s.named[def.Name] = j
 	}
 	s.edit(j, v)
-	if only := s.dueAfter(j, s.Now-day); only <= s.Now && only > max(j.decided, s.Now-min(s.misfireAfter(), j.window())) && j.dueOnce() && s.dueAfter(j, only) == Never && len(j.overdue) == 0 {
+	only := s.dueAfter(j, s.Now-day)
+	if only <= s.Now && only > max(j.decided, s.Now-min(s.misfireAfter(), j.window())) &&
+		j.dueOnce() && s.dueAfter(j, only) == Never && len(j.overdue) == 0 {
 		j.next = only // it has just passed, and fires late
 	}
 	return j, nil
@@ -47,7 +51,9 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job) && sameCount(j.Version, v))
 	j.over = j.over && v.Ephemeral && sameWork(j.Job, v.Job) && sameTimes(j.Job, v.Job)
 	s.editTriggers(j, v)
-	j.Version, j.promises, j.reaches = v, promises{since: s.Now}, min(j.reaches, s.Now)
+	j.Version = v
+	j.promises = promises{since: s.Now}
+	j.reaches = min(j.reaches, s.Now)
 	j.next = s.dueAfter(j, s.Now)
 	for _, other := range s.promising { // its chain may begin with this job
 		other.promises.next = promise{}
@@ -67,12 +73,13 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 
 // dueOnce reports whether a job may have a single due time.
 func (j *Job) dueOnce() bool {
-	return j.schedule.once != 0 || j.Expires != Never && (j.StartsAt != 0 || j.schedule.every > 0)
+	return j.schedule.once != 0 || (j.Expires != Never && (j.StartsAt != 0 || j.schedule.every > 0))
 }
 
 func sameTimes(a, b scenario.Job) bool {
 	times := func(j scenario.Job) string {
-		j.Schedule.Needs, j.Schedule.Join = nil, ""
+		j.Schedule.Needs = nil
+		j.Schedule.Join = ""
 		return fmt.Sprint(j.Schedule, j.Zone, j.Gap, j.Repeat, j.Days, j.ForDate, j.StartsAt, j.Expires, j.Compat)
 	}
 	return times(a) == times(b)
@@ -81,8 +88,9 @@ func sameTimes(a, b scenario.Job) bool {
 // sameCount reports whether W counts alike in two versions of a job with the same schedule.
 func sameCount(a, b *Version) bool {
 	hasWorkingDay := func(c cron) bool { return strings.Contains(strings.Join(c.special, ""), "W") }
-	mayDiffer := b.ForDate != "" && len(b.Days.Only)+len(b.Days.Except) > 0 && slices.ContainsFunc(b.schedule.crons, hasWorkingDay)
-	return !mayDiffer || cmp.Or(a.Rules, currentRules) == cmp.Or(b.Rules, currentRules) && a.former == b.former
+	mayDiffer := b.ForDate != "" && len(b.Days.Only)+len(b.Days.Except) > 0 &&
+		slices.ContainsFunc(b.schedule.crons, hasWorkingDay)
+	return !mayDiffer || (cmp.Or(a.Rules, currentRules) == cmp.Or(b.Rules, currentRules) && a.former == b.former)
 }
 
 // sameWork reports whether an ephemeral job is still the same task.
@@ -102,7 +110,10 @@ func (s *Scheduler) remove(j *Job) {
 	if j.deleted {
 		return
 	}
-	j.deleted, s.jobs, s.dependents, s.spent = true, without(s.jobs, j), without(s.dependents, j), without(s.spent, j)
+	j.deleted = true
+	s.jobs = without(s.jobs, j)
+	s.dependents = without(s.dependents, j)
+	s.spent = without(s.spent, j)
 	delete(s.named, j.Name)
 	s.deletePause(j.failurePause())
 	s.windDown(j, "deleted")
@@ -123,7 +134,8 @@ func (s *Scheduler) windDown(j *Job, reason string) {
 // removeSpent deletes the ephemeral jobs that have succeeded, once no other job needs them.
 func (s *Scheduler) removeSpent() {
 	for _, j := range where(s.spent, func(j *Job) bool { return j.over }) {
-		if !j.deleted && !slices.ContainsFunc(s.dependents, func(other *Job) bool { return names(other.Upstream(), j) }) {
+		if !j.deleted &&
+			!slices.ContainsFunc(s.dependents, func(other *Job) bool { return names(other.Upstream(), j) }) {
 			s.remove(j)
 			s.removeSpent()
 		}
@@ -134,7 +146,8 @@ func names(needs []scenario.Need, j *Job) bool {
 	return slices.ContainsFunc(needs, func(n scenario.Need) bool { return n.Job == j.Name })
 }
 
-// Define writes a calendar, a pause, a resource or a scope. It fails for a pause whose schedule the reference cannot read.
+// Define writes a calendar, a pause, a resource or a scope. It fails for a pause whose schedule the
+// reference cannot read.
 func (s *Scheduler) Define(d scenario.Definition) error {
 	switch d.Kind {
 	case scenario.KindCalendar:
@@ -144,7 +157,8 @@ func (s *Scheduler) Define(d scenario.Definition) error {
 	case scenario.KindResource:
 		s.resources[d.Name] = d.Capacity
 	case scenario.KindScope:
-		s.scopes[d.Name], s.redefined = d, s.Now
+		s.scopes[d.Name] = d
+		s.redefined = s.Now
 	}
 	return nil
 }
@@ -165,7 +179,9 @@ func (s *Scheduler) Undefine(kind scenario.DefinitionKind, name string) {
 
 // editCalendar changes only the future: a due time follows the calendar of its time.
 func (s *Scheduler) editCalendar(name string, dates []string) {
-	users := where(s.jobs, func(j *Job) bool { return slices.Contains(slices.Concat(j.Days.Only, j.Days.Except), name) })
+	users := where(s.jobs, func(j *Job) bool {
+		return slices.Contains(slices.Concat(j.Days.Only, j.Days.Except), name)
+	})
 	for _, j := range users {
 		s.collectDue(j)
 	}
@@ -184,10 +200,12 @@ func (s *Scheduler) editCalendar(name string, dates []string) {
 // withDefaults fills in what a definition leaves out.
 func (s *Scheduler) withDefaults(j scenario.Job) scenario.Job {
 	asDkron := s.Settings.DkronPlacement && j.Compat != scenario.CompatNone
-	if j.Compat = cmp.Or(j.Compat, s.Settings.Compat); j.Compat == scenario.CompatDkron {
+	j.Compat = cmp.Or(j.Compat, s.Settings.Compat)
+	if j.Compat == scenario.CompatDkron {
 		asDkron = true
 		if j.Gap == "" && j.Repeat == "" {
-			j.Gap, j.Repeat = scenario.GapSkip, scenario.RepeatBoth
+			j.Gap = scenario.GapSkip
+			j.Repeat = scenario.RepeatBoth
 		}
 		if kind := j.Schedule.Kind; kind != scenario.After && (kind != scenario.Cron || j.Schedule.Cron[0] == '@') {
 			j.Zone = "" // Dkron applies it only to cron expressions
@@ -195,24 +213,31 @@ func (s *Scheduler) withDefaults(j scenario.Job) scenario.Job {
 		j.RetryOn = cmp.Or(j.RetryOn, scenario.RetryOnSame)
 		j.Backoff = cmp.Or(j.Backoff, scenario.Backoff{Initial: time.Second / 2, Max: 10 * time.Second, Jitter: -1})
 	}
-	j.Everywhere = j.Everywhere || asDkron && !j.Each.Given() && !slices.ContainsFunc(j.On, func(p scenario.Place) bool { return p.Count > 0 })
+	j.Everywhere = j.Everywhere ||
+		(asDkron && !j.Each.Given() && !slices.ContainsFunc(j.On, func(p scenario.Place) bool { return p.Count > 0 }))
 
 	j.Overlap = cmp.Or(j.Overlap, scenario.OverlapAllow)
 	if j.Ephemeral && j.Overlap == scenario.OverlapAllow {
 		j.Overlap = scenario.OverlapSkip // both runs could succeed
 	}
-	j.QueueLimit, j.History = cmp.Or(j.QueueLimit, 1), cmp.Or(j.History, 100)
-	j.Misfire, j.MisfireWindow, j.MisfireMax = cmp.Or(j.Misfire, scenario.MisfireOnce), cmp.Or(j.MisfireWindow, day), cmp.Or(j.MisfireMax, 100)
-	j.KillGrace, j.Expires = cmp.Or(j.KillGrace, 10*time.Second), cmp.Or(j.Expires, Never)
+	j.QueueLimit = cmp.Or(j.QueueLimit, 1)
+	j.History = cmp.Or(j.History, 100)
+	j.Misfire = cmp.Or(j.Misfire, scenario.MisfireOnce)
+	j.MisfireWindow = cmp.Or(j.MisfireWindow, day)
+	j.MisfireMax = cmp.Or(j.MisfireMax, 100)
+	j.KillGrace = cmp.Or(j.KillGrace, 10*time.Second)
+	j.Expires = cmp.Or(j.Expires, Never)
 	if j.Elsewhere {
-		j.StartDeadline, j.Deadline = cmp.Or(j.StartDeadline, time.Hour), cmp.Or(j.Deadline, day)
+		j.StartDeadline = cmp.Or(j.StartDeadline, time.Hour)
+		j.Deadline = cmp.Or(j.Deadline, day)
 		j.Misfire = scenario.MisfireSkip // nobody could ping
 	}
 
 	b := &j.Backoff
 	b.Max = cmp.Or(b.Max, max(b.Initial, 5*time.Minute))
 	b.Initial = cmp.Or(b.Initial, min(b.Max, 5*time.Second))
-	b.Factor, b.Jitter = cmp.Or(b.Factor, 2000), max(0, cmp.Or(b.Jitter, scenario.Always/10))
+	b.Factor = cmp.Or(b.Factor, 2000)
+	b.Jitter = max(0, cmp.Or(b.Jitter, scenario.Always/10))
 	return j
 }
 

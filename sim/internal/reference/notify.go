@@ -26,7 +26,8 @@ type trouble struct {
 }
 
 func (t *trouble) succeeded(took time.Duration) {
-	t.successes, t.longest = t.successes+1, max(t.longest, took)
+	t.successes = t.successes + 1
+	t.longest = max(t.longest, took)
 }
 
 // notify adds a notice for the job's own webhook and one for the cluster's receivers, as far as they want it.
@@ -56,27 +57,32 @@ func (s *Scheduler) notifyEnd(r *Run) {
 		return
 	}
 	t, v := &r.Job.trouble, r.Def
-	recovery := r.Outcome == Succeeded && r.backfill == nil && t.any && !slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow })
-	if t.any = t.any && !recovery || r.failed(); recovery {
+	recovery := r.Outcome == Succeeded && r.backfill == nil && t.any &&
+		!slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow })
+	t.any = (t.any && !recovery) || r.failed()
+	if recovery {
 		t.missed = 0
 	}
-	wanted := v.wantsAll() || v.NotifyOn == scenario.NotifyFailure && r.failed()
-	s.notify("after", r.Job, r, v.NotifyOn != "" && wanted || v.wantsAlerts() && (r.failed() || recovery), wanted)
+	wanted := v.wantsAll() || (v.NotifyOn == scenario.NotifyFailure && r.failed())
+	s.notify("after", r.Job, r, (v.NotifyOn != "" && wanted) || (v.wantsAlerts() && (r.failed() || recovery)), wanted)
 }
 
-// reportMissed reports a run that did not start in time. A job that keeps missing is reported once a day: after 20 hours, so that each miss of a daily job is.
+// reportMissed reports a run that did not start in time. A job that keeps missing is reported once a day: after 20
+// hours, so that each miss of a daily job is.
 func (s *Scheduler) reportMissed(r *Run) {
 	t, v := &r.Job.trouble, r.Def
 	if r.missed || r.backfill != nil {
 		return
 	}
-	r.missed, t.any = true, true
+	r.missed = true
+	t.any = true
 	if t.missed != 0 && s.Now < t.missed+20*time.Hour {
 		return
 	}
 	listed := slices.Contains([]scenario.News{"", scenario.NewsMissed, scenario.NewsAll}, s.Settings.NotifyWhen)
 	strict := v.StartDeadline > 0 && v.NotifyOn != scenario.NotifyNever
-	own, cluster := v.wantsAlerts() || v.NotifyOn != "" && strict, v.wantsAlerts() || listed && (v.wantsAll() || strict)
+	own := v.wantsAlerts() || (v.NotifyOn != "" && strict)
+	cluster := v.wantsAlerts() || (listed && (v.wantsAll() || strict))
 	if own || cluster {
 		t.missed = s.Now
 	}
@@ -92,12 +98,14 @@ func (s *Scheduler) slowStep(r *Run) Step {
 	case r.Def.wantsAlerts():
 		st = r.step(Slow, r.started+r.Def.SlowAfter)
 	case listed && r.Def.wantsAll() && t.successes >= 5:
-		st.At, st.By = r.started+10*time.Minute, r.started+max(10*time.Minute, 3*t.longest)
+		st.At = r.started + 10*time.Minute
+		st.By = r.started + max(10*time.Minute, 3*t.longest)
 	}
 	return st
 }
 
 func (s *Scheduler) reportSlow(r *Run) {
-	r.slow, r.Job.trouble.any = true, true
+	r.slow = true
+	r.Job.trouble.any = true
 	s.notify("slow", r.Job, r, r.Def.wantsAlerts(), true)
 }

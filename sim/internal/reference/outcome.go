@@ -8,13 +8,16 @@ import (
 )
 
 func (s *Scheduler) endPart(p *Part, outcome Outcome, reason string) {
-	p.State, p.outcome, p.reason = Ended, outcome, reason
+	p.State = Ended
+	p.outcome = outcome
+	p.reason = reason
 	s.moveOn(p.Run)
 }
 
 // moveOn passes turns on. With its last part a run ends, as badly as the worst one.
 func (s *Scheduler) moveOn(r *Run) {
-	if s.giveTurns(r); !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
+	s.giveTurns(r)
+	if !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
 		worst := slices.MaxFunc(r.Parts, func(a, b *Part) int { return int(a.outcome - b.outcome) })
 		if r.stopping != "" && worst.outcome == stopOutcome(r.stopping) {
 			worst.reason = r.stopping
@@ -30,17 +33,22 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 		return
 	}
 	neverStarted := r.Phase != Started
-	r.Phase, r.Outcome, r.Reason = Closed, outcome, reason
-	s.Closed, s.open, j.open = append(s.Closed, r), without(s.open, r), without(j.open, r)
+	r.Phase = Closed
+	r.Outcome = outcome
+	r.Reason = reason
+	s.Closed = append(s.Closed, r)
+s.open = without(s.open, r)
+j.open = without(j.open, r)
 	if r.Through != 0 {
 		return
 	}
-	if r.ended = s.Now; r.Def.Elsewhere && outcome != Skipped {
+	r.ended = s.Now
+	if r.Def.Elsewhere && outcome != Skipped {
 		j.remember(r)
 	}
 	s.stirred = append(s.stirred, j)
 	cancelledBackfill := r.backfill != nil && r.backfill.cancelled && outcome == Cancelled
-	dropped := reason == "over" || cancelledBackfill && neverStarted
+	dropped := reason == "over" || (cancelledBackfill && neverStarted)
 	if outcome != Skipped && !dropped {
 		j.ends[r.Date] = r
 		if r.backfill != nil {
@@ -48,7 +56,8 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 		}
 	}
 	if outcome == Succeeded {
-		if j.succeeded = s.Now; r.TakesTurns() && r.started != 0 && r.Cause != Repaired {
+		j.succeeded = s.Now
+		if r.TakesTurns() && r.started != 0 && r.Cause != Repaired {
 			j.trouble.succeeded(s.Now - r.started)
 		}
 	}
@@ -67,7 +76,9 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 
 // spend ends an ephemeral job.
 func (s *Scheduler) spend(j *Job) {
-	j.over, j.next, j.overdue = true, Never, nil
+	j.over = true
+	j.next = Never
+	j.overdue = nil
 	s.spent = append(without(s.spent, j), j)
 	s.removeSpent()
 	s.windDown(j, "over")
@@ -77,7 +88,8 @@ func (r *Run) failed() bool { return r.Outcome == Failed || r.Outcome == Lost }
 
 // fullSuccess reports whether a run has succeeded. By Dkron's rules, it must have done so at the first attempt.
 func (r *Run) fullSuccess() bool {
-	return r.Outcome == Succeeded && (r.Def.Compat != scenario.CompatDkron || !slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.retried }))
+	return r.Outcome == Succeeded &&
+		(r.Def.Compat != scenario.CompatDkron || !slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.retried }))
 }
 
 // endedAs reports whether a run has ended as another job requires.

@@ -45,7 +45,8 @@ func (r *Run) onlyLacksRoom() bool {
 // enqueue applies the overlap policy, which is always that of the job's current version.
 func (s *Scheduler) enqueue(r *Run) {
 	j := r.Job
-	if r.Phase = Queued; r.backfill != nil {
+	r.Phase = Queued
+	if r.backfill != nil {
 		s.promote(j)
 		return
 	}
@@ -89,13 +90,17 @@ func (s *Scheduler) makeWay(r *Run) {
 			s.giveUpParts(stranded)
 		}
 	}
-	if yielding := where(j.open, func(o *Run) bool { return o.Phase == Ready && o.backfill != nil }); len(yielding) > 0 && r.onlyLacksRoom() {
+	yielding := where(j.open, func(o *Run) bool { return o.Phase == Ready && o.backfill != nil })
+	if len(yielding) > 0 && r.onlyLacksRoom() {
 		last := yielding[len(yielding)-1]
-		last.Phase, last.began, last.unplaced = Queued, Never, false
+		last.Phase = Queued
+		last.began = Never
+		last.unplaced = false
 	}
 }
 
-// promote makes queued runs ready, oldest first, while their job has room. Runs of backfills come last, after bookings too.
+// promote makes queued runs ready, oldest first, while their job has room. Runs of backfills come last,
+// after bookings too.
 func (s *Scheduler) promote(j *Job) {
 	queued := where(j.open, func(r *Run) bool { return r.Phase == Queued && !j.deleted })
 	for _, r := range queued {
@@ -121,11 +126,14 @@ func (s *Scheduler) promote(j *Job) {
 // makeReady lets a run look for members. One that has its members already begins with a part for each, and its
 // deadline counts from now.
 func (s *Scheduler) makeReady(r *Run) {
-	r.Phase, r.ready, r.began = Ready, s.Now, min(r.began, s.Now)
+	r.Phase = Ready
+	r.ready = s.Now
+	r.began = min(r.began, s.Now)
 	if r.hasItems() {
 		r.pinned = nil
 	} else if r.pinned != nil {
-		r.Phase, r.began = Started, s.Now
+		r.Phase = Started
+		r.began = s.Now
 		r.addParts(r.pinned)
 		s.giveTurns(r)
 	}

@@ -30,7 +30,8 @@ func (w window) has(at time.Duration) bool { return w.from <= at && at < w.until
 
 // PauseAll pauses or resumes the whole schedule. Due times that pass meanwhile follow misfire.
 func (s *Scheduler) PauseAll(paused bool) (was bool) {
-	was, s.paused = s.paused, paused
+	was = s.paused
+	s.paused = paused
 	return was
 }
 
@@ -43,14 +44,16 @@ func (s *Scheduler) Pause(paused bool) {
 func (s *Scheduler) putPause(d scenario.Definition) (err error) {
 	p := &pause{Definition: d}
 	if d.Cron != "" {
-		if p.schedule.crons, err = readCrons(d.Cron); err != nil {
+		p.schedule.crons, err = readCrons(d.Cron)
+		if err != nil {
 			return fmt.Errorf("pause %s: %w", d.Name, err)
 		}
 	}
 	if old := s.pause(d.Name); old != nil && old.String() == d.String() {
 		return nil
 	} else if old != nil && old.Cron != "" && d.Cron != "" { // a window that was resumed stays resumed
-		p.resumed, p.resumedMissed = old.resumed, old.resumedMissed
+		p.resumed = old.resumed
+		p.resumedMissed = old.resumedMissed
 	}
 	s.addPause(p)
 	return nil
@@ -73,7 +76,8 @@ func (s *Scheduler) pause(name string) *pause {
 // Resume ends the current window of a pause. missed says what becomes of its due times; "" leaves that to the pause.
 func (s *Scheduler) Resume(name string, missed scenario.Misfire) {
 	if p := s.pause(name); p != nil {
-		p.resumed, p.resumedMissed = s.Now, missed
+		p.resumed = s.Now
+		p.resumedMissed = missed
 		p.windows = s.windowsOf(p)
 	}
 }
@@ -88,7 +92,7 @@ func (s *Scheduler) windowsOf(p *pause) (all []window) {
 		all = append(all, window{max(from, bounds.from), min(from+p.For, bounds.until), p.Missed})
 	}
 	for i, w := range all {
-		if p.resumed != 0 && (w.has(p.resumed) || p.Cron == "" && p.resumed < w.from) {
+		if p.resumed != 0 && (w.has(p.resumed) || (p.Cron == "" && p.resumed < w.from)) {
 			all[i].until, all[i].missed = p.resumed, cmp.Or(p.resumedMissed, w.missed)
 		}
 	}
@@ -129,22 +133,27 @@ func (s *Scheduler) lastPauseEnd(m *Member) time.Duration {
 
 // windowAfter returns the index of the first window that ends after a time.
 func (p *pause) windowAfter(at time.Duration) int {
-	i, _ := slices.BinarySearchFunc(p.windows, at+1, func(w window, t time.Duration) int { return cmp.Compare(w.until, t) })
+	i, _ := slices.BinarySearchFunc(p.windows, at+1, func(w window, t time.Duration) int {
+		return cmp.Compare(w.until, t)
+	})
 	return i
 }
 
-// pauseAt returns the window that has a time and ends last, extended by those that follow without a break. Its missed is
-// the strictest of those that have the time.
+// pauseAt returns the window that has a time and ends last, extended by those that follow without a break. Its missed
+// is the strictest of those that have the time.
 func (s *Scheduler) pauseAt(at time.Duration, covers func(*pause) bool) (found window, ok bool) {
-	byStrictness, strictest := []scenario.Misfire{"", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip}, 0
+	byStrictness := []scenario.Misfire{"", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip}
+	strictest := 0
 	for _, p := range s.pauses {
 		if i := p.windowAfter(at); i < len(p.windows) && p.windows[i].has(at) && covers(p) {
-			if strictest = max(strictest, slices.Index(byStrictness, p.windows[i].missed)); !ok || p.windows[i].until > found.until {
+			strictest = max(strictest, slices.Index(byStrictness, p.windows[i].missed))
+			if !ok || p.windows[i].until > found.until {
 				found, ok = p.windows[i], true
 			}
 		}
 	}
-	if found.missed = byStrictness[strictest]; !ok {
+	found.missed = byStrictness[strictest]
+	if !ok {
 		return found, false
 	}
 	if next, follows := s.pauseAt(found.until, covers); follows {
@@ -166,23 +175,34 @@ func (s *Scheduler) nextTurnOfPauses() time.Duration {
 	return next
 }
 
-// countFailure pauses a job after pause_after failures in a row, until a later run succeeds. Only runs that the cluster has
-// started by itself count as failures, so trying a fix never pauses a job.
+// countFailure pauses a job after pause_after failures in a row, until a later run succeeds. Only runs that the cluster
+// has started by itself count as failures, so trying a fix never pauses a job.
 func (s *Scheduler) countFailure(r *Run) {
 	j, name := r.Job, r.Job.failurePause()
-	switch p := s.pause(name); {
+	p := s.pause(name)
+	switch {
 	case j.deleted:
 	case r.Outcome == Succeeded:
-		if j.failures = 0; p != nil && !r.older {
+		j.failures = 0
+		if p != nil && !r.older {
 			s.deletePause(name)
 		}
 	case r.failed() && j.PauseAfter > 0 && r.Cause != Manual && r.Cause != Repaired && r.backfill == nil:
-		if j.failures++; j.failures >= j.PauseAfter && (p == nil || p.resumed != 0) {
+		j.failures++
+		if j.failures >= j.PauseAfter && (p == nil || p.resumed != 0) {
 			j.failures = 0
 			for _, o := range j.open {
 				o.older = slices.ContainsFunc(o.Parts, func(p *Part) bool { return p.N > 0 })
 			}
-			s.addPause(&pause{Definition: scenario.Definition{Kind: scenario.KindPause, Name: name, From: s.Now, Jobs: []string{j.Name}, Scope: j.Scope}})
+			s.addPause(&pause{
+				Definition: scenario.Definition{
+					Kind:  scenario.KindPause,
+					Name:  name,
+					From:  s.Now,
+					Jobs:  []string{j.Name},
+					Scope: j.Scope,
+				},
+			})
 		}
 	}
 }

@@ -29,13 +29,17 @@ func (s *Scheduler) Ping(j *Job, p Ping, delayed bool) {
 		s.Fire(j, s.Now)
 	}
 	var r *Run
-	if i := slices.IndexFunc(j.open, func(r *Run) bool { return r.Def.Elsewhere && r.Phase == Started && r.runID == p.RunID }); i >= 0 {
+	i := slices.IndexFunc(j.open, func(r *Run) bool {
+		return r.Def.Elsewhere && r.Phase == Started && r.runID == p.RunID
+	})
+	if i >= 0 {
 		r = j.open[i]
 	}
 	if s.repeats(j, p, r) {
 		return
 	}
-	if j.pinged = (lastPing{p, s.Now}); s.recalling || p.Log {
+	j.pinged = lastPing{p, s.Now}
+	if s.recalling || p.Log {
 		return
 	}
 	if r != nil && p.Start {
@@ -45,10 +49,12 @@ func (s *Scheduler) Ping(j *Job, p Ping, delayed bool) {
 		if r = s.claim(j, p, !delayed); r == nil {
 			return
 		}
-		r.runID, r.began = p.RunID, s.Now
+		r.runID = p.RunID
+		r.began = s.Now
 		s.start(r, []string{""})
 	}
-	if r.Parts[0].result.Exit = p.Exit; p.Exit != 0 {
+	r.Parts[0].result.Exit = p.Exit
+	if p.Exit != 0 {
 		s.endPart(r.Parts[0], Failed, "exit")
 	} else if !p.Start {
 		s.endPart(r.Parts[0], Succeeded, "")
@@ -65,7 +71,9 @@ func (s *Scheduler) repeats(j *Job, p Ping, open *Run) bool {
 	case open != nil:
 		return p.Start
 	}
-	return slices.ContainsFunc(j.history, func(r *Run) bool { return r.runID == p.RunID && s.Now-r.ended < repeatedWithin })
+	return slices.ContainsFunc(j.history, func(r *Run) bool {
+		return r.runID == p.RunID && s.Now-r.ended < repeatedWithin
+	})
 }
 
 // ClearHistory forgets the runs of a job that have ended.
@@ -88,14 +96,18 @@ func (j *Job) waitingForPing() *Run {
 	return nil
 }
 
-// claim returns the run that a ping begins: that of the due time that waits, or a new one. With early, it is that of the
-// next due time if that is nearer than the last. It returns nil if the job takes no new runs.
+// claim returns the run that a ping begins: that of the due time that waits, or a new one. With early, it is that of
+// the next due time if that is nearer than the last. It returns nil if the job takes no new runs.
 func (s *Scheduler) claim(j *Job, p Ping, early bool) *Run {
 	waiting := j.waitingForPing()
-	soon := early && j.Elsewhere && j.next-s.Now <= earlyWithin && len(j.overdue) == 0 && !s.held(j, j.next) && !s.paused
+	soon := early && j.Elsewhere && j.next-s.Now <= earlyWithin &&
+		len(j.overdue) == 0 && !s.held(j, j.next) && !s.paused
 	switch {
 	case soon && s.scheduledAfter(j, s.Now-(j.next-s.Now)) > s.Now && (waiting == nil || p.Start):
-		j.overdue, j.claimed, j.next = []time.Duration{j.next}, append(j.claimed, j.next), s.dueAfter(j, j.next)
+		due := j.next
+		j.next = s.dueAfter(j, due)
+		j.overdue = []time.Duration{due}
+		j.claimed = append(j.claimed, due)
 		return s.fire(j, Scheduled)
 	case waiting != nil || !j.Elsewhere || j.Disabled || s.Now >= j.Expires:
 		return waiting

@@ -29,11 +29,12 @@ type Token struct {
 	Tags  map[string]string
 }
 
-// meantFor reports whether a run goes to the workers of a token on purpose: it has the token's scope, and its job or its
-// scope names one of the token's tags.
+// meantFor reports whether a run goes to the workers of a token on purpose: it has the token's scope, and its job or
+// its scope names one of the token's tags.
 func (s *Scheduler) meantFor(r *Run, t *Token) bool {
 	asked := slices.Concat(r.Def.On, s.scopes[r.Def.Scope].Members)
-	return (t.Scope == "" || t.Scope == r.Def.Scope) && slices.ContainsFunc(asked, func(p scenario.Place) bool { return hasTag(t.Tags, p) })
+	return (t.Scope == "" || t.Scope == r.Def.Scope) &&
+		slices.ContainsFunc(asked, func(p scenario.Place) bool { return hasTag(t.Tags, p) })
 }
 
 // HasTags reports whether a member has all of some tags, in any case.
@@ -42,7 +43,7 @@ func (m *Member) HasTags(tags []scenario.Place) bool {
 }
 
 func (m *Member) hasTag(p scenario.Place) bool {
-	return hasTag(m.Tags, p) || p.Key == "server" && p.Value == strconv.FormatBool(m.Server)
+	return hasTag(m.Tags, p) || (p.Key == "server" && p.Value == strconv.FormatBool(m.Server))
 }
 
 func hasTag(tags map[string]string, p scenario.Place) bool {
@@ -81,7 +82,8 @@ func (s *Scheduler) uses(r *Run) (cluster, member map[string]int) {
 	return cluster, member
 }
 
-// take adds what a run holds while it has attempts on some members. The cluster's resources count once, or for each item.
+// take adds what a run holds while it has attempts on some members. The cluster's resources count once, or
+// for each item.
 func (s *Scheduler) take(used amounts, r *Run, members []string, again bool) {
 	cluster, member := s.uses(r)
 	for name, n := range cluster {
@@ -147,7 +149,7 @@ func (s *Scheduler) matches(r *Run, m *Member) bool {
 		if slices.Contains(scope.RunAs, r.Def.Su) {
 			user = r.Def.Su
 		}
-		if !m.HasTags(scope.Members) || user != "any" && !slices.Contains(m.Users, user) {
+		if !m.HasTags(scope.Members) || (user != "any" && !slices.Contains(m.Users, user)) {
 			return false
 		}
 	} else if !s.Upgraded && !s.hasFreeUser(r, m) {
@@ -183,7 +185,9 @@ type claim struct {
 // claimOf returns what a ready run needs, or the next attempt of one of its parts. Faulty members are left out.
 func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 	c := claim{Step: r.step(Start, r.ready), count: 1}
-	c.members = where(s.Members, func(m *Member) bool { return !m.Faulty && s.matches(r, m) && !s.memberPaused(m, s.Now) })
+	c.members = where(s.Members, func(m *Member) bool {
+		return !m.Faulty && s.matches(r, m) && !s.memberPaused(m, s.Now)
+	})
 	only := func(names ...string) {
 		c.members = where(c.members, func(m *Member) bool { return slices.Contains(names, m.Name) })
 	}
@@ -201,10 +205,13 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 	case p != nil:
 		c.Step = Step{Subject{Kind: Retry, Job: r.Job, Run: r, Part: p}, p.retryAt, p.retryBy}
 		others := where(c.members, func(m *Member) bool {
-			return !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.Member == m.Name && (o == p || !r.hasItems()) })
+			return !slices.ContainsFunc(r.Parts, func(o *Part) bool {
+				return o.Member == m.Name && (o == p || !r.hasItems())
+			})
 		})
 		switch {
-		case r.pinsParts(), r.Def.RetryOn == scenario.RetryOnSame && p.N > 0 && slices.Contains(c.members, s.member(p.Member)):
+		case r.pinsParts(),
+			r.Def.RetryOn == scenario.RetryOnSame && p.N > 0 && slices.Contains(c.members, s.member(p.Member)):
 			only(p.Member)
 			c.queues = true
 		case r.Def.RetryOn == scenario.RetryOnSame && p.N > 0: // it waits for its member for a while
@@ -219,7 +226,8 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 	case hasFile:
 		only(home)
 	case r.Def.Everywhere:
-		c.count, c.queues = max(len(c.members), 1), true
+		c.count = max(len(c.members), 1)
+		c.queues = true
 	default:
 		c.count = max(min(r.Def.count(), len(c.members)), 1)
 	}
@@ -241,7 +249,7 @@ func (v *Version) count() int {
 
 // pinsParts reports whether each part of a run is its member's share of the work, which no other can do.
 func (r *Run) pinsParts() bool {
-	return r.Def.Everywhere || r.pinned != nil || r.TakesTurns() && !r.hasItems()
+	return r.Def.Everywhere || r.pinned != nil || (r.TakesTurns() && !r.hasItems())
 }
 
 func (s *Scheduler) member(name string) *Member {
@@ -321,8 +329,9 @@ func (s *Scheduler) placementSteps() (all []Step) {
 func (s *Scheduler) mayWaitForFaulty(c claim, used amounts) bool {
 	r := c.Run
 	return !c.queues && slices.ContainsFunc(s.Members, func(m *Member) bool {
-		needed := r.Def.Everywhere && c.Part == nil || r.Def.count() > len(c.members) || slices.Contains(r.seenBy(), m.Name) ||
-			c.Part != nil && r.Def.RetryOn == scenario.RetryOnDifferent && len(c.members) == 1
+		needed := (r.Def.Everywhere && c.Part == nil) ||
+			r.Def.count() > len(c.members) || slices.Contains(r.seenBy(), m.Name) ||
+			(c.Part != nil && r.Def.RetryOn == scenario.RetryOnDifferent && len(c.members) == 1)
 		return m.Faulty && needed && c.members != nil && s.matches(r, m) && !s.fits(r, m, used)
 	})
 }
@@ -334,25 +343,28 @@ const overtakenFor = time.Minute
 // the cluster has faults, and what is kept for a run then stays kept afterwards.
 func (s *Scheduler) NoteStarved() {
 	for _, r := range s.open {
-		if r.Phase != Ready || r.Def.Uses == nil || r.starved || s.Now < r.began+overtakenFor || s.lacks(r, nil) != nil {
+		if r.Phase != Ready || r.Def.Uses == nil || r.starved ||
+			s.Now < r.began+overtakenFor || s.lacks(r, nil) != nil {
 			continue
 		}
 		used, members := s.inUse(), where(s.Members, func(m *Member) bool { return s.matches(r, m) })
-		lacks, hasRoom := s.lacks(r, used), slices.ContainsFunc(members, func(m *Member) bool { return s.fits(r, m, used) })
-		r.starved = members != nil && (len(lacks) > 1 || len(lacks) > 0 && !hasRoom)
+		lacks := s.lacks(r, used)
+		hasRoom := slices.ContainsFunc(members, func(m *Member) bool { return s.fits(r, m, used) })
+		r.starved = members != nil && (len(lacks) > 1 || (len(lacks) > 0 && !hasRoom))
 	}
 }
 
 // keep marks what a run lacks as used up, unless it can never run. Once it has been overtaken for too long, that is
 // everything that it needs.
 func (s *Scheduler) keep(c claim, lacksMembers bool, lacks []string, used amounts) {
-	several := len(lacks) > 1 || len(lacks) > 0 && lacksMembers
+	several := len(lacks) > 1 || (len(lacks) > 0 && lacksMembers)
 	if c.Run.Def.Uses == nil || len(c.members) < c.count || s.lacks(c.Run, nil) != nil ||
-		several && s.Now < c.Run.began+overtakenFor {
+		(several && s.Now < c.Run.began+overtakenFor) {
 		return
 	}
 	cluster, member := s.uses(c.Run)
-	if c.Run.starved = c.Run.starved || several; c.Run.starved {
+	c.Run.starved = c.Run.starved || several
+	if c.Run.starved {
 		lacksMembers = true
 		for name, n := range cluster {
 			used[site{"", name}] += n
@@ -377,7 +389,8 @@ func (s *Scheduler) Choose(st Subject) []string {
 
 // Avoidable reports whether a step of the kind Start or Retry could be taken without the faulty members.
 func (s *Scheduler) Avoidable(st Subject) bool {
-	return !st.Run.pinsParts() && st.Run.seenBy() == nil && (st.Part == nil || st.Run.Def.RetryOn == "") && len(s.Choose(st)) >= st.Run.Def.count()
+	return !st.Run.pinsParts() && st.Run.seenBy() == nil &&
+		(st.Part == nil || st.Run.Def.RetryOn == "") && len(s.Choose(st)) >= st.Run.Def.count()
 }
 
 // moment is how long a decision may take to be carried out. What has changed since may be unknown to it.
@@ -395,11 +408,14 @@ func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
 	}
 	c := s.claimOf(r, p)
 	steady := where(c.members, func(m *Member) bool { return !s.memberPaused(m, s.Now-moment) })
-	chosen := where(s.Members, func(m *Member) bool { return slices.Contains(names, m.Name) && !m.Faulty && !s.memberPaused(m, s.Now) })
+	chosen := where(s.Members, func(m *Member) bool {
+		return slices.Contains(names, m.Name) && !m.Faulty && !s.memberPaused(m, s.Now)
+	})
 	switch {
 	case p != nil && r.pinsParts() && names[0] != p.Member:
 		return fmt.Errorf("it must stay on %s", p.Member)
-	case len(steady) == len(c.members) && slices.ContainsFunc(chosen, func(m *Member) bool { return !slices.Contains(c.members, m) }):
+	case len(steady) == len(c.members) &&
+		slices.ContainsFunc(chosen, func(m *Member) bool { return !slices.Contains(c.members, m) }):
 		return fmt.Errorf("the choice was among %v", memberNames(c.members))
 	case p == nil && !r.Def.Everywhere && len(names) > r.Def.count():
 		return fmt.Errorf("it asks for %d", r.Def.count())
@@ -420,7 +436,9 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 			continue
 		}
 		if before == nil {
-			before, taken, after = s.inUse(), amounts{}, s.inUse()
+			before = s.inUse()
+			after = s.inUse()
+			taken = amounts{}
 			s.take(taken, r, names, false)
 			s.take(after, r, names, false)
 		}
@@ -428,14 +446,16 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 		s.take(needed, other, memberNames(c.members), false)
 		changed := c.By > s.Now-moment
 		for at := range needed {
-			changed = changed || taken[at] == 0 && s.freed[at] > s.Now-moment
+			changed = changed || (taken[at] == 0 && s.freed[at] > s.Now-moment)
 		}
 		if changed || s.choose(c, before) == nil || s.lacks(other, nil) != nil {
 			continue
 		}
 		lacked := s.lacks(other, before)
-		displaced := lacked == nil && !s.keptFrom(other, before) && (s.choose(c, after) == nil || s.lacks(other, after) != nil)
-		starved := len(lacked) == 1 && slices.ContainsFunc(lacked, func(name string) bool { return taken[site{"", name}] > 0 })
+		displaced := lacked == nil && !s.keptFrom(other, before) &&
+			(s.choose(c, after) == nil || s.lacks(other, after) != nil)
+		starved := len(lacked) == 1 &&
+			slices.ContainsFunc(lacked, func(name string) bool { return taken[site{"", name}] > 0 })
 		if displaced || starved {
 			return fmt.Errorf("%v was before it in the line", other)
 		}
@@ -444,7 +464,7 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 }
 
 func (r *Run) aheadOf(other *Run) bool {
-	return r.rank() > other.rank() || r.rank() == other.rank() && r.number < other.number
+	return r.rank() > other.rank() || (r.rank() == other.rank() && r.number < other.number)
 }
 
 // keptFrom reports whether a run cannot start because one before it in the line lacks only a resource that both use.

@@ -44,7 +44,8 @@ func Play(c Cluster, actions []Action, behave Behavior) *Scheduler {
 
 // play takes a step of the agenda, which the scheduler therefore cannot refuse.
 func (s *Scheduler) play(st Subject, behave Behavior, results map[*Part]Result) {
-	switch p := st.Part; st.Kind {
+	p := st.Part
+	switch st.Kind {
 	case Start:
 		_ = s.Assign(st.Run, s.Choose(st))
 	case Retry:

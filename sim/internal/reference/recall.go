@@ -34,8 +34,11 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 	var r *Run
 	switch {
 	case m.Repairs != nil:
-		if r = s.replace(m.Repairs); m.Done {
-			r.marks, r.results, r.carried = m.Repairs, m.Values, nil
+		r = s.replace(m.Repairs)
+		if m.Done {
+			r.marks = m.Repairs
+			r.results = m.Values
+			r.carried = nil
 		}
 	case m.Parent != nil && m.Cause == Chained:
 		t, parents := m.Parent.tree, []*Run{m.Parent}
@@ -49,7 +52,8 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 	}
 	if m.Cause == Booked {
 		b := m.Job.bookings.take(m.Booking)
-		r.file, r.given = b.Key, b.Values
+		r.file = b.Key
+		r.given = b.Values
 	}
 	r.Recalled = true
 	return r
@@ -57,8 +61,11 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 
 // RecallBirth adds the date of a run, and its backfill unless that is nil.
 func (s *Scheduler) RecallBirth(r *Run, date string, b *Backfill) {
-	if r.Date, r.backfill = date, b; b != nil {
-		if b.runs = append(b.runs, r); r.Cause == Backfilled {
+	r.Date = date
+	r.backfill = b
+	if b != nil {
+		b.runs = append(b.runs, r)
+		if r.Cause == Backfilled {
 			r.given = r.Job.declared(b.values)
 		}
 	}
@@ -69,9 +76,13 @@ func (s *Scheduler) RecallBirth(r *Run, date string, b *Backfill) {
 
 // RecallPhase notes that a run that has not started is now in another phase.
 func (s *Scheduler) RecallPhase(r *Run, phase Phase) {
-	r.Phase, r.ready, r.Parts = phase, s.Now, nil
+	r.Phase = phase
+	r.ready = s.Now
+	r.Parts = nil
 	if phase <= Held {
-		r.began, r.unplaced, r.wasHeld = Never, false, r.wasHeld || phase == Held
+		r.began = Never
+		r.unplaced = false
+		r.wasHeld = r.wasHeld || phase == Held
 	} else if phase == Ready || r.backfill == nil {
 		r.began = min(r.began, s.Now)
 	}
@@ -86,7 +97,8 @@ func (s *Scheduler) RecallUnplaced(r *Run, p *Part) {
 	case p == nil:
 		r.unplaced = true
 	case r.TakesTurns():
-		p.State, p.outcome = Ended, cmp.Or(p.outcome, Lost)
+		p.State = Ended
+		p.outcome = cmp.Or(p.outcome, Lost)
 	default:
 		p.stranded = true
 	}
@@ -99,7 +111,8 @@ func (s *Scheduler) RecallParts(r *Run, members []string) {
 	} else if r.pinned != nil {
 		members = r.pinned
 	}
-	r.Phase, r.unplaced = Started, false
+	r.Phase = Started
+	r.unplaced = false
 	r.addParts(members)
 }
 
@@ -113,13 +126,20 @@ func (s *Scheduler) RecallTurns() {
 // RecallAttempt notes that attempt n of a part was given to a member.
 func (s *Scheduler) RecallAttempt(r *Run, part, n int, member string) *Part {
 	if r.Phase != Started || r.started == 0 {
-		r.Phase, r.started, r.unplaced, r.runID = Started, s.Now, false, r.Job.pinged.RunID
+		r.Phase = Started
+		r.started = s.Now
+		r.unplaced = false
+		r.runID = r.Job.pinged.RunID
 	}
 	for len(r.Parts) <= part {
 		r.Parts = append(r.Parts, &Part{Run: r, State: Idle})
 	}
 	p := r.Parts[part]
-	p.Member, p.N, p.State, p.assigned, p.stranded = member, n, Assigned, s.Now, false
+	p.Member = member
+	p.N = n
+	p.State = Assigned
+	p.assigned = s.Now
+	p.stranded = false
 	return p
 }
 
@@ -129,19 +149,29 @@ func (s *Scheduler) RecallAttemptEnd(p *Part, outcome Outcome, result Result) {
 	if stopping := p.Run.stopping; stopping != "" && outcome != Succeeded {
 		outcome, reason = stopOutcome(stopping), stopping
 	}
-	p.State, p.result, p.outcome, p.reason, p.retried = Ended, result, outcome, reason, p.retried || outcome != Succeeded
+	p.State = Ended
+	p.result = result
+	p.outcome = outcome
+	p.reason = reason
+	p.retried = p.retried || outcome != Succeeded
 }
 
 // RecallBackoff notes that a part has had n attempts, and that the next is due after a delay.
 func (s *Scheduler) RecallBackoff(p *Part, n int, delay time.Duration) {
-	p.State, p.N, p.retryAt, p.retryBy = Idle, n, s.Now+delay, s.Now+delay
+	p.State = Idle
+	p.N = n
+	p.retryAt = s.Now + delay
+	p.retryBy = s.Now + delay
 }
 
 // RecallStop notes that a run gets no further attempts.
 func (s *Scheduler) RecallStop(r *Run, reason string) {
-	r.stopping, r.stopped = cmp.Or(r.stopping, reason), s.Now
+	r.stopping = cmp.Or(r.stopping, reason)
+	r.stopped = s.Now
 	for _, p := range where(r.Parts, (*Part).waits) {
-		p.State, p.outcome, p.reason = Ended, stopOutcome(reason), reason
+		p.outcome = stopOutcome(reason)
+		p.State = Ended
+		p.reason = reason
 	}
 }
 
@@ -156,7 +186,9 @@ func (s *Scheduler) RecallEnd(r *Run, outcome Outcome, reason string) {
 
 // RecallDue sets the first undecided due time of a job; Never if it has none.
 func (s *Scheduler) RecallDue(j *Job, next time.Duration) {
-	j.overdue, j.next, j.reaches = nil, next, min(j.reaches, s.Now, next)
+	j.overdue = nil
+	j.next = next
+	j.reaches = min(j.reaches, s.Now, next)
 }
 
 // RecallStep notes a step of the time. Open runs keep their elapsed times, and what has fired stays decided.
@@ -167,7 +199,7 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 			times = append(times, &p.assigned, &p.launched, &p.exited, &p.retryAt, &p.retryBy)
 		}
 		for i, t := range times {
-			if i == 0 || *t != 0 && *t != Never {
+			if i == 0 || (*t != 0 && *t != Never) {
 				*t += by
 			}
 		}
@@ -187,9 +219,11 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 
 // TakeOver lets the scheduler decide again. No run may be due after its parents.
 func (s *Scheduler) TakeOver() {
-	s.recalling, s.stirred = false, nil
+	s.recalling = false
+	s.stirred = nil
 	for _, j := range s.jobs {
-		if j.promises = (promises{since: s.Now}); slices.Contains(j.claimed, j.next) {
+		j.promises = promises{since: s.Now}
+		if slices.Contains(j.claimed, j.next) {
 			j.next = s.dueAfter(j, j.next)
 		}
 	}

@@ -34,12 +34,14 @@ func (s *Scheduler) Cancel(r *Run) {
 }
 
 // Repair runs again what did not succeed: the run itself, or else the runs after it. With done, it succeeds without
-// running, and hands on the given results. A repair takes the place of the original in its chain, and uses today's definition.
+// running, and hands on the given results. A repair takes the place of the original in its chain, and
+// uses today's definition.
 func (s *Scheduler) Repair(r *Run, done bool, results map[string]string) {
 	broken := []*Run{r}
 	if r.Outcome == Succeeded {
 		broken = where(r.tree.ended, func(o *Run) bool {
-			return o.Outcome != Succeeded && o.Job != r.Job && s.runsAfter(o.Job, r.Job) && !o.Job.Disabled && !o.Job.deleted && !o.Job.over
+			return o.Outcome != Succeeded && o.Job != r.Job && s.runsAfter(o.Job, r.Job) &&
+				!o.Job.Disabled && !o.Job.deleted && !o.Job.over
 		})
 		slices.SortFunc(broken, func(a, b *Run) int { return a.number - b.number })
 	}
@@ -50,7 +52,9 @@ func (s *Scheduler) Repair(r *Run, done bool, results map[string]string) {
 	}
 	for i, repair := range repairs {
 		if done {
-			repair.marks, repair.results, repair.carried = broken[i], results, nil
+			repair.marks = broken[i]
+			repair.results = results
+			repair.carried = nil
 			s.close(repair, Succeeded, "")
 		} else {
 			s.admit(repair)
@@ -62,18 +66,29 @@ func (s *Scheduler) Repair(r *Run, done bool, results map[string]string) {
 // replace creates the repair of a run. Of several members or items, only those that did not succeed run again.
 func (s *Scheduler) replace(old *Run) *Run {
 	r := s.create(old.Job, Run{
-		Cause: Repaired, Due: old.Due, Date: old.Date, given: old.given, file: old.file, parents: old.parents, tree: old.tree, carried: slices.Clone(old.carried),
+		Cause:    Repaired,
+		Due:      old.Due,
+		Date:     old.Date,
+		given:    old.given,
+		file:     old.file,
+		parents:  old.parents,
+		tree:     old.tree,
+		carried:  slices.Clone(old.carried),
 		Recalled: old.Recalled,
 	})
 	old.repairedBy, old.tree.ended = r, without(old.tree.ended, old)
 	if len(old.Parts) == 0 {
-		r.pinned, r.again = old.pinned, old.again
+		r.pinned = old.pinned
+		r.again = old.again
 	} else if len(old.Parts) > 1 || old.pinned != nil || r.byMember() || old.hasItems() {
 		for _, p := range old.Parts {
 			if p.outcome == Succeeded {
 				r.carried = append(r.carried, p)
-			} else if r.again = append(r.again, p.Item); !old.hasItems() {
-				r.pinned = append(r.pinned, p.Member)
+			} else {
+				r.again = append(r.again, p.Item)
+				if !old.hasItems() {
+					r.pinned = append(r.pinned, p.Member)
+				}
 			}
 		}
 	}
@@ -100,7 +115,13 @@ type dated struct {
 
 // Backfill runs the due times of some jobs whose dates are in a range, by today's schedules and calendars.
 func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string) *Backfill {
-	b := &Backfill{parallel: max(request.Parallel, 1), before: len(s.Runs), stopsOnFailure: request.StopOnFailure, values: values, ends: map[dated]*Run{}}
+	b := &Backfill{
+		parallel:       max(request.Parallel, 1),
+		before:         len(s.Runs),
+		stopsOnFailure: request.StopOnFailure,
+		values:         values,
+		ends:           map[dated]*Run{},
+	}
 	s.backfills = append(s.backfills, b)
 	for _, name := range request.Jobs {
 		b.jobs = append(b.jobs, s.named[name])
@@ -115,7 +136,8 @@ func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string
 		if request.From < s.dateAt(j, j.created) {
 			past.reaches = since
 		}
-		for due := s.scheduledAfter(&past, since); due <= s.Now && s.dateAt(j, due) <= request.To; due = s.scheduledAfter(&past, due) {
+		for due := s.scheduledAfter(&past, since); due <= s.Now &&
+			s.dateAt(j, due) <= request.To; due = s.scheduledAfter(&past, due) {
 			if s.dateAt(j, due) >= request.From {
 				dues = append(dues, due)
 			}
@@ -124,7 +146,13 @@ func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string
 			slices.Reverse(dues)
 		}
 		for _, due := range dues {
-			b.runs = append(b.runs, s.create(j, Run{Cause: Backfilled, Due: due, Date: s.dateAt(j, due), given: j.declared(values), backfill: b}))
+			b.runs = append(b.runs, s.create(j, Run{
+				Cause:    Backfilled,
+				Due:      due,
+				Date:     s.dateAt(j, due),
+				given:    j.declared(values),
+				backfill: b,
+			}))
 		}
 	}
 	for _, r := range slices.Clone(b.runs) {
@@ -141,9 +169,10 @@ func (s *Scheduler) CancelBackfill(b *Backfill, running bool) {
 }
 
 func (s *Scheduler) cancelBackfill(b *Backfill, running bool) {
-	b.cancelled, b.stopped = true, b.stopped || running
+	b.cancelled = true
+	b.stopped = b.stopped || running
 	for _, r := range b.runs {
-		if r.Phase < Started || r.Phase == Started && running {
+		if r.Phase < Started || (r.Phase == Started && running) {
 			s.stop(r, "user")
 		}
 	}

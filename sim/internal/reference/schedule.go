@@ -107,7 +107,8 @@ func (c clock) scan(expr *cron, after time.Duration) time.Duration {
 				return at // the end of the gap
 			}
 		}
-		if before = wall; !named(wall) || expr.fixed && c.leftOut(minute) {
+		before = wall
+		if !named(wall) || (expr.fixed && c.leftOut(minute)) {
 			continue
 		}
 		for second, has := range expr.seconds {

@@ -11,7 +11,8 @@ import (
 
 func TestEntriesAreReadAsByTheProduct(t *testing.T) {
 	for _, entry := range []string{
-		"2026-05-14 Ascension", "2026-12-24..2027-01-02", "12-25", "12-24..01-02", "03-01..03-03 Fair", "SAT,SUN", "mon-fri", "FRI-SUN",
+		"2026-05-14 Ascension", "2026-12-24..2027-01-02", "12-25",
+		"12-24..01-02", "03-01..03-03 Fair", "SAT,SUN", "mon-fri", "FRI-SUN",
 		"MON#2", "FRIL", "TUE,THU#1", "11-THU#4 Thanksgiving", "05-MONL",
 	} {
 		calendars, listed := orrery.NewCalendars(orrery.Calendar{Name: "days", Dates: []string{entry}}), 0
@@ -45,8 +46,16 @@ func TestDueTimes(t *testing.T) {
 		{"2027-05-01", `cron "0 0 15W * *"`, []string{"05-14 00:00 CEST"}},
 		{"2027-05-01", `cron "0 8 W#3 * *" days except 2027-05-04`, []string{"05-06 08:00 CEST"}},
 		{"2027-05-01", `cron "0 8 LW-1 * *"`, []string{"05-28 08:00 CEST"}},
-		{"2027-05-01", `cron "0 8 6 * *" days except "SAT,SUN", 05-06..05-07 instead next`, []string{"05-10 08:00 CEST"}},
-		{"2027-05-01", `cron "0 2 * * *" for-date previous days except "SAT,SUN"`, []string{"05-01 02:00 CEST", "05-04 02:00 CEST"}},
+		{
+			"2027-05-01",
+			`cron "0 8 6 * *" days except "SAT,SUN", 05-06..05-07 instead next`,
+			[]string{"05-10 08:00 CEST"},
+		},
+		{
+			"2027-05-01",
+			`cron "0 2 * * *" for-date previous days except "SAT,SUN"`,
+			[]string{"05-01 02:00 CEST", "05-04 02:00 CEST"},
+		},
 		{"2027-03-28", `cron "30 2 * * *"`, []string{"03-28 03:00 CEST", "03-29 02:30 CEST"}},
 		{"2027-03-28", `cron "30 2 * * *" gap skip`, []string{"03-29 02:30 CEST"}},
 		{"2027-10-31", `cron "30 2 * * *"`, []string{"10-31 02:30 CEST", "11-01 02:30 CET"}},

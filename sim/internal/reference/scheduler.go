@@ -56,8 +56,12 @@ type Scheduler struct {
 // New returns a scheduler without jobs.
 func New(c Cluster) *Scheduler {
 	return &Scheduler{
-		Cluster: c, named: map[string]*Job{},
-		calendars: map[string][]string{}, resources: map[string]int{}, scopes: map[string]scenario.Definition{}, freed: map[site]time.Duration{},
+		Cluster:   c,
+		named:     map[string]*Job{},
+		calendars: map[string][]string{},
+		resources: map[string]int{},
+		scopes:    map[string]scenario.Definition{},
+		freed:     map[site]time.Duration{},
 	}
 }
 
@@ -66,7 +70,10 @@ type Job struct {
 	*Version // the current one
 
 	created time.Duration // an interval counts from it, so it never changes
-	reaches time.Duration // an interval continues backwards to it: the job may have been created by a clock that was ahead
+
+	// An interval continues backwards to it: the job may have been created by a clock that was ahead.
+	reaches time.Duration
+
 	deleted bool
 	over    bool // it is ephemeral and has succeeded, but other jobs need it
 
@@ -283,7 +290,8 @@ func (s *Scheduler) Take(st Subject) {
 	case Chain:
 		s.follow(st.Follow)
 	case Launch:
-		st.Part.State, st.Part.launched = Running, s.Now
+		st.Part.State = Running
+		st.Part.launched = s.Now
 	case Miss:
 		s.miss(st.Run)
 	case Strand:
@@ -309,13 +317,19 @@ func (s *Scheduler) Take(st Subject) {
 
 // create adds a run, which is the root of its own tree unless it has one.
 func (s *Scheduler) create(j *Job, r Run) *Run {
-	r.Job, r.Def, r.Created, r.began, r.number = j, cmp.Or(r.Def, j.Version), s.Now, Never, len(s.Runs)
+	r.Job = j
+	r.Def = cmp.Or(r.Def, j.Version)
+	r.Created = s.Now
+	r.began = Never
+	r.number = len(s.Runs)
 	if r.tree == nil {
 		r.tree = &tree{root: &r}
 	}
 	r.tree.open++
 	r.Recalled = r.Recalled || r.tree.root.Recalled
-	s.Runs, s.open, j.open = append(s.Runs, &r), append(s.open, &r), append(j.open, &r)
+	s.Runs = append(s.Runs, &r)
+s.open = append(s.open, &r)
+j.open = append(j.open, &r)
 	return &r
 }
 

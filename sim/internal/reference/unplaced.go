@@ -9,7 +9,9 @@ import (
 // unplacedStep says when a run that cannot start has waited too long for a member. It may wait for the cluster's
 // resources without a limit, and a retry for any member.
 func (s *Scheduler) unplacedStep(c claim) Step {
-	r, p, heartbeat := c.Run, c.Part, s.heartbeat()
+	r := c.Run
+	p := c.Part
+	heartbeat := s.heartbeat()
 	cluster, _ := s.uses(r)
 	mayRun := slices.ContainsFunc(s.Members, func(m *Member) bool {
 		return s.matches(r, m) && (r.seenBy() == nil || slices.Contains(r.seenBy(), m.Name))
@@ -28,8 +30,10 @@ func (s *Scheduler) unplacedStep(c claim) Step {
 		if len(c.members) == 0 {
 			return s.absenceStep(p)
 		}
-	case p != nil && r.pinsParts() && len(c.members) == 0 && len(r.busyMembers()) == 0 && !s.memberPaused(s.member(p.Member), s.Now):
-		at := slices.MaxFunc(r.Parts, func(a, b *Part) int { return cmp.Compare(a.retryBy, b.retryBy) }).retryBy + s.misfireAfter()
+	case p != nil && r.pinsParts() && len(c.members) == 0 &&
+		len(r.busyMembers()) == 0 && !s.memberPaused(s.member(p.Member), s.Now):
+		at := slices.MaxFunc(r.Parts, func(a, b *Part) int { return cmp.Compare(a.retryBy, b.retryBy) }).retryBy +
+			s.misfireAfter()
 		if p.stranded {
 			at = max(at, p.retryBy+r.Def.Backoff.Max)
 		}
@@ -49,12 +53,17 @@ func (s *Scheduler) miss(r *Run) {
 	}
 }
 
-// applyMisfire turns a due time without a member into a catch-up. Only the latest of those stay, as far as misfire says.
+// applyMisfire turns a due time without a member into a catch-up. Only the latest of those stay, as far
+// as misfire says.
 func (s *Scheduler) applyMisfire(r *Run) {
 	j := r.Job
 	s.reportMissed(r)
-	r.Cause, r.Phase, r.unplaced = CatchUp, Queued, false
-	waiting := where(j.open, func(o *Run) bool { return o.Cause == CatchUp && (o.Phase == Queued || o.Phase == Ready && o.unplaced) })
+	r.Cause = CatchUp
+	r.Phase = Queued
+	r.unplaced = false
+	waiting := where(j.open, func(o *Run) bool {
+		return o.Cause == CatchUp && (o.Phase == Queued || (o.Phase == Ready && o.unplaced))
+	})
 	for i, o := range slices.Backward(waiting) {
 		if i < len(waiting)-j.makesUp(j.Misfire) || s.Now > o.Due+j.window() {
 			s.close(o, Skipped, "unplaced")
@@ -82,13 +91,17 @@ func (s *Scheduler) strand(p *Part) {
 	r := p.Run
 	p.stranded = true
 	wanted := slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.Phase == Queued })
-	if r.onlyStranded() && (wanted || s.Now >= p.retryAt+r.Def.Backoff.Max && !s.memberPaused(s.member(p.Member), s.Now)) {
+	if r.onlyStranded() &&
+		(wanted || (s.Now >= p.retryAt+r.Def.Backoff.Max && !s.memberPaused(s.member(p.Member), s.Now))) {
 		s.giveUpParts(r)
 	}
 }
 
 func (r *Run) onlyStranded() bool {
-	return r.Phase == Started && !slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.State != Ended && !(p.State == Idle && p.stranded) })
+	return r.Phase == Started &&
+		!slices.ContainsFunc(r.Parts, func(p *Part) bool {
+			return p.State != Ended && !(p.State == Idle && p.stranded)
+		})
 }
 
 // giveUpParts ends the parts that wait for another attempt, each as its last one has ended.

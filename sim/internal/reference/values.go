@@ -13,8 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Values returns the parameters of a run. Each is the first of: the value that was given, a result of a parent in the order of needs, the
-// same parameter of the chain's first run, its default. It fails if one has none, or if an edit has removed one that was given.
+// Values returns the parameters of a run. Each is the first of: the value that was given, a result of a parent in the
+// order of needs, the same parameter of the chain's first run, its default. It fails if one has none, or if an edit has
+// removed one that was given.
 func (r *Run) Values() (values map[string]string, err error) {
 	if len(r.Def.declared(r.given)) < len(r.given) {
 		return nil, errors.New("a value has no parameter")
@@ -45,7 +46,8 @@ func (v *Version) declared(values map[string]string) map[string]string {
 
 func (r *Run) value(p scenario.Param) string {
 	value := cmp.Or(r.given[p.Name], r.handed(cmp.Or(p.From, p.Name)))
-	if root := r.tree.root; r.parents != nil {
+	root := r.tree.root
+	if r.parents != nil {
 		if i := slices.IndexFunc(root.Def.Params, func(o scenario.Param) bool { return o.Name == p.Name }); i >= 0 {
 			value = cmp.Or(value, root.value(root.Def.Params[i]))
 		}
@@ -77,7 +79,8 @@ func (p *Part) Values() (map[string]string, error) {
 // byMember reports whether a run is one of several members, even if only one has matched.
 func (r *Run) byMember() bool { return r.Def.several }
 
-// result returns a result of a run's last attempt, or "". A job for several members or items hands on an object by member or item.
+// result returns a result of a run's last attempt, or "". A job for several members or items hands on an object by
+// member or item.
 func (r *Run) result(name string) string {
 	parts := slices.Concat(r.carried, r.Parts)
 	if name == "exit_code" {

@@ -20,7 +20,8 @@ func (s *Scheduler) admit(r *Run) {
 		s.pass(r)
 	default:
 		for _, other := range slices.Clone(r.Job.open) {
-			if other != r && other.Phase == Waiting && other.Date == r.Date && other.backfill == nil && r.backfill == nil {
+			if other != r && other.Phase == Waiting && other.Date == r.Date &&
+				other.backfill == nil && r.backfill == nil {
 				s.close(other, Skipped, "replaced") // only one run waits for each date
 			}
 		}
@@ -54,7 +55,9 @@ func (v *Version) lineLimit() int {
 // follow its missed.
 func (s *Scheduler) shed(r *Run) bool {
 	others := func(phase Phase) []*Run {
-		return where(r.Job.open, func(o *Run) bool { return o.Phase == phase && o.Cause == r.Cause && o.backfill == nil })
+		return where(r.Job.open, func(o *Run) bool {
+			return o.Phase == phase && o.Cause == r.Cause && o.backfill == nil
+		})
 	}
 	follows := func(missed scenario.Misfire) bool {
 		return slices.ContainsFunc(s.holdsOf(r), func(h *hold) bool { return h.Missed == missed })
@@ -98,18 +101,21 @@ func (s *Scheduler) awaited(r *Run) bool {
 	})
 }
 
-// runsAgain reports whether a job, or one before it in its chain, has a run for the date of a waiter that was due by the
-// waiter's time and has not ended.
+// runsAgain reports whether a job, or one before it in its chain, has a run for the date of a waiter that was due by
+// the waiter's time and has not ended.
 func (s *Scheduler) runsAgain(j *Job, waiter *Run) bool {
 	due := cmp.Or(waiter.Due, waiter.Created)
 	chained := func(root *Run) bool {
 		return root.Date == waiter.Date && (root.number < waiter.number || waiter.backfill != nil)
 	}
-	return waiter.backfill == nil && j.undecided() <= due ||
+	return (waiter.backfill == nil && j.undecided() <= due) ||
 		slices.ContainsFunc(j.open, func(r *Run) bool {
-			return r.Date == waiter.Date && r.backfill == waiter.backfill && (r.Due != 0 && r.Due <= due || r.parents != nil && chained(r.tree.root))
+			return r.Date == waiter.Date && r.backfill == waiter.backfill &&
+				((r.Due != 0 && r.Due <= due) || (r.parents != nil && chained(r.tree.root)))
 		}) ||
-		slices.ContainsFunc(s.follows, func(f *Follow) bool { return f.Job == j && f.backfill == waiter.backfill && chained(f.Root()) }) ||
+		slices.ContainsFunc(s.follows, func(f *Follow) bool {
+			return f.Job == j && f.backfill == waiter.backfill && chained(f.Root())
+		}) ||
 		slices.ContainsFunc(j.Schedule.Needs, func(n scenario.Need) bool { return s.runsAgain(s.named[n.Job], waiter) })
 }
 
@@ -132,7 +138,8 @@ func (s *Scheduler) endWaits() {
 
 // Release lets a run pass the jobs that it waits for, and all pauses, even if its job is disabled.
 func (s *Scheduler) Release(r *Run) {
-	if r.forced = true; !s.recalling && r.Phase != Started {
+	r.forced = true
+	if !s.recalling && r.Phase != Started {
 		s.enqueue(r)
 		s.settle(r.Job)
 	}
@@ -154,8 +161,11 @@ func (s *Scheduler) inForce() (all []*hold, changed bool) {
 		if i := p.windowAfter(s.Now); p.Members != nil || i == len(p.windows) || !p.windows[i].has(s.Now) {
 			continue
 		}
-		h, i := &hold{p.Definition, len(s.Runs)}, slices.IndexFunc(s.holds, func(h *hold) bool { return h.Name == p.Name })
-		if all = append(all, h); i >= 0 {
+		h, i := &hold{p.Definition, len(s.Runs)}, slices.IndexFunc(s.holds, func(h *hold) bool {
+			return h.Name == p.Name
+		})
+		all = append(all, h)
+		if i >= 0 {
 			h.before = s.holds[i].before
 		}
 		changed = changed || i < 0 || h.describe() != s.holds[i].describe()
@@ -179,7 +189,8 @@ func (s *Scheduler) applyPauses() {
 // holdsOf returns the pauses that cover a run. A backfill passes those that it was started in.
 func (s *Scheduler) holdsOf(r *Run) []*hold {
 	return where(s.holds, func(h *hold) bool {
-		return h.Holds != scenario.HoldsDue && covers(h.Definition, r.Job) && (r.backfill == nil || r.backfill.before < h.before)
+		return h.Holds != scenario.HoldsDue && covers(h.Definition, r.Job) &&
+			(r.backfill == nil || r.backfill.before < h.before)
 	})
 }
 
@@ -188,7 +199,10 @@ func (s *Scheduler) hold(r *Run) bool {
 	if !s.mustHold(r) {
 		return false
 	}
-	r.Phase, r.began, r.unplaced, r.wasHeld = Held, Never, false, true
+	r.Phase = Held
+	r.began = Never
+	r.unplaced = false
+	r.wasHeld = true
 	return true
 }
 
@@ -197,7 +211,7 @@ func (s *Scheduler) mustHold(r *Run) bool {
 		return false
 	}
 	byClock := r.hasDueTime() || r.Cause == Booked
-	return s.holdsOf(r) != nil || r.Job.Disabled && r.backfill == nil || s.paused && byClock
+	return s.holdsOf(r) != nil || (r.Job.Disabled && r.backfill == nil) || (s.paused && byClock)
 }
 
 // reviewHolds holds the runs of some jobs that must be held, and then frees the others, oldest first.
@@ -206,7 +220,9 @@ func (s *Scheduler) reviewHolds(jobs ...*Job) {
 		return
 	}
 	for _, j := range slices.Clone(jobs) {
-		free := where(j.open, func(r *Run) bool { return Held <= r.Phase && r.Phase <= Ready && !s.hold(r) && r.Phase == Held })
+		free := where(j.open, func(r *Run) bool {
+			return Held <= r.Phase && r.Phase <= Ready && !s.hold(r) && r.Phase == Held
+		})
 		s.promote(j)
 		for _, r := range free {
 			if r.Phase == Held {
@@ -219,13 +235,15 @@ func (s *Scheduler) reviewHolds(jobs ...*Job) {
 
 // followEdit moves a run that has no members to the current version of its job, unless its values would no longer fit.
 func (s *Scheduler) followEdit(r *Run) {
-	if r.Phase < Started && r.Def != r.Job.Version && !r.Def.Elsewhere && !r.Job.Elsewhere && (s.recalling || !r.misfits(r.Job.Version)) {
-		r.Def, r.ready = r.Job.Version, s.Now
+	if r.Phase < Started && r.Def != r.Job.Version && !r.Def.Elsewhere &&
+		!r.Job.Elsewhere && (s.recalling || !r.misfits(r.Job.Version)) {
+		r.Def = r.Job.Version
+		r.ready = s.Now
 	}
 }
 
-// misfits reports whether another version of its job lacks a parameter that a run has a value for, or requires a new one
-// that no other job can give it.
+// misfits reports whether another version of its job lacks a parameter that a run has a value for, or requires a new
+// one that no other job can give it.
 func (r *Run) misfits(next *Version) bool {
 	param := func(v *Version, name string) (p scenario.Param, declared bool) {
 		i := slices.IndexFunc(v.Params, func(p scenario.Param) bool { return p.Name == name })
@@ -235,7 +253,10 @@ func (r *Run) misfits(next *Version) bool {
 		return v.Params[i], true
 	}
 	lacksOne := func(v *Version) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(r.given)), func(name string) bool { _, declared := param(v, name); return !declared })
+		return slices.ContainsFunc(slices.Collect(maps.Keys(r.given)), func(name string) bool {
+			_, declared := param(v, name)
+			return !declared
+		})
 	}
 	if lacksOne(next) {
 		return !lacksOne(r.Def)
