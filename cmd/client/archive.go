@@ -37,7 +37,8 @@ func (c *Client) FlushArchive(ctx context.Context, progress func(Archive)) error
 		case !a.Flushing:
 			return nil
 		case a.Failures > failures:
-			return errorf(Unavailable, "the archive cannot be written, and %d executions and audit entries wait: %s", a.Waiting, a.Error)
+			return errorf(Unavailable, "the archive cannot be written, and %d executions and audit entries wait: %s",
+				a.Waiting, a.Error)
 		case progress != nil:
 			progress(a)
 		}

@@ -60,7 +60,7 @@ func New(address string, opts Options) (*Client, error) {
 		full = "http://" + full
 	}
 	base, err := url.Parse(full)
-	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" {
+	if err != nil || base.Host == "" || (base.Scheme != "http" && base.Scheme != "https") {
 		return nil, errorf(Invalid, "address %q: expected a URL such as http://127.0.0.1:8080", address)
 	}
 	if strings.ContainsAny(opts.Token, "\r\n") {

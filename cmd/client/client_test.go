@@ -44,13 +44,19 @@ func test(t *testing.T, opts client.Options, replies []http.HandlerFunc, f func(
 		go server.Serve(m)
 		defer server.Close()
 		opts.Notice = func(text string) { m.notices = append(m.notices, text) }
-		opts.HTTPClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
-			near, far := net.Pipe()
-			m.conns <- far
-			return near, nil
-		}}}
+		opts.HTTPClient = &http.Client{
+			Transport: &http.Transport{
+				DisableKeepAlives: true,
+				DialContext: func(context.Context, string, string) (net.Conn, error) {
+					near, far := net.Pipe()
+					m.conns <- far
+					return near, nil
+				},
+			},
+		}
 		var err error
-		if m.Client, err = client.New("member.test", opts); err != nil {
+		m.Client, err = client.New("member.test", opts)
+		if err != nil {
 			t.Fatal(err)
 		}
 		f(t, m)
@@ -70,7 +76,8 @@ func (m *member) Accept() (net.Conn, error) {
 func (m *member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	m.mu.Lock()
-	m.seen, m.bodies = append(m.seen, r), append(m.bodies, string(body))
+	m.seen = append(m.seen, r)
+	m.bodies = append(m.bodies, string(body))
 	reply := m.replies[min(len(m.seen), len(m.replies))-1]
 	m.mu.Unlock()
 	reply(w, r)
@@ -137,7 +144,8 @@ func collect[T any](seq iter.Seq2[T, error], text func(T) string) (all []string,
 func TestRetriesRepeatTheSameWrite(t *testing.T) {
 	all := replies{reply(503, "no leader"), cut, reply(504, "perhaps"), reply(502, ""), ok(`{"name":"a","version":1}`)}
 	test(t, client.Options{Token: "secret", Header: http.Header{"x-proxy": {"p"}}}, all, func(t *testing.T, m *member) {
-		if job, err := m.PutJob(t.Context(), client.Job{Name: "a", SuccessCount: 3}); err != nil || job.Version != 1 || len(m.seen) != 5 {
+		job, err := m.PutJob(t.Context(), client.Job{Name: "a", SuccessCount: 3})
+		if err != nil || job.Version != 1 || len(m.seen) != 5 {
 			t.Fatalf("%+v, %v after %d requests", job, err, len(m.seen))
 		}
 		for _, header := range []string{"Idempotency-Key", "X-Orrery-Issued", "Authorization", "X-Proxy"} {
@@ -146,7 +154,8 @@ func TestRetriesRepeatTheSameWrite(t *testing.T) {
 			}
 		}
 		equal(t, slices.Compact(m.bodies), `{"name":"a"}`)
-		if m.DeleteJob(t.Context(), "a"); m.sent("Idempotency-Key")[5] == m.sent("Idempotency-Key")[0] {
+		m.DeleteJob(t.Context(), "a")
+		if m.sent("Idempotency-Key")[5] == m.sent("Idempotency-Key")[0] {
 			t.Error("the next write has the same key")
 		}
 	})
@@ -168,7 +177,9 @@ func TestHowLongRequestsAreRetried(t *testing.T) {
 				defer cancel()
 			}
 			_, err := m.Job(ctx, "a")
-			if took := time.Since(start); took > c.want || took < c.want-3*time.Second || errors.Is(err, context.DeadlineExceeded) != (c.want == c.deadline) {
+			took := time.Since(start)
+			if took > c.want || took < c.want-3*time.Second ||
+				errors.Is(err, context.DeadlineExceeded) != (c.want == c.deadline) {
 				t.Errorf("%s: %v after %v, want %v", name, err, took, c.want)
 			}
 			wantCode(t, err, client.Unavailable)
@@ -196,16 +207,25 @@ func TestAnUncertainWriteStaysUnknown(t *testing.T) {
 
 func TestAReaderIsSentOnce(t *testing.T) {
 	test(t, client.Options{}, replies{reply(503, "")}, func(t *testing.T, m *member) {
-		_, err := m.Do(t.Context(), client.Request{Method: "POST", Path: "/v1/snapshot", Body: strings.NewReader("x")}, nil)
+		_, err := m.Do(t.Context(), client.Request{
+			Method: "POST",
+			Path:   "/v1/snapshot",
+			Body:   strings.NewReader("x"),
+		}, nil)
 		wantCode(t, err, client.Unavailable)
 		equal(t, m.bodies, "x")
 	})
 }
 
 func TestARedirectedWriteIsNoSuccess(t *testing.T) {
-	test(t, client.Options{}, replies{reply(301, "", "Location", "/new/v1/jobs/a"), ok("{}")}, func(t *testing.T, m *member) {
-		wantCode(t, m.DeleteJob(t.Context(), "a"), client.Invalid)
-	})
+	test(
+		t,
+		client.Options{},
+		replies{reply(301, "", "Location", "/new/v1/jobs/a"), ok("{}")},
+		func(t *testing.T, m *member) {
+			wantCode(t, m.DeleteJob(t.Context(), "a"), client.Invalid)
+		},
+	)
 }
 
 func TestMistakesOfTheCallerSendNothing(t *testing.T) {
@@ -227,25 +247,40 @@ func TestMistakesOfTheCallerSendNothing(t *testing.T) {
 
 func TestEachNoticeComesOnce(t *testing.T) {
 	warns := ok("{}", "Warning", `299 orrery "job a: \"x\" is unknown"`)
-	test(t, client.Options{}, replies{reply(503, "no leader"), reply(503, "no leader"), warns, warns, ok("{}", "Warning", "nonsense")}, func(t *testing.T, m *member) {
-		for range 3 {
-			m.Job(t.Context(), "a")
-		}
-		equal(t, m.notices, "retrying for up to 30s: no leader", `warning: job a: "x" is unknown`)
-	})
+	test(
+		t,
+		client.Options{},
+		replies{reply(503, "no leader"), reply(503, "no leader"), warns, warns, ok("{}", "Warning", "nonsense")},
+		func(t *testing.T, m *member) {
+			for range 3 {
+				m.Job(t.Context(), "a")
+			}
+			equal(t, m.notices, "retrying for up to 30s: no leader", `warning: job a: "x" is unknown`)
+		},
+	)
 }
 
 func TestReadsNeverGoBack(t *testing.T) {
-	test(t, client.Options{}, replies{ok("{}", "X-Orrery-Index", "7"), ok("{}", "X-Orrery-Index", "5")}, func(t *testing.T, m *member) {
-		m.DeleteJob(t.Context(), "a")
-		m.Job(t.Context(), "a")
-		m.Job(t.Context(), "a")
-		equal(t, m.sent("X-Orrery-Index"), "", "7", "7")
-	})
+	test(
+		t,
+		client.Options{},
+		replies{ok("{}", "X-Orrery-Index", "7"), ok("{}", "X-Orrery-Index", "5")},
+		func(t *testing.T, m *member) {
+			m.DeleteJob(t.Context(), "a")
+			m.Job(t.Context(), "a")
+			m.Job(t.Context(), "a")
+			equal(t, m.sent("X-Orrery-Index"), "", "7", "7")
+		},
+	)
 }
 
 func TestAListThatBreaksEndsWithAnError(t *testing.T) {
-	for body, want := range map[string][]string{`[{"name":"a"},{"na`: {"a"}, `[{"name":"a"}`: {"a"}, `{}`: nil, ``: nil} {
+	for body, want := range map[string][]string{
+		`[{"name":"a"},{"na`: {"a"},
+		`[{"name":"a"}`:      {"a"},
+		`{}`:                 nil,
+		``:                   nil,
+	} {
 		test(t, client.Options{}, replies{ok(body)}, func(t *testing.T, m *member) {
 			names, err := collect(m.Jobs(t.Context(), client.Query{}), func(j client.Job) string { return j.Name })
 			equal(t, names, want...)
@@ -263,7 +298,12 @@ func TestExecutionsAreFetchedAsNeeded(t *testing.T) {
 		ids, err := collect(m.Executions(t.Context(), "a"), func(x client.Execution) string { return x.ID })
 		equal(t, ids, "8", "7", "6")
 		wantCode(t, err, "")
-		equal(t, m.asked(), "GET /v1/jobs/a/executions?limit=100", "GET /v1/jobs/a/executions?limit=100", "GET /v1/jobs/a/executions?before=7&limit=100")
+		equal(t,
+			m.asked(),
+			"GET /v1/jobs/a/executions?limit=100",
+			"GET /v1/jobs/a/executions?limit=100",
+			"GET /v1/jobs/a/executions?before=7&limit=100",
+		)
 	})
 }
 
@@ -274,7 +314,10 @@ func TestFieldsOfANewerReleaseSurviveAnEdit(t *testing.T) {
 	}
 	job.Owner = ""
 	text, _ := json.Marshal(job)
-	equal(t, []string{string(text)}, `{"history":0,"name":"a","new":{"n":1},"overlap":"new","uses":{"gpu":"1","memory":"2GB"}}`)
+	equal(t,
+		[]string{string(text)},
+		`{"history":0,"name":"a","new":{"n":1},"overlap":"new","uses":{"gpu":"1","memory":"2GB"}}`,
+	)
 }
 
 func event(name, id, data string) string {
@@ -289,7 +332,10 @@ func TestEvents(t *testing.T) {
 		ok(event("b", "2", "three") + event("error", "", `{"code":"not_found","detail":"gone"}`)),
 	}
 	test(t, client.Options{}, all, func(t *testing.T, m *member) {
-		got, err := collect(m.Events(t.Context(), client.Request{Path: "/v1/events"}), func(e client.Event) string { return e.ID + "|" + e.Name + "|" + e.Data })
+		got, err := collect(
+			m.Events(t.Context(), client.Request{Path: "/v1/events"}),
+			func(e client.Event) string { return e.ID + "|" + e.Name + "|" + e.Data },
+		)
 		equal(t, got, "1|a|one", "1||two\n\n lines", "2|b|three")
 		equal(t, m.sent("Last-Event-ID"), "", "1", "1", "1")
 		wantCode(t, err, client.NotFound)
@@ -302,14 +348,23 @@ func TestAStreamFailsOnlyIfItMakesNoProgress(t *testing.T) {
 		reply http.HandlerFunc
 		lasts bool
 	}{
-		"broken":      {ok(event("begin", "", "{}")), false},
-		"progressing": {func(w http.ResponseWriter, _ *http.Request) { n++; io.WriteString(w, event("a", fmt.Sprint(n), "{}")) }, true},
-		"idle":        {func(w http.ResponseWriter, _ *http.Request) { w.(http.Flusher).Flush(); time.Sleep(10 * time.Second) }, true},
+		"broken": {ok(event("begin", "", "{}")), false},
+		"progressing": {
+			func(w http.ResponseWriter, _ *http.Request) { n++; io.WriteString(w, event("a", fmt.Sprint(n), "{}")) },
+			true,
+		},
+		"idle": {
+			func(w http.ResponseWriter, _ *http.Request) { w.(http.Flusher).Flush(); time.Sleep(10 * time.Second) },
+			true,
+		},
 	} {
 		test(t, client.Options{Patience: 3 * time.Second}, replies{c.reply}, func(t *testing.T, m *member) {
 			ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
 			defer cancel()
-			_, err := collect(m.Events(ctx, client.Request{Path: "/v1/events"}), func(client.Event) string { return "" })
+			_, err := collect(
+				m.Events(ctx, client.Request{Path: "/v1/events"}),
+				func(client.Event) string { return "" },
+			)
 			if errors.Is(err, context.DeadlineExceeded) != c.lasts || client.CodeOf(err) != client.Unavailable {
 				t.Errorf("%s: %v", name, err)
 			}
@@ -324,10 +379,17 @@ func TestWatchShowsEachAttemptOfEachPart(t *testing.T) {
 	}
 	end := event("end", "end", "{}")
 	all := replies{
-		ok(`{"state":"waiting"}`), ok(`{"state":"started","execution":"7"}`), ok(`{"id":"7","state":"queued"}`),
-		part("7.0", "running", 1), ok(event("output", "5", `{"stream":"stdout","data":"?","raw":"/w=="}`) + event("new", "", "x")), ok(end),
-		part("7.0", "backoff", 1), part("7.0", "failed", 2), ok(event("end", "end", `{"truncated":true}`)),
-		ok(`{"id":"7.1","state":"new","finished_at":"2027-01-01T00:00:00Z","attempt":9,"attempts":[{"n":9}]}`), ok(event("output", "1", `{"stream":"stderr","data":"x"}`) + end),
+		ok(`{"state":"waiting"}`),
+		ok(`{"state":"started","execution":"7"}`),
+		ok(`{"id":"7","state":"queued"}`),
+		part("7.0", "running", 1),
+		ok(event("output", "5", `{"stream":"stdout","data":"?","raw":"/w=="}`) + event("new", "", "x")),
+		ok(end),
+		part("7.0", "backoff", 1),
+		part("7.0", "failed", 2),
+		ok(event("end", "end", `{"truncated":true}`)),
+		ok(`{"id":"7.1","state":"new","finished_at":"2027-01-01T00:00:00Z","attempt":9,"attempts":[{"n":9}]}`),
+		ok(event("output", "1", `{"stream":"stderr","data":"x"}`) + end),
 	}
 	test(t, client.Options{}, all, func(t *testing.T, m *member) {
 		got, err := collect(m.Watch(t.Context(), client.Run{Job: "j", Key: "k"}), func(u client.Update) string {
@@ -337,23 +399,37 @@ func TestWatchShowsEachAttemptOfEachPart(t *testing.T) {
 		equal(t, got, "7.0 attempt_started 1", "7.0 output 1 stdout \xff", "7.0 attempt_started 2",
 			"7.0 output_lost 2  execution 7.0 wrote more output than the limit; it is truncated", "7.0 part_ended 0",
 			"7.1 attempt_started 9", "7.1 output 9 stderr x", "7.1 part_ended 0")
-		equal(t, m.asked()[9:], "GET /v1/jobs/j/executions/7.1", "GET /v1/jobs/j/executions/7.1/output?attempt=9&follow=true")
+		equal(t,
+			m.asked()[9:],
+			"GET /v1/jobs/j/executions/7.1",
+			"GET /v1/jobs/j/executions/7.1/output?attempt=9&follow=true",
+		)
 	})
 }
 
 func TestWait(t *testing.T) {
 	part := func(id, state string) http.HandlerFunc {
-		return ok(fmt.Sprintf(`{"id":%q,"state":%q,"success":%t,"attempt":1,"members":["a","b","c"]}`, id, state, state == "succeeded"))
+		return ok(fmt.Sprintf(`{"id":%q,"state":%q,"success":%t,"attempt":1,"members":["a","b","c"]}`,
+			id, state, state == "succeeded"))
 	}
 	for want, c := range map[string]struct {
 		run client.Run
 		all replies
 	}{
-		"7.0 succeeded true": {client.Run{ID: "7"}, replies{part("7.0", "running"), part("7.0", "succeeded"), part("7.1", "succeeded"), part("7.2", "succeeded")}},
-		"7.1 lost false":     {client.Run{ID: "7"}, replies{part("7.0", "succeeded"), part("7.1", "lost"), part("7.2", "failed")}},
+		"7.0 succeeded true": {
+			client.Run{ID: "7"},
+			replies{
+				part("7.0", "running"), part("7.0", "succeeded"), part("7.1", "succeeded"), part("7.2", "succeeded"),
+			},
+		},
+		"7.1 lost false": {
+			client.Run{ID: "7"}, replies{part("7.0", "succeeded"), part("7.1", "lost"), part("7.2", "failed")},
+		},
 		"7.1 succeeded true": {client.Run{ID: "7.1"}, replies{part("7.1", "succeeded"), part("7.2", "failed")}},
 		" skipped false":     {client.Run{Key: "k"}, replies{ok(`{"state":"waiting"}`), ok(`{"state":"skipped"}`)}},
-		"7 succeeded true":   {client.Run{ID: "7", Key: "k"}, replies{reply(404, "gone"), ok(`{"state":"succeeded","execution":"7"}`)}},
+		"7 succeeded true": {
+			client.Run{ID: "7", Key: "k"}, replies{reply(404, "gone"), ok(`{"state":"succeeded","execution":"7"}`)},
+		},
 	} {
 		test(t, client.Options{}, c.all, func(t *testing.T, m *member) {
 			c.run.Job = "j"
@@ -365,17 +441,23 @@ func TestWait(t *testing.T) {
 }
 
 func TestFollowSaysWhenTheOutputIsGone(t *testing.T) {
-	test(t, client.Options{}, replies{reply(404, "gone"), ok(`{"state":"failed","execution":"7"}`)}, func(t *testing.T, m *member) {
-		wantCode(t, m.Follow(t.Context(), client.Run{Job: "j", ID: "7", Key: "k"}, io.Discard), "")
-		equal(t, m.notices, "the output of execution 7 is no longer kept")
-	})
+	test(
+		t,
+		client.Options{},
+		replies{reply(404, "gone"), ok(`{"state":"failed","execution":"7"}`)},
+		func(t *testing.T, m *member) {
+			wantCode(t, m.Follow(t.Context(), client.Run{Job: "j", ID: "7", Key: "k"}, io.Discard), "")
+			equal(t, m.notices, "the output of execution 7 is no longer kept")
+		},
+	)
 }
 
 // Each reason is reported once, and none if the execution starts promptly.
 func TestWaitSaysWhatDelaysARun(t *testing.T) {
 	var start time.Time
 	waits := func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"id":"7","state":"queued","waits_for":%q}`, []string{"too early", "no gpu", "", "overlap", "no gpu"}[time.Since(start)/(2*time.Second)%5])
+		fmt.Fprintf(w, `{"id":"7","state":"queued","waits_for":%q}`,
+			[]string{"too early", "no gpu", "", "overlap", "no gpu"}[time.Since(start)/(2*time.Second)%5])
 	}
 	test(t, client.Options{}, replies{waits}, func(t *testing.T, m *member) {
 		start = time.Now()

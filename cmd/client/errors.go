@@ -81,11 +81,15 @@ func errorOf(response *http.Response) *Error {
 	var p problem
 	_ = json.Unmarshal(text, &p) // proxies answer with text
 	e := &Error{
-		Code: cmp.Or(codes[response.StatusCode], Invalid), Message: cmp.Or(p.Detail, p.Reason, strings.TrimSpace(string(text)), response.Status),
-		Status: response.StatusCode, Mistakes: p.Errors, retryAfter: time.Duration(seconds) * time.Second,
+		Code:       cmp.Or(codes[response.StatusCode], Invalid),
+		Message:    cmp.Or(p.Detail, p.Reason, strings.TrimSpace(string(text)), response.Status),
+		Status:     response.StatusCode,
+		Mistakes:   p.Errors,
+		retryAfter: time.Duration(seconds) * time.Second,
 	}
 	if e.Message == noRoutePhrase {
-		e.Code, e.Message = Invalid, response.Request.URL.Path+" is unknown to this member: does it run the same release?"
+		e.Code = Invalid
+		e.Message = response.Request.URL.Path + " is unknown to this member: does it run the same release?"
 	}
 	if e.Status == http.StatusBadGateway && response.Request.Method != http.MethodGet {
 		e.Code = Unknown // the member may have died after the proxy had passed on the request
@@ -94,10 +98,14 @@ func errorOf(response *http.Response) *Error {
 }
 
 var codes = map[int]Code{
-	http.StatusUnauthorized: Denied, http.StatusForbidden: Denied,
-	http.StatusNotFound: NotFound,
-	http.StatusConflict: Conflict, http.StatusPreconditionFailed: Conflict,
-	http.StatusTooManyRequests: Unavailable, http.StatusServiceUnavailable: Unavailable, http.StatusBadGateway: Unavailable,
+	http.StatusUnauthorized:        Denied,
+	http.StatusForbidden:           Denied,
+	http.StatusNotFound:            NotFound,
+	http.StatusConflict:            Conflict,
+	http.StatusPreconditionFailed:  Conflict,
+	http.StatusTooManyRequests:     Unavailable,
+	http.StatusServiceUnavailable:  Unavailable,
+	http.StatusBadGateway:          Unavailable,
 	http.StatusGatewayTimeout:      Unknown,
 	http.StatusInternalServerError: Internal,
 }

@@ -55,7 +55,8 @@ func (c *Client) Events(ctx context.Context, r Request) iter.Seq2[Event, error] 
 			if failed == nil && time.Since(started) > stableAfter {
 				retry = retrier{client: c}
 			}
-			if failed = cmp.Or(failed, errorf(Unavailable, "the stream from %s broke: %v", c, err)); !retry.wait(ctx, failed) {
+			failed = cmp.Or(failed, errorf(Unavailable, "the stream from %s broke: %v", c, err))
+			if !retry.wait(ctx, failed) {
 				return failed.because(ctx.Err())
 			}
 		}

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// ExecutionQuery selects the executions that match all of its fields. The zero value selects the latest 100 of all jobs.
+// ExecutionQuery selects the executions that match all of its fields. The zero value selects the latest 100
+// of all jobs.
 type ExecutionQuery struct {
 	Job      string
 	From, To time.Time         // created at or after From, and before To
@@ -47,8 +48,8 @@ func (c *Client) FindExecutions(ctx context.Context, q ExecutionQuery) (page Exe
 	return page, err
 }
 
-// Items returns the items of a run that has started, or else its members: first those that have failed, last those that have
-// succeeded. Each has the end of its output; give its ID to [Client.Follow] for all of it.
+// Items returns the items of a run that has started, or else its members: first those that have failed, last those that
+// have succeeded. Each has the end of its output; give its ID to [Client.Follow] for all of it.
 func (c *Client) Items(ctx context.Context, run Run) (items []Execution, err error) {
 	if run.ID == "" {
 		return nil, errorf(Invalid, "list the items of %s: the run has no ID yet", run.Job)
@@ -62,7 +63,15 @@ func (q ExecutionQuery) values() url.Values {
 	if q.Limit != 0 {
 		v.Set("limit", strconv.Itoa(q.Limit))
 	}
-	for name, value := range map[string]string{"job": q.Job, "state": strings.Join(q.States, ","), "date": q.Date, "key": q.Key, "by": q.By, "item": q.Item, "before": q.Before} {
+	for name, value := range map[string]string{
+		"job":    q.Job,
+		"state":  strings.Join(q.States, ","),
+		"date":   q.Date,
+		"key":    q.Key,
+		"by":     q.By,
+		"item":   q.Item,
+		"before": q.Before,
+	} {
 		set(v, name, value)
 	}
 	for name, at := range map[string]time.Time{"from": q.From, "to": q.To} {
@@ -83,5 +92,8 @@ func (q ExecutionQuery) matches(x Execution) bool {
 			return false
 		}
 	}
-	return (q.Item == "" || x.Item == q.Item) && (q.Date == "" || x.Date == q.Date) && (q.Key == "" || x.Booking == q.Key) && (q.By == "" || strings.EqualFold(x.By, q.By))
+	return (q.Item == "" || x.Item == q.Item) &&
+		(q.Date == "" || x.Date == q.Date) &&
+		(q.Key == "" || x.Booking == q.Key) &&
+		(q.By == "" || strings.EqualFold(x.By, q.By))
 }

@@ -26,9 +26,15 @@ func TestFindExecutions(t *testing.T) {
 		t.Fatal(err)
 	}
 	page, err := c.FindExecutions(t.Context(), client.ExecutionQuery{
-		Job: "a", From: since, States: []string{"failed", "lost"}, Key: "k", Params: map[string]string{"n": "1"}, Before: "12",
+		Job:    "a",
+		From:   since,
+		States: []string{"failed", "lost"},
+		Key:    "k",
+		Params: map[string]string{"n": "1"},
+		Before: "12",
 	})
-	if err != nil || len(page.Executions) != 1 || page.Executions[0].ID != "9" || page.More != "7" || !page.CompleteSince.Equal(since) {
+	if err != nil || len(page.Executions) != 1 || page.Executions[0].ID != "9" ||
+		page.More != "7" || !page.CompleteSince.Equal(since) {
 		t.Errorf("the page is %+v (%v)", page, err)
 	}
 }

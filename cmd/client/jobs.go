@@ -32,7 +32,11 @@ func (c *Client) PutJob(ctx context.Context, job Job) (stored Job, err error) {
 	if job.Version != 0 {
 		header.Set("If-Match", fmt.Sprintf(`"%d"`, job.Version))
 	}
-	job.SuccessCount, job.ErrorCount, job.LastSuccess, job.LastError = 0, 0, time.Time{}, time.Time{} // they would be imported
+	// They would be imported.
+	job.SuccessCount = 0
+	job.ErrorCount = 0
+	job.LastSuccess = time.Time{}
+	job.LastError = time.Time{}
 	_, err = c.Do(ctx, Request{Method: http.MethodPut, Path: jobPath(job.Name), Header: header, Body: job}, &stored)
 	return stored, err
 }
@@ -47,7 +51,11 @@ func (c *Client) DeleteJob(ctx context.Context, name string) error {
 // on it and the pauses that list it get the new name too; the error is Forbidden if the token may not change them, and
 // Conflict if the name is taken.
 func (c *Client) RenameJob(ctx context.Context, name, to string) (renamed Job, err error) {
-	_, err = c.Do(ctx, Request{Method: http.MethodPost, Path: jobPath(name, "rename"), Query: url.Values{"to": {to}}}, &renamed)
+	_, err = c.Do(ctx, Request{
+		Method: http.MethodPost,
+		Path:   jobPath(name, "rename"),
+		Query:  url.Values{"to": {to}},
+	}, &renamed)
 	return renamed, err
 }
 
@@ -81,7 +89,8 @@ func (c *Client) Executions(ctx context.Context, job string) iter.Seq2[Execution
 	return sequence(func(yield func(Execution) error) error {
 		for query := (url.Values{"limit": {"100"}}); ; { // most callers want only the latest
 			header, err := list(ctx, c, Request{Path: jobPath(job, "executions"), Query: query}, yield)
-			if query.Set("before", header.Get("X-Orrery-More")); query.Get("before") == "" {
+			query.Set("before", header.Get("X-Orrery-More"))
+			if query.Get("before") == "" {
 				return err
 			}
 		}

@@ -90,9 +90,11 @@ func (e Each) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON reads the form of definitions.
 func (e *Each) UnmarshalJSON(data []byte) error {
 	var named map[string]json.RawMessage
-	if *e = (Each{}); json.Unmarshal(data, &named) == nil {
+	*e = Each{}
+	if json.Unmarshal(data, &named) == nil {
 		for name, items := range named {
-			e.Name, data = name, items
+			e.Name = name
+			data = items
 		}
 	}
 	var source struct{ From string }

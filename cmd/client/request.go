@@ -102,7 +102,10 @@ func (c *Client) Open(ctx context.Context, r Request) (*http.Response, error) {
 // prepare returns r with all that must be equal in each try: its headers and its encoded body.
 func (c *Client) prepare(r Request) (Request, error) {
 	if !path.IsAbs(r.Path) || path.Clean(r.Path) != r.Path { // it would reach another route
-		return r, errorf(Invalid, "path %q: expected a slash before each name, and no name that is empty, \".\" or \"..\"", r.Path)
+		return r, errorf(
+			Invalid, "path %q: expected a slash before each name, and no name that is empty, \".\" or \"..\"",
+			r.Path,
+		)
 	}
 	r.Method = cmp.Or(r.Method, http.MethodGet)
 	h := http.Header{"User-Agent": {"orrery-go"}, "Accept": {"application/json, application/problem+json"}}
@@ -152,7 +155,8 @@ func (c *Client) sendConsistent(ctx context.Context, r Request) (*http.Response,
 	}
 	response, err := c.send(ctx, r)
 	if err == nil {
-		c.noticef("warning: %v; this is the last state known to %s", noLeader, cmp.Or(response.Header.Get("X-Whom"), "the member"))
+		c.noticef("warning: %v; this is the last state known to %s",
+			noLeader, cmp.Or(response.Header.Get("X-Whom"), "the member"))
 	}
 	return response, err
 }
@@ -166,7 +170,9 @@ func (c *Client) send(ctx context.Context, r Request) (*http.Response, *Error) {
 	// Once connected, the request may have been sent: another goroutine writes it, possibly after this one
 	// has given up.
 	var connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	})
 	target := c.base.JoinPath(r.Path)
 	target.RawQuery = r.Query.Encode()
 	request, err := http.NewRequestWithContext(ctx, r.Method, target.String(), body)
@@ -182,7 +188,8 @@ func (c *Client) send(ctx context.Context, r Request) (*http.Response, *Error) {
 		return nil, c.noResponse(err, connected.Load() && r.Method != http.MethodGet).because(err)
 	}
 	c.observe(response.Header)
-	if response.Request.Method != r.Method { // net/http has turned the write into a read, which would pass for a success
+	if response.Request.Method != r.Method {
+		// net/http has turned the write into a read, which would pass for a success.
 		response.Body.Close()
 		return nil, errorf(Invalid, "%s redirects to %s: use that address", c, response.Request.URL.Redacted())
 	}
@@ -245,7 +252,7 @@ func (r *retrier) wait(ctx context.Context, err *Error) bool {
 	}
 	r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
 	delay := max(r.backoff/2+mathrand.N(r.backoff), err.retryAfter)
-	if err.Code != Unavailable && err.Code != Unknown || ctx.Err() != nil || time.Since(r.since)+delay > patience {
+	if (err.Code != Unavailable && err.Code != Unknown) || ctx.Err() != nil || time.Since(r.since)+delay > patience {
 		return false
 	}
 	r.client.noticef("retrying%s: %v", limit, err)

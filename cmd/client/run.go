@@ -26,8 +26,8 @@ type runRequest struct {
 func Params(values map[string]string) RunOption { return func(r *runRequest) { r.params = values } }
 
 // Key books the run under a key, which runs only once: until a week after its end, the same key returns the same
-// run, even for different callers. This makes Run safe to repeat after a crash or an Unknown error. While a booking waits for its
-// time, a pause or the job's overlap policy, the same key replaces it. An empty key is Invalid.
+// run, even for different callers. This makes Run safe to repeat after a crash or an Unknown error. While a booking
+// waits for its time, a pause or the job's overlap policy, the same key replaces it. An empty key is Invalid.
 func Key(key string) RunOption { return func(r *runRequest) { r.query.Set("key", key) } }
 
 // At books the run for a time.
@@ -56,7 +56,10 @@ func (c *Client) Run(ctx context.Context, job string, options ...RunOption) (Run
 	case o.query.Has("key") && o.query.Get("key") == "": // an unset variable must not start a run twice
 		return Run{}, errorf(Invalid, "run %s: the key is empty", job)
 	case booked && o.query.Has("date"):
-		return Run{}, errorf(Invalid, "run %s: Date cannot be combined with Key or At: a booking has the date of its time", job)
+		return Run{}, errorf(
+			Invalid, "run %s: Date cannot be combined with Key or At: a booking has the date of its time",
+			job,
+		)
 	case booked:
 		var b booking
 		r.Path = jobPath(job, "bookings")
@@ -73,7 +76,8 @@ func (c *Client) Run(ctx context.Context, job string, options ...RunOption) (Run
 	}
 	run := Run{Job: job, ID: header.Get("X-Orrery-Execution")}
 	if run.ID == "" {
-		return Run{}, errorf(Internal, "run %s: the response from %s has no execution id: is it an Orrery agent?", job, c)
+		return Run{}, errorf(Internal, "run %s: the response from %s has no execution id: is it an Orrery agent?",
+			job, c)
 	}
 	return run, nil
 }
@@ -87,7 +91,8 @@ func (c *Client) Cancel(ctx context.Context, run Run) error {
 			return refused
 		}
 		b, err := c.booking(ctx, run) // it has started in the meantime
-		if run.ID = b.Execution; err != nil || run.ID == "" {
+		run.ID = b.Execution
+		if err != nil || run.ID == "" {
 			return refused
 		}
 	}

@@ -24,7 +24,7 @@ import (
 func (c *Client) Wait(ctx context.Context, run Run) (Execution, error) {
 	var end Execution
 	w := watcher{client: c, run: run, yield: func(u Update) error {
-		if u.Kind == PartEnded && (end.State == "" || end.Success && !u.Part.Success) {
+		if u.Kind == PartEnded && (end.State == "" || (end.Success && !u.Part.Success)) {
 			end = u.Part
 		}
 		return nil
@@ -106,7 +106,13 @@ func (w *watcher) watch(ctx context.Context) error {
 	}
 	for since := time.Now(); ; {
 		b, err := w.client.booking(ctx, w.run)
-		x := Execution{ID: b.Execution, JobName: w.run.Job, Booking: b.Key, State: b.State, Success: b.State == "succeeded"}
+		x := Execution{
+			ID:      b.Execution,
+			JobName: w.run.Job,
+			Booking: b.Key,
+			State:   b.State,
+			Success: b.State == "succeeded",
+		}
 		switch {
 		case err != nil:
 			return err
@@ -115,7 +121,11 @@ func (w *watcher) watch(ctx context.Context) error {
 			return w.watch(ctx)
 		case x.Closed():
 			if w.output && x.ID != "" {
-				err = w.yield(Update{Kind: OutputLost, Part: x, Data: fmt.Appendf(nil, "the output of execution %s is no longer kept", x.ID)})
+				err = w.yield(Update{
+					Kind: OutputLost,
+					Part: x,
+					Data: fmt.Appendf(nil, "the output of execution %s is no longer kept", x.ID),
+				})
 			}
 			if err != nil {
 				return err
@@ -166,7 +176,8 @@ func (w *watcher) items(ctx context.Context, whole Execution) (err error) {
 // part watches each attempt of a part that has started or ended.
 func (w *watcher) part(ctx context.Context, x Execution) (err error) {
 	for n := 0; n < x.Attempt; {
-		if n++; len(x.Attempts) > 0 {
+		n++
+		if len(x.Attempts) > 0 {
 			n = max(n, x.Attempts[0].N) // only the latest are kept
 		}
 		if !w.output {
@@ -184,11 +195,13 @@ func (w *watcher) part(ctx context.Context, x Execution) (err error) {
 	return w.yield(Update{Kind: PartEnded, Part: x})
 }
 
-// await waits until a part has ended or has an attempt after the given one. An item's first attempt counts for the whole.
+// await waits until a part has ended or has an attempt after the given one. An item's first attempt counts
+// for the whole.
 func (w *watcher) await(ctx context.Context, id string, attempt int) (Execution, error) {
 	for since := time.Now(); ; {
 		var x Execution
-		if _, err := w.client.Do(ctx, Request{Path: jobPath(w.run.Job, "executions", id)}, &x); err != nil || x.Attempt > attempt || x.Closed() || attempt == 0 && x.Progress != nil {
+		_, err := w.client.Do(ctx, Request{Path: jobPath(w.run.Job, "executions", id)}, &x)
+		if err != nil || x.Attempt > attempt || x.Closed() || (attempt == 0 && x.Progress != nil) {
 			return x, err
 		}
 		if x.WaitsFor != "" && x.Wait != "turn" && time.Since(since) >= noticeAfter {
@@ -205,7 +218,10 @@ func (w *watcher) attempt(ctx context.Context, x Execution, n int) error {
 	if err := w.yield(Update{Kind: AttemptStarted, Part: x, Attempt: n}); err != nil {
 		return err
 	}
-	r := Request{Path: jobPath(w.run.Job, "executions", x.ID, "output"), Query: url.Values{"follow": {"true"}, "attempt": {strconv.Itoa(n)}}}
+	r := Request{
+		Path:  jobPath(w.run.Job, "executions", x.ID, "output"),
+		Query: url.Values{"follow": {"true"}, "attempt": {strconv.Itoa(n)}},
+	}
 	for event, err := range w.client.Events(ctx, r) {
 		var e struct {
 			Stream, Data, Missing string

@@ -36,13 +36,20 @@ func (executor) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	s.RegisterService(&grpc.ServiceDesc{
 		ServiceName: "types.v1.ExecutorService",
 		HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{{MethodName: "Execute", Handler: func(_ any, ctx context.Context, read func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
-			r := &pluginpb.ExecuteRequest{}
-			if err := read(r); err != nil {
-				return nil, err
-			}
-			return execute(ctx, r), nil
-		}}},
+		Methods: []grpc.MethodDesc{
+			{
+				MethodName: "Execute",
+				Handler: func(
+					_ any, ctx context.Context, read func(any) error, _ grpc.UnaryServerInterceptor,
+				) (any, error) {
+					r := &pluginpb.ExecuteRequest{}
+					if err := read(r); err != nil {
+						return nil, err
+					}
+					return execute(ctx, r), nil
+				},
+			},
+		},
 	}, nil)
 	return nil
 }

@@ -48,8 +48,13 @@ func TestMessages(t *testing.T) {
 		err        string // "": it is sent
 	}{
 		"data and attributes": {
-			config: map[string]string{"project": "shop", "topic": "orders", "data": "aGVsbG8=", "attributes": `{"to": "world", "times": 2, "loud": true}`},
-			data:   "hello", attributes: map[string]string{"to": "world", "times": "2", "loud": "true"},
+			config: map[string]string{
+				"project":    "shop",
+				"topic":      "orders",
+				"data":       "aGVsbG8=",
+				"attributes": `{"to": "world", "times": 2, "loud": true}`,
+			},
+			data: "hello", attributes: map[string]string{"to": "world", "times": "2", "loud": "true"},
 		},
 		"data alone, in a trace": {
 			config: map[string]string{"project": "shop", "topic": "orders", "data": "aGVsbG8="}, trace: trace,
@@ -63,8 +68,14 @@ func TestMessages(t *testing.T) {
 			config: map[string]string{"project": "shop", "topic": "order", "data": "aGVsbG8="},
 			err:    "send to projects/shop/topics/order: ",
 		},
-		"no message": {config: map[string]string{"project": "shop", "topic": "orders"}, err: "data: missing: expected data or attributes"},
-		"no base64":  {config: map[string]string{"project": "shop", "topic": "orders", "data": "hello!"}, err: "data: expected base64"},
+		"no message": {
+			config: map[string]string{"project": "shop", "topic": "orders"},
+			err:    "data: missing: expected data or attributes",
+		},
+		"no base64": {
+			config: map[string]string{"project": "shop", "topic": "orders", "data": "hello!"},
+			err:    "data: expected base64",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("TRACEPARENT", c.trace)

@@ -37,7 +37,8 @@ func agentCommand() *cobra.Command {
 			return refuseOnWindows(cmd)
 		}
 		environ := os.Environ()
-		for _, name := range config.SecretVariables(environ) { // so that processes started by the agent do not inherit them
+		// Processes started by the agent must not inherit these.
+		for _, name := range config.SecretVariables(environ) {
 			os.Unsetenv(name)
 		}
 		load := func() (config.Config, []string, error) {
@@ -70,8 +71,15 @@ func runAgent(ctx context.Context, load func() (config.Config, []string, error),
 		log.Warn(notice)
 	}
 	log.Info("time zones", "release", orrery.ZoneRelease())
-	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)) // the transport already logs what matters
-	r := reloader{load: load, log: log, requests: make(chan func(reloadResult)), configs: make(chan config.Config), outcomes: make(chan reloadResult, 1)}
+	// The transport already logs what matters.
+	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
+	r := reloader{
+		load:     load,
+		log:      log,
+		requests: make(chan func(reloadResult)),
+		configs:  make(chan config.Config),
+		outcomes: make(chan reloadResult, 1),
+	}
 	go r.run(ctx, hangups)
 	o := agent.Options{Config: cfg, Version: release(), Log: log, Level: level, Reload: r.configs, Reloaded: r.done}
 	if note := apiFileWriter(cfg.DataDir); note != nil {

@@ -17,7 +17,8 @@ import (
 // healthSocket is where a remote worker, which opens no port, answers orrery health. It is in the data directory.
 const healthSocket = "health.sock"
 
-// healthServer returns a function for [agent.Options.Health] that serves the latest check on healthSocket, until ctx ends.
+// healthServer returns a function for [agent.Options.Health] that serves the latest check on healthSocket,
+// until ctx ends.
 func healthServer(ctx context.Context, dir string, log *slog.Logger) func(func() api.Health) {
 	var latest atomic.Pointer[func() api.Health]
 	return func(check func() api.Health) {
@@ -29,7 +30,9 @@ func healthServer(ctx context.Context, dir string, log *slog.Logger) func(func()
 			log.Info("orrery health is not available", "error", err)
 			return
 		}
-		server := httpapi.Server(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { sendHealth(w, r, (*latest.Load())()) }))
+		server := httpapi.Server(
+			http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { sendHealth(w, r, (*latest.Load())()) }),
+		)
 		go func() { _ = server.Serve(l) }() // until l is closed
 	}
 }

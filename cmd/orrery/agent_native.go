@@ -66,10 +66,19 @@ func reloadCommand() *cobra.Command {
 			conn, err := dialAgent(cmd.Context(), filepath.Join(dir, reloadSocket), patience)
 			switch {
 			case err != nil && pid > 0: // an older release, or another data-dir
-				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; sending SIGHUP instead: see the agent's log for the result\n", err)
+				fmt.Fprintf(
+					cmd.ErrOrStderr(), "warning: %v; sending SIGHUP instead: see the agent's log for the result\n",
+					err,
+				)
 				return sendHangup(pid)
 			case err != nil:
-				return exitError{exitUnavailable, fmt.Errorf("cannot reach the agent: %w: check --data-dir, and run this as the agent's user or as root", err)}
+				return exitError{
+					exitUnavailable,
+					fmt.Errorf(
+						"cannot reach the agent: %w: check --data-dir, and run this as the agent's user or as root",
+						err,
+					),
+				}
 			}
 			defer conn.Close()
 			defer context.AfterFunc(cmd.Context(), func() { conn.Close() })()
@@ -79,17 +88,27 @@ func reloadCommand() *cobra.Command {
 				return exitError{exitUnknown, fmt.Errorf("the agent did not respond: %w: see its log", err)}
 			}
 			if outcome.Refused != "" {
-				return exitError{exitUsage, errors.New("configuration not reloaded, nothing has changed: " + outcome.Refused)}
+				return exitError{
+					exitUsage, errors.New("configuration not reloaded, nothing has changed: " + outcome.Refused),
+				}
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "reloaded; changed:", orDash(strings.Join(outcome.Changed, ", ")))
 			if len(outcome.NeedRestart) > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning: these keys need a restart:", strings.Join(outcome.NeedRestart, ", "))
+				fmt.Fprintln(
+					cmd.ErrOrStderr(),
+					"warning: these keys need a restart:",
+					strings.Join(outcome.NeedRestart, ", "),
+				)
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "data-dir", "", "the agent's data directory (default: from its configuration or ORRERY_DATA_DIR)")
-	cmd.Flags().IntVar(&pid, "pid", 0, "process to send SIGHUP to if the agent cannot be reached through its data directory")
+	cmd.Flags().StringVar(
+		&dir, "data-dir", "", "the agent's data directory (default: from its configuration or ORRERY_DATA_DIR)",
+	)
+	cmd.Flags().IntVar(
+		&pid, "pid", 0, "process to send SIGHUP to if the agent cannot be reached through its data directory",
+	)
 	cmd.Flags().DurationVar(&patience, "patience", 15*time.Second, "how long to wait for an agent that is starting")
 	return cmd
 }
@@ -109,7 +128,7 @@ const reloadTimeout = time.Minute
 func dialAgent(ctx context.Context, path string, patience time.Duration) (net.Conn, error) {
 	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
 		conn, err := new(net.Dialer).DialContext(ctx, "unix", path)
-		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ECONNREFUSED) || time.Now().After(end) {
+		if (!errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ECONNREFUSED)) || time.Now().After(end) {
 			return conn, err
 		}
 	}

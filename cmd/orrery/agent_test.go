@@ -32,7 +32,10 @@ func TestAgentUnsetsSecretVariables(t *testing.T) {
 
 // The level can change at run time.
 func TestLogFormatAndLevel(t *testing.T) {
-	for format, want := range map[string]string{"json": `"level":"DEBUG","msg":"third"}`, "text": "level=DEBUG msg=third"} {
+	for format, want := range map[string]string{
+		"json": `"level":"DEBUG","msg":"third"}`,
+		"text": "level=DEBUG msg=third",
+	} {
 		var out strings.Builder
 		level := new(slog.LevelVar)
 		log := newLog(&out, format, level)
@@ -40,7 +43,8 @@ func TestLogFormatAndLevel(t *testing.T) {
 		log.Debug("second")
 		level.Set(slog.LevelDebug)
 		log.Debug("third")
-		if got := out.String(); strings.Count(got, "\n") != 2 || strings.Contains(got, "second") || !strings.HasSuffix(got, want+"\n") {
+		got := out.String()
+		if strings.Count(got, "\n") != 2 || strings.Contains(got, "second") || !strings.HasSuffix(got, want+"\n") {
 			t.Errorf("%s: %s", format, got)
 		}
 	}
@@ -58,7 +62,8 @@ func TestReloadReportsTheOutcome(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, stderr, code := run(t, "", "reload", "--data-dir", dir, "--patience", "0s"); code != exitUnavailable || !strings.Contains(stderr, "cannot reach the agent") {
+	_, stderr, code := run(t, "", "reload", "--data-dir", dir, "--patience", "0s")
+	if code != exitUnavailable || !strings.Contains(stderr, "cannot reach the agent") {
 		t.Errorf("without an agent: %d, %s", code, stderr)
 	}
 
@@ -68,11 +73,14 @@ func TestReloadReportsTheOutcome(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() {
-		ended <- runAgent(ctx, func() (config.Config, []string, error) { return config.Load(config.Source{Folders: []string{dir}}) }, io.Discard)
+		ended <- runAgent(ctx, func() (config.Config, []string, error) {
+			return config.Load(config.Source{Folders: []string{dir}})
+		}, io.Discard)
 	}()
 	reload := func(want int, says string) {
 		t.Helper()
-		if stdout, stderr, code := run(t, "", "reload", "--data-dir", dir, "--patience", "2m"); code != want || !strings.Contains(stdout+stderr, says) {
+		stdout, stderr, code := run(t, "", "reload", "--data-dir", dir, "--patience", "2m")
+		if code != want || !strings.Contains(stdout+stderr, says) {
 			t.Errorf("exit code %d: %s%s; want %d and %q", code, stdout, stderr, want, says)
 		}
 	}
@@ -81,7 +89,8 @@ func TestReloadReportsTheOutcome(t *testing.T) {
 	reload(exitUsage, "orrery.yml:4:12")
 	write("orrery.yml", good+"log-level: debug\n")
 	reload(exitOK, "changed: log-level")
-	if stop(); <-ended != nil {
+	stop()
+	if <-ended != nil {
 		t.Error("the agent failed")
 	}
 }
@@ -93,11 +102,13 @@ func TestATokenIsAddedToAFile(t *testing.T) {
 			t.Fatal(stderr)
 		}
 		text, _ := os.ReadFile(file)
-		if err := os.WriteFile(file, []byte(strings.TrimSpace(string(text))), 0o600); err != nil { // as some editors save it
+		if err := os.WriteFile(file, []byte(strings.TrimSpace(string(text))), 0o600); err != nil {
+			// As some editors save it.
 			t.Fatal(err)
 		}
 	}
-	if tokens, err := (config.Config{APITokenFile: file}).Tokens(); err != nil || len(tokens) != 2 || !strings.HasPrefix(tokens[1], "ci:read:") {
+	tokens, err := (config.Config{APITokenFile: file}).Tokens()
+	if err != nil || len(tokens) != 2 || !strings.HasPrefix(tokens[1], "ci:read:") {
 		t.Errorf("%q, %v", tokens, err)
 	}
 }
@@ -108,11 +119,17 @@ func TestSIGHUPDuringStartup(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	dir, loaded := t.TempDir(), 0
-	if err := os.WriteFile(filepath.Join(dir, "member.json"), []byte(`{"name": "n1", "left": "2026-01-01T00:00:00Z"}`), 0o600); err != nil {
+	err := os.WriteFile(
+		filepath.Join(dir, "member.json"),
+		[]byte(`{"name": "n1", "left": "2026-01-01T00:00:00Z"}`),
+		0o600,
+	)
+	if err != nil {
 		t.Fatal(err)
 	}
 	load := func() (config.Config, []string, error) {
-		if loaded++; loaded == 1 {
+		loaded++
+		if loaded == 1 {
 			if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
 				t.Error(err)
 			}

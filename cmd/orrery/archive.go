@@ -39,34 +39,43 @@ func archiveSetCommand() *cobra.Command {
 		return printOnSuccess(cmd, err, "the archive is "+printer.Plain(a.URL))
 	})
 	cmd.Flags().StringVar(&to.Endpoint, "endpoint", "", "address of the S3 server (default: Amazon S3)")
-	cmd.Flags().StringVar(&to.Region, "region", "", "region of the bucket (default: the servers' AWS_REGION, or what the S3 server says)")
+	cmd.Flags().StringVar(
+		&to.Region, "region", "", "region of the bucket (default: the servers' AWS_REGION, or what the S3 server says)",
+	)
 	return cmd
 }
 
 func archiveGetCommand() *cobra.Command {
-	return listCommand("get", "Show the archive, and what waits to be written", true, (*client.Client).Archive, func(a api.Archive) printer.Table {
-		t := printer.Table{Columns: []string{"ARCHIVE", orDash(a.URL)}}
-		if a.URL == "" {
-			t.Add("state", "off: see orrery archive set --help")
+	return listCommand(
+		"get",
+		"Show the archive, and what waits to be written",
+		true,
+		(*client.Client).Archive,
+		func(a api.Archive) printer.Table {
+			t := printer.Table{Columns: []string{"ARCHIVE", orDash(a.URL)}}
+			if a.URL == "" {
+				t.Add("state", "off: see orrery archive set --help")
+				return t
+			}
+			if a.Endpoint != "" {
+				t.Add("endpoint", a.Endpoint)
+			}
+			if a.Region != "" {
+				t.Add("region", a.Region)
+			}
+			t.Add("last written", printer.Time(a.WrittenAt))
+			t.Add("waiting", fmt.Sprintf("%d executions and audit entries", a.Waiting))
+			if a.Error != "" {
+				t.Add("failing since", printer.Time(a.FailingSince))
+				t.Add("error", a.Error)
+			}
+			if d := a.Dropped; d != nil {
+				t.Add("dropped", fmt.Sprintf("%d executions and %d audit entries, from %s to %s",
+					d.Executions, d.AuditEntries, printer.Time(d.From), printer.Time(d.To)))
+			}
 			return t
-		}
-		if a.Endpoint != "" {
-			t.Add("endpoint", a.Endpoint)
-		}
-		if a.Region != "" {
-			t.Add("region", a.Region)
-		}
-		t.Add("last written", printer.Time(a.WrittenAt))
-		t.Add("waiting", fmt.Sprintf("%d executions and audit entries", a.Waiting))
-		if a.Error != "" {
-			t.Add("failing since", printer.Time(a.FailingSince))
-			t.Add("error", a.Error)
-		}
-		if d := a.Dropped; d != nil {
-			t.Add("dropped", fmt.Sprintf("%d executions and %d audit entries, from %s to %s", d.Executions, d.AuditEntries, printer.Time(d.From), printer.Time(d.To)))
-		}
-		return t
-	})
+		},
+	)
 }
 
 func archiveFlushCommand() *cobra.Command {
@@ -77,13 +86,18 @@ func archiveFlushCommand() *cobra.Command {
 			"written after an hour, or when they fill a file.",
 		Args: checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return printOnSuccess(cmd, flushArchive(cmd.Context(), c, printer.NewProgress(cmd.ErrOrStderr(), 5*time.Second)), "the archive is up to date")
+		return printOnSuccess(cmd,
+			flushArchive(cmd.Context(), c, printer.NewProgress(cmd.ErrOrStderr(), 5*time.Second)),
+			"the archive is up to date",
+		)
 	})
 }
 
 func flushArchive(ctx context.Context, c *client.Client, progress *printer.Progress) error {
 	defer progress.Hide()
-	return c.FlushArchive(ctx, func(waiting uint64) { progress.Printf("%d executions and audit entries wait", waiting) })
+	return c.FlushArchive(ctx, func(waiting uint64) {
+		progress.Printf("%d executions and audit entries wait", waiting)
+	})
 }
 
 func archiveDeleteCommand() *cobra.Command {
@@ -100,7 +114,8 @@ func archiveDeleteCommand() *cobra.Command {
 			return err
 		}
 		if !force && former.URL != "" {
-			if err := flushArchive(cmd.Context(), c, printer.NewProgress(cmd.ErrOrStderr(), 5*time.Second)); err != nil {
+			err := flushArchive(cmd.Context(), c, printer.NewProgress(cmd.ErrOrStderr(), 5*time.Second))
+			if err != nil {
 				return fmt.Errorf("%w; --force turns the archive off without writing them", err)
 			}
 		}

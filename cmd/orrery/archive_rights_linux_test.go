@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// A team reads its own runs, output and audit entries in the archive, and nothing of another's, not even under a job's name
-// that it has taken over.
+// A team reads its own runs, output and audit entries in the archive, and nothing of another's, not even under a job's
+// name that it has taken over.
 func TestTheArchiveKeepsTeamsApart_long(t *testing.T) {
 	folder, admin := t.TempDir(), newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: data, run_as: any}]")
@@ -40,8 +40,15 @@ func TestTheArchiveKeepsTeamsApart_long(t *testing.T) {
 		data.pipe("", "execution "+verb+" "+own, exitNotFound)
 	}
 	for s, other := range map[session]string{shop: "data", data: "shop"} {
-		for _, command := range []string{"execution list --since 1d -o json", "execution list export --since 1d -o json", "logs --since 1d --grep of-", "audit --since 1d -o json"} {
-			if said := s.do(command); strings.Contains(said, other) || !strings.Contains(said, map[string]string{"data": "shop", "shop": "data"}[other]) {
+		for _, command := range []string{
+			"execution list --since 1d -o json",
+			"execution list export --since 1d -o json",
+			"logs --since 1d --grep of-",
+			"audit --since 1d -o json",
+		} {
+			said := s.do(command)
+			if strings.Contains(said, other) ||
+				!strings.Contains(said, map[string]string{"data": "shop", "shop": "data"}[other]) {
 				t.Errorf("%s shows %s, or not the own team:\n%s", command, other, said)
 			}
 		}

@@ -25,7 +25,13 @@ func TestAnAdminLooksAfterTheArchive_long(t *testing.T) {
 	}
 	folder := t.TempDir() // removed only after the cluster has stopped writing there
 	bucket := archivetest.Start(t)
-	cluster, err := live.New(live.Options{Programs: programs, Servers: 3, Agents: 1, Direct: true, Env: archivetest.Environment()})
+	cluster, err := live.New(live.Options{
+		Programs: programs,
+		Servers:  3,
+		Agents:   1,
+		Direct:   true,
+		Env:      archivetest.Environment(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,8 +54,11 @@ func TestAnAdminLooksAfterTheArchive_long(t *testing.T) {
 	at := " --region us-east-1 --endpoint " + bucket.Location.Endpoint
 	s.pipe("", "archive set /mnt/orrery", exitUsage, "expected s3://BUCKET/PREFIX or file:///FOLDER")
 	s.pipe("", "archive set file://"+s.dir+"/typo", exitUsage, "server m1 cannot use", "typo")
-	s.pipe("", "archive set file:///proc/self/cwd", exitUsage, "server m2 .* does not see the test object of m1") // each has its own
-	s.pipe("", "archive set s3://another-bucket"+at, exitUsage, "server m1 cannot use s3://another-bucket", "(?i)bucket")
+	// Each has its own.
+	s.pipe("", "archive set file:///proc/self/cwd", exitUsage, "server m2 .* does not see the test object of m1")
+	s.pipe(
+		"", "archive set s3://another-bucket"+at, exitUsage, "server m1 cannot use s3://another-bucket", "(?i)bucket",
+	)
 	bucket.Refuse(http.StatusForbidden)
 	s.pipe("", "archive set "+bucket.Location.URL+at, exitUsage, "(?i)denied")
 	s.do("archive get", "off")
@@ -70,7 +79,9 @@ func TestAnAdminLooksAfterTheArchive_long(t *testing.T) {
 	s.untilStatus("the archive " + bucket.Location.URL + " cannot be written")
 	s.do("archive get", "failing since")
 	s.pipe("", "archive delete", exitUnavailable, "--force")
-	if page := server.metrics(); !strings.Contains(page, "\norrery_archive_failing 1\n") || strings.Contains(page, "\norrery_archive_rows_waiting 0\n") {
+	page := server.metrics()
+	if !strings.Contains(page, "\norrery_archive_failing 1\n") ||
+		strings.Contains(page, "\norrery_archive_rows_waiting 0\n") {
 		t.Error("the metrics do not show the failure")
 	}
 	c, err := public.New(s.addr, public.Options{})
@@ -79,7 +90,8 @@ func TestAnAdminLooksAfterTheArchive_long(t *testing.T) {
 	}
 	s.poll(func() error { // the web interface shows these
 		var o api.Overview
-		if _, err := c.Do(ctx, public.Request{Path: "/v1/overview"}, &o); err != nil || strings.Contains(strings.Join(o.OtherProblems, " "), "the archive") {
+		_, err := c.Do(ctx, public.Request{Path: "/v1/overview"}, &o)
+		if err != nil || strings.Contains(strings.Join(o.OtherProblems, " "), "the archive") {
 			return err
 		}
 		return errors.New("the overview does not have the problem")
@@ -93,7 +105,8 @@ func TestAnAdminLooksAfterTheArchive_long(t *testing.T) {
 	s.until("status")
 	s.do("archive delete", "is off")
 	s.do("audit", "set_archive", "flush_archive", "delete_archive")
-	if a, err := c.SetArchive(ctx, public.ArchiveLocation{URL: "file://" + s.dir}); err != nil || a.URL != "file://"+s.dir {
+	if a, err := c.SetArchive(ctx, public.ArchiveLocation{URL: "file://" + s.dir}); err != nil ||
+		a.URL != "file://"+s.dir {
 		t.Errorf("a folder: %+v, %v", a, err)
 	}
 	if _, err := c.DeleteArchive(ctx); err != nil {

@@ -67,7 +67,7 @@ func attentionByJob(ctx context.Context, c *client.Client) map[string]api.Attent
 	all, _ := c.Attention(ctx, "")
 	byJob := map[string]api.Attention{}
 	for _, a := range all {
-		if first, has := byJob[a.Job]; !has || first.Acknowledged != nil && a.Acknowledged == nil {
+		if first, has := byJob[a.Job]; !has || (first.Acknowledged != nil && a.Acknowledged == nil) {
 			byJob[a.Job] = a
 		}
 	}
@@ -77,11 +77,15 @@ func attentionByJob(ctx context.Context, c *client.Client) map[string]api.Attent
 // withAttention shows in a table of jobs why each needs attention: as its status, and in two more columns.
 func withAttention(t printer.Table, byJob map[string]api.Attention) printer.Table {
 	status := slices.Index(t.Columns, "STATUS")
-	t.Columns, t.Optional = append(t.Columns, "CAUSE", "CURE"), append(t.Optional, "EXECUTOR", "SUCCEEDED", "FAILED")
+	t.Columns = append(t.Columns, "CAUSE", "CURE")
+	t.Optional = append(t.Optional, "EXECUTOR", "SUCCEEDED", "FAILED")
 	for i, row := range t.Rows {
 		cause, cure := "-", "-"
 		if a, has := byJob[row[0]]; has {
-			if row[status], cause, cure = a.Kind, a.Cause, a.Cure.String(); a.Acknowledged != nil {
+			cure = a.Cure.String()
+			row[status] = a.Kind
+			cause = a.Cause
+			if a.Acknowledged != nil {
 				cure = describeAcknowledgement(a.Acknowledged)
 			}
 		}

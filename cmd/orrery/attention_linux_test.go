@@ -71,7 +71,12 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 	}
 	defer s.write("up", "")
 	cases := map[attention.Kind]struct{ job, cause, action, command string }{
-		attention.Late:         {"payroll", `its finish_by \S+ UTC for \S+ cannot hold, since hours has failed`, "retry", `execution retry \d+`},
+		attention.Late: {
+			"payroll",
+			`its finish_by \S+ UTC for \S+ cannot hold, since hours has failed`,
+			"retry",
+			`execution retry \d+`,
+		},
 		attention.Paused:       {"statements", "exit code 60", "retry", `execution retry \d+`},
 		attention.Failed:       {"enrich", "exit code 4", "retry", `execution retry \d+`},
 		attention.Missed:       {"nas", "no ping arrived in time", "inspect", "execution why nas"},
@@ -82,12 +87,20 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 		attention.Notification: {"tells", "404", "edit", "job export tells"},
 	}
 	s.untilStatus("payroll is late", "tells has a notification")
-	s.pollFor(2*time.Minute, func() error { _, err := s.try("", "status", exitFailed, "of reindex has waited"); return err })
+	s.pollFor(2*time.Minute, func() error {
+		_, err := s.try("", "status", exitFailed, "of reindex has waited")
+		return err
+	})
 	places := map[string]string{
-		"top": s.do("top --once"), "job list": s.do("job list"), "job list --status attention": s.do("job list --status attention"),
-		"the tool jobs": s.assistant("jobs", arguments{"status": "attention"}),
+		"top":                         s.do("top --once"),
+		"job list":                    s.do("job list"),
+		"job list --status attention": s.do("job list --status attention"),
+		"the tool jobs":               s.assistant("jobs", arguments{"status": "attention"}),
 	}
-	summaries := map[string]string{"status": s.pipe("", "status", exitFailed), "the tool status": s.assistant("status", nil)}
+	summaries := map[string]string{
+		"status":          s.pipe("", "status", exitFailed),
+		"the tool status": s.assistant("status", nil),
+	}
 	metrics := s.metrics()
 	for _, kind := range attention.Kinds {
 		c := cases[kind]
@@ -106,17 +119,22 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 				expect(place, text, fmt.Sprintf(`- .*%s .*(%s).*orrery %s`, c.job, c.cause, c.command))
 			}
 		}
-		expect("metrics", metrics, fmt.Sprintf(`orrery_job_attention\{cure=%q,cure_job="\w+",job_name=%q,kind=%q\} 1`, c.action, c.job, kind))
+		expect("metrics", metrics, fmt.Sprintf(`orrery_job_attention\{cure=%q,cure_job="\w+",job_name=%q,kind=%q\} 1`,
+			c.action, c.job, kind))
 	}
-	if strings.Contains(places["job list --status attention"], "clean") || strings.Contains(summaries["status"], "has no end") {
-		t.Errorf("clean is listed, or the pause of one job is a problem of its own:\n%s\n%s", places["job list --status attention"], summaries["status"])
+	if strings.Contains(places["job list --status attention"], "clean") ||
+		strings.Contains(summaries["status"], "has no end") {
+		t.Errorf("clean is listed, or the pause of one job is a problem of its own:\n%s\n%s",
+			places["job list --status attention"], summaries["status"])
 	}
 
 	s.do("job acknowledge hours payroll statements enrich nas train reindex upload tells --note known")
 	s.do("status", "all is well", `KNOWN +nas \(missed\): acknowledged by .*: known`)
 	s.do("job list --status attention -o json", `^\[\]`)
 	s.do("job list --status acknowledged", `load .* stranded .*acknowledged by`)
-	if metrics := s.metrics(); regexp.MustCompile(`(?m)^orrery_jobs?_(needing_)?attention.* [1-9]`).MatchString(metrics) || !strings.Contains(metrics, `job_name="nas",kind="missed"} 0`) {
+	if metrics := s.metrics(); regexp.MustCompile(
+		`(?m)^orrery_jobs?_(needing_)?attention.* [1-9]`,
+	).MatchString(metrics) || !strings.Contains(metrics, `job_name="nas",kind="missed"} 0`) {
 		t.Errorf("after all was acknowledged, the metrics are:\n%s", metrics)
 	}
 }
@@ -165,7 +183,11 @@ func TestARunAloneLeavesAJoinStranded_long(t *testing.T) {
 	s.write("up", "")
 	s.do("job run enrich --wait", retry)
 	s.pipe("", "status", exitFailed, "job (load|board) is stranded: its chain stopped at enrich.*"+retry)
-	s.do("execution why load", `clean succeeded in the chain of execution 1, as execution \d; enrich succeeded on its own`, retry)
+	s.do(
+		"execution why load",
+		`clean succeeded in the chain of execution 1, as execution \d; enrich succeeded on its own`,
+		retry,
+	)
 
 	s.do("job retry enrich", "retrying execution "+broken)
 	s.untilFile("ran", "load", "board")
@@ -230,7 +252,10 @@ func TestADeliveredNotificationEndsTheAttention_long(t *testing.T) {
 		}
 	}))
 	defer receiver.Close()
-	s.apply(fmt.Sprintf(`{name: tells, schedule: "@manually", notify: {after: {url: "%s/hook?token=hunter2"}}, command: "true"}`, receiver.URL))
+	s.apply(fmt.Sprintf(
+		`{name: tells, schedule: "@manually", notify: {after: {url: "%s/hook?token=hunter2"}}, command: "true"}`,
+		receiver.URL,
+	))
 	s.do("job run tells")
 	s.untilStatus("tells has a notification that was not delivered: .*502")
 	if text := s.pipe("", "status -o json", exitFailed); strings.Contains(text, "hunter2") {

@@ -67,7 +67,8 @@ func auditAfter(ctx context.Context, c *client.Client, query client.AuditQuery, 
 		if err != nil {
 			return nil, err
 		}
-		if rows = slices.DeleteFunc(rows, func(row api.AuditRow) bool { return row.ID <= id }); len(rows) <= query.Limit/2 {
+		rows = slices.DeleteFunc(rows, func(row api.AuditRow) bool { return row.ID <= id })
+		if len(rows) <= query.Limit/2 {
 			return rows, nil
 		}
 	}

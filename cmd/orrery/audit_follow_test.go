@@ -48,13 +48,16 @@ func TestAuditFollow(t *testing.T) {
 			if err := json.Unmarshal([]byte(line), &row); err != nil || row.ID != next {
 				t.Errorf("got %q, want entry %d", line, next)
 			}
-			if next++; next > written {
+			next++
+			if next > written {
 				interrupt()
 			}
 		}
 		return len(text), nil
 	})
-	args := []string{"audit", "--follow", "-o", "json", "--limit", "2", "--every", "100ms", "--patience", "0", "--addr", server.URL}
+	args := []string{
+		"audit", "--follow", "-o", "json", "--limit", "2", "--every", "100ms", "--patience", "0", "--addr", server.URL,
+	}
 	if code := execute(ctx, args, nil, out, io.Discard); code != exitOK || next != written+1 {
 		t.Errorf("exit code %d before entry %d", code, next)
 	}

@@ -7,12 +7,17 @@ func TestABackfillPassesItsDatesAlongTheChain_long(t *testing.T) {
 	s.apply(`
 - {name: ledger, schedule: "0 0 2 * * * 2020-2024,2100", for_date: previous, days: {except: ["SAT,SUN"]}, command: "echo $ORRERY_DATE >> DIR/ledger; test $ORRERY_DATE != 2024-03-05"}
 - {name: publish, needs: [{job: ledger}], overlap: queue, command: "echo $ORRERY_DATE >> DIR/publish"}`)
-	s.do("job backfill ledger --from 2024-02-29 --to 2024-03-04 --dry-run", `ledger +3 .* 2024-03-01 02:00:00Z +2024-03-05 02:00:00Z`)
+	s.do(
+		"job backfill ledger --from 2024-02-29 --to 2024-03-04 --dry-run",
+		`ledger +3 .* 2024-03-01 02:00:00Z +2024-03-05 02:00:00Z`,
+	)
 	s.do("job backfill ledger --from 2024-02-29 --to 2024-03-04 --latest-first --wait")
 	s.untilFile("ledger", "2024-03-04", "2024-03-01", "2024-02-29")
 	s.untilFile("publish", "2024-03-04", "2024-03-01", "2024-02-29")
 	s.do("job history publish", `DATE\n`, `2024-02-29\n`)
-	s.pipe("", "job backfill ledger --from 2024-03-05 --to 2024-03-06 --wait", exitFailed, "1 of 3 runs did not succeed")
+	s.pipe(
+		"", "job backfill ledger --from 2024-03-05 --to 2024-03-06 --wait", exitFailed, "1 of 3 runs did not succeed",
+	)
 	s.pipe("", "job backfill ledger --from 2020-01-01 --to 2024-03-06", exitUsage, "512")
 }
 
@@ -35,14 +40,25 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 - {name: check, needs: [{job: load}], command: "test -e DIR/mended -o $ORRERY_DATE = 2024-03-02"}`)
 	s.pipe("", "job backfill check --from 2024-03-01 --to 2024-03-03", exitUsage, "backfill load, and check follows")
 	s.pipe("", "job backfill load --failed", exitConflict, "has had no backfill")
-	s.pipe("", "job backfill load --from 2024-03-01 --to 2024-03-03 -p tag=x --wait", exitFailed, "2 of 6 runs did not succeed", `check .* 2024-03-01,2024-03-03`)
+	s.pipe(
+		"",
+		"job backfill load --from 2024-03-01 --to 2024-03-03 -p tag=x --wait",
+		exitFailed,
+		"2 of 6 runs did not succeed",
+		`check .* 2024-03-01,2024-03-03`,
+	)
 	s.write("mended", "")
 	s.do("job backfill load --failed --wait")
 	s.untilFile("load", "x2024-03-01", "x2024-03-02", "x2024-03-03", "x2024-03-01", "x2024-03-03")
 	s.pipe("", "job backfill load --failed", exitConflict, "has no dates that did not succeed")
 
 	s.apply(`{name: stops, schedule: "0 0 0 * * * 2024,2100", command: "echo $ORRERY_DATE >> DIR/stops; test $ORRERY_DATE != 2024-03-02"}`)
-	s.pipe("", "job backfill stops --from 2024-03-01 --to 2024-03-04 --stop-on-failure --wait", exitFailed, "3 of 4 runs did not succeed")
+	s.pipe(
+		"",
+		"job backfill stops --from 2024-03-01 --to 2024-03-04 --stop-on-failure --wait",
+		exitFailed,
+		"3 of 4 runs did not succeed",
+	)
 	s.untilFile("stops", "2024-03-01", "2024-03-02")
 }
 

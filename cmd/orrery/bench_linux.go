@@ -42,7 +42,8 @@ func benchCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if o.Settings, err = settingsOf(settings); err != nil {
+			o.Settings, err = settingsOf(settings)
+			if err != nil {
 				return err
 			}
 			return runBench(cmd, o, s, chosen)
@@ -52,19 +53,36 @@ func benchCommand() *cobra.Command {
 	f.IntVar(&o.Servers, "servers", 3, "number of servers to start")
 	f.StringVar(&o.Dir, "dir", "", "folder for the clusters' data (default: the system's temporary folder)")
 	f.StringArrayVar(&settings, "set", nil, "key=value for the members' configuration; repeatable")
-	f.StringVar(&o.Program, "program", "", "path of the orrery program that the members run, to compare releases (default: this one)")
+	f.StringVar(
+		&o.Program,
+		"program",
+		"",
+		"path of the orrery program that the members run, to compare releases (default: this one)",
+	)
 	f.BoolVar(&o.Keep, "keep", false, "keep the clusters' data")
-	f.StringVar(&o.Addr, "addr", "", "API URL of a running cluster to measure instead: writes, executions and lateness only")
+	f.StringVar(
+		&o.Addr, "addr", "", "API URL of a running cluster to measure instead: writes, executions and lateness only",
+	)
 	f.StringVar(&o.Token, "token", "", "API token (default: ORRERY_TOKEN)")
 	f.StringVar(&o.Sink, "sink", "127.0.0.1:0", "host:port to listen on for the jobs' calls; members must reach it")
 	f.IntVar(&o.Clients, "clients", 32, "number of concurrent clients")
 	f.DurationVar(&o.Duration, "duration", time.Minute, "duration of each load")
 	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800; for burst 400,800,1200; for calendar and lock 1000; for bookings 200; for remote, 500 workers)")
-	f.BoolVar(&o.Archive, "archive", false, "for executions: repeat each load with an archive on a stand-in for S3, and with one that hangs")
+	f.BoolVar(
+		&o.Archive,
+		"archive",
+		false,
+		"for executions: repeat each load with an archive on a stand-in for S3, and with one that hangs",
+	)
 	f.IntVar(&o.Kills, "kills", 20, "number of leaders to kill or stop")
 	f.IntVar(&o.Idle, "idle", 0, "number of idle jobs in the cluster during failovers")
 	f.IntSliceVar(&o.Jobs, "jobs", []int{1_000, 10_000, 100_000}, "job counts for scale")
-	f.IntVar(&o.Bookings, "bookings", 100_000, "number of bookings that wait, for bookings; with those of the load, a cluster holds a million")
+	f.IntVar(
+		&o.Bookings,
+		"bookings",
+		100_000,
+		"number of bookings that wait, for bookings; with those of the load, a cluster holds a million",
+	)
 	s.addFlags(cmd, false)
 	cmd.AddCommand(chaosCommand())
 	return cmd
@@ -141,13 +159,16 @@ func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench
 	if slices.ContainsFunc(slices.Concat(o.Rates, o.Jobs, []int{o.Bookings}), func(n int) bool { return n < 1 }) {
 		return usagef("--rate, --jobs and --bookings: expected numbers from 1")
 	}
-	if o.Archive && (o.Addr != "" || !slices.ContainsFunc(chosen, func(m bench.Measurement) bool { return m.Name == "executions" })) {
+	if o.Archive &&
+		(o.Addr != "" ||
+			!slices.ContainsFunc(chosen, func(m bench.Measurement) bool { return m.Name == "executions" })) {
 		return usagef("--archive: expected the measurement executions, without --addr")
 	}
 	if slices.ContainsFunc(o.Jobs, func(n int) bool { return n > store.MaxJobs }) {
 		return usagef("--jobs: expected at most %d, the limit of a cluster", store.MaxJobs)
 	}
-	if o.Program, err = programOr(o.Program, o.Addr != ""); err != nil {
+	o.Program, err = programOr(o.Program, o.Addr != "")
+	if err != nil {
 		return err
 	}
 	o.Token, o.Addr = tokenOr(o.Token), addressOf(o.Addr)
@@ -223,20 +244,32 @@ func chaosCommand() *cobra.Command {
 	_ = f.MarkHidden("patience")
 	f.Lookup("addr").Usage = "API URL of the running cluster to break (default: start one)"
 	for fault, effect := range map[string]string{
-		bench.Kill: "kills a member's agent", bench.Pause: "freezes a member", bench.Cut: "isolates a member from the others", bench.Slow: "slows down a member or its links",
+		bench.Kill:  "kills a member's agent",
+		bench.Pause: "freezes a member",
+		bench.Cut:   "isolates a member from the others",
+		bench.Slow:  "slows down a member or its links",
 	} {
 		c.broken[fault] = f.String(fault, "", "command that "+effect+"; {{.Member}} is the member's name")
 	}
 	f.StringVar(&c.heal, "heal", "", "command that undoes the fault {{.Fault}}")
-	f.StringVar(&c.containers, "containers", "", "use docker instead of commands: the name of a member's container, with {{.Member}}")
-	f.StringSliceVar(&c.Members, "members", nil, "break only these members (default: every member that the quorum can spare)")
+	f.StringVar(
+		&c.containers,
+		"containers",
+		"",
+		"use docker instead of commands: the name of a member's container, with {{.Member}}",
+	)
+	f.StringSliceVar(
+		&c.Members, "members", nil, "break only these members (default: every member that the quorum can spare)",
+	)
 	f.DurationVar(&c.For, "duration", 5*time.Minute, "total duration")
 	f.DurationVar(&c.Down, "for", 10*time.Second, "how long each member stays broken")
 	f.DurationVar(&c.Every, "every", 15*time.Second, "pause between a recovery and the next fault")
 	f.IntVar(&c.Rate, "rate", 10, "executions due per second")
 	f.Uint64Var(&c.Seed, "seed", 1, "seed for choosing members and faults")
 	f.StringVar(&o.Sink, "sink", "", "host:port to listen on for the jobs' calls; members must reach it (default: the local address that routes to --addr)")
-	f.StringVar(&c.compare, "compare", "", "show the results next to those of an earlier run, a file written with -o json")
+	f.StringVar(
+		&c.compare, "compare", "", "show the results next to those of an earlier run, a file written with -o json",
+	)
 	f.BoolVar(&c.dryRun, "dry-run", false, "only show what would be done")
 	f.BoolVarP(&c.yes, "yes", "y", false, "do not ask for confirmation")
 	f.IntVar(&o.Servers, "servers", 3, "number of servers to start")
@@ -257,7 +290,9 @@ func (c chaosFlags) breaker(remote bool) (bench.Breaker, error) {
 	own := len(commands) > 0 || c.heal != ""
 	switch {
 	case !remote && (own || c.containers != ""):
-		return nil, usagef("--kill, --pause, --cut, --slow, --heal and --containers need --addr, the API of the cluster to break")
+		return nil, usagef(
+			"--kill, --pause, --cut, --slow, --heal and --containers need --addr, the API of the cluster to break",
+		)
 	case !remote:
 		return nil, nil
 	case own && c.containers != "":
@@ -265,7 +300,9 @@ func (c chaosFlags) breaker(remote bool) (bench.Breaker, error) {
 	case c.containers != "":
 		return bench.Containers(c.containers)
 	case len(commands) == 0:
-		return nil, usagef("--addr needs a way to break members: --kill 'COMMAND {{.Member}}' and --heal, or --containers")
+		return nil, usagef(
+			"--addr needs a way to break members: --kill 'COMMAND {{.Member}}' and --heal, or --containers",
+		)
 	}
 	return bench.Commands(commands, c.heal)
 }
@@ -283,20 +320,27 @@ func runChaos(cmd *cobra.Command, o bench.Options, c chaosFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	if c.Breaker, err = c.breaker(c.to.cfg.Address != ""); err != nil {
+	c.Breaker, err = c.breaker(c.to.cfg.Address != "")
+	if err != nil {
 		return err
 	}
 	if c.to.cfg.Address != "" {
 		c.to.cfg.CAFile = cmp.Or(c.to.cfg.CAFile, text.Unquoted(os.Getenv("ORRERY_CA_FILE")))
-		if o.TLS, err = client.TLS(c.to.cfg); err != nil {
+		o.TLS, err = client.TLS(c.to.cfg)
+		if err != nil {
 			return err
 		}
 	}
-	if o.Settings, err = settingsOf(c.settings); err != nil {
+	o.Settings, err = settingsOf(c.settings)
+	if err != nil {
 		return err
 	}
-	o.Token, o.Addr, o.Clients, o.Links = tokenOr(c.to.cfg.Token), addressOf(c.to.cfg.Address), 8, true
-	if o.Program, err = os.Executable(); err != nil {
+	o.Token = tokenOr(c.to.cfg.Token)
+	o.Addr = addressOf(c.to.cfg.Address)
+	o.Clients = 8
+	o.Links = true
+	o.Program, err = os.Executable()
+	if err != nil {
 		return err
 	}
 	if o.Addr == "" && o.Sink == "" {

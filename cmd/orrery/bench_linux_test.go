@@ -69,7 +69,8 @@ func TestBenchChoosesMeasurements(t *testing.T) {
 			}
 		}
 	}
-	if got, err := settingsOf([]string{"a=b=c", "d="}); err != nil || !maps.Equal(got, map[string]any{"a": "b=c", "d": ""}) {
+	got, err := settingsOf([]string{"a=b=c", "d="})
+	if err != nil || !maps.Equal(got, map[string]any{"a": "b=c", "d": ""}) {
 		t.Errorf("settings: %v, %v", got, err)
 	}
 }
@@ -81,21 +82,32 @@ func TestBenchOfARunningCluster(t *testing.T) {
 		members = append(members, api.Member{Name: name, Status: api.MemberAlive, Server: true, Incarnation: 1})
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) { _ = json.NewEncoder(w).Encode(members) })
-	mux.HandleFunc("GET /v1/leader", func(w http.ResponseWriter, r *http.Request) { _ = json.NewEncoder(w).Encode(members[0]) })
+	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) {
+		_ = json.NewEncoder(w).Encode(members)
+	})
+	mux.HandleFunc("GET /v1/leader", func(w http.ResponseWriter, r *http.Request) {
+		_ = json.NewEncoder(w).Encode(members[0])
+	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	host := strings.TrimPrefix(server.URL, "http://") + "/"
-	stdout, stderr, code := run(t, "", "bench", "chaos", "--addr", host, "--kill", "x {{.Member}}", "--heal", "y {{.Member}}", "--members", "two", "--dry-run")
-	if code != exitOK || stdout != "" || !strings.Contains(stderr, "one of two at a time is broken for 10s") || !strings.Contains(stderr, "x two") {
+	stdout, stderr, code := run(
+		t, "", "bench", "chaos", "--addr", host, "--kill", "x {{.Member}}", "--heal",
+		"y {{.Member}}", "--members", "two", "--dry-run",
+	)
+	if code != exitOK || stdout != "" || !strings.Contains(stderr, "one of two at a time is broken for 10s") ||
+		!strings.Contains(stderr, "x two") {
 		t.Errorf("exit code %d:\n%s%s", code, stdout, stderr)
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	for format, want := range map[string]string{"json": `"measurement": "writes"`, "table": "interrupted"} {
 		var out, stderr strings.Builder
-		code := execute(stopped, []string{"bench", "writes", "--addr", host, "-o", format}, strings.NewReader(""), &out, &stderr)
-		if code != exitOK || !strings.Contains(out.String(), want) || !strings.Contains(stderr.String(), "writing jobs 0 to 1000 with 32 clients\n") {
+		code := execute(
+			stopped, []string{"bench", "writes", "--addr", host, "-o", format}, strings.NewReader(""), &out, &stderr,
+		)
+		if code != exitOK || !strings.Contains(out.String(), want) ||
+			!strings.Contains(stderr.String(), "writing jobs 0 to 1000 with 32 clients\n") {
 			t.Errorf("%s: exit code %d:\n%s%s", format, code, &out, &stderr)
 		}
 	}

@@ -84,13 +84,14 @@ func bookingRetryCommand() *cobra.Command {
 	})
 }
 
-// failedKeys returns the keys of all failed bookings of a job. They are read before any is retried, since one that fails
-// again joins the end of the list.
+// failedKeys returns the keys of all failed bookings of a job. They are read before any is retried, since one that
+// fails again joins the end of the list.
 func failedKeys(ctx context.Context, c *client.Client, job string) (keys []string, err error) {
 	for q := (client.BookingQuery{Failed: true, Limit: 500}); ; {
 		page, _, err := c.Bookings(ctx, job, q)
 		for _, b := range page {
-			keys, q.After = append(keys, b.Key), b
+			keys = append(keys, b.Key)
+			q.After = b
 		}
 		if err != nil || len(page) < q.Limit {
 			return keys, err
@@ -99,10 +100,15 @@ func failedKeys(ctx context.Context, c *client.Client, job string) (keys []strin
 }
 
 // oneBookingCommand returns a command that shows the booking that do returns.
-func oneBookingCommand(verb, short string, do func(c *client.Client, ctx context.Context, job, key string) (api.Booking, error)) *cobra.Command {
+func oneBookingCommand(
+	verb, short string, do func(c *client.Client, ctx context.Context, job, key string) (api.Booking, error),
+) *cobra.Command {
 	var s outputFlags
 	cmd := withClient(&cobra.Command{
-		Use: verb + " JOB KEY", Short: short, Args: checkArgs(cobra.ExactArgs(2)), ValidArgsFunction: completeFirst(jobNames),
+		Use:               verb + " JOB KEY",
+		Short:             short,
+		Args:              checkArgs(cobra.ExactArgs(2)),
+		ValidArgsFunction: completeFirst(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
 		return show(cmd, s, func(ctx context.Context) (api.Booking, error) { return do(c, ctx, given[0], given[1]) },
 			func(b api.Booking) printer.Table { return bookingTable([]api.Booking{b}) })
@@ -114,7 +120,15 @@ func oneBookingCommand(verb, short string, do func(c *client.Client, ctx context
 func bookingTable(all []api.Booking) printer.Table {
 	t := printer.Table{Columns: []string{"KEY", "AT", "STATE", "EXECUTION", "FROM", "VALUES", "REASON"}}
 	for _, b := range all {
-		t.Add(b.Key, b.At, b.State, orDash(b.Execution), orDash(b.BookedBy()), orDash(api.DescribeValues(b.Values)), orDash(cmp.Or(b.Error, b.Reason)))
+		t.Add(
+			b.Key,
+			b.At,
+			b.State,
+			orDash(b.Execution),
+			orDash(b.BookedBy()),
+			orDash(api.DescribeValues(b.Values)),
+			orDash(cmp.Or(b.Error, b.Reason)),
+		)
 	}
 	return t.WithoutEmpty("EXECUTION", "VALUES", "REASON")
 }

@@ -27,14 +27,21 @@ func TestACalendarIsImportedEditedAndRestored_long(t *testing.T) {
 	zone, date := noonZone()
 	ics := "BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nDTSTART;VALUE=DATE:%s\r\nDTEND;VALUE=DATE:%s\r\nSUMMARY:Founders Day\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"
 	compact := strings.NewReplacer("-", "").Replace
-	s.pipe(fmt.Sprintf(ics, compact(date(1)), compact(date(2))), "calendar import - --name closed --apply", exitOK, `create +calendar closed`)
+	s.pipe(
+		fmt.Sprintf(ics, compact(date(1)), compact(date(2))),
+		"calendar import - --name closed --apply",
+		exitOK,
+		`create +calendar closed`,
+	)
 	s.apply(`{name: daily, schedule: "0 8 * * *", timezone: ` + zone + `, days: {except: [closed]}, command: "true"}`)
 	s.do("job next daily -n 1", date(2)+`\n`)
 	s.do("calendar list", `closed .* daily`)
 	s.pipe("", "calendar delete closed", exitConflict, "daily")
 
 	edit := "{calendar: closed, dates: [" + date(1) + ".." + date(3) + "]}"
-	s.pipe(edit, "job plan -f - --diff", exitFailed, `update +calendar closed`, `(?m)^daily +20`, `(?m)^-.*Founders Day`)
+	s.pipe(
+		edit, "job plan -f - --diff", exitFailed, `update +calendar closed`, `(?m)^daily +20`, `(?m)^-.*Founders Day`,
+	)
 	s.do("job next daily -n 1", date(2)+`\n`)
 	s.apply(edit, "due times of 1 job")
 	s.do("job next daily -n 1", date(4)+`\n`)
@@ -42,12 +49,21 @@ func TestACalendarIsImportedEditedAndRestored_long(t *testing.T) {
 	s.apply(s.do("calendar get closed 1"))
 	s.do("job next daily -n 1", date(2)+`\n`)
 	s.do("pause set weekly --schedule '0 1 * * SUN' --for 4h --members role=db")
-	s.do("pause set later --from 2199-01-01T00:00 --for 2h --timezone Europe/Berlin --jobs daily", "until 2199-01-01 02:00 CET")
+	s.do(
+		"pause set later --from 2199-01-01T00:00 --for 2h --timezone Europe/Berlin --jobs daily",
+		"until 2199-01-01 02:00 CET",
+	)
 	s.do("pause delete later")
 	s.do("calendar versions closed", `(?m)^3 .*\n2 .*\n1 `)
 	s.pipe(s.do("job export"), "job plan -f -", exitOK, "unchanged: 3 definitions")
 	s.pipe(s.do("job export -o json"), "job plan -f -", exitOK, "unchanged: 3 definitions")
-	s.pipe("name: typo\nschedule: '@daily'\ncommand: 'true'\ndays: {except: [closd]}", "job apply -f -", exitUsage, `stdin:4`, `did you mean "?closed`)
+	s.pipe(
+		"name: typo\nschedule: '@daily'\ncommand: 'true'\ndays: {except: [closd]}",
+		"job apply -f -",
+		exitUsage,
+		`stdin:4`,
+		`did you mean "?closed`,
+	)
 }
 
 func TestStatusWarnsOfACalendarThatRanOut_long(t *testing.T) {
@@ -106,8 +122,12 @@ func TestALateReportIsAnnouncedAndReleased_long(t *testing.T) {
 
 func TestHolidaysAreReadAsTheyAreEncoded(t *testing.T) {
 	shiftJIS, _ := japanese.ShiftJIS.NewEncoder().String("国民の祝日・休日月日,国民の祝日・休日名称\r\n2027/1/1,元日\r\n")
-	for _, file := range []string{shiftJIS, "BEGIN:VCALENDAR\nBEGIN:VEVENT\nDTSTART:20270101\nSUMMARY:\xe5\r\n \x85\x83日\nEND:VEVENT\nEND:VCALENDAR"} {
-		if out, stderr, _ := run(t, file, "calendar", "import", "-", "--name", "japan"); !strings.Contains(out, "2027-01-01 元日") {
+	for _, file := range []string{
+		shiftJIS,
+		"BEGIN:VCALENDAR\nBEGIN:VEVENT\nDTSTART:20270101\nSUMMARY:\xe5\r\n \x85\x83日\nEND:VEVENT\nEND:VCALENDAR",
+	} {
+		out, stderr, _ := run(t, file, "calendar", "import", "-", "--name", "japan")
+		if !strings.Contains(out, "2027-01-01 元日") {
 			t.Errorf("%q: %s%s", file, out, stderr)
 		}
 	}

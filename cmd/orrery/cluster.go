@@ -134,7 +134,11 @@ func healthCommand() *cobra.Command {
 		if leader && !h.Leader {
 			return orrery.Errorf(orrery.Unavailable, "this member is not the leader")
 		}
-		return show(cmd, s, func(context.Context) (api.Health, error) { return h, nil }, func(h api.Health) printer.Table { return printer.Table{Columns: []string{h.Status}} })
+		return show(cmd,
+			s,
+			func(context.Context) (api.Health, error) { return h, nil },
+			func(h api.Health) printer.Table { return printer.Table{Columns: []string{h.Status}} },
+		)
 	})
 	s.addFlags(cmd, false)
 	cmd.Flags().BoolVar(&live, "live", false, "check only that the agent responds")
@@ -169,7 +173,8 @@ func auditCommand() *cobra.Command {
 		if err := written.check(); err != nil {
 			return err
 		}
-		if query.From, query.To = written.bounds(time.Now()); follow {
+		query.From, query.To = written.bounds(time.Now())
+		if follow {
 			return followAudit(cmd, c, query, s)
 		}
 		return show(cmd, s, func(ctx context.Context) ([]api.AuditRow, error) {
@@ -181,7 +186,13 @@ func auditCommand() *cobra.Command {
 	f.StringVar(&query.Job, "job", "", "show only changes to this job")
 	f.StringVar(&query.Who, "who", "", "show only actions of this person or token")
 	written.addFlags(f, "show only entries written")
-	f.BoolVarP(&follow, "follow", "f", false, "show the oldest first, then new entries as they are written; with -o json, one per line")
+	f.BoolVarP(
+		&follow,
+		"follow",
+		"f",
+		false,
+		"show the oldest first, then new entries as they are written; with -o json, one per line",
+	)
 	f.IntVar(&query.Limit, "limit", 50, "maximum number to show; 0 shows all")
 	scopeFlag(cmd, "show only entries of this scope")
 	s.addFlags(cmd, true)
@@ -189,9 +200,21 @@ func auditCommand() *cobra.Command {
 }
 
 func auditTable(rows []api.AuditRow) printer.Table {
-	t := printer.Table{Columns: []string{"AT", "WHO", "FROM", "MEMBER", "ACTION", "TARGET", "SCOPE", "VERSION", "EXECUTION"}}
+	t := printer.Table{
+		Columns: []string{"AT", "WHO", "FROM", "MEMBER", "ACTION", "TARGET", "SCOPE", "VERSION", "EXECUTION"},
+	}
 	for _, r := range rows {
-		t.Add(r.At.Time, r.Who, orDash(r.From), r.Member, r.Action, orDash(strings.Trim(r.Job+": "+r.About, ": ")), orDash(r.Scope), orDash(r.Version), orDash(r.Execution))
+		t.Add(
+			r.At.Time,
+			r.Who,
+			orDash(r.From),
+			r.Member,
+			r.Action,
+			orDash(strings.Trim(r.Job+": "+r.About, ": ")),
+			orDash(r.Scope),
+			orDash(r.Version),
+			orDash(r.Execution),
+		)
 	}
 	return t.WithoutEmpty("SCOPE")
 }

@@ -18,7 +18,11 @@ func TestLocalAgentIsFound(t *testing.T) {
 	secure := httptest.NewTLSServer(agent.server.Config.Handler)
 	t.Cleanup(secure.Close)
 	cert := filepath.Join(t.TempDir(), "cert.pem")
-	if err := os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o644); err != nil {
+	err := os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{
+		Type:  "CERTIFICATE",
+		Bytes: secure.Certificate().Raw,
+	}), 0o644)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("ORRERY_ADDR", "")
@@ -44,7 +48,12 @@ func TestLocalAgentIsFound(t *testing.T) {
 		t.Errorf("address from flags: exit code %d, %s", code, stderr)
 	}
 	for listens, want := range map[string]string{
-		":80": "127.0.0.1:80", "0.0.0.0:80": "127.0.0.1:80", "[::]:80": "127.0.0.1:80", "10.0.0.1:80": "10.0.0.1:80", "web:80": "web:80", "": "127.0.0.1:8080",
+		":80":         "127.0.0.1:80",
+		"0.0.0.0:80":  "127.0.0.1:80",
+		"[::]:80":     "127.0.0.1:80",
+		"10.0.0.1:80": "10.0.0.1:80",
+		"web:80":      "web:80",
+		"":            "127.0.0.1:8080",
 	} {
 		if got := dialAddress(listens); got != want {
 			t.Errorf("a listener at %q is dialled at %s, want %s", listens, got, want)
@@ -56,7 +65,8 @@ func TestLocalAgentIsFound(t *testing.T) {
 func TestHealthRetries(t *testing.T) {
 	asked := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked++; r.URL.Path == "/health/ready" && asked%3 != 0 {
+		asked++
+		if r.URL.Path == "/health/ready" && asked%3 != 0 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			w.Write([]byte(`{"status":"unhealthy","reason":"no leader is known"}`))
 			return
@@ -64,10 +74,12 @@ func TestHealthRetries(t *testing.T) {
 		w.Write([]byte(`{"status":"healthy"}`))
 	}))
 	defer server.Close()
-	if out, _, code := run(t, "", "health", "--addr", server.URL, "--patience", "1m"); code != 0 || out != "healthy\n" || asked != 3 {
+	out, _, code := run(t, "", "health", "--addr", server.URL, "--patience", "1m")
+	if code != 0 || out != "healthy\n" || asked != 3 {
 		t.Errorf("exit code %d, %q after %d requests", code, out, asked)
 	}
-	if _, stderr, code := run(t, "", "health", "--addr", server.URL); code != exitUnavailable || stderr != "orrery: no leader is known\n" || asked != 4 {
+	if _, stderr, code := run(t, "", "health", "--addr", server.URL); code != exitUnavailable ||
+		stderr != "orrery: no leader is known\n" || asked != 4 {
 		t.Errorf("exit code %d, %q after %d requests, want one more", code, stderr, asked)
 	}
 	if _, _, code := run(t, "", "health", "--live", "--addr", server.URL); code != 0 {

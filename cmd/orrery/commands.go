@@ -19,10 +19,15 @@ func addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(all...)
 	}
-	under("Daily work", statusCommand(), topCommand(), jobCommand(), executionCommand(), logsCommand(), bookingCommand(), upcomingCommand(), rehearseCommand(),
+	under("Daily work", statusCommand(), topCommand(), jobCommand(), executionCommand(),
+		logsCommand(), bookingCommand(), upcomingCommand(), rehearseCommand(),
 		pauseCommand(), resumeCommand(), calendarCommand(), resourceCommand())
-	under("Teams", scopeCommand(), tokenCommand(), secretCommand(), auditCommand(), loginCommand(), logoutCommand(), whoamiCommand())
-	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(), raftCommand(), snapshotCommand(), archiveCommand(), recordingCommand(), notifyCommand(),
+	under(
+		"Teams", scopeCommand(), tokenCommand(), secretCommand(), auditCommand(),
+		loginCommand(), logoutCommand(), whoamiCommand(),
+	)
+	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(),
+		raftCommand(), snapshotCommand(), archiveCommand(), recordingCommand(), notifyCommand(),
 		keygenCommand(), tlsCommand())
 	under("Tools", demoCommand(), mcpCommand(), benchCommand(), docCommand(), versionCommand())
 	root.SetHelpCommandGroupID("Tools")

@@ -29,13 +29,16 @@ func addCompletions(root *cobra.Command) {
 		"member": completeNames(memberNames),
 		"output": completeWords("yaml", "json"),
 		"param":  completeParams,
-		"reason": completeList(completeWords(namesOf(orrery.Reasons, func(r orrery.Reason) string { return string(r) })...)),
-		"scope":  completeNames(scopeNames),
-		"state":  completeList(completeWords(executionStates...)),
+		"reason": completeList(
+			completeWords(namesOf(orrery.Reasons, func(r orrery.Reason) string { return string(r) })...),
+		),
+		"scope": completeNames(scopeNames),
+		"state": completeList(completeWords(executionStates...)),
 	}
 	eachCommand(root, func(cmd *cobra.Command) {
 		for name, complete := range byFlag {
-			_ = cmd.RegisterFlagCompletionFunc(name, complete) // fails if the command lacks the flag, or completes it already
+			// Fails if the command lacks the flag, or completes it already.
+			_ = cmd.RegisterFlagCompletionFunc(name, complete)
 		}
 	})
 }
@@ -86,7 +89,9 @@ func completeNames(list func(context.Context, *client.Client) ([]string, error))
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
-		return slices.DeleteFunc(names, func(name string) bool { return !completable.MatchString(name) }), cobra.ShellCompDirectiveNoFileComp
+		return slices.DeleteFunc(names, func(name string) bool {
+			return !completable.MatchString(name)
+		}), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
@@ -113,7 +118,10 @@ func completeParams(cmd *cobra.Command, args []string, typed string) ([]string, 
 		params, err := paramsOf(ctx, c, args[0])
 		switch {
 		case !hasName:
-			return slices.DeleteFunc(slices.Sorted(maps.Keys(params)), func(name string) bool { _, has := given[name]; return has }), err
+			return slices.DeleteFunc(slices.Sorted(maps.Keys(params)), func(name string) bool {
+				_, has := given[name]
+				return has
+			}), err
 		case params[name].Type == "boolean":
 			return []string{"true", "false"}, err
 		}

@@ -33,11 +33,15 @@ type connection struct {
 }
 
 // withClient adds the connection flags to cmd and makes it call run with a client.
-func withClient(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, args []string) error) *cobra.Command {
+func withClient(
+	cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, args []string) error,
+) *cobra.Command {
 	return new(connection).withClient(cmd, run)
 }
 
-func (t *connection) withClient(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, args []string) error) *cobra.Command {
+func (t *connection) withClient(
+	cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, args []string) error,
+) *cobra.Command {
 	t.addFlags(cmd)
 	t.cfg.Latest = true
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -72,7 +76,12 @@ func withHint(err error) error {
 func (t *connection) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&t.cfg.Address, "addr", "", "URL of an agent's API (default: ORRERY_ADDR, or the local agent)")
-	f.StringVar(&t.cfg.Token, "token", "", "API token; prefer the variable, because other users can see flags (default: ORRERY_TOKEN)")
+	f.StringVar(
+		&t.cfg.Token,
+		"token",
+		"",
+		"API token; prefer the variable, because other users can see flags (default: ORRERY_TOKEN)",
+	)
 	f.StringVar(&t.cfg.CAFile, "ca-file", "", "CA certificates to trust (default: ORRERY_CA_FILE, or the system's)")
 	f.BoolVar(&t.cfg.SkipVerify, "insecure-skip-verify", false, "skip TLS verification (insecure)")
 	f.DurationVar(&t.cfg.Patience, "patience", 10*time.Second, "how long to retry while the cluster is unavailable")
@@ -105,20 +114,25 @@ func dialFlags(cmd *cobra.Command) (*client.Client, error) {
 func (t *connection) dial() (*client.Client, error) {
 	variable := func(name string) string { return text.Unquoted(os.Getenv(name)) }
 	t.cfg.Address = cmp.Or(t.cfg.Address, variable("ORRERY_ADDR"))
-	t.cfg.Token = cmp.Or(text.Unquoted(t.cfg.Token), variable("ORRERY_TOKEN")) // text.Unquoted also removes the line end of a token file from Windows
+	// text.Unquoted also removes the line end of a token file from Windows.
+	t.cfg.Token = cmp.Or(text.Unquoted(t.cfg.Token), variable("ORRERY_TOKEN"))
 	t.cfg.CAFile = cmp.Or(t.cfg.CAFile, variable("ORRERY_CA_FILE"))
 	if t.cfg.Address == "" {
 		local := localAgent(os.Environ())
-		t.cfg.Address, t.cfg.Socket = local.Address, local.Socket
+		t.cfg.Address = local.Address
+		t.cfg.Socket = local.Socket
 		if t.public { // an expired certificate does not make the agent unhealthy
-			t.cfg.SkipVerify, t.cfg.Token = true, ""
+			t.cfg.SkipVerify = true
+			t.cfg.Token = ""
 		} else if t.cfg.CAFile == "" {
-			t.cfg.CAFile, t.cfg.ServerName = local.CAFile, local.ServerName
+			t.cfg.CAFile = local.CAFile
+			t.cfg.ServerName = local.ServerName
 		}
 	}
 	if t.cfg.Token == "" && !t.public && !t.exchanges {
 		var err error
-		if t.cfg.IDTokens, err = idTokens(t.cfg.Address); err != nil {
+		t.cfg.IDTokens, err = idTokens(t.cfg.Address)
+		if err != nil {
 			return nil, err
 		} else if t.cfg.IDTokens == nil {
 			t.cfg.Token = savedToken(t.cfg.Address)
@@ -142,7 +156,8 @@ func apiFileWriter(dir string) func(url string) {
 		return nil
 	}
 	return func(url string) {
-		_ = os.WriteFile(filepath.Join(dir, apiFile), []byte(url+"\n"), 0o644) // without the file, clients use the configuration
+		// Without the file, clients use the configuration.
+		_ = os.WriteFile(filepath.Join(dir, apiFile), []byte(url+"\n"), 0o644)
 	}
 }
 
@@ -156,7 +171,8 @@ func localAgent(environ []string) client.Config {
 	found := client.Config{Address: "http://" + dialAddress(cfg.HTTPAddr)}
 	if cfg.TLSHTTPCertFile != "" {
 		found.Address = "https://" + dialAddress(cfg.HTTPAddr)
-		if found.ServerName = certificateName(cfg.TLSHTTPCertFile); found.ServerName != "" {
+		found.ServerName = certificateName(cfg.TLSHTTPCertFile)
+		if found.ServerName != "" {
 			found.CAFile = cfg.TLSHTTPCertFile // pin the certificate, regardless of its issuer
 		}
 	}

@@ -42,11 +42,16 @@ func TestWithoutAToken(t *testing.T) {
 	t.Setenv("ORRERY_TOKEN", "")
 	for _, c := range []struct{ ci, token, want string }{
 		{want: agent.URL + " requires an API token: run orrery login, or set ORRERY_TOKEN or --token"},
-		{ci: "true", want: agent.URL + " requires an API token: set ORRERY_ID_TOKEN for a pipeline that a scope lists, or ORRERY_TOKEN"},
+		{
+			ci: "true",
+			want: agent.URL +
+				" requires an API token: set ORRERY_ID_TOKEN for a pipeline that a scope lists, or ORRERY_TOKEN",
+		},
 		{token: "wrong", want: "not let in: Bearer wrong"},
 	} {
 		t.Setenv("CI", c.ci)
-		if _, stderr, code := run(t, "", "job", "list", "--addr", agent.URL, "--token", c.token); code != exitDenied || stderr != "orrery: "+c.want+"\n" {
+		_, stderr, code := run(t, "", "job", "list", "--addr", agent.URL, "--token", c.token)
+		if code != exitDenied || stderr != "orrery: "+c.want+"\n" {
 			t.Errorf("%+v: exit code %d, %q", c, code, stderr)
 		}
 	}

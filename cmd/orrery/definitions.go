@@ -154,13 +154,20 @@ func readAll(stdin io.Reader, path string, limit int64) ([]byte, error) {
 // declaration returns the request to apply the definitions. With prune, it refuses files without jobs,
 // because a failed command may have left them empty and pruning would then delete the cluster's jobs.
 func (all definitions) declaration(scope string, prune, allowEmpty bool) (api.Declaration, error) {
-	d := api.Declaration{Jobs: []api.Job{}, Named: all.named(), Scope: scope, Prune: prune && scope == "", PruneScope: prune && scope != ""}
+	d := api.Declaration{
+		Jobs:       []api.Job{},
+		Named:      all.named(),
+		Scope:      scope,
+		Prune:      prune && scope == "",
+		PruneScope: prune && scope != "",
+	}
 	if slices.ContainsFunc(all.each(), func(d *definition.Definition) bool { return d.Errors != nil }) {
 		_, err := validate(all, orrery.ClusterConfig{})
 		return d, err
 	}
 	if prune && !allowEmpty && (len(all.empty) > 0 || len(all.jobs) == 0) {
-		return d, usagef("--prune: no job is defined in %s, so jobs of the cluster might be deleted by mistake: confirm with --allow-empty", cmp.Or(strings.Join(all.empty, ", "), "the files"))
+		return d, usagef("--prune: no job is defined in %s, so jobs of the cluster might be deleted by mistake: confirm with --allow-empty",
+			cmp.Or(strings.Join(all.empty, ", "), "the files"))
 	}
 	for _, read := range all.jobs {
 		d.Jobs = append(d.Jobs, read.Job)

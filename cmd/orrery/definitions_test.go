@@ -22,8 +22,12 @@ import (
 
 // nasty are texts that encoders and parsers tend to mangle.
 var nasty = rapid.OneOf(
-	rapid.SampledFrom([]string{"", "07", "1.10", "+491701234567", "on", "No", "~", "null", "1e3", "0x1F", "2026-10-25", "12:30:00", "1_000", "*/5 * * * *", "@daily", "! a", "a: b", "a #b", "{{.X}}", "[ -f x ]",
-		"\"a\" b", "'", "a\tb", "\ta", "a\nb", "a\n\n b \n", "\r\n", "a\r", "\\n", "\x00", "\u00a0", "\u2028", "\ufeff", "🚀", "“a”", "<&>"}),
+	rapid.SampledFrom([]string{
+		"", "07", "1.10", "+491701234567", "on", "No", "~", "null", "1e3", "0x1F", "2026-10-25", "12:30:00", "1_000",
+		"*/5 * * * *", "@daily", "! a", "a: b", "a #b", "{{.X}}", "[ -f x ]",
+		"\"a\" b", "'", "a\tb", "\ta", "a\nb", "a\n\n b \n", "\r\n", "a\r", "\\n", "\x00", "\u00a0", "\u2028", "\ufeff",
+		"🚀", "“a”", "<&>",
+	}),
 	rapid.StringOf(rapid.SampledFrom([]rune("a0 :#-\n\t'\"\\,[]{}|>&*!%@`~?=\u00a0\r.é"))),
 	rapid.String(),
 )
@@ -33,7 +37,10 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 	switch value := v.Addr().Interface().(type) {
 	case *api.Time:
 		if rapid.Bool().Draw(t, name) {
-			value.Time = time.Unix(rapid.Int64Range(0, 4e9).Draw(t, name), rapid.Int64Range(0, 999_999_999).Draw(t, name)).UTC()
+			value.Time = time.Unix(
+				rapid.Int64Range(0, 4e9).Draw(t, name),
+				rapid.Int64Range(0, 999_999_999).Draw(t, name),
+			).UTC()
 		}
 		return
 	case *api.Duration:
@@ -43,16 +50,23 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 		*value = api.DurationOrDefault(rapid.Int64Range(0, 1e16).Draw(t, name))
 		return
 	case *api.Amount: // a number loses its leading zeros
-		*value = api.Amount(fmt.Sprint(rapid.Int64Min(0).Draw(t, name), rapid.SampledFrom([]string{"", "GB", " MiB"}).Draw(t, name)))
+		*value = api.Amount(fmt.Sprint(
+			rapid.Int64Min(0).Draw(t, name),
+			rapid.SampledFrom([]string{"", "GB", " MiB"}).Draw(t, name),
+		))
 		return
 	case *api.Each:
 		shards := rapid.IntRange(1, orrery.MaxItems).Draw(t, name)
 		*value = rapid.SampledFrom([]api.Each{
-			{Shards: shards}, {Name: "n", Shards: shards}, {Name: "n", From: "a." + nasty.Draw(t, name)}, {Name: "n", List: rapid.SliceOfN(nasty, 0, 3).Draw(t, name)},
+			{Shards: shards},
+			{Name: "n", Shards: shards},
+			{Name: "n", From: "a." + nasty.Draw(t, name)},
+			{Name: "n", List: rapid.SliceOfN(nasty, 0, 3).Draw(t, name)},
 		}).Draw(t, name)
 		return
 	case *api.CountOrDefault:
-		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(orrery.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name)) // an explicit 0, or any number
+		// An explicit 0, or any number.
+		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(orrery.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name))
 		return
 	}
 	switch v.Kind() {
@@ -152,9 +166,17 @@ func TestPruneRefusesFilesWithoutJobs(t *testing.T) {
 		"null":                      {[]string{write("null.yml", "jobs: ~\n")}, "", "null.yml"},
 		"an empty file beside jobs": {[]string{full, write("empty.yml", "")}, "", "empty.yml"},
 		"a folder without jobs":     {[]string{filepath.Dir(write("without/a.yml", "# none\n"))}, "", "without"},
-		"a folder with a blank one": {[]string{filepath.Dir(write("blank/a.yml", "name: a\n")), filepath.Dir(write("blank/b.yml", "\r\n"))}[:1], "", "b.yml"},
-		"a folder with comments":    {[]string{filepath.Dir(write("some/a.yml", "name: a\n")), filepath.Dir(write("some/b.yml", "# none\n"))}[:1], "", ""},
-		"jobs":                      {[]string{full}, "", ""},
+		"a folder with a blank one": {
+			[]string{filepath.Dir(write("blank/a.yml", "name: a\n")), filepath.Dir(write("blank/b.yml", "\r\n"))}[:1],
+			"",
+			"b.yml",
+		},
+		"a folder with comments": {
+			[]string{filepath.Dir(write("some/a.yml", "name: a\n")), filepath.Dir(write("some/b.yml", "# none\n"))}[:1],
+			"",
+			"",
+		},
+		"jobs": {[]string{full}, "", ""},
 	} {
 		for _, verb := range []string{"apply", "plan"} {
 			args := []string{"job", verb, "--prune", "--addr", agent.server.URL}
@@ -162,13 +184,16 @@ func TestPruneRefusesFilesWithoutJobs(t *testing.T) {
 				args = append(args, "-f", file)
 			}
 			_, stderr, code := run(t, c.stdin, args...)
-			if c.blame != "" && (code != exitUsage || !strings.Contains(stderr, c.blame+", so jobs of the cluster might be deleted") || !strings.Contains(stderr, "--allow-empty")) {
+			if c.blame != "" &&
+				(code != exitUsage || !strings.Contains(stderr, c.blame+", so jobs of the cluster might be deleted") ||
+					!strings.Contains(stderr, "--allow-empty")) {
 				t.Errorf("%s, %s: exit code %d, %s", verb, name, code, stderr)
 			}
 			if c.blame == "" && stderr != "" {
 				t.Errorf("%s, %s: %s", verb, name, stderr)
 			}
-			if _, stderr, code := run(t, c.stdin, append(args, "--allow-empty")...); stderr != "" || verb == "apply" && code != exitOK {
+			if _, stderr, code := run(t, c.stdin, append(args, "--allow-empty")...); stderr != "" ||
+				(verb == "apply" && code != exitOK) {
 				t.Errorf("%s, %s, allowed: exit code %d, %s", verb, name, code, stderr)
 			}
 		}
@@ -177,8 +202,12 @@ func TestPruneRefusesFilesWithoutJobs(t *testing.T) {
 
 func TestFoldersWithLinksAndCapitals(t *testing.T) {
 	folder, other := t.TempDir(), t.TempDir()
-	for path, name := range map[string]string{filepath.Join(folder, "B.YML"): "b", filepath.Join(other, "c.yaml"): "c"} {
-		if err := os.WriteFile(path, []byte("name: "+name+"\nschedule: '@daily'\nexecutor: a-plugin\n"), 0o600); err != nil {
+	for path, name := range map[string]string{
+		filepath.Join(folder, "B.YML"): "b",
+		filepath.Join(other, "c.yaml"): "c",
+	} {
+		err := os.WriteFile(path, []byte("name: "+name+"\nschedule: '@daily'\nexecutor: a-plugin\n"), 0o600)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -219,9 +248,13 @@ func TestFoldersWithOtherFiles(t *testing.T) {
 		data string
 		pass bool
 	}{
-		".gitlab-ci.yml":              {"stages: [test]\nimage: alpine\ntest:\n  stage: test\n  needs: []\n  script: [make]\n", true},
-		"gitlab.yml":                  {"test:\n  script:\n  - !reference [.setup, script]\n", true},
-		"ci.yml":                      {"name: CI\non:\n  schedule:\n  - cron: '0 0 * * *'\njobs:\n  test: {runs-on: ubuntu-latest}\n", true},
+		".gitlab-ci.yml": {
+			"stages: [test]\nimage: alpine\ntest:\n  stage: test\n  needs: []\n  script: [make]\n", true,
+		},
+		"gitlab.yml": {"test:\n  script:\n  - !reference [.setup, script]\n", true},
+		"ci.yml": {
+			"name: CI\non:\n  schedule:\n  - cron: '0 0 * * *'\njobs:\n  test: {runs-on: ubuntu-latest}\n", true,
+		},
 		"docker-compose.yml":          {"name: shop\nservices:\n  db: {image: postgres, command: postgres}\n", true},
 		"playbook.yml":                {"- hosts: all\n  tasks: []\n", true},
 		"deployment.yaml":             {"apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: a}\nspec: {}\n", true},
@@ -239,7 +272,8 @@ func TestFoldersWithOtherFiles(t *testing.T) {
 			}
 		}
 		stdout, stderr, code := run(t, "", "job", "validate", "-f", folder)
-		switch named := strings.Contains(stderr, "skipped files that define no jobs: "+filepath.Join(folder, name)+"\n"); {
+		named := strings.Contains(stderr, "skipped files that define no jobs: "+filepath.Join(folder, name)+"\n")
+		switch {
 		case c.pass && (code != exitOK || !named || !strings.Contains(stdout, "a ")):
 			t.Errorf("%s: exit code %d, %s%s", name, code, stdout, stderr)
 		case !c.pass && (code != exitUsage || !strings.Contains(stderr, name+":")):

@@ -25,13 +25,15 @@ func TestDemoTakesAnotherPortUnlessOneWasChosen(t *testing.T) {
 	if !other.Addr().(*net.TCPAddr).IP.IsLoopback() || !strings.Contains(said.String(), "is in use") {
 		t.Errorf("listens on %v, and says %q", other.Addr(), &said)
 	}
-	if _, stderr, code := run(t, "", "demo", "--port", "70000"); code != exitUsage || !strings.Contains(stderr, "expected 0 to 65535") {
+	_, stderr, code := run(t, "", "demo", "--port", "70000")
+	if code != exitUsage || !strings.Contains(stderr, "expected 0 to 65535") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 
 func TestTheDemosCompanyIsValid(t *testing.T) {
-	if stdout, stderr, code := run(t, "", "job", "validate", "-f", "../internal/demo/company.yml"); code != exitOK || strings.Contains(stdout+stderr, "warning") {
+	stdout, stderr, code := run(t, "", "job", "validate", "-f", "../internal/demo/company.yml")
+	if code != exitOK || strings.Contains(stdout+stderr, "warning") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 }

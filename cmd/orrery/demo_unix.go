@@ -25,10 +25,12 @@ var builtByGoRun = regexp.MustCompile(`/(b\d+/exe|[0-9a-f]{64}-d)/[^/]+$`)
 // runDemo runs the demo until a signal ends it.
 func runDemo(cmd *cobra.Command, port int) (err error) {
 	o := demo.Options{Command: os.Args[0], Out: cmd.OutOrStdout()}
-	if o.Program, err = os.Executable(); err != nil {
+	o.Program, err = os.Executable()
+	if err != nil {
 		return err
 	}
-	if o.Listener, err = listenForDemo(cmd, port); err != nil {
+	o.Listener, err = listenForDemo(cmd, port)
+	if err != nil {
 		return err
 	}
 	// Until all is cleaned up, neither a second Ctrl-C nor a closed terminal or pipe may end the process.

@@ -37,20 +37,24 @@ func TestDocumentedCommandsExist(t *testing.T) {
 			found++
 			words := strings.Fields(match[1])
 			cmd, rest, err := rootCommand().Find(words)
-			if err != nil || !cmd.HasParent() || !takes(cmd) && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
+			if err != nil || !cmd.HasParent() || (!takes(cmd) && len(rest) > 0 && !strings.HasPrefix(rest[0], "-")) {
 				t.Errorf("%s: there is no command orrery %s", filepath.Base(page), match[1])
 				continue
 			}
-			if cmd.Hidden && cmd.Short == "" || !strings.HasPrefix("orrery "+match[1], cmd.CommandPath()) {
+			if (cmd.Hidden && cmd.Short == "") || !strings.HasPrefix("orrery "+match[1], cmd.CommandPath()) {
 				t.Errorf("%s: orrery %s is not the spelling that the help shows", filepath.Base(page), match[1])
 			}
-			if cmd.CommandPath() == "orrery token create" && slices.Contains(rest, "--scope") && !slices.Contains(rest, "--role") {
+			if cmd.CommandPath() == "orrery token create" &&
+				slices.Contains(rest, "--scope") &&
+				!slices.Contains(rest, "--role") {
 				t.Errorf("%s: orrery %s: a role belongs in --role", filepath.Base(page), match[1])
 			}
 			for _, word := range rest {
 				name, long := strings.CutPrefix(word, "--")
-				if name, _, _ = strings.Cut(strings.TrimRight(name, ").,;"), "="); long && name != "" && (cmd.Flag(name) == nil || cmd.Flag(name).Hidden) {
-					t.Errorf("%s: orrery %s: the help of %s has no flag --%s", filepath.Base(page), match[1], cmd.CommandPath(), name)
+				name, _, _ = strings.Cut(strings.TrimRight(name, ").,;"), "=")
+				if long && name != "" && (cmd.Flag(name) == nil || cmd.Flag(name).Hidden) {
+					t.Errorf("%s: orrery %s: the help of %s has no flag --%s",
+						filepath.Base(page), match[1], cmd.CommandPath(), name)
 				}
 			}
 		}
@@ -69,7 +73,12 @@ func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, rootCommand()) 
 
 func TestReferenceHasDefaults(t *testing.T) {
 	doc, _, _ := run(t, "", "doc")
-	for _, want := range []string{"| `--patience duration` | `10s` |", "| `--expires duration` | `90d` |", "| `--after string` | now |", "| `--wait` |  |"} {
+	for _, want := range []string{
+		"| `--patience duration` | `10s` |",
+		"| `--expires duration` | `90d` |",
+		"| `--after string` | now |",
+		"| `--wait` |  |",
+	} {
 		if !strings.Contains(doc, want) {
 			t.Errorf("no row starts with %s", want)
 		}
@@ -89,7 +98,8 @@ func validExamples(t *testing.T, names ...string) (all string) {
 			all += "---\n" + block[1]
 		}
 	}
-	if stdout, stderr, code := run(t, all, "job", "validate", "-f", "-"); code != exitOK || !strings.Contains(stdout, "report") {
+	stdout, stderr, code := run(t, all, "job", "validate", "-f", "-")
+	if code != exitOK || !strings.Contains(stdout, "report") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 	return all

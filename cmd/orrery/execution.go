@@ -23,7 +23,8 @@ import (
 
 func executionCommand() *cobra.Command {
 	return group("execution", "Inspect, cancel, release and repair executions",
-		executionListCommand(), executionGetCommand(), executionItemsCommand(), executionWhyCommand(), executionLogsCommand(), executionCancelCommand(), executionWaitCommand(),
+		executionListCommand(), executionGetCommand(), executionItemsCommand(), executionWhyCommand(),
+		executionLogsCommand(), executionCancelCommand(), executionWaitCommand(),
 		executionReleaseCommand(), executionRetryCommand(), executionDoneCommand())
 }
 
@@ -64,9 +65,24 @@ func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 	f.BoolVar(&l.skipped, "skipped", false, "include skipped runs; consecutive ones share a record")
 	f.StringVar(&l.query.State, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", "))
 	f.StringVar(&l.query.Member, "member", "", "filter by the member that ran them")
-	f.StringVar(&l.query.Reason, "reason", "", "filter by the reason they ended or were skipped, comma-separated, such as exit,deadline")
-	f.StringVar(&l.query.Cause, "cause", "", "filter by cause, comma-separated: "+strings.Join(enumOf[api.Execution]("Cause"), ", "))
-	f.StringVar(&l.query.Search, "search", "", "filter by text in a parameter (as name=value), the key of the booking, or who started them; ignores case")
+	f.StringVar(
+		&l.query.Reason,
+		"reason",
+		"",
+		"filter by the reason they ended or were skipped, comma-separated, such as exit,deadline",
+	)
+	f.StringVar(
+		&l.query.Cause,
+		"cause",
+		"",
+		"filter by cause, comma-separated: "+strings.Join(enumOf[api.Execution]("Cause"), ", "),
+	)
+	f.StringVar(
+		&l.query.Search,
+		"search",
+		"",
+		"filter by text in a parameter (as name=value), the key of the booking, or who started them; ignores case",
+	)
 	f.StringVar(&l.query.Date, "date", "", "filter by the date that they run for, such as 2027-01-31")
 	f.StringVar(&l.query.Key, "key", "", "filter by the key of their booking")
 	f.StringVar(&l.query.By, "by", "", "filter by the person or token that started, booked, retried or marked them")
@@ -149,7 +165,8 @@ func printOmissions(w io.Writer, list api.ExecutionList) {
 
 // describeCut warns that the history is only complete since a time.
 func describeCut(since time.Time) string {
-	return "warning: the history is complete only since " + printer.Time(since.Add(time.Second-1)) + "; some earlier executions are no longer kept"
+	return "warning: the history is complete only since " +
+		printer.Time(since.Add(time.Second-1)) + "; some earlier executions are no longer kept"
 }
 
 // maxSkipsCounted limits how many hidden skip records are counted.
@@ -161,14 +178,20 @@ func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 		return 0 // skipped executions have no member
 	}
 	skips := l.currentQuery()
-	skips.NoSkips, skips.State, skips.Limit, skips.NoArchive = false, "skipped", maxSkipsCounted, true
+	skips.NoSkips = false
+	skips.State = "skipped"
+	skips.Limit = maxSkipsCounted
+	skips.NoArchive = true
 	records, _ := c.Executions(ctx, skips) // the count is only a hint, so errors do not matter
 	return len(records)
 }
 
 func executionTable(all []api.Execution) printer.Table {
 	t := printer.Table{
-		Columns:  []string{"ID", "JOB", "ITEM", "STATE", "ITEMS", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES"},
+		Columns: []string{
+			"ID", "JOB", "ITEM", "STATE", "ITEMS", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER",
+			"ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES",
+		},
 		Optional: []string{"ATTEMPT", "CAUSE", "DUE", "DATE"},
 	}
 	for _, x := range all {
@@ -176,7 +199,8 @@ func executionTable(all []api.Execution) printer.Table {
 		if x.Success || x.ExitCode != 0 { // otherwise there may be no exit code
 			exit = strconv.Itoa(x.ExitCode)
 		}
-		t.Add(x.ID, x.JobName, orDash(api.ShortItem(x.Item)), x.State, itemsCell(x), orDash(x.Reason), x.Cause, x.Due, x.StartedAt, tookCell(x), orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy),
+		t.Add(x.ID, x.JobName, orDash(api.ShortItem(x.Item)), x.State, itemsCell(x), orDash(x.Reason), x.Cause, x.Due,
+			x.StartedAt, tookCell(x), orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy),
 			orDash(x.StartedBy()), orDash(api.DescribeValues(x.Values)))
 	}
 	return t.WithoutEmpty("ITEM", "ITEMS", "DATE", "REPAIRED BY", "STARTED BY", "VALUES")
@@ -233,7 +257,9 @@ func executionWhyCommand() *cobra.Command {
 		}, whyTable)
 	})
 	s.addFlags(cmd, false)
-	cmd.Flags().StringVar(&due, "due", "", "explain this due time: 02:30 is the latest one in the job's time zone, 02:30Z in UTC")
+	cmd.Flags().StringVar(
+		&due, "due", "", "explain this due time: 02:30 is the latest one in the job's time zone, 02:30Z in UTC",
+	)
 	return cmd
 }
 
@@ -294,8 +320,11 @@ func executionWaitCommand() *cobra.Command {
 type executionFinder func(ctx context.Context, c *client.Client, names []string) (job, id string, err error)
 
 // withExecution is withClient for a command that takes one execution.
-func withExecution(cmd *cobra.Command, find executionFinder, run func(cmd *cobra.Command, c *client.Client, job, id string) error) *cobra.Command {
-	cmd.Args, cmd.ValidArgsFunction = checkArgs(cobra.RangeArgs(1, 2)), completeFirst(jobNames)
+func withExecution(
+	cmd *cobra.Command, find executionFinder, run func(cmd *cobra.Command, c *client.Client, job, id string) error,
+) *cobra.Command {
+	cmd.Args = checkArgs(cobra.RangeArgs(1, 2))
+	cmd.ValidArgsFunction = completeFirst(jobNames)
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		job, id, err := find(cmd.Context(), c, names)
 		if err != nil {
@@ -319,7 +348,8 @@ func byOwnID(ctx context.Context, c *client.Client, names []string) (job, id str
 	return why.JobName, names[len(names)-1], err
 }
 
-// findExecutions checks some IDs, which may follow the name of their job, and returns them. A number is a job if the next execution is one of it.
+// findExecutions checks some IDs, which may follow the name of their job, and returns them. A number is a job if the
+// next execution is one of it.
 func findExecutions(ctx context.Context, c *client.Client, names []string) (ids []string, err error) {
 	var job []string
 	if len(names) > 1 {
@@ -359,7 +389,8 @@ func explainExecution(ctx context.Context, c *client.Client, names []string) (ap
 	}
 	why, err := c.Why(ctx, id)
 	if err == nil && len(names) == 2 && why.JobName != names[0] {
-		return api.Why{}, orrery.Errorf(orrery.NotFound, "job %q has no execution %s: it belongs to %s", names[0], id, why.JobName)
+		return api.Why{}, orrery.Errorf(orrery.NotFound, "job %q has no execution %s: it belongs to %s",
+			names[0], id, why.JobName)
 	}
 	return why, err
 }
@@ -371,7 +402,8 @@ const pollInterval = 250 * time.Millisecond
 func reportOutcome(cmd *cobra.Command, x public.Execution) error {
 	text := fmt.Sprintf("execution %s: %s", x.ID, x.State)
 	if x.Reason != "" && (x.Progress == nil || x.Progress.Failed == 0) {
-		text += ", " + (&api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem}).Ending()
+		text += ", " +
+			(&api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem}).Ending()
 	}
 	if x.Progress != nil {
 		text += ": " + x.Progress.Text
@@ -415,7 +447,8 @@ func followExecution(cmd *cobra.Command, c *client.Client, job, id string, allPa
 		case u.Kind == public.OutputLost:
 			fmt.Fprintf(stderr, "%s\n", u.Data)
 		case u.Kind == public.PartEnded:
-			if failed = errors.Join(failed, reportOutcome(cmd, u.Part)); !allParts {
+			failed = errors.Join(failed, reportOutcome(cmd, u.Part))
+			if !allParts {
 				return failed
 			}
 		}
@@ -439,7 +472,8 @@ func explainWaitError(cmd *cobra.Command, c *client.Client, job, id string, err 
 	if gone != nil || !j.History.IsNone() {
 		return err
 	}
-	text := fmt.Sprintf("execution %s has ended; the job keeps no history, and its latest run ended with status %s", id, outcomeOf(j))
+	text := fmt.Sprintf("execution %s has ended; the job keeps no history, and its latest run ended with status %s",
+		id, outcomeOf(j))
 	if j.Status != "success" {
 		return exitError{exitFailed, errors.New(text)}
 	}
@@ -449,7 +483,9 @@ func explainWaitError(cmd *cobra.Command, c *client.Client, job, id string, err 
 
 // followAttempt calls each for the output of an attempt, from a position until its end. It prints a
 // warning if the output is incomplete.
-func followAttempt(cmd *cobra.Command, c *client.Client, job, id string, attempt int, after string, each func(api.OutputEvent) error) error {
+func followAttempt(
+	cmd *cobra.Command, c *client.Client, job, id string, attempt int, after string, each func(api.OutputEvent) error,
+) error {
 	end, err := c.Follow(cmd.Context(), job, id, attempt, after, each)
 	switch {
 	case err != nil:

@@ -12,7 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
-// executionCSV returns a header and a row for each part. Fixed columns are followed by the item, if any, and one for each parameter.
+// executionCSV returns a header and a row for each part. Fixed columns are followed by the item, if any, and one for
+// each parameter.
 func executionCSV(all []api.Execution) [][]string {
 	names := map[string]bool{}
 	for _, x := range all {
@@ -22,7 +23,8 @@ func executionCSV(all []api.Execution) [][]string {
 	}
 	params := slices.Sorted(maps.Keys(names))
 	header := []string{
-		"id", "job", "scope", "state", "reason", "cause", "date", "due", "created_at", "started_at", "finished_at", "seconds",
+		"id", "job", "scope", "state", "reason", "cause", "date", "due",
+		"created_at", "started_at", "finished_at", "seconds",
 		"member", "attempt", "exit_code", "skips", "key", "started_by", "repairs", "repaired_by",
 	}
 	withItems := slices.ContainsFunc(all, func(x api.Execution) bool { return x.Item != "" })
@@ -42,8 +44,10 @@ func executionCSV(all []api.Execution) [][]string {
 			exit = strconv.Itoa(x.ExitCode)
 		}
 		row := []string{
-			x.ID, text(x.JobName), text(x.Scope), x.State, x.Reason, x.Cause, x.Date, csvTime(x.Due), csvTime(x.CreatedAt), csvTime(x.StartedAt), csvTime(x.FinishedAt), seconds,
-			text(x.NodeName), strconv.Itoa(x.Attempt), exit, strconv.FormatUint(x.Skips, 10), text(x.Booking), text(x.StartedBy()), x.Repairs, x.RepairedBy,
+			x.ID, text(x.JobName), text(x.Scope), x.State, x.Reason, x.Cause, x.Date, csvTime(x.Due),
+			csvTime(x.CreatedAt), csvTime(x.StartedAt), csvTime(x.FinishedAt), seconds,
+			text(x.NodeName), strconv.Itoa(x.Attempt), exit, strconv.FormatUint(x.Skips, 10),
+			text(x.Booking), text(x.StartedBy()), x.Repairs, x.RepairedBy,
 		}
 		if withItems {
 			row = append(row, text(x.Item))

@@ -43,18 +43,26 @@ func executionItemsCommand() *cobra.Command {
 		return printer.WriteCSV(cmd.OutOrStdout(), executionCSV(items))
 	})
 	s.addFlags(cmd, true)
-	cmd.Flags().StringVar(&states, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", "))
+	cmd.Flags().StringVar(
+		&states, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", "),
+	)
 	return cmd
 }
 
 func itemTable(all []api.Execution) printer.Table {
-	t := printer.Table{Columns: []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY"}, Optional: []string{"ATTEMPT", "STARTED"}}
+	t := printer.Table{
+		Columns:  []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY"},
+		Optional: []string{"ATTEMPT", "STARTED"},
+	}
 	for _, x := range all {
 		why := x.WaitsFor
 		if x.Closed() && x.Reason != "" {
 			why = x.Ending()
 		}
-		t.Add(x.ID, orDash(api.ShortItem(x.Item)), x.State, x.StartedAt, tookCell(x), orDash(x.NodeName), x.Attempt, orDash(why))
+		t.Add(
+			x.ID, orDash(api.ShortItem(x.Item)), x.State, x.StartedAt, tookCell(x),
+			orDash(x.NodeName), x.Attempt, orDash(why),
+		)
 	}
 	return t.WithoutEmpty("ITEM", "WHY")
 }
@@ -118,7 +126,8 @@ func hasItems(ctx context.Context, c *client.Client, job, id string) bool {
 // showOutput prints the output of an execution so far, or that of its items in their order.
 func showOutput(cmd *cobra.Command, c *client.Client, job, id string) error {
 	ctx := cmd.Context()
-	if err := c.Output(ctx, job, id, cmd.OutOrStdout()); orrery.CodeOf(err) != orrery.Invalid || !hasItems(ctx, c, job, id) {
+	if err := c.Output(ctx, job, id, cmd.OutOrStdout()); orrery.CodeOf(err) != orrery.Invalid ||
+		!hasItems(ctx, c, job, id) {
 		return err
 	}
 	items, err := c.Items(ctx, id, "")

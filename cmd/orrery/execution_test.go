@@ -34,13 +34,18 @@ func TestWaitForJobWithoutHistory(t *testing.T) {
 		job, said string
 		code      int
 	}{
-		{`{"name":"a","history":0,"status":"success"}`, "execution 5 has ended; the job keeps no history, and its latest run ended with status succeeded", exitOK},
+		{
+			`{"name":"a","history":0,"status":"success"}`,
+			"execution 5 has ended; the job keeps no history, and its latest run ended with status succeeded",
+			exitOK,
+		},
 		{`{"name":"a","history":0,"status":"failed"}`, "ended with status failed", exitFailed},
 		{`{"name":"a","status":"success"}`, "no execution 5", exitNotFound},
 	} {
 		job = c.job
 		for _, args := range [][]string{{"job", "run", "a", "--wait"}, {"execution", "wait", "a", "5"}} {
-			if _, stderr, code := run(t, "", append(args, "--addr", agent.URL)...); code != c.code || !strings.Contains(stderr, c.said) {
+			_, stderr, code := run(t, "", append(args, "--addr", agent.URL)...)
+			if code != c.code || !strings.Contains(stderr, c.said) {
 				t.Errorf("%s, %s: exit code %d, %s", c.job, args, code, stderr)
 			}
 		}
@@ -61,7 +66,10 @@ func TestListingExecutionsForASpreadsheet(t *testing.T) {
 			{"id":"8","job_name":"a","state":"succeeded","values":[{"name":"customer","text":"7"}]}]`) // as from an older member, which ignores the filter
 	}))
 	defer agent.Close()
-	stdout, stderr, code := run(t, "", "execution", "list", "a", "--since", "2027-03-01", "--until", "2027-04-01T00:00+02:00", "-p", "customer=42", "-o", "csv", "--addr", agent.URL)
+	stdout, stderr, code := run(
+		t, "", "execution", "list", "a", "--since", "2027-03-01", "--until",
+		"2027-04-01T00:00+02:00", "-p", "customer=42", "-o", "csv", "--addr", agent.URL,
+	)
 	const want = "id,job,scope,state,reason,cause,date,due,created_at,started_at,finished_at,seconds,member,attempt,exit_code,skips,key,started_by,repairs,repaired_by,param.customer,param.note\n" +
 		`9,a,,failed,,booking,,,2027-03-02T08:00:00.000Z,,,,,0,-1,0,'=1+1,,,,42,"'@a, ""b"""` + "\n"
 	if code != exitOK || stdout != want || !strings.Contains(stderr, "complete only since 2027-03-02 08:00:00Z") {
@@ -71,10 +79,14 @@ func TestListingExecutionsForASpreadsheet(t *testing.T) {
 		t.Errorf("it asked for %s, want %s", asked, want)
 	}
 	for args, said := range map[string]string{
-		"--since March": "such as 2027-03-01", "--since 9999-01-01": "from 1970 to 2200", "--since 1d --until 2d": "expected a time after --since",
-		"-o xls": "table, csv, json or yaml", "-o csv -w": "not csv",
+		"--since March":         "such as 2027-03-01",
+		"--since 9999-01-01":    "from 1970 to 2200",
+		"--since 1d --until 2d": "expected a time after --since",
+		"-o xls":                "table, csv, json or yaml",
+		"-o csv -w":             "not csv",
 	} {
-		if _, stderr, code := run(t, "", append(strings.Fields("execution list "+args), "--addr", agent.URL)...); code != exitUsage || !strings.Contains(stderr, said) {
+		_, stderr, code := run(t, "", append(strings.Fields("execution list "+args), "--addr", agent.URL)...)
+		if code != exitUsage || !strings.Contains(stderr, said) {
 			t.Errorf("%s: exit code %d, %s", args, code, stderr)
 		}
 	}

@@ -61,7 +61,13 @@ func longLists(r *recipe) {
 - {name: find, params: {n: {}}, command: 'echo "ids=[$(seq -s, 1000001 $((1000000 + n)))]" >> "$ORRERY_RESULTS"'}
 - {name: bill, needs: [{job: find}], each: {id: {from: find.ids}}, parallel: 8, command: 'test $id != 1000777'}`)
 	r.do("job run find -p n=1024 --wait")
-	r.pipe("", "execution wait bill", exitFailed, `item 1000777 \(\d+\.776\) failed: exit code 1`, "1023 of 1024 items succeeded, 1 failed")
+	r.pipe(
+		"",
+		"execution wait bill",
+		exitFailed,
+		`item 1000777 \(\d+\.776\) failed: exit code 1`,
+		"1023 of 1024 items succeeded, 1 failed",
+	)
 	r.do("execution get bill", `exit_code: 1\n`, `name: "1000777"`)
 	r.do("execution items bill", `^ID[^\n]*\n\d+\.776 +1000777 +failed`)
 	r.do("job run find -p n=1025 --wait")
@@ -72,7 +78,10 @@ func longLists(r *recipe) {
 func badLists(r *recipe) {
 	r.apply(`{name: any, params: {list: {}}, each: {word: {from: list}}, command: 'echo "$word"'}`)
 	for list, want := range map[string]string{
-		`a,b`: `"a,b" is not a list`, `{"a":1}`: `is not a list`, `["a",`: `is malformed`, `["a",null]`: `item 1 is null`,
+		`a,b`:                                   `"a,b" is not a list`,
+		`{"a":1}`:                               `is not a list`,
+		`["a",`:                                 `is malformed`,
+		`["a",null]`:                            `item 1 is null`,
 		"[0" + strings.Repeat(",0", 1024) + "]": `1025 items: must be at most 1024`,
 	} {
 		r.pipe("", fmt.Sprintf("job run any --wait -p 'list=%s'", list), exitFailed, want)

@@ -26,7 +26,8 @@ func (s session) flood(path string, n int, body func(i int) string) {
 				return err
 			}
 			defer response.Body.Close()
-			if said, _ := io.ReadAll(response.Body); response.StatusCode >= 300 {
+			said, _ := io.ReadAll(response.Body)
+			if response.StatusCode >= 300 {
 				return fmt.Errorf("request %d: %s", i, said)
 			}
 			return nil
@@ -40,9 +41,21 @@ func (s session) flood(path string, n int, body func(i int) string) {
 func TestATeamCannotFillTheTableOfTokens_long(t *testing.T) {
 	admin := newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: data, run_as: any}]")
-	admin.flood("/v1/tokens", orrery.MaxTokens*9/10, func(i int) string { return fmt.Sprintf(`{"name": "t%d", "role": "read", "scope": "shop"}`, i) })
-	admin.pipe("", "token create more --scope shop --role read", exitConflict, "scope shop has 9000 of the 10000 tokens")
-	admin.pipe("", "status", exitFailed, "scope shop has 9000 of the cluster's 10000 tokens, and gets no more, so that other scopes find room")
+	admin.flood("/v1/tokens", orrery.MaxTokens*9/10, func(i int) string {
+		return fmt.Sprintf(`{"name": "t%d", "role": "read", "scope": "shop"}`, i)
+	})
+	admin.pipe(
+		"",
+		"token create more --scope shop --role read",
+		exitConflict,
+		"scope shop has 9000 of the 10000 tokens",
+	)
+	admin.pipe(
+		"",
+		"status",
+		exitFailed,
+		"scope shop has 9000 of the cluster's 10000 tokens, and gets no more, so that other scopes find room",
+	)
 	admin.team("data", "read").do("job list")
 }
 
@@ -58,7 +71,9 @@ func TestATeamCannotEraseTheAuditLogOfAnother_long(t *testing.T) {
 	shop.apply(list.String())
 	for range 50 {
 		for _, action := range []string{"disable", "enable"} {
-			shop.flood("/v1/jobs:bulk", 1, func(int) string { return fmt.Sprintf(`{"action": %q, "filter": "", "expected": 1000}`, action) })
+			shop.flood("/v1/jobs:bulk", 1, func(int) string {
+				return fmt.Sprintf(`{"action": %q, "filter": "", "expected": 1000}`, action)
+			})
 		}
 	}
 	admin.do("status", "the audit log is full, .* the oldest of scope shop")

@@ -28,7 +28,12 @@ func newGuarded(t *testing.T, roles ...string) guarded {
 	for _, role := range append(roles, "admin") {
 		tokens = append(tokens, auth.TokenLine(role, role, role))
 	}
-	cluster, err := live.New(live.Options{Programs: programs, Servers: 1, Direct: true, Settings: map[string]any{"api-token": tokens}})
+	cluster, err := live.New(live.Options{
+		Programs: programs,
+		Servers:  1,
+		Direct:   true,
+		Settings: map[string]any{"api-token": tokens},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,18 @@ func TestScopeNarrowsListsAndChoices_long(t *testing.T) {
 	s.do("job run shop-mail --wait")
 	s.pipe("", "job run shop-feed --wait", exitFailed)
 	s.pipe("", "job run payroll --wait", exitFailed)
-	for _, command := range []string{"job list", "job export", "execution list", "logs", "upcoming --for 2d", "audit", "job skip", "job disable", "job enable", "job backfill --from 2026-01-01 --to 2026-01-01 --dry-run"} {
+	for _, command := range []string{
+		"job list",
+		"job export",
+		"execution list",
+		"logs",
+		"upcoming --for 2d",
+		"audit",
+		"job skip",
+		"job disable",
+		"job enable",
+		"job backfill --from 2026-01-01 --to 2026-01-01 --dry-run",
+	} {
 		if shown := s.do(command+" --scope shop", "shop-feed", "shop-mail"); strings.Contains(shown, "payroll") {
 			t.Errorf("%s --scope shop:\n%s", command, shown)
 		}
@@ -67,7 +78,9 @@ func TestCompletionKnowsParametersScopesAndStates_long(t *testing.T) {
 
 func TestATypoInANameIsSaid_long(t *testing.T) {
 	s := newSession(t)
-	s.apply(`[{resource: shop-db, capacity: 1}, {name: vacuum, schedule: "@daily", uses: {shop-db: 1}, command: "true"}]`)
+	s.apply(
+		`[{resource: shop-db, capacity: 1}, {name: vacuum, schedule: "@daily", uses: {shop-db: 1}, command: "true"}]`,
+	)
 	s.do("resource set shop-bd 0", `it is new, and no job uses it, so it holds nothing back: did you mean shop-db\?`)
 	s.do("resource set shop-bd 0", `shop-bd: no job uses it`)
 	s.do("resource set shop-db 0", `capacity 0[^\n]*\n$`)
@@ -98,7 +111,8 @@ func TestJobGetShowsWhatWasWritten_long(t *testing.T) {
 		t.Errorf("the terminal shows:\n%s", got)
 	}
 	s.apply(get("load")+"---\n"+get("export"), `^unchanged: 2 definitions\n`)
-	if piped := s.do("job get load", "tags: null", "parent_job: export", "success_count: 0"); get("load", "-o", "yaml") != piped {
+	piped := s.do("job get load", "tags: null", "parent_job: export", "success_count: 0")
+	if get("load", "-o", "yaml") != piped {
 		t.Errorf("--output yaml differs from a pipe:\n%s", get("load", "-o", "yaml"))
 	}
 }
@@ -115,5 +129,9 @@ func TestResumeNamesThePauseThatStillHolds_long(t *testing.T) {
 	s.do("pause set deploy --for 1h --missed all")
 	s.do("pause set freeze --for 2h --jobs tick")
 	s.apply(`{name: tick, schedule: "* * * * * *", command: "true"}`)
-	s.until("resume deploy --dry-run", `tick .* 0 +freeze\n`, `; 0 will run when it ends\nanother pause still holds \d+ of them`)
+	s.until(
+		"resume deploy --dry-run",
+		`tick .* 0 +freeze\n`,
+		`; 0 will run when it ends\nanother pause still holds \d+ of them`,
+	)
 }

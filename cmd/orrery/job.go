@@ -22,9 +22,12 @@ import (
 
 func jobCommand() *cobra.Command {
 	return group("job", "Manage jobs",
-		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobRenameCommand(), jobDetachCommand(), jobRunCommand(), jobRetryCommand(),
-		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobAcknowledgeCommand(), jobBackfillCommand(), jobRerunEarlyCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
-		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(), jobExportCommand(), jobImportCommand(), jobDroppedCommand())
+		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(),
+		jobRenameCommand(), jobDetachCommand(), jobRunCommand(), jobRetryCommand(),
+		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobAcknowledgeCommand(),
+		jobBackfillCommand(), jobRerunEarlyCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
+		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(),
+		jobExportCommand(), jobImportCommand(), jobDroppedCommand())
 }
 
 func jobListCommand() *cobra.Command {
@@ -36,9 +39,14 @@ func jobListCommand() *cobra.Command {
 		Args:  noArgs("did you mean -q %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		warnOfUnknownScope(cmd, c, q.Scope)
-		return show(cmd, s, func(ctx context.Context) ([]api.Job, error) { return c.Jobs(ctx, q) }, func(jobs []api.Job) printer.Table {
-			return withAttention(jobTable(jobs), attentionByJob(cmd.Context(), c))
-		})
+		return show(
+			cmd,
+			s,
+			func(ctx context.Context) ([]api.Job, error) { return c.Jobs(ctx, q) },
+			func(jobs []api.Job) printer.Table {
+				return withAttention(jobTable(jobs), attentionByJob(cmd.Context(), c))
+			},
+		)
 	})
 	s.addFlags(cmd, true)
 	f := cmd.Flags()
@@ -50,14 +58,22 @@ func jobListCommand() *cobra.Command {
 	f.StringVar(&q.Scope, "scope", "", "filter by scope")
 	f.StringVar(&q.Sort, "sort", "", "sort by name, displayname, schedule, owner, success_count, error_count, last_success, last_error, last_run or next")
 	f.BoolVar(&q.Desc, "desc", false, "sort in descending order")
-	completeFlag(cmd, "status", "attention", "acknowledged", "succeeded", "failed", "cancelled", "untriggered", "unplaced", "early")
+	completeFlag(
+		cmd, "status", "attention", "acknowledged", "succeeded", "failed",
+		"cancelled", "untriggered", "unplaced", "early",
+	)
 	completeFlag(cmd, "disabled", "true", "false")
-	completeFlag(cmd, "sort", "name", "displayname", "schedule", "owner", "success_count", "error_count", "last_success", "last_error", "last_run", "next")
+	completeFlag(
+		cmd, "sort", "name", "displayname", "schedule", "owner", "success_count",
+		"error_count", "last_success", "last_error", "last_run", "next",
+	)
 	return cmd
 }
 
 func jobTable(jobs []api.Job) printer.Table {
-	t := printer.Table{Columns: []string{"NAME", "SCHEDULE", "EXECUTOR", "STATUS", "NEXT", "SUCCEEDED", "FAILED", "PAUSE"}}
+	t := printer.Table{
+		Columns: []string{"NAME", "SCHEDULE", "EXECUTOR", "STATUS", "NEXT", "SUCCEEDED", "FAILED", "PAUSE"},
+	}
 	for _, j := range jobs {
 		t.Add(j.Name, scheduleCell(j), j.Executor, statusCell(j), j.Next, j.SuccessCount, j.ErrorCount, pauseCell(j))
 	}
@@ -122,7 +138,11 @@ func jobGetCommand() *cobra.Command {
 				return j.AsWritten(), err
 			}, nil)
 		}
-		return show(cmd, s, func(ctx context.Context) (api.Job, error) { return c.Job(ctx, names[0]) }, func(j api.Job) printer.Table { return jobTable([]api.Job{j}) })
+		return show(cmd,
+			s,
+			func(ctx context.Context) (api.Job, error) { return c.Job(ctx, names[0]) },
+			func(j api.Job) printer.Table { return jobTable([]api.Job{j}) },
+		)
 	})
 	s.addFlags(cmd, true)
 	s.setDefault(cmd, "yaml")
@@ -145,7 +165,10 @@ func describeJob(j api.Job) string {
 	case !j.Next.IsZero():
 		facts = append(facts, "next: "+printer.Time(j.Next))
 	}
-	return strings.Join(append(facts, fmt.Sprintf("%d succeeded, %d failed; version %d", j.SuccessCount, j.ErrorCount, j.Version)), "; ")
+	return strings.Join(
+		append(facts, fmt.Sprintf("%d succeeded, %d failed; version %d", j.SuccessCount, j.ErrorCount, j.Version)),
+		"; ",
+	)
 }
 
 func jobDeleteCommand() *cobra.Command {
@@ -160,9 +183,14 @@ func jobDeleteCommand() *cobra.Command {
 
 const allVersions = " with all versions"
 
-// deleteCommand makes cmd call remove for each of its arguments, after the warnings about each and a confirmation, whose
-// question ends with also.
-func deleteCommand[T any](cmd *cobra.Command, also string, remove func(*client.Client, context.Context, string) (T, error), warn ...func(*cobra.Command, *client.Client, string)) *cobra.Command {
+// deleteCommand makes cmd call remove for each of its arguments, after the warnings about each and a confirmation,
+// whose question ends with also.
+func deleteCommand[T any](
+	cmd *cobra.Command,
+	also string,
+	remove func(*client.Client, context.Context, string) (T, error),
+	warn ...func(*cobra.Command, *client.Client, string),
+) *cobra.Command {
 	var yes bool
 	cmd.Use, cmd.Args = "delete NAME…", checkArgs(cobra.MinimumNArgs(1))
 	withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
@@ -246,7 +274,9 @@ func jobDisableCommand() *cobra.Command {
 		fmt.Fprintln(cmd.OutOrStdout(), name, "is disabled")
 		return nil
 	})
-	cmd.Flags().StringVar(&until, "until", "", "skip due times only until this time in the job's time zone, or for this duration")
+	cmd.Flags().StringVar(
+		&until, "until", "", "skip due times only until this time in the job's time zone, or for this duration",
+	)
 	return cmd
 }
 
@@ -286,13 +316,18 @@ func jobVersionsCommand() *cobra.Command {
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		return show(cmd, s, func(ctx context.Context) ([]api.Version, error) { return c.Versions(ctx, names[0]) }, func(all []api.Version) printer.Table {
-			t := printer.Table{Columns: []string{"VERSION", "WRITTEN", "BY", "CHANGED"}}
-			for _, v := range all {
-				t.Add(v.Version, v.Written, orDash(v.By), orDash(strings.Join(v.Changed, ",")))
-			}
-			return t
-		})
+		return show(
+			cmd,
+			s,
+			func(ctx context.Context) ([]api.Version, error) { return c.Versions(ctx, names[0]) },
+			func(all []api.Version) printer.Table {
+				t := printer.Table{Columns: []string{"VERSION", "WRITTEN", "BY", "CHANGED"}}
+				for _, v := range all {
+					t.Add(v.Version, v.Written, orDash(v.By), orDash(strings.Join(v.Changed, ",")))
+				}
+				return t
+			},
+		)
 	})
 	s.addFlags(cmd, true)
 	return cmd
@@ -376,7 +411,8 @@ func jobRestoreCommand() *cobra.Command {
 func versionOf(all []api.Version, number string) (api.Version, error) {
 	i := slices.IndexFunc(all, func(v api.Version) bool { return strconv.FormatUint(v.Version, 10) == number })
 	if i < 0 {
-		return api.Version{}, orrery.Errorf(orrery.NotFound, "job %q has no version %q: expected %d to %d", all[0].Job.Name, number, all[len(all)-1].Version, all[0].Version)
+		return api.Version{}, orrery.Errorf(orrery.NotFound, "job %q has no version %q: expected %d to %d",
+			all[0].Job.Name, number, all[len(all)-1].Version, all[0].Version)
 	}
 	return all[i], nil
 }

@@ -22,7 +22,9 @@ import (
 )
 
 func fileFlag(cmd *cobra.Command, files *[]string) {
-	cmd.Flags().StringSliceVarP(files, "file", "f", nil, "file or folder of definitions in YAML or JSON, or - for stdin; repeatable")
+	cmd.Flags().StringSliceVarP(
+		files, "file", "f", nil, "file or folder of definitions in YAML or JSON, or - for stdin; repeatable",
+	)
 	_ = cmd.MarkFlagFilename("file", "yml", "yaml", "json")
 }
 
@@ -38,13 +40,16 @@ type applyFlags struct {
 
 func (d *applyFlags) addFlags(cmd *cobra.Command, prune string) {
 	fileFlag(cmd, &d.files)
-	cmd.Flags().StringVar(&d.scope, "scope", "", "scope of these jobs, such as a team; --prune deletes only jobs of this scope")
+	cmd.Flags().StringVar(
+		&d.scope, "scope", "", "scope of these jobs, such as a team; --prune deletes only jobs of this scope",
+	)
 	cmd.Flags().BoolVar(&d.prune, "prune", false, prune)
 	cmd.Flags().BoolVar(&d.allowEmpty, "allow-empty", false, "allow --prune when the files define no job")
 }
 
 func (d *applyFlags) read(cmd *cobra.Command) (_ api.Declaration, err error) {
-	if d.all, err = readDefinitions(cmd.InOrStdin(), d.files); err != nil {
+	d.all, err = readDefinitions(cmd.InOrStdin(), d.files)
+	if err != nil {
 		return api.Declaration{}, err
 	}
 	d.all.printSkipped(cmd.ErrOrStderr())
@@ -104,7 +109,8 @@ func applyJobs(cmd *cobra.Command, c *client.Client, s outputFlags, wanted api.D
 // confirmPlan shows the cautions of a declaration and the jobs that it would delete, and asks for confirmation. It only
 // requests a plan if there can be cautions or deletions.
 func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, yes bool) error {
-	if !wanted.Prune && !wanted.PruneScope && !slices.ContainsFunc(wanted.Jobs, func(j api.Job) bool { return j.MayNeedCaution() }) {
+	if !wanted.Prune && !wanted.PruneScope &&
+		!slices.ContainsFunc(wanted.Jobs, func(j api.Job) bool { return j.MayNeedCaution() }) {
 		return nil
 	}
 	plan, err := c.Plan(cmd.Context(), wanted)
@@ -122,7 +128,8 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, y
 			deleted = append(deleted, name)
 		}
 		for _, caution := range change.Cautions {
-			fmt.Fprintf(cmd.ErrOrStderr(), "about to change %s %s: %s\n", cmp.Or(change.Kind, api.KindJob), printer.Plain(change.Name), printer.Plain(caution))
+			fmt.Fprintf(cmd.ErrOrStderr(), "about to change %s %s: %s\n",
+				cmp.Or(change.Kind, api.KindJob), printer.Plain(change.Name), printer.Plain(caution))
 			question = "Apply these changes?"
 		}
 	}
@@ -137,13 +144,16 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, y
 }
 
 // showChanges shows the plan that fetch returns, with its effects on due times and its warnings.
-func showChanges(cmd *cobra.Command, s outputFlags, fetch func(context.Context) (api.Plan, error)) (plan api.Plan, err error) {
+func showChanges(
+	cmd *cobra.Command, s outputFlags, fetch func(context.Context) (api.Plan, error),
+) (plan api.Plan, err error) {
 	err = show(cmd, s, func(ctx context.Context) (_ api.Plan, err error) {
 		plan, err = fetch(ctx)
 		return plan, err
 	}, planTable)
 	if same := countUnchanged(plan); err == nil && s.format == "table" && same > 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "unchanged:", printer.Plural(same, "definition")) // scripts take each row for a change
+		// Scripts take each row for a change.
+		fmt.Fprintln(cmd.ErrOrStderr(), "unchanged:", printer.Plural(same, "definition"))
 	}
 	for _, change := range plan.Changes {
 		if err == nil && s.format == "table" {
@@ -166,7 +176,10 @@ func printEffects(w io.Writer, c api.Change) {
 			t.Add(m.Job, m.Before, m.After, m.Past)
 		}
 		_ = t.WithoutEmpty("PASSED, WILL NOT RUN").Print(w) // a failed write to stdout ends the command
-		fmt.Fprintln(w, "this changes the due times of", printer.Plural(c.AllMoves, "job")+"; the table has the first change of each")
+		fmt.Fprintln(w,
+			"this changes the due times of",
+			printer.Plural(c.AllMoves, "job")+"; the table has the first change of each",
+		)
 	}
 	if c.Held != nil {
 		_ = heldTable(*c.Held).Print(w)
@@ -196,7 +209,8 @@ func planTable(p api.Plan) (t printer.Table) {
 			continue
 		}
 		if c.Kind != "" {
-			t.Columns[1], c.Name = "NAME", c.Kind+" "+c.Name
+			t.Columns[1] = "NAME"
+			c.Name = c.Kind + " " + c.Name
 		}
 		t.Add(c.Action, c.Name, orDash(strings.Join(c.Fields, ",")), orDash(c.Error))
 	}
@@ -379,7 +393,8 @@ func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
 func beforeAndAfter(ctx context.Context, c *client.Client, change api.Change) (before, after any, err error) {
 	now, then := map[string]any{}, map[string]any{} // as in the plan, which omits secrets
 	for _, f := range change.Changes {
-		now[f.Field], then[f.Field] = f.Before, f.After
+		now[f.Field] = f.Before
+		then[f.Field] = f.After
 	}
 	if change.Kind != "" {
 		return now, then, nil

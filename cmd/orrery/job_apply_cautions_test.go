@@ -19,12 +19,21 @@ func TestApplyShowsCautionsFirst(t *testing.T) {
 			http.Error(w, "refused", http.StatusBadRequest)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(api.Plan{Changes: []api.Change{{Name: "a", Action: api.ActionUpdate, Cautions: []string{"it deletes"}}}})
+		_ = json.NewEncoder(w).Encode(api.Plan{
+			Changes: []api.Change{{Name: "a", Action: api.ActionUpdate, Cautions: []string{"it deletes"}}},
+		})
 	}))
 	defer server.Close()
-	for field, want := range map[string]bool{"history: 0": true, "expires_at: 2100-01-01T08:00": true, "history: 5": false} {
-		_, stderr, _ := run(t, "name: a\nschedule: '@daily'\ncommand: x\n"+field, "job", "apply", "-f", "-", "--addr", server.URL)
-		if strings.HasPrefix(stderr, "about to change job a: it deletes\n") != want || !strings.Contains(stderr, "refused") {
+	for field, want := range map[string]bool{
+		"history: 0":                   true,
+		"expires_at: 2100-01-01T08:00": true,
+		"history: 5":                   false,
+	} {
+		_, stderr, _ := run(
+			t, "name: a\nschedule: '@daily'\ncommand: x\n"+field, "job", "apply", "-f", "-", "--addr", server.URL,
+		)
+		if strings.HasPrefix(stderr, "about to change job a: it deletes\n") != want ||
+			!strings.Contains(stderr, "refused") {
 			t.Errorf("%s: %s", field, stderr)
 		}
 	}

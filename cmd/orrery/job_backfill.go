@@ -34,7 +34,8 @@ func jobBackfillCommand() *cobra.Command {
 			"  orrery job backfill ledger --failed --wait\n" +
 			"  orrery job backfill ledger --cancel",
 	}, func(cmd *cobra.Command, c *client.Client, patterns []string) (err error) {
-		start := b.From != "" || b.To != "" || b.Failed || b.StopOnFailure || b.LatestFirst || dryRun || len(values) > 0 || cmd.Flags().Changed("parallel")
+		start := b.From != "" || b.To != "" || b.Failed || b.StopOnFailure ||
+			b.LatestFirst || dryRun || len(values) > 0 || cmd.Flags().Changed("parallel")
 		switch {
 		case cancel && (start || wait):
 			return usagef("--cancel can only be combined with --running")
@@ -47,7 +48,8 @@ func jobBackfillCommand() *cobra.Command {
 		case dryRun && wait:
 			return usagef("--dry-run cannot be combined with --wait")
 		}
-		if b.Jobs, err = matchJobs(cmd.Context(), c, patterns); err != nil {
+		b.Jobs, err = matchJobs(cmd.Context(), c, patterns)
+		if err != nil {
 			return err
 		}
 		b.Params = map[string]api.Scalar{}
@@ -60,7 +62,9 @@ func jobBackfillCommand() *cobra.Command {
 			case start:
 				all, err = c.Backfill(ctx, b, dryRun)
 			case cancel:
-				all, err = eachBackfill(b.Jobs, func(job string) (api.BackfillJob, error) { return c.CancelBackfill(ctx, job, running) })
+				all, err = eachBackfill(b.Jobs, func(job string) (api.BackfillJob, error) {
+					return c.CancelBackfill(ctx, job, running)
+				})
 			case !wait:
 				all, err = backfillsOf(ctx, c, b.Jobs)
 			}
@@ -70,8 +74,11 @@ func jobBackfillCommand() *cobra.Command {
 			return all, err
 		}, backfillTable)
 		if sum := sumBackfills(all); err == nil && wait && sum.Succeeded < sum.Total {
-			return exitError{exitFailed, fmt.Errorf("%d of %s did not succeed: to repeat their dates, run orrery job backfill %s --failed",
-				sum.Total-sum.Succeeded, printer.Plural(sum.Total, "run"), strings.Join(b.Jobs, " "))}
+			return exitError{
+				exitFailed,
+				fmt.Errorf("%d of %s did not succeed: to repeat their dates, run orrery job backfill %s --failed",
+					sum.Total-sum.Succeeded, printer.Plural(sum.Total, "run"), strings.Join(b.Jobs, " ")),
+			}
 		}
 		return err
 	})
@@ -83,10 +90,20 @@ func jobBackfillCommand() *cobra.Command {
 	f.StringVar(&b.To, "to", "", "last date, included")
 	f.IntVar(&b.Parallel, "parallel", 1, "runs of each job at a time; more than 1 needs overlap: allow")
 	f.BoolVar(&b.LatestFirst, "latest-first", false, "begin with the last date")
-	f.BoolVar(&b.Failed, "failed", false, "run the dates again that did not succeed in the latest backfill, with its values unless -p is given")
+	f.BoolVar(
+		&b.Failed,
+		"failed",
+		false,
+		"run the dates again that did not succeed in the latest backfill, with its values unless -p is given",
+	)
 	f.BoolVar(&b.StopOnFailure, "stop-on-failure", false, "cancel the runs that have not started as soon as one fails")
 	f.BoolVar(&dryRun, "dry-run", false, "count the runs, and start nothing")
-	f.BoolVar(&wait, "wait", false, "show the progress until all runs and the jobs after them have ended, and exit with 1 unless all succeeded")
+	f.BoolVar(
+		&wait,
+		"wait",
+		false,
+		"show the progress until all runs and the jobs after them have ended, and exit with 1 unless all succeeded",
+	)
 	f.BoolVar(&cancel, "cancel", false, "cancel the runs that have not started, of all jobs in the same backfill")
 	f.BoolVar(&running, "running", false, "with --cancel: also cancel the runs in progress")
 	return cmd
@@ -117,7 +134,8 @@ func backfillsOf(ctx context.Context, c *client.Client, jobs []string) ([]api.Ba
 			if err != nil && orrery.CodeOf(err) != orrery.NotFound { // it may have been deleted
 				return nil, fmt.Errorf("%s: %w", job, err)
 			}
-			if seen = append(seen, job); other.ID == named.ID && other.Total > 0 {
+			seen = append(seen, job)
+			if other.ID == named.ID && other.Total > 0 {
 				all = append(all, other)
 			}
 		}
@@ -138,7 +156,8 @@ func awaitBackfills(cmd *cobra.Command, c *client.Client, jobs []string) ([]api.
 		if ctx.Err() == nil && sum.Waiting+sum.Running == 0 && !sum.Open {
 			return all, err
 		}
-		progress.Printf("%d of %d ended, %d failed, %d running", sum.Total-sum.Waiting-sum.Running, sum.Total, sum.Failed, sum.Running)
+		progress.Printf("%d of %d ended, %d failed, %d running",
+			sum.Total-sum.Waiting-sum.Running, sum.Total, sum.Failed, sum.Running)
 		time.Sleep(pollInterval)
 	}
 	return nil, exitError{exitFailed, errors.New("stopped waiting: the backfill continues; --cancel ends it")}
@@ -146,16 +165,29 @@ func awaitBackfills(cmd *cobra.Command, c *client.Client, jobs []string) ([]api.
 
 func sumBackfills(all []api.BackfillJob) (sum api.BackfillJob) {
 	for _, b := range all {
-		sum.Total, sum.Waiting, sum.Running = sum.Total+b.Total, sum.Waiting+b.Waiting, sum.Running+b.Running
-		sum.Succeeded, sum.Failed, sum.Open = sum.Succeeded+b.Succeeded, sum.Failed+b.Failed, sum.Open || b.Open
+		sum.Total = sum.Total + b.Total
+		sum.Waiting = sum.Waiting + b.Waiting
+		sum.Running = sum.Running + b.Running
+		sum.Succeeded = sum.Succeeded + b.Succeeded
+		sum.Failed = sum.Failed + b.Failed
+		sum.Open = sum.Open || b.Open
 	}
 	return sum
 }
 
 func backfillTable(all []api.BackfillJob) printer.Table {
-	t := printer.Table{Columns: []string{"JOB", "RUNS", "FROM", "TO", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING", "SUCCEEDED", "FAILED", "CANCELLED", "DATES TO REPEAT"}, Optional: []string{"FIRST DUE", "LAST DUE"}}
+	t := printer.Table{
+		Columns: []string{
+			"JOB", "RUNS", "FROM", "TO", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING",
+			"SUCCEEDED", "FAILED", "CANCELLED", "DATES TO REPEAT",
+		},
+		Optional: []string{"FIRST DUE", "LAST DUE"},
+	}
 	for _, b := range all {
-		t.Add(b.Job, b.Total, orDash(b.From), orDash(b.To), b.First, b.Last, orDash(b.Waiting), orDash(b.Running), orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled), usersCell(b.FailedDates, len(b.FailedDates)))
+		t.Add(
+			b.Job, b.Total, orDash(b.From), orDash(b.To), b.First, b.Last, orDash(b.Waiting), orDash(b.Running),
+			orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled), usersCell(b.FailedDates, len(b.FailedDates)),
+		)
 	}
 	return t.WithoutEmpty(t.Columns[4:]...)
 }

@@ -27,7 +27,8 @@ func jobDetachCommand() *cobra.Command {
 		if from != "" {
 			whose = "scope " + from
 		}
-		if err := confirm(cmd, yes, fmt.Sprintf("Detach %s, and disable the jobs of %s that rely on it?", names[0], whose)); err != nil {
+		if err := confirm(cmd, yes, fmt.Sprintf("Detach %s, and disable the jobs of %s that rely on it?",
+			names[0], whose)); err != nil {
 			return err
 		}
 		_, err := c.Detach(cmd.Context(), names[0], from)

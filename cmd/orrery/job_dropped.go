@@ -29,11 +29,16 @@ func jobDroppedCommand() *cobra.Command {
 		case dismiss && len(names) > 0:
 			return usagef("--dismiss takes no name: it empties the whole list")
 		case dismiss:
-			return printOnSuccess(cmd, c.DismissDroppedWrites(cmd.Context()), "dismissed the dropped writes; the jobs stay as they are")
+			return printOnSuccess(cmd,
+				c.DismissDroppedWrites(cmd.Context()),
+				"dismissed the dropped writes; the jobs stay as they are",
+			)
 		case len(names) > 0:
 			return printDropped(cmd, c, names[0])
 		}
-		return show(cmd, s, func(ctx context.Context) ([]api.DroppedWrite, error) { return c.DroppedWrites(ctx) }, droppedTable)
+		return show(cmd, s, func(ctx context.Context) ([]api.DroppedWrite, error) {
+			return c.DroppedWrites(ctx)
+		}, droppedTable)
 	})
 	s.addFlags(cmd, false)
 	cmd.Flags().BoolVar(&dismiss, "dismiss", false, "empty the list and keep the jobs as they are")
@@ -53,7 +58,10 @@ func printDropped(cmd *cobra.Command, c *client.Client, name string) error {
 	case all[i].Deleted:
 		return fmt.Errorf("the dropped write deleted job %q: run orrery job delete %s", name, name)
 	case all[i].Definition == nil:
-		return fmt.Errorf("the definition of job %q was not kept, as there were too many: take it from your files or a backup", name)
+		return fmt.Errorf(
+			"the definition of job %q was not kept, as there were too many: take it from your files or a backup",
+			name,
+		)
 	}
 	return writeYAML(cmd.OutOrStdout(), all[i].Definition.Definition())
 }

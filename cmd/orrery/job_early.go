@@ -47,7 +47,8 @@ func jobRerunEarlyCommand() *cobra.Command {
 			if cmd.Context().Err() != nil {
 				return errors.Join(failed, err)
 			}
-			if failed = errors.Join(failed, err); err == nil {
+			failed = errors.Join(failed, err)
+			if err == nil {
 				fmt.Fprintln(cmd.OutOrStdout(), describeRerun(rerun))
 			}
 		}

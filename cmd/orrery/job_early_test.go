@@ -27,11 +27,13 @@ func TestRerunEarlyOfAllJobs(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", server.URL)
 
 	stdout, stderr, code := run(t, "", "job", "rerun-early", "--all")
-	if want := "billing is next due at 2027-01-31T12:00:00Z; backfill 7 repeats the due times that have passed\n"; code == exitOK || stdout != want {
+	want := "billing is next due at 2027-01-31T12:00:00Z; backfill 7 repeats the due times that have passed\n"
+	if code == exitOK || stdout != want {
 		t.Errorf("exit code %d:\n%s%s", code, stdout, stderr)
 	}
 	for _, args := range [][]string{nil, {"billing", "--all"}} {
-		if _, stderr, code := run(t, "", append([]string{"job", "rerun-early"}, args...)...); code != exitUsage || !strings.Contains(stderr, "or --all") {
+		_, stderr, code := run(t, "", append([]string{"job", "rerun-early"}, args...)...)
+		if code != exitUsage || !strings.Contains(stderr, "or --all") {
 			t.Errorf("%q: exit code %d: %s", args, code, stderr)
 		}
 	}

@@ -24,7 +24,13 @@ import (
 )
 
 func jobImportCommand() *cobra.Command {
-	return group("import", "Import jobs from cron, Dkron or Healthchecks", importCrontabCommand(), importDkronCommand(), importHealthchecksCommand())
+	return group(
+		"import",
+		"Import jobs from cron, Dkron or Healthchecks",
+		importCrontabCommand(),
+		importDkronCommand(),
+		importHealthchecksCommand(),
+	)
 }
 
 // imported is the result of a conversion, with notes on what the user has to decide.
@@ -73,7 +79,12 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 		}
 		return err
 	})
-	cmd.Flags().BoolVar(&apply, "apply", false, "apply the definitions to the cluster instead of printing them; existing ones keep what the files cannot say")
+	cmd.Flags().BoolVar(
+		&apply,
+		"apply",
+		false,
+		"apply the definitions to the cluster instead of printing them; existing ones keep what the files cannot say",
+	)
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
 	return cmd
 }
@@ -120,11 +131,17 @@ func importCrontabCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.system, "user-column", "", "whether lines have a user column: yes or no (default: detected)")
 	f.StringVar(&o.zone, "timezone", "", "time zone of the crontab (default: this machine's)")
-	f.StringToStringVar(&o.tags, "tag", nil, "tag=value of the members that run the jobs; repeatable (default: any member)")
-	f.StringVar(&o.prefix, "prefix", "", "start of new job names, such as db1-, to tell the jobs of several machines apart")
+	f.StringToStringVar(
+		&o.tags, "tag", nil, "tag=value of the members that run the jobs; repeatable (default: any member)",
+	)
+	f.StringVar(
+		&o.prefix, "prefix", "", "start of new job names, such as db1-, to tell the jobs of several machines apart",
+	)
 	f.StringSliceVar(&o.only, "job", nil, "import only the job of this name; repeatable")
 	completeFlag(cmd, "job") // it is not in the cluster yet
-	f.StringVar(&o.watch, "watch", "", "leave the jobs with cron, and write crontabs that report their runs into this `folder`")
+	f.StringVar(
+		&o.watch, "watch", "", "leave the jobs with cron, and write crontabs that report their runs into this `folder`",
+	)
 	f.StringVar(&o.ping, "ping", "", "with --watch: `URL` that the crontabs report to, ending in /ping/KEY")
 	return cmd
 }
@@ -135,7 +152,8 @@ func readCrontabs(stdin io.Reader, paths []string, o crontabOptions) (*imported,
 	}
 	found, taken := &imported{apply: applyAll, says: crontabSays}, map[string]bool{}
 	if o.zone == "" {
-		if o.zone = machineZone(); o.zone != "" {
+		o.zone = machineZone()
+		if o.zone != "" {
 			found.note("assuming %s, this machine's time zone; override with --timezone", o.zone)
 		}
 	}
@@ -164,10 +182,13 @@ func readCrontabs(stdin io.Reader, paths []string, o crontabOptions) (*imported,
 	}
 	for _, name := range o.only {
 		if !taken[name] {
-			return nil, orrery.Errorf(orrery.NotFound, "--job %s: no such job: expected one of %s", name, joinFirst(slices.Sorted(maps.Keys(taken))))
+			return nil, orrery.Errorf(orrery.NotFound, "--job %s: no such job: expected one of %s",
+				name, joinFirst(slices.Sorted(maps.Keys(taken))))
 		}
 	}
-	found.jobs = slices.DeleteFunc(found.jobs, func(j api.Job) bool { return o.only != nil && !slices.Contains(o.only, j.Name) })
+	found.jobs = slices.DeleteFunc(found.jobs, func(j api.Job) bool {
+		return o.only != nil && !slices.Contains(o.only, j.Name)
+	})
 	found.noteRequirements(o)
 	return found, nil
 }
@@ -233,7 +254,7 @@ func (i *imported) addCrontab(file, text string, o crontabOptions, taken map[str
 // crontabsOf returns the file, or the files in a folder that cron would read. Like cron, it ignores
 // names with a dot or a tilde, which are backups and leftovers of packages.
 func crontabsOf(path string, found *imported) (files []string, err error) {
-	if info, err := os.Stat(path); path == "-" || err == nil && !info.IsDir() {
+	if info, err := os.Stat(path); path == "-" || (err == nil && !info.IsDir()) {
 		return []string{path}, nil
 	}
 	entries, err := os.ReadDir(path)
@@ -244,7 +265,7 @@ func crontabsOf(path string, found *imported) (files []string, err error) {
 		file := filepath.Join(path, entry.Name())
 		info, err := os.Stat(file) // follows links
 		switch {
-		case strings.HasPrefix(entry.Name(), ".") || err == nil && info.IsDir():
+		case strings.HasPrefix(entry.Name(), ".") || (err == nil && info.IsDir()):
 		case err != nil:
 			return nil, err
 		case strings.ContainsAny(entry.Name(), ".~#"):
@@ -267,10 +288,12 @@ func (i *imported) hasUsers(file, text string) bool {
 	case column == crontab.ColumnPresent, column == crontab.ColumnAbsent:
 		return column == crontab.ColumnPresent
 	case column == crontab.ColumnLikely && file != "-":
-		i.note("%s: the word after each schedule is read as a user: --user-column no makes it part of the command", displayName(file))
+		i.note("%s: the word after each schedule is read as a user: --user-column no makes it part of the command",
+			displayName(file))
 		return true
 	}
-	i.note("%s: the word after each schedule is read as part of the command: --user-column yes makes it the user", displayName(file))
+	i.note("%s: the word after each schedule is read as part of the command: --user-column yes makes it the user",
+		displayName(file))
 	return false
 }
 
@@ -291,7 +314,8 @@ var shellBuiltins = strings.Fields("[ . : cd command eval exec export if for set
 // folder, and the current user elsewhere. It returns "" if the user is unknown; such jobs run as
 // the agent's user.
 func ownerOf(file string) string {
-	if dir := filepath.Dir(file); slices.Contains([]string{"crontabs", "tabs"}, filepath.Base(dir)) || strings.HasSuffix(dir, "/spool/cron") {
+	dir := filepath.Dir(file)
+	if slices.Contains([]string{"crontabs", "tabs"}, filepath.Base(dir)) || strings.HasSuffix(dir, "/spool/cron") {
 		return filepath.Base(file)
 	}
 	if u, err := user.Current(); err == nil {

@@ -37,7 +37,9 @@ func importDkronCommand() *cobra.Command {
 		}
 		return readDkron(text, zone)
 	})
-	cmd.Flags().StringVar(&zone, "timezone", "", "time zone of Dkron's servers, for jobs that set none (default: the cluster's)")
+	cmd.Flags().StringVar(
+		&zone, "timezone", "", "time zone of Dkron's servers, for jobs that set none (default: the cluster's)",
+	)
 	return cmd
 }
 
@@ -105,7 +107,8 @@ func (n remarks) add(remark, job string) { n[remark] = append(n[remark], job) }
 // drop removes a job from all remarks.
 func (n remarks) drop(job string) {
 	for remark, jobs := range n {
-		if n[remark] = slices.DeleteFunc(jobs, func(name string) bool { return name == job }); len(n[remark]) == 0 {
+		n[remark] = slices.DeleteFunc(jobs, func(name string) bool { return name == job })
+		if len(n[remark]) == 0 {
 			delete(n, remark)
 		}
 	}
@@ -135,8 +138,12 @@ const (
 )
 
 var (
-	compatRemarks = []string{everywhere, hashed, split, leftover, anyStatus, redirected, retried, ignoredOptions, quotes, unmailed}
-	otherRemarks  = []string{alreadyRan, neverDue, shortened, ignoredZone, zoneless, executorPlugin, processorPlugin, inCycle}
+	compatRemarks = []string{
+		everywhere, hashed, split, leftover, anyStatus, redirected, retried, ignoredOptions, quotes, unmailed,
+	}
+	otherRemarks = []string{
+		alreadyRan, neverDue, shortened, ignoredZone, zoneless, executorPlugin, processorPlugin, inCycle,
+	}
 )
 
 // addTo adds the remarks to the output.
@@ -172,10 +179,16 @@ func (n remarks) compare(job orrery.Job) (differs bool) {
 	shell := job.Executor == orrery.ExecutorShell && theirs.ExecutorConfig["shell"] != "false"
 	note(theirs.Placement(orrery.ClusterConfig{}).Targets != ours.Placement(orrery.ClusterConfig{}).Targets, everywhere)
 	note(strings.Contains(job.Schedule, "~") && !strings.HasPrefix(job.Schedule, "@"), hashed)
-	note(job.Executor == orrery.ExecutorShell && !shell && !sameArguments(command, theirs.ExecutorConfig["command"]), split)
+	note(
+		job.Executor == orrery.ExecutorShell && !shell && !sameArguments(command, theirs.ExecutorConfig["command"]),
+		split,
+	)
 	note(shell && inBackground.MatchString(command), leftover)
 	note(job.Executor == orrery.ExecutorHTTP && job.ExecutorConfig["expectCode"] == "", anyStatus)
-	note(job.Executor == orrery.ExecutorHTTP && strings.EqualFold(job.ExecutorConfig["method"], http.MethodPost), redirected)
+	note(
+		job.Executor == orrery.ExecutorHTTP && strings.EqualFold(job.ExecutorConfig["method"], http.MethodPost),
+		redirected,
+	)
 	note(job.Retry.Max > 0, retried)
 	note(job.Executor == orrery.ExecutorShell && theirs.ExecutorConfig["env"] != job.ExecutorConfig["env"], quotes)
 	_, invalid := orrery.MailAddresses(job.OwnerEmail)
@@ -286,7 +299,8 @@ func (n remarks) setZone(job *api.Job, zone string) {
 // needsZone reports whether a schedule depends on a time zone that it does not name.
 func needsZone(schedule string) bool {
 	word, _, _ := strings.Cut(schedule, " ")
-	return !slices.Contains([]string{"@every", "@at", "@after", "@manually", "@reboot"}, word) && !strings.Contains(schedule, "TZ=")
+	return !slices.Contains([]string{"@every", "@at", "@after", "@manually", "@reboot"}, word) &&
+		!strings.Contains(schedule, "TZ=")
 }
 
 // findCycles notes the jobs that are their own ancestors.

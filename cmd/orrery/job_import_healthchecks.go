@@ -39,7 +39,8 @@ func importHealthchecksCommand() *cobra.Command {
 			return nil, fmt.Errorf("%s: %w", displayName(paths[0]), err)
 		}
 		if list.Checks == nil {
-			return nil, orrery.Invalidf(`%s: expected {"checks": […]}, the response of /api/v3/checks/`, displayName(paths[0]))
+			return nil, orrery.Invalidf(`%s: expected {"checks": […]}, the response of /api/v3/checks/`,
+				displayName(paths[0]))
 		}
 		return convertChecks(list.Checks), nil
 	})
@@ -110,7 +111,8 @@ func convertChecks(checks []healthcheck) *imported {
 		found.note("a silence of %s is noticed after once to twice their period plus grace time: with their real schedules, it is noticed sooner", joinFirst(periodic))
 	}
 	if len(withoutUUID) > 0 {
-		found.note("no UUID is known for %s: to keep such URLs working, list the checks with a read-write API key", joinFirst(withoutUUID))
+		found.note("no UUID is known for %s: to keep such URLs working, list the checks with a read-write API key",
+			joinFirst(withoutUUID))
 	}
 	if len(notified) > 0 {
 		found.note("integrations are not imported: set notify on the servers, or in %s", joinFirst(notified))
@@ -122,14 +124,21 @@ func convertChecks(checks []healthcheck) *imported {
 func (c healthcheck) job() api.Job {
 	grace := time.Duration(c.Grace) * time.Second
 	job := api.Job{
-		Name: cmp.Or(c.Slug, crontab.Sanitize(strings.ToLower(c.Name))), Description: c.Desc, Disabled: c.Status == "paused",
-		Schedule: c.Schedule, Timezone: c.Zone, Executor: orrery.ExecutorElsewhere, StartDeadline: api.Duration(grace), Deadline: api.Duration(grace),
+		Name:          cmp.Or(c.Slug, crontab.Sanitize(strings.ToLower(c.Name))),
+		Description:   c.Desc,
+		Disabled:      c.Status == "paused",
+		Schedule:      c.Schedule,
+		Timezone:      c.Zone,
+		Executor:      orrery.ExecutorElsewhere,
+		StartDeadline: api.Duration(grace),
+		Deadline:      api.Duration(grace),
 	}
 	if c.Name != job.Name {
 		job.DisplayName = c.Name
 	}
 	if c.Schedule == "" && c.Timeout != 0 {
-		silence := time.Duration(c.Timeout)*time.Second + grace // any shorter interval may have no ping, although the check is up
+		// Any shorter interval may have no ping, although the check is up.
+		silence := time.Duration(c.Timeout)*time.Second + grace
 		job.Schedule, job.StartDeadline = "@every "+text.FormatDuration(silence), api.Duration(silence)
 	}
 	if c.Tags != "" {
@@ -153,10 +162,17 @@ func (c healthcheck) differences(job orrery.Job) (all []string) {
 	}
 	words := strings.Join(distinct([]string{c.StartWords, c.SuccessWords, c.FailureWords}), ",")
 	note(c.InBody, "its keywords %q are not searched, so a ping is a success whatever its body says: end the URL with the exit code, /fail or /start", words)
-	note(c.InMail || c.InSubject || c.Subject+c.SubjectFail != "", "it filters emails, and pings by email are not supported: send them by HTTP, with the exit code at the end of the URL")
+	note(
+		c.InMail || c.InSubject || c.Subject+c.SubjectFail != "",
+		"it filters emails, and pings by email are not supported: send them by HTTP, with the exit code at the end of the URL",
+	)
 	note(c.Methods == http.MethodPost, "it ignores all but POST, whereas here GET and HEAD count too: keep its URL away from link previews and mail scanners")
-	note(c.Status == "paused" && !c.ManualResume, "a ping ends its pause, but not here: run orrery job enable %s", job.Name)
-	note(c.Status == "new", "it was never pinged, so Healthchecks does not alert; here it is missed until its pings begin")
+	note(c.Status == "paused" && !c.ManualResume, "a ping ends its pause, but not here: run orrery job enable %s",
+		job.Name)
+	note(
+		c.Status == "new",
+		"it was never pinged, so Healthchecks does not alert; here it is missed until its pings begin",
+	)
 	if gap := shortestGap(job); c.Schedule != "" && gap < job.StartDeadline {
 		note(true, "its grace time is %s, but a ping is missed at the next due time, after as little as %s: if its runs can be later, give it a longer @every as its schedule",
 			text.FormatDuration(job.StartDeadline), text.FormatDuration(gap))
@@ -164,7 +180,8 @@ func (c healthcheck) differences(job orrery.Job) (all []string) {
 	return all
 }
 
-// shortestGap returns the least time between two of the next due times of a valid job, or its StartDeadline if that is less.
+// shortestGap returns the least time between two of the next due times of a valid job, or its StartDeadline if
+// that is less.
 func shortestGap(job orrery.Job) time.Duration {
 	const dueTimes = 100 // more than an hour can have
 	gap, now := job.StartDeadline, time.Now()

@@ -59,7 +59,8 @@ func withAdditions(job, stored api.Job, says []string) (_ api.Job, notes []strin
 		whole = a.addTo(whole)
 	}
 	problem := func(j api.Job) error { _, err := j.ToDomain(orrery.ClusterConfig{}); return err }
-	fits := problem(whole) == nil || problem(job) != nil || problem(stored) != nil // if the cluster's settings matter, it decides
+	// If the cluster's settings matter, it decides.
+	fits := problem(whole) == nil || problem(job) != nil || problem(stored) != nil
 	var kept []string
 	for _, a := range all {
 		longer := a.addTo(job)
@@ -81,20 +82,30 @@ func additions(job, stored api.Job, says []string) (all []addition) {
 		switch {
 		case f.Name == "legacy": // it describes the former options
 		case f.Name == "executor_config":
-			all = append(all, addedKeys(f.Name, func(j *api.Job) *map[string]string { return (*map[string]string)(&j.ExecutorConfig) }, job, stored, says)...)
+			all = append(all, addedKeys(f.Name, func(j *api.Job) *map[string]string {
+				return (*map[string]string)(&j.ExecutorConfig)
+			}, job, stored, says)...)
 		case f.Name == "metadata":
-			all = append(all, addedKeys(f.Name, func(j *api.Job) *map[string]string { return &j.Metadata }, job, stored, says)...)
-		case !slices.Contains(says, f.Name) && !slices.ContainsFunc(given, func(g api.Field) bool { return g.Name == f.Name }):
-			all = append(all, addition{f.Name, func(j api.Job) api.Job { return j.WithField(f.Name, stored.Field(f.Name)) }})
+			all = append(all, addedKeys(f.Name, func(j *api.Job) *map[string]string {
+				return &j.Metadata
+			}, job, stored, says)...)
+		case !slices.Contains(says, f.Name) &&
+			!slices.ContainsFunc(given, func(g api.Field) bool { return g.Name == f.Name }):
+			all = append(all, addition{
+				f.Name, func(j api.Job) api.Job { return j.WithField(f.Name, stored.Field(f.Name)) },
+			})
 		}
 	}
 	return all
 }
 
 // addedKeys returns the additions within a field. No other scheduler has the keys that begin with orrery/.
-func addedKeys(field string, of func(*api.Job) *map[string]string, job, stored api.Job, says []string) (all []addition) {
+func addedKeys(
+	field string, of func(*api.Job) *map[string]string, job, stored api.Job, says []string,
+) (all []addition) {
 	for _, key := range slices.Sorted(maps.Keys(*of(&stored))) {
-		said := slices.Contains(says, field) && !strings.HasPrefix(key, "orrery/") || slices.Contains(says, field+"."+key)
+		said := (slices.Contains(says, field) && !strings.HasPrefix(key, "orrery/")) ||
+			slices.Contains(says, field+"."+key)
 		if _, given := (*of(&job))[key]; given || said {
 			continue
 		}

@@ -15,19 +15,33 @@ func TestAnImportKeepsWhatItsFileCannotSay_long(t *testing.T) {
 	edit("backup", "executor:", "retries: 2\ndisabled: true\noverlap: queue\nqueue_limit: 3\n"+added)
 	edit("backup", "executor_config:", "executor_config:\n  mem_limit: 1GB")
 	before := s.do("job export backup")
-	s.pipe("OLD=1\n0 3 * * * backup", crontab, exitOK, "unchanged: 1 definition", "job backup keeps owner, disabled, retries, executor_config.mem_limit, days, overlap, queue_limit, notify\n")
+	s.pipe(
+		"OLD=1\n0 3 * * * backup",
+		crontab,
+		exitOK,
+		"unchanged: 1 definition",
+		"job backup keeps owner, disabled, retries, executor_config.mem_limit, days, overlap, queue_limit, notify\n",
+	)
 	s.pipe("0 4 * * * backup", crontab, exitOK, "update +backup +schedule,executor_config ")
-	if after := s.do("job export backup"); strings.Contains(after, "OLD") || !strings.Contains(after, "mem_limit") || !strings.Contains(before, "OLD") {
+	after := s.do("job export backup")
+	if strings.Contains(after, "OLD") || !strings.Contains(after, "mem_limit") || !strings.Contains(before, "OLD") {
 		t.Errorf("before:\n%s\nafter:\n%s", before, after)
 	}
 	s.pipe("0 4 * * * backup", crontab+" --watch "+s.dir+" --ping "+examplePing, exitOK,
-		"loses retries: ", "loses overlap: ", "loses executor_config.mem_limit: ", "keeps owner, disabled, days, notify\n")
+		"loses retries: ", "loses overlap: ", "loses executor_config.mem_limit: ",
+		"keeps owner, disabled, days, notify\n")
 	s.pipe("0 4 * * * backup", crontab, exitOK, "keeps owner, disabled, days, notify\n")
 
 	const checks = "job import healthchecks - --apply"
 	s.pipe(`{"checks": [{"slug": "sync", "tags": "a", "status": "paused", "timeout": 60, "grace": 60, "uuid": "c3a9e0f4-6b2d-4e18-a7c5-90d1f8b24e37"}]}`, checks, exitOK, "create")
 	edit("sync", "executor:", "notify: {when: [failure]}\nowner: ann\nexecutor:")
-	s.pipe(`{"checks": [{"slug": "sync", "timeout": 60, "grace": 60}]}`, checks, exitOK, "update +sync +disabled,metadata ", "keeps owner, executor_config.uuid, notify\n")
+	s.pipe(
+		`{"checks": [{"slug": "sync", "timeout": 60, "grace": 60}]}`,
+		checks,
+		exitOK,
+		"update +sync +disabled,metadata ",
+		"keeps owner, executor_config.uuid, notify\n",
+	)
 
 	const dkron, job = "job import dkron - --apply", `[{"name": "old", "schedule": "@every 1h", "concurrency": "forbid", "executor": "shell", "executor_config": {"command": "date"}`
 	s.pipe(job+`, "displayname": "Old"}]`, dkron, exitOK)

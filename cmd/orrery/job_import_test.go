@@ -23,12 +23,20 @@ func TestImportCrontab(t *testing.T) {
 	if code != exitOK {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
-	for _, want := range []string{"name: dump", "30 2 * * 1-5", "timezone: Europe/Berlin", "date +%F) > /dev/null 2>&1", "Nightly, before the backup.", "cwd: " + me.HomeDir, "su: " + me.Username, "/opt/bin:/bin"} {
+	for _, want := range []string{
+		"name: dump", "30 2 * * 1-5", "timezone: Europe/Berlin", "date +%F) > /dev/null 2>&1",
+		"Nightly, before the backup.", "cwd: " + me.HomeDir, "su: " + me.Username, "/opt/bin:/bin",
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}
 	}
-	for _, want := range []string{"assuming Europe/Berlin", "cron mailed the output to ann@example.org, ops@example.org: set mail-host", "stdin:5: is skipped: ", "each job may run on any member"} {
+	for _, want := range []string{
+		"assuming Europe/Berlin",
+		"cron mailed the output to ann@example.org, ops@example.org: set mail-host",
+		"stdin:5: is skipped: ",
+		"each job may run on any member",
+	} {
 		if !strings.Contains(stderr, want) {
 			t.Errorf("%q is not in\n%s", want, stderr)
 		}
@@ -47,7 +55,8 @@ func TestImportReportsSkippedJobs(t *testing.T) {
 		"* * * * * date\n# 5 * * * * not now\n": exitOK,
 	} {
 		_, stderr, code := run(t, crontab, "job", "import", "crontab", "-", "--apply", "--addr", agent.server.URL)
-		if code != want || strings.Contains(stderr, "orrery: 1 skipped") != (want == exitFailed) || strings.Contains(stderr, "mailed") {
+		if code != want || strings.Contains(stderr, "orrery: 1 skipped") != (want == exitFailed) ||
+			strings.Contains(stderr, "mailed") {
 			t.Errorf("%q: exit code %d, want %d: %s", crontab, code, want, stderr)
 		}
 	}
@@ -56,7 +65,10 @@ func TestImportReportsSkippedJobs(t *testing.T) {
 // Problems are sorted by line, whichever stage found them.
 func TestImportSortsProblemsByLine(t *testing.T) {
 	_, stderr, _ := run(t, "61 * * * * never\nnonsense\n62 * * * * never\n", "job", "import", "crontab", "-")
-	if first, second, third := strings.Index(stderr, "stdin:1: "), strings.Index(stderr, "stdin:2: "), strings.Index(stderr, "stdin:3: "); first < 0 || second < first || third < second {
+	first := strings.Index(stderr, "stdin:1: ")
+	second := strings.Index(stderr, "stdin:2: ")
+	third := strings.Index(stderr, "stdin:3: ")
+	if first < 0 || second < first || third < second {
 		t.Errorf("it prints\n%s", stderr)
 	}
 }
@@ -78,13 +90,20 @@ func TestImportSystemCrontabs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	out, stderr, code := run(t, "", "job", "import", "crontab", dir, "--tag", "role=web", "--timezone", "UTC", "-o", "json")
+	out, stderr, code := run(
+		t, "", "job", "import", "crontab", dir, "--tag", "role=web", "--timezone", "UTC", "-o", "json",
+	)
 	for _, want := range []string{`"name": "php-sessionclean"`, `"su": "root"`, `"role": "web"`} {
 		if code != exitOK || !strings.Contains(out, want) {
 			t.Errorf("exit code %d, %q is not in\n%s", code, want, out)
 		}
 	}
-	for _, want := range []string{"php.dpkg-old: skipped", "save the text as UTF-8: file skipped", "instead of `test … && …` in php-sessionclean", "jobs still run as root, www-data: "} {
+	for _, want := range []string{
+		"php.dpkg-old: skipped",
+		"save the text as UTF-8: file skipped",
+		"instead of `test … && …` in php-sessionclean",
+		"jobs still run as root, www-data: ",
+	} {
 		if !strings.Contains(stderr, want) || strings.Contains(out, "old") {
 			t.Errorf("want %q in\n%s", want, stderr)
 		}
@@ -108,7 +127,8 @@ func TestHasUsers(t *testing.T) {
 	} {
 		var found imported
 		got := found.hasUsers(c.file, c.text)
-		if notes := strings.Join(found.notes, "\n"); got != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
+		notes := strings.Join(found.notes, "\n")
+		if got != c.want || !strings.Contains(notes, c.note) || (c.note == "" && notes != "") {
 			t.Errorf("%s, %q: %t with the note %q; want %t, %q", c.file, c.text, got, notes, c.want, c.note)
 		}
 	}
@@ -117,7 +137,10 @@ func TestHasUsers(t *testing.T) {
 // cron keeps one crontab for each user.
 func TestOwnerOf(t *testing.T) {
 	for file, want := range map[string]string{
-		"/var/spool/cron/crontabs/alice": "alice", "/var/spool/cron/bob": "bob", "/var/cron/tabs/carol": "carol", "/var/spool/cron/crontabs/root": "root",
+		"/var/spool/cron/crontabs/alice": "alice",
+		"/var/spool/cron/bob":            "bob",
+		"/var/cron/tabs/carol":           "carol",
+		"/var/spool/cron/crontabs/root":  "root",
 	} {
 		if got := ownerOf(file); got != want {
 			t.Errorf("%s: %q, want %q", file, got, want)

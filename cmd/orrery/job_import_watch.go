@@ -32,7 +32,8 @@ func (o crontabOptions) checkWatch() error {
 		return nil
 	case o.tags != nil || o.only != nil:
 		return usagef("--watch cannot be combined with --tag or --job: all jobs stay on this machine")
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" || strings.ContainsAny(o.ping, " \"'#") ||
+	case err != nil || (u.Scheme != "http" && u.Scheme != "https") ||
+		u.RawQuery != "" || strings.ContainsAny(o.ping, " \"'#") ||
 		filepath.Base(filepath.Dir(strings.TrimRight(u.Path, "/"))) != "ping":
 		return usagef("--watch needs --ping with a URL such as https://orrery.example.com/ping/KEY, where KEY is a token with the role ping")
 	}
@@ -46,7 +47,10 @@ func (i *imported) writeWatched(o crontabOptions) error {
 		return err
 	}
 	if !crontab.IsOrrery(program) {
-		return fmt.Errorf("%s: the name of this program must start with orrery, or later imports would take it for a shell", program)
+		return fmt.Errorf(
+			"%s: the name of this program must start with orrery, or later imports would take it for a shell",
+			program,
+		)
 	}
 	if err := i.checkUsers(program); err != nil {
 		return err
@@ -62,7 +66,8 @@ func (i *imported) writeWatched(o crontabOptions) error {
 			}
 		}
 		if other, taken := sources[target]; taken {
-			return usagef("%s and %s would both be written to %s: import them into separate folders", displayName(other), displayName(c.file), target)
+			return usagef("%s and %s would both be written to %s: import them into separate folders",
+				displayName(other), displayName(c.file), target)
 		}
 		sources[target] = c.file
 		if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
@@ -103,7 +108,8 @@ func watchedName(file string) string {
 	if file == "-" {
 		return "crontab"
 	}
-	if folder := filepath.Base(filepath.Dir(file)); slices.Contains([]string{"cron.d", "crontabs", "tabs", "cron"}, folder) {
+	folder := filepath.Base(filepath.Dir(file))
+	if slices.Contains([]string{"cron.d", "crontabs", "tabs", "cron"}, folder) {
 		return filepath.Join(folder, filepath.Base(file))
 	}
 	return filepath.Base(file)

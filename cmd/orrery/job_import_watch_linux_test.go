@@ -21,7 +21,12 @@ const examplePing = "https://orrery.example.com/ping/KEY"
 
 func TestWatchWritesCrontabsThatKeepTheirNames(t *testing.T) {
 	dir, me := t.TempDir(), ownerOf("-")
-	for name, text := range map[string]string{"cron.d/shop": "0 3 * * * root backup\n", "crontabs/" + me: "@daily backup", "other/shop": "@daily x\n", "shop": "@daily y\n"} {
+	for name, text := range map[string]string{
+		"cron.d/shop":    "0 3 * * * root backup\n",
+		"crontabs/" + me: "@daily backup",
+		"other/shop":     "@daily x\n",
+		"shop":           "@daily y\n",
+	} {
 		_ = os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700)
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -33,7 +38,12 @@ func TestWatchWritesCrontabsThatKeepTheirNames(t *testing.T) {
 		code int
 		want string
 	}{
-		{"cron.d crontabs --prefix db1- --watch new --ping " + examplePing, exitOK, `(?s)name: db1-shop-backup.*executor: elsewhere.*name: db1-backup.*` + me + `: its last line had no line end`},
+		{
+			"cron.d crontabs --prefix db1- --watch new --ping " + examplePing,
+			exitOK,
+			`(?s)name: db1-shop-backup.*executor: elsewhere.*name: db1-backup.*` +
+				me + `: its last line had no line end`,
+		},
 		{"new/cron.d new/crontabs --job db1-backup", exitOK, `^name: db1-backup\n(?:[^-].*\n)*  su: ` + me + `\n`},
 		{"new/cron.d --job backup", exitNotFound, "expected one of db1-shop-backup"},
 		{"shop --watch . --ping " + examplePing, exitUsage, "would overwrite shop"},
@@ -43,7 +53,8 @@ func TestWatchWritesCrontabsThatKeepTheirNames(t *testing.T) {
 		{"shop --ping " + examplePing, exitUsage, "needs --watch"},
 	} {
 		stdout, stderr, code := run(t, "", strings.Fields("job import crontab "+tt.args)...)
-		if code != tt.code || !regexp.MustCompile(tt.want).MatchString(stdout+stderr) || strings.Contains(stdout, "ORRERY") {
+		if code != tt.code || !regexp.MustCompile(tt.want).MatchString(stdout+stderr) ||
+			strings.Contains(stdout, "ORRERY") {
 			t.Errorf("%s: exit code %d, want %d and %s:\n%s%s", tt.args, code, tt.code, tt.want, stdout, stderr)
 		}
 	}
@@ -67,13 +78,20 @@ func TestWatchNeedsAProgramThatEachUserCanRun(t *testing.T) {
 		file, user      string
 		refused         bool
 	}{
-		{0o700, 0o755, "cron.d/x", "root", false}, {0o700, 0o755, "cron.d/x", "nobody", true}, {0o755, 0o744, "cron.d/x", "nobody", true},
-		{0o711, 0o755, "cron.d/x", "nobody", false}, {0o700, 0o755, "-", "", false},
-		{0o750, 0o755, "crontabs/not-known-here", "", true}, {0o755, 0o755, "crontabs/not-known-here", "", false},
+		{0o700, 0o755, "cron.d/x", "root", false},
+		{0o700, 0o755, "cron.d/x", "nobody", true},
+		{0o755, 0o744, "cron.d/x", "nobody", true},
+		{0o711, 0o755, "cron.d/x", "nobody", false},
+		{0o700, 0o755, "-", "", false},
+		{0o750, 0o755, "crontabs/not-known-here", "", true},
+		{0o755, 0o755, "crontabs/not-known-here", "", false},
 	} {
 		_, _ = os.Chmod(dir, tt.folder), os.Chmod(program, tt.program)
-		found := imported{watched: []watchedCrontab{{file: tt.file, entries: []crontab.Entry{{Line: 3, User: tt.user}}}}}
-		if err := found.checkUsers(program); (err != nil) != tt.refused || err != nil && !strings.HasPrefix(err.Error(), tt.file+":3: user ") {
+		found := imported{
+			watched: []watchedCrontab{{file: tt.file, entries: []crontab.Entry{{Line: 3, User: tt.user}}}},
+		}
+		err := found.checkUsers(program)
+		if (err != nil) != tt.refused || (err != nil && !strings.HasPrefix(err.Error(), tt.file+":3: user ")) {
 			t.Errorf("%+v: %v", tt, err)
 		}
 	}
@@ -115,15 +133,23 @@ MAILTO=COPY-failure
 		t.Fatal(err)
 	}
 	g.write("cron.d/plain", crontab("plain"))
-	g.write("watched", "ORRERY_JOB=dump\n"+strings.Replace(crontab("watched"), "SHELL=", "ORRERY_JOB=upload\nSHELL=", 1))
-	watch := exec.Command(g.program, "job", "import", "crontab", "watched", "--watch", "cron.d", "--ping", g.url+"/ping/ping", "--apply", "--addr", g.addr)
+	g.write(
+		"watched", "ORRERY_JOB=dump\n"+strings.Replace(crontab("watched"), "SHELL=", "ORRERY_JOB=upload\nSHELL=", 1),
+	)
+	watch := exec.Command(
+		g.program, "job", "import", "crontab", "watched", "--watch", "cron.d",
+		"--ping", g.url+"/ping/ping", "--apply", "--addr", g.addr,
+	)
 	watch.Dir = g.dir
 	if out, err := watch.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	g.apply(`{name: report, parent_job: dump, command: "echo after the dump"}`)
 
-	cron := exec.CommandContext(t.Context(), "unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-ec", cronWithOwnFiles, "sh", g.dir)
+	cron := exec.CommandContext(
+		t.Context(), "unshare", "--mount", "--pid", "--fork", "--kill-child",
+		"sh", "-ec", cronWithOwnFiles, "sh", g.dir,
+	)
 	cron.Stderr = t.Output()
 	if err := cron.Start(); err != nil {
 		t.Fatal(err)
@@ -131,7 +157,10 @@ MAILTO=COPY-failure
 	t.Cleanup(func() { _ = cron.Wait() })
 	ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second) // cron starts with the next minute
 	defer cancel()
-	for name, want := range map[string]string{"percent": `^first\nsecond\n?100%\n/bin/sh\n0\n$`, "failure": `^\d+\nbash /bin/bash\ndisk full\n$`} {
+	for name, want := range map[string]string{
+		"percent": `^first\nsecond\n?100%\n/bin/sh\n0\n$`,
+		"failure": `^\d+\nbash /bin/bash\ndisk full\n$`,
+	} {
 		if err := live.Poll(ctx, 100*time.Millisecond, func() error {
 			plain, _ := os.ReadFile(filepath.Join(g.dir, "mail-plain-"+name))
 			watched, _ := os.ReadFile(filepath.Join(g.dir, "mail-watched-"+name))

@@ -67,7 +67,11 @@ func jobNextCommand() *cobra.Command {
 			}
 			printSchedule(cmd, job.ScheduleText, stored)
 			printOutlook(cmd, c, names[0])
-			return show(cmd, s, func(ctx context.Context) ([]api.Occurrence, error) { return c.Next(ctx, names[0], count) }, dueTable(zone, job.Days != nil || job.ForDate != ""))
+			return show(cmd,
+				s,
+				func(ctx context.Context) ([]api.Occurrence, error) { return c.Next(ctx, names[0], count) },
+				dueTable(zone, job.Days != nil || job.ForDate != ""),
+			)
 		case spec.Text == "":
 			return usagef("expected the NAME of a job, or --schedule")
 		}
@@ -81,14 +85,20 @@ func jobNextCommand() *cobra.Command {
 	fileFlag(cmd, &files)
 	f := cmd.Flags()
 	f.IntVarP(&count, "count", "n", 10, "number of due times")
-	f.StringVar(&spec.Text, "schedule", "", "show the due times of this schedule; NAME, if given, determines the values of ~")
-	f.StringVar(&spec.Zone, "timezone", "", "with --schedule or --file: time zone of a schedule that names none (default: UTC)")
+	f.StringVar(
+		&spec.Text, "schedule", "", "show the due times of this schedule; NAME, if given, determines the values of ~",
+	)
+	f.StringVar(
+		&spec.Zone, "timezone", "", "with --schedule or --file: time zone of a schedule that names none (default: UTC)",
+	)
 	f.StringVar(&after, "after", "", "with --schedule or --file: show due times after this time (default: now)")
 	return cmd
 }
 
 // scheduleInFiles returns the schedule of a job that files define, with their calendars.
-func scheduleInFiles(cmd *cobra.Command, files []string, name string, cfg orrery.ClusterConfig) (orrery.ScheduleSpec, error) {
+func scheduleInFiles(
+	cmd *cobra.Command, files []string, name string, cfg orrery.ClusterConfig,
+) (orrery.ScheduleSpec, error) {
 	all, err := readDefinitions(cmd.InOrStdin(), files)
 	if err != nil {
 		return orrery.ScheduleSpec{}, err
@@ -102,7 +112,9 @@ func scheduleInFiles(cmd *cobra.Command, files []string, name string, cfg orrery
 			return job.ScheduleSpec(api.WithNamed(cfg, all.named()), time.Now()), nil
 		}
 	}
-	return orrery.ScheduleSpec{}, cmp.Or[error](err, orrery.Errorf(orrery.NotFound, "no job %q is defined in %s", name, strings.Join(files, ", ")))
+	return orrery.ScheduleSpec{}, cmp.Or[error](
+		err, orrery.Errorf(orrery.NotFound, "no job %q is defined in %s", name, strings.Join(files, ", ")),
+	)
 }
 
 // printOutlook prints the warnings, waiting bookings and active pauses of a job. These are only hints, so
@@ -111,7 +123,8 @@ func printOutlook(cmd *cobra.Command, c *client.Client, job string) {
 	outlook, _ := c.Outlook(cmd.Context(), job)
 	printWarnings(cmd.ErrOrStderr(), "job", job, outlook.Warnings)
 	if outlook.Bookings > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s waiting: see orrery booking list %s\n", printer.Plural(outlook.Bookings, "booking"), job)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s waiting: see orrery booking list %s\n",
+			printer.Plural(outlook.Bookings, "booking"), job)
 	}
 	for _, w := range outlook.Pauses {
 		if w.Active {
@@ -151,7 +164,8 @@ func preview(cmd *cobra.Command, s outputFlags, spec orrery.ScheduleSpec, after 
 		if err := t.UnmarshalText([]byte(after)); err != nil {
 			return usagef("--after %w", err)
 		}
-		zone, _ := orrery.Job{Schedule: spec.Text, Timezone: spec.Zone}.Location(orrery.ClusterConfig{}) // ParseSchedule reports an invalid zone
+		// ParseSchedule reports an invalid zone.
+		zone, _ := orrery.Job{Schedule: spec.Text, Timezone: spec.Zone}.Location(orrery.ClusterConfig{})
 		from = t.In(cmp.Or(zone, time.UTC))
 	}
 	spec.Anchor = from.Truncate(time.Second).UnixNano()
@@ -213,7 +227,9 @@ func jobValidateCommand() *cobra.Command {
 				fmt.Fprintln(cmd.ErrOrStderr(), "assuming UTC for jobs without a timezone; override with --timezone")
 			}
 			for _, d := range all.others {
-				printWarnings(cmd.ErrOrStderr(), d.Kind(), d.Name(), append(d.Warnings(), d.Named.Warnings(cfg, now)...))
+				printWarnings(
+					cmd.ErrOrStderr(), d.Kind(), d.Name(), append(d.Warnings(), d.Named.Warnings(cfg, now)...),
+				)
 			}
 			for i, v := range checked {
 				checked[i].Warnings = append(v.Warnings, notInherited(jobs[i], jobEnv)...)
@@ -225,14 +241,18 @@ func jobValidateCommand() *cobra.Command {
 	s.addFlags(cmd, false)
 	fileFlag(cmd, &files)
 	cmd.Flags().StringVar(&cfg.Zone, "timezone", "", "the cluster's time zone (default: UTC)")
-	cmd.Flags().StringSliceVar(&jobEnv, "job-env", nil, "the agents' job-env: variables that jobs inherit besides the usual ones")
+	cmd.Flags().StringSliceVar(
+		&jobEnv, "job-env", nil, "the agents' job-env: variables that jobs inherit besides the usual ones",
+	)
 	return cmd
 }
 
-// notInherited warns of the variables that a job uses but would not inherit, if an agent had them. It leaves out names in
-// lower case, which are a script's own by convention.
+// notInherited warns of the variables that a job uses but would not inherit, if an agent had them. It leaves out names
+// in lower case, which are a script's own by convention.
 func notInherited(job orrery.Job, jobEnv []string) []string {
-	names := slices.DeleteFunc(job.OuterVariables(), func(name string) bool { return name != strings.ToUpper(name) || task.IsInherited(name, "", jobEnv) })
+	names := slices.DeleteFunc(job.OuterVariables(), func(name string) bool {
+		return name != strings.ToUpper(name) || task.IsInherited(name, "", jobEnv)
+	})
 	if len(names) == 0 {
 		return nil
 	}
@@ -242,7 +262,8 @@ func notInherited(job orrery.Job, jobEnv []string) []string {
 // usesClusterZone reports whether a valid job depends on the cluster's time zone.
 func usesClusterZone(job orrery.Job) bool {
 	zoneless := job.Timezone == "" && !strings.Contains(job.Schedule, "TZ=")
-	return zoneless && strings.HasSuffix(api.DescribeSchedule(job, orrery.ClusterConfig{Zone: "UTC"}, time.Now()), ", UTC")
+	return zoneless &&
+		strings.HasSuffix(api.DescribeSchedule(job, orrery.ClusterConfig{Zone: "UTC"}, time.Now()), ", UTC")
 }
 
 // validJob is a valid job with its first due times and warnings.
@@ -278,7 +299,10 @@ func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, 
 			v.Warnings = append(v.Warnings, fmt.Sprintf("executor %q: did you mean %s?", job.Executor, near))
 		}
 		if err := cfg.Calendars.Check(job.Days); err != nil {
-			v.Warnings = append(v.Warnings, fmt.Sprintf("%v (if the cluster has it, check the job with orrery job plan)", err))
+			v.Warnings = append(v.Warnings, fmt.Sprintf(
+				"%v (if the cluster has it, check the job with orrery job plan)",
+				err,
+			))
 			all = append(all, v)
 			continue
 		}

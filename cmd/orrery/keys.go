@@ -68,7 +68,11 @@ func tlsCertCommand() *cobra.Command {
 }
 
 // certCommand makes a command write a certificate and its key, and print their paths.
-func certCommand(cmd *cobra.Command, days int, write func(dir string, valid time.Duration, names []string) (cert, key string, err error)) *cobra.Command {
+func certCommand(
+	cmd *cobra.Command,
+	days int,
+	write func(dir string, valid time.Duration, names []string) (cert, key string, err error),
+) *cobra.Command {
 	var dir string
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		if days < 1 {

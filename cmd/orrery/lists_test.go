@@ -61,9 +61,11 @@ func TestListsAreComplete(t *testing.T) {
 		text string
 		want []string
 	}{
-		"events in the help":       {help("agent", "notify-when"), events},
-		"events of a job":          {strings.Join(enumOf[api.Notify]("When"), " "), events},
-		"events in the settings":   {all("cmd/internal/web/static/cluster/settings.js", `"notify_when"(.*)`)[0], events},
+		"events in the help": {help("agent", "notify-when"), events},
+		"events of a job":    {strings.Join(enumOf[api.Notify]("When"), " "), events},
+		"events in the settings": {
+			all("cmd/internal/web/static/cluster/settings.js", `"notify_when"(.*)`)[0], events,
+		},
 		"events in the editor":     {repoFile(t, "cmd/internal/web/static/notifications.js"), events},
 		"events in the manual":     {docSection(t, "docs/notifications.md", "Events"), events},
 		"events in the glossary":   {term("news"), events},
@@ -75,8 +77,14 @@ func TestListsAreComplete(t *testing.T) {
 		"roles in the glossary":    {term("role"), roles},
 		"services in the help":     {help("agent", "notify"), services},
 		"services in the manual":   {docSection(t, "docs/notifications.md", "Services"), services},
-		"alerts of Alertmanager":   {docSection(t, "docs/notifications.md", "Services"), all("cmd/internal/notify/alertmanager.go", `"(Orrery\w+)"`)},
-		"alerts of Prometheus":     {docSection(t, "docs/monitoring.md", "Set up Prometheus"), all("deploy/monitoring/alerts.yml", `alert: (\w+)`)},
+		"alerts of Alertmanager": {
+			docSection(t, "docs/notifications.md", "Services"),
+			all("cmd/internal/notify/alertmanager.go", `"(Orrery\w+)"`),
+		},
+		"alerts of Prometheus": {
+			docSection(t, "docs/monitoring.md", "Set up Prometheus"),
+			all("deploy/monitoring/alerts.yml", `alert: (\w+)`),
+		},
 	} {
 		words := regexp.MustCompile(`\w+`).FindAllString(list.text, -1)
 		for _, want := range list.want {

@@ -43,7 +43,9 @@ func loginCommand() *cobra.Command {
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return t.logIn(cmd, c, paste || os.Getenv("SSH_CONNECTION") != "")
 	})
-	cmd.Flags().BoolVar(&paste, "paste", false, "the browser is on another machine: paste the code that it shows (default over SSH)")
+	cmd.Flags().BoolVar(
+		&paste, "paste", false, "the browser is on another machine: paste the code that it shows (default over SSH)",
+	)
 	return cmd
 }
 
@@ -53,7 +55,8 @@ func (t *connection) logIn(cmd *cobra.Command, c *client.Client, paste bool) err
 	if err != nil && orrery.CodeOf(err) != orrery.NotFound { // an older release has no such route
 		return err
 	}
-	if !strings.HasPrefix(provider.URL, "https://") && !strings.HasPrefix(provider.URL, "http://") { // nothing else may be opened
+	if !strings.HasPrefix(provider.URL, "https://") && !strings.HasPrefix(provider.URL, "http://") {
+		// Nothing else may be opened.
 		return fmt.Errorf("%s has no identity provider: set oidc-issuer there, or use a token", t.cfg.Address)
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), loginTimeout)
@@ -144,15 +147,18 @@ func receiveHalves(ctx context.Context, to chan<- offeredHalf) (port int, stop f
 	if err != nil {
 		return 0, nil, err
 	}
-	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if code := r.URL.Query().Get("code"); code == "" {
-			w.WriteHeader(http.StatusNoContent) // the browser asks for an icon
-		} else if err := offer(r.Context(), to, url.PathEscape(code)); err != nil {
-			http.Error(w, "Not logged in: "+err.Error(), http.StatusBadRequest)
-		} else {
-			fmt.Fprintln(w, "You are logged in. Close this tab, and return to the terminal.")
-		}
-	})}
+	server := &http.Server{
+		ReadHeaderTimeout: 10 * time.Second,
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if code := r.URL.Query().Get("code"); code == "" {
+				w.WriteHeader(http.StatusNoContent) // the browser asks for an icon
+			} else if err := offer(r.Context(), to, url.PathEscape(code)); err != nil {
+				http.Error(w, "Not logged in: "+err.Error(), http.StatusBadRequest)
+			} else {
+				fmt.Fprintln(w, "You are logged in. Close this tab, and return to the terminal.")
+			}
+		}),
+	}
 	go func() { _ = server.Serve(l) }()
 	return l.Addr().(*net.TCPAddr).Port, func() {
 		last, cancel := context.WithTimeout(ctx, time.Second) // for the browser's answer
@@ -186,7 +192,8 @@ func logoutCommand() *cobra.Command {
 		Args:  checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, _ *client.Client, _ []string) error {
 		cfg := t.cfg
-		if cfg.Token = savedToken(cfg.Address); cfg.Token == "" {
+		cfg.Token = savedToken(cfg.Address)
+		if cfg.Token == "" {
 			fmt.Fprintf(cmd.OutOrStdout(), "Not logged in to %s.\n", cfg.Address)
 			return removeLogin(cfg.Address)
 		}

@@ -41,7 +41,8 @@ func savedToken(address string) string {
 		return ""
 	}
 	var saved savedLogin
-	if data, err := text.ReadFile(path, maxLoginFile); err != nil || json.Unmarshal(data, &saved) != nil || time.Now().After(saved.Until) {
+	if data, err := text.ReadFile(path, maxLoginFile); err != nil ||
+		json.Unmarshal(data, &saved) != nil || time.Now().After(saved.Until) {
 		return ""
 	}
 	return saved.Token

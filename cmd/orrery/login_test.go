@@ -35,7 +35,14 @@ func loginAgent(t *testing.T, provider api.Provider) string {
 }
 
 func newHome(t *testing.T) {
-	for name, value := range map[string]string{"HOME": t.TempDir(), "XDG_CONFIG_HOME": "", "ORRERY_TOKEN": "", "SSH_CONNECTION": "", "CI": "", "BROWSER": "true"} {
+	for name, value := range map[string]string{
+		"HOME":            t.TempDir(),
+		"XDG_CONFIG_HOME": "",
+		"ORRERY_TOKEN":    "",
+		"SSH_CONNECTION":  "",
+		"CI":              "",
+		"BROWSER":         "true",
+	} {
 		t.Setenv(name, value)
 	}
 }
@@ -72,7 +79,13 @@ func TestALoginIsSavedForOneUserAndOneAddress(t *testing.T) {
 		says("run orrery login", "", "whoami", "--addr", agent)
 	}
 	says("has no identity provider", "", "login", "--addr", loginAgent(t, api.Provider{}))
-	says("has no identity provider", "", "login", "--addr", loginAgent(t, api.Provider{Name: "x", URL: "file:///etc/passwd"}))
+	says(
+		"has no identity provider",
+		"",
+		"login",
+		"--addr",
+		loginAgent(t, api.Provider{Name: "x", URL: "file:///etc/passwd"}),
+	)
 }
 
 func TestAWrongCodeAtThePortDoesNotEndTheLogin(t *testing.T) {

@@ -73,12 +73,23 @@ func logsCommand() *cobra.Command {
 	f.StringArrayVar(&l.jobs, "job", nil, "show only this job, or jobs that match this pattern; repeatable")
 	_ = f.MarkHidden("job") // the released spelling of JOB
 	l.created.addFlags(f, "show only executions created")
-	f.IntVar(&l.limit, "limit", 0, "number of executions, from the latest; the default is 10, or 1000 with --since, --until or --grep")
+	f.IntVar(
+		&l.limit,
+		"limit",
+		0,
+		"number of executions, from the latest; the default is 10, or 1000 with --since, --until or --grep",
+	)
 	f.StringVar(&l.text, "grep", "", "show only the lines that match this regular `expression`")
 	f.BoolVarP(&l.ignoreCase, "ignore-case", "i", false, "with --grep: ignore case")
 	f.BoolVar(&l.failed, "failed", false, "show only executions that failed or were lost; with -f, as soon as they do")
 	f.StringVar(&l.item, "item", "", "show only the item of this `name`, of jobs with each")
-	f.IntVarP(&l.tail, "tail", "n", -1, "number of existing lines to show, from the end; -1 shows all, and -f changes the default to 10")
+	f.IntVarP(
+		&l.tail,
+		"tail",
+		"n",
+		-1,
+		"number of existing lines to show, from the end; -1 shows all, and -f changes the default to 10",
+	)
 	f.BoolVarP(&l.times, "timestamps", "t", false, "show when each line was written")
 	f.BoolVar(&l.ids, "ids", false, "show the ID of each line's execution after the job")
 	scopeFlag(cmd, "show only the jobs of this scope")
@@ -100,7 +111,8 @@ func (l *logsFlags) check(cmd *cobra.Command) (err error) {
 	case given("tail") && given("grep") && !l.follow:
 		return usagef("--tail and --grep: expected only one of them, except with --follow")
 	case given("grep"):
-		if l.pattern, err = runs.ParsePattern(l.text, l.ignoreCase); err != nil {
+		l.pattern, err = runs.ParsePattern(l.text, l.ignoreCase)
+		if err != nil {
 			return usagef("--%v", err)
 		}
 	case l.ignoreCase:
@@ -112,7 +124,8 @@ func (l *logsFlags) check(cmd *cobra.Command) (err error) {
 func (l *logsFlags) run(cmd *cobra.Command, c *client.Client) error {
 	printer.AllowColours(cmd.OutOrStdout())
 	out := newLineMerger(cmd.OutOrStdout())
-	out.timed, out.only = l.times, l.pattern
+	out.timed = l.times
+	out.only = l.pattern
 	f := newFollower(cmd, c, l, out)
 	f.stderr = cmd.ErrOrStderr()
 	cmd.SetErr(&syncWriter{w: f.stderr})
@@ -144,7 +157,7 @@ func (l *logsFlags) run(cmd *cobra.Command, c *client.Client) error {
 // wantsAll reports whether the user asks about all executions of a period, rather than for the latest few.
 func (l *logsFlags) wantsAll() bool {
 	from, to := l.created.bounds(time.Now())
-	return !from.IsZero() || !to.IsZero() || l.pattern != nil && !l.follow
+	return !from.IsZero() || !to.IsZero() || (l.pattern != nil && !l.follow)
 }
 
 // printOmissions says which executions and attempts the answer lacks. The list is one of [logsFlags.latest].
@@ -157,9 +170,11 @@ func (l *logsFlags) printOmissions(w io.Writer, list api.ExecutionList) {
 		fmt.Fprintln(w, "not shown: the earlier attempts of executions that were retried (--grep searches them)")
 	}
 	if list.More != 0 {
-		fmt.Fprintf(w, "warning: read only the latest %s; raise --limit, or name a job or a shorter period\n", printer.Plural(api.CountExecutions(all), "execution"))
+		fmt.Fprintf(w, "warning: read only the latest %s; raise --limit, or name a job or a shorter period\n",
+			printer.Plural(api.CountExecutions(all), "execution"))
 	}
-	if since := list.CompleteSince; !since.IsZero() && (list.More == 0 || len(all) == 0 || all[0].CreatedAt.Before(since)) {
+	since := list.CompleteSince
+	if !since.IsZero() && (list.More == 0 || len(all) == 0 || all[0].CreatedAt.Before(since)) {
 		fmt.Fprintln(w, describeCut(since))
 	}
 }
@@ -204,7 +219,8 @@ func (l *logsFlags) latest(ctx context.Context, c *client.Client) (list api.Exec
 	q := client.ExecutionQuery{State: l.states(), Limit: most, Items: true, Item: l.item}
 	q.From, q.To = l.created.bounds(time.Now())
 	if len(jobs) > maxJobQueries {
-		jobs, q.Limit = []string{""}, max(most, maxExecutions)
+		jobs = []string{""}
+		q.Limit = max(most, maxExecutions)
 	}
 	for _, q.Job = range jobs {
 		some, err := c.ListExecutions(ctx, q)
@@ -214,8 +230,11 @@ func (l *logsFlags) latest(ctx context.Context, c *client.Client) (list api.Exec
 		if some.CompleteSince.After(list.CompleteSince) {
 			list.CompleteSince = some.CompleteSince
 		}
-		wanted := slices.DeleteFunc(some.Executions, func(x api.Execution) bool { return q.Job == "" && !l.wants(x.JobName) })
-		list.Executions, list.More = append(list.Executions, wanted...), max(list.More, some.More)
+		wanted := slices.DeleteFunc(some.Executions, func(x api.Execution) bool {
+			return q.Job == "" && !l.wants(x.JobName)
+		})
+		list.Executions = append(list.Executions, wanted...)
+		list.More = max(list.More, some.More)
 		keepLatest(&list, most)
 	}
 	return list, nil
@@ -230,7 +249,8 @@ func keepLatest(list *api.ExecutionList, n int) {
 			n--
 		}
 		if n < 0 {
-			list.Executions, list.More = all[i+1:], uint64(all[i+1].Group)
+			list.Executions = all[i+1:]
+			list.More = uint64(all[i+1].Group)
 			return
 		}
 	}
@@ -241,6 +261,12 @@ func (l *logsFlags) running(ctx context.Context, c *client.Client) ([]api.Execut
 	if l.failed {
 		return nil, nil
 	}
-	all, err := c.Executions(ctx, client.ExecutionQuery{Job: l.singleJob(), State: "running,cancelling", Limit: maxExecutions, Items: true, Item: l.item})
+	all, err := c.Executions(ctx, client.ExecutionQuery{
+		Job:   l.singleJob(),
+		State: "running,cancelling",
+		Limit: maxExecutions,
+		Items: true,
+		Item:  l.item,
+	})
 	return slices.DeleteFunc(all, func(x api.Execution) bool { return !l.wants(x.JobName) }), err
 }

@@ -56,7 +56,15 @@ type followed struct {
 }
 
 func newFollower(cmd *cobra.Command, c *client.Client, l *logsFlags, out *lineMerger) *follower {
-	return &follower{cmd: cmd, client: c, logsFlags: l, lines: out, streams: make(chan struct{}, maxFollowed), fetches: make(chan struct{}, maxFetches), known: map[int64]*followed{}}
+	return &follower{
+		cmd:       cmd,
+		client:    c,
+		logsFlags: l,
+		lines:     out,
+		streams:   make(chan struct{}, maxFollowed),
+		fetches:   make(chan struct{}, maxFetches),
+		known:     map[int64]*followed{},
+	}
 }
 
 // follow shows the end of the existing output, and then new output until interrupted.
@@ -136,7 +144,13 @@ const clockMargin = 10 * time.Second
 // catchUp checks executions whose changes may not have been reported.
 func (f *follower) catchUp() error {
 	for _, q := range []client.ExecutionQuery{
-		{Job: f.singleJob(), State: f.states(), From: f.lastChange.Add(-clockMargin), Limit: maxExecutions, NoArchive: true},
+		{
+			Job:       f.singleJob(),
+			State:     f.states(),
+			From:      f.lastChange.Add(-clockMargin),
+			Limit:     maxExecutions,
+			NoArchive: true,
+		},
 		{Job: f.singleJob(), State: "running", Limit: maxExecutions},
 	} {
 		if f.failed && q.From.IsZero() {
@@ -187,7 +201,8 @@ func (f *follower) refresh(group int64) {
 			}
 		}
 		k.closed = gone || closed
-		again, k.stale = k.stale && !k.closed, false
+		again = k.stale && !k.closed
+		k.stale = false
 		k.fetching = again
 		f.mu.Unlock()
 	}

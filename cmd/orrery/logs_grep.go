@@ -58,13 +58,19 @@ func (f *follower) grep(all []api.Execution) error {
 
 	stderr, total := f.cmd.ErrOrStderr(), api.CountExecutions(all)
 	progress := printer.NewProgress(f.stderr, searchLogInterval)
-	searched, matched, lines, last, lastMatched := 0, 0, 0, int64(0), int64(0)
+	searched := 0
+	matched := 0
+	lines := 0
+	last := int64(0)
+	lastMatched := int64(0)
 	for s := range searches {
 		progress.Printf("searched %d of %d executions, found %d lines", searched, total, lines)
-		if <-s.done; ctx.Err() != nil {
+		<-s.done
+		if ctx.Err() != nil {
 			break
 		}
-		if code := orrery.CodeOf(s.err); s.err != nil && code != orrery.NotFound && code != orrery.Unavailable { // see showLatest
+		if code := orrery.CodeOf(s.err); s.err != nil && code != orrery.NotFound && code != orrery.Unavailable {
+			// See showLatest.
 			progress.Hide()
 			return s.err
 		}
@@ -74,13 +80,15 @@ func (f *follower) grep(all []api.Execution) error {
 		if s.found.Total > 0 && s.x.Group != lastMatched {
 			matched, lastMatched = matched+1, s.x.Group
 		}
-		if lines += s.found.Total; s.found.Total > 0 || s.err != nil || s.found.Missing != "" {
+		lines += s.found.Total
+		if s.found.Total > 0 || s.err != nil || s.found.Missing != "" {
 			progress.Hide()
 			f.printMatches(s)
 		}
 	}
 	progress.Hide()
-	fmt.Fprintf(stderr, "searched %d of %s, found %s in %d\n", searched, printer.Plural(total, "execution"), printer.Plural(lines, "line"), matched)
+	fmt.Fprintf(stderr, "searched %d of %s, found %s in %d\n",
+		searched, printer.Plural(total, "execution"), printer.Plural(lines, "line"), matched)
 	return ctx.Err()
 }
 
@@ -95,7 +103,8 @@ func (f *follower) printMatches(s *search) {
 	case s.found.Missing != "":
 		f.gaps.add(*s.x, s.found.Missing)
 	case hidden > 0:
-		f.gaps.add(*s.x, fmt.Sprintf("%d more lines match; see orrery execution logs %s --attempt %d", hidden, s.x.ID, s.attempt))
+		f.gaps.add(*s.x, fmt.Sprintf("%d more lines match; see orrery execution logs %s --attempt %d",
+			hidden, s.x.ID, s.attempt))
 	}
 }
 
@@ -110,7 +119,9 @@ func (g *gaps) add(x api.Execution, why string) {
 	if x.ID == g.last {
 		return
 	}
-	if g.count, g.last = g.count+1, x.ID; len(g.named) < maxGapsNamed {
+	g.count = g.count + 1
+	g.last = x.ID
+	if len(g.named) < maxGapsNamed {
 		g.named = append(g.named, printer.Plain(fmt.Sprintf("execution %s of %s: %s", x.ID, x.JobName, why)))
 	}
 }
@@ -120,7 +131,8 @@ func (g *gaps) print(w io.Writer) {
 	case g.count == 1:
 		fmt.Fprintf(w, "warning: the answer lacks output of %s\n", g.named[0])
 	case g.count > 1:
-		fmt.Fprintf(w, "warning: the answer lacks output of %d executions:\n  %s\n", g.count, strings.Join(g.named, "\n  "))
+		fmt.Fprintf(w, "warning: the answer lacks output of %d executions:\n  %s\n",
+			g.count, strings.Join(g.named, "\n  "))
 	}
 	if more := g.count - len(g.named); more > 0 {
 		fmt.Fprintf(w, "  and %d more\n", more)

@@ -20,10 +20,14 @@ func servePast(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/executions", func(w http.ResponseWriter, q *http.Request) {
 		all := []api.Execution{
-			{ID: "3", Group: 3, Attempt: 1}, {ID: "2", Group: 2, Attempt: 1}, {ID: "1", Group: 1, Attempt: 2, Attempts: []api.Attempt{{N: 1}, {N: 2}}},
+			{ID: "3", Group: 3, Attempt: 1},
+			{ID: "2", Group: 2, Attempt: 1},
+			{ID: "1", Group: 1, Attempt: 2, Attempts: []api.Attempt{{N: 1}, {N: 2}}},
 		}
 		for i := range all {
-			all[i].JobName, all[i].State, all[i].CreatedAt = "a", "failed", time.Now()
+			all[i].JobName = "a"
+			all[i].State = "failed"
+			all[i].CreatedAt = time.Now()
 		}
 		if limit, _ := strconv.Atoi(q.FormValue("limit")); limit < len(all) {
 			all = all[:limit]
@@ -42,9 +46,14 @@ func servePast(t *testing.T) {
 		case id == "2":
 			http.Error(w, "the output was on gone, which is no longer a member", http.StatusNotFound)
 		case q.PathValue("what") == "output/matches":
-			_ = json.NewEncoder(w).Encode(api.Matches{Lines: []api.MatchedLine{{OutputEvent: line}}, Total: 1, Missing: missing})
+			_ = json.NewEncoder(w).Encode(api.Matches{
+				Lines:   []api.MatchedLine{{OutputEvent: line}},
+				Total:   1,
+				Missing: missing,
+			})
 		default:
-			if w.Header().Set("Content-Type", "application/x-ndjson"); missing != "" {
+			w.Header().Set("Content-Type", "application/x-ndjson")
+			if missing != "" {
 				w.Header().Set("Warning", `299 orrery "`+missing+`"`)
 			}
 			_ = json.NewEncoder(w).Encode(line)
@@ -58,13 +67,19 @@ func servePast(t *testing.T) {
 
 func TestLogsSayWhatTheyLack(t *testing.T) {
 	servePast(t)
-	lacks := []string{"complete only since 2020-03-01", "lacks output of 2 executions", "execution 2 of a: ", "no longer a member", "execution 3 of a: ", "only its end"}
+	lacks := []string{
+		"complete only since 2020-03-01", "lacks output of 2 executions", "execution 2 of a: ",
+		"no longer a member", "execution 3 of a: ", "only its end",
+	}
 	for flags, want := range map[string]struct {
 		stdout string
 		stderr []string
 	}{
-		"--since 7d":           {"a | ERROR 1.2\na | ERROR 3.1\n", append(lacks, "earlier attempts")},
-		"--grep ERROR":         {"a | ERROR 1.1\na | ERROR 1.2\na | ERROR 3.1\n", append(lacks, "searched 3 of 3 executions, found 3 lines in 2")},
+		"--since 7d": {"a | ERROR 1.2\na | ERROR 3.1\n", append(lacks, "earlier attempts")},
+		"--grep ERROR": {
+			"a | ERROR 1.1\na | ERROR 1.2\na | ERROR 3.1\n",
+			append(lacks, "searched 3 of 3 executions, found 3 lines in 2"),
+		},
 		"--since 7d --limit 1": {"a | ERROR 3.1\n", []string{"only the latest 1 execution;"}},
 	} {
 		stdout, stderr, code := run(t, "", append([]string{"logs"}, strings.Fields(flags)...)...)
@@ -82,10 +97,16 @@ func TestLogsSayWhatTheyLack(t *testing.T) {
 func TestLogsRejectFlagsThatDoNotFit(t *testing.T) {
 	servePast(t)
 	for flags, want := range map[string]string{
-		"--grep (": "missing closing )", "--grep=": "expected a regular expression", "-i": "expected --grep", "--limit 0": "expected 1 to",
-		"--grep x -n 5": "only one of them", "-f --until 1h": "only one of them", "--since 1h --until 2h": "expected a time after",
+		"--grep (":              "missing closing )",
+		"--grep=":               "expected a regular expression",
+		"-i":                    "expected --grep",
+		"--limit 0":             "expected 1 to",
+		"--grep x -n 5":         "only one of them",
+		"-f --until 1h":         "only one of them",
+		"--since 1h --until 2h": "expected a time after",
 	} {
-		if _, stderr, code := run(t, "", append([]string{"logs"}, strings.Fields(flags)...)...); code != exitUsage || !strings.Contains(stderr, want) {
+		_, stderr, code := run(t, "", append([]string{"logs"}, strings.Fields(flags)...)...)
+		if code != exitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d: %s", flags, code, stderr)
 		}
 	}

@@ -33,7 +33,12 @@ type fakeCluster struct {
 }
 
 func newFakeCluster(t *testing.T) *fakeCluster {
-	r := &fakeCluster{t: t, digests: make(chan api.Digest), finish: make(chan struct{}), executions: map[string]api.Execution{}}
+	r := &fakeCluster{
+		t:          t,
+		digests:    make(chan api.Digest),
+		finish:     make(chan struct{}),
+		executions: map[string]api.Execution{},
+	}
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, v any) { _ = json.NewEncoder(w).Encode(v) }
 	mux.HandleFunc("GET /v1/executions", func(w http.ResponseWriter, q *http.Request) {
@@ -47,8 +52,12 @@ func newFakeCluster(t *testing.T) *fakeCluster {
 		}
 		answer(w, all)
 	})
-	mux.HandleFunc("GET /v1/jobs", func(w http.ResponseWriter, _ *http.Request) { answer(w, []api.Job{{Name: "a-1"}, {Name: "b"}}) })
-	mux.HandleFunc("GET /v1/jobs/{job}/executions", func(w http.ResponseWriter, _ *http.Request) { answer(w, []api.Execution{}) })
+	mux.HandleFunc("GET /v1/jobs", func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, []api.Job{{Name: "a-1"}, {Name: "b"}})
+	})
+	mux.HandleFunc("GET /v1/jobs/{job}/executions", func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, []api.Execution{})
+	})
 	mux.HandleFunc("GET /v1/executions/{id}", func(w http.ResponseWriter, q *http.Request) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -58,7 +67,10 @@ func newFakeCluster(t *testing.T) *fakeCluster {
 		if !q.URL.Query().Has("follow") {
 			return // nothing was written before
 		}
-		text, _ := json.Marshal(api.OutputEvent{Stream: "stdout", Data: q.PathValue("id") + "." + q.FormValue("attempt") + "\n"})
+		text, _ := json.Marshal(api.OutputEvent{
+			Stream: "stdout",
+			Data:   q.PathValue("id") + "." + q.FormValue("attempt") + "\n",
+		})
 		fmt.Fprintf(w, "event: output\ndata: %s\n\n", text)
 		_ = http.NewResponseController(w).Flush()
 		select {
@@ -92,7 +104,15 @@ func (r *fakeCluster) set(group, attempt int, job, state string) api.ExecutionDi
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	id := fmt.Sprint(group)
-	r.executions[id] = api.Execution{ID: id, Group: int64(group), JobName: job, Attempt: attempt, State: state, NodeName: "one", Members: []string{"one"}}
+	r.executions[id] = api.Execution{
+		ID:       id,
+		Group:    int64(group),
+		JobName:  job,
+		Attempt:  attempt,
+		State:    state,
+		NodeName: "one",
+		Members:  []string{"one"},
+	}
 	return api.ExecutionDigest{Execution: id, JobName: job, State: state, Attempt: attempt}
 }
 
@@ -188,13 +208,21 @@ func TestLogsOfSomeJobs(t *testing.T) {
 	r := newFakeCluster(t)
 	close(r.finish)
 	lines, stop := r.logs("-f", "--job", "a-*", "--failed")
-	r.report(api.Digest{Executions: []api.ExecutionDigest{r.set(1, 1, "a-1", "running"), r.set(2, 1, "b", "failed"), r.set(3, 1, "a-2", "succeeded"), r.set(4, 1, "a-3", "failed")}})
+	r.report(api.Digest{
+		Executions: []api.ExecutionDigest{
+			r.set(1, 1, "a-1", "running"),
+			r.set(2, 1, "b", "failed"),
+			r.set(3, 1, "a-2", "succeeded"),
+			r.set(4, 1, "a-3", "failed"),
+		},
+	})
 	r.want(lines, "a-3 | 4.1")
 	stop()
 	for line := range lines {
 		t.Errorf("it also writes %q", line)
 	}
-	if _, stderr, code := run(t, "", "logs", "[a"); code != exitUsage || !strings.Contains(stderr, "expected a name, or a pattern") {
+	_, stderr, code := run(t, "", "logs", "[a")
+	if code != exitUsage || !strings.Contains(stderr, "expected a name, or a pattern") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -262,7 +290,8 @@ func TestLinesStayWhole(t *testing.T) {
 	say(b, "stdout", "y")
 	a.close()
 	b.close()
-	want := "a | one\nlonger | other\r\nlonger | \na | two\nlonger | " + strings.Repeat("x", maxLine) + "\na | oops\nlonger | y\n"
+	want := "a | one\nlonger | other\r\nlonger | \na | two\nlonger | " +
+		strings.Repeat("x", maxLine) + "\na | oops\nlonger | y\n"
 	if got.String() != want {
 		t.Errorf("%q\nwant %q", got.String(), want)
 	}

@@ -151,7 +151,8 @@ func usagef(format string, args ...any) error {
 func checkArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := check(cmd, args); err != nil {
-			return usagef("expected %q; see %s --help", strings.TrimSuffix(cmd.UseLine(), " [flags]"), cmd.CommandPath())
+			return usagef("expected %q; see %s --help",
+				strings.TrimSuffix(cmd.UseLine(), " [flags]"), cmd.CommandPath())
 		}
 		return nil
 	}
@@ -193,7 +194,8 @@ func release() string { return usage.Release(version) }
 
 // versionLine is the output of orrery version and orrery --version.
 func versionLine() string {
-	return fmt.Sprintf("orrery %s (%s, %s/%s, time zones %s)\n", release(), runtime.Version(), runtime.GOOS, runtime.GOARCH, orrery.ZoneRelease())
+	return fmt.Sprintf("orrery %s (%s, %s/%s, time zones %s)\n",
+		release(), runtime.Version(), runtime.GOOS, runtime.GOARCH, orrery.ZoneRelease())
 }
 
 func versionCommand() *cobra.Command {

@@ -120,7 +120,8 @@ type fakeAgent struct {
 func (f *fakeAgent) reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.polls, f.asked = 0, nil
+	f.polls = 0
+	f.asked = nil
 }
 
 // answer returns the transcript of a command, with its requests.
@@ -163,23 +164,50 @@ var noon = time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 
 func sampleJobs() []api.Job {
 	return []api.Job{
-		{ID: "backup", Name: "backup", Schedule: "0 30 2 * * *", Timezone: "Europe/Berlin", Executor: "shell", ExecutorConfig: map[string]string{"command": "true"},
-			Status: "success", Next: noon.Add(time.Hour), SuccessCount: 41, ErrorCount: 1, LastSuccess: api.Time{Time: noon}, Timeout: api.Duration(time.Minute), Version: 7, CreatedAt: noon, UpdatedAt: noon},
+		{
+			ID:             "backup",
+			Name:           "backup",
+			Schedule:       "0 30 2 * * *",
+			Timezone:       "Europe/Berlin",
+			Executor:       "shell",
+			ExecutorConfig: map[string]string{"command": "true"},
+			Status:         "success",
+			Next:           noon.Add(time.Hour),
+			SuccessCount:   41,
+			ErrorCount:     1,
+			LastSuccess:    api.Time{Time: noon},
+			Timeout:        api.Duration(time.Minute),
+			Version:        7,
+			CreatedAt:      noon,
+			UpdatedAt:      noon,
+		},
 		{ID: "report", Name: "report", ParentJob: "backup", Executor: "http", Tags: map[string]string{"role": "web:2"}},
 		{ID: "tidy", Name: "tidy", Schedule: "@every 1h", Disabled: true, Executor: "shell", Retries: 3},
 	}
 }
 
 func sampleExecution(id string, attempt int, state string) api.Execution {
-	x := api.Execution{ID: id, JobName: "backup", Group: 12, NodeName: "one", Attempt: attempt, State: state, Cause: "manual", CreatedAt: noon}
+	x := api.Execution{
+		ID:        id,
+		JobName:   "backup",
+		Group:     12,
+		NodeName:  "one",
+		Attempt:   attempt,
+		State:     state,
+		Cause:     "manual",
+		CreatedAt: noon,
+	}
 	if attempt > 0 {
-		x.StartedAt, x.Members = noon, []string{"one"}
+		x.StartedAt = noon
+		x.Members = []string{"one"}
 	}
 	switch state {
 	case "succeeded":
 		x.Success, x.FinishedAt = true, noon.Add(1500*time.Millisecond)
 	case "failed":
-		x.Reason, x.ExitCode, x.FinishedAt = "exit", 3, noon.Add(2*time.Second)
+		x.FinishedAt = noon.Add(2 * time.Second)
+		x.Reason = "exit"
+		x.ExitCode = 3
 	}
 	return x
 }
@@ -200,7 +228,11 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	answer("GET /v1/jobs", jobs)
 	upcoming := api.Upcoming{
 		From: noon, To: noon.Add(4 * time.Hour), Step: 3600, Total: 101, Paused: true,
-		Buckets: []api.Due{{At: noon, Count: 90, Jobs: []string{"report", "backup"}}, {At: noon.Add(time.Hour), Count: 1, Jobs: []string{"backup"}}, {At: noon.Add(3 * time.Hour), Count: 10, Jobs: []string{"report"}}},
+		Buckets: []api.Due{
+			{At: noon, Count: 90, Jobs: []string{"report", "backup"}},
+			{At: noon.Add(time.Hour), Count: 1, Jobs: []string{"backup"}},
+			{At: noon.Add(3 * time.Hour), Count: 10, Jobs: []string{"report"}},
+		},
 		Busiest: []api.Due{{At: noon.Add(5 * time.Minute), Count: 40, Jobs: []string{"report", "backup"}}},
 	}
 	mux.HandleFunc("GET /v1/upcoming", func(w http.ResponseWriter, r *http.Request) {
@@ -222,7 +254,9 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	refuse("POST /v1/jobs/nobody/disable", 404, `no such job: "nobody"`)
 	answer("GET /v1/jobs/{job}/next", []api.Occurrence{{Due: noon}, {Due: noon.Add(time.Hour), Touched: "repeated"}})
 	mux.HandleFunc("POST /v1/jobs/{job}/run", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("X-Orrery-Execution", map[string]string{"backup": "12", "broken": "13", "spread": "14"}[r.PathValue("job")])
+		w.Header().Set(
+			"X-Orrery-Execution", map[string]string{"backup": "12", "broken": "13", "spread": "14"}[r.PathValue("job")],
+		)
 		_ = json.NewEncoder(w).Encode(jobs[0])
 	})
 	mux.HandleFunc("GET /v1/executions", writeExecutions)
@@ -239,37 +273,84 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	mux.HandleFunc("POST /v1/jobs:plan", plans(false))
 	mux.HandleFunc("POST /v1/jobs:apply", plans(true))
 	answer("GET /v1/jobs/{job}/versions", []api.Version{
-		{Version: 7, Written: noon, By: "ci", Changed: []string{"schedule"}, Job: api.Job{Name: "backup", Schedule: "0 30 2 * * *", Executor: "shell"}},
-		{Version: 6, Written: noon.Add(-time.Hour), Job: api.Job{Name: "backup", Schedule: "@daily", Executor: "shell"}},
+		{
+			Version: 7,
+			Written: noon,
+			By:      "ci",
+			Changed: []string{"schedule"},
+			Job:     api.Job{Name: "backup", Schedule: "0 30 2 * * *", Executor: "shell"},
+		},
+		{
+			Version: 6,
+			Written: noon.Add(-time.Hour),
+			Job:     api.Job{Name: "backup", Schedule: "@daily", Executor: "shell"},
+		},
 	})
 	answer("GET /v1/executions/12/why", api.Why{
-		Execution: "12", JobName: "backup", State: "failed", Text: "Attempt 1 of 1 failed on one with exit code 127.", Rule: "retries: 0", RuleIsDefault: true, Place: "No other member matches the job.", Output: "sh: rsink: not found",
+		Execution:     "12",
+		JobName:       "backup",
+		State:         "failed",
+		Text:          "Attempt 1 of 1 failed on one with exit code 127.",
+		Rule:          "retries: 0",
+		RuleIsDefault: true,
+		Place:         "No other member matches the job.",
+		Output:        "sh: rsink: not found",
 	})
 	answer("GET /v1/executions/{id}/why", api.Why{
-		Execution: "13", JobName: "report", State: "queued", Text: "It is waiting for a member: no member has role=web; one has role=db.",
-		Members: []api.MemberWhy{{Name: "one", Against: "lacks the tag role=web; it has role=db"}},
+		Execution: "13",
+		JobName:   "report",
+		State:     "queued",
+		Text:      "It is waiting for a member: no member has role=web; one has role=db.",
+		Members:   []api.MemberWhy{{Name: "one", Against: "lacks the tag role=web; it has role=db"}},
 	})
 	mux.HandleFunc("GET /v1/jobs/{job}/why", func(w http.ResponseWriter, r *http.Request) {
-		why := api.Why{JobName: r.PathValue("job"), Due: noon, Text: "It did not run because the job is disabled.", Rule: "disabled: true"}
+		why := api.Why{
+			JobName: r.PathValue("job"),
+			Due:     noon,
+			Text:    "It did not run because the job is disabled.",
+			Rule:    "disabled: true",
+		}
 		if r.FormValue("due") != "" {
-			why = api.Why{Execution: "12", JobName: r.PathValue("job"), Due: noon, State: "skipped", Text: "It was skipped because execution 11 of the job had not ended.", Rule: "overlap: skip"}
+			why = api.Why{
+				Execution: "12",
+				JobName:   r.PathValue("job"),
+				Due:       noon,
+				State:     "skipped",
+				Text:      "It was skipped because execution 11 of the job had not ended.",
+				Rule:      "overlap: skip",
+			}
 		}
 		_ = json.NewEncoder(w).Encode(why)
 	})
 	mux.HandleFunc("GET /v1/snapshot", func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(f.snapshot) })
 	answer("GET /v1/members", []api.Member{
-		{Name: "one", Addr: "10.0.0.1", Port: 8946, Status: api.MemberAlive, StatusText: "alive", Server: true, Executors: []string{"http", "shell"}, Version: "1.0", Tags: map[string]string{"role": "web", "dc": "dc1"}},
+		{
+			Name:       "one",
+			Addr:       "10.0.0.1",
+			Port:       8946,
+			Status:     api.MemberAlive,
+			StatusText: "alive",
+			Server:     true,
+			Executors:  []string{"http", "shell"},
+			Version:    "1.0",
+			Tags:       map[string]string{"role": "web", "dc": "dc1"},
+		},
 		{Name: "two", Addr: "fd00::2", Port: 8946, Status: api.MemberFailed, StatusText: "failed"},
 	})
 	answer("GET /v1/members/{name}/recording", api.Recording{Member: "one", Since: noon, Bytes: 7, Limit: 1 << 20})
-	mux.HandleFunc("GET /v1/members/{name}/recording/file", func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "a recording") })
+	mux.HandleFunc("GET /v1/members/{name}/recording/file", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintln(w, "a recording")
+	})
 	answer("DELETE /v1/members/{name}", api.Member{})
 	answer("POST /v1/members/{name}/drain", "")
 	answer("DELETE /v1/members/{name}/drain", "")
 	answer("GET /v1", api.Agent{Agent: map[string]string{"name": "one"}})
 	answer("POST /v1/leave", []string{"two"})
 	answer("POST /v1/join", "one joins")
-	answer("GET /v1/raft/peers", []api.Peer{{Node: "one", ID: "one", Address: "10.0.0.1:6868", Leader: true, Voter: true}, {Node: "two", ID: "two", Address: "10.0.0.2:6868"}})
+	answer("GET /v1/raft/peers", []api.Peer{
+		{Node: "one", ID: "one", Address: "10.0.0.1:6868", Leader: true, Voter: true},
+		{Node: "two", ID: "two", Address: "10.0.0.2:6868"},
+	})
 	answer("DELETE /v1/raft/peers/{id}", "")
 	refuse("DELETE /v1/raft/peers/one", 503, "nobody leads")
 	refuse("POST /v1/raft/transfer-leader", 504, "it may or may not have happened")
@@ -283,16 +364,48 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 		_ = json.NewEncoder(w).Encode(api.Paused{Paused: r.Header.Get("Authorization") == "Bearer frozen"})
 	})
 	answer("GET /v1/pauses/deploy/held", api.Held{AllJobs: 1, Due: 30, Runs: 24, Lost: 6, Jobs: []api.HeldJob{
-		{Job: "tidy", Due: 30, First: noon.AddDate(-7, 0, 0), Last: noon.AddDate(-7, 0, 0).Add(29 * time.Hour), Missed: "all", Runs: 24, Lost: 6},
+		{
+			Job:    "tidy",
+			Due:    30,
+			First:  noon.AddDate(-7, 0, 0),
+			Last:   noon.AddDate(-7, 0, 0).Add(29 * time.Hour),
+			Missed: "all",
+			Runs:   24,
+			Lost:   6,
+		},
 	}})
 	answer("POST /v1/pauses/deploy/end", api.NamedView{})
 	refuse("GET /v1/pauses/backup/held", 404, `no such pause: "backup"`)
 	answer("GET /v1/audit", []api.AuditRow{
-		{ID: 8, At: api.Time{Time: noon}, Who: "ci", From: "10.0.0.9", Member: "one", Action: "update_job", Job: "backup", Version: 7, Index: 80},
-		{ID: 7, At: api.Time{Time: noon}, Who: "root", Member: "two", Action: "remove_member", About: "three", Index: 79},
+		{
+			ID:      8,
+			At:      api.Time{Time: noon},
+			Who:     "ci",
+			From:    "10.0.0.9",
+			Member:  "one",
+			Action:  "update_job",
+			Job:     "backup",
+			Version: 7,
+			Index:   80,
+		},
+		{
+			ID:     7,
+			At:     api.Time{Time: noon},
+			Who:    "root",
+			Member: "two",
+			Action: "remove_member",
+			About:  "three",
+			Index:  79,
+		},
 	})
 	answer("GET /v1/secrets", []api.Secret{
-		{Name: "db", SetAt: api.Time{Time: noon}, SetBy: "ci", Jobs: []string{"a", "b", "c", "d", "e", "f"}, JobCount: 207},
+		{
+			Name:     "db",
+			SetAt:    api.Time{Time: noon},
+			SetBy:    "ci",
+			Jobs:     []string{"a", "b", "c", "d", "e", "f"},
+			JobCount: 207,
+		},
 		{Name: "root", Admin: true, SetAt: api.Time{Time: noon}, SetBy: "root"},
 	})
 	mux.HandleFunc("PUT /v1/secrets/{name}", func(w http.ResponseWriter, r *http.Request) {
@@ -327,7 +440,12 @@ func (f *fakeAgent) execution(w http.ResponseWriter, r *http.Request) {
 	case "12":
 		f.polls++
 		x = []api.Execution{
-			sampleExecution(id, 0, "queued"), sampleExecution(id, 1, "running"), sampleExecution(id, 1, "backoff"), sampleExecution(id, 1, "backoff"), sampleExecution(id, 2, "running"), sampleExecution(id, 2, "succeeded"),
+			sampleExecution(id, 0, "queued"),
+			sampleExecution(id, 1, "running"),
+			sampleExecution(id, 1, "backoff"),
+			sampleExecution(id, 1, "backoff"),
+			sampleExecution(id, 2, "running"),
+			sampleExecution(id, 2, "succeeded"),
 		}[min(f.polls, 6)-1]
 	case "14", "14.0", "14.1":
 		x = sampleExecution("14.0", 1, "succeeded")
@@ -346,24 +464,52 @@ func (f *fakeAgent) execution(w http.ResponseWriter, r *http.Request) {
 func writeStatus(w http.ResponseWriter, r *http.Request) {
 	now := time.Now()
 	s := api.Status{
-		Well: true, Member: "one", Leader: "one", Since: now.Add(-27*time.Hour - time.Second), Members: 5, Servers: 3, Jobs: 3, Open: 2,
-		Next: []api.UpcomingStart{{Job: "backup", At: now.Add(13*time.Minute - time.Second)}, {Job: "tidy", At: now.Add(2*time.Hour + time.Minute - time.Second)}},
+		Well:    true,
+		Member:  "one",
+		Leader:  "one",
+		Since:   now.Add(-27*time.Hour - time.Second),
+		Members: 5,
+		Servers: 3,
+		Jobs:    3,
+		Open:    2,
+		Next: []api.UpcomingStart{
+			{Job: "backup", At: now.Add(13*time.Minute - time.Second)},
+			{Job: "tidy", At: now.Add(2*time.Hour + time.Minute - time.Second)},
+		},
 	}
 	switch r.Header.Get("Authorization") {
 	case "Bearer ill":
-		s.Well, s.Problems, s.Failed = false, []string{"member two does not answer", "job backup failed 5m ago: exit code 3"}, []string{"two"}
+		s.Well = false
+		s.Problems = []string{"member two does not answer", "job backup failed 5m ago: exit code 3"}
+		s.Failed = []string{"two"}
 		s.FailedJobs = []api.FailedJob{{Job: "backup"}}
 	case "Bearer crashed":
-		s.Well, s.NoSpare, s.Problems, s.Failed = false, true, []string{"server one was the leader and does not answer: no job starts until a new leader is elected"}, []string{"one"}
+		s.Well = false
+		s.NoSpare = true
+		s.Problems = []string{
+			"server one was the leader and does not answer: no job starts until a new leader is elected",
+		}
+		s.Failed = []string{"one"}
 	case "Bearer headless":
-		s = api.Status{Member: "one", Since: s.Since, Problems: []string{"one knows no leader: missing: two, three"}, Members: 1, Servers: 1}
+		s = api.Status{
+			Member:   "one",
+			Since:    s.Since,
+			Problems: []string{"one knows no leader: missing: two, three"},
+			Members:  1,
+			Servers:  1,
+		}
 	}
 	_ = json.NewEncoder(w).Encode(s)
 }
 
 // writeExecutions serves four executions, one of them skipped.
 func writeExecutions(w http.ResponseWriter, r *http.Request) {
-	all := []api.Execution{sampleExecution("13", 0, "skipped"), sampleExecution("12", 1, "succeeded"), sampleExecution("11", 2, "failed"), sampleExecution("10", 0, "queued")}
+	all := []api.Execution{
+		sampleExecution("13", 0, "skipped"),
+		sampleExecution("12", 1, "succeeded"),
+		sampleExecution("11", 2, "failed"),
+		sampleExecution("10", 0, "queued"),
+	}
 	switch {
 	case r.FormValue("state") == "skipped":
 		all = all[:1]
@@ -403,7 +549,10 @@ func plans(applied bool) http.HandlerFunc {
 		}
 		if problems != nil {
 			w.WriteHeader(http.StatusBadRequest)
-			_ = json.NewEncoder(w).Encode(api.Problem{Detail: "Job validation failed: " + strings.Join(problems, "\n"), Errors: mistakes})
+			_ = json.NewEncoder(w).Encode(api.Problem{
+				Detail: "Job validation failed: " + strings.Join(problems, "\n"),
+				Errors: mistakes,
+			})
 			return
 		}
 		for _, j := range d.Jobs {
@@ -416,7 +565,8 @@ func plans(applied bool) http.HandlerFunc {
 			case "report":
 				change.Changes = []api.FieldChange{{Field: "schedule", Before: "@daily", After: "@daily"}}
 			case "wrong":
-				change.Error, p.Applied = "needs a job that is not there", false
+				change.Error = "needs a job that is not there"
+				p.Applied = false
 			}
 			p.Changes = append(p.Changes, change)
 		}
@@ -426,7 +576,13 @@ func plans(applied bool) http.HandlerFunc {
 
 func TestExitCodes(t *testing.T) {
 	for code, want := range map[orrery.Code]int{
-		orrery.Invalid: 2, orrery.NotFound: 3, "denied": 4, orrery.Conflict: 5, orrery.Unavailable: 6, orrery.Unknown: 7, orrery.Internal: 1,
+		orrery.Invalid:     2,
+		orrery.NotFound:    3,
+		"denied":           4,
+		orrery.Conflict:    5,
+		orrery.Unavailable: 6,
+		orrery.Unknown:     7,
+		orrery.Internal:    1,
 	} {
 		if got := exitCode(fmt.Errorf("ask: %w", orrery.Errorf(code, "no")), new(bytes.Buffer)); got != want {
 			t.Errorf("%s: exit code %d, want %d", code, got, want)
@@ -438,7 +594,12 @@ func TestAnInterruptedWatchEnds(t *testing.T) {
 	agent := newFakeAgent(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	shown := writerFunc(func(b []byte) (int, error) { cancel(); return len(b), nil })
-	code := execute(ctx, []string{"job", "list", "--watch", "--addr", agent.server.URL}, strings.NewReader(""), shown, new(bytes.Buffer))
+	code := execute(ctx,
+		[]string{"job", "list", "--watch", "--addr", agent.server.URL},
+		strings.NewReader(""),
+		shown,
+		new(bytes.Buffer),
+	)
 	if code != 0 {
 		t.Errorf("exit code %d, want 0", code)
 	}
@@ -448,7 +609,13 @@ func TestClosedPipeStopsACommand(t *testing.T) {
 	agent := newFakeAgent(t)
 	gone := writerFunc(func([]byte) (int, error) { return 0, errors.New("broken pipe") })
 	var stderr bytes.Buffer
-	code := execute(context.Background(), []string{"job", "list", "--watch", "--addr", agent.server.URL}, strings.NewReader(""), gone, &stderr)
+	code := execute(
+		context.Background(),
+		[]string{"job", "list", "--watch", "--addr", agent.server.URL},
+		strings.NewReader(""),
+		gone,
+		&stderr,
+	)
 	if code != exitFailed || !strings.Contains(stderr.String(), "broken pipe") {
 		t.Errorf("exit code %d, %q", code, stderr.String())
 	}
@@ -522,7 +689,8 @@ func TestGeneratedSecretsAreUnique(t *testing.T) {
 	if code != 0 || !strings.Contains(line, "ci:run+read:") || strings.Contains(line, strings.TrimSpace(token)) {
 		t.Errorf("exit code %d, token %q, line %q", code, token, line)
 	}
-	if _, line, code = run(t, "", "token", "create", "ci", "--scope", "everything"); code != exitUsage || !strings.Contains(line, "expected read, run, write or admin") {
+	_, line, code = run(t, "", "token", "create", "ci", "--scope", "everything")
+	if code != exitUsage || !strings.Contains(line, "expected read, run, write or admin") {
 		t.Errorf("exit code %d, %q", code, line)
 	}
 }

@@ -76,8 +76,11 @@ func TestAnAssistantReadsButChangesNothing_alone(t *testing.T) {
 		t.Fatal("the token cannot see the password anyway")
 	}
 
-	c := converse(t, &mcp.CommandTransport{Command: exec.Command(g.program, "mcp", "--addr", g.url, "--token", "admin")})
-	if why := c.ask("why", arguments{"job": "invoices"}, "exit code 3", "ledger is locked"); why != g.do("execution why invoices") {
+	c := converse(t, &mcp.CommandTransport{
+		Command: exec.Command(g.program, "mcp", "--addr", g.url, "--token", "admin"),
+	})
+	why := c.ask("why", arguments{"job": "invoices"}, "exit code 3", "ledger is locked")
+	if why != g.do("execution why invoices") {
 		t.Errorf("the command prints something else than:\n%s", why)
 	}
 	c.ask("status", nil, "^[^e].*\n(?s).*invoices")
@@ -85,14 +88,21 @@ func TestAnAssistantReadsButChangesNothing_alone(t *testing.T) {
 	c.ask("jobs", arguments{"search": "hunter"}, `^(NAME.*\n|no .*\n|\(no output\))$`)
 	c.ask("job", arguments{"job": "invoices"}, "name: invoices", "redacted")
 	c.ask("logs", arguments{"failed": true}, "ledger is locked")
-	c.ask("logs", arguments{"job": "chatty"}, `100000\n\s*\(the last \d+ of \d+ bytes: set job, failed, since or tail\)`)
+	c.ask(
+		"logs", arguments{"job": "chatty"}, `100000\n\s*\(the last \d+ of \d+ bytes: set job, failed, since or tail\)`,
+	)
 	c.ask("next", arguments{"job": "invoices", "count": 1}, `01-01 03:00`)
 	c.ask("next", arguments{"schedule": "@hourly", "count": 10000}, `\(the first \d+ of \d+ bytes: lower count\)`)
 	slow := "{name: slow, schedule: '@every 10s', overlap: skip, command: x}"
 	remote := c.ask("rehearse", arguments{"for": "1h", "definitions": slow}, "^before: .*\nafter: ", `~slow +360 `)
 	c.ask("plan", arguments{"definitions": "{name: invoices, schedule: '@daily', command: x}", "prune": true},
-		`update +invoices`, `delete +chatty`, `\+schedule: .@daily`, `run: orrery job apply -f jobs.yml --prune=true\n$`)
-	c.ask("plan", arguments{"definitions": "{name: x, shedule: '@daily'}"}, `^error: .*stdin:1:\d+.*did you mean "?schedule`)
+		`update +invoices`, `delete +chatty`, `\+schedule: .@daily`,
+		`run: orrery job apply -f jobs.yml --prune=true\n$`)
+	c.ask(
+		"plan",
+		arguments{"definitions": "{name: x, shedule: '@daily'}"},
+		`^error: .*stdin:1:\d+.*did you mean "?schedule`,
+	)
 
 	c.ask("why", arguments{"job": "--help"}, `^error: .*"--help"`)
 	c.ask("why", nil, "^error: .*job")
@@ -117,7 +127,9 @@ func TestAnAssistantSendsBackWhatItRead_alone(t *testing.T) {
 - {name: call, schedule: "0 3 * * *", executor: http, executor_config: {url: "http://ann:hunter2@127.0.0.1:1/x?key=hunter2", method: POST, body: hunter2, headers: {Authorization: hunter2}}}
 - {name: told, schedule: "0 3 * * *", command: date, metadata: {password: hunter2}, notify: {after: {url: "http://127.0.0.1:1/?token=hunter2", payload: hunter2}}}
 - {name: box, schedule: "0 3 * * *", executor: docker, executor_config: {image: tools, args: [--password, hunter2]}}`)
-	c := converse(t, &mcp.CommandTransport{Command: exec.Command(g.program, "mcp", "--addr", g.url, "--token", "admin")})
+	c := converse(t, &mcp.CommandTransport{
+		Command: exec.Command(g.program, "mcp", "--addr", g.url, "--token", "admin"),
+	})
 	for _, name := range strings.Fields("dump feed call told box") {
 		read := c.ask("job", arguments{"job": name}, "redacted")
 		c.ask("plan", arguments{"definitions": read}, "unchanged: 1 definition")
@@ -137,8 +149,13 @@ func TestAMalformedLineDoesNotEndTheSession(t *testing.T) {
 	go func() { code <- execute(t.Context(), []string{"mcp"}, in, out, io.Discard) }()
 	lines := bufio.NewReader(answers)
 	for _, step := range [][2]string{
-		{"hello", "-32700"}, {`{"jsonrpc": "2.0", "id": 1`, "-32700"}, {"{} {}", "-32700"}, {strings.Repeat(" ", maxMessage) + "{}", "-32700"},
-		{`{"id": 1}`, "-32600"}, {"[]", "-32600"}, {"42", "-32600"},
+		{"hello", "-32700"},
+		{`{"jsonrpc": "2.0", "id": 1`, "-32700"},
+		{"{} {}", "-32700"},
+		{strings.Repeat(" ", maxMessage) + "{}", "-32700"},
+		{`{"id": 1}`, "-32600"},
+		{"[]", "-32600"},
+		{"42", "-32600"},
 		{"\r\n" + `{"jsonrpc": "2.0", "id": 7, "method": "ping"} `, `"id":7,"result"`},
 	} {
 		fmt.Fprintln(send, step[0])
@@ -146,7 +163,8 @@ func TestAMalformedLineDoesNotEndTheSession(t *testing.T) {
 			t.Fatalf("%.50s: %s, %v", step[0], answer, err)
 		}
 	}
-	if send.Close(); <-code != exitOK {
+	send.Close()
+	if <-code != exitOK {
 		t.Error("it fails at the end of its input")
 	}
 }
@@ -160,7 +178,8 @@ func listenForAssistants(t *testing.T, cluster string) *url.URL {
 		code <- execute(ctx, []string{"mcp", "--listen", "127.0.0.1:0", "--addr", cluster}, nil, io.Discard, w)
 	}()
 	t.Cleanup(func() {
-		if cancel(); <-code != exitOK {
+		cancel()
+		if <-code != exitOK {
 			t.Error("orrery mcp failed")
 		}
 	})
@@ -177,7 +196,8 @@ func TestAssistantsConnectThroughAProxy_alone(t *testing.T) {
 	g.apply(shop)
 	target := listenForAssistants(t, g.url)
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL, r.Out.Host = target, "orrery.example.com"
+		r.Out.URL = target
+		r.Out.Host = "orrery.example.com"
 		r.Out.Header.Set("Authorization", "Bearer "+strings.TrimPrefix(r.In.URL.Path, "/"))
 	}})
 	t.Cleanup(proxy.Close)
@@ -208,8 +228,16 @@ func TestCallersNeedTheirOwnToken(t *testing.T) {
 			fmt.Fprint(w, tt.session)
 		}))
 		defer member.Close()
-		request, _ := http.NewRequest("POST", listenForAssistants(t, member.URL).String(), strings.NewReader(`{"jsonrpc": "2.0", "id": 1, "method": "tools/list"}`))
-		request.Header = http.Header{"Authorization": {"Bearer " + tt.token}, "Content-Type": {"application/json"}, "Accept": {"application/json, text/event-stream"}}
+		request, _ := http.NewRequest(
+			"POST",
+			listenForAssistants(t, member.URL).String(),
+			strings.NewReader(`{"jsonrpc": "2.0", "id": 1, "method": "tools/list"}`),
+		)
+		request.Header = http.Header{
+			"Authorization": {"Bearer " + tt.token},
+			"Content-Type":  {"application/json"},
+			"Accept":        {"application/json, text/event-stream"},
+		}
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
 			t.Fatal(err)

@@ -45,14 +45,18 @@ func (s *stdio) forward(to *io.PipeWriter) {
 		var err error
 		for more := true; more && err == nil; {
 			var part []byte
-			if part, more, err = in.ReadLine(); len(line) <= maxMessage {
+			part, more, err = in.ReadLine()
+			if len(line) <= maxMessage {
 				line = append(line, part...)
 			}
 		}
 		switch text := bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff"))); {
 		case len(text) == 0:
 		case len(line) > maxMessage || !json.Valid(text):
-			s.refuse(jsonrpc.CodeParseError, fmt.Sprintf("expected one message in JSON on each line, of at most %d bytes", maxMessage))
+			s.refuse(jsonrpc.CodeParseError, fmt.Sprintf(
+				"expected one message in JSON on each line, of at most %d bytes",
+				maxMessage,
+			))
 		default:
 			_, err = to.Write(append(text, '\n'))
 		}
@@ -75,7 +79,9 @@ func (s *stdio) Read(ctx context.Context) (jsonrpc.Message, error) {
 
 // refuse answers a line whose id is unknown.
 func (s *stdio) refuse(code int64, message string) {
-	_ = json.NewEncoder(stdioWriter{s}).Encode(map[string]any{"jsonrpc": "2.0", "id": nil, "error": jsonrpc.Error{Code: code, Message: message}}) // the next answer fails too
+	// The next answer fails too.
+	_ = json.NewEncoder(stdioWriter{s}).
+		Encode(map[string]any{"jsonrpc": "2.0", "id": nil, "error": jsonrpc.Error{Code: code, Message: message}})
 }
 
 // stdioWriter writes whole lines to the output, which stays open.

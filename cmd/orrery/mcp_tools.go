@@ -34,15 +34,65 @@ type tool struct {
 
 var tools = []tool{
 	{name: "status", command: "status", narrow: "ask jobs or why for details"},
-	{name: "jobs", command: "job list", flags: "search status scope disabled sort desc", narrow: "set search, status or scope"},
-	{name: "job", command: "job export", job: "name of the job", needs: "job", narrow: "the user can print all of it with orrery job export"},
-	{name: "why", command: "execution why", job: "name of a job, or ID of an execution or of one of its items", flags: "due", needs: "job", narrow: "set job to the ID of one execution"},
-	{name: "items", command: "execution items", job: "name of a job, or ID of an execution", flags: "state", needs: "job", narrow: "set state"},
-	{name: "logs", command: "logs", job: "name of a job, or a pattern such as backup-*; default: all jobs", flags: "failed item since grep tail timestamps",
-		narrow: "set job, failed, since or tail", tail: true},
-	{name: "next", command: "job next", job: "name of a job; or set schedule", flags: "count schedule timezone after", narrow: "lower count"},
-	{name: "rehearse", command: "rehearse --remote", flags: "day from for timezone without fault", stdin: "with", narrow: "shorten for"},
-	{name: "plan", command: "job plan --diff", flags: "scope prune", stdin: "file", needs: "definitions", narrow: "send fewer definitions"},
+	{
+		name:    "jobs",
+		command: "job list",
+		flags:   "search status scope disabled sort desc",
+		narrow:  "set search, status or scope",
+	},
+	{
+		name:    "job",
+		command: "job export",
+		job:     "name of the job",
+		needs:   "job",
+		narrow:  "the user can print all of it with orrery job export",
+	},
+	{
+		name:    "why",
+		command: "execution why",
+		job:     "name of a job, or ID of an execution or of one of its items",
+		flags:   "due",
+		needs:   "job",
+		narrow:  "set job to the ID of one execution",
+	},
+	{
+		name:    "items",
+		command: "execution items",
+		job:     "name of a job, or ID of an execution",
+		flags:   "state",
+		needs:   "job",
+		narrow:  "set state",
+	},
+	{
+		name:    "logs",
+		command: "logs",
+		job:     "name of a job, or a pattern such as backup-*; default: all jobs",
+		flags:   "failed item since grep tail timestamps",
+		narrow:  "set job, failed, since or tail",
+		tail:    true,
+	},
+	{
+		name:    "next",
+		command: "job next",
+		job:     "name of a job; or set schedule",
+		flags:   "count schedule timezone after",
+		narrow:  "lower count",
+	},
+	{
+		name:    "rehearse",
+		command: "rehearse --remote",
+		flags:   "day from for timezone without fault",
+		stdin:   "with",
+		narrow:  "shorten for",
+	},
+	{
+		name:    "plan",
+		command: "job plan --diff",
+		flags:   "scope prune",
+		stdin:   "file",
+		needs:   "definitions",
+		narrow:  "send fewer definitions",
+	},
 }
 
 const (
@@ -58,7 +108,10 @@ func (t tool) describe() *mcp.Tool {
 		parameters["job"] = map[string]any{"type": "string", "description": t.job}
 	}
 	if t.stdin != "" {
-		parameters["definitions"] = map[string]any{"type": "string", "description": "new or changed jobs in YAML, in the form that the tool job returns"}
+		parameters["definitions"] = map[string]any{
+			"type":        "string",
+			"description": "new or changed jobs in YAML, in the form that the tool job returns",
+		}
 	}
 	for name := range strings.FieldsSeq(t.flags) {
 		parameters[name] = schemaOf(cmd.Flag(name))
@@ -66,7 +119,12 @@ func (t tool) describe() *mcp.Tool {
 	return &mcp.Tool{
 		Name:        t.name,
 		Description: fmt.Sprintf("%s, as `%s` does.", cmd.Short, cmd.CommandPath()),
-		InputSchema: map[string]any{"type": "object", "properties": parameters, "required": strings.Fields(t.needs), "additionalProperties": false},
+		InputSchema: map[string]any{
+			"type":                 "object",
+			"properties":           parameters,
+			"required":             strings.Fields(t.needs),
+			"additionalProperties": false,
+		},
 		Annotations: &mcp.ToolAnnotations{ReadOnlyHint: true, OpenWorldHint: new(false)},
 	}
 }
@@ -79,7 +137,8 @@ func schemaOf(f *pflag.Flag) map[string]any {
 	case "int":
 		schema["type"] = "integer"
 	case "stringArray", "stringSlice":
-		schema["type"], schema["items"] = "array", map[string]any{"type": "string"}
+		schema["type"] = "array"
+		schema["items"] = map[string]any{"type": "string"}
 	}
 	return schema
 }
@@ -89,7 +148,8 @@ func (t tool) call(ctx context.Context, to client.Config, input map[string]any) 
 	ctx, cancel := context.WithTimeout(ctx, toolTimeout)
 	defer cancel()
 	flags := t.flagsFor(input)
-	args := append(strings.Fields(t.command), "--read-only", "--addr="+to.Address, "--token="+to.Token, "--ca-file="+to.CAFile,
+	args := append(strings.Fields(t.command), "--read-only",
+		"--addr="+to.Address, "--token="+to.Token, "--ca-file="+to.CAFile,
 		"--insecure-skip-verify="+strconv.FormatBool(to.SkipVerify), "--patience="+to.Patience.String())
 	args = append(args, flags...)
 	definitions, _ := input["definitions"].(string)
@@ -107,9 +167,11 @@ func (t tool) call(ctx context.Context, to client.Config, input map[string]any) 
 		apply := append([]string{"orrery", "job", "apply", "-f", "jobs.yml"}, flags...)
 		save := "save the definitions as jobs.yml"
 		if strings.Contains(definitions, orrery.Redacted) {
-			save = "write the jobs to jobs.yml with orrery job export and the role write, which reveals what is " + orrery.Redacted + " here, make the same edits there,"
+			save = "write the jobs to jobs.yml with orrery job export and the role write, which reveals what is " +
+				orrery.Redacted + " here, make the same edits there,"
 		}
-		text += "\nNothing was changed. To make these changes, the user can " + save + " and run: " + shellquote.Join(apply...) + "\n"
+		text += "\nNothing was changed. To make these changes, the user can " +
+			save + " and run: " + shellquote.Join(apply...) + "\n"
 	}
 	return text, code > exitFailed // exitFailed is an answer, such as an unhealthy cluster
 }
@@ -172,5 +234,6 @@ func (e *excerpt) text(advice string) string {
 	if e.tail {
 		part = "last"
 	}
-	return fmt.Sprintf("%s\n(the %s %d of %d bytes: %s)\n", strings.TrimSuffix(strings.ToValidUTF8(string(kept), "?"), "\n"), part, len(kept), e.total, advice)
+	return fmt.Sprintf("%s\n(the %s %d of %d bytes: %s)\n",
+		strings.TrimSuffix(strings.ToValidUTF8(string(kept), "?"), "\n"), part, len(kept), e.total, advice)
 }

@@ -18,15 +18,22 @@ import (
 )
 
 func memberCommand() *cobra.Command {
-	return group("member", "List, drain and delete members", memberListCommand(), memberDrainCommand(), memberLeaveCommand(), memberJoinCommand(), memberDeleteCommand())
+	return group(
+		"member", "List, drain and delete members", memberListCommand(), memberDrainCommand(),
+		memberLeaveCommand(), memberJoinCommand(), memberDeleteCommand(),
+	)
 }
 
 func memberListCommand() *cobra.Command {
-	return listCommand("list", "List the members of the cluster", true, (*client.Client).MembersWithResources, memberTable)
+	return listCommand(
+		"list", "List the members of the cluster", true, (*client.Client).MembersWithResources, memberTable,
+	)
 }
 
 func memberTable(members []api.Member) printer.Table {
-	t := printer.Table{Columns: []string{"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "SCOPE", "TAGS"}}
+	t := printer.Table{
+		Columns: []string{"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "SCOPE", "TAGS"},
+	}
 	for _, m := range members {
 		status := m.StatusText
 		if m.Draining {
@@ -36,7 +43,8 @@ func memberTable(members []api.Member) printer.Table {
 		if m.Remote != nil {
 			address = "remote"
 		}
-		t.Add(m.Name, address, status, map[bool]string{true: "yes", false: "no"}[m.Server], orDash(m.Slots), orDash(strings.Join(m.Executors, ",")), orDash(m.Version),
+		t.Add(m.Name, address, status, map[bool]string{true: "yes", false: "no"}[m.Server],
+			orDash(m.Slots), orDash(strings.Join(m.Executors, ",")), orDash(m.Version),
 			orDash(m.Remote.ToDomain().Scope), orDash(joinTags(m.Tags)))
 	}
 	return t.WithoutEmpty("SCOPE")
@@ -61,7 +69,9 @@ func memberLeaveCommand() *cobra.Command {
 			"A member that has left stays out, even after a restart, until `orrery member join`. While the member\n" +
 			"is still waiting, `member join` cancels the leave.\n\n" +
 			"A remote worker has no address: use `member drain`, and then `member delete`.",
-		Args: noArgs("select the member with --addr: set it to the address of %s; for a remote worker, use member delete"),
+		Args: noArgs(
+			"select the member with --addr: set it to the address of %s; for a remote worker, use member delete",
+		),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if !yes && printer.Terminal(cmd.InOrStdin()) != nil {
 			question, err := leavePrompt(cmd.Context(), c)
@@ -145,7 +155,10 @@ func memberNames(ctx context.Context, c *client.Client) ([]string, error) {
 }
 
 func raftCommand() *cobra.Command {
-	return group("raft", "Manage the raft servers", raftListCommand(), raftDeleteCommand(), raftTransferCommand(), raftChooseCommand())
+	return group(
+		"raft", "Manage the raft servers", raftListCommand(),
+		raftDeleteCommand(), raftTransferCommand(), raftChooseCommand(),
+	)
 }
 
 func raftListCommand() *cobra.Command {
@@ -189,7 +202,10 @@ func raftChooseCommand() *cobra.Command {
 			"The other servers are then rebuilt from it, and keep their old states in their data-dir.",
 		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, servers []string) error {
-		return printOnSuccess(cmd, c.ChooseState(cmd.Context(), servers[0]), "servers with another state are being rebuilt from "+servers[0])
+		return printOnSuccess(cmd,
+			c.ChooseState(cmd.Context(), servers[0]),
+			"servers with another state are being rebuilt from "+servers[0],
+		)
 	})
 }
 

@@ -21,7 +21,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
-// namedKind is a kind of definition beside jobs: calendars, pauses, resources or scopes. All kinds have the same commands.
+// namedKind is a kind of definition beside jobs: calendars, pauses, resources or scopes. All kinds have
+// the same commands.
 type namedKind struct {
 	name  string
 	table func([]api.NamedView) printer.Table
@@ -51,9 +52,10 @@ func (k namedKind) names(ctx context.Context, c *client.Client) ([]string, error
 func (k namedKind) getCommand() *cobra.Command {
 	var format string
 	cmd := withClient(&cobra.Command{
-		Use:               "get NAME [VERSION]",
-		Short:             "Print the definition of a " + k.name,
-		Long:              "Print the definition of a " + k.name + ", or an earlier version of it, in the form that `job apply` accepts.",
+		Use:   "get NAME [VERSION]",
+		Short: "Print the definition of a " + k.name,
+		Long: "Print the definition of a " + k.name +
+			", or an earlier version of it, in the form that `job apply` accepts.",
 		Args:              checkArgs(cobra.RangeArgs(1, 2)),
 		ValidArgsFunction: completeFirst(k.names),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
@@ -61,9 +63,12 @@ func (k namedKind) getCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(all, func(v api.NamedView) bool { return len(given) == 1 || strconv.FormatUint(v.Version, 10) == given[1] })
+		i := slices.IndexFunc(all, func(v api.NamedView) bool {
+			return len(given) == 1 || strconv.FormatUint(v.Version, 10) == given[1]
+		})
 		if i < 0 {
-			return orrery.Errorf(orrery.NotFound, "%s %q has no version %q: expected %d to %d", k.name, given[0], given[1], all[len(all)-1].Version, all[0].Version)
+			return orrery.Errorf(orrery.NotFound, "%s %q has no version %q: expected %d to %d",
+				k.name, given[0], given[1], all[len(all)-1].Version, all[0].Version)
 		}
 		if format == "json" {
 			return writeJSON(cmd.OutOrStdout(), all[i].Definition)
@@ -82,20 +87,28 @@ func (k namedKind) versionsCommand() *cobra.Command {
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeFirst(k.names),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		return show(cmd, s, func(ctx context.Context) ([]api.NamedView, error) { return c.NamedVersions(ctx, k.name, names[0]) }, func(all []api.NamedView) printer.Table {
-			t := printer.Table{Columns: []string{"VERSION", "WRITTEN", "BY", "SUMMARY"}}
-			for _, v := range all {
-				t.Add(v.Version, v.Written, orDash(v.By), v.Text)
-			}
-			return t
-		})
+		return show(
+			cmd,
+			s,
+			func(ctx context.Context) ([]api.NamedView, error) { return c.NamedVersions(ctx, k.name, names[0]) },
+			func(all []api.NamedView) printer.Table {
+				t := printer.Table{Columns: []string{"VERSION", "WRITTEN", "BY", "SUMMARY"}}
+				for _, v := range all {
+					t.Add(v.Version, v.Written, orDash(v.By), v.Text)
+				}
+				return t
+			},
+		)
 	})
 	s.addFlags(cmd, true)
 	return cmd
 }
 
 func (k namedKind) deleteCommand() *cobra.Command {
-	return deleteCommand(&cobra.Command{Short: "Delete " + k.name + "s and their versions", ValidArgsFunction: completeNames(k.names)}, allVersions,
+	return deleteCommand(&cobra.Command{
+		Short:             "Delete " + k.name + "s and their versions",
+		ValidArgsFunction: completeNames(k.names),
+	}, allVersions,
 		func(c *client.Client, ctx context.Context, name string) (api.NamedView, error) {
 			return c.DeleteNamed(ctx, k.name, name)
 		})
@@ -114,7 +127,11 @@ func putNamed(cmd *cobra.Command, c *client.Client, s outputFlags, n api.Named, 
 }
 
 func calendarCommand() *cobra.Command {
-	cmd := group("calendar", "Manage calendars of holidays and other dates", append(calendarKind.commands(), calendarImportCommand())...)
+	cmd := group(
+		"calendar",
+		"Manage calendars of holidays and other dates",
+		append(calendarKind.commands(), calendarImportCommand())...,
+	)
 	cmd.Long = "Manage calendars: named sets of dates, which jobs refer to under `days`. `job apply` creates and updates\n" +
 		"them. A calendar that is in use cannot be deleted."
 	return cmd
@@ -157,7 +174,8 @@ func calendarImportCommand() *cobra.Command {
 		if err != nil {
 			return &imported{notes: notes}, err
 		}
-		if calendar.Name = cmp.Or(name, calendar.Name); calendar.Name == "" {
+		calendar.Name = cmp.Or(name, calendar.Name)
+		if calendar.Name == "" {
 			return nil, usagef("--name is required, because the files do not name the calendar")
 		}
 		if err := calendar.Validate(); err != nil {
@@ -165,19 +183,29 @@ func calendarImportCommand() *cobra.Command {
 		}
 		notes = append(notes, holidays.Summary(calendar, o.Today))
 		named := []api.Named{{Calendar: calendar.Name, Description: calendar.Description, Dates: calendar.Dates}}
-		return &imported{named: named, notes: notes, apply: func(cmd *cobra.Command, c *client.Client, _ []api.Job) error {
-			stored, err := c.Named(cmd.Context(), api.KindCalendar, calendar.Name)
-			if err != nil && orrery.CodeOf(err) != orrery.NotFound {
-				return err
-			}
-			named[0].Scope, named[0].Description = stored.Definition.Scope, cmp.Or(stored.Definition.Description, calendar.Description)
-			return applyJobs(cmd, c, outputFlags{format: "table"}, api.Declaration{Jobs: []api.Job{}, Named: named})
-		}}, nil
+		return &imported{
+			named: named,
+			notes: notes,
+			apply: func(cmd *cobra.Command, c *client.Client, _ []api.Job) error {
+				stored, err := c.Named(cmd.Context(), api.KindCalendar, calendar.Name)
+				if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+					return err
+				}
+				named[0].Scope, named[0].Description = stored.Definition.Scope, cmp.Or(
+					stored.Definition.Description, calendar.Description,
+				)
+				return applyJobs(cmd, c, outputFlags{format: "table"}, api.Declaration{Jobs: []api.Job{}, Named: named})
+			},
+		}, nil
 	})
 	cmd.Flags().StringVar(&name, "name", "", "name of the calendar (default: taken from the files)")
-	cmd.Flags().StringVar(&o.Region, "region", "", "include the holidays of this region, such as DE-BY or scotland; for JSON and CSV")
+	cmd.Flags().StringVar(
+		&o.Region, "region", "", "include the holidays of this region, such as DE-BY or scotland; for JSON and CSV",
+	)
 	cmd.Flags().StringArrayVar(&o.Only, "only", nil, "keep only holidays whose title or category contains this text, even if they look like working days; repeatable")
-	cmd.Flags().StringArrayVar(&o.Except, "except", nil, "leave out holidays whose title or category contains this text; repeatable")
+	cmd.Flags().StringArrayVar(
+		&o.Except, "except", nil, "leave out holidays whose title or category contains this text; repeatable",
+	)
 	return cmd
 }
 

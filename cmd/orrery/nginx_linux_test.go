@@ -52,7 +52,8 @@ func newProxied(t *testing.T, identity, recipe, standIn string) proxied {
 	if _, err := os.Stat(nginxProgram); err != nil {
 		longtest.Missing(t, "nginx", err)
 	}
-	s, address := newStaffed(t, map[string]any{"trusted-proxies": []string{"127.0.0.1"}, "proxy-identity": identity}), networktest.Address(t)
+	s := newStaffed(t, map[string]any{"trusted-proxies": []string{"127.0.0.1"}, "proxy-identity": identity})
+	address := networktest.Address(t)
 	recipe = strings.NewReplacer(
 		"http://10.0.0.1:8080", s.worker, "http://127.0.0.1:4180", standIn, "http://127.0.0.1:9091", standIn,
 		"TOKEN", s.id("token create gate --role proxy"),
@@ -66,7 +67,8 @@ http {
 	}
 }`, address, recipe))
 	nginx := exec.CommandContext(t.Context(), nginxProgram, "-p", s.dir, "-c", "nginx.conf", "-e", "stderr")
-	nginx.Stderr, nginx.SysProcAttr = t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	nginx.Stderr = t.Output()
+	nginx.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := nginx.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +81,14 @@ http {
 		return err
 	})
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(visitorAddress)}}
-	return proxied{s, "http://" + address, http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}}}
+	return proxied{
+		s,
+		"http://" + address,
+		http.Client{
+			Timeout:   time.Minute,
+			Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true},
+		},
+	}
 }
 
 // want sends a request as the visitor. The pattern applies to the response's Location and body.
@@ -87,7 +96,8 @@ func (p proxied) want(status int, pattern, request, body string, headers ...stri
 	p.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	response, text := fetch(p.T, p.visitor, method, p.url+path, body, headers...)
-	if text = response.Header.Get("Location") + text; response.StatusCode != status || !regexp.MustCompile(pattern).MatchString(text) {
+	text = response.Header.Get("Location") + text
+	if response.StatusCode != status || !regexp.MustCompile(pattern).MatchString(text) {
 		p.Errorf("%s: %s %.300s\nwant %d %s", request, response.Status, text, status, pattern)
 	}
 }
@@ -126,15 +136,33 @@ func (p proxied) passesPrograms() {
 
 	mac := hmac.New(sha256.New, []byte(key))
 	mac.Write([]byte(`{"ref": "main"}`))
-	p.want(202, "", "POST /v1/jobs/deploy/run", `{"ref": "main"}`, fmt.Sprintf("X-Hub-Signature-256: sha256=%x", mac.Sum(nil)), "Content-Type: application/json")
+	p.want(
+		202,
+		"",
+		"POST /v1/jobs/deploy/run",
+		`{"ref": "main"}`,
+		fmt.Sprintf("X-Hub-Signature-256: sha256=%x", mac.Sum(nil)),
+		"Content-Type: application/json",
+	)
 	p.want(202, "", "POST /v1/jobs/deploy/run", "", "Authorization: Bearer "+key)
-	p.want(200, "OK", "POST /ping/"+p.id("token create nas --role ping --scope shop")+"/nas", strings.Repeat("output\n", 300_000))
+	p.want(
+		200,
+		"OK",
+		"POST /ping/"+p.id("token create nas --role ping --scope shop")+"/nas",
+		strings.Repeat("output\n", 300_000),
+	)
 
 	cli := p.as(p.url, "admin")
 	cli.do("job run cart --key orders/42 --at 2099-01-01T00:00")
 	cli.do("booking cancel cart orders/42")
 	cli.apply("{calendar: long, dates: [01-01]}")
-	p.want(200, "", "POST /v1/jobs:apply", `[{"calendar": "long", "dates": ["01-02"]}`+strings.Repeat(" ", 2<<20)+`]`, admin)
+	p.want(
+		200,
+		"",
+		"POST /v1/jobs:apply",
+		`[{"calendar": "long", "dates": ["01-02"]}`+strings.Repeat(" ", 2<<20)+`]`,
+		admin,
+	)
 	p.passesLinks()
 }
 
@@ -144,9 +172,11 @@ func (p proxied) passesLinks() {
 	if err != nil {
 		p.Fatal(err)
 	}
-	worker := exec.CommandContext(p.Context(), programs.Agent, "agent", "--node-name", "till", "--data-dir", p.TempDir(), "--stop", "end",
+	worker := exec.CommandContext(p.Context(), programs.Agent, "agent",
+		"--node-name", "till", "--data-dir", p.TempDir(), "--stop", "end",
 		"--connect", p.url, "--connect-token", p.id("token create berlin --role worker --scope shop --tag site=berlin"))
-	worker.Stderr, worker.SysProcAttr = p.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	worker.Stderr = p.Output()
+	worker.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	worker.Cancel = func() error { return worker.Process.Signal(syscall.SIGTERM) } // which also ends its supervisor
 	if err := worker.Start(); err != nil {
 		p.Fatal(err)
@@ -178,9 +208,14 @@ func standIn(t *testing.T, people map[string][]string) *httptest.Server {
 		case err != nil:
 			w.WriteHeader(http.StatusUnauthorized)
 		case r.URL.Path == "/oauth2/auth":
-			w.Header().Set("Authorization", "Bearer "+logintest.Member(session.Value+"@example.com", people[session.Value]...).IDToken())
+			w.Header().Set(
+				"Authorization",
+				"Bearer "+logintest.Member(session.Value+"@example.com", people[session.Value]...).IDToken(),
+			)
 			w.WriteHeader(http.StatusAccepted)
-		case r.URL.Path == "/api/authz/auth-request" && r.Header.Get("X-Original-URL") != "" && r.Header.Get("X-Original-Method") != "":
+		case r.URL.Path == "/api/authz/auth-request" &&
+			r.Header.Get("X-Original-URL") != "" &&
+			r.Header.Get("X-Original-Method") != "":
 			w.Header().Set("Remote-User", session.Value)
 			w.Header().Set("Remote-Groups", strings.Join(people[session.Value], ","))
 		default:
@@ -207,7 +242,11 @@ func TestNginxThatLogsPeopleIn_long(t *testing.T) {
 			sessions := standIn(t, people)
 			p := newProxied(t, c.identity, blocks[0]+c.recipe, sessions.URL)
 			const dev = "Cookie: session=dev"
-			forged := []string{"Remote-User: boss@example.com", "Remote-Groups: platform", "Remote-Id-Token: " + logintest.Member("boss@example.com").IDToken()}
+			forged := []string{
+				"Remote-User: boss@example.com",
+				"Remote-Groups: platform",
+				"Remote-Id-Token: " + logintest.Member("boss@example.com").IDToken(),
+			}
 
 			p.want(302, c.login, "GET /ui/", "")
 			p.want(200, "<title>", "GET /ui/", "", dev)
@@ -224,7 +263,8 @@ func TestNginxThatLogsPeopleIn_long(t *testing.T) {
 
 			events := p.stream(dev)
 			p.do("token delete gate")
-			if response, text := fetch(t, p.visitor, "POST", p.url+"/v1/jobs/cart/run", "", dev); response.StatusCode != 401 && response.StatusCode != 403 {
+			response, text := fetch(t, p.visitor, "POST", p.url+"/v1/jobs/cart/run", "", dev)
+			if response.StatusCode != 401 && response.StatusCode != 403 {
 				t.Errorf("a write with a revoked token: %s %s", response.Status, text)
 			}
 			if _, err := io.Copy(io.Discard, events); err != nil {

@@ -36,7 +36,12 @@ func notifyTestCommand() *cobra.Command {
 	}
 	cmd.Flags().String("config", "", "configuration file (default: the agent's)")
 	cmd.Flags().StringVar(&to, "to", "", "address to send the test mail to (default: mail-from)")
-	cmd.Flags().StringSliceVar(&when, "when", orrery.News(orrery.NewsAll).Names(), "kinds of messages to send (default: all)")
+	cmd.Flags().StringSliceVar(
+		&when,
+		"when",
+		orrery.News(orrery.NewsAll).Names(),
+		"kinds of messages to send (default: all)",
+	)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		news, err := orrery.ParseNews(when)
 		if err != nil {
@@ -68,7 +73,8 @@ func receiverErrors(err error) error {
 		return err
 	}
 	for _, p := range problems {
-		if p.Key == "" || p.Key == "config" || p.Key == "notify" || p.Key == "external-url" || p.Key == "cronitor-endpoint" ||
+		if p.Key == "" || p.Key == "config" || p.Key == "notify" ||
+			p.Key == "external-url" || p.Key == "cronitor-endpoint" ||
 			strings.HasPrefix(p.Key, "mail-") || strings.Contains(p.Key, "webhook-") {
 			ours = append(ours, p)
 		}

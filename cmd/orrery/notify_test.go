@@ -20,26 +20,39 @@ func TestNotifyTest(t *testing.T) {
 	}))
 	defer server.Close()
 	file := filepath.Join(t.TempDir(), "orrery.yml")
-	if _, stderr, code := run(t, "", "notify", "test", "--config", file); code != exitUsage || !strings.Contains(stderr, "no such file") {
+	_, stderr, code := run(t, "", "notify", "test", "--config", file)
+	if code != exitUsage || !strings.Contains(stderr, "no such file") {
 		t.Errorf("without the file: exit %d\n%s", code, stderr)
 	}
-	if _, stderr, code := run(t, "", "notify", "test", "--when", "never"); code != exitUsage || !strings.Contains(stderr, "--when \"never\": expected ") {
+	if _, stderr, code := run(t, "", "notify", "test", "--when", "never"); code != exitUsage ||
+		!strings.Contains(stderr, "--when \"never\": expected ") {
 		t.Errorf("an unknown kind: exit %d\n%s", code, stderr)
 	}
 	for text, want := range map[string]struct {
 		out, err string
 		code     int
 	}{
-		"notify: [\"slack URL/s3cret\"]\n":                           {out: "slack URL: sent failure, recovery, missed, slow, late\n"},
-		"notify: [\"slack URL/s3cret\", \"ntfy URL/gone-s3cret\"]\n": {"slack URL: sent failure, recovery, missed, slow, late\nntfy URL: failed: URL answered 404 Not Found\n", "1 of 2 notifications failed", exitFailed},
-		"notify: [\"slak URL/s3cret\"]\n":                            {"", "notify: 1: expected a line that begins with one of slack, ", exitUsage},
-		"server: true\n":                                             {"", "no receiver is configured: set notify, mail-host or webhook-endpoint", exitUsage},
+		"notify: [\"slack URL/s3cret\"]\n": {
+			out: "slack URL: sent failure, recovery, missed, slow, late\n",
+		},
+		"notify: [\"slack URL/s3cret\", \"ntfy URL/gone-s3cret\"]\n": {
+			"slack URL: sent failure, recovery, missed, slow, late\nntfy URL: failed: URL answered 404 Not Found\n",
+			"1 of 2 notifications failed",
+			exitFailed,
+		},
+		"notify: [\"slak URL/s3cret\"]\n": {
+			"", "notify: 1: expected a line that begins with one of slack, ", exitUsage,
+		},
+		"server: true\n": {
+			"", "no receiver is configured: set notify, mail-host or webhook-endpoint", exitUsage,
+		},
 	} {
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(text, "URL", server.URL)), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		stdout, stderr, code := run(t, "", "notify", "test", "--config", file)
-		if stdout != strings.ReplaceAll(want.out, "URL", server.URL) || !strings.Contains(stderr, want.err) || code != want.code || strings.Contains(stdout+stderr, "s3cret") {
+		if stdout != strings.ReplaceAll(want.out, "URL", server.URL) || !strings.Contains(stderr, want.err) ||
+			code != want.code || strings.Contains(stdout+stderr, "s3cret") {
 			t.Errorf("%s: exit %d\n%s%s", text, code, stdout, stderr)
 		}
 	}

@@ -59,7 +59,9 @@ func (s *outputFlags) setDefault(cmd *cobra.Command, format string) {
 }
 
 // show prints the result of fetch in the requested format, repeatedly with --watch.
-func show[T any](cmd *cobra.Command, s outputFlags, fetch func(context.Context) (T, error), tabulate func(T) printer.Table) error {
+func show[T any](
+	cmd *cobra.Command, s outputFlags, fetch func(context.Context) (T, error), tabulate func(T) printer.Table,
+) error {
 	if s.format != "table" && s.format != "json" && s.format != "yaml" {
 		return usagef("--output %q: expected %s", s.format, s.describeFormats())
 	}
@@ -91,11 +93,19 @@ func show[T any](cmd *cobra.Command, s outputFlags, fetch func(context.Context) 
 
 // listCommand returns a command without arguments that shows the result of fetch. changes is as in
 // [outputFlags.addFlags].
-func listCommand[T any](use, short string, changes bool, fetch func(*client.Client, context.Context) (T, error), tabulate func(T) printer.Table) *cobra.Command {
+func listCommand[T any](
+	use, short string,
+	changes bool,
+	fetch func(*client.Client, context.Context) (T, error),
+	tabulate func(T) printer.Table,
+) *cobra.Command {
 	var s outputFlags
-	cmd := withClient(&cobra.Command{Use: use, Short: short, Args: checkArgs(cobra.NoArgs)}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return show(cmd, s, func(ctx context.Context) (T, error) { return fetch(c, ctx) }, tabulate)
-	})
+	cmd := withClient(
+		&cobra.Command{Use: use, Short: short, Args: checkArgs(cobra.NoArgs)},
+		func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			return show(cmd, s, func(ctx context.Context) (T, error) { return fetch(c, ctx) }, tabulate)
+		},
+	)
 	s.addFlags(cmd, changes)
 	return cmd
 }

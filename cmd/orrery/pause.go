@@ -32,19 +32,27 @@ func pauseCommand() *cobra.Command {
 			"With --writes, scheduling continues, but jobs cannot be created or changed. They can still be deleted,\n" +
 			"enabled, disabled and run manually.",
 		Example: "  orrery pause\n  orrery pause --status",
-		Args:    noArgs("this pauses all jobs; to pause one, use orrery job disable %s; for named pauses, see orrery pause --help"),
+		Args: noArgs(
+			"this pauses all jobs; to pause one, use orrery job disable %s; for named pauses, see orrery pause --help",
+		),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		switch {
 		case status:
 			defer printActivePauses(cmd, c)
 			return show(cmd, s, c.Pauses, pausedTable)
 		case writes:
-			return printOnSuccess(cmd, c.PauseWrites(cmd.Context(), true), "creating and changing jobs is paused: run orrery resume --writes to continue")
+			return printOnSuccess(cmd,
+				c.PauseWrites(cmd.Context(), true),
+				"creating and changing jobs is paused: run orrery resume --writes to continue",
+			)
 		}
 		if err := confirm(cmd, yes, "This stops all jobs of all teams until orrery resume; orrery pause set pauses only some.\nPause the whole cluster?"); err != nil {
 			return err
 		}
-		return printOnSuccess(cmd, c.PauseSchedule(cmd.Context(), true), "the schedule is paused: run orrery resume to continue")
+		return printOnSuccess(cmd,
+			c.PauseSchedule(cmd.Context(), true),
+			"the schedule is paused: run orrery resume to continue",
+		)
 	})
 	cmd.Flags().BoolVar(&writes, "writes", false, "pause changes to jobs instead of the schedule")
 	cmd.Flags().BoolVar(&status, "status", false, "show what is paused, and change nothing")
@@ -62,7 +70,10 @@ func pausedTable(p client.Pauses) printer.Table {
 }
 
 func pauseTable(all []api.NamedView) printer.Table {
-	t := printer.Table{Columns: []string{"NAME", "STATE", "FROM", "UNTIL", "BY", "SUMMARY"}, Optional: []string{"BY", "FROM"}}
+	t := printer.Table{
+		Columns:  []string{"NAME", "STATE", "FROM", "UNTIL", "BY", "SUMMARY"},
+		Optional: []string{"BY", "FROM"},
+	}
 	for _, v := range all {
 		state, w := "ended", api.Window{}
 		if v.Window != nil {
@@ -128,7 +139,9 @@ func pauseSetCommand() *cobra.Command {
 			beginNow(cmd.Context(), c, &p)
 		}
 		if cmd.Flags().Changed("jobs") && len(p.Jobs) == 0 && p.Members == nil {
-			printWarnings(cmd.ErrOrStderr(), api.KindPause, p.Pause, []string{"--jobs is empty, so the pause covers all jobs"})
+			printWarnings(cmd.ErrOrStderr(), api.KindPause, p.Pause, []string{
+				"--jobs is empty, so the pause covers all jobs",
+			})
 		}
 		return putNamed(cmd, c, s, p, dryRun)
 	})
@@ -142,9 +155,19 @@ func pauseSetCommand() *cobra.Command {
 	f.StringVar(&p.Timezone, "timezone", "", "time zone of --schedule, --from and --until (default: the cluster's)")
 	f.StringSliceVar((*[]string)(&p.Jobs), "jobs", nil, "pause only these jobs: names or patterns, comma-separated")
 	f.StringVar(&p.Scope, "scope", "", "pause only the jobs of this scope")
-	f.StringToStringVar(&p.Members, "members", nil, "instead of pausing jobs, start nothing on the members with this tag=value; repeatable")
+	f.StringToStringVar(
+		&p.Members,
+		"members",
+		nil,
+		"instead of pausing jobs, start nothing on the members with this tag=value; repeatable",
+	)
 	f.StringVar(&p.Description, "description", "", "the reason for the pause")
-	f.StringVar(&p.Holds, "holds", "", "all: also runs that have not started; due: only due times and bookings, so chains continue (default: all)")
+	f.StringVar(
+		&p.Holds,
+		"holds",
+		"",
+		"all: also runs that have not started; due: only due times and bookings, so chains continue (default: all)",
+	)
 	completeFlag(cmd, "holds", "all", "due")
 	f.BoolVar(&dryRun, "dry-run", false, "show what it would hold back, and change nothing")
 	missedFlag(cmd, &p.Missed, "each job's misfire policy")
@@ -152,14 +175,15 @@ func pauseSetCommand() *cobra.Command {
 	return cmd
 }
 
-// beginNow makes a single pause begin now. One that is in force keeps its start, so that it goes on holding the due times
-// that it has held. It also keeps its holds, unless p sets them.
+// beginNow makes a single pause begin now. One that is in force keeps its start, so that it goes on holding the due
+// times that it has held. It also keeps its holds, unless p sets them.
 func beginNow(ctx context.Context, c *client.Client, p *api.Named) {
 	now := time.Now().UTC().Truncate(time.Second)
 	p.From.Time = now
 	if former, err := c.Named(ctx, api.KindPause, p.Pause); err == nil && former.Window != nil && former.Window.Active {
 		if p.For > 0 && p.Until.IsZero() {
-			p.Until.Time, p.For = now.Add(time.Duration(p.For)), 0
+			p.Until.Time = now.Add(time.Duration(p.For))
+			p.For = 0
 		}
 		p.From.Time = former.Window.From.UTC()
 		if p.Members == nil {
@@ -171,7 +195,12 @@ func beginNow(ctx context.Context, c *client.Client, p *api.Named) {
 var missedChoices = []string{"skip", "once", "all"}
 
 func missedFlag(cmd *cobra.Command, missed *string, byDefault string) {
-	cmd.Flags().StringVar(missed, "missed", "", "which missed due times run afterwards: skip (none), once (the latest) or all (default: "+byDefault+")")
+	cmd.Flags().StringVar(
+		missed,
+		"missed",
+		"",
+		"which missed due times run afterwards: skip (none), once (the latest) or all (default: "+byDefault+")",
+	)
 	completeFlag(cmd, "missed", missedChoices...)
 }
 
@@ -204,13 +233,15 @@ func resumeCommand() *cobra.Command {
 			return fmt.Errorf("%w; to resume a disabled job, use orrery job enable %s", err, name)
 		case err != nil && !plain: // a plain resume works without the list, which older agents lack
 			return err
-		case len(held.Jobs) > 0 && held.Jobs[0].First.After(time.Now()): // the pause has not begun, so nothing was missed
+		case len(held.Jobs) > 0 && held.Jobs[0].First.After(time.Now()):
+			// The pause has not begun, so nothing was missed.
 			held = api.Held{Jobs: []api.HeldJob{}}
 		}
 		if err := show(cmd, s, func(context.Context) (api.Held, error) { return held, nil }, heldTable); err != nil {
 			return err
 		}
-		if printHeldSummary(cmd.ErrOrStderr(), held); dryRun {
+		printHeldSummary(cmd.ErrOrStderr(), held)
+		if dryRun {
 			return nil
 		}
 		if held.Due > 0 && missed == "" && !yes && printer.Terminal(cmd.InOrStdin()) != nil {
@@ -230,7 +261,10 @@ func resumeCommand() *cobra.Command {
 
 // askMissed asks which missed due times to run. "" keeps the policies that were listed.
 func askMissed(cmd *cobra.Command) (string, error) {
-	switch answer := ask(cmd, "Resume? y: as listed; skip: run none; once: run each job once; all: run all [y/skip/once/all/N]"); answer {
+	answer := ask(
+		cmd, "Resume? y: as listed; skip: run none; once: run each job once; all: run all [y/skip/once/all/N]",
+	)
+	switch answer {
 	case "y", "yes":
 		return "", nil
 	case "skip", "once", "all":
@@ -270,7 +304,8 @@ func heldTable(h api.Held) (t printer.Table) {
 
 func printHeldSummary(w io.Writer, h api.Held) {
 	if h.Due > 0 {
-		fmt.Fprintf(w, "%s of %s in the pause; %d will run when it ends\n", printer.Plural(h.Due, "due time"), printer.Plural(h.AllJobs, "job"), h.Runs)
+		fmt.Fprintf(w, "%s of %s in the pause; %d will run when it ends\n",
+			printer.Plural(h.Due, "due time"), printer.Plural(h.AllJobs, "job"), h.Runs)
 	}
 	if h.StillHeld > 0 {
 		by := "another pause"
@@ -280,7 +315,8 @@ func printHeldSummary(w io.Writer, h api.Held) {
 		fmt.Fprintf(w, "%s still holds %d of them: what runs of those is decided when it ends\n", by, h.StillHeld)
 	}
 	if h.Lost > 0 {
-		fmt.Fprintf(w, "warning: %s will be skipped as too old: raise the jobs' misfire_window to keep them\n", printer.Plural(h.Lost, "run"))
+		fmt.Fprintf(w, "warning: %s will be skipped as too old: raise the jobs' misfire_window to keep them\n",
+			printer.Plural(h.Lost, "run"))
 	}
 }
 

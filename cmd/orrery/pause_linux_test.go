@@ -39,7 +39,8 @@ func TestResumeRunsWhatTheUserChooses_long(t *testing.T) {
 					}
 				}
 				if want := map[string]int{"all": held.Due}[missed]; ran != want || held.Runs != want {
-					t.Errorf("of %d missed due times, %d were announced and %d ran, want %d", held.Due, held.Runs, ran, want)
+					t.Errorf("of %d missed due times, %d were announced and %d ran, want %d",
+						held.Due, held.Runs, ran, want)
 				}
 			})
 		}
@@ -51,7 +52,10 @@ func TestSkipAndDisableUntilAreUndoneByResume_long(t *testing.T) {
 	zone, date := noonZone()
 	s.apply(`{name: daily, schedule: "0 8 * * *", timezone: ` + zone + `, command: "true"}`)
 	undo := regexp.MustCompile(`orrery (resume \S+)`)
-	for command, skipped := range map[string]int{"job skip daily": 1, "job disable daily --until " + date(3) + "T00:00": 2} {
+	for command, skipped := range map[string]int{
+		"job skip daily": 1,
+		"job disable daily --until " + date(3) + "T00:00": 2,
+	} {
 		said := s.do(command, undo.String())
 		s.do("job list", `daily .* shell +- .* skips the next run|paused .* disable-daily`)
 		if next := s.do("job next daily -n 4"); strings.Count(next, "skipped") != skipped {

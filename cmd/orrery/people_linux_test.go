@@ -88,7 +88,8 @@ func (s staffed) logIn(provider *mockoidc.MockOIDC, account logintest.Account) (
 	provider.QueueUser(account)
 	own := login.NewHalf()
 	var started api.LoginStarted
-	if _, text := fetch(s.T, browser, "POST", s.worker+"/v1/login", fmt.Sprintf(`{"challenge": %q}`, login.Challenge(own))); json.Unmarshal([]byte(text), &started) != nil {
+	_, text := fetch(s.T, browser, "POST", s.worker+"/v1/login", fmt.Sprintf(`{"challenge": %q}`, login.Challenge(own)))
+	if json.Unmarshal([]byte(text), &started) != nil {
 		s.Fatal(text)
 	}
 	back, _ := fetch(s.T, browser, "GET", started.URL, "")
@@ -106,8 +107,11 @@ func TestAPersonIsNotTheirName_long(t *testing.T) {
 	t.Parallel()
 	provider := logintest.Start(t)
 	s := newStaffed(t, map[string]any{
-		"external-url": "http://localhost", "oidc-issuer": provider.Issuer(), "oidc-client-id": provider.ClientID, "oidc-client-secret": provider.ClientSecret,
-		"oidc-scopes": []string{"profile", "email"},
+		"external-url":       "http://localhost",
+		"oidc-issuer":        provider.Issuer(),
+		"oidc-client-id":     provider.ClientID,
+		"oidc-client-secret": provider.ClientSecret,
+		"oidc-scopes":        []string{"profile", "email"},
 	})
 	account := func(sub, address string, groups ...string) logintest.Account {
 		a := logintest.Member(address, groups...)
@@ -130,8 +134,15 @@ func TestAPersonIsNotTheirName_long(t *testing.T) {
 	}
 
 	// A user name that is an admin's address, and groups that are named like addresses.
-	impostor := admit(logintest.Account{Token: map[string]any{"sub": "7", "preferred_username": "boss@example.com", "groups": []string{"boss@example.com", "devs@example.com"}}})
-	if roles := impostor.do("whoami", `boss@example.com \(account [0-9a-f]{8}\)`, `PERSON +http\S+#7`, "write in shop"); strings.Contains(roles, "admin") {
+	impostor := admit(logintest.Account{
+		Token: map[string]any{
+			"sub":                "7",
+			"preferred_username": "boss@example.com",
+			"groups":             []string{"boss@example.com", "devs@example.com"},
+		},
+	})
+	roles := impostor.do("whoami", `boss@example.com \(account [0-9a-f]{8}\)`, `PERSON +http\S+#7`, "write in shop")
+	if strings.Contains(roles, "admin") {
 		t.Error(roles)
 	}
 	impostor.do("job run cart")
@@ -149,10 +160,22 @@ func TestAPersonIsNotTheirName_long(t *testing.T) {
 	// A change of address, and who can revoke what.
 	before := admit(account("10", "anna.old@example.com", "shop-leads"))
 	ci := s.as(s.server, before.id("token create ci --role run --scope shop"))
-	after, lead := admit(account("10", "anna@example.com", "shop-leads")), admit(account("11", "lead@example.com", "shop-leads"))
-	lead.pipe("", "token delete --by anna@example.com", exitDenied, "tokens deleted: 1, but anna@example.com is still logged in")
+	after := admit(account("10", "anna@example.com", "shop-leads"))
+	lead := admit(account("11", "lead@example.com", "shop-leads"))
+	lead.pipe(
+		"",
+		"token delete --by anna@example.com",
+		exitDenied,
+		"tokens deleted: 1, but anna@example.com is still logged in",
+	)
 	ci.pipe("", "whoami", exitDenied)
-	lead.pipe("", "token delete --by anna@example.com", exitDenied, "nothing was revoked", "only an admin of the whole cluster")
+	lead.pipe(
+		"",
+		"token delete --by anna@example.com",
+		exitDenied,
+		"nothing was revoked",
+		"only an admin of the whole cluster",
+	)
 	before.do("whoami", "anna@example.com")
 	s.do("token delete --by anna@example.com", "deleted: 2")
 	before.pipe("", "whoami", exitDenied)

@@ -28,7 +28,8 @@ func (p *period) bounds(now time.Time) (from, to time.Time) { return p.since.at(
 // check rejects a period that does not end after its start.
 func (p *period) check() error {
 	if from, to := p.bounds(time.Now()); !to.IsZero() && !from.Before(to) {
-		return usagef("--until %s: expected a time after --since, %s; a date alone means the start of that day", printer.Time(to), printer.Time(from))
+		return usagef("--until %s: expected a time after --since, %s; a date alone means the start of that day",
+			printer.Time(to), printer.Time(from))
 	}
 	return nil
 }
@@ -44,10 +45,11 @@ func (p *pastFlag) String() string { return p.text }
 func (p *pastFlag) Type() string   { return "time" }
 func (p *pastFlag) Set(text string) (err error) {
 	*p = pastFlag{text: text}
-	if p.ago, err = orrery.ParseDuration(text); err != nil {
+	p.ago, err = orrery.ParseDuration(text)
+	if err != nil {
 		err = p.time.UnmarshalText([]byte(text))
 	}
-	if err != nil || p.ago < 0 || !p.time.IsZero() && (p.time.Year() < 1970 || p.time.Year() > 2200) {
+	if err != nil || p.ago < 0 || (!p.time.IsZero() && (p.time.Year() < 1970 || p.time.Year() > 2200)) {
 		return errors.New("expected a duration such as 90m, 8h or 7d, or a time from 1970 to 2200, such as 2027-03-01 or 2027-03-01T08:00:00+01:00")
 	}
 	return nil

@@ -16,7 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
-// idTokens returns the source of ID tokens that ORRERY_ID_TOKEN names, or nil if it is not set. address is that of the API.
+// idTokens returns the source of ID tokens that ORRERY_ID_TOKEN names, or nil if it is not set. address is that
+// of the API.
 func idTokens(address string) (client.IDTokens, error) {
 	switch token, runner := text.Unquoted(os.Getenv("ORRERY_ID_TOKEN")), os.Getenv("ACTIONS_ID_TOKEN_REQUEST_URL"); {
 	case token == "":
@@ -51,7 +52,8 @@ func tokenExchangeCommand() *cobra.Command {
 			return err
 		}
 		fmt.Fprintln(cmd.OutOrStdout(), exchanged.Token)
-		fmt.Fprintf(cmd.ErrOrStderr(), "the token is that of %s until %s\n", exchanged.Name, exchanged.ExpiresAt.Format(time.RFC3339))
+		fmt.Fprintf(cmd.ErrOrStderr(), "the token is that of %s until %s\n",
+			exchanged.Name, exchanged.ExpiresAt.Format(time.RFC3339))
 		return nil
 	})
 }

@@ -18,7 +18,16 @@ func TestPipelinesAsDocumented_long(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.NewReplacer("https://token.actions.githubusercontent.com", ci.URL, "https://gitlab.com", ci.URL, "https://orrery.example.com", g.url, "\n   ", "\n").Replace
+	text := strings.NewReplacer(
+		"https://token.actions.githubusercontent.com",
+		ci.URL,
+		"https://gitlab.com",
+		ci.URL,
+		"https://orrery.example.com",
+		g.url,
+		"\n   ",
+		"\n",
+	).Replace
 	github, rest, _ := strings.Cut(string(page), "## GitLab")
 	blocks := func(s string) [][]string {
 		return regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(s, -1)
@@ -41,7 +50,8 @@ func TestPipelinesAsDocumented_long(t *testing.T) {
 	step := func(script string, passes bool, want string) {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", `orrery() { "$0" "$@"; }; `+script, g.program)
-		cmd.Dir, cmd.Env = repository, []string{"ORRERY_ADDR=" + g.url, "HOME=" + repository}
+		cmd.Dir = repository
+		cmd.Env = []string{"ORRERY_ADDR=" + g.url, "HOME=" + repository}
 		for name, value := range env {
 			cmd.Env = append(cmd.Env, name+"="+value)
 		}
@@ -60,7 +70,9 @@ func TestPipelinesAsDocumented_long(t *testing.T) {
 	step(`ORRERY_TOKEN=$(orrery token exchange) ORRERY_ID_TOKEN= orrery whoami`, true, "write in shop")
 
 	env = map[string]string{"ORRERY_ID_TOKEN": ci.Sign(g.url, idtokentest.GitHub("acme/shop", "feature"))}
-	g.apply("[{scope: billing, run_as: [billing]}, {name: billing-export, scope: billing, schedule: '@daily', command: x}]")
+	g.apply(
+		"[{scope: billing, run_as: [billing]}, {name: billing-export, scope: billing, schedule: '@daily', command: x}]",
+	)
 	commit("more.yml", "{name: shop-more, schedule: '@daily', command: x}")
 	step(plan, true, "shop-more")
 	step(apply, false, "needs the role write")

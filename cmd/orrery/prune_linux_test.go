@@ -26,7 +26,10 @@ func TestPruneAsksForConfirmation(t *testing.T) {
 			}
 			changes := []api.Change{{Name: "a", Action: api.ActionCreate}}
 			if d.Prune || d.PruneScope {
-				changes = append(changes, api.Change{Name: "old", Action: api.ActionDelete}, api.Change{Name: "older", Action: api.ActionDelete})
+				changes = append(changes,
+					api.Change{Name: "old", Action: api.ActionDelete},
+					api.Change{Name: "older", Action: api.ActionDelete},
+				)
 			}
 			_ = json.NewEncoder(w).Encode(api.Plan{Changes: changes, Applied: done})
 		}
@@ -58,13 +61,16 @@ func TestPruneAsksForConfirmation(t *testing.T) {
 		var stderr bytes.Buffer
 		args := append([]string{"job", "apply", "--addr", server.URL, "-f", file}, strings.Fields(test.flags)...)
 		code := execute(context.Background(), args, typing(t, test.typed), io.Discard, &stderr)
-		if code != test.code || len(applied) != map[int]int{exitOK: 1}[code] || strings.Contains(stderr.String(), "[y/N]") != test.asks {
+		if code != test.code || len(applied) != map[int]int{exitOK: 1}[code] ||
+			strings.Contains(stderr.String(), "[y/N]") != test.asks {
 			t.Errorf("%s, %q: exit code %d, %d applied, %s", test.flags, test.typed, code, len(applied), &stderr)
 		}
-		if names := "jobs to delete (2): old, older\n"; strings.Contains(stderr.String(), names) != strings.Contains(test.flags, "prune") {
+		names := "jobs to delete (2): old, older\n"
+		if strings.Contains(stderr.String(), names) != strings.Contains(test.flags, "prune") {
 			t.Errorf("%s: %s", test.flags, &stderr)
 		}
-		if code == exitOK && strings.Contains(test.flags, "team-a") && (!applied[0].PruneScope || applied[0].Prune || applied[0].Scope != "team-a") {
+		if code == exitOK && strings.Contains(test.flags, "team-a") &&
+			(!applied[0].PruneScope || applied[0].Prune || applied[0].Scope != "team-a") {
 			t.Errorf("%s: asks for %+v", test.flags, applied[0])
 		}
 	}

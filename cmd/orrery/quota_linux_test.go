@@ -19,9 +19,21 @@ func (g guarded) team(scope, role string) session {
 // This follows docs/teams.md.
 func TestQuotasRefuseAndAreShown_long(t *testing.T) {
 	admin := newGuarded(t)
-	admin.pipe("{scope: shop, run_as: any, quotas: {job: 1}}", "job apply -f -", exitUsage, `quotas.*"job".*expected jobs, runs, bookings or tokens`)
-	admin.pipe("{scope: shop, run_as: any, quotas: {jobs: 2GB}}", "job apply -f -", exitUsage, `quotas.jobs.*expected a whole number`)
-	admin.pipe("{scope: shop, run_as: any, quotas: {jobs: -1}}", "job apply -f -", exitUsage, `quotas.jobs.*expected 0 to`)
+	admin.pipe(
+		"{scope: shop, run_as: any, quotas: {job: 1}}",
+		"job apply -f -",
+		exitUsage,
+		`quotas.*"job".*expected jobs, runs, bookings or tokens`,
+	)
+	admin.pipe(
+		"{scope: shop, run_as: any, quotas: {jobs: 2GB}}",
+		"job apply -f -",
+		exitUsage,
+		`quotas.jobs.*expected a whole number`,
+	)
+	admin.pipe(
+		"{scope: shop, run_as: any, quotas: {jobs: -1}}", "job apply -f -", exitUsage, `quotas.jobs.*expected 0 to`,
+	)
 	admin.apply("[{scope: shop, run_as: any, quotas: {jobs: 2, bookings: 1, tokens: 1}}, {scope: data, run_as: any}]")
 	shop, data := admin.team("shop", "admin"), admin.team("data", "write")
 	shop.pipe("{scope: shop, run_as: any}", "job apply -f -", exitDenied, "role admin in the whole cluster")
@@ -29,7 +41,8 @@ func TestQuotasRefuseAndAreShown_long(t *testing.T) {
 
 	jobs := func(n int, description string) (list string) {
 		for i := range n {
-			list += fmt.Sprintf("- {name: j%d, schedule: '@manually', command: 'true', description: %q}\n", i, description)
+			list += fmt.Sprintf("- {name: j%d, schedule: '@manually', command: 'true', description: %q}\n",
+				i, description)
 		}
 		return list
 	}
@@ -65,7 +78,10 @@ func TestRunsWaitForTheirQuota_long(t *testing.T) {
 		admin.do("job run " + name)
 	}
 	admin.do("job run other --wait")
-	admin.do("execution why c", "waiting for the quota of runs of scope shop: 1 of 1 are in use, by a "+a+"; it is number 2 in line")
+	admin.do(
+		"execution why c",
+		"waiting for the quota of runs of scope shop: 1 of 1 are in use, by a "+a+"; it is number 2 in line",
+	)
 	admin.do("status", `scope shop is at its quota, with 1 of 1 runs \(3 waiting\)`)
 
 	admin.do("execution cancel " + a)

@@ -9,7 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// withTwoUsers returns a member that is not started yet and runs jobs as daemon or nobody, and an admin's session with it.
+// withTwoUsers returns a member that is not started yet and runs jobs as daemon or nobody, and an admin's
+// session with it.
 func withTwoUsers(t *testing.T) (m *live.Member, agent string, admin session) {
 	longtest.NeedRoot(t)
 	t.Parallel()
@@ -17,7 +18,10 @@ func withTwoUsers(t *testing.T) (m *live.Member, agent string, admin session) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	settings := map[string]any{"api-token": []string{auth.TokenLine("admin", "admin", "admin")}, "run-as": "daemon,nobody"}
+	settings := map[string]any{
+		"api-token": []string{auth.TokenLine("admin", "admin", "admin")},
+		"run-as":    "daemon,nobody",
+	}
 	cluster, err := live.New(live.Options{Programs: programs, Servers: 1, Direct: true, Settings: settings})
 	if err != nil {
 		t.Fatal(err)
@@ -46,8 +50,14 @@ func TestJobsWithoutAScopeKeepOffItsUsers_long(t *testing.T) {
 	admin.do("job run own --wait", "daemon")
 	admin.do("job run typo --wait", "nobody")
 
-	admin.apply("{name: sly, schedule: '@manually', executor: shell, executor_config: {command: 'id -un', su: daemon}}", "only for the jobs of scope shop")
-	admin.until("execution why "+admin.id("job run sly"), "would run it as daemon, which is only for the jobs of scope shop")
+	admin.apply(
+		"{name: sly, schedule: '@manually', executor: shell, executor_config: {command: 'id -un', su: daemon}}",
+		"only for the jobs of scope shop",
+	)
+	admin.until(
+		"execution why "+admin.id("job run sly"),
+		"would run it as daemon, which is only for the jobs of scope shop",
+	)
 
 	admin.apply("{scope: ops, run_as: [root]}", "no member runs jobs as root")
 	admin.untilStatus("scope ops has root in run_as")
@@ -78,9 +88,15 @@ func TestATeamReachesOnlyItsScope_long(t *testing.T) {
 	admin := newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: billing, run_as: any}]")
 	shop := admin.session
-	shop.addr = strings.Replace(admin.url, "://", "://x:"+strings.TrimSpace(admin.do("token create ci --scope shop --role write"))+"@", 1)
+	shop.addr = strings.Replace(
+		admin.url, "://", "://x:"+strings.TrimSpace(admin.do("token create ci --scope shop --role write"))+"@", 1,
+	)
 
-	admin.pipe("[{pause: release, from: 2100-01-01T00:00:00Z}, {name: export, schedule: '@daily', command: 'true'}]", "job apply -f - --scope shop", 0)
+	admin.pipe(
+		"[{pause: release, from: 2100-01-01T00:00:00Z}, {name: export, schedule: '@daily', command: 'true'}]",
+		"job apply -f - --scope shop",
+		0,
+	)
 	admin.do("pause get release", "scope: shop")
 
 	admin.apply("{name: load, scope: billing, needs: [{job: export}], command: 'sleep 600'}")

@@ -15,7 +15,9 @@ func TestTheExampleOfTheReadmeRuns_long(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.write("jobs.yml", regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(string(readme))[1])
-	for _, command := range regexp.MustCompile(`(?m)^orrery ((?:job|execution) .*)`).FindAllStringSubmatch(string(readme), -1) {
+	for _, command := range regexp.MustCompile(
+		`(?m)^orrery ((?:job|execution) .*)`,
+	).FindAllStringSubmatch(string(readme), -1) {
 		s.do(strings.Replace(command[1], "jobs.yml", s.dir+"/jobs.yml", 1))
 	}
 	s.latest("invoices", "succeeded")

@@ -46,7 +46,8 @@ func followText(t *testing.T, text string) *recipe {
 	return r
 }
 
-// start starts one server for each set of configuration keys. The schedule is paused, so that the time of day does not matter.
+// start starts one server for each set of configuration keys. The schedule is paused, so that the time of day
+// does not matter.
 func (r *recipe) start(servers ...map[string]any) {
 	programs, err := live.Build{}.Make(r.Context())
 	if err != nil {
@@ -64,7 +65,8 @@ func (r *recipe) start(servers ...map[string]any) {
 	for i, keys := range servers {
 		options.Own[fmt.Sprint("m", i+1)] = keys
 	}
-	if r.cluster, err = live.New(options); err != nil {
+	r.cluster, err = live.New(options)
+	if err != nil {
 		r.Fatal(err)
 	}
 	r.Cleanup(func() { r.cluster.Close() })
@@ -88,7 +90,9 @@ func (r *recipe) next(language string) (before, block string) {
 	if at == nil || r.text[at[2]:at[3]] != language {
 		r.Fatalf("the next block is not in %s:\n%s", language, r.text)
 	}
-	before, block, r.text = r.text[:at[0]], r.text[at[4]:at[5]], r.text[at[1]:]
+	before = r.text[:at[0]]
+	block = r.text[at[4]:at[5]]
+	r.text = r.text[at[1]:]
 	return before, block
 }
 
@@ -123,7 +127,9 @@ func (r *recipe) shell(script string) string {
 	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = r.dir, r.env, 10*time.Second
+	cmd.Dir = r.dir
+	cmd.Env = r.env
+	cmd.WaitDelay = 10 * time.Second
 	output, err := cmd.CombinedOutput()
 	if err != nil {
 		r.Fatalf("%s: %v:\n%s", script, err, output)
@@ -143,7 +149,12 @@ func TestRecipeAppliesJobsFromGit_long(t *testing.T) {
 	}
 	const sitemap = "- {name: sitemap, schedule: '@daily', command: 'true'}\n"
 	commit(sitemap + "- {name: feed, schedule: '@daily', command: 'true'}\n")
-	r.save("https://git.example.com/shop.git", "file://"+r.dir+"/repository", "https://orrery.example.com", r.cluster.Members()[0].URL())
+	r.save(
+		"https://git.example.com/shop.git",
+		"file://"+r.dir+"/repository",
+		"https://orrery.example.com",
+		r.cluster.Members()[0].URL(),
+	)
 	r.enter("change the jobs")
 	r.do("job list --scope shop", "feed", "sitemap")
 

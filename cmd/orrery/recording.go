@@ -29,7 +29,9 @@ func recordingCommand() *cobra.Command {
 		Example: "  orrery recording\n  orrery recording save incident.recording",
 		Args:    checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return show(cmd, s, func(ctx context.Context) ([]api.Recording, error) { return recordings(ctx, c) }, recordingTable)
+		return show(cmd, s, func(ctx context.Context) ([]api.Recording, error) {
+			return recordings(ctx, c)
+		}, recordingTable)
 	})
 	s.addFlags(cmd, false)
 	cmd.AddCommand(recordingSaveCommand())
@@ -96,7 +98,8 @@ func recordingSaveCommand() *cobra.Command {
 		}
 		for _, name := range members {
 			if !slices.Contains(alive, name) {
-				return usagef("--member %s: expected a live member: %s; remote workers have no recording", name, strings.Join(alive, ", "))
+				return usagef("--member %s: expected a live member: %s; remote workers have no recording",
+					name, strings.Join(alive, ", "))
 			}
 		}
 		save := func(to io.Writer) error { return saveRecordings(cmd, c, members, plain, to) }

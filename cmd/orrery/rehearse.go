@@ -72,7 +72,9 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 	r.source.addFlags(cmd)
 	r.changes.addFlags(cmd)
 	f := cmd.Flags()
-	f.BoolVar(&r.remote, "remote", false, "let the member rehearse, up to 7d, so that a token that can only read is enough")
+	f.BoolVar(
+		&r.remote, "remote", false, "let the member rehearse, up to 7d, so that a token that can only read is enough",
+	)
 	f.StringVar(&r.scope, "scope", "", "report only the jobs of this scope; the others still take slots and resources")
 	f.BoolVar(&r.suggesting, "suggest", false, "print definitions with better start times for jobs that may be moved")
 	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: how much later jobs may start, such as 'backup-*=1h'; repeatable (default: orrery/move in their metadata)")
@@ -160,7 +162,8 @@ func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehe
 	if err := assumeDurations(changed.Jobs, r.source.takes); err != nil {
 		return err
 	}
-	if changed.Faults, err = changed.ReadFaults(r.changes.faults); err != nil {
+	changed.Faults, err = changed.ReadFaults(r.changes.faults)
+	if err != nil {
 		return usagef("--fault %w", err)
 	}
 	if r.changes.planned() {
@@ -170,7 +173,8 @@ func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehe
 	if err != nil {
 		return err
 	}
-	switch out := cmd.OutOrStdout(); format {
+	out := cmd.OutOrStdout()
+	switch format {
 	case "table":
 		err = writeCompared(out, both)
 	case "svg", "html":
@@ -200,7 +204,8 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 	if day, err = r.source.read(cmd); err != nil {
 		return day, err
 	}
-	if err := assumeDurations(day.Jobs, r.source.takes); err != nil && !r.changes.any() && !r.source.past() { // the pattern may be for new jobs
+	if err := assumeDurations(day.Jobs, r.source.takes); err != nil && !r.changes.any() && !r.source.past() {
+		// The pattern may be for new jobs.
 		return day, err
 	}
 	if err := reportOnly(r.scope, day.Jobs); err != nil {
@@ -216,7 +221,8 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 		return day, usagef("--timezone: %w", err)
 	}
 	day.Late = r.late
-	if day.From, err = startOf(r.day, r.start, time.Now().In(zone)); err != nil {
+	day.From, err = startOf(r.day, r.start, time.Now().In(zone))
+	if err != nil {
 		return day, err
 	}
 	day.To = day.From.Add(r.length)
@@ -267,7 +273,9 @@ func startOf(day, clock string, now time.Time) (time.Time, error) {
 }
 
 // rehearseDay runs the rehearsal, and shows its progress on a terminal.
-func rehearseDay(ctx context.Context, stderr io.Writer, day rehearse.Rehearsal, seeds int) (answer *rehearse.Answer, err error) {
+func rehearseDay(
+	ctx context.Context, stderr io.Writer, day rehearse.Rehearsal, seeds int,
+) (answer *rehearse.Answer, err error) {
 	err = withProgress(ctx, stderr, func(progress func(part float64) bool) (err error) {
 		answer, err = day.RunAll(seeds, progress)
 		return err
@@ -290,7 +298,9 @@ func withProgress(ctx context.Context, stderr io.Writer, run func(progress func(
 }
 
 // rehearseWholeDay is like rehearseDay, but fails if interrupted.
-func rehearseWholeDay(ctx context.Context, stderr io.Writer, day rehearse.Rehearsal, seeds int) (*rehearse.Answer, error) {
+func rehearseWholeDay(
+	ctx context.Context, stderr io.Writer, day rehearse.Rehearsal, seeds int,
+) (*rehearse.Answer, error) {
 	answer, err := rehearseDay(ctx, stderr, day, seeds)
 	return answer, failIfInterrupted(ctx, err)
 }
@@ -314,10 +324,12 @@ const (
 func writeAnswer(w io.Writer, a *rehearse.Answer) error {
 	fmt.Fprintln(w, printer.Plain(a.Sentence))
 	if a.Days > 1 {
-		fmt.Fprintf(w, "Across %d rehearsals, there are %s to %s such runs.\n", a.Days, rehearse.Count(a.Least), rehearse.Count(a.Most))
+		fmt.Fprintf(w, "Across %d rehearsals, there are %s to %s such runs.\n",
+			a.Days, rehearse.Count(a.Least), rehearse.Count(a.Most))
 	}
 	if a.Assumed > 0 {
-		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n", a.Assumed, cmp.Or(a.AllJobs, len(a.Jobs)), shortDuration(rehearse.DefaultDuration))
+		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n",
+			a.Assumed, cmp.Or(a.AllJobs, len(a.Jobs)), shortDuration(rehearse.DefaultDuration))
 	}
 	for _, t := range []printer.Table{troubledTable(a), densityTable(a), busiestTable(a)} {
 		if len(t.Rows) == 0 {
@@ -333,7 +345,13 @@ func writeAnswer(w io.Writer, a *rehearse.Answer) error {
 
 // troubledTable lists the jobs with late, missed, skipped, lost, waiting or overdue runs.
 func troubledTable(a *rehearse.Answer) printer.Table {
-	t := printer.Table{Columns: []string{"JOB", "RUNS", "LATE", "MISSED", "SKIPPED", "LOST", "OVERDUE", "LONGEST DELAY", "DUE", "LONGEST GAP", "USUAL GAP", "WHY"}, Optional: []string{"USUAL GAP", "LOST", "DUE"}}
+	t := printer.Table{
+		Columns: []string{
+			"JOB", "RUNS", "LATE", "MISSED", "SKIPPED", "LOST", "OVERDUE",
+			"LONGEST DELAY", "DUE", "LONGEST GAP", "USUAL GAP", "WHY",
+		},
+		Optional: []string{"USUAL GAP", "LOST", "DUE"},
+	}
 	for _, j := range a.Jobs {
 		if len(t.Rows) == shownJobs || j.Trouble() == 0 {
 			break

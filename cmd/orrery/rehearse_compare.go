@@ -81,13 +81,18 @@ func setMoves(jobs []rehearse.Job, given []string) error {
 			return usagef("%w", err)
 		}
 	}
-	return eachMatch(jobs, "--move", "'backup-*=1h'", given, func(j *rehearse.Job, from, _ time.Duration) { j.Later = from })
+	return eachMatch(jobs, "--move", "'backup-*=1h'", given, func(j *rehearse.Job, from, _ time.Duration) {
+		j.Later = from
+	})
 }
 
 // suggest prints definitions with better start times, if it finds any.
 func (r *rehearseFlags) suggest(cmd *cobra.Command, day rehearse.Rehearsal) error {
 	if !slices.ContainsFunc(day.Jobs, func(j rehearse.Job) bool { return j.Later > 0 }) {
-		return usagef("--suggest: no job may be moved: expected --move 'backup-*=1h', or %s: 1h in the metadata of jobs", rehearse.MoveKey)
+		return usagef(
+			"--suggest: no job may be moved: expected --move 'backup-*=1h', or %s: 1h in the metadata of jobs",
+			rehearse.MoveKey,
+		)
 	}
 	schedules, err := day.Suggest()
 	if err != nil {
@@ -107,7 +112,8 @@ func (r *rehearseFlags) suggest(cmd *cobra.Command, day rehearse.Rehearsal) erro
 			return 0, 0, err
 		}
 		before, after = both.Before.Trouble(), both.After.Trouble()
-		fmt.Fprintf(stderr, "%s: %s runs are late, missed or skipped, and %s with the suggestion\n", trial.Name, rehearse.Count(before), rehearse.Count(after))
+		fmt.Fprintf(stderr, "%s: %s runs are late, missed or skipped, and %s with the suggestion\n",
+			trial.Name, rehearse.Count(before), rehearse.Count(after))
 		return before, after, nil
 	})
 	if err != nil {
@@ -122,7 +128,8 @@ func (r *rehearseFlags) suggest(cmd *cobra.Command, day rehearse.Rehearsal) erro
 }
 
 func (r *rehearseFlags) compare(cmd *cobra.Command, before, after rehearse.Rehearsal) (both comparison, err error) {
-	if both.Before, err = rehearseWholeDay(cmd.Context(), cmd.ErrOrStderr(), before, r.seeds); err == nil {
+	both.Before, err = rehearseWholeDay(cmd.Context(), cmd.ErrOrStderr(), before, r.seeds)
+	if err == nil {
 		both.After, err = rehearseWholeDay(cmd.Context(), cmd.ErrOrStderr(), after, r.seeds)
 	}
 	return both, err
@@ -141,10 +148,13 @@ func (r *rehearseFlags) compareWithPast(cmd *cobra.Command, format string, day r
 		return err
 	}
 	var score *rehearse.Score
-	err = failIfInterrupted(cmd.Context(), withProgress(cmd.Context(), cmd.ErrOrStderr(), func(progress func(part float64) bool) (err error) {
-		score, _, err = day.Score(past, r.seeds, progress)
-		return err
-	}))
+	err = failIfInterrupted(
+		cmd.Context(),
+		withProgress(cmd.Context(), cmd.ErrOrStderr(), func(progress func(part float64) bool) (err error) {
+			score, _, err = day.Score(past, r.seeds, progress)
+			return err
+		}),
+	)
 	if err != nil {
 		return err
 	}
@@ -167,7 +177,9 @@ func (r *rehearseFlags) compareWithPast(cmd *cobra.Command, format string, day r
 // checkAgreement returns an error if less than percent of the runs matched the forecast.
 func checkAgreement(s *rehearse.Score, percent float64) error {
 	if agree := 100 * float64(s.Agree) / float64(s.Runs); agree < percent {
-		return exitError{exitFailed, fmt.Errorf("%.1f %% of the runs matched the forecast, expected at least %g %%", agree, percent)}
+		return exitError{
+			exitFailed, fmt.Errorf("%.1f %% of the runs matched the forecast, expected at least %g %%", agree, percent),
+		}
 	}
 	return nil
 }
@@ -175,7 +187,8 @@ func checkAgreement(s *rehearse.Score, percent float64) error {
 // writeScore writes the forecast's accuracy, next to a baseline that predicts no delays.
 func writeScore(w io.Writer, s *rehearse.Score, recorded bool) error {
 	fmt.Fprintln(w, s.Sentence)
-	switch known := rehearse.Count(s.Runs) + " of " + rehearse.Count(s.Due) + " runs of that day"; {
+	known := rehearse.Count(s.Runs) + " of " + rehearse.Count(s.Due) + " runs of that day"
+	switch {
 	case s.Runs == s.Due:
 	case recorded:
 		fmt.Fprintf(w, "The recording has %s.\n", known)
@@ -183,7 +196,9 @@ func writeScore(w io.Writer, s *rehearse.Score, recorded bool) error {
 		fmt.Fprintf(w, "The history has %s: a job keeps its latest 20, or as many as history says. A recording may have all (--recording).\n", known)
 	}
 	fmt.Fprintln(w)
-	t := printer.Table{Columns: []string{"", "RUNS", "LATE", "MISSED", "SKIPPED", "ERROR P50", "P90", "P99", "MAX", "JOB DELAY ERROR"}}
+	t := printer.Table{
+		Columns: []string{"", "RUNS", "LATE", "MISSED", "SKIPPED", "ERROR P50", "P90", "P99", "MAX", "JOB DELAY ERROR"},
+	}
 	for _, row := range []struct {
 		name string
 		rehearse.Tally

@@ -19,7 +19,9 @@ import (
 )
 
 // localOnly lists the flags of rehearse that a member does not support.
-var localOnly = strings.Fields("agree backfill check crontab file late members move output recording scope score seeds snapshot suggest takes")
+var localOnly = strings.Fields(
+	"agree backfill check crontab file late members move output recording scope score seeds snapshot suggest takes",
+)
 
 // runRemote has a member rehearse the day. This needs only the scope read, whereas the snapshot for a local rehearsal
 // needs admin.
@@ -40,19 +42,25 @@ func (r *rehearseFlags) runRemote(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	q := client.RehearsalQuery{Timezone: cmp.Or(r.source.timezone, settings.Zone, "UTC"), Without: r.changes.without, Faults: r.changes.faults}
+	q := client.RehearsalQuery{
+		Timezone: cmp.Or(r.source.timezone, settings.Zone, "UTC"),
+		Without:  r.changes.without,
+		Faults:   r.changes.faults,
+	}
 	zone, err := orrery.LoadZone(q.Timezone)
 	if err != nil {
 		return usagef("--timezone: %w", err)
 	}
-	if q.From, err = startOf(r.day, r.start, time.Now().In(zone)); err != nil {
+	q.From, err = startOf(r.day, r.start, time.Now().In(zone))
+	if err != nil {
 		return err
 	}
 	q.To = q.From.Add(r.length)
 	with := applyFlags{files: r.changes.with}
 	if len(with.files) > 0 {
 		q.With = new(api.Declaration)
-		if *q.With, err = with.read(cmd); err != nil {
+		*q.With, err = with.read(cmd)
+		if err != nil {
 			return err
 		}
 	}
@@ -76,5 +84,9 @@ func (r *rehearseFlags) failIfWorse(both comparison) error {
 	if !r.changes.planned() || !both.worse() {
 		return nil
 	}
-	return exitError{exitFailed, fmt.Errorf("%d runs are late, missed, skipped or overdue with the change, %d without", both.After.Trouble(), both.Before.Trouble())}
+	return exitError{
+		exitFailed,
+		fmt.Errorf("%d runs are late, missed, skipped or overdue with the change, %d without",
+			both.After.Trouble(), both.Before.Trouble()),
+	}
 }

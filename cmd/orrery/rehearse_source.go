@@ -57,10 +57,27 @@ func (r *sourceFlags) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&r.snapshot, "snapshot", "", "rehearse the jobs of this snapshot instead of the cluster's")
 	f.StringVar(&r.recording, "recording", "", "with --check or --score: compare with this recording, from orrery recording save, instead of the history, which has only the latest runs of each job")
-	f.StringSliceVar(&r.crontabs, "crontab", nil, "rehearse the jobs of this crontab, or of a folder such as /etc/cron.d; repeatable")
-	f.StringVar(&r.members, "members", "", "file of members, as printed by orrery member list -o yaml (default: the cluster's)")
-	f.StringVar(&r.timezone, "timezone", "", "time zone of the day, and of jobs from files that name none (default: the cluster's)")
-	f.StringArrayVar(&r.takes, "takes", nil, "duration of jobs that have never run, such as 5m, 5m..8m or 'backup-*=5m'; repeatable (default: 1m)")
+	f.StringSliceVar(
+		&r.crontabs,
+		"crontab",
+		nil,
+		"rehearse the jobs of this crontab, or of a folder such as /etc/cron.d; repeatable",
+	)
+	f.StringVar(
+		&r.members, "members", "", "file of members, as printed by orrery member list -o yaml (default: the cluster's)",
+	)
+	f.StringVar(
+		&r.timezone,
+		"timezone",
+		"",
+		"time zone of the day, and of jobs from files that name none (default: the cluster's)",
+	)
+	f.StringArrayVar(
+		&r.takes,
+		"takes",
+		nil,
+		"duration of jobs that have never run, such as 5m, 5m..8m or 'backup-*=5m'; repeatable (default: 1m)",
+	)
 }
 
 // read returns the selected jobs and members.
@@ -123,7 +140,8 @@ func (r *sourceFlags) readCrontabs(day *rehearse.Rehearsal, cmd *cobra.Command) 
 		return err
 	}
 	if found.skipped > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines skipped: %d; orrery job import crontab shows why\n", found.skipped)
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines skipped: %d; orrery job import crontab shows why\n",
+			found.skipped)
 	}
 	for _, j := range found.jobs {
 		domain, err := j.ToDomain(day.Config)
@@ -168,16 +186,21 @@ func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 	go func() { to.CloseWithError(c.Snapshot(cmd.Context(), to)) }()
 	state, err := readState(from)
 	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer {
-		err = orrery.Errorf(orrery.Conflict, "the cluster runs a later release than this program: upgrade it, or add --remote")
+		err = orrery.Errorf(
+			orrery.Conflict, "the cluster runs a later release than this program: upgrade it, or add --remote",
+		)
 	}
 	if err = errors.Join(err, from.Close()); err != nil {
 		return err
 	}
-	if r.stored, err = load(cmd.Context(), day, state); err != nil || !r.past() {
+	r.stored, err = load(cmd.Context(), day, state)
+	if err != nil || !r.past() {
 		state.Close()
 		return err
 	}
-	r.state, day.Jobs = state, nil // actualRuns sets them, once the day is known
+	// actualRuns sets them, once the day is known.
+	r.state = state
+	day.Jobs = nil
 	return nil
 }
 
@@ -216,7 +239,9 @@ func (r *sourceFlags) actualRuns(day *rehearse.Rehearsal) (past []rehearse.Past,
 // day, it moves the day's start.
 func (r *sourceFlags) history(day *rehearse.Rehearsal) (rehearse.History, error) {
 	if r.recording == "" {
-		all := r.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}}})
+		all := r.state.Answer(&orrerypb.Request{
+			Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}},
+		})
 		return rehearse.HistoryOf(all.GetExecutions()), nil
 	}
 	history, start, err := readRecording(r.recording)
@@ -279,7 +304,10 @@ func readMembers(stdin io.Reader, file string) ([]rehearse.Member, error) {
 		all = append(all, some...)
 	}
 	if len(all) == 0 {
-		return nil, orrery.Invalidf("%s: expected a list of members, each with its name, and slots, tags and server: true where they apply", displayName(file))
+		return nil, orrery.Invalidf(
+			"%s: expected a list of members, each with its name, and slots, tags and server: true where they apply",
+			displayName(file),
+		)
 	}
 	return rehearse.MembersOf(all), nil
 }
@@ -296,12 +324,23 @@ func assumeDurations(jobs []rehearse.Job, takes []string) error {
 	for i := range jobs {
 		jobs[i].Takes, jobs[i].TakesMost = rehearse.DefaultDuration, rehearse.DefaultDuration
 	}
-	return eachMatch(jobs, "--takes", "90s or 5m..8m, or 'backup-*=40m'", takes, func(j *rehearse.Job, from, to time.Duration) { j.Takes, j.TakesMost = from, to })
+	return eachMatch(
+		jobs,
+		"--takes",
+		"90s or 5m..8m, or 'backup-*=40m'",
+		takes,
+		func(j *rehearse.Job, from, to time.Duration) {
+			j.Takes = from
+			j.TakesMost = to
+		},
+	)
 }
 
 // eachMatch parses the values of a flag (NAME*=5m, NAME*=5m..8m, or 5m for all jobs), and calls do
 // for each matching job.
-func eachMatch(jobs []rehearse.Job, flag, example string, given []string, do func(j *rehearse.Job, from, to time.Duration)) error {
+func eachMatch(
+	jobs []rehearse.Job, flag, example string, given []string, do func(j *rehearse.Job, from, to time.Duration),
+) error {
 	for _, one := range given {
 		pattern, value, ok := strings.Cut(one, "=")
 		if !ok {
@@ -389,7 +428,10 @@ func (r *recordedRuns) add(e *orrerypb.Event) {
 	case store.EventExecutionCreated:
 		if !r.seen[id] {
 			r.seen[id] = true
-			r.open[id] = &recordedRun{Past: rehearse.Past{Job: e.GetJob(), Due: wire.Time(e.GetDueNs())}, assigned: map[uint32]time.Time{}}
+			r.open[id] = &recordedRun{
+				Past:     rehearse.Past{Job: e.GetJob(), Due: wire.Time(e.GetDueNs())},
+				assigned: map[uint32]time.Time{},
+			}
 			if orrery.CauseKind(e.GetCause()) == orrery.CauseBackfill {
 				r.open[id].Due = time.Time{}
 			}
@@ -402,7 +444,8 @@ func (r *recordedRuns) add(e *orrerypb.Event) {
 			}
 		}
 	case store.EventAttemptEnded:
-		if outcome := orrery.Outcome(e.GetOutcome()); run != nil && (outcome == orrery.OutcomeSucceeded || outcome == orrery.OutcomeFailed) {
+		outcome := orrery.Outcome(e.GetOutcome())
+		if run != nil && (outcome == orrery.OutcomeSucceeded || outcome == orrery.OutcomeFailed) {
 			r.Ran(e.GetUid(), at, at.Sub(run.assigned[e.GetAttempt().GetSlot()]), outcome == orrery.OutcomeFailed)
 		}
 	case store.EventAttemptWithdrawn:
@@ -412,7 +455,9 @@ func (r *recordedRuns) add(e *orrerypb.Event) {
 	case store.EventSkipped, store.EventExecutionClosed:
 		if run == nil && e.GetSkippedToNs() != 0 && !r.seen[id] { // a gap of due times
 			r.seen[id] = true
-			run = &recordedRun{Past: rehearse.Past{Job: e.GetJob(), Due: wire.Time(e.GetDueNs()), To: wire.Time(e.GetSkippedToNs())}}
+			run = &recordedRun{
+				Past: rehearse.Past{Job: e.GetJob(), Due: wire.Time(e.GetDueNs()), To: wire.Time(e.GetSkippedToNs())},
+			}
 		}
 		if run != nil {
 			run.Reason = orrery.Reason(e.GetReason())

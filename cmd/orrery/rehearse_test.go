@@ -28,11 +28,24 @@ func TestRehearseWithCalendarsAndPauses(t *testing.T) {
 		with, want string
 		code       int
 	}{
-		"a pause that delays":  {"{pause: p, schedule: '0 1 * * *', timezone: Asia/Shanghai, for: 5h}", "OVERDUE", exitFailed},
-		"a pause in good time": {"{pause: p, schedule: '0 1 * * *', timezone: Asia/Shanghai, for: 2h}", "after:  All 3 runs start within 1m.", exitOK},
-		"a calendar":           {"[{calendar: c, dates: [03-09]}, {name: new, schedule: '@hourly', days: {except: c}, command: x}]", "after:  All 3 runs", exitOK},
+		"a pause that delays": {
+			"{pause: p, schedule: '0 1 * * *', timezone: Asia/Shanghai, for: 5h}", "OVERDUE", exitFailed,
+		},
+		"a pause in good time": {
+			"{pause: p, schedule: '0 1 * * *', timezone: Asia/Shanghai, for: 2h}",
+			"after:  All 3 runs start within 1m.",
+			exitOK,
+		},
+		"a calendar": {
+			"[{calendar: c, dates: [03-09]}, {name: new, schedule: '@hourly', days: {except: c}, command: x}]",
+			"after:  All 3 runs",
+			exitOK,
+		},
 	} {
-		stdout, stderr, code := run(t, c.with, "rehearse", "--file", jobs, "--with", "-", "--takes", "1h", "--day", "2027-03-09", "--timezone", "Asia/Shanghai")
+		stdout, stderr, code := run(
+			t, c.with, "rehearse", "--file", jobs, "--with", "-", "--takes", "1h",
+			"--day", "2027-03-09", "--timezone", "Asia/Shanghai",
+		)
 		if code != c.code || !strings.Contains(stdout, c.want) {
 			t.Errorf("%s: exit code %d:\n%s%s", name, code, stdout, stderr)
 		}
@@ -79,35 +92,58 @@ func TestRehearseErrors(t *testing.T) {
 		`--from "2": expected a time of day such as 22:00`:              "--crontab " + crontab + " --from 2",
 		`--takes "x": expected a duration such as 90s`:                  "--crontab " + crontab + " --takes x",
 		`--takes "nothing*=1m": matches no job`:                         "--crontab " + crontab + " --takes nothing*=1m",
-		"expected a list of members":                                    "--crontab " + crontab + " --members " + os.DevNull,
-		"--seeds 0: expected 1 to 1000":                                 "--seeds 0",
-		"--for 400d: expected 1m to 366d":                               "--for 400d",
-		`--output "svgg": expected`:                                     "-o svgg",
+		"expected a list of members": "--crontab " +
+			crontab + " --members " + os.DevNull,
+		"--seeds 0: expected 1 to 1000":   "--seeds 0",
+		"--for 400d: expected 1m to 366d": "--for 400d",
+		`--output "svgg": expected`:       "-o svgg",
 	} {
 		_, stderr, code := run(t, "", append([]string{"rehearse"}, strings.Fields(args)...)...)
 		if code != exitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("rehearse %s: exit code %d: %s", args, code, stderr)
 		}
 	}
-	if _, stderr, code := run(t, "", "rehearse", "--crontab", crontab, "--members", members, "--for", "1h", "-o", "json"); code != 0 {
+	_, stderr, code := run(t, "", "rehearse", "--crontab", crontab, "--members", members, "--for", "1h", "-o", "json")
+	if code != 0 {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 
 // A change that makes runs late fails the command. One that spreads them out passes, and is what --suggest prints.
 func TestRehearseComparesChanges(t *testing.T) {
-	day := []string{"rehearse", "--crontab", "testdata/rehearsal/shop.crontab", "--members", "testdata/rehearsal/members.yml",
-		"--takes", "10s", "--takes", "pg-dump-*=20m", "--timezone", "Europe/Berlin", "--day", "2027-03-09", "--from", "01:00", "--for", "6h"}
+	day := []string{
+		"rehearse",
+		"--crontab",
+		"testdata/rehearsal/shop.crontab",
+		"--members",
+		"testdata/rehearsal/members.yml",
+		"--takes",
+		"10s",
+		"--takes",
+		"pg-dump-*=20m",
+		"--timezone",
+		"Europe/Berlin",
+		"--day",
+		"2027-03-09",
+		"--from",
+		"01:00",
+		"--for",
+		"6h",
+	}
 	with := func(args ...string) []string { return append(slices.Clone(day), args...) }
 	better, stderr, code := run(t, "", with("--suggest", "--move", "pg-dump-*=3h")...)
 	if code != 0 || !strings.Contains(stderr, "when the clocks change, on 2027-03-28") {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
-	if stdout, stderr, code := run(t, better, with("--with", "-")...); code != 0 || !strings.Contains(stdout, "after:  All ") {
+	if stdout, stderr, code := run(t, better, with("--with", "-")...); code != 0 ||
+		!strings.Contains(stdout, "after:  All ") {
 		t.Errorf("the suggestion: exit code %d: %s%s", code, stdout, stderr)
 	}
 	own := "name: a\nschedule: 0 2 * * *\nexecutor: shell\nexecutor_config: {command: date}\nmetadata: {orrery/move: %s}\n"
-	files := []string{"rehearse", "-f", "-", "--members", "testdata/rehearsal/members.yml", "--takes", "1h", "--day", "2027-03-09", "--from", "01:00", "--for", "3h", "--suggest"}
+	files := []string{
+		"rehearse", "-f", "-", "--members", "testdata/rehearsal/members.yml", "--takes", "1h",
+		"--day", "2027-03-09", "--from", "01:00", "--for", "3h", "--suggest",
+	}
 	crowd := ""
 	for i := range 12 {
 		crowd += "---\n" + strings.Replace(fmt.Sprintf(own, "1h30m"), "name: a", fmt.Sprint("name: a", i), 1)
@@ -115,23 +151,32 @@ func TestRehearseComparesChanges(t *testing.T) {
 	if stdout, stderr, code := run(t, crowd, files...); code != 0 || !strings.Contains(stdout, `orrery/move: "1h30m"`) {
 		t.Errorf("a suggestion from the jobs' metadata: exit code %d: %s%s", code, stdout, stderr)
 	}
-	if _, stderr, code := run(t, fmt.Sprintf(own, "soon"), files...); code != exitUsage || !strings.Contains(stderr, `job "a": metadata orrery/move "soon": expected a duration such as 2h`) {
+	if _, stderr, code := run(t, fmt.Sprintf(own, "soon"), files...); code != exitUsage ||
+		!strings.Contains(stderr, `job "a": metadata orrery/move "soon": expected a duration such as 2h`) {
 		t.Errorf("an invalid limit: exit code %d: %s", code, stderr)
 	}
-	if _, stderr, code := run(t, "", with("--without", "db2")...); code != exitFailed || !strings.Contains(stderr, "with the change") {
+	if _, stderr, code := run(t, "", with("--without", "db2")...); code != exitFailed ||
+		!strings.Contains(stderr, "with the change") {
 		t.Errorf("without a member: exit code %d: %s", code, stderr)
 	}
-	if stdout, stderr, code := run(t, "", with("--fault", "02:10 power-loss leader for 30m")...); code != 0 || !strings.Contains(stdout, "after:  ") {
+	if stdout, stderr, code := run(t, "", with("--fault", "02:10 power-loss leader for 30m")...); code != 0 ||
+		!strings.Contains(stdout, "after:  ") {
 		t.Errorf("with a fault: exit code %d: %s", code, stderr)
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	var out, errs bytes.Buffer
-	if code := execute(stopped, with("--without", "db2"), strings.NewReader(""), &out, &errs); code == 0 || out.Len() > 0 || !strings.Contains(errs.String(), "stopped") {
+	if code := execute(stopped, with("--without", "db2"), strings.NewReader(""), &out, &errs); code == 0 ||
+		out.Len() > 0 || !strings.Contains(errs.String(), "stopped") {
 		t.Errorf("stopped: exit code %d: %s%s", code, &out, &errs)
 	}
 	for _, format := range []string{"svg", "html"} {
-		if stdout, stderr, code := run(t, "", with("-o", format)...); code != 0 || strings.HasPrefix(stdout, "<svg") != (format == "svg") || xml.Unmarshal([]byte(stdout[strings.Index(stdout, "<svg"):strings.Index(stdout, "</svg>")+6]), new(any)) != nil {
+		stdout, stderr, code := run(t, "", with("-o", format)...)
+		if code != 0 ||
+			strings.HasPrefix(stdout, "<svg") != (format == "svg") ||
+			xml.Unmarshal(
+				[]byte(stdout[strings.Index(stdout, "<svg"):strings.Index(stdout, "</svg>")+6]), new(any),
+			) != nil {
 			t.Errorf("%s: exit code %d: %s", format, code, stderr)
 		}
 	}
@@ -162,47 +207,63 @@ func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 	agent.snapshot = snapshotOfState(state)
 	t.Setenv("ORRERY_ADDR", agent.server.URL)
 	members := filepath.Join(t.TempDir(), "members.yml")
-	if err := os.WriteFile(members, []byte("- {name: m1, slots: 9, server: true, tags: {role: worker}}\n"), 0o600); err != nil {
+	if err := os.WriteFile(
+		members, []byte("- {name: m1, slots: 9, server: true, tags: {role: worker}}\n"), 0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 	for flags, want := range map[string]struct {
 		text string
 		code int
 	}{
-		"--score":                       {"All 50 runs started within 1m.\nThe history has 50 of 150 runs of that day: a job keeps its latest 20, or as many as history says. A recording may have all (--recording).\n\n", exitOK},
-		"--score --agree 100":           {"\nforecast  50    -", exitOK},
-		"--score -o json":               {`"baseline": {`, exitOK},
-		"--check --late 5s":             {"50 of 50 runs in the history matched the forecast: they started within 5s of the predicted time, or did not start in either.\n", exitOK},
-		"--check -o json":               {`"sentence": "50 of 50 runs in the history matched the forecast`, exitOK},
-		"--check --day tomorrow":        {"--check: ", exitUsage},
-		"--check --score":               {"--check and --score cannot be combined", exitUsage},
-		"--score --without m1":          {"--score cannot be combined with changes, because the day has passed", exitUsage},
+		"--score":                {"All 50 runs started within 1m.\nThe history has 50 of 150 runs of that day: a job keeps its latest 20, or as many as history says. A recording may have all (--recording).\n\n", exitOK},
+		"--score --agree 100":    {"\nforecast  50    -", exitOK},
+		"--score -o json":        {`"baseline": {`, exitOK},
+		"--check --late 5s":      {"50 of 50 runs in the history matched the forecast: they started within 5s of the predicted time, or did not start in either.\n", exitOK},
+		"--check -o json":        {`"sentence": "50 of 50 runs in the history matched the forecast`, exitOK},
+		"--check --day tomorrow": {"--check: ", exitUsage},
+		"--check --score":        {"--check and --score cannot be combined", exitUsage},
+		"--score --without m1": {
+			"--score cannot be combined with changes, because the day has passed", exitUsage,
+		},
 		"--recording x":                 {"--recording needs --check or --score", exitUsage},
 		"--score --recording x":         {"x: no such file", exitFailed},
 		"--agree 90":                    {"--agree needs --check or --score", exitUsage},
 		"--score --agree 101":           {"--agree 101: expected 0 to 100 percent", exitUsage},
 		"--score --takes nothing=1m":    {`--takes "nothing=1m": matches no job`, exitUsage},
 		"--score --snapshot " + members: {members + ": ", exitUsage},
-		"--score --crontab " + members:  {"--score: expected the jobs of a cluster, or a --snapshot of them", exitUsage},
+		"--score --crontab " + members: {
+			"--score: expected the jobs of a cluster, or a --snapshot of them", exitUsage,
+		},
 	} {
-		args := append([]string{"rehearse", "--members", members, "--from", "23:05", "--for", "50m"}, strings.Fields(flags)...)
-		if stdout, stderr, code := run(t, "", args...); code != want.code || !strings.Contains(stdout+stderr, want.text) {
+		args := append([]string{"rehearse", "--members", members, "--from", "23:05", "--for", "50m"},
+			strings.Fields(flags)...)
+		stdout, stderr, code := run(t, "", args...)
+		if code != want.code || !strings.Contains(stdout+stderr, want.text) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", flags, code, want.code, want.text, stdout, stderr)
 		}
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	var out, stderr bytes.Buffer
-	if code := execute(stopped, []string{"rehearse", "--score"}, strings.NewReader(""), &out, &stderr); code == 0 || out.Len() > 0 {
+	code := execute(stopped, []string{"rehearse", "--score"}, strings.NewReader(""), &out, &stderr)
+	if code == 0 || out.Len() > 0 {
 		t.Errorf("stopped: exit code %d: %s%s", code, &out, &stderr)
 	}
 }
 
 // Runs that differ from the forecast are listed, and fail the command if --agree demands more.
 func TestForecastMismatchesAreListed(t *testing.T) {
-	score := &rehearse.Score{Runs: 4, Agree: 3, Late: time.Minute, Differ: []rehearse.Difference{{Job: "ran after all", Due: noon, Started: noon}}}
+	score := &rehearse.Score{
+		Runs:   4,
+		Agree:  3,
+		Late:   time.Minute,
+		Differ: []rehearse.Difference{{Job: "ran after all", Due: noon, Started: noon}},
+	}
 	var shown strings.Builder
-	if err := writeChecked(&shown, score); err != nil || !strings.Contains(shown.String(), "ran after all  2027-01-31 12:00:00Z  -          2027-01-31 12:00:00Z\n") {
+	err := writeChecked(&shown, score)
+	if err != nil ||
+		!strings.Contains(shown.String(), "ran after all  2027-01-31 12:00:00Z  -          2027-01-31 12:00:00Z\n") {
 		t.Errorf("%v\n%s", err, &shown)
 	}
 	for percent, fails := range map[float64]bool{0: false, 75: false, 75.1: true} {
@@ -246,7 +307,10 @@ func TestRehearseSources(t *testing.T) {
 		"--addr http://127.0.0.1:1 --patience 1ms":         {"start one, or set --addr", exitUnavailable},
 		"--addr http://127.0.0.1:1 --patience 1ms --check": {"start one, or set --addr", exitUnavailable},
 	} {
-		stdout, stderr, code := run(t, "name: a\nschedule: \"@daily\"\nexecutor: shell\nexecutor_config: {command: date}\n", append([]string{"rehearse"}, strings.Fields(args)...)...)
+		stdout, stderr, code := run(t,
+			"name: a\nschedule: \"@daily\"\nexecutor: shell\nexecutor_config: {command: date}\n",
+			append([]string{"rehearse"}, strings.Fields(args)...)...,
+		)
 		if code != want.code || !strings.Contains(stdout+stderr, want.text) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", args, code, want.code, want.text, stdout, stderr)
 		}

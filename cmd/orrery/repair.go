@@ -23,7 +23,12 @@ type retryFlags struct {
 
 func (r *retryFlags) addFlags(cmd *cobra.Command) {
 	r.values = addValuesFlag(cmd, "value to change")
-	cmd.Flags().BoolVar(&r.wait, "wait", false, "show the output and wait until it ends; of several jobs after a success, only the first")
+	cmd.Flags().BoolVar(
+		&r.wait,
+		"wait",
+		false,
+		"show the output and wait until it ends; of several jobs after a success, only the first",
+	)
 	yesFlag(cmd, &r.yes)
 }
 
@@ -66,16 +71,19 @@ func executionRetryCommand() *cobra.Command {
 			return r.retryJobs(cmd, c, names)
 		}
 		ids, err := findExecutions(cmd.Context(), c, names)
-		return errors.Join(err, retryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) { return c.Retry(cmd.Context(), id, r.values) }))
+		return errors.Join(err, retryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
+			return c.Retry(cmd.Context(), id, r.values)
+		}))
 	})
 }
 
-// retryJobs retries the latest failure of each job, and says which that is. A failure that is repaired already is refused,
-// so repeating the command never reaches further into the past.
+// retryJobs retries the latest failure of each job, and says which that is. A failure that is repaired already is
+// refused, so repeating the command never reaches further into the past.
 func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []string) error {
 	return retryEach(cmd, c, jobs, r.wait, func(job string) ([]api.Execution, error) {
 		ctx := cmd.Context()
-		if a := retryWanted(ctx, c, job); a.Cure.Execution != "" { // also one that has stopped a chain, although the job has run alone since
+		if a := retryWanted(ctx, c, job); a.Cure.Execution != "" {
+			// Also one that has stopped a chain, although the job has run alone since.
 			fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
 			return c.Retry(ctx, a.Cure.Execution, r.values)
 		}
@@ -84,10 +92,22 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 			return nil, err
 		}
 		if failure.RepairedBy != "" {
-			return nil, orrery.Errorf(orrery.Conflict, "job %q has nothing to retry: execution %s has taken the place of its latest failure, %d", job, failure.RepairedBy, failure.Group)
+			return nil, orrery.Errorf(
+				orrery.Conflict,
+				"job %q has nothing to retry: execution %s has taken the place of its latest failure, %d",
+				job,
+				failure.RepairedBy,
+				failure.Group,
+			)
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n", job, failure.Group, printer.Time(failure.CreatedAt))
-		latest, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "running,backoff,succeeded", Limit: 1, NoArchive: true})
+		fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n",
+			job, failure.Group, printer.Time(failure.CreatedAt))
+		latest, err := c.Executions(ctx, client.ExecutionQuery{
+			Job:       job,
+			State:     "running,backoff,succeeded",
+			Limit:     1,
+			NoArchive: true,
+		})
 		if len(latest) > 0 && latest[0].Group > failure.Group {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: the job has run again since, as execution %d\n", latest[0].Group)
 			err = confirm(cmd, r.yes, fmt.Sprintf("Retry execution %d anyway?", failure.Group))
@@ -106,20 +126,25 @@ func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execu
 		return api.Execution{}, err
 	}
 	if len(found) == 0 {
-		return api.Execution{}, orrery.Errorf(orrery.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s", job)
+		return api.Execution{}, orrery.Errorf(orrery.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s",
+			job)
 	}
 	return found[0], nil
 }
 
-// retryEach retries jobs, executions or bookings and shows their repairs. An error does not keep the others from being retried.
-func retryEach(cmd *cobra.Command, c *client.Client, names []string, wait bool, retry func(name string) ([]api.Execution, error)) error {
+// retryEach retries jobs, executions or bookings and shows their repairs. An error does not keep the others
+// from being retried.
+func retryEach(
+	cmd *cobra.Command, c *client.Client, names []string, wait bool, retry func(name string) ([]api.Execution, error),
+) error {
 	var failed []error
 	for _, name := range names {
 		parts, err := retry(name)
 		if err == nil {
 			err = showStarted(cmd, c, parts[0].JobName, fmt.Sprint(parts[0].Group), wait)
 		}
-		if failed = append(failed, err); cmd.Context().Err() != nil {
+		failed = append(failed, err)
+		if cmd.Context().Err() != nil {
 			break
 		}
 	}

@@ -11,7 +11,10 @@ func TestARetryReadsTheBodyAgain_long(t *testing.T) {
 	const key = "a key that only the caller knows"
 	s.pipe(key, "secret set shop", exitOK)
 	define := func(from string) {
-		s.apply(`{name: order, triggers: [{call: "secret://shop"}], overlap: queue, params: {id: {from: ` + from + `, type: number}}, command: "echo $id >> DIR/orders"}`)
+		s.apply(
+			`{name: order, triggers: [{call: "secret://shop"}], overlap: queue, params: {id: {from: ` +
+				from + `, type: number}}, command: "echo $id >> DIR/orders"}`,
+		)
 	}
 	body := func(id, padding int) string {
 		return fmt.Sprintf(`{"order": {"id": %d}, "note": %q}`, id, strings.Repeat("x", padding))
@@ -32,7 +35,12 @@ func TestARetryReadsTheBodyAgain_long(t *testing.T) {
 	s.deliver("order", key, "2", body(2, 0))
 	s.deliver("order", key, "2", body(2, 0))
 	s.untilFile("orders", "1", "2")
-	s.pipe("", "booking retry order --failed --wait", exitUsage, `call:3: .*only up to 65536 are kept: give the values yourself`)
+	s.pipe(
+		"",
+		"booking retry order --failed --wait",
+		exitUsage,
+		`call:3: .*only up to 65536 are kept: give the values yourself`,
+	)
 	s.pipe("", "booking retry order call:3 -p id=three", exitUsage, "expected a number")
 	s.do("booking retry order call:3 -p id=3")
 	s.untilFile("orders", "1", "2", "4", "3")
@@ -85,7 +93,11 @@ func TestDoneChecksItsResults_long(t *testing.T) {
 	s.do("execution get count "+marked, `pin: .\[redacted\]`, `ticket: .?17`)
 
 	s.do("job run count -p table=b")
-	s.do("execution done "+s.latest("count", "failed")+" -p rows=many -p mdoe=quick", "did you mean mode", "expected a number")
+	s.do(
+		"execution done "+s.latest("count", "failed")+" -p rows=many -p mdoe=quick",
+		"did you mean mode",
+		"expected a number",
+	)
 }
 
 func TestDoneWarnsOfMissingResults_long(t *testing.T) {
@@ -115,8 +127,11 @@ func TestSecretResultsAreHandedOnSealed_long(t *testing.T) {
 	s.do("job run login --wait")
 	s.untilFile("got", "db://correct-horse@host", "battery-staple", "5432", "correct-horse")
 	query := s.latest("query", "succeeded")
-	for _, command := range []string{"execution get login 1", "execution get query " + query, "execution why " + query, "execution logs query"} {
-		if shown := s.do(command, `\[redacted\]`); strings.Contains(shown, "horse") || strings.Contains(shown, "staple") {
+	for _, command := range []string{
+		"execution get login 1", "execution get query " + query, "execution why " + query, "execution logs query",
+	} {
+		shown := s.do(command, `\[redacted\]`)
+		if strings.Contains(shown, "horse") || strings.Contains(shown, "staple") {
 			t.Errorf("%s shows a secret:\n%s", command, shown)
 		}
 	}
@@ -124,7 +139,10 @@ func TestSecretResultsAreHandedOnSealed_long(t *testing.T) {
 
 func TestChildrenReadLongOutput_long(t *testing.T) {
 	s := newSession(t)
-	s.write("create.sh", `echo warning >&2; printf '{"id": 7, "padding": "%0*d"}\n' "$size" 0; echo another >&2; exit $code`)
+	s.write(
+		"create.sh",
+		`echo warning >&2; printf '{"id": 7, "padding": "%0*d"}\n' "$size" 0; echo another >&2; exit $code`,
+	)
 	s.apply(`
 - {name: create, params: {size: {}, code: {default: 0}}, command: "sh DIR/create.sh"}
 - {name: use, needs: [{job: create, on: always}], params: {id: {from: create.output.id, default: none}}, command: 'echo $id/$((${#ORRERY_PARENT_OUTPUT} / 1000)) >> DIR/used'}`)

@@ -17,7 +17,11 @@ import (
 )
 
 func resourceCommand() *cobra.Command {
-	cmd := group("resource", "Manage locks, pools and licences", append(resourceKind.commands(), resourceSetCommand(), resourceQueueCommand())...)
+	cmd := group(
+		"resource",
+		"Manage locks, pools and licences",
+		append(resourceKind.commands(), resourceSetCommand(), resourceQueueCommand())...,
+	)
 	cmd.Long = "Manage the cluster's resources: locks, pools and licences, which jobs ask for under `uses`. `job apply`\n" +
 		"accepts them too. A resource that is in use cannot be deleted."
 	return cmd
@@ -44,11 +48,17 @@ func resourceSetCommand() *cobra.Command {
 		warnIfUnused(cmd, c, given[0], now.Version == 0)
 		return nil
 	})
-	cmd.Flags().StringVar(&scope, "scope", "", "the scope whose jobs alone may use it, or * for all; default: the one it has, or else yours")
+	cmd.Flags().StringVar(
+		&scope,
+		"scope",
+		"",
+		"the scope whose jobs alone may use it, or * for all; default: the one it has, or else yours",
+	)
 	return cmd
 }
 
-// warnIfUnused warns of a resource that no job uses, as its name may be a typo. This is only a hint, so it ignores errors.
+// warnIfUnused warns of a resource that no job uses, as its name may be a typo. This is only a hint, so
+// it ignores errors.
 func warnIfUnused(cmd *cobra.Command, c *client.Client, name string, isNew bool) {
 	all, _ := c.ListNamed(cmd.Context(), api.KindResource)
 	if !slices.ContainsFunc(all, func(v api.NamedView) bool { return v.Name == name && v.AllUsers == 0 }) {
@@ -58,7 +68,9 @@ func warnIfUnused(cmd *cobra.Command, c *client.Client, name string, isNew bool)
 	if isNew {
 		text = "it is new, and " + text
 	}
-	printWarnings(cmd.ErrOrStderr(), api.KindResource, name, []string{text + didYouMean(name, namesOf(all, func(v api.NamedView) string { return v.Name }))})
+	printWarnings(cmd.ErrOrStderr(), api.KindResource, name, []string{
+		text + didYouMean(name, namesOf(all, func(v api.NamedView) string { return v.Name })),
+	})
 }
 
 func resourceQueueCommand() *cobra.Command {

@@ -24,7 +24,9 @@ func TestDefinitionsOfVersion6KeepTheirMeaning_upgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cluster.Close() })
-	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL.Path) }))
+	receiver := httptest.NewServer(
+		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL.Path) }),
+	)
 	defer receiver.Close()
 	definitions := `
 - {resource: db, capacity: 1}
@@ -64,7 +66,10 @@ func TestDefinitionsOfVersion6KeepTheirMeaning_upgrade(t *testing.T) {
 	definitions = strings.Replace(definitions, "jobs: [report]}", "jobs: [report], holds: due}", 1)
 	s.do("resource set db 0")
 	waiting := s.id("job run invoice -p customer=42")
-	s.apply(`{name: invoice, params: {client: {}}, uses: {db: 1}, command: 'echo "for client $client"'}`, "keeps the former definition")
+	s.apply(
+		`{name: invoice, params: {client: {}}, uses: {db: 1}, command: 'echo "for client $client"'}`,
+		"keeps the former definition",
+	)
 	s.do("job enable sync")
 	s.until("execution list sync --state queued", `(?s)(sync +queued.*){12}`)
 	s.do("job disable sync")
@@ -72,7 +77,10 @@ func TestDefinitionsOfVersion6KeepTheirMeaning_upgrade(t *testing.T) {
 	s.until("execution get "+waiting, "succeeded")
 	s.do("logs invoice", "for 42")
 
-	s.apply(strings.Replace(definitions, "name: dispatch,", "name: dispatch, description: edited,", 1), "params.repo: gets the current rules")
+	s.apply(
+		strings.Replace(definitions, "name: dispatch,", "name: dispatch, description: edited,", 1),
+		"params.repo: gets the current rules",
+	)
 	s.pipe("", "job run dispatch -p repo=acme/shop --wait", exitFailed, "slash: allow")
 	s.apply(strings.Replace(definitions, "{repo: {}}", "{repo: {slash: allow}}", 1))
 	check(3)
@@ -97,5 +105,10 @@ func TestALeaderOfVersion6GetsNoNewKeys_upgrade(t *testing.T) {
 	s := session{t, worker.URL(), t.TempDir()}
 	s.start(worker)
 	s.apply("{name: old, schedule: '@daily', command: 'true'}")
-	s.pipe("{name: new, schedule: '@daily', command: 'true', rules: 8}", "job apply -f - --patience 1s", exitUnavailable, "needs version 8")
+	s.pipe(
+		"{name: new, schedule: '@daily', command: 'true', rules: 8}",
+		"job apply -f - --patience 1s",
+		exitUnavailable,
+		"needs version 8",
+	)
 }

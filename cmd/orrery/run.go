@@ -22,7 +22,9 @@ type valuesFlag map[string]string
 
 func addValuesFlag(cmd *cobra.Command, what string) valuesFlag {
 	values := valuesFlag{}
-	cmd.Flags().VarP(values, "param", "p", what+"; a name alone takes the environment variable of that name; repeatable")
+	cmd.Flags().VarP(
+		values, "param", "p", what+"; a name alone takes the environment variable of that name; repeatable",
+	)
 	return values
 }
 
@@ -60,12 +62,18 @@ func jobRunCommand() *cobra.Command {
 	}
 	values, f := addValuesFlag(cmd, "value of a parameter"), cmd.Flags()
 	f.BoolVar(&wait, "wait", false, "show the output and wait until it ends")
-	f.StringVar(&date, "date", "", "the date that the run is for, such as 2027-01-31 (default: today, moved by the job's for_date)")
+	f.StringVar(
+		&date,
+		"date",
+		"",
+		"the date that the run is for, such as 2027-01-31 (default: today, moved by the job's for_date)",
+	)
 	f.StringVar(&at, "at", "", "book the run for this time in the job's time zone, or after this duration")
 	f.StringVar(&key, "key", "", "book the run under this key (default: with --at, a new one)")
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		switch {
-		case f.Changed("at") && at == "", f.Changed("key") && key == "": // an unset variable must not start a run now, or twice
+		case f.Changed("at") && at == "", f.Changed("key") && key == "":
+			// An unset variable must not start a run now, or twice.
 			return usagef("--at and --key cannot be empty")
 		case at+key != "" && date != "":
 			return usagef("--date cannot be combined with --at or --key: a booking has the date of its time")
@@ -106,7 +114,8 @@ func showBooked(cmd *cobra.Command, c *client.Client, b api.Booking, wait bool) 
 	if b.State != bookingWaiting {
 		state = fmt.Sprintf("has execution %s: %s", orDash(b.Execution), b.State)
 	}
-	if fmt.Fprintln(cmd.ErrOrStderr(), "booking", printer.Plain(b.Key), state); !wait {
+	fmt.Fprintln(cmd.ErrOrStderr(), "booking", printer.Plain(b.Key), state)
+	if !wait {
 		fmt.Fprintln(cmd.OutOrStdout(), b.Key)
 		return nil
 	}

@@ -12,7 +12,10 @@ name: report
 schedule: "0 0 0 1 1 * 2024,2100"
 params: {customer: {type: number, default: 1}, note: {default: ""}, password: {secret: true, default: ""}}
 command: echo "$customer $note $password."`)
-	s.do(`job run report -p customer=42 -p 'note=a,"b"=$(id)' -p password=hunter2-hunter2 --wait`, `42 a,"b"=\$\(id\) \[redacted\]\.`)
+	s.do(
+		`job run report -p customer=42 -p 'note=a,"b"=$(id)' -p password=hunter2-hunter2 --wait`,
+		`42 a,"b"=\$\(id\) \[redacted\]\.`,
+	)
 	for _, command := range []string{"execution get report", "execution why 1"} {
 		if shown := s.do(command, "42", "password"); strings.Contains(shown, "hunter2") {
 			t.Errorf("%s shows the secret:\n%s", command, shown)
@@ -105,5 +108,7 @@ func TestALockIsHeldByOneRunAtATime_long(t *testing.T) {
 	s.pipe("", "resource delete db1", exitConflict, "dump")
 	s.do("resource set db1 2")
 	s.do("execution wait " + waiter)
-	s.pipe(s.do("job export", "capacity: 2", "the shop's database"), "job plan -f -", exitOK, `unchanged: \d+ definitions`)
+	s.pipe(
+		s.do("job export", "capacity: 2", "the shop's database"), "job plan -f -", exitOK, `unchanged: \d+ definitions`,
+	)
 }

@@ -71,7 +71,8 @@ func (p pace) next(took time.Duration, live float64) pace {
 	}
 	wanted := float64(p.percent) * min(collectEvery.Seconds()/took.Seconds(), 2) // a single burst proves little
 	usual := max(minPercent, min(100, 100*maxGarbage/live))
-	if p.percent = int(usual); allowed > live {
+	p.percent = int(usual)
+	if allowed > live {
 		p.percent = int(max(usual, min(wanted, 100*allowed/live)))
 	}
 	return p

@@ -39,10 +39,12 @@ func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, er
 		return nil, err
 	}
 	s.version = uint32(version)
-	if s.every, err = parseVariable(snapshotsVariable, 64); err != nil {
+	s.every, err = parseVariable(snapshotsVariable, 64)
+	if err != nil {
 		return nil, err
 	}
-	if s.tap, err = network.Device(tap.Device); err != nil {
+	s.tap, err = network.Device(tap.Device)
+	if err != nil {
 		return nil, err
 	}
 	o.Simulation = s
@@ -52,7 +54,8 @@ func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, er
 	}
 	ctx, stop := context.WithCancel(ctx)
 	orders := make(chan agent.Order)
-	o.Orders, o.Rejoin = orders, true
+	o.Orders = orders
+	o.Rejoin = true
 	go readOrders(ctx, control, orders, stop)
 	return ctx, nil
 }

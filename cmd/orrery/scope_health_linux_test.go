@@ -5,9 +5,15 @@ import "testing"
 func TestAScopeThatCannotWorkIsSaid_long(t *testing.T) {
 	g := newGuarded(t)
 	const lacksSecret = "the messages of scope shop cannot be sent: its notify needs the secret hook"
-	g.apply(`{scope: shop, run_as: [any], members: {team: shop}}`, "warning: .*no member can run the jobs of scope shop: .*team=shop")
+	g.apply(
+		`{scope: shop, run_as: [any], members: {team: shop}}`,
+		"warning: .*no member can run the jobs of scope shop: .*team=shop",
+	)
 	g.pipe("", "status", exitFailed, "no member can run the jobs of scope shop: .*team=shop")
-	g.apply(`{scope: shop, run_as: [nobody-here]}`, "warning: .*no member can run the jobs of scope shop: .*nobody-here")
+	g.apply(
+		`{scope: shop, run_as: [nobody-here]}`,
+		"warning: .*no member can run the jobs of scope shop: .*nobody-here",
+	)
 	g.apply(`{scope: shop, run_as: [any], notify: ["slack secret://hook"]}`, "warning: .*"+lacksSecret)
 	g.pipe("", "status", exitFailed, lacksSecret)
 
@@ -37,6 +43,11 @@ func TestBookingsAndMovesAreAudited_long(t *testing.T) {
 
 	g.apply(`[{name: mail, scope: books, schedule: "@manually", command: "true"}, {calendar: sales, scope: books, dates: [01-01]}]`)
 	g.pipe("x", "secret set key --scope books", exitOK)
-	g.do("audit --scope shop", `move_out .*mail.*to scope books`, `move_out .*calendar sales to scope books`, `move_out .*secret key to scope books`)
+	g.do(
+		"audit --scope shop",
+		`move_out .*mail.*to scope books`,
+		`move_out .*calendar sales to scope books`,
+		`move_out .*secret key to scope books`,
+	)
 	g.do("audit --scope books", `update_job .*mail`)
 }

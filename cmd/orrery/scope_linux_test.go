@@ -10,12 +10,16 @@ func TestATeamGetsItsScope_long(t *testing.T) {
 	admin := newGuarded(t)
 	admin.pipe("scope: shop", "job apply -f -", exitUsage, "run_as: missing")
 	admin.apply(`scope: "*"`)
-	admin.apply("[{scope: shop, run_as: any, write: [shop-devs]}, {name: payroll, schedule: '@manually', command: 'true'}]")
+	admin.apply(
+		"[{scope: shop, run_as: any, write: [shop-devs]}, {name: payroll, schedule: '@manually', command: 'true'}]",
+	)
 	admin.do("scope list", `shop`)
 	admin.do("scope get shop", `shop-devs`)
 
 	ci := admin.session
-	token := strings.TrimSpace(admin.do("token create ci --scope shop --role write --expires 30d", "role write in scope shop"))
+	token := strings.TrimSpace(admin.do(
+		"token create ci --scope shop --role write --expires 30d", "role write in scope shop",
+	))
 	ci.addr = strings.Replace(admin.url, "://", "://x:"+token+"@", 1)
 	ci.do("whoami", `write in shop`)
 	ci.apply("{name: invoices, schedule: '@manually', command: 'echo sent'}")

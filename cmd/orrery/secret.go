@@ -25,7 +25,9 @@ import (
 )
 
 func secretCommand() *cobra.Command {
-	return group("secret", "Manage the secrets that jobs use", secretSetCommand(), secretListCommand(), secretDeleteCommand())
+	return group(
+		"secret", "Manage the secrets that jobs use", secretSetCommand(), secretListCommand(), secretDeleteCommand(),
+	)
 }
 
 func secretSetCommand() *cobra.Command {
@@ -47,11 +49,17 @@ func secretSetCommand() *cobra.Command {
 			return usagef("--role %q: expected write or admin", role)
 		}
 		value.Admin = value.Admin || role == "admin"
-		if value.Value, err = secretValue(cmd, names[0], file); err != nil {
+		value.Value, err = secretValue(cmd, names[0], file)
+		if err != nil {
 			return err
 		}
 		if len(value.Value) < task.MinMasked {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: jobs that print %s reveal it: only values of %d bytes or more are masked in their output\n", names[0], task.MinMasked)
+			fmt.Fprintf(
+				cmd.ErrOrStderr(),
+				"warning: jobs that print %s reveal it: only values of %d bytes or more are masked in their output\n",
+				names[0],
+				task.MinMasked,
+			)
 		}
 		known, _ := secretNames(cmd.Context(), c) // only for a hint
 		err = printOnSuccess(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
@@ -61,7 +69,9 @@ func secretSetCommand() *cobra.Command {
 		return err
 	})
 	cmd.Flags().StringVarP(&file, "file", "f", "-", "file with the value, or - for stdin")
-	cmd.Flags().StringVar(&value.Scope, "scope", "", "allow only the jobs of this scope to use it; '*' is none (default: as for a job)")
+	cmd.Flags().StringVar(
+		&value.Scope, "scope", "", "allow only the jobs of this scope to use it; '*' is none (default: as for a job)",
+	)
 	cmd.Flags().StringVar(&role, "role", "write", "the role with which a job must be written to use it: write or admin")
 	completeFlag(cmd, "role", "write", "admin")
 	cmd.Flags().BoolVar(&value.Admin, "admin", false, "the released spelling of --role admin")
@@ -107,7 +117,10 @@ func secretValue(cmd *cobra.Command, name, file string) (string, error) {
 	case len(value) > actors.MaxSecret:
 		return "", usagef("the value of %s is longer than %d bytes, the maximum for a secret", name, actors.MaxSecret)
 	case !utf8.ValidString(value):
-		return "", usagef("the value of %s is not UTF-8 text: encode it, for example with base64, and let the job decode it", name)
+		return "", usagef(
+			"the value of %s is not UTF-8 text: encode it, for example with base64, and let the job decode it",
+			name,
+		)
 	}
 	return value, nil
 }
@@ -123,7 +136,13 @@ func stripBOM(data []byte) (string, error) {
 }
 
 func secretListCommand() *cobra.Command {
-	cmd := listCommand("list", "List secrets and the jobs that use them, without their values", false, (*client.Client).Secrets, secretTable)
+	cmd := listCommand(
+		"list",
+		"List secrets and the jobs that use them, without their values",
+		false,
+		(*client.Client).Secrets,
+		secretTable,
+	)
 	scopeFlag(cmd, "list only the secrets of this scope")
 	return cmd
 }
@@ -143,7 +162,14 @@ func usersCell(first []string, total int) string {
 func secretTable(secrets []api.Secret) printer.Table {
 	t := printer.Table{Columns: []string{"NAME", "SET", "BY", "SCOPE", "ROLE", "USED BY"}}
 	for _, s := range secrets {
-		t.Add(s.Name, s.SetAt.Time, s.SetBy, orDash(s.Scope), map[bool]string{true: "admin", false: "write"}[s.Admin], secretUsers(s))
+		t.Add(
+			s.Name,
+			s.SetAt.Time,
+			s.SetBy,
+			orDash(s.Scope),
+			map[bool]string{true: "admin", false: "write"}[s.Admin],
+			secretUsers(s),
+		)
 	}
 	return t.WithoutEmpty("SCOPE")
 }

@@ -24,7 +24,12 @@ func TestSecretValue(t *testing.T) {
 		{"half an end\r", nil, "half an end", 0},
 		{"no end", nil, "no end", 0},
 		{"\ufeffof Windows\r\n", nil, "of Windows", 0},
-		{"\xff\xfeo\x00f\x00 \x00P\x00o\x00w\x00e\x00r\x00S\x00h\x00e\x00l\x00l\x00\r\x00\n\x00", nil, "of PowerShell", 0},
+		{
+			"\xff\xfeo\x00f\x00 \x00P\x00o\x00w\x00e\x00r\x00S\x00h\x00e\x00l\x00l\x00\r\x00\n\x00",
+			nil,
+			"of PowerShell",
+			0,
+		},
 		{"short", nil, "short", 0},
 		{"-----BEGIN\nKEY-----\n", nil, "-----BEGIN\nKEY-----\n", 0},
 		{"", []string{"--file", file, "--admin"}, "of a file", 0},
@@ -34,7 +39,9 @@ func TestSecretValue(t *testing.T) {
 		{"\xff", nil, "", exitUsage},
 	} {
 		agent.secret.Value = ""
-		stdout, stderr, code := run(t, test.stdin, append([]string{"secret", "set", "db", "--addr", agent.server.URL}, test.args...)...)
+		stdout, stderr, code := run(
+			t, test.stdin, append([]string{"secret", "set", "db", "--addr", agent.server.URL}, test.args...)...,
+		)
 		if agent.secret.Value != test.want || code != test.code || agent.secret.Admin != (test.args != nil) {
 			t.Errorf("input %.20q stored %.20q, exit code %d", test.stdin, agent.secret.Value, code)
 		}

@@ -50,7 +50,8 @@ func warnOfUnknownScope(cmd *cobra.Command, c *client.Client, scope string) {
 		return
 	}
 	if all, err := scopeNames(cmd.Context(), c); err == nil && !slices.Contains(all, scope) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: there is no scope %q that you may read%s\n", scope, didYouMean(scope, all))
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: there is no scope %q that you may read%s\n",
+			scope, didYouMean(scope, all))
 	}
 }
 
@@ -64,7 +65,8 @@ func scopeNames(ctx context.Context, c *client.Client) ([]string, error) {
 
 // didYouMean returns the end of a message that suggests the known name which is nearest to another, or "".
 func didYouMean(name string, known []string) string {
-	if near := orrery.Nearest(name, slices.DeleteFunc(slices.Clone(known), func(k string) bool { return k == name })); near != "" {
+	near := orrery.Nearest(name, slices.DeleteFunc(slices.Clone(known), func(k string) bool { return k == name }))
+	if near != "" {
 		return ": did you mean " + printer.Plain(near) + "?"
 	}
 	return ""
@@ -83,7 +85,9 @@ func chooseJobs(cmd *cobra.Command) {
 }
 
 // eachJobCommand makes cmd call do for each job that is chosen. It continues after errors and returns all of them.
-func eachJobCommand(cmd *cobra.Command, do func(cmd *cobra.Command, c *client.Client, name string) error) *cobra.Command {
+func eachJobCommand(
+	cmd *cobra.Command, do func(cmd *cobra.Command, c *client.Client, name string) error,
+) *cobra.Command {
 	chooseJobs(cmd)
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
 		names, err := matchJobs(cmd.Context(), c, patterns)
@@ -104,10 +108,13 @@ func matchJobs(ctx context.Context, c *client.Client, patterns []string) ([]stri
 }
 
 // matchJobsWith is matchJobs with wildcards that match only the jobs with a status.
-func matchJobsWith(ctx context.Context, c *client.Client, status string, patterns []string) (names []string, err error) {
+func matchJobsWith(
+	ctx context.Context, c *client.Client, status string, patterns []string,
+) (names []string, err error) {
 	jobs := "job"
 	if c.Scope() != "" {
-		if jobs += " of the scope " + c.Scope(); len(patterns) == 0 {
+		jobs += " of the scope " + c.Scope()
+		if len(patterns) == 0 {
 			patterns = []string{"*"}
 		}
 	}
@@ -134,7 +141,8 @@ func matchJobsWith(ctx context.Context, c *client.Client, status string, pattern
 			}
 		}
 		if len(names) == before {
-			return nil, orrery.Errorf(orrery.NotFound, "no %s matches %s", strings.TrimSpace(q.Status+" "+jobs), pattern)
+			return nil, orrery.Errorf(orrery.NotFound, "no %s matches %s",
+				strings.TrimSpace(q.Status+" "+jobs), pattern)
 		}
 	}
 	slices.Sort(names)

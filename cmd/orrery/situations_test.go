@@ -41,7 +41,8 @@ var situations = map[string]situation{
 			if weekend(d) || on(d, "01-01 01-18 02-15 03-26 05-31 06-18 07-05 09-06 11-25 12-24") {
 				continue
 			}
-			if y.runsAt("equity-prices", d, 16, 30); !on(d, "10-11 11-11") {
+			y.runsAt("equity-prices", d, 16, 30)
+			if !on(d, "10-11 11-11") {
 				y.runsAt("bond-prices", d, 17, 30)
 			}
 		}
@@ -50,7 +51,9 @@ var situations = map[string]situation{
 		for d := range y.days("UTC") {
 			working := workingDays(d, time.Saturday, time.Sunday)
 			for job, runs := range map[string]bool{
-				"second-weekday": d.Equal(working[1]), "final-days": d.AddDate(0, 0, 5).Month() != d.Month(), "last-business-day": d.Equal(working.last()),
+				"second-weekday":    d.Equal(working[1]),
+				"final-days":        d.AddDate(0, 0, 5).Month() != d.Month(),
+				"last-business-day": d.Equal(working.last()),
 			} {
 				if runs {
 					y.runsAt(job, d, 11, 0)
@@ -79,10 +82,12 @@ var situations = map[string]situation{
 
 	"weekend-without-backup": {asked: func(y *year) {
 		for d := range y.days("Europe/Berlin") {
-			if y.runsAt("rotate-logs", d, 5, 0); on(d, "03-27 03-28 03-29") {
+			y.runsAt("rotate-logs", d, 5, 0)
+			if on(d, "03-27 03-28 03-29") {
 				continue
 			}
-			if y.runsAt("backup-incremental", d, 4, 0); d.Weekday() == time.Saturday {
+			y.runsAt("backup-incremental", d, 4, 0)
+			if d.Weekday() == time.Saturday {
 				y.runsAt("backup-full", d, 20, 0)
 			}
 		}
@@ -125,7 +130,13 @@ var situations = map[string]situation{
 				continue
 			}
 			y.expect(started{job: "anywhere", date: dateOf(d), at: clock(d, 2, 0), member: "b"})
-			y.expect(started{job: "on-rack-a", date: dateOf(d), at: clock(d, 5, 0), member: "a", within: 5 * time.Second})
+			y.expect(started{
+				job:    "on-rack-a",
+				date:   dateOf(d),
+				at:     clock(d, 5, 0),
+				member: "a",
+				within: 5 * time.Second,
+			})
 		}
 	}},
 
@@ -156,7 +167,10 @@ var situations = map[string]situation{
 		}
 	}},
 	"backfill-order": {
-		flags: []string{"--backfill=serial 2026-12-01..2026-12-20 latest-first", "--backfill=parallel 2026-12-01..2026-12-20 parallel 4"},
+		flags: []string{
+			"--backfill=serial 2026-12-01..2026-12-20 latest-first",
+			"--backfill=parallel 2026-12-01..2026-12-20 parallel 4",
+		},
 		asked: func(y *year) {
 			first := time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
 			for i := range 20 {
@@ -171,7 +185,10 @@ var situations = map[string]situation{
 	},
 
 	"both-succeeded": {
-		chances: map[string]chance{"import-a": {usually: time.Hour, sometimes: 4 * time.Hour, fails: 10}, "import-b": {usually: time.Hour, fails: 10}},
+		chances: map[string]chance{
+			"import-a": {usually: time.Hour, sometimes: 4 * time.Hour, fails: 10},
+			"import-b": {usually: time.Hour, fails: 10},
+		},
 		asked: func(y *year) {
 			for d := range y.days("Europe/Paris") {
 				y.runsAt("import-a", d, 1, 0)
@@ -182,21 +199,24 @@ var situations = map[string]situation{
 			}
 		},
 	},
-	"hourly-after-daily": {chances: map[string]chance{"daily": {usually: time.Hour, sometimes: 5 * time.Hour, fails: 10}}, asked: func(y *year) {
-		for d := range y.days("Europe/Paris") {
-			y.runsAt("daily", d, 7, 0)
-			for _, daily := range y.ends["daily "+dateOf(d)] {
-				if y.either(daily.at.After(clock(d, 9, 0))) { // one run makes up for those that were held off
-					y.expect(started{job: "hourly", date: dateOf(d), at: daily.at})
-				}
-				for hour := 9; hour <= 22; hour++ {
-					if clock(d, hour, 0).After(daily.at) {
-						y.runsAt("hourly", d, hour, 0)
+	"hourly-after-daily": {
+		chances: map[string]chance{"daily": {usually: time.Hour, sometimes: 5 * time.Hour, fails: 10}},
+		asked: func(y *year) {
+			for d := range y.days("Europe/Paris") {
+				y.runsAt("daily", d, 7, 0)
+				for _, daily := range y.ends["daily "+dateOf(d)] {
+					if y.either(daily.at.After(clock(d, 9, 0))) { // one run makes up for those that were held off
+						y.expect(started{job: "hourly", date: dateOf(d), at: daily.at})
+					}
+					for hour := 9; hour <= 22; hour++ {
+						if clock(d, hour, 0).After(daily.at) {
+							y.runsAt("hourly", d, hour, 0)
+						}
 					}
 				}
 			}
-		}
-	}},
+		},
+	},
 	"friday-on-saturday": {asked: func(y *year) {
 		for d := range y.days("Etc/GMT-2") {
 			if !weekend(d) {
@@ -204,19 +224,25 @@ var situations = map[string]situation{
 			}
 		}
 	}},
-	"same-day-any-hour": {chances: map[string]chance{"events": {usually: 20 * time.Minute, fails: 30}}, asked: func(y *year) {
-		for d := range y.days("UTC") {
-			next := d.AddDate(0, 0, 1)
-			y.expect(started{job: "events", date: dateOf(d), at: clock(next, 4, 0)})
-			y.expect(started{job: "events", date: dateOf(d), at: clock(next, 23, 0)})
-			if loaded := y.success("events", d); y.either(!loaded.IsZero()) {
-				y.expect(started{job: "sessions", date: dateOf(d), at: loaded})
+	"same-day-any-hour": {
+		chances: map[string]chance{"events": {usually: 20 * time.Minute, fails: 30}},
+		asked: func(y *year) {
+			for d := range y.days("UTC") {
+				next := d.AddDate(0, 0, 1)
+				y.expect(started{job: "events", date: dateOf(d), at: clock(next, 4, 0)})
+				y.expect(started{job: "events", date: dateOf(d), at: clock(next, 23, 0)})
+				if loaded := y.success("events", d); y.either(!loaded.IsZero()) {
+					y.expect(started{job: "sessions", date: dateOf(d), at: loaded})
+				}
 			}
-		}
-	}},
+		},
+	},
 
 	"deadline-while-blocked": {
-		chances: map[string]chance{"prices": {usually: 10 * time.Minute, fails: 10}, "risk": {usually: 30 * time.Minute, sometimes: 3 * time.Hour}},
+		chances: map[string]chance{
+			"prices": {usually: 10 * time.Minute, fails: 10},
+			"risk":   {usually: 30 * time.Minute, sometimes: 3 * time.Hour},
+		},
 		asked: func(y *year) {
 			for d := range y.days("UTC") {
 				y.runsAt("prices", d, 10, 0)
@@ -230,7 +256,8 @@ var situations = map[string]situation{
 		},
 	},
 	"early-warning": {
-		flags: []string{"--takes=1h"}, chances: map[string]chance{"extract": {usually: time.Hour, sometimes: 6 * time.Hour}},
+		flags:   []string{"--takes=1h"},
+		chances: map[string]chance{"extract": {usually: time.Hour, sometimes: 6 * time.Hour}},
 		asked: func(y *year) {
 			for d := range y.days("Asia/Shanghai") {
 				y.runsAt("extract", d, 2, 0)
@@ -246,12 +273,15 @@ var situations = map[string]situation{
 			}
 		},
 	},
-	"page-only-if-late": {chances: map[string]chance{"pipeline": {usually: 30 * time.Minute, fails: 40}}, asked: func(y *year) {
-		for d := range y.days("UTC") {
-			y.runsAt("pipeline", d, 1, 0)
-			y.warnsUnlessDone("pipeline", d, clock(d, 6, 0), 0, "")
-		}
-	}},
+	"page-only-if-late": {
+		chances: map[string]chance{"pipeline": {usually: 30 * time.Minute, fails: 40}},
+		asked: func(y *year) {
+			for d := range y.days("UTC") {
+				y.runsAt("pipeline", d, 1, 0)
+				y.warnsUnlessDone("pipeline", d, clock(d, 6, 0), 0, "")
+			}
+		},
+	},
 }
 
 // What users of other schedulers have asked for, written as definitions, does what they asked for a whole year.

@@ -19,7 +19,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-var newYear, nextYear = time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC), time.Date(2028, time.January, 1, 0, 0, 0, 0, time.UTC)
+var (
+	newYear  = time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
+	nextYear = time.Date(2028, time.January, 1, 0, 0, 0, 0, time.UTC)
+)
 
 // situation is how a file of definitions is rehearsed, and what should happen.
 type situation struct {
@@ -87,7 +90,8 @@ func (s situation) rehearse(t *testing.T, file string) *year {
 	cmd := &cobra.Command{}
 	cmd.SetErr(io.Discard)
 	flags.addFlags(cmd)
-	if err := cmd.ParseFlags(append([]string{"--file", file, "--day=2027-01-01", "--for=365d"}, s.flags...)); err != nil {
+	if err := cmd.ParseFlags(append([]string{"--file", file, "--day=2027-01-01", "--for=365d"},
+		s.flags...)); err != nil {
 		t.Fatal(err)
 	}
 	day, err := flags.read(cmd)
@@ -102,7 +106,12 @@ func (s situation) rehearse(t *testing.T, file string) *year {
 		day.Members = nil
 	}
 	for _, rack := range s.racks {
-		day.Members = append(day.Members, rehearse.Member{Name: rack, Server: true, Slots: s.slots, Tags: map[string]string{"rack": rack}})
+		day.Members = append(day.Members, rehearse.Member{
+			Name:   rack,
+			Server: true,
+			Slots:  s.slots,
+			Tags:   map[string]string{"rack": rack},
+		})
 	}
 	for i, j := range day.Jobs {
 		if c, ok := s.chances[j.Name]; ok {
@@ -111,7 +120,8 @@ func (s situation) rehearse(t *testing.T, file string) *year {
 	}
 	y := &year{T: t, ends: map[string][]ended{}, warnings: map[string][]warning{}, branches: map[bool]int{}}
 	day.Observe = y.observer()
-	if y.report, err = day.Run(1, nil); err != nil {
+	y.report, err = day.Run(1, nil)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return y
@@ -120,12 +130,16 @@ func (s situation) rehearse(t *testing.T, file string) *year {
 func (y *year) observer() func(*orrerypb.Event) {
 	runs := map[uint64]*started{}
 	return func(e *orrerypb.Event) {
-		at, date, run := wire.Time(e.GetAtNs()), orrery.Date(e.GetDate()).String(), runs[e.GetExecution()]
+		at := wire.Time(e.GetAtNs())
+		date := orrery.Date(e.GetDate()).String()
+		run := runs[e.GetExecution()]
 		switch kind := e.GetKind(); {
 		case kind == store.EventExecutionCreated:
 			runs[e.GetExecution()] = &started{job: e.GetJob(), date: date}
 		case kind == store.EventAttemptAssigned && run.at.IsZero():
-			if run.at, run.member = at, e.GetMember(); inYear(at) {
+			run.at = at
+			run.member = e.GetMember()
+			if inYear(at) {
 				y.starts = append(y.starts, *run)
 			}
 		case kind == store.EventExecutionClosed && run != nil && !run.at.IsZero():
@@ -201,8 +215,9 @@ func (y *year) warnsUnlessDone(job string, d, by time.Time, ahead time.Duration,
 		return
 	}
 	y.overdue++
-	if len(got) != 1 || got[0].at.After(by.Add(time.Second-ahead)) || culprit != "" && got[0].culprit != culprit {
-		y.Errorf("%s was not done by %v: warnings %v, want one at least %v earlier that blames %q", key, by, got, ahead, culprit)
+	if len(got) != 1 || got[0].at.After(by.Add(time.Second-ahead)) || (culprit != "" && got[0].culprit != culprit) {
+		y.Errorf("%s was not done by %v: warnings %v, want one at least %v earlier that blames %q",
+			key, by, got, ahead, culprit)
 	}
 }
 
@@ -216,15 +231,18 @@ func (y *year) compare() {
 	for i, want := range y.expected[:min(len(y.expected), len(y.starts))] {
 		got := y.starts[i]
 		delay := got.at.Sub(want.at)
-		if got.job != want.job || got.date != want.date || delay < 0 || delay > want.within+time.Second || want.member != "" && got.member != want.member {
-			y.Fatalf("%s started for %s at %v on %s; want %s for %s at %v %s", got.job, got.date, got.at, got.member, want.job, want.date, want.at.UTC(), want.member)
+		if got.job != want.job || got.date != want.date || delay < 0 ||
+			delay > want.within+time.Second || (want.member != "" && got.member != want.member) {
+			y.Fatalf("%s started for %s at %v on %s; want %s for %s at %v %s",
+				got.job, got.date, got.at, got.member, want.job, want.date, want.at.UTC(), want.member)
 		}
 	}
 	if len(y.starts) != len(y.expected) || len(y.starts) < 12 {
 		y.Errorf("%d runs started, want %d", len(y.starts), len(y.expected))
 	}
 	if len(y.warnings) > 0 || y.report.Overdue != y.overdue {
-		y.Errorf("%d runs are reported as overdue, want %d; unexpected warnings: %v", y.report.Overdue, y.overdue, y.warnings)
+		y.Errorf("%d runs are reported as overdue, want %d; unexpected warnings: %v",
+			y.report.Overdue, y.overdue, y.warnings)
 	}
 	if len(y.branches) > 0 && min(y.branches[true], y.branches[false]) < 10 {
 		y.Errorf("chance tested too little: %v", y.branches)

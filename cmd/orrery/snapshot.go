@@ -28,7 +28,13 @@ import (
 )
 
 func snapshotCommand() *cobra.Command {
-	return group("snapshot", "Back up and restore the cluster's state", snapshotSaveCommand(), snapshotRestoreCommand(), snapshotInspectCommand())
+	return group(
+		"snapshot",
+		"Back up and restore the cluster's state",
+		snapshotSaveCommand(),
+		snapshotRestoreCommand(),
+		snapshotInspectCommand(),
+	)
 }
 
 func snapshotSaveCommand() *cobra.Command {
@@ -47,10 +53,12 @@ func snapshotSaveCommand() *cobra.Command {
 			return err
 		}
 		if info.Note != "" {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d bytes, index %d\nnote: %s\n", files[0], info.Bytes, info.Index, info.Note)
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d bytes, index %d\nnote: %s\n",
+				files[0], info.Bytes, info.Index, info.Note)
 			return nil
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d jobs, %d executions, %d bytes, index %d\n", files[0], *info.Jobs, *info.Executions, info.Bytes, info.Index)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d jobs, %d executions, %d bytes, index %d\n",
+			files[0], *info.Jobs, *info.Executions, info.Bytes, info.Index)
 		return nil
 	})
 }
@@ -95,7 +103,9 @@ type snapshotInfo struct {
 	Records    int       `json:"records"`
 	Bytes      int64     `json:"bytes"`
 	Hash       string    `json:"hash"`
-	Note       string    `json:"note,omitempty"` // set if it is of a later release; Version and At are zero if its format is
+
+	// Set if it is of a later release; Version and At are zero if its format is.
+	Note string `json:"note,omitempty"`
 }
 
 // newerInfo returns what can be said of a snapshot of a later release.
@@ -107,7 +117,8 @@ func newerInfo(n *snapshotfile.Newer, size int64) snapshotInfo {
 	return snapshotInfo{
 		Index: n.Header.GetIndex(), Term: n.Header.GetTerm(), Version: n.Meta.GetVersion(), At: lastStamp(n.Meta),
 		Records: int(n.Trailer.GetRecords()), Bytes: size, Hash: fmt.Sprintf("%016x", n.Trailer.GetHash()),
-		Note: "the snapshot is of a later release (" + what + "): its checksums hold, but only that release can read and restore it",
+		Note: "the snapshot is of a later release (" + what +
+			"): its checksums hold, but only that release can read and restore it",
 	}
 }
 
@@ -133,7 +144,9 @@ func snapshotInspectCommand() *cobra.Command {
 				return err
 			}
 			defer remove()
-			return show(cmd, s, func(context.Context) (snapshotInfo, error) { return inspectSnapshot(path) }, snapshotTable)
+			return show(cmd, s, func(context.Context) (snapshotInfo, error) {
+				return inspectSnapshot(path)
+			}, snapshotTable)
 		},
 	}
 	source.addFlags(cmd)
@@ -161,7 +174,8 @@ func snapshotTable(a snapshotInfo) printer.Table {
 	return t
 }
 
-// inspectSnapshot reads and checks a complete snapshot, as a server does to restore it. One of a later release gets a note.
+// inspectSnapshot reads and checks a complete snapshot, as a server does to restore it. One of a later release
+// gets a note.
 func inspectSnapshot(path string) (info snapshotInfo, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -185,9 +199,13 @@ func inspectSnapshot(path string) (info snapshotInfo, err error) {
 	records, _ := state.Rows()
 	info = snapshotInfo{
 		Index: state.Index(), Term: state.Term(), Version: state.Meta().GetVersion(), At: lastStamp(state.Meta()),
-		Jobs:       total(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Limit: 1}}}),
-		Executions: total(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Limit: 1}}}),
-		Records:    records, Bytes: counted.n, Hash: fmt.Sprintf("%016x", state.Hash()),
+		Jobs: total(&orrerypb.Request{
+			Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Limit: 1}},
+		}),
+		Executions: total(&orrerypb.Request{
+			Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Limit: 1}},
+		}),
+		Records: records, Bytes: counted.n, Hash: fmt.Sprintf("%016x", state.Hash()),
 	}
 	return info, nil
 }
@@ -200,7 +218,10 @@ func isText(begin []byte) bool {
 			begin = begin[:len(begin)-1]
 		}
 	}
-	return len(begin) > 0 && !bytes.ContainsFunc(begin, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) || r == utf8.RuneError })
+	return len(begin) > 0 &&
+		!bytes.ContainsFunc(begin, func(r rune) bool {
+			return (unicode.IsControl(r) && !unicode.IsSpace(r)) || r == utf8.RuneError
+		})
 }
 
 func snapshotRestoreCommand() *cobra.Command {
@@ -236,7 +257,8 @@ func snapshotRestoreCommand() *cobra.Command {
 		}
 		contains, restored := "a state", "the snapshot"
 		if info.Note == "" {
-			contains, restored = fmt.Sprintf("%d jobs", *info.Jobs), fmt.Sprintf("%d jobs and %d executions", *info.Jobs, *info.Executions)
+			contains = fmt.Sprintf("%d jobs", *info.Jobs)
+			restored = fmt.Sprintf("%d jobs and %d executions", *info.Jobs, *info.Executions)
 		} else { // the cluster may run that release
 			fmt.Fprintln(cmd.ErrOrStderr(), "note:", info.Note)
 		}
@@ -253,7 +275,8 @@ func snapshotRestoreCommand() *cobra.Command {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cannot list the work missed since the snapshot: %v\n", err)
 		}
 		if !force {
-			return usagef("%s contains %s as of index %d: add --force to replace the cluster's state with it", displayName(files[0]), contains, info.Index)
+			return usagef("%s contains %s as of index %d: add --force to replace the cluster's state with it",
+				displayName(files[0]), contains, info.Index)
 		}
 		f, err := os.Open(path)
 		if err != nil {
@@ -265,7 +288,10 @@ func snapshotRestoreCommand() *cobra.Command {
 		}
 		fmt.Fprintln(cmd.ErrOrStderr(), "restored", restored)
 		if strings.Contains(files[0], "://") {
-			fmt.Fprintln(cmd.ErrOrStderr(), "a restore does not set the archive: for a new cluster to read and continue it, run orrery archive set")
+			fmt.Fprintln(
+				cmd.ErrOrStderr(),
+				"a restore does not set the archive: for a new cluster to read and continue it, run orrery archive set",
+			)
 		}
 		return nil
 	})
@@ -304,10 +330,12 @@ func showRestorePlan(w io.Writer, plan api.RestorePlan, runMissed bool) error {
 		}
 	}
 	if len(plan.Tokens) > 0 {
-		fmt.Fprintf(w, "these tokens of the snapshot become valid, even if they were revoked since: %s\n", strings.Join(plan.Tokens, ", "))
+		fmt.Fprintf(w, "these tokens of the snapshot become valid, even if they were revoked since: %s\n",
+			strings.Join(plan.Tokens, ", "))
 	}
 	if len(plan.Workers) > 0 {
-		fmt.Fprintf(w, "these remote workers of the snapshot may connect, even if they were deleted since: %s\n", strings.Join(plan.Workers, ", "))
+		fmt.Fprintf(w, "these remote workers of the snapshot may connect, even if they were deleted since: %s\n",
+			strings.Join(plan.Workers, ", "))
 	}
 	if plan.SchedulePaused {
 		fmt.Fprintln(w, "the schedule stays paused until orrery resume")

@@ -30,7 +30,9 @@ const fromArchiveHelp = "FILE can also be the address of an archive, such as s3:
 type snapshotSource struct{ location archive.Location }
 
 func (s *snapshotSource) addFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.location.Endpoint, "endpoint", "", "`URL` of the S3 server of an archive; default Amazon S3")
+	cmd.Flags().StringVar(
+		&s.location.Endpoint, "endpoint", "", "`URL` of the S3 server of an archive; default Amazon S3",
+	)
 	cmd.Flags().StringVar(&s.location.Region, "region", "", "region of the bucket of an archive")
 }
 
@@ -46,7 +48,8 @@ func (s snapshotSource) fetch(cmd *cobra.Command, arg string, skipIDs bool) (pat
 	name := ""
 	s.location.URL = arg
 	if i := strings.LastIndex(arg, "/"+archive.SnapshotsFolder); i >= 0 && strings.HasSuffix(arg, ".snapshot") {
-		s.location.URL, name = arg[:i], arg[i+1:]
+		s.location.URL = arg[:i]
+		name = arg[i+1:]
 	}
 	bucket, err := archive.Open(s.location, network.System())
 	if err != nil {
@@ -78,7 +81,9 @@ const archiveListTimeout = 20 * time.Second
 
 // newestSnapshot reads the newest intact snapshot, or only the one with a name. used is the highest id of an execution
 // in any.
-func newestSnapshot(ctx context.Context, b archive.Bucket, name string, report io.Writer) (_ *store.State, used uint64, _ error) {
+func newestSnapshot(
+	ctx context.Context, b archive.Bucket, name string, report io.Writer,
+) (_ *store.State, used uint64, _ error) {
 	listing, cancel := context.WithTimeout(ctx, archiveListTimeout)
 	defer cancel()
 	all, err := archive.Snapshots(listing, b)
@@ -86,7 +91,10 @@ func newestSnapshot(ctx context.Context, b archive.Bucket, name string, report i
 		return nil, 0, err
 	}
 	if len(all) == 0 {
-		return nil, 0, orrery.Errorf(orrery.NotFound, "no snapshot in %s: expected the address that was given to orrery archive set", archive.SnapshotsFolder)
+		return nil, 0, orrery.Errorf(
+			orrery.NotFound, "no snapshot in %s: expected the address that was given to orrery archive set",
+			archive.SnapshotsFolder,
+		)
 	}
 	for _, s := range all {
 		used = max(used, s.LastExecution)

@@ -16,9 +16,13 @@ import (
 )
 
 func TestASnapshotOfALaterReleaseIsKept(t *testing.T) {
-	snapshot := snapshotfile.AppendFrame(nil, snapshotfile.Header, wire.Marshal(&orrerypb.SnapshotHeader{Format: 99, Index: 41}))
+	snapshot := snapshotfile.AppendFrame(
+		nil, snapshotfile.Header, wire.Marshal(&orrerypb.SnapshotHeader{Format: 99, Index: 41}),
+	)
 	snapshot = snapshotfile.AppendFrame(snapshot, snapshotfile.Chunk, []byte("unknown"))
-	snapshot = snapshotfile.AppendFrame(snapshot, snapshotfile.Trailer, wire.Marshal(&orrerypb.SnapshotTrailer{Records: 7}))
+	snapshot = snapshotfile.AppendFrame(
+		snapshot, snapshotfile.Trailer, wire.Marshal(&orrerypb.SnapshotTrailer{Records: 7}),
+	)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/snapshot", func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(snapshot) })
 	mux.HandleFunc("POST /v1/snapshot", func(http.ResponseWriter, *http.Request) {})
@@ -35,7 +39,8 @@ func TestASnapshotOfALaterReleaseIsKept(t *testing.T) {
 	}
 }
 
-// A release's command line saves today's cluster through a worker. Today's server restores that file, and the release's does not.
+// A release's command line saves today's cluster through a worker. Today's server restores that file, and the release's
+// does not.
 func TestAnOldCommandLineBacksUp_upgrade(t *testing.T) {
 	former := longtest.Former(t)
 	programs, err := live.Build{}.Make(t.Context())
@@ -59,7 +64,9 @@ func TestAnOldCommandLineBacksUp_upgrade(t *testing.T) {
 	today := start(programs.Agent, 1)
 	path := filepath.Join(today.dir, "state.snapshot")
 	today.poll(func() error { // until the state is raised
-		_, err := today.try("{name: split, schedule: '@daily', each: {part: [a, b]}, command: 'true'}", "job apply -f -", exitOK)
+		_, err := today.try(
+			"{name: split, schedule: '@daily', each: {part: [a, b]}, command: 'true'}", "job apply -f -", exitOK,
+		)
 		return err
 	})
 	today.do("job run split --wait")
@@ -78,10 +85,13 @@ func TestAnOldCommandLineBacksUp_upgrade(t *testing.T) {
 	old.poll(func() error {
 		return exec.Command(former, "snapshot", "save", filepath.Join(old.dir, "own"), "--addr", old.addr).Run()
 	})
-	if said, err := exec.Command(former, "snapshot", "restore", "--force", path, "--addr", old.addr).CombinedOutput(); err == nil {
+	if said, err := exec.Command(
+		former, "snapshot", "restore", "--force", path, "--addr", old.addr,
+	).CombinedOutput(); err == nil {
 		t.Errorf("the old server has restored it: %s", said)
 	}
-	if said, err := exec.Command(former, "job", "list", "--addr", old.addr).CombinedOutput(); err != nil || strings.Contains(string(said), "split") {
+	if said, err := exec.Command(former, "job", "list", "--addr", old.addr).CombinedOutput(); err != nil ||
+		strings.Contains(string(said), "split") {
 		t.Errorf("the old server does not continue unchanged: %v: %s", err, said)
 	}
 }

@@ -28,9 +28,16 @@ func snapshotOf(t *testing.T, jobs int) []byte {
 	}
 	defer state.Close()
 	for i := range jobs {
-		job := orrery.Job{Name: fmt.Sprint("job", i), Schedule: "0 30 2 * * *", Executor: orrery.ExecutorShell}.WithDefaults(orrery.ClusterConfig{})
+		job := orrery.Job{
+			Name:     fmt.Sprint("job", i),
+			Schedule: "0 30 2 * * *",
+			Executor: orrery.ExecutorShell,
+		}.WithDefaults(orrery.ClusterConfig{})
 		put := &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(job)}}
-		answers, _ := state.Apply(uint64(i+5), 3, &orrerypb.Entry{Term: 3, Commands: []*orrerypb.Command{{AtNs: noon.UnixNano(), Body: put}}})
+		answers, _ := state.Apply(uint64(i+5), 3, &orrerypb.Entry{
+			Term:     3,
+			Commands: []*orrerypb.Command{{AtNs: noon.UnixNano(), Body: put}},
+		})
 		if answers[0].GetCode() != "" {
 			t.Fatal(answers[0].GetText())
 		}
@@ -63,35 +70,48 @@ func TestSnapshots(t *testing.T) {
 	defer server.Close()
 	t.Setenv("ORRERY_ADDR", server.URL)
 
-	if _, stderr, code := run(t, "", "snapshot", "save", path); code != 0 || !strings.Contains(stderr, "2 jobs, 0 executions") {
+	if _, stderr, code := run(t, "", "snapshot", "save", path); code != 0 ||
+		!strings.Contains(stderr, "2 jobs, 0 executions") {
 		t.Fatalf("save: exit code %d, %s", code, stderr)
 	}
 	if stdout, _, code := run(t, "", "snapshot", "save", "-"); code != 0 || stdout != string(snapshot) {
 		t.Errorf("save to stdout: exit code %d, %d bytes, want %d", code, len(stdout), len(snapshot))
 	}
 	stdout, stderr, code := run(t, "", "snapshot", "inspect", path)
-	for _, want := range []string{"INDEX       6\n", "TERM        3\n", "JOBS        2\n", "AT          2027-01-31 12:00:00Z\n", fmt.Sprintf("BYTES       %d\n", len(snapshot))} {
+	for _, want := range []string{
+		"INDEX       6\n",
+		"TERM        3\n",
+		"JOBS        2\n",
+		"AT          2027-01-31 12:00:00Z\n",
+		fmt.Sprintf("BYTES       %d\n", len(snapshot)),
+	} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("inspect: exit code %d, %s; does not say %q:\n%s", code, stderr, want, stdout)
 		}
 	}
-	if _, stderr, code = run(t, "", "snapshot", "restore", path); code != exitUsage || !strings.Contains(stderr, "--force") || restored != nil {
+	_, stderr, code = run(t, "", "snapshot", "restore", path)
+	if code != exitUsage || !strings.Contains(stderr, "--force") || restored != nil {
 		t.Errorf("restore without --force: exit code %d, %s, %d bytes sent", code, stderr, len(restored))
 	}
-	if _, stderr, code = run(t, "", "snapshot", "restore", path, "--force"); code != 0 || len(restored) != len(snapshot) || !strings.Contains(stderr, "older release") {
+	_, stderr, code = run(t, "", "snapshot", "restore", path, "--force")
+	if code != 0 || len(restored) != len(snapshot) || !strings.Contains(stderr, "older release") {
 		t.Errorf("restore: exit code %d, %s, %d bytes sent, want %d", code, stderr, len(restored), len(snapshot))
 	}
 
 	restored = nil
-	if _, stderr, code = run(t, string(snapshot), "snapshot", "restore", "-", "--force"); code != 0 || len(restored) != len(snapshot) {
-		t.Errorf("restore of stdin: exit code %d, %s, %d bytes sent, want %d", code, stderr, len(restored), len(snapshot))
+	_, stderr, code = run(t, string(snapshot), "snapshot", "restore", "-", "--force")
+	if code != 0 || len(restored) != len(snapshot) {
+		t.Errorf("restore of stdin: exit code %d, %s, %d bytes sent, want %d",
+			code, stderr, len(restored), len(snapshot))
 	}
-	if _, stderr, code = run(t, "\ufeff[\r\n{\"name\": \"a\"}]", "snapshot", "restore", "-", "--force"); code != exitUsage || !strings.Contains(stderr, "job import dkron") {
+	_, stderr, code = run(t, "\ufeff[\r\n{\"name\": \"a\"}]", "snapshot", "restore", "-", "--force")
+	if code != exitUsage || !strings.Contains(stderr, "job import dkron") {
 		t.Errorf("an export of Dkron: exit code %d, %s", code, stderr)
 	}
 
 	snapshot = snapshot[:len(snapshot)-5] // truncated
-	if _, stderr, code = run(t, "", "snapshot", "save", path); code == 0 || !strings.Contains(stderr, "received an invalid snapshot") {
+	_, stderr, code = run(t, "", "snapshot", "save", path)
+	if code == 0 || !strings.Contains(stderr, "received an invalid snapshot") {
 		t.Errorf("a truncated snapshot was saved: exit code %d, %s", code, stderr)
 	}
 	if _, _, code = run(t, "", "snapshot", "inspect", path); code != 0 {
@@ -110,10 +130,20 @@ func TestSnapshots(t *testing.T) {
 
 func TestRestoreListsMissedWork(t *testing.T) {
 	var restores []string
-	plan := api.RestorePlan{SchedulePaused: true, Jobs: 3, Runs: 7, Missed: []api.MissedJob{{Job: "bill", From: noon, To: noon, Open: 1, Runs: 2}}, Workers: []string{"till"}}
+	plan := api.RestorePlan{
+		SchedulePaused: true,
+		Jobs:           3,
+		Runs:           7,
+		Missed:         []api.MissedJob{{Job: "bill", From: noon, To: noon, Open: 1, Runs: 2}},
+		Workers:        []string{"till"},
+	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /v1/snapshot:plan", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(plan) })
-	mux.HandleFunc("POST /v1/snapshot", func(_ http.ResponseWriter, r *http.Request) { restores = append(restores, r.URL.RawQuery) })
+	mux.HandleFunc("POST /v1/snapshot:plan", func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(plan)
+	})
+	mux.HandleFunc("POST /v1/snapshot", func(_ http.ResponseWriter, r *http.Request) {
+		restores = append(restores, r.URL.RawQuery)
+	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	t.Setenv("ORRERY_ADDR", server.URL)
@@ -122,8 +152,16 @@ func TestRestoreListsMissedWork(t *testing.T) {
 		{"--force", "all of this is skipped"},
 		{"--force --run-missed", "executions that run because of --run-missed: 7"},
 	} {
-		_, stderr, code := run(t, string(snapshotOf(t, 1)), append([]string{"snapshot", "restore", "-"}, strings.Fields(test.flags)...)...)
-		for _, want := range []string{test.says, "bill  2027-01-31 12:00:00Z", "and 2 more jobs", "the schedule stays paused", "deleted since: till"} {
+		_, stderr, code := run(
+			t, string(snapshotOf(t, 1)), append([]string{"snapshot", "restore", "-"}, strings.Fields(test.flags)...)...,
+		)
+		for _, want := range []string{
+			test.says,
+			"bill  2027-01-31 12:00:00Z",
+			"and 2 more jobs",
+			"the schedule stays paused",
+			"deleted since: till",
+		} {
 			if !strings.Contains(stderr, want) || (code == 0) != (test.flags != "") {
 				t.Errorf("%q: exit code %d, want %q in:\n%s", test.flags, code, want, stderr)
 			}

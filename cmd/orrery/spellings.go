@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// The help and the docs show one spelling of each command. This file has the others: those of earlier releases, which must
-// keep working, and what people try. A guess works if it can mean only one thing, and otherwise points the way.
+// The help and the docs show one spelling of each command. This file has the others: those of earlier releases, which
+// must keep working, and what people try. A guess works if it can mean only one thing, and otherwise points the way.
 
 // synonyms maps a spelling to the command that it runs, with the switches that it implies.
 var synonyms = map[string]string{
@@ -138,7 +138,8 @@ func signpost(name, text string) *cobra.Command {
 func suggestFlagsOf(relative, cmd *cobra.Command) {
 	otherwise := cmd.FlagErrorFunc()
 	cmd.SetFlagErrorFunc(func(failed *cobra.Command, err error) error {
-		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && failed == cmd && relative.Flag(unknown.GetSpecifiedName()) != nil {
+		unknown, ok := errors.AsType[*pflag.NotExistError](err)
+		if ok && failed == cmd && relative.Flag(unknown.GetSpecifiedName()) != nil {
 			return usagef("%w: did you mean %s, which has it?", err, relative.CommandPath())
 		}
 		return otherwise(failed, err)

@@ -15,9 +15,21 @@ func TestSynonymsRunTheirCommands(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", agent.server.URL)
 	t.Setenv("ORRERY_TOKEN", "")
 	arguments := map[string]string{
-		"leave": "--now", "member remove": "two", "raft remove-peer": "--peer-id two", "secret remove": "db --force", "token revoke": "--by anna",
-		"apply": "-f testdata/jobs --scope shop", "plan": "-f testdata/jobs", "run": "backup -p a=1 --key k", "why": "backup --due 02:30", "retry": "12",
-		"job logs": "backup", "job why": "backup", "job wait": "backup 13", "job status": "backup -o json", "pause end": "deploy --missed skip",
+		"leave":            "--now",
+		"member remove":    "two",
+		"raft remove-peer": "--peer-id two",
+		"secret remove":    "db --force",
+		"token revoke":     "--by anna",
+		"apply":            "-f testdata/jobs --scope shop",
+		"plan":             "-f testdata/jobs",
+		"run":              "backup -p a=1 --key k",
+		"why":              "backup --due 02:30",
+		"retry":            "12",
+		"job logs":         "backup",
+		"job why":          "backup",
+		"job wait":         "backup 13",
+		"job status":       "backup -o json",
+		"pause end":        "deploy --missed skip",
 	}
 	same := map[string]string{
 		"job ls":                          "job list",
@@ -52,20 +64,30 @@ func TestSynonymsRunTheirCommands(t *testing.T) {
 }
 
 func TestHelpShowsOneSpelling(t *testing.T) {
-	for _, spelling := range slices.Concat(slices.Collect(maps.Keys(synonyms)), slices.Collect(maps.Keys(signposts)), []string{"job ls"}) {
+	for _, spelling := range slices.Concat(
+		slices.Collect(maps.Keys(synonyms)),
+		slices.Collect(maps.Keys(signposts)),
+		[]string{"job ls"},
+	) {
 		words := strings.Fields(spelling)
 		name := words[len(words)-1]
-		if help, _, _ := run(t, "", append(words[:len(words)-1], "--help")...); strings.Contains(help, "\n  "+name+" ") {
+		help, _, _ := run(t, "", append(words[:len(words)-1], "--help")...)
+		if strings.Contains(help, "\n  "+name+" ") {
 			t.Errorf("the help lists %s", spelling)
 		}
 	}
-	for spelling, command := range map[string]string{"token revoke": "token delete", "apply": "job apply", "job ls": "job list"} {
+	for spelling, command := range map[string]string{
+		"token revoke": "token delete",
+		"apply":        "job apply",
+		"job ls":       "job list",
+	} {
 		help, _, _ := run(t, "", append(strings.Fields(spelling), "--help")...)
 		if !strings.Contains(help, "Usage:\n  orrery "+command+" ") || strings.Contains(help, "Aliases") {
 			t.Errorf("the help of %s:\n%s", spelling, help)
 		}
 	}
-	if help, _, _ := run(t, "", "--help"); !strings.Contains(help, "\nDaily work:\n  booking") || strings.Contains(help, "Additional Commands") {
+	help, _, _ := run(t, "", "--help")
+	if !strings.Contains(help, "\nDaily work:\n  booking") || strings.Contains(help, "Additional Commands") {
 		t.Errorf("not every command has a heading:\n%s", help)
 	}
 }
@@ -94,13 +116,15 @@ func TestRolesInTheirReleasedSpelling(t *testing.T) {
 		"--role read --offline --expires 1d": "do not expire",
 		"--scope shop":                       "add --role",
 	} {
-		if _, said, _ := run(t, "", append([]string{"token", "create", "ci"}, strings.Fields(flags)...)...); !strings.Contains(said, want) {
+		_, said, _ := run(t, "", append([]string{"token", "create", "ci"}, strings.Fields(flags)...)...)
+		if !strings.Contains(said, want) {
 			t.Errorf("%q: %s\nwant %s", flags, said, want)
 		}
 	}
 	agent := newFakeAgent(t)
 	for flags, admin := range map[string]bool{"": false, "--role write": false, "--role admin": true, "--admin": true} {
-		_, said, code := run(t, "a long value", append([]string{"secret", "set", "db", "--addr", agent.server.URL}, strings.Fields(flags)...)...)
+		_, said, code := run(t, "a long value", append([]string{"secret", "set", "db", "--addr", agent.server.URL},
+			strings.Fields(flags)...)...)
 		if code != exitOK || agent.secret.Admin != admin {
 			t.Errorf("%q: exit code %d, admin %t: %s", flags, code, agent.secret.Admin, said)
 		}

@@ -35,8 +35,21 @@ func hostile(t *testing.T) string {
 			t.Error(err)
 		}
 	}
-	x := api.Execution{ID: "1", JobName: "a", State: "succeeded", Success: true, Attempt: 1, Reason: escape, NodeName: "\u009b2J" + escape}
-	job := api.Job{Name: "a", DisplayName: "\u009b2J\u202e" + escape, Schedule: escape, ExecutorConfig: map[string]string{"command": escape + "\nx"}}
+	x := api.Execution{
+		ID:       "1",
+		JobName:  "a",
+		State:    "succeeded",
+		Success:  true,
+		Attempt:  1,
+		Reason:   escape,
+		NodeName: "\u009b2J" + escape,
+	}
+	job := api.Job{
+		Name:           "a",
+		DisplayName:    "\u009b2J\u202e" + escape,
+		Schedule:       escape,
+		ExecutorConfig: map[string]string{"command": escape + "\nx"},
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/jobs", func(w http.ResponseWriter, _ *http.Request) { answer(w, []api.Job{job}) })
 	mux.HandleFunc("GET /v1/jobs/a", func(w http.ResponseWriter, _ *http.Request) { answer(w, job) })
@@ -53,7 +66,9 @@ func hostile(t *testing.T) string {
 			return
 		}
 		w.Header().Set("Content-Type", "text/event-stream")
-		for kind, data := range map[string]any{"output": api.OutputEvent{Stream: "stdout", Data: "wrong", Raw: []byte(bold + escape)}} {
+		for kind, data := range map[string]any{
+			"output": api.OutputEvent{Stream: "stdout", Data: "wrong", Raw: []byte(bold + escape)},
+		} {
 			text, _ := json.Marshal(data)
 			fmt.Fprintf(w, "event: %s\ndata: %s\n\n", kind, text)
 		}
@@ -120,8 +135,18 @@ func TestTablesFitTheTerminal(t *testing.T) {
 
 // The progress line must be redrawn in place, although the terminal filter escapes cursor movements.
 func TestRehearsalProgressStaysOnOneLine(t *testing.T) {
-	got := onScreen(t, "rehearse", "--crontab", "testdata/rehearsal/shop.crontab", "--for", "1h", "--members", "testdata/rehearsal/members.yml")
-	if !strings.Contains(got, "rehearsing:") || strings.Contains(got, "\nrehearsing:") || strings.Contains(got, `\u001b`) {
+	got := onScreen(t,
+		"rehearse",
+		"--crontab",
+		"testdata/rehearsal/shop.crontab",
+		"--for",
+		"1h",
+		"--members",
+		"testdata/rehearsal/members.yml",
+	)
+	if !strings.Contains(got, "rehearsing:") ||
+		strings.Contains(got, "\nrehearsing:") ||
+		strings.Contains(got, `\u001b`) {
 		t.Errorf("the terminal got %q", got)
 	}
 }
@@ -169,7 +194,9 @@ func TestFilesGetExactOutput(t *testing.T) {
 func TestOnlyPlainNamesAreCompleted(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode([]api.Job{{Name: "täglich.1"}, {Name: "$(touch x)"}, {Name: "-rf"}, {Name: "a`b`"}, {Name: "a\nb"}})
+		_ = json.NewEncoder(w).Encode([]api.Job{
+			{Name: "täglich.1"}, {Name: "$(touch x)"}, {Name: "-rf"}, {Name: "a`b`"}, {Name: "a\nb"},
+		})
 	}))
 	t.Cleanup(server.Close)
 	t.Setenv("ORRERY_ADDR", server.URL)
@@ -183,11 +210,15 @@ func TestAnExportWithoutSecretsWarns(t *testing.T) {
 	env := "A=[redacted]"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode([]api.Job{{Name: "a", Executor: "shell", ExecutorConfig: map[string]string{"env": env}}, {Name: "b"}})
+		_ = json.NewEncoder(w).Encode([]api.Job{
+			{Name: "a", Executor: "shell", ExecutorConfig: map[string]string{"env": env}},
+			{Name: "b"},
+		})
 	}))
 	t.Cleanup(server.Close)
 	t.Setenv("ORRERY_ADDR", server.URL)
-	if _, stderr, _ := run(t, "", "job", "export"); !strings.Contains(stderr, "1 of 2 jobs have [redacted] in place of secrets") {
+	_, stderr, _ := run(t, "", "job", "export")
+	if !strings.Contains(stderr, "1 of 2 jobs have [redacted] in place of secrets") {
 		t.Errorf("says %q", stderr)
 	}
 	env = "A=1"
@@ -221,14 +252,20 @@ func TestConfirmationOnATerminal(t *testing.T) {
 		{"pause", "\n", exitFailed, pause + "orrery: aborted: nothing was changed\n"},
 		{"pause -y", "\n", exitOK, paused},
 		{"secret delete db", "\n", exitFailed, "Delete db? [y/N] orrery: aborted: nothing was changed\n"},
-		{"secret remove db", "\n", exitConflict, `orrery: delete db: secret "db": jobs refer to it, and would fail without: a` + "\n"},
+		{
+			"secret remove db",
+			"\n",
+			exitConflict,
+			`orrery: delete db: secret "db": jobs refer to it, and would fail without: a` + "\n",
+		},
 		{"job delete tidy -y", "\n", exitOK, tidy + "deleted tidy\n"},
 	} {
 		var stderr bytes.Buffer
 		args := append(strings.Fields(test.command), "--addr", agent.server.URL)
 		code := execute(context.Background(), args, typing(t, test.typed), io.Discard, &stderr)
 		if code != test.code || stderr.String() != test.want {
-			t.Errorf("%s, %q: exit code %d, want %d; got %q, want %q", test.command, test.typed, code, test.code, stderr.String(), test.want)
+			t.Errorf("%s, %q: exit code %d, want %d; got %q, want %q",
+				test.command, test.typed, code, test.code, stderr.String(), test.want)
 		}
 	}
 }
@@ -236,9 +273,22 @@ func TestConfirmationOnATerminal(t *testing.T) {
 func TestResumeAsksWhatToRun(t *testing.T) {
 	agent := newFakeAgent(t)
 	const end = "POST /v1/pauses/deploy/end"
-	for typed, want := range map[string]string{"": end, "y\n": end, "Skip\n": end + "?missed=skip", "once\n": end + "?missed=once", "\n": "", "some\n": ""} {
+	for typed, want := range map[string]string{
+		"":       end,
+		"y\n":    end,
+		"Skip\n": end + "?missed=skip",
+		"once\n": end + "?missed=once",
+		"\n":     "",
+		"some\n": "",
+	} {
 		agent.reset()
-		code := execute(t.Context(), []string{"resume", "deploy", "--addr", agent.server.URL}, typing(t, typed), io.Discard, io.Discard)
+		code := execute(
+			t.Context(),
+			[]string{"resume", "deploy", "--addr", agent.server.URL},
+			typing(t, typed),
+			io.Discard,
+			io.Discard,
+		)
 		got := ""
 		for _, request := range agent.asked {
 			if strings.HasPrefix(request, "POST") {

@@ -26,7 +26,14 @@ import (
 )
 
 func tokenCommand() *cobra.Command {
-	return group("token", "Create, list and delete API tokens", tokenCreateCommand(), tokenListCommand(), tokenDeleteCommand(), tokenExchangeCommand())
+	return group(
+		"token",
+		"Create, list and delete API tokens",
+		tokenCreateCommand(),
+		tokenListCommand(),
+		tokenDeleteCommand(),
+		tokenExchangeCommand(),
+	)
 }
 
 func tokenCreateCommand() *cobra.Command {
@@ -49,7 +56,9 @@ func tokenCreateCommand() *cobra.Command {
 			"  orrery token create root --role admin --file /etc/orrery/tokens",
 		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		request.Name, request.Hash, request.Scope = names[0], auth.HashOf(token), strings.Join(scopes, ",")
+		request.Hash = auth.HashOf(token)
+		request.Name = names[0]
+		request.Scope = strings.Join(scopes, ",")
 		created, err := c.CreateToken(cmd.Context(), request)
 		if err != nil {
 			return err
@@ -59,7 +68,8 @@ func tokenCreateCommand() *cobra.Command {
 			printWorkerSteps(cmd.ErrOrStderr(), created, c.Address())
 			return nil
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; it has the role %s in scope %s until %s\n", created.Role, created.Scope, created.ExpiresAt.Format(time.DateOnly))
+		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; it has the role %s in scope %s until %s\n",
+			created.Role, created.Scope, created.ExpiresAt.Format(time.DateOnly))
 		return nil
 	})
 	inCluster := cmd.RunE
@@ -68,11 +78,14 @@ func tokenCreateCommand() *cobra.Command {
 		case worker && (file != "" || offline):
 			return usagef("--role worker cannot be combined with --file or --offline: only a token of the cluster admits remote workers")
 		case worker && len(request.Tags) == 0:
-			return usagef("--role worker needs a --tag, such as --tag site=berlin: its workers get only the jobs that name one")
+			return usagef(
+				"--role worker needs a --tag, such as --tag site=berlin: its workers get only the jobs that name one",
+			)
 		case !worker && len(request.Tags) > 0:
 			return usagef("--tag needs --role worker")
 		}
-		if token = auth.NewToken(); stdin {
+		token = auth.NewToken()
+		if stdin {
 			data, err := readAll(cmd.InOrStdin(), "-", maxImportedToken)
 			if err != nil {
 				return err
@@ -91,7 +104,9 @@ func tokenCreateCommand() *cobra.Command {
 			return usagef("--scope cannot be combined with --file or --offline: a token of the configuration has its role in all scopes")
 		}
 		if request.Expires != 0 {
-			return usagef("--expires needs --role, without --file and --offline: tokens of the configuration do not expire")
+			return usagef(
+				"--expires needs --role, without --file and --offline: tokens of the configuration do not expire",
+			)
 		}
 		if request.Role == "" && !cmd.Flags().Changed("scope") {
 			roles = []string{"read"}
@@ -99,13 +114,22 @@ func tokenCreateCommand() *cobra.Command {
 		return printTokenLine(cmd, names[0], flag, strings.Join(roles, "+"), token, file)
 	}
 	f := cmd.Flags()
-	f.StringVar(&request.Role, "role", "", "read, run, write or admin, each including those before it; or ping, proxy or worker")
+	f.StringVar(
+		&request.Role,
+		"role",
+		"",
+		"read, run, write or admin, each including those before it; or ping, proxy or worker",
+	)
 	completeFlag(cmd, "role", "read", "run", "write", "admin", "ping", "proxy", "worker")
 	f.Var((*tagsFlag)(&request.Tags), "tag", "with --role worker: a tag of its workers; repeatable")
-	f.StringSliceVar(&scopes, "scope", nil, "a defined `scope`, or '*' for all (default: the only one that you administer)")
+	f.StringSliceVar(
+		&scopes, "scope", nil, "a defined `scope`, or '*' for all (default: the only one that you administer)",
+	)
 	f.Var((*daysFlag)(&request.Expires), "expires", "how long a token of the cluster is valid, at most a year")
 	f.Lookup("expires").DefValue = "90d"
-	f.StringVar(&file, "file", "", "create a token of the configuration, and append its line to this file, for api-token-file")
+	f.StringVar(
+		&file, "file", "", "create a token of the configuration, and append its line to this file, for api-token-file",
+	)
 	f.BoolVar(&offline, "offline", false, "create a token of the configuration, and print its line to stderr")
 	f.BoolVar(&stdin, "stdin", false, "read an existing token from stdin, such as the ping key of another service")
 	return cmd
@@ -131,7 +155,8 @@ func (t *tagsFlag) Set(text string) error {
 	return nil
 }
 
-// printWorkerSteps says how to get from a new token to a job on a remote worker. address is where the token was created.
+// printWorkerSteps says how to get from a new token to a job on a remote worker. address is where the
+// token was created.
 func printWorkerSteps(w io.Writer, t api.Token, address string) {
 	connect := "https://ADDRESS-OF-THE-API"
 	if u, err := url.Parse(address); err == nil && u.Scheme == "https" {
@@ -144,7 +169,8 @@ func printWorkerSteps(w io.Writer, t api.Token, address string) {
 	fmt.Fprintf(w, "the token is shown only once; it admits remote workers until %s\n"+
 		"on each worker, save it as /etc/orrery/token, put this in orrery.yml, and start the agent:\n\n"+
 		"connect: %s\nconnect-token-file: /etc/orrery/token\n\n"+
-		"they get only the %s that name one of these tags: %s\n", t.ExpiresAt.Format(time.DateOnly), connect, jobs, joinTags(t.Tags))
+		"they get only the %s that name one of these tags: %s\n",
+		t.ExpiresAt.Format(time.DateOnly), connect, jobs, joinTags(t.Tags))
 }
 
 // An imported token must be too long to guess: the ping keys of Healthchecks have 22 characters.
@@ -170,7 +196,8 @@ func printTokenLine(cmd *cobra.Command, name, flag, roles, token, file string) e
 			return fmt.Errorf("--file: %w", err)
 		}
 		fmt.Fprintln(cmd.OutOrStdout(), token)
-		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; members accept it with api-token-file: %s\n", file)
+		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; members accept it with api-token-file: %s\n",
+			file)
 		return nil
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), token)
@@ -197,14 +224,23 @@ func appendLine(path, line string) error {
 func tokenListCommand() *cobra.Command {
 	var scope string
 	list := func(c *client.Client, ctx context.Context) ([]api.Token, error) { return c.Tokens(ctx, scope) }
-	cmd := listCommand("list", "List the cluster's tokens and logins, and when they were last used", false, list, func(all []api.Token) printer.Table {
-		t := printer.Table{Columns: []string{"ID", "NAME", "SCOPE", "ROLE", "BY", "EXPIRES", "LAST USED", "TAGS", "WORKERS"}}
-		for _, token := range all {
-			t.Add(token.ID, token.Name, orDash(token.Scope), cmp.Or(token.Role, "login"), token.By, token.ExpiresAt, cmp.Or(token.LastUsed, "never"),
-				orDash(joinTags(token.Tags)), orDash(len(token.Workers)))
-		}
-		return t.WithoutEmpty("TAGS", "WORKERS")
-	})
+	cmd := listCommand(
+		"list",
+		"List the cluster's tokens and logins, and when they were last used",
+		false,
+		list,
+		func(all []api.Token) printer.Table {
+			t := printer.Table{
+				Columns: []string{"ID", "NAME", "SCOPE", "ROLE", "BY", "EXPIRES", "LAST USED", "TAGS", "WORKERS"},
+			}
+			for _, token := range all {
+				t.Add(token.ID, token.Name, orDash(token.Scope), cmp.Or(token.Role, "login"),
+					token.By, token.ExpiresAt, cmp.Or(token.LastUsed, "never"),
+					orDash(joinTags(token.Tags)), orDash(len(token.Workers)))
+			}
+			return t.WithoutEmpty("TAGS", "WORKERS")
+		},
+	)
 	cmd.Flags().StringVar(&scope, "scope", "", "list only the tokens of this scope")
 	return cmd
 }
@@ -223,13 +259,14 @@ func tokenDeleteCommand() *cobra.Command {
 			return namesOf(all, func(t api.Token) string { return t.Name }), err
 		}),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
-		if (by == "") == (len(given) == 0) || by != "" && scope != "" {
+		if (by == "") == (len(given) == 0) || (by != "" && scope != "") {
 			return usagef("expected either the name or id of a token, or only --by")
 		}
 		if by != "" {
 			revoked, err := c.RevokeTokensBy(cmd.Context(), by)
 			if revoked.LoginsLeft > 0 {
-				return orrery.Errorf(client.Denied, "tokens deleted: %d, but %s", len(revoked.IDs), store.DescribeLoginLeft(by))
+				return orrery.Errorf(client.Denied, "tokens deleted: %d, but %s",
+					len(revoked.IDs), store.DescribeLoginLeft(by))
 			}
 			return printOnSuccess(cmd, err, fmt.Sprintf("tokens and logins deleted: %d", len(revoked.IDs)))
 		}
@@ -237,7 +274,8 @@ func tokenDeleteCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		switch all = slices.DeleteFunc(all, func(t api.Token) bool { return t.Name != given[0] && t.ID != given[0] }); len(all) {
+		all = slices.DeleteFunc(all, func(t api.Token) bool { return t.Name != given[0] && t.ID != given[0] })
+		switch len(all) {
 		case 0:
 			return orrery.Errorf(orrery.NotFound, "no token %q: see orrery token list", given[0])
 		case 1:
@@ -245,36 +283,44 @@ func tokenDeleteCommand() *cobra.Command {
 		}
 		return usagef("%d tokens match %q: add --scope, or give the id from orrery token list", len(all), given[0])
 	})
-	cmd.Flags().StringVar(&by, "by", "", "delete the logins of this person, and all tokens that the person has created under any name")
+	cmd.Flags().StringVar(
+		&by, "by", "", "delete the logins of this person, and all tokens that the person has created under any name",
+	)
 	cmd.Flags().StringVar(&scope, "scope", "", "scope of the token, if its name is in several")
 	return cmd
 }
 
 func whoamiCommand() *cobra.Command {
-	return listCommand("whoami", "Show who you are to the cluster, and your roles", false, (*client.Client).Session, func(s api.Session) printer.Table {
-		t := printer.Table{Columns: []string{"NAME", s.Name}, NoTruncate: true}
-		if s.Person != "" {
-			t.Add("PERSON", s.Person)
-		}
-		t.Add("WAY IN", orDash(s.Way))
-		if !s.ExpiresAt.IsZero() {
-			t.Add("EXPIRES", s.ExpiresAt)
-		}
-		if s.Roles == nil { // an older release
-			s.Roles = []api.Grant{{Scope: orrery.AllScopes, Role: s.Scope}}
-		}
-		if len(s.Roles) == 0 {
-			t.Add("ROLE", "none: no scope names your groups or your address")
-		}
-		for _, g := range s.Roles {
-			text := g.Role + " in " + g.Scope
-			if g.Group != "" {
-				text += ", through " + g.Group
+	return listCommand(
+		"whoami",
+		"Show who you are to the cluster, and your roles",
+		false,
+		(*client.Client).Session,
+		func(s api.Session) printer.Table {
+			t := printer.Table{Columns: []string{"NAME", s.Name}, NoTruncate: true}
+			if s.Person != "" {
+				t.Add("PERSON", s.Person)
 			}
-			t.Add("ROLE", text)
-		}
-		return t
-	})
+			t.Add("WAY IN", orDash(s.Way))
+			if !s.ExpiresAt.IsZero() {
+				t.Add("EXPIRES", s.ExpiresAt)
+			}
+			if s.Roles == nil { // an older release
+				s.Roles = []api.Grant{{Scope: orrery.AllScopes, Role: s.Scope}}
+			}
+			if len(s.Roles) == 0 {
+				t.Add("ROLE", "none: no scope names your groups or your address")
+			}
+			for _, g := range s.Roles {
+				text := g.Role + " in " + g.Scope
+				if g.Group != "" {
+					text += ", through " + g.Group
+				}
+				t.Add("ROLE", text)
+			}
+			return t
+		},
+	)
 }
 
 func scopeTable(all []api.NamedView) printer.Table {
@@ -282,7 +328,10 @@ func scopeTable(all []api.NamedView) printer.Table {
 	cell := func(groups []string) string { return usersCell(groups, len(groups)) }
 	for _, v := range all {
 		quotas := orDash(strings.Join(namesOf(v.Quotas, api.QuotaUse.String), ", "))
-		t.Add(v.Name, v.Text, cell(v.Definition.Admin), cell(v.Definition.Write), cell(v.Definition.Run), cell(v.Definition.Read), quotas)
+		t.Add(
+			v.Name, v.Text, cell(v.Definition.Admin), cell(v.Definition.Write),
+			cell(v.Definition.Run), cell(v.Definition.Read), quotas,
+		)
 	}
 	return t.WithoutEmpty("QUOTAS")
 }

@@ -11,12 +11,22 @@ import (
 
 func TestCommandsShowARemoteWorkerAndItsToken_long(t *testing.T) {
 	g := newGuarded(t)
-	token, err := g.try("", "token create berlin --role worker --tag site=berlin", 0, "connect-token-file: ", "jobs of any scope that name one of these tags: site=berlin")
+	token, err := g.try(
+		"",
+		"token create berlin --role worker --tag site=berlin",
+		0,
+		"connect-token-file: ",
+		"jobs of any scope that name one of these tags: site=berlin",
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	worker := exec.CommandContext(t.Context(), g.program, "agent", "--node-name", "till", "--data-dir", "data", "--connect", g.url, "--connect-token", strings.TrimSpace(token))
-	worker.Dir, worker.Cancel = t.TempDir(), func() error { return worker.Process.Signal(syscall.SIGTERM) }
+	worker := exec.CommandContext(
+		t.Context(), g.program, "agent", "--node-name", "till", "--data-dir", "data",
+		"--connect", g.url, "--connect-token", strings.TrimSpace(token),
+	)
+	worker.Dir = t.TempDir()
+	worker.Cancel = func() error { return worker.Process.Signal(syscall.SIGTERM) }
 	if err := worker.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -58,7 +58,8 @@ func topCommand() *cobra.Command {
 
 // loadTopView loads everything that top shows.
 func loadTopView(ctx context.Context, c *client.Client) (v topView, err error) {
-	if v.Overview, err = c.Overview(ctx); err != nil || v.JobsUnknown {
+	v.Overview, err = c.Overview(ctx)
+	if err != nil || v.JobsUnknown {
 		return v, err
 	}
 	v.running, err = c.Running(ctx, maxRunning)
@@ -99,7 +100,8 @@ func watchTop(cmd *cobra.Command, c *client.Client, terminal *os.File, every tim
 		select {
 		case a := <-answers:
 			if !paused {
-				if shown.err = a.err; a.err == nil {
+				shown.err = a.err
+				if a.err == nil {
 					shown = a.view
 				}
 				shown.draw(terminal)
@@ -281,14 +283,19 @@ func (v *topView) summary(now time.Time) []styledLine {
 	if v.Leader != "" {
 		leader = v.Leader + " has been leader for " + api.Ago(v.Since, now)
 	}
-	all = append(all, styledLine{fmt.Sprintf("%s; %d of %d members reachable", leader, v.Members-len(v.Failed), v.Members), faint})
+	all = append(all, styledLine{
+		fmt.Sprintf("%s; %d of %d members reachable", leader, v.Members-len(v.Failed), v.Members), faint,
+	})
 	switch {
 	case v.JobsUnknown:
 	case v.At.IsZero(): // from a member of an older release
 		all = append(all, styledLine{fmt.Sprintf("jobs: %d; running or waiting executions: %d", v.Jobs, v.Open), faint})
 	default:
-		all = append(all, styledLine{fmt.Sprintf("jobs: %d; running: %d, waiting: %d, retrying: %d; in the last hour: %d succeeded, %d failed",
-			v.Jobs, v.Running, v.Waiting, v.Retrying, v.LastHour.Succeeded, v.LastHour.Failed+v.LastHour.Lost), faint})
+		all = append(all, styledLine{
+			fmt.Sprintf("jobs: %d; running: %d, waiting: %d, retrying: %d; in the last hour: %d succeeded, %d failed",
+				v.Jobs, v.Running, v.Waiting, v.Retrying, v.LastHour.Succeeded, v.LastHour.Failed+v.LastHour.Lost),
+			faint,
+		})
 	}
 	return all
 }
@@ -306,7 +313,10 @@ func (v *topView) sections(now time.Time) (all []topSection) {
 			all = append(all, topSection{t, max(total, len(t.Rows))})
 		}
 	}
-	attention := printer.Table{Columns: []string{"ATTENTION", "FOR", "SINCE", "CAUSE", "CURE", "LAST LINE"}, Optional: []string{"LAST LINE", "SINCE"}}
+	attention := printer.Table{
+		Columns:  []string{"ATTENTION", "FOR", "SINCE", "CAUSE", "CURE", "LAST LINE"},
+		Optional: []string{"LAST LINE", "SINCE"},
+	}
 	listed := map[string]bool{}
 	for _, a := range v.Attention {
 		since := "-"
@@ -331,8 +341,13 @@ func (v *topView) sections(now time.Time) (all []topSection) {
 		waits.Add(w.Count, w.Why)
 	}
 	add(waits, 0)
-	running := printer.Table{Columns: []string{"RUNNING", "FOR", "MEMBER", "ATTEMPT", "EXECUTION"}, Optional: []string{"ATTEMPT", "MEMBER"}}
-	slices.SortStableFunc(v.running, func(x, y api.Execution) int { return cmp.Or(x.StartedAt.Compare(y.StartedAt), cmp.Compare(x.ID, y.ID)) })
+	running := printer.Table{
+		Columns:  []string{"RUNNING", "FOR", "MEMBER", "ATTEMPT", "EXECUTION"},
+		Optional: []string{"ATTEMPT", "MEMBER"},
+	}
+	slices.SortStableFunc(v.running, func(x, y api.Execution) int {
+		return cmp.Or(x.StartedAt.Compare(y.StartedAt), cmp.Compare(x.ID, y.ID))
+	})
 	for _, x := range v.running {
 		running.Add(x.JobName, api.Ago(x.StartedAt, now), orDash(x.NodeName), x.Attempt, x.ID)
 	}

@@ -53,7 +53,8 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 				t.Errorf("%v: the terminal was %+v, and is %+v", err, before, after)
 			}
 			terminal.Close()
-			if got := <-shown; !strings.HasPrefix(got, enterScreen+"\x1b[H\x1b[") || !strings.Contains(got, "All is well") {
+			got := <-shown
+			if !strings.HasPrefix(got, enterScreen+"\x1b[H\x1b[") || !strings.Contains(got, "All is well") {
 				t.Errorf("%q", got)
 			}
 		})
@@ -63,7 +64,10 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 // A file gets one screen.
 func TestTopWithoutATerminal(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", newFakeAgent(t).server.URL)
-	for token, want := range map[string][]string{"": {"All is well\n", "jobs: 3; running or waiting executions: 2\n", "RUNNING", "NEXT", "backup  12m\n"}, "ill": {"2 things need attention\n", "4 of 5 members reachable", "- job backup failed"}} {
+	for token, want := range map[string][]string{
+		"":    {"All is well\n", "jobs: 3; running or waiting executions: 2\n", "RUNNING", "NEXT", "backup  12m\n"},
+		"ill": {"2 things need attention\n", "4 of 5 members reachable", "- job backup failed"},
+	} {
 		stdout, stderr, code := run(t, "", "top", "--token", token)
 		for _, part := range want {
 			if code != exitOK || !strings.Contains(stdout, part) {
@@ -75,9 +79,28 @@ func TestTopWithoutATerminal(t *testing.T) {
 
 // On any terminal, every list is shown and no line is too long.
 func TestTopFitsTheTerminal(t *testing.T) {
-	v := topView{Overview: api.Overview{Status: api.Status{Member: "a", Leader: "a", Members: 3, AllAttention: 21, OtherProblems: []string{"member b does not answer"}, Problems: []string{"member b does not answer", "job x failed 5m ago: exit code 3"}}, At: noon, Running: 70}}
+	v := topView{
+		Overview: api.Overview{
+			Status: api.Status{
+				Member:        "a",
+				Leader:        "a",
+				Members:       3,
+				AllAttention:  21,
+				OtherProblems: []string{"member b does not answer"},
+				Problems:      []string{"member b does not answer", "job x failed 5m ago: exit code 3"},
+			},
+			At:      noon,
+			Running: 70,
+		},
+	}
 	for range 20 {
-		v.Attention = append(v.Attention, api.Attention{Job: "x", Kind: "failed", Since: noon, Cause: "exit code 3", LastLine: escape + strings.Repeat("long ", 50)})
+		v.Attention = append(v.Attention, api.Attention{
+			Job:      "x",
+			Kind:     "failed",
+			Since:    noon,
+			Cause:    "exit code 3",
+			LastLine: escape + strings.Repeat("long ", 50),
+		})
 		v.running = append(v.running, api.Execution{JobName: "y", ID: "7", StartedAt: noon})
 		v.Waits = append(v.Waits, api.Wait{Why: "no member has role=db", Count: 3})
 		v.Next = append(v.Next, api.UpcomingStart{Job: "z", At: noon.Add(time.Hour)})
@@ -90,7 +113,10 @@ func TestTopFitsTheTerminal(t *testing.T) {
 		}
 		text.WriteString(line.text + "\n")
 	}
-	for _, want := range []string{"2 things need attention", "- member b does not answer", "a has been leader for ", "ATTENTION", "WAITING", "RUNNING", "NEXT", "z "} {
+	for _, want := range []string{
+		"2 things need attention", "- member b does not answer",
+		"a has been leader for ", "ATTENTION", "WAITING", "RUNNING", "NEXT", "z ",
+	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is missing", want)
 		}
@@ -117,6 +143,7 @@ func TestTopLeavesOutOnlyTheProblemsThatItLists(t *testing.T) {
 		}
 	}
 	expect("- job f runs on both sides\n- job f failed") // an older release has no list
-	v.Attention, v.AllAttention = []api.Attention{{Job: "f", Kind: "failed", Stranded: []string{"g"}}}, 9
+	v.Attention = []api.Attention{{Job: "f", Kind: "failed", Stranded: []string{"g"}}}
+	v.AllAttention = 9
 	expect("- job f runs on both sides\nATTENTION FOR SINCE CAUSE CURE and 7 more")
 }

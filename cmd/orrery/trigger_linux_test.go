@@ -31,7 +31,8 @@ func TestARepeatedDeliveryRunsOnce_long(t *testing.T) {
 		delivery, commit, key string
 		want                  int
 	}{{"1", "abc", key, 202}, {"1", "abc", key, 202}, {"2", "bad", "another key", 401}, {"3", "def", key, 202}} {
-		body := fmt.Sprintf(`{"ref": "main", "head_commit": {"id": %q, "message": %q}}`, call.commit, strings.Repeat("long ", 20_000))
+		body := fmt.Sprintf(`{"ref": "main", "head_commit": {"id": %q, "message": %q}}`,
+			call.commit, strings.Repeat("long ", 20_000))
 		if status := s.deliver("deploy", call.key, call.delivery, body); status != call.want {
 			t.Errorf("%v: got %d", call, status)
 		}
@@ -43,7 +44,9 @@ func TestARepeatedDeliveryRunsOnce_long(t *testing.T) {
 func (s session) deliver(job, key, delivery, body string) int {
 	signature := hmac.New(sha256.New, []byte(key))
 	signature.Write([]byte(body))
-	r, _ := http.NewRequestWithContext(s.Context(), http.MethodPost, s.addr+"/v1/jobs/"+job+"/run", strings.NewReader(body))
+	r, _ := http.NewRequestWithContext(
+		s.Context(), http.MethodPost, s.addr+"/v1/jobs/"+job+"/run", strings.NewReader(body),
+	)
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-GitHub-Delivery", delivery)
 	r.Header.Set("X-Hub-Signature-256", fmt.Sprintf("sha256=%x", signature.Sum(nil)))
@@ -67,7 +70,9 @@ func TestAFileStartsAJob_long(t *testing.T) {
 func TestANotificationNamesItsFile_long(t *testing.T) {
 	s := newSession(t)
 	got := make(chan string, 8)
-	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got <- r.URL.Query().Get("about") }))
+	receiver := httptest.NewServer(
+		http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got <- r.URL.Query().Get("about") }),
+	)
 	defer receiver.Close()
 	s.apply(`{name: load, triggers: [{file: "DIR/*.csv", settle: 1s}], params: {mode: {default: full}}, command: "false",
   notify: {after: {url: "` + receiver.URL + `/?about={{.Values}}+{{.File}}"}}}`)
@@ -88,7 +93,13 @@ func TestANotificationNamesItsFile_long(t *testing.T) {
 }
 
 func startNATS(t *testing.T) (*natsserver.Server, jetstream.JetStream) {
-	broker, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoSigs: true})
+	broker, err := natsserver.NewServer(&natsserver.Options{
+		Host:      "127.0.0.1",
+		Port:      natsserver.RANDOM_PORT,
+		JetStream: true,
+		StoreDir:  t.TempDir(),
+		NoSigs:    true,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,10 +120,14 @@ func startNATS(t *testing.T) (*natsserver.Server, jetstream.JetStream) {
 func TestMessagesStartAJobInOrder_long(t *testing.T) {
 	s := newSession(t)
 	broker, streams := startNATS(t)
-	s.apply(`{name: order, triggers: [{nats: {url: "` + broker.ClientURL() + `", subject: orders.new}}], overlap: skip, params: {id: {type: number}}, command: "echo $id >> DIR/orders"}`)
+	s.apply(
+		`{name: order, triggers: [{nats: {url: "` + broker.ClientURL() +
+			`", subject: orders.new}}], overlap: skip, params: {id: {type: number}}, command: "echo $id >> DIR/orders"}`,
+	)
 	s.poll(func() error { _, err := s.try("", "status", exitFailed, "order.*stream"); return err })
 
-	if _, err := streams.CreateStream(t.Context(), jetstream.StreamConfig{Name: "shop", Subjects: []string{"orders.>"}}); err != nil {
+	_, err := streams.CreateStream(t.Context(), jetstream.StreamConfig{Name: "shop", Subjects: []string{"orders.>"}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	for _, body := range []string{`{"id": 1}`, "not JSON", `{"id": 2, "more": true}`} {
@@ -123,7 +138,10 @@ func TestMessagesStartAJobInOrder_long(t *testing.T) {
 	s.untilFile("orders", "1", "2")
 	s.do("execution list order", `failed +parameters`)
 
-	s.apply(`{name: order, triggers: [{nats: {url: "` + broker.ClientURL() + `", subject: orders.new}}], params: {text: {from: .}}, command: "echo $text >> DIR/orders"}`)
+	s.apply(
+		`{name: order, triggers: [{nats: {url: "` + broker.ClientURL() +
+			`", subject: orders.new}}], params: {text: {from: .}}, command: "echo $text >> DIR/orders"}`,
+	)
 	s.do("booking retry order --failed")
 	s.untilFile("orders", "1", "2", "not", "JSON")
 }
@@ -147,7 +165,10 @@ func TestAStreamThatAJobOfVersion6IgnoredIsReadFromTheUpgrade_upgrade(t *testing
 	s := session{t, m.URL(), t.TempDir()}
 	broker, streams := startNATS(t)
 	for _, name := range []string{"a", "b"} {
-		check(streams.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{"orders." + name}}))
+		check(streams.CreateStream(t.Context(), jetstream.StreamConfig{
+			Name:     name,
+			Subjects: []string{"orders." + name},
+		}))
 	}
 	send := func(stream, id string) {
 		check(streams.Publish(t.Context(), "orders."+stream, []byte(`{"id": "`+id+`"}`)))
@@ -156,7 +177,12 @@ func TestAStreamThatAJobOfVersion6IgnoredIsReadFromTheUpgrade_upgrade(t *testing
 	m.Upgrade(former)
 	s.start(m)
 	s.poll(func() error { // until the new cluster has raised the version of its state
-		_, err := s.try(`{name: order, triggers: [{nats: {url: "`+broker.ClientURL()+`", subject: "orders.*"}}], params: {id: {}}, command: "echo $id >> `+s.dir+`/orders"}`, "job apply -f -", exitOK)
+		_, err := s.try(
+			`{name: order, triggers: [{nats: {url: "`+broker.ClientURL()+
+				`", subject: "orders.*"}}], params: {id: {}}, command: "echo $id >> `+s.dir+`/orders"}`,
+			"job apply -f -",
+			exitOK,
+		)
 		return err
 	})
 	send("b", "ignored")
@@ -187,14 +213,21 @@ func TestAnEditLosesNoFile_long(t *testing.T) {
 	s.apply(job(`file: "DIR/*.csv", settle: 2h`))
 	s.apply(job(`file: "DIR/*sv", settle: 0s`))
 	s.untilFile("loaded", "settling")
-	s.pipe(job(`file: /nowhere/*`), "job plan -f -", exitFailed, `its files that have not started a run are left behind`)
+	s.pipe(
+		job(`file: /nowhere/*`), "job plan -f -", exitFailed, `its files that have not started a run are left behind`,
+	)
 }
 
 func TestATriggerWithoutAMemberIsAProblem_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`{name: load, triggers: [{file: "DIR/*.csv"}], tags: {role: ftp}, command: "true"}`)
 	s.poll(func() error {
-		_, err := s.try("", "status", exitFailed, "job load has a trigger that does not work: no member watches its triggers: .*role")
+		_, err := s.try(
+			"",
+			"status",
+			exitFailed,
+			"job load has a trigger that does not work: no member watches its triggers: .*role",
+		)
 		return err
 	})
 }
@@ -214,7 +247,10 @@ func TestAPauseKeepsAnAutoDeleteQueue_long(t *testing.T) {
 	channel, err := conn.Channel()
 	check(nil, err)
 	publish := func(queue, id string) {
-		check(nil, channel.Publish("", queue, true, false, amqp.Publishing{MessageId: id, Body: []byte(`{"id": "` + id + `"}`)}))
+		check(nil, channel.Publish("", queue, true, false, amqp.Publishing{
+			MessageId: id,
+			Body:      []byte(`{"id": "` + id + `"}`),
+		}))
 	}
 	for _, queue := range []string{"auto", "plain"} {
 		check(channel.QueueDeclare(queue, true, queue == "auto", false, false, nil))
@@ -254,7 +290,10 @@ func TestAPausedJobHoldsNoMessageOfAQuorumQueue_long(t *testing.T) {
 	defer conn.Close()
 	channel, err := conn.Channel()
 	check(nil, err)
-	check(channel.QueueDeclare("orders", true, false, false, false, amqp.Table{"x-queue-type": "quorum", "x-delivery-limit": int32(1)}))
+	check(channel.QueueDeclare("orders", true, false, false, false, amqp.Table{
+		"x-queue-type":     "quorum",
+		"x-delivery-limit": int32(1),
+	}))
 	awaitQueue := func(ready, consumers int) {
 		t.Helper()
 		s.poll(func() error {
@@ -273,7 +312,10 @@ func TestAPausedJobHoldsNoMessageOfAQuorumQueue_long(t *testing.T) {
 	awaitQueue(0, 1)
 	s.apply(`{pause: stock, jobs: [order]}`)
 	for _, id := range []string{"a", "b"} {
-		check(nil, channel.Publish("", "orders", true, false, amqp.Publishing{MessageId: id, Body: []byte(`{"id": "` + id + `"}`)}))
+		check(nil, channel.Publish("", "orders", true, false, amqp.Publishing{
+			MessageId: id,
+			Body:      []byte(`{"id": "` + id + `"}`),
+		}))
 	}
 	for edit := range 4 {
 		awaitQueue(2, 0)
@@ -300,7 +342,10 @@ func TestAFileArrivesWhenItIsFirstSeen_long(t *testing.T) {
 		}
 		return nil
 	})
-	s.apply(`{name: load, triggers: [{file: "` + dir + `/in/*/*", settle: 0s}], overlap: queue, params: {path: {}}, command: 'cat "$path" >> DIR/loaded'}`)
+	s.apply(
+		`{name: load, triggers: [{file: "` + dir +
+			`/in/*/*", settle: 0s}], overlap: queue, params: {path: {}}, command: 'cat "$path" >> DIR/loaded'}`,
+	)
 	shell("mkdir in/new; cp -p b in/new")
 	s.untilFile("loaded", "copied")
 	shell(`chown -R "$(id -u)" in; mv filled in`)

@@ -43,7 +43,8 @@ func upcomingCommand() *cobra.Command {
 			return usagef("--step %s: expected whole minutes, such as 10m or 1h", step)
 		}
 		if length/q.Step > maxRows {
-			return usagef("--step %s: gives %d rows for %s: expected at most %d", shortDuration(q.Step), length/q.Step, shortDuration(length), maxRows)
+			return usagef("--step %s: gives %d rows for %s: expected at most %d",
+				shortDuration(q.Step), length/q.Step, shortDuration(length), maxRows)
 		}
 		q.From = time.Now().Truncate(q.Step)
 		if from != "" {
@@ -103,7 +104,10 @@ func shortDuration(d time.Duration) string {
 
 // stepOf returns a step that divides length into about as many rows as fit on a screen.
 func stepOf(length time.Duration) time.Duration {
-	for _, step := range []time.Duration{time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour} {
+	for _, step := range []time.Duration{
+		time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute,
+		time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour,
+	} {
 		if length <= screenful*step {
 			return step
 		}
@@ -122,7 +126,8 @@ func printUpcomingNotes(cmd *cobra.Command, u api.Upcoming) {
 	}
 	if len(u.Busiest) > 0 {
 		top := u.Busiest[0]
-		fmt.Fprintf(w, "the busiest minute is %s, with %d: %s\n", printer.Time(top.At), top.Count, printer.Plain(strings.Join(top.Jobs, ", ")))
+		fmt.Fprintf(w, "the busiest minute is %s, with %d: %s\n",
+			printer.Time(top.At), top.Count, printer.Plain(strings.Join(top.Jobs, ", ")))
 	}
 }
 

@@ -38,7 +38,7 @@ const waitersSearched = 1000
 func printWaiters(cmd *cobra.Command, c *client.Client, job, id string) {
 	waiting, _ := c.Executions(cmd.Context(), client.ExecutionQuery{State: "queued", Limit: waitersSearched})
 	waiting = slices.DeleteFunc(waiting, func(x api.Execution) bool {
-		return x.Backfill != "" || len(x.Awaits) == 0 || x.JobName != job && !slices.Contains(x.Awaits, job)
+		return x.Backfill != "" || len(x.Awaits) == 0 || (x.JobName != job && !slices.Contains(x.Awaits, job))
 	})
 	if len(waiting) == 0 {
 		return

@@ -14,7 +14,8 @@ func (s session) waitingReport() (id, report string) {
 	zone, _ := noonZone()
 	s.apply(`{name: import, schedule: "@manually", timezone: ` + zone + `, command: "test -e DIR/mended"}`)
 	due := time.Now().UTC().Format(time.RFC3339)
-	report = `{name: report, schedule: "@after ` + due + ` <PT1H", timezone: ` + zone + `, wait_for: [{job: import}], command: "echo old >> DIR/report"}`
+	report = `{name: report, schedule: "@after ` + due + ` <PT1H", timezone: ` +
+		zone + `, wait_for: [{job: import}], command: "echo old >> DIR/report"}`
 	s.apply(report)
 	return s.latest("report", "queued"), report
 }
@@ -62,7 +63,10 @@ func TestWhatIsShownAsPausedIsPaused_long(t *testing.T) {
 	s.do("pause list", "disable-next +ended")
 	s.do("job run first --wait")
 	s.untilFile("next", "ran")
-	s.apply(`{pause: none, from: "2100-01-01T00:00", for: 1h, jobs: []}`, "jobs: is empty, so the pause covers all jobs")
+	s.apply(
+		`{pause: none, from: "2100-01-01T00:00", for: 1h, jobs: []}`,
+		"jobs: is empty, so the pause covers all jobs",
+	)
 	s.do(`pause set none --for 1h --jobs "" --dry-run`, "--jobs is empty")
 }
 
@@ -73,9 +77,17 @@ func TestAnEditSaysWhatItDoesToBookings_long(t *testing.T) {
 	s.do("job run remind -p who=ann --key a")
 	s.do("job run remind -p who=bob --key b")
 	s.do("job run remind -p who=bob --key b --at 2100-01-01T00:00", "due at 2100-01-01")
-	s.apply(`{name: remind, params: {whom: {default: nobody}}, command: "echo $whom >> DIR/who"}`, "params.who: is removed, so any of 2 bookings")
+	s.apply(
+		`{name: remind, params: {whom: {default: nobody}}, command: "echo $whom >> DIR/who"}`,
+		"params.who: is removed, so any of 2 bookings",
+	)
 	s.do("execution why "+s.latest("remind", "failed"), "a parameter was missing or wrong")
-	s.pipe(`{name: other, schedule: "@manually", command: "true"}`, "job plan -f - --prune", exitFailed, "deleting it cancels 1 booking")
+	s.pipe(
+		`{name: other, schedule: "@manually", command: "true"}`,
+		"job plan -f - --prune",
+		exitFailed,
+		"deleting it cancels 1 booking",
+	)
 	s.do("job delete remind --yes", "deleting it cancels 1 booking")
 }
 
@@ -90,7 +102,9 @@ func TestWhatCanNeverWorkIsSaid_long(t *testing.T) {
 - {name: west, schedule: "0 22 * * *", timezone: America/Los_Angeles, command: "true"}
 - {name: east, schedule: "0 9 * * *", timezone: Asia/Tokyo, wait_for: [{job: west}], command: "true"}`
 	warnings := []string{
-		"all: uses.db: a run takes it once", "child: for_date: only affects manual runs", `daily: wait_for "child": is not due on 31\d dates`,
+		"all: uses.db: a run takes it once",
+		"child: for_date: only affects manual runs",
+		`daily: wait_for "child": is not due on 31\d dates`,
 		`child: finish_by: 07:00 is in UTC, 2\d hours after weekly begins the chain; in its zone it would be 2 hours after`,
 		`east: wait_for "west": its run for .* is due .* after this job's, which waits only`,
 	}
@@ -104,7 +118,10 @@ func TestWhatCanNeverWorkIsSaid_long(t *testing.T) {
 
 	const monthly = `{name: monthly, schedule: "0 6 1 * *", command: "true"}`
 	s.apply(monthly)
-	s.apply(`{pause: weekend, schedule: "0 0 * * SAT", for: 48h, jobs: [monthly]}`, "it will hold the run of job monthly of Sat")
+	s.apply(
+		`{pause: weekend, schedule: "0 0 * * SAT", for: 48h, jobs: [monthly]}`,
+		"it will hold the run of job monthly of Sat",
+	)
 	s.apply(monthly, "the pause weekend will hold the run of Sat")
 }
 
@@ -115,5 +132,9 @@ func TestRemovingAHolidayWarnsOfASecondRun_long(t *testing.T) {
 	s.apply(fmt.Sprintf(`
 - {calendar: closed, dates: [%s..%s]}
 - {name: invoices, schedule: "0 0 %d * *", days: {except: closed, instead: previous}, command: "true"}`, day(0).Format(time.DateOnly), day(3).Format(time.DateOnly), day(3).Day()))
-	s.apply(`{calendar: closed, dates: [2020-01-01]}`, "job invoices was due on "+day(-1).Format(time.DateOnly)+" in place of "+day(3).Format(time.DateOnly), "orrery job skip invoices")
+	s.apply(
+		`{calendar: closed, dates: [2020-01-01]}`,
+		"job invoices was due on "+day(-1).Format(time.DateOnly)+" in place of "+day(3).Format(time.DateOnly),
+		"orrery job skip invoices",
+	)
 }

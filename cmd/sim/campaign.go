@@ -39,7 +39,12 @@ var workloads = []workload{
 	{"random scenarios", 5, []string{"random", "--for", "1h"}, false},
 	{"scenarios with faults", 2, []string{"explore", "--set", "faults"}, false},
 	{"swarms of faults, sandbox", 2, []string{"explore", "scenarios/swarm-upgrade", "--engine", "sandbox"}, false},
-	{"the API against a model", 1, []string{"test", "./cmd/internal/lab/apimodel", "-run", "TestCampaign", "-timeout", "0", "-v"}, true},
+	{
+		"the API against a model",
+		1,
+		[]string{"test", "./cmd/internal/lab/apimodel", "-run", "TestCampaign", "-timeout", "0", "-v"},
+		true,
+	},
 }
 
 type campaignFlags struct {
@@ -86,13 +91,15 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 	if err != nil {
 		return err
 	}
-	c.jobs, c.execute = f.jobs, func(ctx context.Context, args ...string) (out, errs []byte, err error) {
+	c.jobs = f.jobs
+	c.execute = func(ctx context.Context, args ...string) (out, errs []byte, err error) {
 		var stdout, stderr bytes.Buffer
 		one := exec.CommandContext(ctx, program, args...)
 		if args[0] == "test" {
 			one = exec.CommandContext(ctx, "go", args...)
 		}
-		one.Stdout, one.Stderr = &stdout, &stderr
+		one.Stdout = &stdout
+		one.Stderr = &stderr
 		err = one.Run()
 		return stdout.Bytes(), stderr.Bytes(), err
 	}
@@ -176,7 +183,16 @@ func (c *campaign) next(ctx context.Context) (text string, err error) {
 	if kind.test {
 		return c.nextTests(ctx, kind, at)
 	}
-	args := append(slices.Clone(kind.command), "--seeds", fmt.Sprintf("%d..%d", at.Next, at.Next+seeds-1), "--jobs", fmt.Sprint(c.jobs), "--format", "json", "--out", folder)
+	args := append(slices.Clone(kind.command),
+		"--seeds",
+		fmt.Sprintf("%d..%d", at.Next, at.Next+seeds-1),
+		"--jobs",
+		fmt.Sprint(c.jobs),
+		"--format",
+		"json",
+		"--out",
+		folder,
+	)
 	out, errs, err := c.execute(ctx, args...)
 	if ctx.Err() != nil {
 		return "", nil
@@ -200,7 +216,8 @@ func (c *campaign) next(ctx context.Context) (text string, err error) {
 	for _, f := range found {
 		c.fail(ctx, kind.name, f)
 	}
-	return fmt.Sprintf("%s: %s, %.0f virtual hours, %d broken", kind.name, printer.Plural(at.Runs, "run"), at.VirtualSeconds/3600, at.Broken), c.save()
+	return fmt.Sprintf("%s: %s, %.0f virtual hours, %d broken",
+		kind.name, printer.Plural(at.Runs, "run"), at.VirtualSeconds/3600, at.Broken), c.save()
 }
 
 // testSummary matches a test's last line. If the test failed, it failed with the last seed.
@@ -208,7 +225,9 @@ var testSummary = regexp.MustCompile(`(\d+) calls, seeds \d+ to (\d+)`)
 
 // nextTests is next for a Go test.
 func (c *campaign) nextTests(ctx context.Context, kind *workload, at *report.Source) (text string, err error) {
-	out, errs, err := c.execute(ctx, append(slices.Clone(kind.command), "-from", fmt.Sprint(at.Next), "-for", batchLength.String())...)
+	out, errs, err := c.execute(
+		ctx, append(slices.Clone(kind.command), "-from", fmt.Sprint(at.Next), "-for", batchLength.String())...,
+	)
 	if ctx.Err() != nil {
 		return "", nil
 	}
@@ -225,7 +244,13 @@ func (c *campaign) nextTests(ctx context.Context, kind *workload, at *report.Sou
 	at.Next = last + 1
 	if err != nil {
 		at.Broken++
-		c.fail(ctx, kind.name, jsonFinding{Promise: kind.name, Kind: "they differ", Runs: 1, Seed: last, Evidence: strings.Split(string(out[max(0, len(out)-maxOutput):]), "\n")})
+		c.fail(ctx, kind.name, jsonFinding{
+			Promise:  kind.name,
+			Kind:     "they differ",
+			Runs:     1,
+			Seed:     last,
+			Evidence: strings.Split(string(out[max(0, len(out)-maxOutput):]), "\n"),
+		})
 	}
 	return fmt.Sprintf("%s: %s, %d broken", kind.name, printer.Plural(at.Runs, "run"), at.Broken), c.save()
 }
@@ -243,7 +268,14 @@ func (c *campaign) source(k *workload) *report.Source {
 	if k.test {
 		program = "go "
 	}
-	s := &report.Source{Name: k.name, Command: program + strings.Join(k.command, " "), Next: 1, Judged: map[string]int{}, Faults: map[string]int{}, Probes: map[string]int{}}
+	s := &report.Source{
+		Name:    k.name,
+		Command: program + strings.Join(k.command, " "),
+		Next:    1,
+		Judged:  map[string]int{},
+		Faults:  map[string]int{},
+		Probes:  map[string]int{},
+	}
 	c.current.Sources = append(c.current.Sources, s)
 	return s
 }
@@ -277,7 +309,15 @@ func (c *campaign) fail(ctx context.Context, source string, f jsonFinding) {
 			return
 		}
 	}
-	new := &report.Failed{Source: source, Promise: f.Promise, Job: f.Job, Kind: f.Kind, Runs: f.Runs, Seed: f.Seed, Evidence: f.Evidence}
+	new := &report.Failed{
+		Source:   source,
+		Promise:  f.Promise,
+		Job:      f.Job,
+		Kind:     f.Kind,
+		Runs:     f.Runs,
+		Seed:     f.Seed,
+		Evidence: f.Evidence,
+	}
 	c.current.Failures = append(c.current.Failures, new)
 	if f.File == "" {
 		return

@@ -38,7 +38,8 @@ func TestCampaignResumes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.jobs, c.execute = 2, execute
+		c.jobs = 2
+		c.execute = execute
 		for range n {
 			text, err := c.next(t.Context())
 			if err != nil {
@@ -65,7 +66,8 @@ func TestCampaignResumes(t *testing.T) {
 	for i := 1; i < len(seeds); i++ {
 		var first, last, next uint64
 		fmt.Sscanf(seeds[i-1], "%d..%d", &first, &last)
-		if fmt.Sscanf(seeds[i], "%d..", &next); next != last+1 {
+		fmt.Sscanf(seeds[i], "%d..", &next)
+		if next != last+1 {
 			t.Errorf("the seeds are %q", seeds)
 		}
 	}
@@ -76,7 +78,10 @@ func TestCampaignResumes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, part := range []string{"release v1", "cluster-settles of a", "members 1 server", "no leader", "crash", "of 9", "404, want 200", "broken in 2 ways."} {
+	for _, part := range []string{
+		"release v1", "cluster-settles of a", "members 1 server", "no leader",
+		"crash", "of 9", "404, want 200", "broken in 2 ways.",
+	} {
 		if !strings.Contains(string(page), part) {
 			t.Errorf("the page lacks %q", part)
 		}
@@ -84,7 +89,8 @@ func TestCampaignResumes(t *testing.T) {
 	if err := os.WriteFile(file, []byte("{"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openCampaign(file, "v1", report.Commit{}); err == nil || !strings.Contains(err.Error(), "not a campaign") {
+	if _, err := openCampaign(file, "v1", report.Commit{}); err == nil ||
+		!strings.Contains(err.Error(), "not a campaign") {
 		t.Errorf("error %v for another file", err)
 	}
 }
@@ -105,7 +111,8 @@ func TestCampaignReadsAPIModelSummary(t *testing.T) {
 	kind := &workloads[slices.IndexFunc(workloads, func(k workload) bool { return k.test })]
 	source := c.source(kind)
 	text, err := c.nextTests(t.Context(), kind, source)
-	if err != nil || source.Runs != 1 || source.Next != 2 || source.Broken != 0 || source.Judged["api-as-documented"] == 0 {
+	if err != nil || source.Runs != 1 || source.Next != 2 ||
+		source.Broken != 0 || source.Judged["api-as-documented"] == 0 {
 		t.Errorf("%s, error %v: %+v", text, err, source)
 	}
 }

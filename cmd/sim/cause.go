@@ -47,7 +47,12 @@ func causeCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	cmd.Flags().Var(&f.seed, "seed", "failing seed (default: the scenario's first failing seed)")
-	cmd.Flags().StringVar(&f.promise, "promise", "", "broken promise to explain (default: the one that must break, or else the first broken one)")
+	cmd.Flags().StringVar(
+		&f.promise,
+		"promise",
+		"",
+		"broken promise to explain (default: the one that must break, or else the first broken one)",
+	)
 	cmd.Flags().IntVar(&f.futures, "futures", 20, "number of seeds, and of futures from each step, to try")
 	cmd.Flags().IntVar(&f.share, "share", 100, "percentage of futures that must fail to call the failure inevitable")
 	cmd.Flags().IntVar(&f.points, "points", 12, "number of points in time at which the share is shown")
@@ -84,7 +89,8 @@ func (f *causeFlags) run(cmd *cobra.Command, args []string) error {
 	progress := printer.NewProgress(cmd.ErrOrStderr(), 10*time.Second)
 	a := &explanation{failedRun: found}
 	err = a.find(cmd.Context(), f, progress, func(part func(io.Writer)) {
-		if progress.Hide(); f.format == "text" {
+		progress.Hide()
+		if f.format == "text" {
 			part(cmd.OutOrStdout())
 		}
 	})
@@ -110,17 +116,21 @@ type explanation struct {
 }
 
 // find computes the parts of the answer in turn, and prints each as soon as it is known.
-func (a *explanation) find(ctx context.Context, f *causeFlags, progress *printer.Progress, print func(func(io.Writer))) (err error) {
+func (a *explanation) find(
+	ctx context.Context, f *causeFlags, progress *printer.Progress, print func(func(io.Writer)),
+) (err error) {
 	print(a.title)
 	t := newReducer(ctx, a.failedRun, f.jobs, progress)
 	a.needs, err = t.find(a.failedRun, f.futures)
-	if a.runs = t.runs; err != nil {
+	a.runs = t.runs
+	if err != nil {
 		return err
 	}
 	print(a.needs.text)
 	if a.runner.engine == nil {
 		a.dropped, err = t.messages(a.failedRun, f.futures)
-		if a.runs = t.runs; err != nil {
+		a.runs = t.runs
+		if err != nil {
 			return err
 		}
 		print(a.dropped.text)
@@ -128,7 +138,8 @@ func (a *explanation) find(ctx context.Context, f *causeFlags, progress *printer
 	c := newBisector(ctx, a.failedRun, f)
 	c.progress = progress
 	a.turn, err = c.find()
-	if a.runs += c.runs; err == nil {
+	a.runs += c.runs
+	if err == nil {
 		print(a.turn.text)
 	}
 	return err
@@ -194,9 +205,20 @@ func (s share) json() jsonShare { return jsonShare{s.Step, s.At.Nanoseconds(), s
 
 func (a *explanation) json(w io.Writer) error {
 	out := jsonExplanation{
-		Scenario: title(a.scenario), Seed: a.seed, Promise: a.promise, Title: promise.Title(a.promise), Evidence: a.evidence, Futures: a.turn.futures,
-		Inevitable: a.turn.after.json(), Causes: toJSONRecords(a.turn.chain),
-		Needs: jsonNeeds{AsItIs: jsonRatio(a.needs.unchanged), Alone: jsonRatio(a.needs.alone), Exact: a.needs.exact, Spare: a.needs.unneeded},
+		Scenario:   title(a.scenario),
+		Seed:       a.seed,
+		Promise:    a.promise,
+		Title:      promise.Title(a.promise),
+		Evidence:   a.evidence,
+		Futures:    a.turn.futures,
+		Inevitable: a.turn.after.json(),
+		Causes:     toJSONRecords(a.turn.chain),
+		Needs: jsonNeeds{
+			AsItIs: jsonRatio(a.needs.unchanged),
+			Alone:  jsonRatio(a.needs.alone),
+			Exact:  a.needs.exact,
+			Spare:  a.needs.unneeded,
+		},
 	}
 	for _, s := range a.turn.line {
 		out.Line = append(out.Line, s.json())
@@ -210,7 +232,9 @@ func (a *explanation) json(w io.Writer) error {
 	}
 	if a.dropped != nil {
 		for _, d := range a.dropped.decided {
-			out.Messages = append(out.Messages, jsonLost{toJSONRecords([]sim.Record{d.Record})[0], d.from, jsonRatio(d.with), jsonRatio(d.without)})
+			out.Messages = append(out.Messages, jsonLost{
+				toJSONRecords([]sim.Record{d.Record})[0], d.from, jsonRatio(d.with), jsonRatio(d.without),
+			})
 		}
 	}
 	return newEncoder(w).Encode(out)
@@ -293,7 +317,8 @@ func (t *reducer) messages(found *failedRun, futures int) (l *dropResult, err er
 				return t.drop(ctx, found, lost, &sim.Branch{Step: d.Step, Salt: salt})
 			}
 		}
-		if d.with, err = t.futures(salts, branch(0)); err == nil {
+		d.with, err = t.futures(salts, branch(0))
+		if err == nil {
 			d.without, err = t.futures(salts, branch(d.Step))
 		}
 		if err != nil {

@@ -64,7 +64,9 @@ type trial struct {
 
 func newReducer(ctx context.Context, found *failedRun, workers int, progress *printer.Progress) *reducer {
 	run := func(ctx context.Context, s *scenario.Scenario, seed uint64) (*sim.Result, error) {
-		return found.runner.run(checkingOnly(s, found.promise), seed, sim.Options{Stop: func() bool { return ctx.Err() != nil }})
+		return found.runner.run(checkingOnly(s, found.promise), seed, sim.Options{
+			Stop: func() bool { return ctx.Err() != nil },
+		})
 	}
 	blame := false // one of the scenario's own promises counts as broken only if the run without faults keeps it
 	if found.promise == string(scenario.OwnPromises) {
@@ -73,34 +75,48 @@ func newReducer(ctx context.Context, found *failedRun, workers int, progress *pr
 			blame = err == nil && !isBroken(r, found.promise)
 		}
 	}
-	return &reducer{ctx: ctx, promise: found.promise, workers: workers, progress: progress, try: func(ctx context.Context, s *scenario.Scenario, seed uint64) (t trial) {
-		r, err := run(ctx, s, seed)
-		if err != nil {
-			return trial{err: err}
-		}
-		t.broken, t.complete = isBroken(r, found.promise), !r.Stopped
-		if t.broken && blame {
-			s, _ := withoutCauses(s, found.promise)
-			healthy, err := run(ctx, s, seed)
+	return &reducer{
+		ctx:      ctx,
+		promise:  found.promise,
+		workers:  workers,
+		progress: progress,
+		try: func(ctx context.Context, s *scenario.Scenario, seed uint64) (t trial) {
+			r, err := run(ctx, s, seed)
 			if err != nil {
 				return trial{err: err}
 			}
-			t.broken, t.complete = !isBroken(healthy, found.promise), t.complete && !healthy.Stopped
-		}
-		if b, ok := breachOf(s, r, found.promise); ok {
-			t.schedule = slices.DeleteFunc(slices.Clone(r.Schedule), func(f scenario.Fault) bool { return f.When.Span.Lo > b.at })
-		}
-		return t
-	}}
+			t.broken = isBroken(r, found.promise)
+			t.complete = !r.Stopped
+			if t.broken && blame {
+				s, _ := withoutCauses(s, found.promise)
+				healthy, err := run(ctx, s, seed)
+				if err != nil {
+					return trial{err: err}
+				}
+				t.broken = !isBroken(healthy, found.promise)
+				t.complete = t.complete && !healthy.Stopped
+			}
+			if b, ok := breachOf(s, r, found.promise); ok {
+				t.schedule = slices.DeleteFunc(slices.Clone(r.Schedule), func(f scenario.Fault) bool {
+					return f.When.Span.Lo > b.at
+				})
+			}
+			return t
+		},
+	}
 }
 
 // sample runs a scenario with each seed in turn, until enough returns true.
 func (t *reducer) sample(s *scenario.Scenario, seeds []uint64, enough func(ratio) bool) (ratio, []trial, error) {
-	return t.trials("removing lines", seeds, func(ctx context.Context, seed uint64) trial { return t.try(ctx, s, seed) }, enough)
+	return t.trials("removing lines", seeds, func(ctx context.Context, seed uint64) trial {
+		return t.try(ctx, s, seed)
+	}, enough)
 }
 
 // trials is [runTrials] with a progress line.
-func (t *reducer) trials(activity string, of []uint64, do func(context.Context, uint64) trial, enough func(ratio) bool) (ratio, []trial, error) {
+func (t *reducer) trials(
+	activity string, of []uint64, do func(context.Context, uint64) trial, enough func(ratio) bool,
+) (ratio, []trial, error) {
 	return runTrials(t.ctx, t.workers, of, do, func(c ratio) bool {
 		t.runs++
 		t.progress.Printf("%s, %s", printer.Plural(t.runs, "run"), activity)
@@ -110,7 +126,9 @@ func (t *reducer) trials(activity string, of []uint64, do func(context.Context, 
 
 // runTrials calls do for each seed or salt, and counts the failures. It calls enough after each trial, and stops if
 // that returns true. The error is errStopped if ctx was cancelled.
-func runTrials(ctx context.Context, workers int, of []uint64, do func(context.Context, uint64) trial, enough func(ratio) bool) (c ratio, each []trial, err error) {
+func runTrials(
+	ctx context.Context, workers int, of []uint64, do func(context.Context, uint64) trial, enough func(ratio) bool,
+) (c ratio, each []trial, err error) {
 	for one := range runParallel(ctx, workers, slices.Values(of), do) {
 		switch {
 		case one.err != nil:
@@ -119,7 +137,8 @@ func runTrials(ctx context.Context, workers int, of []uint64, do func(context.Co
 			return c, nil, errStopped
 		}
 		each = append(each, one)
-		if c.Of++; one.broken {
+		c.Of++
+		if one.broken {
 			c.Broken++
 		}
 		if enough(c) {
@@ -161,7 +180,9 @@ func (t *reducer) stillFails(s *scenario.Scenario, ok bool) (bool, error) {
 	if !ok {
 		return false, nil
 	}
-	c, _, err := t.sample(s, t.seeds, func(c ratio) bool { return c.Broken >= t.half || c.Broken+len(t.seeds)-c.Of < t.half })
+	c, _, err := t.sample(s, t.seeds, func(c ratio) bool {
+		return c.Broken >= t.half || c.Broken+len(t.seeds)-c.Of < t.half
+	})
 	if err != nil && !errors.Is(err, errStopped) {
 		return false, nil // the simulator cannot run it
 	}
@@ -217,7 +238,8 @@ func (t *reducer) find(found *failedRun, n int) (a *needs, err error) {
 			if c, _, err := t.sample(pinned, seeds, nil); err != nil {
 				return nil, err
 			} else if c.Broken > a.unchanged.Broken {
-				s, a.exact = pinned, true
+				s = pinned
+				a.exact = true
 				if _, _, err := t.baseline(s, seeds); err != nil {
 					return nil, err
 				}
@@ -228,7 +250,8 @@ func (t *reducer) find(found *failedRun, n int) (a *needs, err error) {
 		for range min(maxSeedsTried, n*minFailures/c.Broken) - n {
 			seeds = append(seeds, seeds[len(seeds)-1]+1)
 		}
-		if a.unchanged, _, err = t.baseline(s, seeds); err != nil {
+		a.unchanged, _, err = t.baseline(s, seeds)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -253,7 +276,8 @@ func (t *reducer) find(found *failedRun, n int) (a *needs, err error) {
 				return nil, err
 			}
 			if len(fewer.Faults) <= len(s.Faults) {
-				s, a.exact = fewer, true
+				s = fewer
+				a.exact = true
 			}
 		}
 	}
@@ -279,7 +303,8 @@ func (t *reducer) strip(s *scenario.Scenario, a *needs) (*scenario.Scenario, err
 // count measures, over all seeds, how often the promise breaks without each remaining line.
 func (t *reducer) count(a *needs, s *scenario.Scenario, seeds []uint64) (err error) {
 	a.scenario = s
-	if a.alone, _, err = t.baseline(s, seeds); err != nil {
+	a.alone, _, err = t.baseline(s, seeds)
+	if err != nil {
 		return err
 	}
 	a.seed = t.seeds[0]
@@ -303,7 +328,11 @@ func (t *reducer) count(a *needs, s *scenario.Scenario, seeds []uint64) (err err
 // pinFaults returns the scenario with its faults pinned as one run injected them. ok is false if that is no more
 // specific than the scenario.
 func pinFaults(s *scenario.Scenario, schedule []scenario.Fault) (pinned *scenario.Scenario, ok bool) {
-	if len(schedule) == 0 || len(schedule) == len(s.Faults) && !slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Swarm || f.When.Kind == scenario.About }) {
+	if len(schedule) == 0 ||
+		(len(schedule) == len(s.Faults) &&
+			!slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool {
+				return f.Verb == scenario.Swarm || f.When.Kind == scenario.About
+			})) {
 		return nil, false
 	}
 	pinned = s.Clone()
@@ -313,7 +342,8 @@ func pinFaults(s *scenario.Scenario, schedule []scenario.Fault) (pinned *scenari
 
 // text prints the answer.
 func (a *needs) text(w io.Writer) {
-	fmt.Fprintf(w, "\nFailing seeds out of %d without each needed line (unchanged: %d; with only these lines: %d):\n\n", a.unchanged.Of, a.unchanged.Broken, a.alone.Broken)
+	fmt.Fprintf(w, "\nFailing seeds out of %d without each needed line (unchanged: %d; with only these lines: %d):\n\n",
+		a.unchanged.Of, a.unchanged.Broken, a.alone.Broken)
 	for _, n := range a.lines {
 		fmt.Fprintf(w, "  %3d  %s\n", n.without.Broken, n.line)
 		if name, ok := strings.CutPrefix(n.line, "knob "); ok {

@@ -28,7 +28,12 @@ func TestCauseFindsDecisiveStep(t *testing.T) {
 	if got.code != exitKept {
 		t.Fatalf("exit code %d: %s", got.code, got.err)
 	}
-	for _, part := range []string{"retries-bounded is broken\n  ", "after step 0 ", "The failure was inevitable after step ", ": 8 of 8 futures broke the promise. Before it: "} {
+	for _, part := range []string{
+		"retries-bounded is broken\n  ",
+		"after step 0 ",
+		"The failure was inevitable after step ",
+		": 8 of 8 futures broke the promise. Before it: ",
+	} {
 		if !strings.Contains(got.out, part) {
 			t.Errorf("no %q in\n%s", part, got.out)
 		}
@@ -52,7 +57,15 @@ func TestCauseFindsDecisiveStep(t *testing.T) {
 // bisectorOf returns a causer for a run of 1000 steps, ten per second, with the given number of failing futures
 // (out of ten) from each step.
 func bisectorOf(t *testing.T, failing func(step uint64) uint64) *bisector {
-	c := &bisector{ctx: t.Context(), found: &failedRun{breach: breach{at: 60 * time.Second}}, futures: 10, need: 10, points: 11, workers: 2, progress: printer.NewProgress(io.Discard, 0)}
+	c := &bisector{
+		ctx:      t.Context(),
+		found:    &failedRun{breach: breach{at: 60 * time.Second}},
+		futures:  10,
+		need:     10,
+		points:   11,
+		workers:  2,
+		progress: printer.NewProgress(io.Discard, 0),
+	}
 	for i := range 1000 {
 		c.moments = append(c.moments, time.Duration(i+1)*time.Second/10)
 		c.lineage = append(c.lineage, uint64(i))
@@ -82,7 +95,7 @@ func TestCauseBisects(t *testing.T) {
 		"after the evidence":      {from(731), 731, []int{0, 1, 2, 3, 4, 5, 6, 7, 10, 10, 10}},
 		"at the end":              {from(1000), 1000, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10}},
 		"where it could still go up": {func(step uint64) uint64 {
-			return map[bool]uint64{true: 10, false: 5}[step > 300 && step < 400 || step > 500]
+			return map[bool]uint64{true: 10, false: 5}[(step > 300 && step < 400) || step > 500]
 		}, 501, []int{5, 5, 5, 5, 5, 5, 10, 5, 5, 10, 10}},
 	}
 	for name, c := range cases {
@@ -108,18 +121,36 @@ func TestCauseBisects(t *testing.T) {
 }
 
 func TestCauseOutput(t *testing.T) {
-	a := &explanation{failedRun: &failedRun{breach: breach{promise: "calm", evidence: []string{"one", "two"}}, replay: replay{scenario: plain, seed: 7}}}
+	a := &explanation{
+		failedRun: &failedRun{
+			breach: breach{promise: "calm", evidence: []string{"one", "two"}},
+			replay: replay{scenario: plain, seed: 7},
+		},
+	}
 	a.needs = &needs{
-		unchanged: ratio{3, 4}, alone: ratio{4, 4}, lines: []need{{"at 1m crash m1", ratio{0, 4}}, {"knob drop-result", ratio{1, 4}}}, unneeded: []string{"job a every 1s"},
+		unchanged: ratio{3, 4},
+		alone:     ratio{4, 4},
+		lines:     []need{{"at 1m crash m1", ratio{0, 4}}, {"knob drop-result", ratio{1, 4}}},
+		unneeded:  []string{"job a every 1s"},
 	}
 	a.dropped = &dropResult{tried: 3, decided: []decisive{{
-		Record: sim.Record{Step: 9, At: time.Minute, Member: "m2", What: "RunAttempt"}, from: "m1", with: ratio{4, 4}, without: ratio{1, 4},
+		Record:  sim.Record{Step: 9, At: time.Minute, Member: "m2", What: "RunAttempt"},
+		from:    "m1",
+		with:    ratio{4, 4},
+		without: ratio{1, 4},
 	}}}
 	a.turn = &turningPoint{
 		futures: 4,
-		line:    []share{{Of: 4}, {Step: 9, At: time.Minute, Broken: 2, Of: 4}, {Step: 12, At: 2 * time.Minute, Broken: 4, Of: 4}},
-		before:  share{Step: 9, Broken: 3, Of: 4}, after: share{Step: 10, At: 90 * time.Second, Broken: 4, Of: 4},
-		chain: []sim.Record{{Step: 10, Cause: 4, At: 90 * time.Second, Kind: sim.Noted, Member: "m1", What: "fell"}, {Step: 4, At: time.Second, Kind: sim.Noted, Member: "m2", What: "pushed"}},
+		line: []share{
+			{Of: 4},
+			{Step: 9, At: time.Minute, Broken: 2, Of: 4},
+			{Step: 12, At: 2 * time.Minute, Broken: 4, Of: 4},
+		},
+		before: share{Step: 9, Broken: 3, Of: 4}, after: share{Step: 10, At: 90 * time.Second, Broken: 4, Of: 4},
+		chain: []sim.Record{
+			{Step: 10, Cause: 4, At: 90 * time.Second, Kind: sim.Noted, Member: "m1", What: "fell"},
+			{Step: 4, At: time.Second, Kind: sim.Noted, Member: "m2", What: "pushed"},
+		},
 	}
 	var out strings.Builder
 	a.title(&out)
@@ -178,11 +209,14 @@ func TestCauseErrors(t *testing.T) {
 	checkErrors(t, "cause", map[string]expected{
 		"nothing is broken": {args: []string{tiny}, err: "testdata/tiny keeps every promise with seed 1"},
 		"no future":         {args: []string{tiny, "--futures", "0"}, err: "--futures 0: want at least 1"},
-		"more than all":     {args: []string{tiny, "--share", "101"}, err: "--share 101: want a percentage from 1 to 100"},
-		"one point":         {args: []string{tiny, "--points", "1"}, err: "--points 1: want at least 2"},
-		"no workers":        {args: []string{tiny, "--jobs", "0"}, err: "--jobs 0: want at least 1"},
-		"no such promise":   {args: []string{tiny, "--promise", "calms"}, err: "--promise calms: want one of"},
-		"no such form":      {args: []string{tiny, "--format", "xml"}, err: "--format xml: want text or json"},
+		"more than all": {
+			args: []string{tiny, "--share", "101"},
+			err:  "--share 101: want a percentage from 1 to 100",
+		},
+		"one point":       {args: []string{tiny, "--points", "1"}, err: "--points 1: want at least 2"},
+		"no workers":      {args: []string{tiny, "--jobs", "0"}, err: "--jobs 0: want at least 1"},
+		"no such promise": {args: []string{tiny, "--promise", "calms"}, err: "--promise calms: want one of"},
+		"no such form":    {args: []string{tiny, "--format", "xml"}, err: "--format xml: want text or json"},
 	})
 }
 
@@ -192,9 +226,14 @@ func TestCauseFindsNeededLines_long(t *testing.T) {
 		"canary":         {"job beat every 5s", "knob canary"},
 		"no-backoff":     {"job flaky every 30s takes 500ms fails 60% retries 3 backoff 5s", "knob no-backoff"},
 		"accept-corrupt": {"at 10s corrupt 2% for 30s", "knob accept-corrupt"},
-		"chronos-511":    {"job beat every 2s takes 100ms", "at 20s..2m partition leader | rest for 3s every 10s", "knob chronos-511"},
+		"chronos-511": {
+			"job beat every 2s takes 100ms", "at 20s..2m partition leader | rest for 3s every 10s", "knob chronos-511",
+		},
 		"ignore-lease": {
-			"tag m4 role=work", "job long every 30s takes 2m retries 3 backoff 1s overlap skip on role=work", "at 40s partition m4 | rest for 1m40s", "knob ignore-lease",
+			"tag m4 role=work",
+			"job long every 30s takes 2m retries 3 backoff 1s overlap skip on role=work",
+			"at 40s partition m4 | rest for 1m40s",
+			"knob ignore-lease",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

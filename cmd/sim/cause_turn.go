@@ -33,10 +33,20 @@ type bisector struct {
 type future func(ctx context.Context, b sim.Branch) (broken, whole bool, err error)
 
 func newBisector(ctx context.Context, found *failedRun, f *causeFlags) *bisector {
-	c := &bisector{ctx: ctx, found: found, futures: f.futures, need: (f.futures*f.share + 99) / 100, points: f.points, workers: f.jobs}
+	c := &bisector{
+		ctx:     ctx,
+		found:   found,
+		futures: f.futures,
+		need:    (f.futures*f.share + 99) / 100,
+		points:  f.points,
+		workers: f.jobs,
+	}
 	judged := checkingOnly(found.scenario, found.promise)
 	c.branch = func(ctx context.Context, b sim.Branch) (broken, whole bool, err error) {
-		r, err := found.runner.run(judged, found.seed, sim.Options{Branch: &b, Stop: func() bool { return ctx.Err() != nil }})
+		r, err := found.runner.run(judged, found.seed, sim.Options{
+			Branch: &b,
+			Stop:   func() bool { return ctx.Err() != nil },
+		})
 		if err != nil {
 			return false, false, err
 		}
@@ -93,7 +103,8 @@ func (c *bisector) find() (*turningPoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	if a.line, err = c.line(); err != nil {
+	a.line, err = c.line()
+	if err != nil {
 		return nil, err
 	}
 	escaped, inevitable := c.bracket(a.line)
@@ -179,7 +190,8 @@ func (c *bisector) bisect(escaped, inevitable uint64) (uint64, error) {
 
 // verify runs all futures on both sides of the step.
 func (c *bisector) verify(a *turningPoint, step uint64) (err error) {
-	if a.after, err = c.after(step, true); err != nil || step == 0 {
+	a.after, err = c.after(step, true)
+	if err != nil || step == 0 {
 		return err
 	}
 	a.before, err = c.after(step-1, true)
@@ -199,11 +211,14 @@ func (t *turningPoint) text(w io.Writer) {
 		fmt.Fprintf(w, "\nThe failure was inevitable from the start: %s.\n", t.after)
 		return
 	}
-	fmt.Fprintf(w, "\nFailing futures out of %d, by the time at which they branch off:\n\n  %s\n\n", t.futures, sparkline(t.line))
+	fmt.Fprintf(w, "\nFailing futures out of %d, by the time at which they branch off:\n\n  %s\n\n",
+		t.futures, sparkline(t.line))
 	for _, s := range t.line {
-		fmt.Fprintf(w, "  %s  after step %-8d %3d  %s\n", sim.Clock(s.At), s.Step, s.Broken, strings.Repeat("█", s.Broken*barWidth/s.Of))
+		fmt.Fprintf(w, "  %s  after step %-8d %3d  %s\n",
+			sim.Clock(s.At), s.Step, s.Broken, strings.Repeat("█", s.Broken*barWidth/s.Of))
 	}
-	fmt.Fprintf(w, "\nThe failure was inevitable after step %d, at %s: %s. Before it: %s.\n\n", t.after.Step, sim.Clock(t.after.At), t.after, t.before)
+	fmt.Fprintf(w, "\nThe failure was inevitable after step %d, at %s: %s. Before it: %s.\n\n",
+		t.after.Step, sim.Clock(t.after.At), t.after, t.before)
 	fmt.Fprintf(w, "%s\n", t.chain[0])
 	if len(t.chain) > 1 {
 		fmt.Fprintln(w, "\nIts causes, nearest first:")

@@ -27,7 +27,9 @@ func TestCommitOfReleaseAndBuild(t *testing.T) {
 		}
 	}
 	tagged := &debug.BuildInfo{Settings: []debug.BuildSetting{
-		{Key: "vcs.revision", Value: "0123456789abcdef"}, {Key: "vcs.time", Value: "2027-01-31T12:00:00Z"}, {Key: "vcs.modified", Value: "false"},
+		{Key: "vcs.revision", Value: "0123456789abcdef"},
+		{Key: "vcs.time", Value: "2027-01-31T12:00:00Z"},
+		{Key: "vcs.modified", Value: "false"},
 	}}
 	if got := commitOfBuild(tagged); got != (report.Commit{Hash: "0123456789ab", Time: committed}) {
 		t.Errorf("the build has the commit %v", got)
@@ -42,7 +44,8 @@ func TestCommitOfCheckout(t *testing.T) {
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	t.Setenv("GIT_COMMITTER_DATE", committed.Format(time.RFC3339))
 	for _, args := range []string{"init", "-c user.name=a -c user.email=a@example.org commit --allow-empty -m first"} {
-		if out, err := exec.Command("git", append([]string{"-C", dir}, strings.Fields(args)...)...).CombinedOutput(); err != nil {
+		out, err := exec.Command("git", append([]string{"-C", dir}, strings.Fields(args)...)...).CombinedOutput()
+		if err != nil {
 			t.Fatalf("git %s: %v: %s", args, err, out)
 		}
 	}
@@ -63,7 +66,8 @@ func TestCampaignPageNamesEachCommit(t *testing.T) {
 	if err := os.WriteFile(file, []byte(`[{"release":"1.0.0+20261201093000.aaaaaaaaaaaa"}]`), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	first, second := report.Commit{Hash: "bbbbbbbbbbbb", Time: committed}, report.Commit{Hash: "cccccccccccc", Time: committed, Modified: true}
+	first := report.Commit{Hash: "bbbbbbbbbbbb", Time: committed}
+	second := report.Commit{Hash: "cccccccccccc", Time: committed, Modified: true}
 	for _, commit := range []report.Commit{first, second, first} {
 		c, err := openCampaign(file, "1.0.0+devel", commit)
 		if err != nil {

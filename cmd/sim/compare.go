@@ -30,7 +30,9 @@ type compareFlags struct {
 
 func compareCommand() *cobra.Command {
 	f := compareFlags{workFlags: workFlags{engine: engineFlags{
-		name: string(scenario.EngineSandbox), offered: []scenario.Engine{scenario.EngineSandbox}, also: []scenario.Engine{scenario.EngineModel},
+		name:    string(scenario.EngineSandbox),
+		offered: []scenario.Engine{scenario.EngineSandbox},
+		also:    []scenario.Engine{scenario.EngineModel},
 	}}}
 	cmd := &cobra.Command{
 		Use:   "compare SCENARIO…",
@@ -47,7 +49,9 @@ func compareCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	addSetFlag(cmd, &f.set)
-	cmd.Flags().Var(&f.seeds, "seeds", "number of seeds per scenario, or a range of seeds (default: each scenario's first seed)")
+	cmd.Flags().Var(
+		&f.seeds, "seeds", "number of seeds per scenario, or a range of seeds (default: each scenario's first seed)",
+	)
 	f.addJobs(cmd, "pairs of runs")
 	f.addFormat(cmd, "text, or json (one object per line and scenario)", "text", "json")
 	f.engine.addGuest(cmd)
@@ -63,7 +67,9 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	sum, done, all := newComparison("all "+printer.Plural(len(scenarios), "scenario")), 0, sweep{scenarios: scenarios, seeds: f.seeds}.count()
+	sum := newComparison("all " + printer.Plural(len(scenarios), "scenario"))
+	done := 0
+	all := sweep{scenarios: scenarios, seeds: f.seeds}.count()
 	print := func(c *comparison) {
 		if f.format == "json" {
 			c.json(cmd.OutOrStdout())
@@ -96,9 +102,15 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 }
 
 // compare runs one scenario on both engines with all of its seeds, and calls done after each pair.
-func (f *compareFlags) compare(ctx context.Context, s *scenario.Scenario, other runner, done func()) (*comparison, error) {
+func (f *compareFlags) compare(
+	ctx context.Context, s *scenario.Scenario, other runner, done func(),
+) (*comparison, error) {
 	c := newComparison(title(s))
-	for p := range runParallel(ctx, f.jobs, sweep{scenarios: []*scenario.Scenario{s}, seeds: f.seeds}.jobs(), func(ctx context.Context, j job) pair { return runPair(ctx, j, other) }) {
+	for p := range runParallel(ctx,
+		f.jobs,
+		sweep{scenarios: []*scenario.Scenario{s}, seeds: f.seeds}.jobs(),
+		func(ctx context.Context, j job) pair { return runPair(ctx, j, other) },
+	) {
 		switch {
 		case p.err != nil:
 			return nil, fmt.Errorf("%s: seed %d: %w", title(s), p.seed, p.err)
@@ -125,7 +137,8 @@ func runPair(ctx context.Context, j job, other runner) pair {
 	for i, w := range []runner{{}, other} {
 		j.runner = w
 		o := runJob(ctx, j)
-		if p.err = o.err; p.err != nil {
+		p.err = o.err
+		if p.err != nil {
 			return p
 		}
 		if o.result.Stopped {
@@ -172,7 +185,9 @@ func newMeasures() *measures {
 // measure returns the measures of one run; real is how long it took.
 func measure(r *sim.Result, real time.Duration) *measures {
 	m := newMeasures()
-	m.runs, m.virtual, m.real = 1, r.Virtual, real
+	m.runs = 1
+	m.virtual = r.Virtual
+	m.real = real
 	for name := range r.Probes {
 		if !raft.Probes.Has(name) {
 			m.probes[name]++
@@ -273,7 +288,8 @@ const setup = "setup"
 func (m *measures) countRequests(h *promise.History) {
 	for i := range h.Requests {
 		r := &h.Requests[i]
-		if r.Client == setup || slices.ContainsFunc(h.Members, func(member promise.Member) bool { return member.Name == r.Client }) {
+		if r.Client == setup ||
+			slices.ContainsFunc(h.Members, func(member promise.Member) bool { return member.Name == r.Client }) {
 			continue
 		}
 		m.requests++
@@ -339,7 +355,11 @@ type comparison struct {
 }
 
 func newComparison(title string) *comparison {
-	return &comparison{title: title, sides: [2]*measures{newMeasures(), newMeasures()}, broke: [2]map[string][]uint64{{}, {}}}
+	return &comparison{
+		title: title,
+		sides: [2]*measures{newMeasures(), newMeasures()},
+		broke: [2]map[string][]uint64{{}, {}},
+	}
 }
 
 func (c *comparison) add(p pair) {
@@ -404,7 +424,8 @@ func (c *comparison) figures() []figure {
 			f := figure{name: name + ", " + percentileName(percent), unit: unitSeconds, worse: 1}
 			for i, m := range c.sides {
 				at, ok := percentile(of(m), percent)
-				f.value[i], f.none[i] = at.Seconds(), !ok
+				f.value[i] = at.Seconds()
+				f.none[i] = !ok
 			}
 			all = append(all, f)
 		}
@@ -483,7 +504,9 @@ func (f figure) verdict() string {
 
 // only returns the probes that only one side reached.
 func (c *comparison) only(side int) []string {
-	return slices.DeleteFunc(keys(c.sides[side].probes, nil), func(name string) bool { return c.sides[1-side].probes[name] > 0 })
+	return slices.DeleteFunc(keys(c.sides[side].probes, nil), func(name string) bool {
+		return c.sides[1-side].probes[name] > 0
+	})
 }
 
 // compared names the two sides.
@@ -500,7 +523,8 @@ func (c *comparison) text(w io.Writer) {
 	io.WriteString(w, t.Text(0))
 	for i, engine := range compared {
 		for _, name := range slices.Sorted(maps.Keys(c.broke[i])) {
-			fmt.Fprintf(w, "  %s broken by the %s with seeds %s\n", promise.Title(name), engine, strings.Trim(fmt.Sprint(c.broke[i][name]), "[]"))
+			fmt.Fprintf(w, "  %s broken by the %s with seeds %s\n",
+				promise.Title(name), engine, strings.Trim(fmt.Sprint(c.broke[i][name]), "[]"))
 		}
 	}
 	for i, engine := range compared {
@@ -518,7 +542,8 @@ func (f figure) remark() string {
 }
 
 func (f figure) show(side int) string {
-	switch v := f.value[side]; {
+	v := f.value[side]
+	switch {
 	case f.none[side]:
 		return "-"
 	case f.unit == unitSeconds:
@@ -553,7 +578,16 @@ type jsonFigure struct {
 }
 
 func (c *comparison) json(w io.Writer) {
-	line := jsonComparison{Scenario: c.title, Seeds: c.seeds, Runs: c.runs(), ModelOnly: append([]string{}, c.only(0)...), SandboxOnly: append([]string{}, c.only(1)...), ModelBroke: c.broke[0], SandboxBroke: c.broke[1], Titles: titlesByName()}
+	line := jsonComparison{
+		Scenario:     c.title,
+		Seeds:        c.seeds,
+		Runs:         c.runs(),
+		ModelOnly:    append([]string{}, c.only(0)...),
+		SandboxOnly:  append([]string{}, c.only(1)...),
+		ModelBroke:   c.broke[0],
+		SandboxBroke: c.broke[1],
+		Titles:       titlesByName(),
+	}
 	for _, f := range c.figures() {
 		j := jsonFigure{Name: f.name, Unit: string(f.unit), ModelIs: f.verdict()}
 		for i, to := range []**float64{&j.Model, &j.Sandbox} {

@@ -38,24 +38,65 @@ func TestTimeWithoutLeader(t *testing.T) {
 		gone, unfollowed int
 		leaderless       []time.Duration
 	}{
-		"no leader was killed":        {leaders: []promise.Leadership{led("m1", 1, 0, -1)}},
-		"a follower was":              {leaders: []promise.Leadership{led("m2", 1, 0, -1)}, crashes: []promise.Crash{crash}},
-		"one that had led before":     {leaders: []promise.Leadership{led("m1", 1, 0, 9*s), led("m2", 2, 9*s, -1)}, crashes: []promise.Crash{crash}},
-		"the leader":                  {leaders: []promise.Leadership{led("m1", 1, 0, 10*s), led("m3", 2, 12*s, -1)}, crashes: []promise.Crash{crash}, gone: 1, leaderless: []time.Duration{2 * s}},
-		"the first of the next":       {leaders: []promise.Leadership{led("m1", 1, 0, -1), led("m3", 4, 14*s, -1), led("m2", 3, 13*s, 14*s)}, crashes: []promise.Crash{crash}, gone: 1, leaderless: []time.Duration{3 * s}},
-		"itself again":                {leaders: []promise.Leadership{led("m1", 1, 0, 10*s), led("m1", 2, 11*s, -1)}, crashes: []promise.Crash{crash}, gone: 1, leaderless: []time.Duration{s}},
-		"no successor":                {leaders: []promise.Leadership{led("m1", 1, 0, 10*s)}, crashes: []promise.Crash{crash}, gone: 1, unfollowed: 1},
-		"one that was deposed before": {leaders: []promise.Leadership{led("m1", 1, 0, 10*s), led("m2", 2, 8*s, -1)}, crashes: []promise.Crash{crash}},
-		"in its newest term": {leaders: []promise.Leadership{led("m1", 1, 0, -1), led("m2", 2, 4*s, 5*s), led("m1", 3, 6*s, 10*s), led("m2", 4, 15*s, -1)},
-			crashes: []promise.Crash{crash}, gone: 1, leaderless: []time.Duration{5 * s}},
-		"the power of one whose agent was gone": {leaders: []promise.Leadership{led("m1", 1, 0, 10*s), led("m2", 2, 12*s, -1)},
-			crashes: []promise.Crash{crash, {Member: "m1", At: 11 * s, PowerLost: true}}, gone: 1, leaderless: []time.Duration{2 * s}},
+		"no leader was killed": {leaders: []promise.Leadership{led("m1", 1, 0, -1)}},
+		"a follower was": {
+			leaders: []promise.Leadership{led("m2", 1, 0, -1)},
+			crashes: []promise.Crash{crash},
+		},
+		"one that had led before": {
+			leaders: []promise.Leadership{led("m1", 1, 0, 9*s), led("m2", 2, 9*s, -1)},
+			crashes: []promise.Crash{crash},
+		},
+		"the leader": {
+			leaders:    []promise.Leadership{led("m1", 1, 0, 10*s), led("m3", 2, 12*s, -1)},
+			crashes:    []promise.Crash{crash},
+			gone:       1,
+			leaderless: []time.Duration{2 * s},
+		},
+		"the first of the next": {
+			leaders:    []promise.Leadership{led("m1", 1, 0, -1), led("m3", 4, 14*s, -1), led("m2", 3, 13*s, 14*s)},
+			crashes:    []promise.Crash{crash},
+			gone:       1,
+			leaderless: []time.Duration{3 * s},
+		},
+		"itself again": {
+			leaders:    []promise.Leadership{led("m1", 1, 0, 10*s), led("m1", 2, 11*s, -1)},
+			crashes:    []promise.Crash{crash},
+			gone:       1,
+			leaderless: []time.Duration{s},
+		},
+		"no successor": {
+			leaders:    []promise.Leadership{led("m1", 1, 0, 10*s)},
+			crashes:    []promise.Crash{crash},
+			gone:       1,
+			unfollowed: 1,
+		},
+		"one that was deposed before": {
+			leaders: []promise.Leadership{led("m1", 1, 0, 10*s), led("m2", 2, 8*s, -1)},
+			crashes: []promise.Crash{crash},
+		},
+		"in its newest term": {
+			leaders: []promise.Leadership{
+				led("m1", 1, 0, -1), led("m2", 2, 4*s, 5*s), led("m1", 3, 6*s, 10*s), led("m2", 4, 15*s, -1),
+			},
+			crashes:    []promise.Crash{crash},
+			gone:       1,
+			leaderless: []time.Duration{5 * s},
+		},
+		"the power of one whose agent was gone": {
+			leaders:    []promise.Leadership{led("m1", 1, 0, 10*s), led("m2", 2, 12*s, -1)},
+			crashes:    []promise.Crash{crash, {Member: "m1", At: 11 * s, PowerLost: true}},
+			gone:       1,
+			leaderless: []time.Duration{2 * s},
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			m := measure(fakeResult(promise.History{Leaders: c.leaders, Crashes: c.crashes}), time.Second)
-			if m.leaders != len(c.leaders) || m.gone != c.gone || m.unfollowed != c.unfollowed || !slices.Equal(m.leaderless, c.leaderless) {
-				t.Errorf("%d leaderships, %d gone, %d unfollowed, leaderless %v", m.leaders, m.gone, m.unfollowed, m.leaderless)
+			if m.leaders != len(c.leaders) || m.gone != c.gone ||
+				m.unfollowed != c.unfollowed || !slices.Equal(m.leaderless, c.leaderless) {
+				t.Errorf("%d leaderships, %d gone, %d unfollowed, leaderless %v",
+					m.leaders, m.gone, m.unfollowed, m.leaderless)
 			}
 		})
 	}
@@ -75,7 +116,10 @@ func busy(late time.Duration) promise.History {
 	due := func(at time.Duration) func(*orrerypb.Event) {
 		return func(e *orrerypb.Event) { e.DueNs = starts.Add(at).UnixNano() }
 	}
-	manual := func(e *orrerypb.Event) { e.Cause, e.DueNs = uint32(orrery.CauseManual), starts.UnixNano() }
+	manual := func(e *orrerypb.Event) {
+		e.Cause = uint32(orrery.CauseManual)
+		e.DueNs = starts.UnixNano()
+	}
 	closed := func(o orrery.Outcome) func(*orrerypb.Event) {
 		return func(e *orrerypb.Event) { e.Outcome = uint32(o) }
 	}
@@ -89,9 +133,24 @@ func busy(late time.Duration) promise.History {
 	return promise.History{
 		Leaders: []promise.Leadership{led("m1", 1, s, -1)},
 		Commits: []promise.Commit{
-			{Events: []*orrerypb.Event{event(store.EventExecutionCreated, 1, due(10*s)), event(store.EventExecutionCreated, 2, due(20*s))}},
-			{Events: []*orrerypb.Event{event(store.EventExecutionCreated, 3, manual), event(store.EventSkipped, 0, because(orrery.ReasonMisfire))}},
-			{Events: []*orrerypb.Event{event(store.EventExecutionClosed, 1, closed(orrery.OutcomeSucceeded)), event(store.EventAttemptLost, 2, because(orrery.ReasonCutOff))}},
+			{
+				Events: []*orrerypb.Event{
+					event(store.EventExecutionCreated, 1, due(10*s)),
+					event(store.EventExecutionCreated, 2, due(20*s)),
+				},
+			},
+			{
+				Events: []*orrerypb.Event{
+					event(store.EventExecutionCreated, 3, manual),
+					event(store.EventSkipped, 0, because(orrery.ReasonMisfire)),
+				},
+			},
+			{
+				Events: []*orrerypb.Event{
+					event(store.EventExecutionClosed, 1, closed(orrery.OutcomeSucceeded)),
+					event(store.EventAttemptLost, 2, because(orrery.ReasonCutOff)),
+				},
+			},
 			{Events: []*orrerypb.Event{event(store.EventExecutionClosed, 2, closed(orrery.OutcomeLost))}},
 		},
 		Processes: []promise.Process{
@@ -117,14 +176,17 @@ func TestMeasuresOfARun(t *testing.T) {
 	m := measure(r, 2*time.Second)
 	m.merge(measure(r, time.Second))
 	for what, ok := range map[string]bool{
-		"runs":       m.runs == 2 && m.virtual == 2*time.Minute && m.real == 3*time.Second,
-		"executions": m.executions == 6 && m.outcomes["succeeded"] == 2 && m.outcomes["lost"] == 2 && len(m.outcomes) == 2,
-		"skips":      m.skips["misfire"] == 2 && m.lost["cut_off"] == 2,
-		"requests":   m.requests == 8 && m.done == 2 && m.unknown == 4 && m.refused["unavailable"] == 2 && len(m.refused) == 1,
-		"waits":      slices.Equal(m.waits[:3], []time.Duration{time.Second, 3 * time.Second, 2 * time.Second}),
-		"lateness":   slices.Equal(m.late[:2], []time.Duration{time.Second, 100 * time.Millisecond}) && len(m.late) == 4,
-		"probes":     m.probes["rare"] == 2,
-		"promises":   m.broken["timely"] == 2 && len(m.broken) == 1,
+		"runs": m.runs == 2 && m.virtual == 2*time.Minute && m.real == 3*time.Second,
+		"executions": m.executions == 6 && m.outcomes["succeeded"] == 2 &&
+			m.outcomes["lost"] == 2 && len(m.outcomes) == 2,
+		"skips": m.skips["misfire"] == 2 && m.lost["cut_off"] == 2,
+		"requests": m.requests == 8 && m.done == 2 && m.unknown == 4 &&
+			m.refused["unavailable"] == 2 && len(m.refused) == 1,
+		"waits": slices.Equal(m.waits[:3], []time.Duration{time.Second, 3 * time.Second, 2 * time.Second}),
+		"lateness": slices.Equal(m.late[:2], []time.Duration{time.Second, 100 * time.Millisecond}) &&
+			len(m.late) == 4,
+		"probes":   m.probes["rare"] == 2,
+		"promises": m.broken["timely"] == 2 && len(m.broken) == 1,
 	} {
 		if !ok {
 			t.Errorf("%s: %+v", what, m)
@@ -160,7 +222,9 @@ func TestKinderOrCrueller(t *testing.T) {
 		"half as long":            {figure{unit: unitSeconds, worse: 1, value: [2]float64{2, 1}}, "crueller"},
 		"milliseconds":            {figure{unit: unitSeconds, worse: 1, value: [2]float64{0.001, 0.015}}, ""},
 		"before the due time":     {figure{unit: unitSeconds, worse: 1, value: [2]float64{-3, 0.1}}, "kinder"},
-		"nothing to measure":      {figure{unit: unitSeconds, worse: 1, value: [2]float64{2, 0}, none: [2]bool{false, true}}, ""},
+		"nothing to measure": {
+			figure{unit: unitSeconds, worse: 1, value: [2]float64{2, 0}, none: [2]bool{false, true}}, "",
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -184,8 +248,12 @@ func sides() *comparison {
 
 func TestMemberRequestsAreNotCounted(t *testing.T) {
 	h := &promise.History{
-		Members:  []promise.Member{{Name: "m1"}},
-		Requests: []promise.Request{{Client: "m1", Answered: -1}, {Client: "c1", Answered: -1}, {Client: setup, Answered: -1}},
+		Members: []promise.Member{{Name: "m1"}},
+		Requests: []promise.Request{
+			{Client: "m1", Answered: -1},
+			{Client: "c1", Answered: -1},
+			{Client: setup, Answered: -1},
+		},
 	}
 	m := newMeasures()
 	m.countRequests(h)
@@ -224,13 +292,15 @@ func TestComparisonJSON(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	if len(c.ModelBroke) > 0 || !slices.Equal(c.SandboxBroke["timely"], []uint64{7}) {
-		t.Errorf("broken by the model: %v, by the sandbox: %v, want timely with seed 7 by the sandbox alone", c.ModelBroke, c.SandboxBroke)
+		t.Errorf("broken by the model: %v, by the sandbox: %v, want timely with seed 7 by the sandbox alone",
+			c.ModelBroke, c.SandboxBroke)
 	}
 	by := map[string]jsonFigure{}
 	for _, f := range c.Figures {
 		by[f.Name] = f
 	}
-	if f := by["start after the due time, max"]; f.Unit != "seconds" || *f.Model != 0.1 || *f.Sandbox != 3 || f.ModelIs != "kinder" {
+	f := by["start after the due time, max"]
+	if f.Unit != "seconds" || *f.Model != 0.1 || *f.Sandbox != 3 || f.ModelIs != "kinder" {
 		t.Errorf("%+v", f)
 	}
 	if f, ok := by["time to the next leader, p50"]; !ok || f.Model != nil || f.Sandbox != nil || f.ModelIs != "" {
@@ -253,24 +323,62 @@ func TestCompare(t *testing.T) {
 		opened   int64
 		out, err string
 	}{
-		"under the first seed":         {args: []string{tiny}, opened: 1, out: "testdata/tiny: 1 run on each engine\n"},
-		"under several":                {args: []string{tiny, "--seeds", "4..6"}, opened: 3, out: "testdata/tiny: 3 runs on each engine\n"},
-		"several scenarios, and a sum": {args: []string{tiny, other, "--seeds", "2"}, opened: 4, out: "\nall 2 scenarios: 4 runs on each engine\n"},
-		"for machines":                 {args: []string{tiny, "--format", "json", "--seeds", "2"}, opened: 2, out: `"seeds":[1,2],"runs":2,"figures":[{"name":"leaderships","unit":"count","model":`},
-		"a broken promise":             {args: []string{"-"}, in: strings.Replace(planted, "must-break retries-bounded\n", "", 1), code: exitBroken, opened: 1, out: "runs that broke retries-bounded"},
-		"what the sandbox cannot run":  {args: []string{"-"}, in: notForTheSandbox, code: exitUsage, err: "standard input:3: not for --engine sandbox, only for model or live: the knob is the model's\n"},
-		"what the model cannot run":    {args: []string{"-"}, in: "members 1 server\nlasts 1s\nengines sandbox", code: exitUsage, err: "standard input:3: not for --engine model, only for sandbox\n"},
-		"only what breaks a rule":      {args: []string{folder}, code: exitUsage, err: "sim mutants"},
-		"no jobs":                      {args: []string{tiny, "--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1\n"},
-		"an unknown format":            {args: []string{tiny, "--format", "xml"}, code: exitUsage, err: "--format xml: want text or json\n"},
-		"no scenario":                  {code: exitUsage, err: "name a scenario"},
+		"under the first seed": {args: []string{tiny}, opened: 1, out: "testdata/tiny: 1 run on each engine\n"},
+		"under several": {
+			args:   []string{tiny, "--seeds", "4..6"},
+			opened: 3,
+			out:    "testdata/tiny: 3 runs on each engine\n",
+		},
+		"several scenarios, and a sum": {
+			args:   []string{tiny, other, "--seeds", "2"},
+			opened: 4,
+			out:    "\nall 2 scenarios: 4 runs on each engine\n",
+		},
+		"for machines": {
+			args:   []string{tiny, "--format", "json", "--seeds", "2"},
+			opened: 2,
+			out:    `"seeds":[1,2],"runs":2,"figures":[{"name":"leaderships","unit":"count","model":`,
+		},
+		"a broken promise": {
+			args:   []string{"-"},
+			in:     strings.Replace(planted, "must-break retries-bounded\n", "", 1),
+			code:   exitBroken,
+			opened: 1,
+			out:    "runs that broke retries-bounded",
+		},
+		"what the sandbox cannot run": {
+			args: []string{"-"},
+			in:   notForTheSandbox,
+			code: exitUsage,
+			err:  "standard input:3: not for --engine sandbox, only for model or live: the knob is the model's\n",
+		},
+		"what the model cannot run": {
+			args: []string{"-"},
+			in:   "members 1 server\nlasts 1s\nengines sandbox",
+			code: exitUsage,
+			err:  "standard input:3: not for --engine model, only for sandbox\n",
+		},
+		"only what breaks a rule": {args: []string{folder}, code: exitUsage, err: "sim mutants"},
+		"no jobs": {
+			args: []string{tiny, "--jobs", "0"},
+			code: exitUsage,
+			err:  "--jobs 0: want at least 1\n",
+		},
+		"an unknown format": {
+			args: []string{tiny, "--format", "xml"},
+			code: exitUsage,
+			err:  "--format xml: want text or json\n",
+		},
+		"no scenario": {code: exitUsage, err: "name a scenario"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			p := useFakeSandbox(t)
 			got := call(t, c.in, append([]string{"compare", "--jobs", "1"}, c.args...)...)
-			if got.code != c.code || !strings.Contains(got.out, c.out) || c.out == "" && got.out != "" || !strings.Contains(got.err, c.err) || p.opened.Load() != c.opened {
-				t.Errorf("exit code %d, want %d, %d runs in the sandbox\nout:\n%s\nwant: %s\nerr:\n%s\nwant: %s", got.code, c.code, p.opened.Load(), got.out, c.out, got.err, c.err)
+			if got.code != c.code || !strings.Contains(got.out, c.out) || (c.out == "" && got.out != "") ||
+				!strings.Contains(got.err, c.err) || p.opened.Load() != c.opened {
+				t.Errorf("exit code %d, want %d, %d runs in the sandbox\nout:\n%s\nwant: %s\nerr:\n%s\nwant: %s",
+					got.code, c.code, p.opened.Load(), got.out, c.out, got.err, c.err)
 			}
 		})
 	}
@@ -282,7 +390,8 @@ func TestCompare(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, f := range c.Figures {
-			if same := f.Model == f.Sandbox || f.Model != nil && f.Sandbox != nil && *f.Model == *f.Sandbox; !same && f.Unit != "times" {
+			same := f.Model == f.Sandbox || (f.Model != nil && f.Sandbox != nil && *f.Model == *f.Sandbox)
+			if !same && f.Unit != "times" {
 				t.Errorf("%s: %+v", f.Name, f)
 			}
 		}

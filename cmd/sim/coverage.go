@@ -36,7 +36,9 @@ func coverageCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	addSetFlag(cmd, &f.set)
-	cmd.Flags().Var(&f.seeds, "seeds", "number of seeds per scenario, or a range of seeds (default: each scenario's first seed)")
+	cmd.Flags().Var(
+		&f.seeds, "seeds", "number of seeds per scenario, or a range of seeds (default: each scenario's first seed)",
+	)
 	f.addJobs(cmd, "runs")
 	f.addFormat(cmd, "text, or json (one object per line)", "text", "json")
 	f.engine.add(cmd)
@@ -53,7 +55,9 @@ func (f *coverageFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	runs := sweep{scenarios: scenarios, seeds: f.seeds, cover: true, runner: w}
-	c, all, progress := newCoverage(w.probes()), runs.count(), printer.NewProgress(cmd.ErrOrStderr(), progressInterval)
+	c := newCoverage(w.probes())
+	all := runs.count()
+	progress := printer.NewProgress(cmd.ErrOrStderr(), progressInterval)
 	for o := range runParallel(cmd.Context(), f.jobs, runs.jobs(), runJob) {
 		if o.err != nil {
 			return fmt.Errorf("%s: seed %d: %w", title(o.scenario), o.seed, o.err)
@@ -91,7 +95,11 @@ type covered struct {
 }
 
 func newCoverage(known orrery.Probes) *coverage {
-	c := &coverage{byName: map[string]*covered{}, reactions: map[string]uint64{}, reached: map[*scenario.Scenario]map[string]bool{}}
+	c := &coverage{
+		byName:    map[string]*covered{},
+		reactions: map[string]uint64{},
+		reached:   map[*scenario.Scenario]map[string]bool{},
+	}
 	for _, p := range known {
 		c.probe(p.Name).Probe = p
 	}
@@ -130,7 +138,8 @@ func (c *coverage) unmet(scenarios []*scenario.Scenario) []string {
 	for _, s := range scenarios {
 		for _, e := range s.Expects {
 			if !c.reached[s][e.Probe] {
-				unmet = append(unmet, fmt.Sprintf("%s expects probe %s, but none of its runs reached it", title(s), e.Probe))
+				unmet = append(unmet, fmt.Sprintf("%s expects probe %s, but none of its runs reached it",
+					title(s), e.Probe))
 			}
 		}
 	}
@@ -140,7 +149,12 @@ func (c *coverage) unmet(scenarios []*scenario.Scenario) []string {
 // rarest returns the probes, least reached first.
 func (c *coverage) rarest() []*covered {
 	return slices.SortedStableFunc(slices.Values(c.probes), func(a, b *covered) int {
-		return cmp.Or(cmp.Compare(a.runs, b.runs), cmp.Compare(a.times, b.times), cmp.Compare(a.Component, b.Component), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(
+			cmp.Compare(a.runs, b.runs),
+			cmp.Compare(a.times, b.times),
+			cmp.Compare(a.Component, b.Component),
+			cmp.Compare(a.Name, b.Name),
+		)
 	})
 }
 
@@ -175,7 +189,8 @@ func (c *coverage) text(out io.Writer, unmet []string) {
 	for _, text := range unmet {
 		fmt.Fprintf(out, "✗ %s\n", text)
 	}
-	fmt.Fprintf(out, "%s: %d of %d probes reached, %s\n", printer.Plural(c.runs, "run"), len(c.probes)-never, len(c.probes), printer.Plural(len(c.reactions), "reaction"))
+	fmt.Fprintf(out, "%s: %d of %d probes reached, %s\n",
+		printer.Plural(c.runs, "run"), len(c.probes)-never, len(c.probes), printer.Plural(len(c.reactions), "reaction"))
 }
 
 // jsonProbe is the line for a probe; jsonActor is the line for an actor.

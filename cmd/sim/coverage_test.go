@@ -26,7 +26,8 @@ func covering() *coverage {
 			s = expecting
 		}
 		c.add(&outcome{job: job{scenario: s, seed: uint64(i)}, result: &sim.Result{
-			Probes: probes, Reactions: map[string]uint64{"chain/Happened → ": 1, "chain/Happened → Trigger": 7, "roster/Alive → ": 2},
+			Probes:    probes,
+			Reactions: map[string]uint64{"chain/Happened → ": 1, "chain/Happened → Trigger": 7, "roster/Alive → ": 2},
 		}})
 	}
 	return c
@@ -56,7 +57,8 @@ func TestCoverageListsUnreachedProbesFirst(t *testing.T) {
 
 // A run of another scenario does not satisfy the expectation.
 func TestExpectedProbesArePerScenario(t *testing.T) {
-	if unmet := covering().unmet([]*scenario.Scenario{plain, expecting}); len(unmet) != 1 || unmet[0] != "expecting expects probe rare, but none of its runs reached it" {
+	unmet := covering().unmet([]*scenario.Scenario{plain, expecting})
+	if len(unmet) != 1 || unmet[0] != "expecting expects probe rare, but none of its runs reached it" {
 		t.Errorf("lacks %q", unmet)
 	}
 }
@@ -66,10 +68,12 @@ func TestCoverageJSON(t *testing.T) {
 	covering().json(&out)
 	lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 	var first, second jsonProbe
-	if len(lines) != 5 || json.Unmarshal([]byte(lines[0]), &first) != nil || json.Unmarshal([]byte(lines[1]), &second) != nil {
+	if len(lines) != 5 || json.Unmarshal([]byte(lines[0]), &first) != nil ||
+		json.Unmarshal([]byte(lines[1]), &second) != nil {
 		t.Fatalf("lines:\n%s", out.String())
 	}
-	if first.Probe != "never" || first.Runs != 0 || first.Of != 3 || second.Times != 3 || second.ExpectedBy[0] != "expecting" {
+	if first.Probe != "never" || first.Runs != 0 || first.Of != 3 ||
+		second.Times != 3 || second.ExpectedBy[0] != "expecting" {
 		t.Errorf("lines:\n%s", out.String())
 	}
 	if lines[4] != `{"actor":"roster","reactions":1}` {
@@ -80,17 +84,34 @@ func TestCoverageJSON(t *testing.T) {
 func TestCoverage(t *testing.T) {
 	const never = "members 1 server\nlasts 2s\njob a every 1s\npromise calm within 1s of heal\nexpect probe two-believe-to-lead\n"
 	cases := map[string]expected{
-		"under the first seed":        {args: []string{tiny}, out: "\n1 run: "},
-		"under several":               {args: []string{tiny, "--seeds", "1..3", "--jobs", "2"}, out: "\n3 runs: "},
-		"what is never reached":       {args: []string{tiny}, out: "\nnever "},
-		"an expectation not met":      {args: []string{"-"}, in: never, code: exitBroken, out: "✗ standard input expects probe two-believe-to-lead, but none of its runs reached it\n"},
-		"an object a line":            {args: []string{tiny, "--format", "json"}, out: `{"probe":"`},
-		"no jobs":                     {args: []string{tiny, "--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1"},
-		"an unknown format":           {args: []string{tiny, "--format", "xml"}, code: exitUsage, err: "--format xml: want text or json"},
-		"no scenario":                 {code: exitUsage, err: "name a scenario"},
-		"only what breaks a rule":     {args: []string{folder}, code: exitUsage, err: "sim mutants"},
-		"an unknown scenario":         {args: []string{"none"}, code: exitUsage, err: "none: no such scenario"},
-		"seeds that are not a number": {args: []string{tiny, "--seeds", "few"}, code: exitUsage, err: "want a number of seeds"},
+		"under the first seed":  {args: []string{tiny}, out: "\n1 run: "},
+		"under several":         {args: []string{tiny, "--seeds", "1..3", "--jobs", "2"}, out: "\n3 runs: "},
+		"what is never reached": {args: []string{tiny}, out: "\nnever "},
+		"an expectation not met": {
+			args: []string{"-"},
+			in:   never,
+			code: exitBroken,
+			out:  "✗ standard input expects probe two-believe-to-lead, but none of its runs reached it\n",
+		},
+		"an object a line": {args: []string{tiny, "--format", "json"}, out: `{"probe":"`},
+		"no jobs": {
+			args: []string{tiny, "--jobs", "0"},
+			code: exitUsage,
+			err:  "--jobs 0: want at least 1",
+		},
+		"an unknown format": {
+			args: []string{tiny, "--format", "xml"},
+			code: exitUsage,
+			err:  "--format xml: want text or json",
+		},
+		"no scenario":             {code: exitUsage, err: "name a scenario"},
+		"only what breaks a rule": {args: []string{folder}, code: exitUsage, err: "sim mutants"},
+		"an unknown scenario":     {args: []string{"none"}, code: exitUsage, err: "none: no such scenario"},
+		"seeds that are not a number": {
+			args: []string{tiny, "--seeds", "few"},
+			code: exitUsage,
+			err:  "want a number of seeds",
+		},
 	}
 	checkCalls(t, cases, "coverage")
 }

@@ -43,7 +43,9 @@ func diffCommand() *cobra.Command {
 		Args: diffArgs,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().UintSliceVar(&f.seeds, "seed", nil, "seed for both runs; give it twice for one each (default: the scenario's first seed)")
+	cmd.Flags().UintSliceVar(
+		&f.seeds, "seed", nil, "seed for both runs; give it twice for one each (default: the scenario's first seed)",
+	)
 	cmd.Flags().StringVar(&f.knob, "knob", "", "rule to break in the second run")
 	cmd.Flags().StringVar(&f.build, "build", "", "another build of sim to use for the first run")
 	f.addFormat(cmd, "text or json", "text", "json")
@@ -74,7 +76,8 @@ func (f *diffFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	both[0].runner, both[1].runner = w, w
-	if both[0].build = f.build; f.build != "" && w.engine != nil {
+	both[0].build = f.build
+	if f.build != "" && w.engine != nil {
 		return errors.New("--build works only with the model")
 	}
 	d, err := diffRuns(cmd.Context(), both)
@@ -179,7 +182,8 @@ func diffRuns(ctx context.Context, both [2]replay) (*difference, error) {
 	d := &difference{both: both, steps: alike, differs: diverging || alike < uint64(len(sums))}
 	for i := range both {
 		if d.differs {
-			if d.sides[i], err = both[i].side(ctx, alike+1); err != nil {
+			d.sides[i], err = both[i].side(ctx, alike+1)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -298,7 +302,9 @@ type jsonSide struct {
 func (d *difference) json(w io.Writer) error {
 	out := jsonDifference{Alike: !d.differs, Steps: d.steps}
 	for i, s := range d.sides {
-		out.Sides[i] = jsonSide{title(d.both[i].scenario), d.both[i].seed, toJSONRecords(s.from), toJSONRecords(s.causes)}
+		out.Sides[i] = jsonSide{
+			title(d.both[i].scenario), d.both[i].seed, toJSONRecords(s.from), toJSONRecords(s.causes),
+		}
 	}
 	return newEncoder(w).Encode(out)
 }

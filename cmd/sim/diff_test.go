@@ -14,12 +14,24 @@ func TestDiffFindsDivergence(t *testing.T) {
 		code int
 		out  []string
 	}{
-		"the same run twice":       {[]string{tiny}, exitKept, []string{"the runs are identical: "}},
-		"one seed for both":        {[]string{tiny, "--seed", "4"}, exitKept, []string{"the runs are identical: "}},
-		"two seeds":                {[]string{tiny, "--seed", "1", "--seed", "2"}, exitBroken, []string{"− testdata/tiny --seed 1\n", "+ testdata/tiny --seed 2\n"}},
-		"two files":                {[]string{tiny, other}, exitBroken, []string{"identical records", "causes of the first one, nearest first:", "beat 1.0.1 ended"}},
-		"a knob":                   {[]string{tiny, "--knob", "forget-outbox"}, exitBroken, []string{"with the broken rule forget-outbox\n"}},
-		"a knob that does nothing": {[]string{tiny, "--knob", "ignore-tags"}, exitKept, []string{"the runs are identical: "}},
+		"the same run twice": {[]string{tiny}, exitKept, []string{"the runs are identical: "}},
+		"one seed for both":  {[]string{tiny, "--seed", "4"}, exitKept, []string{"the runs are identical: "}},
+		"two seeds": {
+			[]string{tiny, "--seed", "1", "--seed", "2"},
+			exitBroken,
+			[]string{"− testdata/tiny --seed 1\n", "+ testdata/tiny --seed 2\n"},
+		},
+		"two files": {
+			[]string{tiny, other},
+			exitBroken,
+			[]string{"identical records", "causes of the first one, nearest first:", "beat 1.0.1 ended"},
+		},
+		"a knob": {
+			[]string{tiny, "--knob", "forget-outbox"}, exitBroken, []string{"with the broken rule forget-outbox\n"},
+		},
+		"a knob that does nothing": {
+			[]string{tiny, "--knob", "ignore-tags"}, exitKept, []string{"the runs are identical: "},
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -57,7 +69,8 @@ func TestDiffJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	one, other := d.Sides[0], d.Sides[1]
-	if got.code != exitBroken || d.Alike || d.Steps == 0 || len(one.From) != 3 || len(other.From) != 3 || one.Seed != 1 || len(one.Causes) == 0 {
+	if got.code != exitBroken || d.Alike || d.Steps == 0 || len(one.From) != 3 ||
+		len(other.From) != 3 || one.Seed != 1 || len(one.Causes) == 0 {
 		t.Fatalf("exit code %d: %s", got.code, got.out)
 	}
 	if one.From[0].Step != d.Steps+1 || other.From[0].Step != d.Steps+1 || one.From[0] == other.From[0] {
@@ -69,7 +82,8 @@ func TestDiffJSON(t *testing.T) {
 }
 
 func TestDiffOfPrefix(t *testing.T) {
-	short, longer := "members 1 server\nlasts 2s\npromise calm within 1s of heal\n", "members 1 server\nlasts 2s\npromise calm within 4s of heal\n"
+	short := "members 1 server\nlasts 2s\npromise calm within 1s of heal\n"
+	longer := "members 1 server\nlasts 2s\npromise calm within 4s of heal\n"
 	file := t.TempDir() + "/longer" + extension
 	if err := os.WriteFile(file, []byte(longer), 0o644); err != nil {
 		t.Fatal(err)
@@ -83,10 +97,13 @@ func TestDiffOfPrefix(t *testing.T) {
 func TestDiffErrors(t *testing.T) {
 	checkErrors(t, "diff", map[string]expected{
 		"three scenarios": {args: []string{tiny, tiny, tiny}, err: "name one scenario or two, not 3"},
-		"three seeds":     {args: []string{tiny, "--seed", "1", "--seed", "2", "--seed", "3"}, err: "--seed 3 times: want it once for both runs, or twice"},
-		"no such knob":    {args: []string{tiny, "--knob", "no-such-rule"}, err: "--knob no-such-rule: want one of "},
-		"no such form":    {args: []string{tiny, "--format", "xml"}, err: "--format xml: want text or json"},
-		"no scenario":     {args: nil, err: "name a scenario"},
-		"a folder":        {args: []string{tiny, folder}, err: "testdata/folder contains 2 scenarios: name one"},
+		"three seeds": {
+			args: []string{tiny, "--seed", "1", "--seed", "2", "--seed", "3"},
+			err:  "--seed 3 times: want it once for both runs, or twice",
+		},
+		"no such knob": {args: []string{tiny, "--knob", "no-such-rule"}, err: "--knob no-such-rule: want one of "},
+		"no such form": {args: []string{tiny, "--format", "xml"}, err: "--format xml: want text or json"},
+		"no scenario":  {args: nil, err: "name a scenario"},
+		"a folder":     {args: []string{tiny, folder}, err: "testdata/folder contains 2 scenarios: name one"},
 	})
 }

@@ -43,7 +43,9 @@ func (f *workFlags) addJobs(cmd *cobra.Command, what string) {
 }
 
 func (f *workFlags) addFormat(cmd *cobra.Command, usage string, formats ...string) {
-	f.formats, f.jobs = formats, max(f.jobs, 1) // 1 for a command without --jobs
+	// 1 for a command without --jobs.
+	f.formats = formats
+	f.jobs = max(f.jobs, 1)
 	cmd.Flags().StringVar(&f.format, "format", formats[0], usage)
 }
 
@@ -65,7 +67,11 @@ var openSandbox = func(ctx context.Context, guestOld string, announce func(strin
 
 // add adds flags for the model and the sandbox.
 func (f *engineFlags) add(cmd *cobra.Command) {
-	f.offer(cmd, "model, or sandbox: the complete agent with the real raft and serf, slower but closer to production", scenario.EngineModel, scenario.EngineSandbox)
+	f.offer(cmd,
+		"model, or sandbox: the complete agent with the real raft and serf, slower but closer to production",
+		scenario.EngineModel,
+		scenario.EngineSandbox,
+	)
 }
 
 // addAll adds flags for all engines, including real agents.
@@ -82,7 +88,12 @@ func (f *engineFlags) offer(cmd *cobra.Command, usage string, engines ...scenari
 }
 
 func (f *engineFlags) addGuest(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.guestOld, "guest-old", "", "for the sandbox: the previous release's agent, a WebAssembly file, for upgrade scenarios")
+	cmd.Flags().StringVar(
+		&f.guestOld,
+		"guest-old",
+		"",
+		"for the sandbox: the previous release's agent, a WebAssembly file, for upgrade scenarios",
+	)
 }
 
 func (f *engineFlags) engine() scenario.Engine { return scenario.Engine(f.name) }
@@ -145,12 +156,15 @@ func excluded(s *scenario.Scenario, engine scenario.Engine) error {
 	if s.Engines.Why != "" {
 		why = ": " + s.Engines.Why
 	}
-	return fmt.Errorf("%s:%d: not for --engine %s, only for %s%s", s.Name, s.Engines.Line, engine, joinOr(s.Engines.String()), why)
+	return fmt.Errorf("%s:%d: not for --engine %s, only for %s%s",
+		s.Name, s.Engines.Line, engine, joinOr(s.Engines.String()), why)
 }
 
 // prepare opens the engine and returns the scenarios that it can run. Any other scenario is an error if it was named
 // directly; otherwise it is skipped and counted on standard error.
-func (f *engineFlags) prepare(cmd *cobra.Command, all []*scenario.Scenario, named func(*scenario.Scenario) bool) (runner, []*scenario.Scenario, error) {
+func (f *engineFlags) prepare(
+	cmd *cobra.Command, all []*scenario.Scenario, named func(*scenario.Scenario) bool,
+) (runner, []*scenario.Scenario, error) {
 	kept, err := filterSupported(all, named, f.fits)
 	if err != nil || len(kept) == 0 {
 		return runner{}, nil, errors.Join(err, f.noneFits(all, err))
@@ -164,13 +178,16 @@ func (f *engineFlags) prepare(cmd *cobra.Command, all []*scenario.Scenario, name
 		return runner{}, nil, errors.Join(err, f.noneFits(all, err))
 	}
 	if left := len(all) - len(kept); left > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s skipped: not supported by %s; name one to see why\n", printer.Plural(left, "scenario"), w.noun())
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s skipped: not supported by %s; name one to see why\n",
+			printer.Plural(left, "scenario"), w.noun())
 	}
 	return w, kept, nil
 }
 
 // preparePlain is ready for the scenarios that [loadPlain] returns.
-func (f *engineFlags) preparePlain(cmd *cobra.Command, args []string, set string) (runner, []*scenario.Scenario, error) {
+func (f *engineFlags) preparePlain(
+	cmd *cobra.Command, args []string, set string,
+) (runner, []*scenario.Scenario, error) {
 	scenarios, err := loadPlain(args, set, cmd.InOrStdin())
 	if err != nil {
 		return runner{}, nil, err
@@ -199,11 +216,14 @@ func (f *engineFlags) noneFits(all []*scenario.Scenario, err error) error {
 	if err != nil {
 		return nil
 	}
-	return fmt.Errorf("--engine %s cannot run any of %s; name one to see why", f.name, printer.Plural(len(all), "scenario"))
+	return fmt.Errorf("--engine %s cannot run any of %s; name one to see why",
+		f.name, printer.Plural(len(all), "scenario"))
 }
 
 // filterSupported returns the scenarios that fit. The error lists those that were named and do not.
-func filterSupported(all []*scenario.Scenario, named func(*scenario.Scenario) bool, fits func(*scenario.Scenario) error) (kept []*scenario.Scenario, err error) {
+func filterSupported(
+	all []*scenario.Scenario, named func(*scenario.Scenario) bool, fits func(*scenario.Scenario) error,
+) (kept []*scenario.Scenario, err error) {
 	var errs []error
 	for _, s := range all {
 		switch err := fits(s); {
@@ -275,7 +295,9 @@ func (w runner) fits(s *scenario.Scenario) error {
 
 // probes returns the probes that runs can reach.
 func (w runner) probes() orrery.Probes {
-	return slices.DeleteFunc(sim.Probes(), func(p orrery.Probe) bool { return w.name == scenario.EngineSandbox && raft.Probes.Has(p.Name) })
+	return slices.DeleteFunc(sim.Probes(), func(p orrery.Probe) bool {
+		return w.name == scenario.EngineSandbox && raft.Probes.Has(p.Name)
+	})
 }
 
 // live reports whether agents and time are real.
@@ -314,7 +336,9 @@ type liveFlags struct {
 
 func (f *liveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().DurationVar(&f.limit, "limit", 0, "with --engine live: fit the scenario into this time by moving its faults and steps closer together; their durations are unchanged")
-	cmd.Flags().StringVar(&f.keep, "keep", "", "with --engine live: keep the members' logs and data in this empty folder")
+	cmd.Flags().StringVar(
+		&f.keep, "keep", "", "with --engine live: keep the members' logs and data in this empty folder",
+	)
 	cmd.Flags().BoolVar(&f.race, "race", false, "with --engine live: build agents with the race detector")
 }
 

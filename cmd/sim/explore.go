@@ -56,9 +56,16 @@ func exploreCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.duration, "for", 0, "time limit, such as 10m; 0 for none")
 	f.addJobs(cmd, "runs")
 	cmd.Flags().BoolVar(&f.first, "first", false, "stop at the first failure")
-	cmd.Flags().BoolVar(&f.cover, "cover", false, "also count the reactions of actors, which is a little slower; implied by --guided")
+	cmd.Flags().BoolVar(
+		&f.cover, "cover", false, "also count the reactions of actors, which is a little slower; implied by --guided",
+	)
 	cmd.Flags().BoolVar(&f.guided, "guided", false, "derive new scenarios from runs that reached something new")
-	cmd.Flags().StringVar(&f.out, "out", filepath.Join("out", "failures"), `folder for files that reproduce failures; "" for none`)
+	cmd.Flags().StringVar(
+		&f.out,
+		"out",
+		filepath.Join("out", "failures"),
+		`folder for files that reproduce failures; "" for none`,
+	)
 	f.addFormat(cmd, "text, or json (one line per kind of failure, and a summary)", "text", "json")
 	f.engine.add(cmd)
 	return cmd
@@ -75,8 +82,15 @@ func (f *exploreFlags) run(cmd *cobra.Command, args []string) error {
 	ctx, cancel := f.withTimeLimit(cmd.Context())
 	defer cancel()
 	x := newExploration(f, w, cmd.OutOrStdout(), cmd.ErrOrStderr())
-	runs := sweep{scenarios: scenarios, seeds: f.seeds, endless: f.duration > 0 && !f.seeds.set(), cover: f.cover || f.guided, runner: w}
-	if x.all = runs.count(); f.guided {
+	runs := sweep{
+		scenarios: scenarios,
+		seeds:     f.seeds,
+		endless:   f.duration > 0 && !f.seeds.set(),
+		cover:     f.cover || f.guided,
+		runner:    w,
+	}
+	x.all = runs.count()
+	if f.guided {
 		err = x.guide(ctx, runs)
 	} else {
 		err = x.runAll(ctx, runs.jobs())
@@ -145,7 +159,11 @@ func (x *exploration) runGeneration(ctx context.Context, w runner, s *search.Sea
 			return err
 		}
 		if o.bug == "" && !o.result.Stopped {
-			s.Learn(made[i], search.Seen{Probes: o.result.Probes, Reactions: o.result.Reactions, Schedule: o.result.Schedule})
+			s.Learn(made[i], search.Seen{
+				Probes:    o.result.Probes,
+				Reactions: o.result.Reactions,
+				Schedule:  o.result.Schedule,
+			})
 		}
 		i++
 	}
@@ -177,8 +195,16 @@ const progressInterval = 10 * time.Second
 
 func newExploration(f *exploreFlags, w runner, out, errs io.Writer) *exploration {
 	return &exploration{
-		flags: f, known: len(w.probes()), out: out, progress: printer.NewProgress(errs, progressInterval), started: time.Now(),
-		probes: map[string]uint64{}, reaction: map[string]uint64{}, judged: map[string]int{}, faults: map[string]int{}, findings: findings{folder: f.out},
+		flags:    f,
+		known:    len(w.probes()),
+		out:      out,
+		progress: printer.NewProgress(errs, progressInterval),
+		started:  time.Now(),
+		probes:   map[string]uint64{},
+		reaction: map[string]uint64{},
+		judged:   map[string]int{},
+		faults:   map[string]int{},
+		findings: findings{folder: f.out},
 	}
 }
 
@@ -257,7 +283,8 @@ func (x *exploration) printFinding(found *finding) {
 // failuresShown is how many kinds of failure the progress display lists.
 const failuresShown = 8
 
-// progressText returns the progress display: a line for all runs, and one for each of the most frequent kinds of failure.
+// progressText returns the progress display: a line for all runs, and one for each of the most frequent
+// kinds of failure.
 func (x *exploration) progressText() string {
 	of := ""
 	if x.all > 0 {
@@ -275,7 +302,8 @@ func (x *exploration) progressText() string {
 // pace describes the speed of the runs and what they reached.
 func (x *exploration) pace() string {
 	real := max(time.Since(x.started), time.Millisecond).Seconds()
-	text := fmt.Sprintf("%.1f per second, %.1f virtual hours (%.0f×), %s", float64(x.runs)/real, x.virtual.Hours(), x.virtual.Seconds()/real, x.reached())
+	text := fmt.Sprintf("%.1f per second, %.1f virtual hours (%.0f×), %s",
+		float64(x.runs)/real, x.virtual.Hours(), x.virtual.Seconds()/real, x.reached())
 	if len(x.reaction) > 0 {
 		text += ", " + printer.Plural(len(x.reaction), "reaction")
 	}
@@ -312,12 +340,15 @@ func (x *exploration) printSummary() {
 	}
 	for _, f := range x.findings.all {
 		fmt.Fprintf(x.out, "✗ %d of %s: %s\n", f.runs, printer.Plural(x.runs, "run"), f.signature)
-		fmt.Fprintf(x.out, "      fastest with seed %d of %s, %d steps; reproduce: %s\n", f.seed, title(f.scenario), f.steps, f.reproduceCommand())
+		fmt.Fprintf(x.out, "      fastest with seed %d of %s, %d steps; reproduce: %s\n",
+			f.seed, title(f.scenario), f.steps, f.reproduceCommand())
 	}
 	if x.findings.more > 0 {
-		fmt.Fprintf(x.out, "✗ and %s of other kinds, beyond the limit of %d\n", printer.Plural(x.findings.more, "failure"), maxFindings)
+		fmt.Fprintf(x.out, "✗ and %s of other kinds, beyond the limit of %d\n",
+			printer.Plural(x.findings.more, "failure"), maxFindings)
 	}
-	fmt.Fprintf(x.out, "%s in %s, %s: %s\n", printer.Plural(x.runs, "run"), time.Since(x.started).Round(time.Second/10), x.pace(), x.verdict())
+	fmt.Fprintf(x.out, "%s in %s, %s: %s\n",
+		printer.Plural(x.runs, "run"), time.Since(x.started).Round(time.Second/10), x.pace(), x.verdict())
 }
 
 func (x *exploration) verdict() string {
@@ -371,12 +402,25 @@ type jsonExploration struct {
 func (x *exploration) endJSON() {
 	e := newEncoder(x.out)
 	for _, f := range x.findings.all {
-		e.Encode(jsonFinding{f.promise, promise.Title(f.promise), f.job, f.kind, f.runs, title(f.scenario), f.seed, f.steps, f.at.Seconds(), f.evidence, f.file, f.runner.engineName()})
+		e.Encode(jsonFinding{
+			f.promise, promise.Title(f.promise), f.job, f.kind, f.runs, title(f.scenario), f.seed,
+			f.steps, f.at.Seconds(), f.evidence, f.file, f.runner.engineName(),
+		})
 	}
 	real := time.Since(x.started).Seconds()
 	e.Encode(jsonExploration{
-		Runs: x.runs, Broken: x.bad, Failures: len(x.findings.all), VirtualSeconds: x.virtual.Seconds(), RealSeconds: real,
-		SeedsPerSecond: float64(x.runs) / max(real, 0.001), Probes: slices.Sorted(maps.Keys(x.probes)), ProbesKnown: x.known,
-		Reactions: len(x.reaction), Kept: x.kept, Judged: x.judged, Titles: titlesByName(), Faults: x.faults,
+		Runs:           x.runs,
+		Broken:         x.bad,
+		Failures:       len(x.findings.all),
+		VirtualSeconds: x.virtual.Seconds(),
+		RealSeconds:    real,
+		SeedsPerSecond: float64(x.runs) / max(real, 0.001),
+		Probes:         slices.Sorted(maps.Keys(x.probes)),
+		ProbesKnown:    x.known,
+		Reactions:      len(x.reaction),
+		Kept:           x.kept,
+		Judged:         x.judged,
+		Titles:         titlesByName(),
+		Faults:         x.faults,
 	})
 }

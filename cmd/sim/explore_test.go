@@ -40,12 +40,20 @@ func TestExploreReportsEachFailureOnceAndWritesAFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"# Retries-bounded of doomed: ", "# reproduce: go run ./cmd/sim run ", " shrink ", " report ", "From testdata/breaks:", "\nseeds    5\n"} {
+	for _, want := range []string{
+		"# Retries-bounded of doomed: ",
+		"# reproduce: go run ./cmd/sim run ",
+		" shrink ",
+		" report ",
+		"From testdata/breaks:",
+		"\nseeds    5\n",
+	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("want %q in the file:\n%s", want, text)
 		}
 	}
-	if again := call(t, "", "run", files[0]); again.code != exitBroken || !strings.Contains(again.out, "✗ retries-bounded ") {
+	again := call(t, "", "run", files[0])
+	if again.code != exitBroken || !strings.Contains(again.out, "✗ retries-bounded ") {
 		t.Errorf("the file does not reproduce it: exit code %d\n%s", again.code, again.out)
 	}
 }
@@ -70,7 +78,8 @@ func TestExploreJSON(t *testing.T) {
 		t.Errorf("in all: %s", lines[last])
 	}
 	i := slices.IndexFunc(found, func(f jsonFinding) bool { return f.Promise == "retries-bounded" })
-	if i < 0 || found[i].Job != "doomed" || found[i].Runs != 3 || found[i].Scenario != breaks || found[i].File != "" || len(found[i].Evidence) == 0 {
+	if i < 0 || found[i].Job != "doomed" || found[i].Runs != 3 ||
+		found[i].Scenario != breaks || found[i].File != "" || len(found[i].Evidence) == 0 {
 		t.Errorf("failures: %+v", found)
 	}
 }
@@ -81,18 +90,51 @@ func TestExploreEnds(t *testing.T) {
 		"with so many seeds":             {args: []string{tiny, "--seeds", "4"}, out: "4 runs in "},
 		"with a range":                   {args: []string{tiny, "--seeds", "7..8"}, out: "2 runs in "},
 		"every promise kept":             {args: []string{tiny}, out: ": every promise kept\n"},
-		"at the first failure":           {args: []string{breaks, "--seeds", "100", "--first", "--jobs", "1"}, code: exitBroken, out: "1 run in "},
-		"with its time":                  {args: []string{"-", "--for", "50ms"}, in: long, out: "0 runs in "},
-		"with reactions":                 {args: []string{tiny, "--cover"}, out: " reactions: every"},
-		"guided without a folder":        {args: []string{tiny, "--guided"}, code: exitUsage, err: "--guided needs --out"},
-		"no scenario":                    {code: exitUsage, err: "name a scenario"},
-		"only what must fail":            {args: []string{folder + "/caught"}, code: exitUsage, err: "sim mutants"},
-		"no seeds":                       {args: []string{tiny, "--seeds", "0"}, code: exitUsage, err: "want a number of seeds such as 20000, or a range such as 1..50"},
-		"too many seeds":                 {args: []string{tiny, "--seeds", "1000001"}, code: exitUsage, err: "want at most 1000000 seeds"},
-		"no jobs":                        {args: []string{tiny, "--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1"},
-		"an unknown format":              {args: []string{tiny, "--format", "junit"}, code: exitUsage, err: "--format junit: want text or json"},
-		"a time that runs back":          {args: []string{tiny, "--for", "-1s"}, code: exitUsage, err: "--for -1s: want a duration such as 10m"},
-		"a folder that is a file":        {args: []string{breaks, "--out", "main.go"}, code: exitUsage, out: "✗ no-panic", err: "write the file that reproduces a failure"},
+		"at the first failure": {
+			args: []string{breaks, "--seeds", "100", "--first", "--jobs", "1"},
+			code: exitBroken,
+			out:  "1 run in ",
+		},
+		"with its time":  {args: []string{"-", "--for", "50ms"}, in: long, out: "0 runs in "},
+		"with reactions": {args: []string{tiny, "--cover"}, out: " reactions: every"},
+		"guided without a folder": {
+			args: []string{tiny, "--guided"},
+			code: exitUsage,
+			err:  "--guided needs --out",
+		},
+		"no scenario":         {code: exitUsage, err: "name a scenario"},
+		"only what must fail": {args: []string{folder + "/caught"}, code: exitUsage, err: "sim mutants"},
+		"no seeds": {
+			args: []string{tiny, "--seeds", "0"},
+			code: exitUsage,
+			err:  "want a number of seeds such as 20000, or a range such as 1..50",
+		},
+		"too many seeds": {
+			args: []string{tiny, "--seeds", "1000001"},
+			code: exitUsage,
+			err:  "want at most 1000000 seeds",
+		},
+		"no jobs": {
+			args: []string{tiny, "--jobs", "0"},
+			code: exitUsage,
+			err:  "--jobs 0: want at least 1",
+		},
+		"an unknown format": {
+			args: []string{tiny, "--format", "junit"},
+			code: exitUsage,
+			err:  "--format junit: want text or json",
+		},
+		"a time that runs back": {
+			args: []string{tiny, "--for", "-1s"},
+			code: exitUsage,
+			err:  "--for -1s: want a duration such as 10m",
+		},
+		"a folder that is a file": {
+			args: []string{breaks, "--out", "main.go"},
+			code: exitUsage,
+			out:  "✗ no-panic",
+			err:  "write the file that reproduces a failure",
+		},
 	}
 	checkCalls(t, cases, "explore", "--out", "")
 }
@@ -100,8 +142,11 @@ func TestExploreEnds(t *testing.T) {
 func TestCtrlCEndsAnExplorationWithItsSummary(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	out, errs := &stopping{left: 1, stop: cancel}, &bytes.Buffer{} // at the first reported failure
-	code := execute(ctx, []string{"explore", breaks, "--seeds", "1000000", "--out", ""}, strings.NewReader(""), out, errs)
-	if code != exitBroken || !strings.HasPrefix(errs.String(), "stopped after ") || !strings.Contains(out.String(), " broken in ") {
+	code := execute(
+		ctx, []string{"explore", breaks, "--seeds", "1000000", "--out", ""}, strings.NewReader(""), out, errs,
+	)
+	if code != exitBroken || !strings.HasPrefix(errs.String(), "stopped after ") ||
+		!strings.Contains(out.String(), " broken in ") {
 		t.Errorf("exit code %d, err %s, out:\n%s", code, errs, out)
 	}
 }
@@ -111,7 +156,10 @@ func TestGuidedExplorationIsIndependentOfWorkers_long(t *testing.T) {
 	longtest.Only(t)
 	var all [2]jsonExploration
 	for i, jobs := range []string{"1", "3"} {
-		got := call(t, "", "explore", tiny, breaks, "--guided", "--seeds", "24", "--jobs", jobs, "--out", t.TempDir(), "--format", "json")
+		got := call(
+			t, "", "explore", tiny, breaks, "--guided", "--seeds", "24", "--jobs",
+			jobs, "--out", t.TempDir(), "--format", "json",
+		)
 		lines := strings.Split(strings.TrimSuffix(got.out, "\n"), "\n")
 		if err := json.Unmarshal([]byte(lines[len(lines)-1]), &all[i]); err != nil {
 			t.Fatalf("%v: %s%s", err, got.out, got.err)
@@ -125,13 +173,15 @@ func TestGuidedExplorationIsIndependentOfWorkers_long(t *testing.T) {
 
 // No scenario waits for all seeds of another.
 func TestSweepIsRoundRobin(t *testing.T) {
-	one, other := &scenario.Scenario{Name: "one", Seeds: scenario.Seeds{First: 1, Last: 3}}, &scenario.Scenario{Name: "other", Seeds: scenario.Seeds{First: 7, Last: 7}}
+	one := &scenario.Scenario{Name: "one", Seeds: scenario.Seeds{First: 1, Last: 3}}
+	other := &scenario.Scenario{Name: "other", Seeds: scenario.Seeds{First: 7, Last: 7}}
 	s := sweep{scenarios: []*scenario.Scenario{one, other}}
 	taken := func(s sweep) (text string) {
 		n := 0
 		for j := range s.jobs() {
 			text += " " + j.scenario.Name + string(rune('0'+j.seed))
-			if n++; n == 6 {
+			n++
+			if n == 6 {
 				break
 			}
 		}
@@ -152,18 +202,27 @@ func TestSweepIsRoundRobin(t *testing.T) {
 
 // failing returns a fake run that broke a promise.
 func failing(seed, steps uint64, text string) *outcome {
-	r := &sim.Result{Steps: steps, Verdicts: []promise.Verdict{{Promise: "calm", Evidence: []promise.Evidence{{Text: text}}}, {Promise: "kept"}}}
+	r := &sim.Result{
+		Steps:    steps,
+		Verdicts: []promise.Verdict{{Promise: "calm", Evidence: []promise.Evidence{{Text: text}}}, {Promise: "kept"}},
+	}
 	return &outcome{job: job{scenario: plain, seed: seed}, result: r}
 }
 
 func TestFastestSeedIsKept(t *testing.T) {
 	f := &findings{}
-	for _, o := range []*outcome{failing(1, 500, "m1 leads"), failing(2, 300, "m2 leads"), failing(3, 300, "m3 leads"), failing(4, 100, "nobody leads")} {
+	for _, o := range []*outcome{
+		failing(1, 500, "m1 leads"),
+		failing(2, 300, "m2 leads"),
+		failing(3, 300, "m3 leads"),
+		failing(4, 100, "nobody leads"),
+	} {
 		if _, err := f.add(o); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if len(f.all) != 2 || f.all[0].runs != 3 || f.all[0].seed != 2 || f.all[0].steps != 300 || f.all[0].evidence[0] != "m2 leads" || f.all[1].runs != 1 {
+	if len(f.all) != 2 || f.all[0].runs != 3 || f.all[0].seed != 2 ||
+		f.all[0].steps != 300 || f.all[0].evidence[0] != "m2 leads" || f.all[1].runs != 1 {
 		t.Errorf("findings %+v %+v", f.all[0], f.all[1])
 	}
 }
@@ -193,9 +252,15 @@ func TestSimulatorPanicIsRecordedAsFailure(t *testing.T) {
 // The file that reproduces a failure must parse, whatever the evidence contains.
 func TestFindingFilesEscapeEvidence(t *testing.T) {
 	s := parse(t, "x", []byte("# It had\n# a head.\n\nmembers 1 server\nlasts 1s\n"))
-	x := &finding{signature: signature{"calm", "", "\x00 # \r\n\t“"}, scenario: s, seed: 9, evidence: []string{"one\ntwo \xff", "members 7 servers"}}
+	x := &finding{
+		signature: signature{"calm", "", "\x00 # \r\n\t“"},
+		scenario:  s,
+		seed:      9,
+		evidence:  []string{"one\ntwo \xff", "members 7 servers"},
+	}
 	again, err := scenario.Parse("again", x.text())
-	if err != nil || again.Seeds != (scenario.Seeds{First: 9, Last: 9}) || again.Members.Servers != 1 || !strings.HasSuffix(again.About, "It had\na head.") {
+	if err != nil || again.Seeds != (scenario.Seeds{First: 9, Last: 9}) ||
+		again.Members.Servers != 1 || !strings.HasSuffix(again.About, "It had\na head.") {
 		t.Errorf("%v: %+v\n%s", err, again, x.text())
 	}
 }

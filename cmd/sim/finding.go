@@ -57,7 +57,8 @@ func (f *findings) add(o *outcome) (fresh []*finding, err error) {
 			known.runs++
 			continue
 		default:
-			met.runs, met.file = known.runs+1, known.file
+			met.runs = known.runs + 1
+			met.file = known.file
 			*known = *met
 		}
 		if err := f.save(known); err != nil {
@@ -89,8 +90,14 @@ func failuresOf(o *outcome) []*finding {
 	var all []*finding
 	for _, v := range o.brokenPromises() {
 		all = append(all, &finding{
-			signature: signatureOf(o.scenario, v), runs: 1,
-			scenario: o.scenario, seed: o.seed, runner: o.runner, steps: o.result.Steps, at: v.Evidence[0].At, evidence: evidenceOf(v),
+			signature: signatureOf(o.scenario, v),
+			runs:      1,
+			scenario:  o.scenario,
+			seed:      o.seed,
+			runner:    o.runner,
+			steps:     o.result.Steps,
+			at:        v.Evidence[0].At,
+			evidence:  evidenceOf(v),
 		})
 	}
 	return all
@@ -121,7 +128,10 @@ var unsafeInFileName = regexp.MustCompile(`[^A-Za-z0-9_.-]+`)
 func (x *finding) fileName() string {
 	h := fnv.New32a()
 	h.Write([]byte(x.signature.String()))
-	parts := []string{unsafeInFileName.ReplaceAllString(filepath.Base(title(x.scenario)), "-"), promise.Title(x.promise)}
+	parts := []string{
+		unsafeInFileName.ReplaceAllString(filepath.Base(title(x.scenario)), "-"),
+		promise.Title(x.promise),
+	}
 	if x.job != "" {
 		parts = append(parts, x.job)
 	}
@@ -155,7 +165,7 @@ func (x *finding) text() []byte {
 func commentText(lines []string) string {
 	text := strings.Join(lines, "\n")
 	return strings.Map(func(r rune) rune {
-		if r < ' ' && r != '\n' || r == 0x7f {
+		if (r < ' ' && r != '\n') || r == 0x7f {
 			return ' '
 		}
 		return r
@@ -221,7 +231,7 @@ func familyOf(s *scenario.Scenario, name string) string {
 		base = name[:dash]
 	}
 	for _, j := range allJobs(s) {
-		if j.Name == name || j.Times > 0 && j.Name == base {
+		if j.Name == name || (j.Times > 0 && j.Name == base) {
 			return j.Name
 		}
 	}
@@ -288,7 +298,9 @@ func breachOf(s *scenario.Scenario, r *sim.Result, name string) (breach, bool) {
 		case name != "":
 			return v.Promise == name
 		case len(s.MustBreaks) > 0:
-			return slices.ContainsFunc(s.MustBreaks, func(m scenario.MustBreak) bool { return string(m.Promise) == v.Promise })
+			return slices.ContainsFunc(s.MustBreaks, func(m scenario.MustBreak) bool {
+				return string(m.Promise) == v.Promise
+			})
 		}
 		return true
 	})
@@ -296,7 +308,12 @@ func breachOf(s *scenario.Scenario, r *sim.Result, name string) (breach, bool) {
 		return breach{}, false
 	}
 	v := broken[i]
-	return breach{promise: v.Promise, kind: kindOf(firstLine(v.Evidence[0].Text), s), at: v.Evidence[0].At, evidence: evidenceOf(v)}, true
+	return breach{
+		promise:  v.Promise,
+		kind:     kindOf(firstLine(v.Evidence[0].Text), s),
+		at:       v.Evidence[0].At,
+		evidence: evidenceOf(v),
+	}, true
 }
 
 // in reports whether a run of s failed in the same way, and when it first did.
@@ -329,7 +346,8 @@ func checkingOnly(s *scenario.Scenario, name string) *scenario.Scenario {
 // withoutKnobs returns the scenario with all rules intact.
 func withoutKnobs(s *scenario.Scenario) *scenario.Scenario {
 	s = s.Clone()
-	s.Knobs, s.MustBreaks = nil, nil
+	s.Knobs = nil
+	s.MustBreaks = nil
 	return s
 }
 
@@ -386,7 +404,11 @@ func findFailure(ctx context.Context, j job, seeds scenario.Seeds, name string, 
 		}
 		done++
 		if b, ok := breachOf(o.scenario, o.result, name); ok {
-			return &failedRun{breach: b, replay: replay{scenario: o.scenario, seed: o.seed, runner: o.runner}, result: o.result}, nil
+			return &failedRun{
+				breach: b,
+				replay: replay{scenario: o.scenario, seed: o.seed, runner: o.runner},
+				result: o.result,
+			}, nil
 		}
 	}
 	if ctx.Err() != nil {
@@ -415,7 +437,8 @@ func (h noFailureError) Error() string {
 	if h.seeds.Last > h.seeds.First {
 		under = fmt.Sprintf("seeds %d..%d", h.seeds.First, h.seeds.Last)
 	}
-	return fmt.Sprintf("%s keeps %s with %s; to find a seed that breaks it, run sim explore %s%s", title(h.scenario), what, under, argument(h.scenario), h.runner.flags)
+	return fmt.Sprintf("%s keeps %s with %s; to find a seed that breaks it, run sim explore %s%s",
+		title(h.scenario), what, under, argument(h.scenario), h.runner.flags)
 }
 
 // argument returns the command-line argument that names a scenario.

@@ -32,7 +32,8 @@ func (f *seedFlag) Set(text string) error {
 	if err != nil {
 		return errors.New("want a whole number such as 7")
 	}
-	f.seed, f.set = seed, true
+	f.seed = seed
+	f.set = true
 	return nil
 }
 
@@ -77,7 +78,9 @@ func (f *seedsFlag) Set(text string) error {
 	case to-from >= maxSeeds:
 		return fmt.Errorf("want at most %d seeds", maxSeeds)
 	}
-	f.from, f.to, f.set = from, to, true
+	f.from = from
+	f.to = to
+	f.set = true
 	return nil
 }
 
@@ -158,6 +161,7 @@ func (f *momentFlag) Set(text string) error {
 	if err != nil || at < 0 {
 		return errors.New("want a time such as 90s, 1m30s or 00:01:30.000")
 	}
-	f.at, f.set = at, true
+	f.at = at
+	f.set = true
 	return nil
 }

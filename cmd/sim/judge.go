@@ -155,7 +155,10 @@ func mustBreak(s *scenario.Scenario) string {
 
 // verdict returns the result of the whole command.
 func verdict(tallies []*tally) error {
-	done, all, bad, diverging := 0, 0, 0, 0
+	done := 0
+	all := 0
+	bad := 0
+	diverging := 0
 	for _, t := range tallies {
 		done += t.runs - t.counts[halted]
 		all += t.seeds

@@ -18,8 +18,11 @@ import (
 
 // plain, mustFail and expecting are scenarios with different expectations.
 var (
-	plain     = &scenario.Scenario{Name: "plain.scenario"}
-	mustFail  = &scenario.Scenario{Name: "must.scenario", MustBreaks: []scenario.MustBreak{{Promise: scenario.NoOverlap}}}
+	plain    = &scenario.Scenario{Name: "plain.scenario"}
+	mustFail = &scenario.Scenario{
+		Name:       "must.scenario",
+		MustBreaks: []scenario.MustBreak{{Promise: scenario.NoOverlap}},
+	}
 	expecting = &scenario.Scenario{Name: "expecting.scenario", Expects: []scenario.Expect{{Probe: "rare"}}}
 )
 
@@ -33,7 +36,9 @@ func runs(s *scenario.Scenario, how string) (*tally, []*outcome) {
 			continue
 		}
 		o := made(letter)
-		o.scenario, o.tally, o.seed = s, t, uint64(i)+1
+		o.scenario = s
+		o.tally = t
+		o.seed = uint64(i) + 1
 		t.add(o)
 		all = append(all, o)
 	}
@@ -42,8 +47,13 @@ func runs(s *scenario.Scenario, how string) (*tally, []*outcome) {
 
 func made(letter rune) *outcome {
 	r := &sim.Result{
-		Hash: strings.Repeat("0123456789abcdef", 2), Virtual: time.Minute, Messages: 1000, Faults: 2,
-		Kept: strings.ContainsRune("kpcd", letter), MustFail: strings.ContainsRune("cm", letter), Stopped: letter == 'h',
+		Hash:     strings.Repeat("0123456789abcdef", 2),
+		Virtual:  time.Minute,
+		Messages: 1000,
+		Faults:   2,
+		Kept:     strings.ContainsRune("kpcd", letter),
+		MustFail: strings.ContainsRune("cm", letter),
+		Stopped:  letter == 'h',
 		Verdicts: []promise.Verdict{{Promise: "calm", Judged: 1}, {Promise: "no-overlap"}},
 	}
 	o := &outcome{result: r, real: time.Second}
@@ -51,7 +61,9 @@ func made(letter rune) *outcome {
 	switch letter {
 	case 'b', 'c':
 		for n := range 5 {
-			r.Verdicts[1].Evidence = append(r.Verdicts[1].Evidence, promise.Evidence{Text: fmt.Sprintf("two ran <at once> & overlapped \x00 %d", n)})
+			r.Verdicts[1].Evidence = append(r.Verdicts[1].Evidence, promise.Evidence{
+				Text: fmt.Sprintf("two ran <at once> & overlapped \x00 %d", n),
+			})
 		}
 	case 'd':
 		o.divergence = "the hashes differ: 1 and 2\n  one\n  other"
@@ -135,10 +147,14 @@ func TestSummaryOfSeveralRuns(t *testing.T) {
 			"      the hashes differ: 1 and 2\n        one\n        other\n" +
 			"      reproduce: go run ./cmd/sim run plain --seed 2 --twice\n" +
 			"2 runs of 1 scenario, 1 as expected\n"},
-		"missed and caught": {mustFail, "mc", "· must  seed 1     " + speed + "NOT CAUGHT by no-overlap, which must break\n" +
-			"✓ must  seed 2     " + speed + "caught by no-overlap, as expected\n\n" +
-			"✓ must: caught by no-overlap with 1 of 2 seeds, first with seed 2\n" +
-			"2 runs of 1 scenario, 2 as expected\n"},
+		"missed and caught": {
+			mustFail,
+			"mc",
+			"· must  seed 1     " + speed + "NOT CAUGHT by no-overlap, which must break\n" +
+				"✓ must  seed 2     " + speed + "caught by no-overlap, as expected\n\n" +
+				"✓ must: caught by no-overlap with 1 of 2 seeds, first with seed 2\n" +
+				"2 runs of 1 scenario, 2 as expected\n",
+		},
 		"stopped": {plain, "kh-", "✓ plain  seed 1     " + speed + "kept\n" +
 			"✗ plain  seed 2     " + speed + "stopped early\n\n" +
 			"3 runs of 1 scenario, 1 as expected\n"},
@@ -185,7 +201,9 @@ func TestJUnitReportsFailures(t *testing.T) {
 func TestRunsComeInTheOrderOfTheirJobs(t *testing.T) {
 	s := parse(t, "x", []byte("members 1 server\nlasts 1s\npromise calm within 1s of heal"))
 	f := &runFlags{workFlags: workFlags{jobs: 3}}
-	f.seeds.from, f.seeds.to, f.seeds.set = 5, 24, true
+	f.seeds.from = 5
+	f.seeds.to = 24
+	f.seeds.set = true
 	_, jobs := f.plan(runner{}, []*scenario.Scenario{s})
 	next := uint64(5)
 	for o := range runParallel(t.Context(), f.jobs, slices.Values(jobs), runJob) {

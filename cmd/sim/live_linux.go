@@ -16,7 +16,9 @@ import (
 func checkLive(s *scenario.Scenario) error { return engine.Check(s) }
 
 // build builds the programs of live clusters and returns the function that runs a job.
-func (f *liveFlags) build(ctx context.Context, scenarios []*scenario.Scenario, stderr io.Writer) (func(context.Context, job) *outcome, error) {
+func (f *liveFlags) build(
+	ctx context.Context, scenarios []*scenario.Scenario, stderr io.Writer,
+) (func(context.Context, job) *outcome, error) {
 	fmt.Fprintln(stderr, "building the agent")
 	programs, err := live.Build{Race: f.race}.Make(ctx)
 	if err != nil {
@@ -33,7 +35,9 @@ func (f *liveFlags) build(ctx context.Context, scenarios []*scenario.Scenario, s
 		started := time.Now()
 		o.result, o.err = engine.Run(ctx, j.scenario, j.seed, engine.Options{
 			Programs: programs, Upgrade: upgrade, Limit: f.limit, Dir: f.keep, Say: j.say,
-			Recorded: func(path string) { fmt.Fprintf(stderr, "to replay the members' decisions: sim replay %s\n", path) },
+			Recorded: func(path string) {
+				fmt.Fprintf(stderr, "to replay the members' decisions: sim replay %s\n", path)
+			},
 		})
 		o.real = time.Since(started)
 		return o
@@ -42,6 +46,6 @@ func (f *liveFlags) build(ctx context.Context, scenarios []*scenario.Scenario, s
 
 func upgrades(s *scenario.Scenario) bool {
 	return slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool {
-		return f.Verb == scenario.Upgrade || f.Verb == scenario.Swarm && slices.Contains(f.Among, scenario.Upgrade)
+		return f.Verb == scenario.Upgrade || (f.Verb == scenario.Swarm && slices.Contains(f.Among, scenario.Upgrade))
 	})
 }

@@ -14,6 +14,8 @@ func checkLive(*scenario.Scenario) error {
 	return errors.New("--engine live needs Linux")
 }
 
-func (f *liveFlags) build(context.Context, []*scenario.Scenario, io.Writer) (func(context.Context, job) *outcome, error) {
+func (f *liveFlags) build(
+	context.Context, []*scenario.Scenario, io.Writer,
+) (func(context.Context, job) *outcome, error) {
 	return nil, checkLive(nil)
 }

@@ -89,7 +89,10 @@ func rootCommand() *cobra.Command {
 	root.Version = usage.Release(version)
 	root.SetVersionTemplate(versionLine())
 	root.SetFlagErrorFunc(usage.FlagError)
-	root.AddCommand(runCommand(), listCommand(), showCommand(), checkCommand(), traceCommand(), replayCommand(), exploreCommand(), randomCommand(), campaignCommand(), coverageCommand(), mutantsCommand())
+	root.AddCommand(
+		runCommand(), listCommand(), showCommand(), checkCommand(), traceCommand(), replayCommand(),
+		exploreCommand(), randomCommand(), campaignCommand(), coverageCommand(), mutantsCommand(),
+	)
 	root.AddCommand(shrinkCommand(), causeCommand(), diffCommand(), reportCommand(), compareCommand(), versionCommand())
 	return root
 }

@@ -45,12 +45,19 @@ func mutantsCommand() *cobra.Command {
 			"  sim mutants ack-before-commit vote-twice --format json",
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().IntVar(&f.seeds, "seeds", 0, "maximum number of seeds per scenario; 0 for all seeds of a scenario written for the knob, and 20 of others")
+	cmd.Flags().IntVar(
+		&f.seeds,
+		"seeds",
+		0,
+		"maximum number of seeds per scenario; 0 for all seeds of a scenario written for the knob, and 20 of others",
+	)
 	cmd.Flags().DurationVar(&f.duration, "for", time.Minute, "time limit per mutant; each gets at least one seed")
 	f.addJobs(cmd, "mutants")
 	cmd.Flags().StringVar(&f.scenarios, "scenarios", "scenarios", "folder of the scenarios")
 	f.addFormat(cmd, "text, json (one object per line) or markdown", "text", "json", "markdown")
-	cmd.Flags().StringVar(&f.into, "into", "", "with markdown: write the table between the engine's markers in this file")
+	cmd.Flags().StringVar(
+		&f.into, "into", "", "with markdown: write the table between the engine's markers in this file",
+	)
 	f.engine.add(cmd)
 	return cmd
 }
@@ -71,7 +78,9 @@ func (f *mutantsFlags) run(cmd *cobra.Command, args []string) error {
 	if mutants, err = f.prepare(cmd, mutants, len(args) > 0); err != nil {
 		return err
 	}
-	progress, done, holes := printer.NewProgress(cmd.ErrOrStderr(), 0), 0, 0
+	progress := printer.NewProgress(cmd.ErrOrStderr(), 0)
+	done := 0
+	holes := 0
 	for result := range runParallel(cmd.Context(), f.jobs, slices.Values(mutants), f.try) {
 		switch {
 		case result.err != nil:
@@ -124,7 +133,8 @@ func (f *mutantsFlags) prepare(cmd *cobra.Command, all []*mutant, named bool) ([
 		}
 	}
 	if left := len(all) - len(kept); left > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s skipped: not supported by %s; name one to see why\n", printer.Plural(left, "mutant"), w.noun())
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s skipped: not supported by %s; name one to see why\n",
+			printer.Plural(left, "mutant"), w.noun())
 	}
 	return kept, nil
 }
@@ -346,7 +356,8 @@ func (f *mutantsFlags) attempts(m *mutant) iter.Seq[job] {
 // any promise is. The promises in anyway do not count, because they also break with all rules intact.
 func (x *mutantResult) record(o *outcome, anyway []string) {
 	x.seeds++
-	x.scenario, x.seed = title(o.scenario), o.seed
+	x.scenario = title(o.scenario)
+	x.seed = o.seed
 	broken := slices.DeleteFunc(o.broken(), func(p string) bool { return slices.Contains(anyway, p) })
 	must := slices.Clone(broken)
 	if len(o.scenario.MustBreaks) > 0 {
@@ -356,7 +367,8 @@ func (x *mutantResult) record(o *outcome, anyway []string) {
 		}
 	}
 	x.caught = len(must) > 0 && !slices.ContainsFunc(must, func(p string) bool { return !slices.Contains(broken, p) })
-	x.promises, x.also = nil, broken
+	x.promises = nil
+	x.also = broken
 	if x.caught {
 		x.promises = must
 		x.also = slices.DeleteFunc(broken, func(p string) bool { return slices.Contains(must, p) })
@@ -397,9 +409,11 @@ func (p *textMutants) print(x *mutantResult) {
 func (x *mutantResult) describe() string {
 	switch {
 	case x.caught && x.always():
-		return fmt.Sprintf("caught by %s with each of %s, %.1f s", titles(x.promises), printer.Plural(x.seeds, "seed"), x.real.Seconds())
+		return fmt.Sprintf("caught by %s with each of %s, %.1f s",
+			titles(x.promises), printer.Plural(x.seeds, "seed"), x.real.Seconds())
 	case x.caught:
-		text := fmt.Sprintf("caught by %s in %s, seed %d, %s tried, %.1f s", titles(x.promises), x.scenario, x.seed, printer.Plural(x.seeds, "seed"), x.real.Seconds())
+		text := fmt.Sprintf("caught by %s in %s, seed %d, %s tried, %.1f s",
+			titles(x.promises), x.scenario, x.seed, printer.Plural(x.seeds, "seed"), x.real.Seconds())
 		if len(x.also) > 0 {
 			text += "; also broken: " + titles(x.also)
 		}
@@ -443,7 +457,10 @@ type jsonMutant struct {
 
 func (p *jsonMutants) print(x *mutantResult) {
 	also := append([]string{}, x.also...)
-	p.out.Encode(jsonMutant{x.name, x.component, x.caught, strings.Join(x.promises, ", "), titles(x.promises), x.seeds, x.real.Seconds(), x.scenario, x.seed, x.breaks, also})
+	p.out.Encode(jsonMutant{
+		x.name, x.component, x.caught, strings.Join(x.promises, ", "), titles(x.promises),
+		x.seeds, x.real.Seconds(), x.scenario, x.seed, x.breaks, also,
+	})
 }
 
 func (p *jsonMutants) end(int, int) error { return nil }
@@ -478,7 +495,8 @@ var tableBegin = map[scenario.Engine]string{
 const tableEnd = "<!-- mutants: end -->"
 
 func (p *markdownMutants) end(done, holes int) error {
-	head := fmt.Sprintf("%s, %d caught, %s.\n\n", printer.Plural(done, "mutant"), done-holes, printer.Plural(holes, "hole")) +
+	head := fmt.Sprintf("%s, %d caught, %s.\n\n",
+		printer.Plural(done, "mutant"), done-holes, printer.Plural(holes, "hole")) +
 		"| mutant | component | what is broken | caught by | seeds | also broken |\n|---|---|---|---|---|---|\n"
 	table := head + strings.Join(p.rows, "\n") + "\n"
 	if p.into == "" {

@@ -28,24 +28,72 @@ func runMutants(t *testing.T, args ...string) callResult {
 
 func TestMutants(t *testing.T) {
 	cases := map[string]expected{
-		"one with a dedicated scenario": {args: []string{"no-backoff"}, out: "caught by retries-bounded in testdata/mutants/must-fail/no-backoff, seed 2, 1 seed tried, "},
-		"one without":                   {args: []string{"retry-for-ever"}, out: "in testdata/mutants/plain, seed 1, 1 seed tried, "},
-		"several rules at once":         {args: []string{"both"}, out: "caught by retries-bounded in testdata/mutants/must-fail/both, seed 1"},
-		"one that no promise catches":   {args: []string{"ignore-tags"}, code: exitBroken, out: "A HOLE: not caught with 2 seeds, "},
-		"what is broken then":           {args: []string{"ignore-tags"}, code: exitBroken, out: "broken rule: "},
-		"the holes again":               {args: []string{"ignore-tags", "both"}, code: exitBroken, out: "2 mutants, 1 caught, 1 hole: ignore-tags\n"},
-		"one named twice":               {args: []string{"both", "both"}, out: "1 mutant, 1 caught, 0 holes\n"},
-		"fewer seeds":                   {args: []string{"ignore-tags", "--seeds", "1"}, code: exitBroken, out: "not caught with 1 seed, "},
-		"a table":                       {args: []string{"both", "--format", "markdown"}, out: "| `both` | Dispatcher, Store | Two rules at once, as another product broke them. | retries-bounded | 1 | "},
+		"one with a dedicated scenario": {
+			args: []string{"no-backoff"},
+			out:  "caught by retries-bounded in testdata/mutants/must-fail/no-backoff, seed 2, 1 seed tried, ",
+		},
+		"one without": {
+			args: []string{"retry-for-ever"},
+			out:  "in testdata/mutants/plain, seed 1, 1 seed tried, ",
+		},
+		"several rules at once": {
+			args: []string{"both"},
+			out:  "caught by retries-bounded in testdata/mutants/must-fail/both, seed 1",
+		},
+		"one that no promise catches": {
+			args: []string{"ignore-tags"},
+			code: exitBroken,
+			out:  "A HOLE: not caught with 2 seeds, ",
+		},
+		"what is broken then": {args: []string{"ignore-tags"}, code: exitBroken, out: "broken rule: "},
+		"the holes again": {
+			args: []string{"ignore-tags", "both"},
+			code: exitBroken,
+			out:  "2 mutants, 1 caught, 1 hole: ignore-tags\n",
+		},
+		"one named twice": {args: []string{"both", "both"}, out: "1 mutant, 1 caught, 0 holes\n"},
+		"fewer seeds": {
+			args: []string{"ignore-tags", "--seeds", "1"},
+			code: exitBroken,
+			out:  "not caught with 1 seed, ",
+		},
+		"a table": {
+			args: []string{"both", "--format", "markdown"},
+			out:  "| `both` | Dispatcher, Store | Two rules at once, as another product broke them. | retries-bounded | 1 | ",
+		},
 
-		"no such mutant":        {args: []string{"bot"}, code: exitUsage, err: "bot: no such mutant: want one of "},
-		"no jobs":               {args: []string{"--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1"},
-		"fewer than no seeds":   {args: []string{"--seeds", "-1"}, code: exitUsage, err: "--seeds -1: want 1 to 1000000, or 0"},
-		"no time":               {args: []string{"--for", "0s"}, code: exitUsage, err: "--for 0s: want a duration such as 1m"},
-		"an unknown format":     {args: []string{"--format", "xml"}, code: exitUsage, err: "--format xml: want text, json or markdown"},
-		"a table into text":     {args: []string{"--into", "x"}, code: exitUsage, err: "--into needs --format markdown"},
-		"a file that is not":    {args: []string{"both", "--format", "markdown", "--into", "none.md"}, code: exitUsage, err: "write the table of mutants"},
-		"a file with no marker": {args: []string{"both", "--format", "markdown", "--into", "main.go"}, code: exitUsage, err: "main.go: want the lines "},
+		"no such mutant": {args: []string{"bot"}, code: exitUsage, err: "bot: no such mutant: want one of "},
+		"no jobs":        {args: []string{"--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1"},
+		"fewer than no seeds": {
+			args: []string{"--seeds", "-1"},
+			code: exitUsage,
+			err:  "--seeds -1: want 1 to 1000000, or 0",
+		},
+		"no time": {
+			args: []string{"--for", "0s"},
+			code: exitUsage,
+			err:  "--for 0s: want a duration such as 1m",
+		},
+		"an unknown format": {
+			args: []string{"--format", "xml"},
+			code: exitUsage,
+			err:  "--format xml: want text, json or markdown",
+		},
+		"a table into text": {
+			args: []string{"--into", "x"},
+			code: exitUsage,
+			err:  "--into needs --format markdown",
+		},
+		"a file that is not": {
+			args: []string{"both", "--format", "markdown", "--into", "none.md"},
+			code: exitUsage,
+			err:  "write the table of mutants",
+		},
+		"a file with no marker": {
+			args: []string{"both", "--format", "markdown", "--into", "main.go"},
+			code: exitUsage,
+			err:  "main.go: want the lines ",
+		},
 	}
 	checkCalls(t, cases, "mutants", "--scenarios", mutantFolder)
 }
@@ -57,7 +105,14 @@ func TestMutantsJSON(t *testing.T) {
 		t.Fatalf("exit code %d, lines:\n%s", got.code, got.out)
 	}
 	for i, want := range []map[string]any{
-		{"mutant": "no-backoff", "component": "Store", "caught": true, "promise": "retries-bounded", "seeds": 1.0, "seed": 2.0},
+		{
+			"mutant":    "no-backoff",
+			"component": "Store",
+			"caught":    true,
+			"promise":   "retries-bounded",
+			"seeds":     1.0,
+			"seed":      2.0,
+		},
 		{"mutant": "ignore-tags", "component": "Dispatcher", "caught": false, "promise": "", "seeds": 2.0},
 	} {
 		var result map[string]any
@@ -81,11 +136,16 @@ func TestTablesGoBetweenTheirMarkers(t *testing.T) {
 	useFakeSandbox(t)
 	model, sandbox := tableBegin[scenario.EngineModel], tableBegin[scenario.EngineSandbox]
 	file := filepath.Join(t.TempDir(), "mutants.md")
-	if err := os.WriteFile(file, []byte("# Mutants\n\n"+model+"\nold\n"+tableEnd+"\n\nbetween\n\n"+sandbox+"\n"+tableEnd+"\n\nafter\n"), 0o644); err != nil {
+	if err := os.WriteFile(
+		file,
+		[]byte("# Mutants\n\n"+model+"\nold\n"+tableEnd+"\n\nbetween\n\n"+sandbox+"\n"+tableEnd+"\n\nafter\n"),
+		0o644,
+	); err != nil {
 		t.Fatal(err)
 	}
 	for _, engine := range []string{"model", "sandbox", "model"} { // the last call replaces a table
-		if got := runMutants(t, "both", "--format", "markdown", "--into", file, "--engine", engine); got.code != exitKept || got.out != "" {
+		got := runMutants(t, "both", "--format", "markdown", "--into", file, "--engine", engine)
+		if got.code != exitKept || got.out != "" {
 			t.Fatalf("exit code %d, out %s, err %s", got.code, got.out, got.err)
 		}
 	}
@@ -95,7 +155,8 @@ func TestTablesGoBetweenTheirMarkers(t *testing.T) {
 	}
 	got := regexp.MustCompile(`(?s)\| mutant.*?\n\n`).ReplaceAllString(string(text), "TABLE\n\n")
 	table := "\n\n1 mutant, 1 caught, 0 holes.\n\nTABLE\n\n" + tableEnd
-	if want := "# Mutants\n\n" + model + table + "\n\nbetween\n\n" + sandbox + table + "\n\nafter\n"; got != want || strings.Count(string(text), "`both`") != 2 {
+	want := "# Mutants\n\n" + model + table + "\n\nbetween\n\n" + sandbox + table + "\n\nafter\n"
+	if got != want || strings.Count(string(text), "`both`") != 2 {
 		t.Errorf("file:\n%s", text)
 	}
 }
@@ -127,14 +188,17 @@ func TestMutantIsCaughtByTheNamedPromise(t *testing.T) {
 		"no promise is named":             {plain, []string{"calm"}, "calm", "", nil, true},
 		"no promise is named or broken":   {plain, nil, "", "", nil, false},
 		"what breaks with all rules kept": {plain, []string{"calm"}, "", "", []string{"calm"}, false},
-		"the same, and another":           {plain, []string{"calm", "no-overlap"}, "no-overlap", "", []string{"calm"}, true},
+		"the same, and another": {
+			plain, []string{"calm", "no-overlap"}, "no-overlap", "", []string{"calm"}, true,
+		},
 		"what must break and does anyway": {mustFail, []string{"no-overlap"}, "", "", []string{"no-overlap"}, false},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			x := &mutantResult{mutant: &mutant{name: "x"}}
 			x.record(ended(c.scenario, c.broken...), c.anyway)
-			if by, also := strings.Join(x.promises, " "), strings.Join(x.also, " "); by != c.by || also != c.also || x.caught != c.caught {
+			by, also := strings.Join(x.promises, " "), strings.Join(x.also, " ")
+			if by != c.by || also != c.also || x.caught != c.caught {
 				t.Errorf("caught %v by %q, also %q", x.caught, by, also)
 			}
 		})
@@ -171,7 +235,10 @@ must-break retries-bounded
 }
 
 func TestAMutantGetsOneSeedHoweverShortTheTime(t *testing.T) {
-	s := parse(t, "blind", []byte("members 1 server\nseeds 1..9\nlasts 1s\npromise calm within 1s of heal\nmust-break calm\nknob ignore-tags\n"))
+	s := parse(t,
+		"blind",
+		[]byte("members 1 server\nseeds 1..9\nlasts 1s\npromise calm within 1s of heal\nmust-break calm\nknob ignore-tags\n"),
+	)
 	x := (&mutantsFlags{duration: 1}).try(t.Context(), &mutant{name: "x", own: []*scenario.Scenario{s}})
 	if x.caught || x.stopped || x.seeds != 1 || x.err != nil {
 		t.Errorf("%+v", x)
@@ -201,7 +268,12 @@ func TestScenariosOfMutants(t *testing.T) {
 	}
 	hours := named("soak", "", false)
 	hours.Sets = []string{soak}
-	all := mutantsOf(orrery.Knobs{{Name: "a", Component: "Chain"}, {Name: "b", Component: "Store"}, {Name: "c", Component: "Chain"}, {Name: "d", Component: "Chain"}}, []*scenario.Scenario{
+	all := mutantsOf(orrery.Knobs{
+		{Name: "a", Component: "Chain"},
+		{Name: "b", Component: "Store"},
+		{Name: "c", Component: "Chain"},
+		{Name: "d", Component: "Chain"},
+	}, []*scenario.Scenario{
 		named("a", "a", true), named("a-other", "a", true), named("two", "a b", true), named("b", "b c", true),
 		named("plain", "", false), named("turned", "a", false), hours,
 	})
@@ -213,7 +285,9 @@ func TestScenariosOfMutants(t *testing.T) {
 		}
 		got = append(got, text)
 	}
-	want := []string{"a (Chain): a a-other", "b (Store): b", "c (Chain): b", "d (Chain): plain", "two (Chain, Store): two"}
+	want := []string{
+		"a (Chain): a a-other", "b (Store): b", "c (Chain): b", "d (Chain): plain", "two (Chain, Store): two",
+	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}

@@ -51,7 +51,9 @@ func (p *textPrinter) begin(jobs []job) {
 
 func (p *textPrinter) header(j job) {
 	s := j.scenario
-	fmt.Fprintf(p.w, "%s  seed %d, %s, %s%s\n", title(s), j.seed, printer.Plural(s.Members.Servers, "server"), printer.Plural(s.Members.Agents, "worker"), j.runner.where())
+	fmt.Fprintf(p.w, "%s  seed %d, %s, %s%s\n",
+		title(s), j.seed, printer.Plural(s.Members.Servers, "server"),
+		printer.Plural(s.Members.Agents, "worker"), j.runner.where())
 	for line := range strings.Lines(s.About) {
 		fmt.Fprintf(p.w, "  %s\n", strings.TrimSuffix(line, "\n"))
 	}
@@ -63,7 +65,8 @@ func (p *textPrinter) outcome(o *outcome) {
 		p.printVerdicts(o)
 		return
 	}
-	fmt.Fprintf(p.w, "%s %-*s  seed %-4d  %s  %s: %s\n", o.mark(), p.width, title(o.scenario), o.seed, o.trace(), speed(o), o.summary())
+	fmt.Fprintf(p.w, "%s %-*s  seed %-4d  %s  %s: %s\n",
+		o.mark(), p.width, title(o.scenario), o.seed, o.trace(), speed(o), o.summary())
 }
 
 // printVerdicts prints the verdicts of a run.
@@ -71,13 +74,15 @@ func (p *textPrinter) printVerdicts(o *outcome) {
 	fmt.Fprintln(p.w)
 	writeVerdicts(p.w, o.result.Verdicts, o.scenario.Waivers, p.allPromises)
 	for _, probe := range o.tally.unreached() {
-		fmt.Fprintf(p.w, "  ! probe %s was not reached; at least one seed must reach it, not necessarily this one\n", probe)
+		fmt.Fprintf(p.w, "  ! probe %s was not reached; at least one seed must reach it, not necessarily this one\n",
+			probe)
 	}
 	r := o.result
 	if o.runner.live() {
 		fmt.Fprintf(p.w, "\n%s: %s, %d log entries, %d faults\n", o.summary(), speed(o), r.Messages, r.Faults)
 	} else {
-		fmt.Fprintf(p.w, "\n%s: %s, %d messages, %d faults, trace %s\n", o.summary(), speed(o), r.Messages, r.Faults, r.Hash)
+		fmt.Fprintf(p.w, "\n%s: %s, %d messages, %d faults, trace %s\n",
+			o.summary(), speed(o), r.Messages, r.Faults, r.Hash)
 	}
 	switch {
 	case o.divergence != "":
@@ -153,7 +158,8 @@ func (p *textPrinter) end(tallies []*tally) {
 		all += t.seeds
 		p.summarize(t)
 	}
-	fmt.Fprintf(p.w, "%s of %s, %d as expected\n", printer.Plural(all, "run"), printer.Plural(len(tallies), "scenario"), good)
+	fmt.Fprintf(p.w, "%s of %s, %d as expected\n",
+		printer.Plural(all, "run"), printer.Plural(len(tallies), "scenario"), good)
 }
 
 // evidenceShown is how many lines of evidence a summary shows. The command below them
@@ -173,7 +179,8 @@ func (p *textPrinter) summarize(t *tally) {
 		fmt.Fprintf(p.w, "✗ %s: %s\n", name, text)
 	}
 	if o := t.caught; o != nil && t.seeds > 1 {
-		fmt.Fprintf(p.w, "✓ %s: caught by %s with %d of %d seeds, first with seed %d\n", name, mustBreak(t.scenario), t.counts[caught], t.seeds, o.seed)
+		fmt.Fprintf(p.w, "✓ %s: caught by %s with %d of %d seeds, first with seed %d\n",
+			name, mustBreak(t.scenario), t.counts[caught], t.seeds, o.seed)
 	}
 }
 
@@ -216,16 +223,29 @@ func (p *jsonPrinter) begin([]job) {}
 func (p *jsonPrinter) outcome(o *outcome) {
 	r := o.result
 	run := jsonRun{
-		Scenario: title(o.scenario), Seed: o.seed, Engine: o.runner.engineName(), Hash: r.Hash, Kept: r.Kept, MustFail: r.MustFail, Stopped: r.Stopped,
-		Promises: []jsonVerdict{}, VirtualSeconds: r.Virtual.Seconds(), RealSeconds: o.real.Seconds(),
-		Messages: r.Messages, Steps: r.Steps, Faults: r.Faults, Probes: r.Probes,
+		Scenario:       title(o.scenario),
+		Seed:           o.seed,
+		Engine:         o.runner.engineName(),
+		Hash:           r.Hash,
+		Kept:           r.Kept,
+		MustFail:       r.MustFail,
+		Stopped:        r.Stopped,
+		Promises:       []jsonVerdict{},
+		VirtualSeconds: r.Virtual.Seconds(),
+		RealSeconds:    o.real.Seconds(),
+		Messages:       r.Messages,
+		Steps:          r.Steps,
+		Faults:         r.Faults,
+		Probes:         r.Probes,
 	}
 	if o.twice && !r.Stopped {
 		same := o.divergence == ""
 		run.Deterministic = &same
 	}
 	for _, v := range r.Verdicts {
-		run.Promises = append(run.Promises, jsonVerdict{v.Promise, promise.Title(v.Promise), v.Kept(), v.Judged, evidenceOf(v), v.Notes})
+		run.Promises = append(run.Promises, jsonVerdict{
+			v.Promise, promise.Title(v.Promise), v.Kept(), v.Judged, evidenceOf(v), v.Notes,
+		})
 	}
 	p.out.Encode(run)
 }
@@ -287,7 +307,10 @@ type junitFailure struct {
 func (p *junitPrinter) begin([]job) {}
 
 func (p *junitPrinter) outcome(o *outcome) {
-	s := junitSuite{Name: fmt.Sprintf("%s seed %d", title(o.scenario), o.seed), Time: fmt.Sprintf("%.3f", o.real.Seconds())}
+	s := junitSuite{
+		Name: fmt.Sprintf("%s seed %d", title(o.scenario), o.seed),
+		Time: fmt.Sprintf("%.3f", o.real.Seconds()),
+	}
 	if o.result.MustFail {
 		s.mustBreak(o)
 		s.entitle("must-break " + mustBreak(o.scenario))
@@ -315,7 +338,11 @@ func (s *junitSuite) mustBreak(o *outcome) {
 	}
 	name := "must-break " + strings.Join(names, " and ")
 	if o.status() == missed && o.tally.seeds > 1 {
-		s.Cases = append(s.Cases, junitCase{Class: s.Name, Name: name, Skipped: &junitReason{"not caught with this seed"}})
+		s.Cases = append(s.Cases, junitCase{
+			Class:   s.Name,
+			Name:    name,
+			Skipped: &junitReason{"not caught with this seed"},
+		})
 		return
 	}
 	s.add(name, o.status() != missed, o.summary())

@@ -53,7 +53,12 @@ func replayCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&f.member, "member", "", "replay only this member")
 	cmd.Flags().StringSliceVar(&f.knobs, "knob", nil, "break this rule; repeatable")
-	cmd.Flags().StringVar(&f.scenario, "scenario", "", "write a scenario like the recorded run to this file, with or without its extension")
+	cmd.Flags().StringVar(
+		&f.scenario,
+		"scenario",
+		"",
+		"write a scenario like the recorded run to this file, with or without its extension",
+	)
 	addAllPromisesFlag(cmd, &f.allPromises)
 	cmd.MarkFlagsMutuallyExclusive("scenario", "knob")
 	return cmd
@@ -76,7 +81,9 @@ func (f *replayFlags) run(cmd *cobra.Command, files []string) error {
 	if err != nil {
 		return err
 	}
-	r := merge.Read(lives, recording.Options{Release: usage.Release(version), Knobs: f.knobs}, nil, func() bool { return cmd.Context().Err() == nil })
+	r := merge.Read(lives, recording.Options{Release: usage.Release(version), Knobs: f.knobs}, nil, func() bool {
+		return cmd.Context().Err() == nil
+	})
 	if cmd.Context().Err() != nil {
 		return stopped{0, 0}
 	}
@@ -134,7 +141,9 @@ func (f *replayFlags) write(w io.Writer, s *scenario.Scenario) error {
 	if err := os.WriteFile(file, text, 0o644); err != nil {
 		return fmt.Errorf("write the scenario: %w", err)
 	}
-	fmt.Fprintf(w, "%s: %s, %s, %s: %s run %s\n", file, printer.Plural(len(s.Jobs), "job"), printer.Plural(len(s.Steps), "request"), printer.Plural(len(s.Faults), "fault"), programName(), file)
+	fmt.Fprintf(w, "%s: %s, %s, %s: %s run %s\n",
+		file, printer.Plural(len(s.Jobs), "job"), printer.Plural(len(s.Steps), "request"),
+		printer.Plural(len(s.Faults), "fault"), programName(), file)
 	return nil
 }
 
@@ -168,17 +177,21 @@ func printReplay(w io.Writer, life string, out *recording.Outcome) {
 	span := fmt.Sprintf("%s to %s", formatTime(out.From), formatTime(out.To))
 	switch d := out.Difference; {
 	case d != nil:
-		fmt.Fprintf(w, "%s: differs at step %d, %s, after %s\n", life, d.N, formatTime(d.At), printer.Plural(out.Steps-1, "step"))
+		fmt.Fprintf(w, "%s: differs at step %d, %s, after %s\n",
+			life, d.N, formatTime(d.At), printer.Plural(out.Steps-1, "step"))
 		fmt.Fprintf(w, "  the %s received %s %s\n", d.Actor, d.Name, sim.Render(d.Message))
 		fmt.Fprintf(w, "  recorded:\n%s  replayed:\n%s", indented(d.Was), indented(d.Acts))
 	case out.Panic != nil:
-		fmt.Fprintf(w, "%s: %s, %s, with the same decisions, up to the panic at step %d\n", life, printer.Plural(out.Steps, "step"), span, out.Panic.N)
-		fmt.Fprintf(w, "  the %s received %s %s\n  panic: %s\n", out.Panic.Actor, out.Panic.Name, sim.Render(out.Panic.Message), out.Panic.Panic)
+		fmt.Fprintf(w, "%s: %s, %s, with the same decisions, up to the panic at step %d\n",
+			life, printer.Plural(out.Steps, "step"), span, out.Panic.N)
+		fmt.Fprintf(w, "  the %s received %s %s\n  panic: %s\n",
+			out.Panic.Actor, out.Panic.Name, sim.Render(out.Panic.Message), out.Panic.Panic)
 	default:
 		fmt.Fprintf(w, "%s: %s, %s, with the same decisions\n", life, printer.Plural(out.Steps, "step"), span)
 	}
 	if out.Cut > 0 {
-		fmt.Fprintf(w, "  the last %s are skipped: an earlier step was never written\n", printer.Plural(out.Cut, "step"))
+		fmt.Fprintf(w, "  the last %s are skipped: an earlier step was never written\n",
+			printer.Plural(out.Cut, "step"))
 	}
 }
 
@@ -227,10 +240,13 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 	var shown uint64 // index of the log
 	var sources []iter.Seq[sim.Record]
 	for _, l := range recording.Lives(parts) {
-		sources = append(sources, recordsOf(l, day, &shown, func(out *recording.Outcome, err error) { limits = append(limits, limitsOf(l, out, err)...) }))
+		sources = append(sources, recordsOf(l, day, &shown, func(out *recording.Outcome, err error) {
+			limits = append(limits, limitsOf(l, out, err)...)
+		}))
 	}
 	for r := range merged(sources) {
-		if v.add(r); v.done || cmd.Context().Err() != nil {
+		v.add(r)
+		if v.done || cmd.Context().Err() != nil {
 			break
 		}
 	}
@@ -247,30 +263,48 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 
 // recordsOf replays a recorded agent and yields its records. The effects of a log entry are
 // printed once, for the first server that applies an entry beyond those shown.
-func recordsOf(l *recording.Life, day time.Time, shown *uint64, ended func(*recording.Outcome, error)) iter.Seq[sim.Record] {
+func recordsOf(
+	l *recording.Life, day time.Time, shown *uint64, ended func(*recording.Outcome, error),
+) iter.Seq[sim.Record] {
 	return func(yield func(sim.Record) bool) {
-		ended(l.Replay(recording.Options{Release: usage.Release(version), AllowPlayback: true, Each: func(s recording.Step) bool {
-			r := sim.Record{Step: s.N, Cause: s.Cause, At: s.At.Sub(day), Kind: sim.Delivered, Member: l.Member, Actor: s.Actor, What: s.Name, Data: s.Message}
-			if !yield(r) {
-				return false
-			}
-			entry, ok := s.Message.(store.Committed)
-			if ok && entry.Index <= *shown {
-				return true // already shown for another server
-			} else if ok {
-				*shown = entry.Index
-			}
-			for _, event := range s.Events {
-				if _, ok := event.(actors.StateHash); ok {
-					continue
+		ended(l.Replay(recording.Options{
+			Release:       usage.Release(version),
+			AllowPlayback: true,
+			Each: func(s recording.Step) bool {
+				r := sim.Record{
+					Step:   s.N,
+					Cause:  s.Cause,
+					At:     s.At.Sub(day),
+					Kind:   sim.Delivered,
+					Member: l.Member,
+					Actor:  s.Actor,
+					What:   s.Name,
+					Data:   s.Message,
 				}
-				r.Cause, r.Kind, r.What, r.Data = s.N, sim.Emitted, recording.NameOf(event), event
 				if !yield(r) {
 					return false
 				}
-			}
-			return true
-		}}))
+				entry, ok := s.Message.(store.Committed)
+				if ok && entry.Index <= *shown {
+					return true // already shown for another server
+				} else if ok {
+					*shown = entry.Index
+				}
+				for _, event := range s.Events {
+					if _, ok := event.(actors.StateHash); ok {
+						continue
+					}
+					r.What = recording.NameOf(event)
+					r.Cause = s.N
+					r.Kind = sim.Emitted
+					r.Data = event
+					if !yield(r) {
+						return false
+					}
+				}
+				return true
+			},
+		}))
 	}
 }
 
@@ -280,10 +314,14 @@ func limitsOf(l *recording.Life, out *recording.Outcome, err error) (limits []st
 		return []string{lifeName(l) + ": " + err.Error()}
 	}
 	if d := out.Difference; d != nil {
-		limits = append(limits, fmt.Sprintf("%s: nothing is shown after step %d, whose replay differs: see sim replay", lifeName(l), d.N))
+		limits = append(limits, fmt.Sprintf("%s: nothing is shown after step %d, whose replay differs: see sim replay",
+			lifeName(l), d.N))
 	}
 	if out.Playback != nil {
-		limits = append(limits, fmt.Sprintf("recorded by release %s: only the names of messages within a member are known", l.Parts[0].Header.Release))
+		limits = append(limits, fmt.Sprintf(
+			"recorded by release %s: only the names of messages within a member are known",
+			l.Parts[0].Header.Release,
+		))
 	}
 	if out.Missing != "" {
 		limits = append(limits, lifeName(l)+": the recording does not show "+out.Missing)
@@ -326,7 +364,8 @@ func merged(sources []iter.Seq[sim.Record]) iter.Seq[sim.Record] {
 				return
 			}
 			var ok bool
-			if open[first].head, ok = open[first].next(); !ok {
+			open[first].head, ok = open[first].next()
+			if !ok {
 				open = append(open[:first], open[first+1:]...)
 			}
 		}

@@ -30,14 +30,16 @@ func TestIncidentIsCheckedReportedAndReproduced(t *testing.T) {
 		file := recorded(t, text)
 		written := strings.TrimSuffix(file, ".recording")
 		got := call(t, "", "replay", file, "--scenario", written)
-		if got.code != code || !strings.Contains(got.out, "with the same decisions") || strings.Contains(got.out, "BROKEN") != (code == 1) {
+		if got.code != code || !strings.Contains(got.out, "with the same decisions") ||
+			strings.Contains(got.out, "BROKEN") != (code == 1) {
 			t.Errorf("sim replay: exit code %d, want %d\n%s%s", got.code, code, got.out, got.err)
 		}
 		if got := call(t, "", "run", written); got.code != code {
 			t.Errorf("sim run of the scenario: exit code %d, want %d\n%s%s", got.code, code, got.out, got.err)
 		}
 		page := string(reportOf(t, file))
-		if !strings.Contains(page, "incident.recording") || strings.Contains(page, "BROKEN every-due-decided-once") != (code == 1) {
+		if !strings.Contains(page, "incident.recording") ||
+			strings.Contains(page, "BROKEN every-due-decided-once") != (code == 1) {
 			t.Errorf("the page does not say what was broken:\n%.2000s", page)
 		}
 	}
@@ -64,13 +66,15 @@ func TestRecordingErrors(t *testing.T) {
 func TestRecordingsOfOlderReleases(t *testing.T) {
 	const file = "../internal/recording/testdata/48d6b2b.recording"
 	got := call(t, "", "trace", file, "--job", "report", "--kind", "emit")
-	if got.code != 0 || strings.Count(got.out, "AttemptEnded") != 9 || !strings.Contains(got.out, "ExitCode=3") || strings.Count(got.err, "recorded by release 48d6b2b") != 1 {
+	if got.code != 0 || strings.Count(got.out, "AttemptEnded") != 9 ||
+		!strings.Contains(got.out, "ExitCode=3") || strings.Count(got.err, "recorded by release 48d6b2b") != 1 {
 		t.Errorf("sim trace: exit code %d\n%s%s", got.code, got.out, got.err)
 	}
 	if page := string(reportOf(t, file)); !strings.Contains(page, "kept, as far as recorded") {
 		t.Errorf("the page:\n%.2000s", page)
 	}
-	if got := call(t, "", "replay", file); got.code != 2 || !strings.Contains(got.err, "replay it with the sim of that release") {
+	if got := call(t, "", "replay", file); got.code != 2 ||
+		!strings.Contains(got.err, "replay it with the sim of that release") {
 		t.Errorf("sim replay: exit code %d\n%s%s", got.code, got.out, got.err)
 	}
 }

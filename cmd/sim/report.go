@@ -109,7 +109,12 @@ func (f *reportFlags) showRecordings(cmd *cobra.Command, files []string) error {
 		return err
 	}
 	trace := report.NewRecorder()
-	r := merge.Read(recording.Lives(parts), recording.Options{Release: usage.Release(version), AllowPlayback: true}, trace.Take, func() bool { return cmd.Context().Err() == nil })
+	r := merge.Read(
+		recording.Lives(parts),
+		recording.Options{Release: usage.Release(version), AllowPlayback: true},
+		trace.Take,
+		func() bool { return cmd.Context().Err() == nil },
+	)
 	if cmd.Context().Err() != nil {
 		return stopped{0, 1}
 	}
@@ -123,8 +128,15 @@ func (f *reportFlags) showRecordings(cmd *cobra.Command, files []string) error {
 	printLimits(cmd.ErrOrStderr(), limits)
 	result := r.Judge()
 	page, err := report.Page(report.Run{
-		Scenario: r.Scenario(), Result: result, Trace: trace, Title: titleOf(r, files), Word: summaryOf(result), Good: result.Kept,
-		Again: programName() + " replay " + strings.Join(files, " "), Begin: r.Begin(), Recorded: true,
+		Scenario: r.Scenario(),
+		Result:   result,
+		Trace:    trace,
+		Title:    titleOf(r, files),
+		Word:     summaryOf(result),
+		Good:     result.Kept,
+		Again:    programName() + " replay " + strings.Join(files, " "),
+		Begin:    r.Begin(),
+		Recorded: true,
 	})
 	if err != nil {
 		return err

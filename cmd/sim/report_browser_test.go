@@ -42,7 +42,11 @@ func addressOf(t *testing.T, page []byte, served bool) string {
 // click clicks a point in canvas coordinates.
 func click(b *browsertest.Tab, canvas string, point [2]float64) {
 	b.T.Helper()
-	box := browsertest.JS[[2]float64](b, `(() => { const r = document.getElementById("`+canvas+`").getBoundingClientRect(); return [r.left, r.top]; })()`)
+	box := browsertest.JS[[2]float64](
+		b,
+		`(() => { const r = document.getElementById("`+canvas+
+			`").getBoundingClientRect(); return [r.left, r.top]; })()`,
+	)
 	b.Do(chromedp.MouseClickXY(box[0]+point[0], box[1]+point[1]))
 	b.Settle()
 }

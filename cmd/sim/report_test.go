@@ -27,7 +27,8 @@ var pictures = flag.String("pictures", "", "write what the pages look like into 
 func reportOf(t *testing.T, args ...string) []byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "run.html")
-	if got := call(t, "", append([]string{"report", "-o", file}, args...)...); got.code != 0 || !strings.Contains(got.out, "run.html: ") {
+	got := call(t, "", append([]string{"report", "-o", file}, args...)...)
+	if got.code != 0 || !strings.Contains(got.out, "run.html: ") {
 		t.Fatalf("sim report %v: exit code %d\n%s%s", args, got.code, got.out, got.err)
 	}
 	page, err := os.ReadFile(file)
@@ -39,13 +40,23 @@ func reportOf(t *testing.T, args ...string) []byte {
 
 func TestReportCommand(t *testing.T) {
 	cases := map[string]expected{
-		"to standard output":      {args: []string{tiny, "-o", "-"}, out: "<!DOCTYPE html>"},
-		"a broken run is drawn":   {args: []string{folder + "/caught", "-o", "-"}, out: "caught by retries-bounded, as expected"},
-		"the line to do it again": {args: []string{tiny, "--seed", "9", "-o", "-"}, out: "go run ./cmd/sim run testdata/tiny --seed 9"},
-		"no scenario":             {code: 2, err: "name a scenario"},
-		"two scenarios":           {args: []string{tiny, tiny}, code: 2, err: "name one scenario, not 2\n"},
-		"a folder":                {args: []string{folder}, code: 2, err: "contains 2 scenarios: name one"},
-		"a file that cannot be":   {args: []string{tiny, "-o", "nowhere/run.html"}, code: 2, err: "write the report: open nowhere/run.html: no such file or directory\n"},
+		"to standard output": {args: []string{tiny, "-o", "-"}, out: "<!DOCTYPE html>"},
+		"a broken run is drawn": {
+			args: []string{folder + "/caught", "-o", "-"},
+			out:  "caught by retries-bounded, as expected",
+		},
+		"the line to do it again": {
+			args: []string{tiny, "--seed", "9", "-o", "-"},
+			out:  "go run ./cmd/sim run testdata/tiny --seed 9",
+		},
+		"no scenario":   {code: 2, err: "name a scenario"},
+		"two scenarios": {args: []string{tiny, tiny}, code: 2, err: "name one scenario, not 2\n"},
+		"a folder":      {args: []string{folder}, code: 2, err: "contains 2 scenarios: name one"},
+		"a file that cannot be": {
+			args: []string{tiny, "-o", "nowhere/run.html"},
+			code: 2,
+			err:  "write the report: open nowhere/run.html: no such file or directory\n",
+		},
 	}
 	checkCalls(t, cases, "report")
 }
@@ -92,19 +103,29 @@ const rowOf = `(() => { const r = report.run; for (let i = r.firstAt(r.end / 2);
 func viewRun(t *testing.T, b *browsertest.Tab) {
 	b.Picture(*pictures, "leader-failover")
 	row := browsertest.JS[int](b, rowOf)
-	browsertest.JS[bool](b, fmt.Sprintf(`(report.view.show(report.run.at[%[1]d] - 12000, report.run.at[%[1]d] + 12000), true)`, row))
+	browsertest.JS[bool](b, fmt.Sprintf(
+		`(report.view.show(report.run.at[%[1]d] - 12000, report.run.at[%[1]d] + 12000), true)`,
+		row,
+	))
 	b.Settle()
-	click(b, "lanes", browsertest.JS[[2]float64](b, fmt.Sprintf(`[report.view.x(report.run.at[%[1]d]), report.view.laneY(report.run.lane[%[1]d])]`, row)))
+	click(b, "lanes", browsertest.JS[[2]float64](b, fmt.Sprintf(
+		`[report.view.x(report.run.at[%[1]d]), report.view.laneY(report.run.lane[%[1]d])]`,
+		row,
+	)))
 	b.Check("a click chooses what is there", `report.view.chosen.type === "event"`)
 	browsertest.JS[bool](b, fmt.Sprintf(`(report.choose({ type: "event", i: %d }), true)`, row)) // events may overlap
-	b.Check("the panel describes the event", `/RunAttempt/.test(panel.querySelector("h2").textContent) && panel.querySelectorAll(".events").length === 2`)
+	b.Check(
+		"the panel describes the event",
+		`/RunAttempt/.test(panel.querySelector("h2").textContent) && panel.querySelectorAll(".events").length === 2`,
+	)
 	b.Check("with its message's step", fmt.Sprintf(`panel.textContent.includes(String(report.run.step[%d]))`, row))
 	b.Picture(*pictures, "message")
 	browsertest.JS[bool](b, `(panel.querySelector(".event").click(), true)`)
 	b.Check("a click on the cause goes there", fmt.Sprintf(`report.view.chosen.i === report.run.cause[%d]`, row))
 	b.Check("and the address names it", `location.hash === "#step=" + report.run.step[report.view.chosen.i]`)
 	b.Keys("}")
-	b.Check("and back to an effect", fmt.Sprintf(`report.run.cause[report.view.chosen.i] === report.run.cause[%d]`, row))
+	b.Check("and back to an effect", fmt.Sprintf(`report.run.cause[report.view.chosen.i] === report.run.cause[%d]`,
+		row))
 
 	before := browsertest.JS[float64](b, `report.view.to - report.view.from`)
 	browsertest.JS[bool](b, `(document.getElementById("lanes").dispatchEvent(new WheelEvent("wheel", { deltaY: 300, clientX: 900, clientY: 300, bubbles: true, cancelable: true })), true)`)
@@ -126,8 +147,14 @@ func usesKeys(t *testing.T, b *browsertest.Tab) {
 	b.Keys(kb.ArrowDown + kb.ArrowDown)
 	b.Check("arrows choose a lane", `report.run.lanes[report.view.lane].name === "m2"`)
 	b.Keys("]]")
-	b.Check("brackets choose its events", `report.run.lanes[report.run.lane[report.view.chosen.i]].name === "m2" && !panel.hidden`)
-	b.Check("a screen reader announces the event", `says.textContent === panel.querySelector("h2").textContent && says.textContent !== ""`)
+	b.Check(
+		"brackets choose its events",
+		`report.run.lanes[report.run.lane[report.view.chosen.i]].name === "m2" && !panel.hidden`,
+	)
+	b.Check(
+		"a screen reader announces the event",
+		`says.textContent === panel.querySelector("h2").textContent && says.textContent !== ""`,
+	)
 	b.Keys("[" + kb.Enter)
 	b.Check("enter goes into the panel", `panel.contains(document.activeElement)`)
 	b.Keys(kb.Escape)
@@ -136,7 +163,10 @@ func usesKeys(t *testing.T, b *browsertest.Tab) {
 	b.Check("a slash searches", `document.activeElement === search`)
 	browsertest.JS[bool](b, `(search.value = "", true)`) // a real key would not have typed it
 	b.Keys("became leader" + kb.Enter)
-	b.Check("what it finds is chosen", `report.view.found.length > 3 && report.run.title(report.view.chosen.i).startsWith("became leader")`)
+	b.Check(
+		"what it finds is chosen",
+		`report.view.found.length > 3 && report.run.title(report.view.chosen.i).startsWith("became leader")`,
+	)
 	b.Picture(*pictures, "search")
 	b.Keys(kb.Escape + kb.Home)
 	b.Check("home shows all", fmt.Sprintf(`report.view.to - report.view.from === %v`, whole))
@@ -190,7 +220,8 @@ func viewLargeRun(t *testing.T, ctx context.Context) {
 	b.Settle()
 	b.Picture(*pictures, "large-near")
 	t.Logf("%d events in %.1f MB, built in %v; first frame after %.0f ms, the slowest of 20 pan steps at best %.0f ms over all, %.0f ms over 10 s",
-		browsertest.JS[int](b, `report.run.n`), float64(len(page))/1e6, built.Round(time.Millisecond), first, whole, near)
+		browsertest.JS[int](b, `report.run.n`), float64(len(page))/1e6,
+		built.Round(time.Millisecond), first, whole, near)
 	if first > 30_000 || whole > 1000 || near > 1000 {
 		t.Error("the page freezes")
 	}
@@ -219,7 +250,13 @@ func fakeReport(t *testing.T, members int, lasts time.Duration, records int) []b
 	for i := range members / 10 {
 		from := lasts / time.Duration(members/10) * time.Duration(i)
 		h.Crashes = append(h.Crashes, promise.Crash{Member: h.Members[i].Name, At: from})
-		h.Faults = append(h.Faults, promise.Fault{Verb: "crash", Text: "crash " + h.Members[i].Name, Members: []string{h.Members[i].Name}, From: from, To: from + 20*time.Second})
+		h.Faults = append(h.Faults, promise.Fault{
+			Verb:    "crash",
+			Text:    "crash " + h.Members[i].Name,
+			Members: []string{h.Members[i].Name},
+			From:    from,
+			To:      from + 20*time.Second,
+		})
 	}
 	if members > 0 {
 		h.Leaders = []promise.Leadership{{Member: "m2", Term: 1, To: -1}}
@@ -230,14 +267,36 @@ func fakeReport(t *testing.T, members int, lasts time.Duration, records int) []b
 		for _, f := range h.Faults {
 			if f.To > at-lasts/time.Duration(records/3) && f.To <= at {
 				step++
-				trace.Take(sim.Record{Step: step, At: at, Kind: sim.Noted, Member: f.Members[0], What: "started, incarnation 2"})
+				trace.Take(sim.Record{
+					Step:   step,
+					At:     at,
+					Kind:   sim.Noted,
+					Member: f.Members[0],
+					What:   "started, incarnation 2",
+				})
 			}
 		}
 		from, to := h.Members[i*7%members].Name, h.Members[(i*7+i%13+1)%members].Name
 		what := []string{"gossip packet", "raft frame", "Heartbeat", "RunAttempt"}[min(3, i%9)%4]
 		trace.Take(sim.Record{Step: step + 1, At: at, Kind: sim.Sent, Member: from, Actor: to, What: what})
-		trace.Take(sim.Record{Step: step + 2, Cause: step + 1, At: at + time.Millisecond, Kind: sim.Arrived, Member: to, Actor: from, What: what})
-		trace.Take(sim.Record{Step: step + 3, Cause: step + 2, At: at + time.Millisecond, Kind: sim.Delivered, Member: to, Actor: "executor", What: what})
+		trace.Take(sim.Record{
+			Step:   step + 2,
+			Cause:  step + 1,
+			At:     at + time.Millisecond,
+			Kind:   sim.Arrived,
+			Member: to,
+			Actor:  from,
+			What:   what,
+		})
+		trace.Take(sim.Record{
+			Step:   step + 3,
+			Cause:  step + 2,
+			At:     at + time.Millisecond,
+			Kind:   sim.Delivered,
+			Member: to,
+			Actor:  "executor",
+			What:   what,
+		})
 		step += 3
 	}
 	page, err := report.Page(report.Run{

@@ -102,7 +102,8 @@ func (p replay) watchBuild(ctx context.Context, see func(sim.Record) (enough boo
 	defer cancel()
 	var errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, p.build, "trace", stdin, "--seed", fmt.Sprint(p.seed), "--format", "json")
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(printForAnyBuild(p.scenario)), &errs
+	cmd.Stdin = bytes.NewReader(printForAnyBuild(p.scenario))
+	cmd.Stderr = &errs
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
@@ -133,7 +134,14 @@ func (p replay) watchBuild(ctx context.Context, see func(sim.Record) (enough boo
 
 // record converts r back to a record that prints the same.
 func (r jsonRecord) record() sim.Record {
-	is := sim.Record{Step: r.Step, Cause: r.Cause, At: time.Duration(r.AtNs), Member: r.Member, Actor: r.Actor, What: r.What}
+	is := sim.Record{
+		Step:   r.Step,
+		Cause:  r.Cause,
+		At:     time.Duration(r.AtNs),
+		Member: r.Member,
+		Actor:  r.Actor,
+		What:   r.What,
+	}
 	for k := sim.Delivered; k <= sim.Said; k++ {
 		if k.String() == r.Kind {
 			is.Kind = k
@@ -149,7 +157,8 @@ func (r jsonRecord) record() sim.Record {
 func printForAnyBuild(s *scenario.Scenario) []byte {
 	text := scenario.Print(s)
 	for name, title := range titlesByName() {
-		text = regexp.MustCompile(`(?m)^((?:promise|waive|must-break) +)`+title+`( within| because|$)`).ReplaceAll(text, []byte("${1}"+name+"${2}"))
+		text = regexp.MustCompile(`(?m)^((?:promise|waive|must-break) +)`+title+`( within| because|$)`).
+			ReplaceAll(text, []byte("${1}"+name+"${2}"))
 	}
 	return text
 }

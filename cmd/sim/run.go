@@ -64,7 +64,9 @@ func runCommand() *cobra.Command {
 
 // addSetFlag lets a command take a set instead of scenario names.
 func addSetFlag(cmd *cobra.Command, set *string) {
-	cmd.Flags().StringVar(set, "set", "", "select the scenarios of this set, such as smoke; without arguments, from all scenarios")
+	cmd.Flags().StringVar(
+		set, "set", "", "select the scenarios of this set, such as smoke; without arguments, from all scenarios",
+	)
 }
 
 func needScenarioOr(set *string) cobra.PositionalArgs {
@@ -78,7 +80,9 @@ func needScenarioOr(set *string) cobra.PositionalArgs {
 
 func needScenario(_ *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return errors.New("name a scenario: a file such as scenarios/leader-failover, a folder, or - for standard input")
+		return errors.New(
+			"name a scenario: a file such as scenarios/leader-failover, a folder, or - for standard input",
+		)
 	}
 	return nil
 }
@@ -132,7 +136,9 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	tallies, jobs := f.plan(w, scenarios)
 	print.begin(jobs)
-	progress, done, bad := printer.NewProgress(cmd.ErrOrStderr(), 0), 0, 0
+	progress := printer.NewProgress(cmd.ErrOrStderr(), 0)
+	done := 0
+	bad := 0
 	for o := range runParallel(cmd.Context(), workers, slices.Values(jobs), runJob) {
 		if o.err != nil {
 			return fmt.Errorf("%s: seed %d: %w", title(o.scenario), o.seed, o.err)
@@ -224,7 +230,8 @@ func (o *outcome) runAgain(stop func() bool) (string, error) {
 	}
 	var kept [2]*sim.Result
 	for i := range kept {
-		if kept[i], err = o.runner.run(o.scenario, o.seed, sim.Options{Keep: true, Stop: stop}); err != nil {
+		kept[i], err = o.runner.run(o.scenario, o.seed, sim.Options{Keep: true, Stop: stop})
+		if err != nil {
 			return "", err
 		}
 	}
@@ -286,7 +293,8 @@ func runRecovering(ctx context.Context, j job) (o *outcome) {
 	}()
 	o = j.do(ctx)
 	if o.result != nil {
-		o.result.History, o.result.Records = nil, nil
+		o.result.History = nil
+		o.result.Records = nil
 	}
 	return o
 }
@@ -298,7 +306,9 @@ const backlog = 4
 // runParallel runs up to workers jobs concurrently and yields their results in the order of the jobs. It takes a job
 // only when it can start it, so jobs may be endless. After ctx is cancelled, it still yields the results of the
 // jobs that had started, complete or not.
-func runParallel[J, O any](ctx context.Context, workers int, jobs iter.Seq[J], do func(context.Context, J) O) iter.Seq[O] {
+func runParallel[J, O any](
+	ctx context.Context, workers int, jobs iter.Seq[J], do func(context.Context, J) O,
+) iter.Seq[O] {
 	return func(yield func(O) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -354,8 +364,12 @@ func randomCommand() *cobra.Command {
 	}
 	cmd.Flags().DurationVar(&f.duration, "for", 10*time.Minute, "time limit")
 	cmd.Flags().Uint64Var(&f.from, "from", 1, "number of the first scenario")
-	cmd.Flags().Var(&f.seeds, "seeds", "how many scenarios, or a range of their numbers (default: as many as fit into --for)")
-	cmd.Flags().DurationVar(&f.shrinkFor, "shrink", time.Minute, "time limit for shrinking each kind of failure; 0 for none")
+	cmd.Flags().Var(
+		&f.seeds, "seeds", "how many scenarios, or a range of their numbers (default: as many as fit into --for)",
+	)
+	cmd.Flags().DurationVar(
+		&f.shrinkFor, "shrink", time.Minute, "time limit for shrinking each kind of failure; 0 for none",
+	)
 	f.addJobs(cmd, "runs")
 	cmd.Flags().BoolVar(&f.first, "first", false, "stop at the first failure")
 	cmd.MarkFlagsMutuallyExclusive("from", "seeds")
@@ -412,7 +426,13 @@ func (f *randomFlags) shrink(ctx context.Context, found *finding) []byte {
 	if err != nil {
 		return scenario.Print(whole)
 	}
-	j := &shrinkChecker{ctx: ctx, workers: f.jobs, runner: found.runner, breach: failed.breach, maxSteps: maxSlowdown * failed.result.Steps}
+	j := &shrinkChecker{
+		ctx:      ctx,
+		workers:  f.jobs,
+		runner:   found.runner,
+		breach:   failed.breach,
+		maxSteps: maxSlowdown * failed.result.Steps,
+	}
 	small, err := shrink.Shrink(j.prepare(failed), j.firstFailing, func(shrink.Step) {})
 	if err != nil || small == nil {
 		return scenario.Print(whole)

@@ -76,7 +76,8 @@ func loadSet(args []string, set string, in io.Reader) ([]*scenario.Scenario, err
 		}
 	}
 	if len(chosen) == 0 {
-		return nil, fmt.Errorf("--set %s: none of %s is in this set; known sets: %s", set, printer.Plural(len(all), "scenario"), names(there))
+		return nil, fmt.Errorf("--set %s: none of %s is in this set; known sets: %s",
+			set, printer.Plural(len(all), "scenario"), names(there))
 	}
 	return chosen, nil
 }
@@ -139,7 +140,8 @@ func find(arg string) ([]source, error) {
 // notFound is the error for a scenario that does not exist. It says how to list the
 // existing ones.
 func notFound(arg, path string) error {
-	err := fmt.Errorf("%s: no such scenario: there is no folder of this name, and no file with or without %s", arg, extension)
+	err := fmt.Errorf("%s: no such scenario: there is no folder of this name, and no file with or without %s",
+		arg, extension)
 	folder := filepath.Dir(path)
 	if others, _ := scenariosIn(folder); len(others) > 0 || len(builtIn(folder)) > 0 {
 		return fmt.Errorf("%w; see sim list %s", err, folder)
@@ -252,7 +254,14 @@ func listCommand() *cobra.Command {
 			scenarios, err := loadSet(args, set, cmd.InOrStdin())
 			t := printer.Table{NoTruncate: true}
 			for _, s := range scenarios {
-				t.Add(title(s), printer.Plural(s.Members.Servers, "server"), printer.Plural(s.Members.Agents, "worker"), s.Lasts, strings.Join(s.Sets, ", "), firstSentence(s))
+				t.Add(
+					title(s),
+					printer.Plural(s.Members.Servers, "server"),
+					printer.Plural(s.Members.Agents, "worker"),
+					s.Lasts,
+					strings.Join(s.Sets, ", "),
+					firstSentence(s),
+				)
 			}
 			err = errors.Join(t.Print(cmd.OutOrStdout()), err)
 			if slices.ContainsFunc(scenarios, isBuiltIn) {

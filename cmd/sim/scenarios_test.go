@@ -25,24 +25,44 @@ func TestScenariosInAnyFolder(t *testing.T) {
 		code     int
 		out, err string // see [holds]
 	}{
-		"list":                {args: []string{"list"}, out: there.out, err: "these scenarios are built into this program"},
-		"a set":               {args: []string{"list", "--set", "smoke"}, out: "scenarios/leader-failover", err: "built into this program"},
+		"list": {
+			args: []string{"list"},
+			out:  there.out,
+			err:  "these scenarios are built into this program",
+		},
+		"a set": {
+			args: []string{"list", "--set", "smoke"},
+			out:  "scenarios/leader-failover",
+			err:  "built into this program",
+		},
 		"show":                {args: []string{"show", canary}, out: string(written)},
 		"check":               {args: []string{"check", "scenarios/", canary}, out: " scenarios, no errors\n"},
 		"run":                 {args: []string{"run", canary}, out: canary + "  seed 1"},
 		"run one by its file": {args: []string{"run", "./" + canary + extension}, out: canary + "  seed 1"},
-		"explore":             {args: []string{"explore", "scenarios/history", "--seeds", "1"}, out: "every promise kept"},
-		"report":              {args: []string{"report", canary, "-o", "-"}, out: canary},
-		"trace":               {args: []string{"trace", canary, "--limit", "1"}, out: "00:00:00"},
-		"no such scenario":    {args: []string{"run", "scenarios/canary"}, code: exitUsage, err: "see sim list scenarios\n"},
-		"show a folder":       {args: []string{"show", "scenarios/bugs"}, code: exitUsage, err: "name one; to list them, run sim list scenarios/bugs\n"},
-		"not a built-in one":  {args: []string{"run", "scenariosx/chain"}, code: exitUsage, err: "see sim list\n"},
+		"explore": {
+			args: []string{"explore", "scenarios/history", "--seeds", "1"},
+			out:  "every promise kept",
+		},
+		"report": {args: []string{"report", canary, "-o", "-"}, out: canary},
+		"trace":  {args: []string{"trace", canary, "--limit", "1"}, out: "00:00:00"},
+		"no such scenario": {
+			args: []string{"run", "scenarios/canary"},
+			code: exitUsage,
+			err:  "see sim list scenarios\n",
+		},
+		"show a folder": {
+			args: []string{"show", "scenarios/bugs"},
+			code: exitUsage,
+			err:  "name one; to list them, run sim list scenarios/bugs\n",
+		},
+		"not a built-in one": {args: []string{"run", "scenariosx/chain"}, code: exitUsage, err: "see sim list\n"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			got := call(t, "", c.args...)
 			if got.code != c.code || !holds(got.out, c.out) || !holds(got.err, c.err) {
-				t.Errorf("exit code %d, want %d\nout: %.600s\nwant: %.600s\nerr: %s\nwant: %s", got.code, c.code, got.out, c.out, got.err, c.err)
+				t.Errorf("exit code %d, want %d\nout: %.600s\nwant: %.600s\nerr: %s\nwant: %s",
+					got.code, c.code, got.out, c.out, got.err, c.err)
 			}
 		})
 	}

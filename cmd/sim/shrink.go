@@ -46,8 +46,15 @@ func shrinkCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	cmd.Flags().Var(&f.seed, "seed", "failing seed (default: the scenario's first failing seed)")
-	cmd.Flags().StringVarP(&f.file, "output", "o", "", "file to write, with or without its extension (default: standard output)")
-	cmd.Flags().StringVar(&f.promise, "promise", "", "broken promise to preserve (default: the one that must break, or else the first broken one)")
+	cmd.Flags().StringVarP(
+		&f.file, "output", "o", "", "file to write, with or without its extension (default: standard output)",
+	)
+	cmd.Flags().StringVar(
+		&f.promise,
+		"promise",
+		"",
+		"broken promise to preserve (default: the one that must break, or else the first broken one)",
+	)
 	cmd.Flags().DurationVar(&f.duration, "for", 2*time.Minute, "time limit")
 	f.addJobs(cmd, "runs")
 	f.engine.add(cmd)
@@ -84,11 +91,24 @@ func (f *shrinkFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return f.early(cmd.Context(), ctx, s, err)
 	}
-	j := &shrinkChecker{ctx: ctx, workers: f.jobs, runner: w, breach: found.breach, maxSteps: maxSlowdown * found.result.Steps}
-	progress := &shrinkProgress{progress: printer.NewProgress(cmd.ErrOrStderr(), 0), checker: j, started: time.Now(), stderr: cmd.ErrOrStderr(), lines: shrink.Lines(s)}
+	j := &shrinkChecker{
+		ctx:      ctx,
+		workers:  f.jobs,
+		runner:   w,
+		breach:   found.breach,
+		maxSteps: maxSlowdown * found.result.Steps,
+	}
+	progress := &shrinkProgress{
+		progress: printer.NewProgress(cmd.ErrOrStderr(), 0),
+		checker:  j,
+		started:  time.Now(),
+		stderr:   cmd.ErrOrStderr(),
+		lines:    shrink.Lines(s),
+	}
 	small, err := shrink.Shrink(j.prepare(found), j.firstFailing, progress.show)
 	if errors.Is(err, shrink.ErrHolds) && j.bug == nil {
-		lost := fmt.Errorf("%s breaks %s with seed %d, but not after printing and parsing it", title(s), promise.Title(found.promise), found.seed)
+		lost := fmt.Errorf("%s breaks %s with seed %d, but not after printing and parsing it",
+			title(s), promise.Title(found.promise), found.seed)
 		return f.early(cmd.Context(), ctx, s, lost)
 	}
 	progress.end(small, cmd.Context().Err() != nil, ctx.Err() != nil)
@@ -189,7 +209,9 @@ func (j *shrinkChecker) firstFailing(candidates []*scenario.Scenario) (shrink.Fi
 func (j *shrinkChecker) try(ctx context.Context, s *scenario.Scenario) (seen candidateResult) {
 	defer func() {
 		if bug := recover(); bug != nil {
-			seen = candidateResult{bug: fmt.Errorf("bug in the simulator: %v, in this scenario:\n%s", bug, scenario.Print(s))}
+			seen = candidateResult{
+				bug: fmt.Errorf("bug in the simulator: %v, in this scenario:\n%s", bug, scenario.Print(s)),
+			}
 		}
 	}()
 	r, err := j.run(ctx, s)
@@ -197,7 +219,8 @@ func (j *shrinkChecker) try(ctx context.Context, s *scenario.Scenario) (seen can
 		return candidateResult{stopped: ctx.Err() != nil}
 	}
 	seen.schedule = r.Schedule
-	if seen.at, seen.fails = j.in(s, r); seen.fails && j.blame {
+	seen.at, seen.fails = j.in(s, r)
+	if seen.fails && j.blame {
 		without, _ := withoutCauses(s, j.promise)
 		healthy, err := j.run(ctx, without)
 		seen.stopped = ctx.Err() != nil
@@ -238,7 +261,8 @@ func (j *shrinkChecker) finish(s *scenario.Scenario, found *failedRun) []byte {
 	for _, line := range evidence[:min(len(evidence), evidenceShown)] {
 		head = append(head, "  "+firstLine(line))
 	}
-	head = append(head, fmt.Sprintf("Made by: sim shrink %s --seed %d --promise %s%s", argument(found.scenario), found.seed, promise.Title(j.promise), j.runner.flags))
+	head = append(head, fmt.Sprintf("Made by: sim shrink %s --seed %d --promise %s%s",
+		argument(found.scenario), found.seed, promise.Title(j.promise), j.runner.flags))
 	s.About = commentText(head)
 	return scenario.Print(s)
 }
@@ -255,7 +279,9 @@ type shrinkProgress struct {
 
 func (p *shrinkProgress) show(step shrink.Step) {
 	lines := shrink.Lines(step.Scenario)
-	text := fmt.Sprintf("%s, %s, %.0f s: %s", printer.Plural(lines, "line"), printer.Plural(p.checker.runs, "run"), time.Since(p.started).Seconds(), step.What)
+	text := fmt.Sprintf("%s, %s, %.0f s: %s",
+		printer.Plural(lines, "line"), printer.Plural(p.checker.runs, "run"),
+		time.Since(p.started).Seconds(), step.What)
 	if lines < p.lines && printer.Terminal(p.stderr) == nil {
 		fmt.Fprintln(p.stderr, text)
 	}
@@ -275,5 +301,7 @@ func (p *shrinkProgress) end(small *scenario.Scenario, interrupted, late bool) {
 		why = "the time is up; a smaller scenario may exist"
 	}
 	p.progress.Hide()
-	fmt.Fprintf(p.stderr, "%s after %s in %.0f s: %s\n", printer.Plural(shrink.Lines(small), "line"), printer.Plural(p.checker.runs, "run"), time.Since(p.started).Seconds(), why)
+	fmt.Fprintf(p.stderr, "%s after %s in %.0f s: %s\n",
+		printer.Plural(shrink.Lines(small), "line"),
+		printer.Plural(p.checker.runs, "run"), time.Since(p.started).Seconds(), why)
 }

@@ -43,15 +43,22 @@ func TestShrinkKeepsOnlyNeededLines_long(t *testing.T) {
 	if n := shrink.Lines(s); n > 6 {
 		t.Errorf("%d lines are left:\n%s", n, text)
 	}
-	for _, part := range []string{"# Retries-bounded is broken:\n#   ", "# Made by: sim shrink - --seed 3", "knob        retry-for-ever", "must-break  retries-bounded"} {
+	for _, part := range []string{
+		"# Retries-bounded is broken:\n#   ",
+		"# Made by: sim shrink - --seed 3",
+		"knob        retry-for-ever",
+		"must-break  retries-bounded",
+	} {
 		if !strings.Contains(string(text), part) {
 			t.Errorf("no %q in\n%s", part, text)
 		}
 	}
-	if again := call(t, "", "run", file); again.code != exitKept || !strings.Contains(again.out, "caught by retries-bounded") {
+	again := call(t, "", "run", file)
+	if again.code != exitKept || !strings.Contains(again.out, "caught by retries-bounded") {
 		t.Errorf("exit code %d:\n%s", again.code, again.out)
 	}
-	if got := call(t, "", "shrink", file); got.out == "" || strings.Count(got.out, "\n") != strings.Count(string(text), "\n") {
+	if got := call(t, "", "shrink", file); got.out == "" ||
+		strings.Count(got.out, "\n") != strings.Count(string(text), "\n") {
 		t.Errorf("a minimal scenario becomes\n%s", got.out)
 	}
 }
@@ -88,14 +95,31 @@ func TestShrinkKeepsTheKnobAsCause(t *testing.T) {
 
 func TestShrinkErrors(t *testing.T) {
 	checkErrors(t, "shrink", map[string]expected{
-		"nothing is broken":         {args: []string{tiny}, err: "testdata/tiny keeps every promise with seed"},
-		"not with this seed":        {args: []string{tiny, "--seed", "5"}, err: "testdata/tiny keeps every promise with seed 5; to find a seed that breaks it, run sim explore testdata/tiny"},
-		"not this promise":          {args: []string{"-", "--promise", "calm", "--seed", "3"}, in: planted, err: "keeps cluster-settles with seed 3"},
-		"no such promise":           {args: []string{tiny, "--promise", "calms"}, err: "--promise calms: want one of no-panic, "},
-		"no time":                   {args: []string{tiny, "--for", "0s"}, err: "--for 0s: want a time such as 2m"},
-		"not enough time":           {args: []string{"-", "--for", "1ms"}, in: long, err: "--for 1ms: no run of standard input failed in this time"},
-		"no workers":                {args: []string{tiny, "--jobs", "0"}, err: "--jobs 0: want at least 1"},
-		"a folder that is not":      {args: []string{tiny, "-o", "nowhere/small"}, err: "-o nowhere/small.scenario: there is no folder nowhere"},
+		"nothing is broken": {args: []string{tiny}, err: "testdata/tiny keeps every promise with seed"},
+		"not with this seed": {
+			args: []string{tiny, "--seed", "5"},
+			err:  "testdata/tiny keeps every promise with seed 5; to find a seed that breaks it, run sim explore testdata/tiny",
+		},
+		"not this promise": {
+			args: []string{"-", "--promise", "calm", "--seed", "3"},
+			in:   planted,
+			err:  "keeps cluster-settles with seed 3",
+		},
+		"no such promise": {
+			args: []string{tiny, "--promise", "calms"},
+			err:  "--promise calms: want one of no-panic, ",
+		},
+		"no time": {args: []string{tiny, "--for", "0s"}, err: "--for 0s: want a time such as 2m"},
+		"not enough time": {
+			args: []string{"-", "--for", "1ms"},
+			in:   long,
+			err:  "--for 1ms: no run of standard input failed in this time",
+		},
+		"no workers": {args: []string{tiny, "--jobs", "0"}, err: "--jobs 0: want at least 1"},
+		"a folder that is not": {
+			args: []string{tiny, "-o", "nowhere/small"},
+			err:  "-o nowhere/small.scenario: there is no folder nowhere",
+		},
 		"a folder, not a scenario":  {args: []string{folder}, err: "testdata/folder contains 2 scenarios: name one"},
 		"two scenarios":             {args: []string{tiny, tiny}, err: "name one scenario, not 2"},
 		"no scenario":               {err: "name a scenario"},

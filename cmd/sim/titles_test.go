@@ -15,8 +15,13 @@ import (
 
 // renamed has the titles of the promises that the releases know only by name.
 var renamed = map[string]string{
-	"foretold": "lateness-reported", "handed": "parameters-passed", "mended": "repairs-only-failures", "heard": "pinged-or-missed",
-	"apart": "scopes-respected", "within": "capacity-respected", "calm": "cluster-settles",
+	"foretold": "lateness-reported",
+	"handed":   "parameters-passed",
+	"mended":   "repairs-only-failures",
+	"heard":    "pinged-or-missed",
+	"apart":    "scopes-respected",
+	"within":   "capacity-respected",
+	"calm":     "cluster-settles",
 }
 
 // unsettled breaks cluster-settles: an election over this network takes seconds.
@@ -28,17 +33,26 @@ func TestFilesAndGoTakeNamesAndTitles(t *testing.T) {
 			if p, ok := promise.Find(word); !ok || p.Name != name {
 				t.Errorf("Find(%q) is %q", word, p.Name)
 			}
-			s := parse(t, "x", []byte("members 1 server\nlasts 1s\nknob ignore-tags\npromise "+word+"\nmust-break "+word))
+			s := parse(
+				t, "x", []byte("members 1 server\nlasts 1s\nknob ignore-tags\npromise "+word+"\nmust-break "+word),
+			)
 			waiving := parse(t, "x", []byte("members 1 server\nlasts 1s\nwaive "+word+` because "it is hard"`))
-			for _, got := range []scenario.PromiseName{s.Promises[0].Name, s.MustBreaks[0].Promise, waiving.Waivers[0].Promise} {
+			for _, got := range []scenario.PromiseName{
+				s.Promises[0].Name,
+				s.MustBreaks[0].Promise,
+				waiving.Waivers[0].Promise,
+			} {
 				if string(got) != name {
 					t.Errorf("%s is parsed as %s, want %s", word, got, name)
 				}
 			}
-			if text := string(scenario.Print(s)) + string(scenario.Print(waiving)); strings.Count(text, " "+title) != 3 {
+			text := string(scenario.Print(s)) + string(scenario.Print(waiving))
+			if strings.Count(text, " "+title) != 3 {
 				t.Errorf("want %s three times in:\n%s", title, text)
 			}
-			if text := string(printForAnyBuild(s)) + string(printForAnyBuild(waiving)); strings.Count(text, " "+name) != 3 || strings.Contains(text, title) {
+			if text := string(printForAnyBuild(s)) +
+				string(printForAnyBuild(waiving)); strings.Count(text, " "+name) != 3 ||
+				strings.Contains(text, title) {
 				t.Errorf("an older build needs %s three times in:\n%s", name, text)
 			}
 		}
@@ -63,13 +77,40 @@ func TestVerdictsKeepTheirNames(t *testing.T) {
 func TestPeopleReadTitlesAndProgramsBoth(t *testing.T) {
 	const must = unsettled + "knob ignore-tags\nmust-break cluster-settles\n"
 	checkCalls(t, map[string]expected{
-		"text":                {args: []string{"run", "-"}, in: unsettled, code: 1, out: "BROKEN cluster-settles: "},
-		"JSON":                {args: []string{"run", "-", "--format", "json"}, in: unsettled, code: 1, out: `{"name":"calm","title":"cluster-settles","kept":false`},
-		"JUnit":               {args: []string{"run", "-", "--format", "junit"}, in: unsettled, code: 1, out: "name=\"calm\">\n      <properties>\n        <property name=\"title\" value=\"cluster-settles\">"},
-		"JUnit of must-break": {args: []string{"run", "-", "--format", "junit"}, in: must, out: "name=\"must-break calm\">\n      <properties>\n        <property name=\"title\" value=\"must-break cluster-settles\">"},
-		"a finding":           {args: []string{"explore", "-", "--seeds", "1", "--format", "json", "--out", t.TempDir()}, in: unsettled, code: 1, out: `{"promise":"calm","title":"cluster-settles",`},
-		"a flag by name":      {args: []string{"shrink", tiny, "--seed", "1", "--promise", "calm"}, code: 2, err: "keeps cluster-settles with seed 1"},
-		"a flag by title":     {args: []string{"shrink", tiny, "--seed", "1", "--promise", "cluster-settles"}, code: 2, err: "keeps cluster-settles with seed 1"},
+		"text": {args: []string{"run", "-"}, in: unsettled, code: 1, out: "BROKEN cluster-settles: "},
+		"JSON": {
+			args: []string{"run", "-", "--format", "json"},
+			in:   unsettled,
+			code: 1,
+			out:  `{"name":"calm","title":"cluster-settles","kept":false`,
+		},
+		"JUnit": {
+			args: []string{"run", "-", "--format", "junit"},
+			in:   unsettled,
+			code: 1,
+			out:  "name=\"calm\">\n      <properties>\n        <property name=\"title\" value=\"cluster-settles\">",
+		},
+		"JUnit of must-break": {
+			args: []string{"run", "-", "--format", "junit"},
+			in:   must,
+			out:  "name=\"must-break calm\">\n      <properties>\n        <property name=\"title\" value=\"must-break cluster-settles\">",
+		},
+		"a finding": {
+			args: []string{"explore", "-", "--seeds", "1", "--format", "json", "--out", t.TempDir()},
+			in:   unsettled,
+			code: 1,
+			out:  `{"promise":"calm","title":"cluster-settles",`,
+		},
+		"a flag by name": {
+			args: []string{"shrink", tiny, "--seed", "1", "--promise", "calm"},
+			code: 2,
+			err:  "keeps cluster-settles with seed 1",
+		},
+		"a flag by title": {
+			args: []string{"shrink", tiny, "--seed", "1", "--promise", "cluster-settles"},
+			code: 2,
+			err:  "keeps cluster-settles with seed 1",
+		},
 	})
 	flag := "cluster-settles"
 	if err := resolvePromise(&flag); err != nil || flag != "calm" {
@@ -88,7 +129,12 @@ func TestCampaignOfAReleaseOpens(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.fail(t.Context(), "random scenarios", jsonFinding{Promise: "calm", Title: "cluster-settles", Kind: "no leader", Runs: 2})
+	c.fail(t.Context(), "random scenarios", jsonFinding{
+		Promise: "calm",
+		Title:   "cluster-settles",
+		Kind:    "no leader",
+		Runs:    2,
+	})
 	if err := c.save(); err != nil {
 		t.Fatal(err)
 	}

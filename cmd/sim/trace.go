@@ -173,7 +173,7 @@ func (f *traceFlags) newViewer(write recordWriter) *viewer {
 
 func (v *viewer) add(r sim.Record) {
 	f := v.flags
-	v.done = v.done || f.to.set && r.At > f.to.at || f.limit > 0 && v.shown == f.limit
+	v.done = v.done || (f.to.set && r.At > f.to.at) || (f.limit > 0 && v.shown == f.limit)
 	if v.done {
 		return
 	}
@@ -182,7 +182,8 @@ func (v *viewer) add(r sim.Record) {
 	}
 	v.last = r.At
 	v.seen++
-	v.members[r.Member], v.actors[r.Actor] = true, true
+	v.members[r.Member] = true
+	v.actors[r.Actor] = true
 	if v.wanted(r) {
 		v.shown++
 		v.write.record(r)
@@ -202,7 +203,9 @@ func (v *viewer) wanted(r sim.Record) bool {
 		return true
 	}
 	text := r.What + " " + r.Text()
-	return (f.job == "" || namesJob(text, f.job)) && (v.execution == nil || v.execution.MatchString(text)) && strings.Contains(r.String(), f.match)
+	return (f.job == "" || namesJob(text, f.job)) &&
+		(v.execution == nil || v.execution.MatchString(text)) &&
+		strings.Contains(r.String(), f.match)
 }
 
 // namesJob reports whether a text contains the name of a job, or of one of its family, as
@@ -210,7 +213,7 @@ func (v *viewer) wanted(r sim.Record) bool {
 func namesJob(text, job string) bool {
 	return slices.ContainsFunc(jobNamePattern.FindAllString(text, -1), func(word string) bool {
 		number, isFamily := strings.CutPrefix(word, job+"-")
-		return word == job || isFamily && strings.Trim(number, "0123456789") == ""
+		return word == job || (isFamily && strings.Trim(number, "0123456789") == "")
 	})
 }
 
@@ -225,7 +228,8 @@ func (v *viewer) explain(w io.Writer) {
 	if v.shown > 0 {
 		return
 	}
-	fmt.Fprintf(w, "none of %d records matches; times: %s to %s; members: %s; actors and peers: %s\n", v.seen, sim.Clock(v.first), sim.Clock(v.last), names(v.members), names(v.actors))
+	fmt.Fprintf(w, "none of %d records matches; times: %s to %s; members: %s; actors and peers: %s\n",
+		v.seen, sim.Clock(v.first), sim.Clock(v.last), names(v.members), names(v.actors))
 }
 
 func names(set map[string]bool) string {
@@ -289,14 +293,17 @@ const maxEffects = 200
 // showEffects prints a step and its effects as a tree.
 func (f *traceFlags) showEffects(cmd *cobra.Command, play replay, write recordWriter) error {
 	// An effect always comes after its cause, so one pass finds them all.
-	limit, depth, omitted := cmp.Or(f.limit, maxEffects), map[uint64]int{}, 0
+	limit := cmp.Or(f.limit, maxEffects)
+	depth := map[uint64]int{}
+	omitted := 0
 	effects := map[uint64][]sim.Record{} // by cause; the root is under 0
 	var last uint64
 	_, err := play.watch(cmd.Context(), 0, func(r sim.Record) {
 		last = r.Step
 		switch d, inside := depth[r.Cause]; {
 		case r.Step == f.effects:
-			depth[r.Step], effects[0] = 0, []sim.Record{r}
+			depth[r.Step] = 0
+			effects[0] = []sim.Record{r}
 		case inside && len(depth) >= limit:
 			depth[r.Step] = d + 1
 			omitted++
@@ -316,7 +323,8 @@ func (f *traceFlags) showEffects(cmd *cobra.Command, play replay, write recordWr
 			if write.json != nil {
 				write.record(r)
 			} else {
-				fmt.Fprintf(write.out, "%8d %12s %-7s %s%s\n", r.Step, sim.Clock(r.At), r.Kind, strings.Repeat("  ", min(depth[r.Step], maxIndent)), effect(r))
+				fmt.Fprintf(write.out, "%8d %12s %-7s %s%s\n",
+					r.Step, sim.Clock(r.At), r.Kind, strings.Repeat("  ", min(depth[r.Step], maxIndent)), effect(r))
 			}
 			print(r.Step)
 		}

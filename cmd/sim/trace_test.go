@@ -31,17 +31,33 @@ func TestTraceFilters(t *testing.T) {
 		args []string
 		want func(jsonRecord) bool
 	}{
-		"a member":     {[]string{"--member", "m2"}, func(r jsonRecord) bool { return r.Member == "m2" }},
-		"an actor":     {[]string{"--actor", "chain"}, func(r jsonRecord) bool { return r.Actor == "chain" }},
-		"a kind":       {[]string{"--kind", "fault"}, func(r jsonRecord) bool { return r.Kind == "fault" }},
-		"two kinds":    {[]string{"--kind", "note,emit"}, func(r jsonRecord) bool { return r.Kind == "note" || r.Kind == "emit" }},
-		"a kind twice": {[]string{"--kind", "note", "--kind", "emit"}, func(r jsonRecord) bool { return r.Kind == "note" || r.Kind == "emit" }},
-		"a time":       {[]string{"--from", "9s", "--to", "00:00:10.000"}, func(r jsonRecord) bool { return r.AtNs >= 9e9 && r.AtNs <= 10e9 }},
-		"a job":        {[]string{"--job", "publish"}, func(r jsonRecord) bool { return strings.Contains(r.What+" "+r.Text, "publish") }},
+		"a member": {[]string{"--member", "m2"}, func(r jsonRecord) bool { return r.Member == "m2" }},
+		"an actor": {[]string{"--actor", "chain"}, func(r jsonRecord) bool { return r.Actor == "chain" }},
+		"a kind":   {[]string{"--kind", "fault"}, func(r jsonRecord) bool { return r.Kind == "fault" }},
+		"two kinds": {
+			[]string{"--kind", "note,emit"}, func(r jsonRecord) bool { return r.Kind == "note" || r.Kind == "emit" },
+		},
+		"a kind twice": {
+			[]string{"--kind", "note", "--kind", "emit"},
+			func(r jsonRecord) bool { return r.Kind == "note" || r.Kind == "emit" },
+		},
+		"a time": {
+			[]string{"--from", "9s", "--to", "00:00:10.000"},
+			func(r jsonRecord) bool { return r.AtNs >= 9e9 && r.AtNs <= 10e9 },
+		},
+		"a job": {
+			[]string{"--job", "publish"},
+			func(r jsonRecord) bool { return strings.Contains(r.What+" "+r.Text, "publish") },
+		},
 		"an execution": {[]string{"--execution", "1"}, func(r jsonRecord) bool {
-			return strings.Contains(strings.ToLower(r.Text)+" ", "execution=1 ") || strings.Contains(strings.ToLower(r.Text)+" ", "execution=1}") || strings.Contains(r.What+" "+r.Text, " 1.0.1")
+			return strings.Contains(strings.ToLower(r.Text)+" ", "execution=1 ") ||
+				strings.Contains(strings.ToLower(r.Text)+" ", "execution=1}") ||
+				strings.Contains(r.What+" "+r.Text, " 1.0.1")
 		}},
-		"a member and a kind": {[]string{"--member", "m1", "--kind", "note"}, func(r jsonRecord) bool { return r.Member == "m1" && r.Kind == "note" }},
+		"a member and a kind": {
+			[]string{"--member", "m1", "--kind", "note"},
+			func(r jsonRecord) bool { return r.Member == "m1" && r.Kind == "note" },
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -100,7 +116,8 @@ func TestCausesAndEffectsAgree(t *testing.T) {
 func TestEffectsTreeIsLimited(t *testing.T) {
 	root := fmt.Sprint(traced(t, "--kind", "deliver", "--match", "Committed", "--limit", "1")[0].Step)
 	got := call(t, "", "trace", tiny, "--effects", root, "--limit", "5")
-	if got.code != exitKept || strings.Count(got.out, "\n") != 5 || !strings.HasPrefix(got.err, "and ") || !strings.HasSuffix(got.err, " more; raise --limit to see them\n") {
+	if got.code != exitKept || strings.Count(got.out, "\n") != 5 || !strings.HasPrefix(got.err, "and ") ||
+		!strings.HasSuffix(got.err, " more; raise --limit to see them\n") {
 		t.Errorf("exit code %d\n%s%s", got.code, got.out, got.err)
 	}
 }
@@ -110,7 +127,9 @@ func TestTraceErrors(t *testing.T) {
 		args []string
 		err  string
 	}{
-		"no such kind":        {[]string{"--kind", "delivered"}, "--kind delivered: want one or several of deliver, send, "},
+		"no such kind": {
+			[]string{"--kind", "delivered"}, "--kind delivered: want one or several of deliver, send, ",
+		},
 		"no such form":        {[]string{"--format", "xml"}, "--format xml: want text or json"},
 		"less than nothing":   {[]string{"--limit", "-1"}, "--limit -1: want a number of records, or 0 for all"},
 		"a step beyond":       {[]string{"--cause", "100000000"}, "there is no step 100000000: the run has "},

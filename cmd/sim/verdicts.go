@@ -11,11 +11,13 @@ import (
 )
 
 func addAllPromisesFlag(cmd *cobra.Command, all *bool) {
-	cmd.Flags().BoolVar(all, "all-promises", false, "list every promise with its number of checks, instead of a summary")
+	cmd.Flags().BoolVar(
+		all, "all-promises", false, "list every promise with its number of checks, instead of a summary",
+	)
 }
 
-// writeVerdicts prints the kept promises, all or as a summary, then what was not checked. Broken promises come last, where
-// a terminal still shows them.
+// writeVerdicts prints the kept promises, all or as a summary, then what was not checked. Broken promises come last,
+// where a terminal still shows them.
 func writeVerdicts(w io.Writer, verdicts []promise.Verdict, waivers []scenario.Waiver, all bool) {
 	s := promise.Summarize(verdicts)
 	if all {

@@ -51,14 +51,20 @@ promise cluster-settles within 20s of heal
 `
 	got := call(t, text, "run", "-")
 	for _, want := range []string{
-		"✓ 5 due times were each", "✓ 8 attempts each", "✓ 1 attempt of a job that limits overlap", "✓ 2 retries", "✓ 2 chained runs",
-		"✓ 8 recorded results", "from 20 s after the last fault",
+		"✓ 5 due times were each",
+		"✓ 8 attempts each",
+		"✓ 1 attempt of a job that limits overlap",
+		"✓ 2 retries",
+		"✓ 2 chained runs",
+		"✓ 8 recorded results",
+		"from 20 s after the last fault",
 	} {
 		if !strings.Contains(got.out, want) {
 			t.Errorf("want %q in:\n%s%s", want, got.out, got.err)
 		}
 	}
-	if all := call(t, text, "run", "-", "--all-promises"); !strings.Contains(all.out, "✓ states-agree") || strings.Contains(got.out, "states-agree") {
+	all := call(t, text, "run", "-", "--all-promises")
+	if !strings.Contains(all.out, "✓ states-agree") || strings.Contains(got.out, "states-agree") {
 		t.Errorf("only --all-promises lists states-agree:\n%s", all.out)
 	}
 }

@@ -49,9 +49,16 @@ func FromArchive(a *orrerypb.ArchiveState) Archive {
 		return Archive{}
 	}
 	archive := Archive{
-		URL: at.Url, Endpoint: at.Endpoint, Region: at.Region,
-		Waiting: a.Rows, WaitingBytes: a.Bytes, Flushing: a.Copy != nil || a.Rows > 0 && a.Written < a.Flush, WrittenAt: wire.Time(a.WrittenNs),
-		Error: a.Error, FailingSince: wire.Time(a.FailingNs), Failures: a.Failures,
+		URL:          at.Url,
+		Endpoint:     at.Endpoint,
+		Region:       at.Region,
+		Waiting:      a.Rows,
+		WaitingBytes: a.Bytes,
+		Flushing:     a.Copy != nil || (a.Rows > 0 && a.Written < a.Flush),
+		WrittenAt:    wire.Time(a.WrittenNs),
+		Error:        a.Error,
+		FailingSince: wire.Time(a.FailingNs),
+		Failures:     a.Failures,
 	}
 	if gap := a.Dropped; gap != nil {
 		archive.Dropped = &ArchiveLoss{gap.Executions, gap.AuditEntries, wire.Time(gap.FromNs), wire.Time(gap.ToNs)}

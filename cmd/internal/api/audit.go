@@ -26,8 +26,19 @@ type AuditRow struct {
 // FromAudit converts an audit record.
 func FromAudit(r *orrerypb.AuditRecord) AuditRow {
 	return AuditRow{
-		ID: r.GetId(), At: Time{wire.Time(r.GetAtNs())}, Person: r.GetAuthor().GetPerson(),
-		Who: r.GetAuthor().GetWho(), Way: r.GetAuthor().GetWay(), Scope: r.GetScope(), From: r.GetAuthor().GetFrom(), Member: r.GetAuthor().GetMember(),
-		Action: r.GetAction(), Job: r.GetJob(), Version: r.GetVersion(), Execution: FormatID(r.GetExecution()), About: r.GetAbout(), Index: r.GetIndex(),
+		ID:        r.GetId(),
+		At:        Time{wire.Time(r.GetAtNs())},
+		Person:    r.GetAuthor().GetPerson(),
+		Who:       r.GetAuthor().GetWho(),
+		Way:       r.GetAuthor().GetWay(),
+		Scope:     r.GetScope(),
+		From:      r.GetAuthor().GetFrom(),
+		Member:    r.GetAuthor().GetMember(),
+		Action:    r.GetAction(),
+		Job:       r.GetJob(),
+		Version:   r.GetVersion(),
+		Execution: FormatID(r.GetExecution()),
+		About:     r.GetAbout(),
+		Index:     r.GetIndex(),
 	}
 }

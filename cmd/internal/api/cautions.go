@@ -10,7 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// Releases read some definitions differently from earlier ones, so a write may change more of a job than its text shows.
+// Releases read some definitions differently from earlier ones, so a write may change more of a job than
+// its text shows.
 
 // MayNeedCaution reports whether [Job.Cautions] may return anything. It needs no stored job.
 func (j *Job) MayNeedCaution() bool {
@@ -33,7 +34,10 @@ func (j *Job) Cautions(stored, w orrery.Job, cfg orrery.ClusterConfig) (all []st
 		field         string
 		written       Time
 		before, after time.Time
-	}{{"starts_at", j.StartsAt, stored.StartsAt, w.StartsAt}, {"expires_at", j.ExpiresAt, stored.ExpiresAt, w.ExpiresAt}} {
+	}{
+		{"starts_at", j.StartsAt, stored.StartsAt, w.StartsAt},
+		{"expires_at", j.ExpiresAt, stored.ExpiresAt, w.ExpiresAt},
+	} {
 		if t.before.Equal(t.written.In(time.UTC)) && !t.before.Equal(t.after) {
 			before := t.before.UTC().Format(time.RFC3339)
 			all = append(all, fmt.Sprintf("%s: moves from %s to %s, because a time without an offset is in the job's time zone, %s; to keep it, write %[2]s",
@@ -63,7 +67,8 @@ func ruleCautions(stored, w orrery.Job) (all []string) {
 			keep = change.Keep + ", or " + keep
 		}
 		if slices.Contains(had, change) {
-			all = append(all, fmt.Sprintf("%s: gets the current rules: %s; to keep its meaning, write %s", change.Key, change.Now, keep))
+			all = append(all, fmt.Sprintf("%s: gets the current rules: %s; to keep its meaning, write %s",
+				change.Key, change.Now, keep))
 		}
 	}
 	return all
@@ -83,7 +88,8 @@ func (j *Job) explicitZeros() (all []zeroField) {
 		}
 	}
 	const noTime = DurationOrDefault(orrery.NoTime)
-	add(j.History.IsNone(), "history", "deletes the job's history except its latest failure, and keeps none from now on",
+	add(j.History.IsNone(), "history",
+		"deletes the job's history except its latest failure, and keeps none from now on",
 		func(before, after orrery.Job) bool { return before.History != after.History })
 	add(j.KillGrace == noTime, "kill_grace", "kills the job without time to clean up",
 		func(before, after orrery.Job) bool { return before.KillGrace != after.KillGrace })

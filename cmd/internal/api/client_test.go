@@ -68,9 +68,13 @@ var clientDocs = map[string]string{
 
 // clientNames has the types whose JSON form differs from that of their kind.
 var clientNames = map[reflect.Type]string{
-	reflect.TypeFor[time.Time](): "time.Time", reflect.TypeFor[api.Time](): "time.Time",
-	reflect.TypeFor[api.Duration](): "Duration", reflect.TypeFor[api.DurationOrDefault](): "*Duration",
-	reflect.TypeFor[api.CountOrDefault](): "*int", reflect.TypeFor[api.Amount](): "Amount", reflect.TypeFor[api.Each](): "Each",
+	reflect.TypeFor[time.Time]():             "time.Time",
+	reflect.TypeFor[api.Time]():              "time.Time",
+	reflect.TypeFor[api.Duration]():          "Duration",
+	reflect.TypeFor[api.DurationOrDefault](): "*Duration",
+	reflect.TypeFor[api.CountOrDefault]():    "*int",
+	reflect.TypeFor[api.Amount]():            "Amount",
+	reflect.TypeFor[api.Each]():              "Each",
 }
 
 // clientWriter converts our types to the client's.
@@ -94,7 +98,8 @@ func (w *clientWriter) name(t reflect.Type) string {
 		return "map[string]" + w.name(t.Elem())
 	case reflect.Struct:
 		if !w.seen[t] {
-			w.seen[t], w.queue = true, append(w.queue, t)
+			w.seen[t] = true
+			w.queue = append(w.queue, t)
 		}
 		return t.Name()
 	}
@@ -111,10 +116,13 @@ func (w *clientWriter) declare(t reflect.Type) {
 		if name == "-" {
 			continue
 		}
-		fmt.Fprintf(&w.text, "%s %s `json:\"%s,omitzero\"`%s\n", field.Name, w.name(field.Type), name, fieldComment(field.Tag))
+		fmt.Fprintf(&w.text, "%s %s `json:\"%s,omitzero\"`%s\n",
+			field.Name, w.name(field.Type), name, fieldComment(field.Tag))
 	}
 	if t.Name() == "Job" {
-		w.text.WriteString("\n// Extra has the fields of newer releases, so that reading, changing and writing a job keeps them.\n")
+		w.text.WriteString(
+			"\n// Extra has the fields of newer releases, so that reading, changing and writing a job keeps them.\n",
+		)
 		w.text.WriteString("Extra map[string]json.RawMessage `json:\"-\"`\n")
 	}
 	w.text.WriteString("}\n")

@@ -56,7 +56,8 @@ func (w *RemoteWorker) ToDomain() orrery.Remote {
 	if w == nil {
 		return orrery.Remote{}
 	}
-	return orrery.Remote{Admission: max(w.Admission, 1), Scope: cmp.Or(w.Scope, orrery.AllScopes), Tags: w.Tags} // a rehearsal's file may give only tags
+	// A rehearsal's file may give only tags.
+	return orrery.Remote{Admission: max(w.Admission, 1), Scope: cmp.Or(w.Scope, orrery.AllScopes), Tags: w.Tags}
 }
 
 // maxListedNames is how many names fit into a sentence.
@@ -81,11 +82,14 @@ const (
 func (m *Member) SetStatus(s actors.MemberStatus) {
 	switch s {
 	case actors.MemberFailed:
-		m.Status, m.StatusText = MemberFailed, "failed"
+		m.Status = MemberFailed
+		m.StatusText = "failed"
 	case actors.MemberLeft:
-		m.Status, m.StatusText = MemberLeft, "left"
+		m.Status = MemberLeft
+		m.StatusText = "left"
 	default:
-		m.Status, m.StatusText = MemberAlive, "alive"
+		m.Status = MemberAlive
+		m.StatusText = "alive"
 	}
 }
 
@@ -175,23 +179,41 @@ type ClusterConfig struct {
 // FromConfig converts the settings to their JSON form.
 func FromConfig(w orrery.ClusterConfig) ClusterConfig {
 	return ClusterConfig{
-		Zone: w.Zone, LostAfter: Duration(w.LostAfter), HeartbeatEvery: Duration(w.HeartbeatEvery), MisfireAfter: Duration(w.MisfireAfter),
-		MaxClockSkew: Duration(w.MaxClockSkew), HistoryMaxBytes: w.HistoryMaxBytes, HistoryMaxAge: Duration(w.HistoryMaxAge),
-		RequestsKept: w.RequestsKept, RequestsMaxAge: Duration(w.RequestsMaxAge), DkronPlacement: w.DkronPlacement, Compat: enumName(w.Compat),
-		NotifyBefore: w.Notify.Before, NotifyAfter: enumName(w.Notify.After), NotifyWhen: w.Notify.When.Names(),
+		Zone:            w.Zone,
+		LostAfter:       Duration(w.LostAfter),
+		HeartbeatEvery:  Duration(w.HeartbeatEvery),
+		MisfireAfter:    Duration(w.MisfireAfter),
+		MaxClockSkew:    Duration(w.MaxClockSkew),
+		HistoryMaxBytes: w.HistoryMaxBytes,
+		HistoryMaxAge:   Duration(w.HistoryMaxAge),
+		RequestsKept:    w.RequestsKept,
+		RequestsMaxAge:  Duration(w.RequestsMaxAge),
+		DkronPlacement:  w.DkronPlacement,
+		Compat:          enumName(w.Compat),
+		NotifyBefore:    w.Notify.Before,
+		NotifyAfter:     enumName(w.Notify.After),
+		NotifyWhen:      w.Notify.When.Names(),
 	}
 }
 
 // ToDomain is the inverse of FromConfig.
 func (c ClusterConfig) ToDomain() (orrery.ClusterConfig, error) {
 	w := orrery.ClusterConfig{
-		Zone: c.Zone, LostAfter: time.Duration(c.LostAfter), HeartbeatEvery: time.Duration(c.HeartbeatEvery), MisfireAfter: time.Duration(c.MisfireAfter),
-		MaxClockSkew: time.Duration(c.MaxClockSkew), HistoryMaxBytes: c.HistoryMaxBytes, HistoryMaxAge: time.Duration(c.HistoryMaxAge),
-		RequestsKept: c.RequestsKept, RequestsMaxAge: time.Duration(c.RequestsMaxAge), DkronPlacement: c.DkronPlacement,
-		Notify: orrery.ClusterNotify{Before: c.NotifyBefore},
+		Zone:            c.Zone,
+		LostAfter:       time.Duration(c.LostAfter),
+		HeartbeatEvery:  time.Duration(c.HeartbeatEvery),
+		MisfireAfter:    time.Duration(c.MisfireAfter),
+		MaxClockSkew:    time.Duration(c.MaxClockSkew),
+		HistoryMaxBytes: c.HistoryMaxBytes,
+		HistoryMaxAge:   time.Duration(c.HistoryMaxAge),
+		RequestsKept:    c.RequestsKept,
+		RequestsMaxAge:  time.Duration(c.RequestsMaxAge),
+		DkronPlacement:  c.DkronPlacement,
+		Notify:          orrery.ClusterNotify{Before: c.NotifyBefore},
 	}
 	var err error
-	if w.Notify.When, err = orrery.ParseNews(c.NotifyWhen); err != nil {
+	w.Notify.When, err = orrery.ParseNews(c.NotifyWhen)
+	if err != nil {
 		return w, check.OfValue("notify_when", err)
 	}
 	return w, cmp.Or(w.Compat.UnmarshalText([]byte(c.Compat)), w.Notify.After.UnmarshalText([]byte(c.NotifyAfter)))

@@ -11,7 +11,14 @@ import (
 
 func TestAListIsAContainersArguments(t *testing.T) {
 	set, _ := orrery.ExecutorOptions(orrery.ExecutorDocker)
-	for _, list := range [][]string{{"set", "a"}, {"if=/dev/zero", "of=x"}, {"x", "#", "it's"}, {"x", "a\r\nb", "c\r"}, {"x", "$HOME", "*", "", "~", "a|b"}, {"", "x"}} {
+	for _, list := range [][]string{
+		{"set", "a"},
+		{"if=/dev/zero", "of=x"},
+		{"x", "#", "it's"},
+		{"x", "a\r\nb", "c\r"},
+		{"x", "$HOME", "*", "", "~", "a|b"},
+		{"", "x"},
+	} {
 		text, _ := json.Marshal(map[string]any{"image": "x", "command": list})
 		var o Options
 		err := json.Unmarshal(text, &o)
@@ -38,8 +45,12 @@ func TestArgumentsAreChecked(t *testing.T) {
 		if err := json.Unmarshal([]byte(`{"image": "x", `+options+`}`), &o); err != nil {
 			t.Fatal(err)
 		}
-		err := orrery.Job{Executor: orrery.ExecutorDocker, ExecutorConfig: o, Params: orrery.Params{"customer": {}, "token": {Secret: true}}}.CheckOptions()
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		err := orrery.Job{
+			Executor:       orrery.ExecutorDocker,
+			ExecutorConfig: o,
+			Params:         orrery.Params{"customer": {}, "token": {Secret: true}},
+		}.CheckOptions()
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", options, err, want)
 		}
 	}
@@ -48,8 +59,14 @@ func TestArgumentsAreChecked(t *testing.T) {
 // Earlier releases read pull, and ignore args.
 func TestEarlierSupervisorsRefuseArguments(t *testing.T) {
 	set, _ := orrery.ExecutorOptions(orrery.ExecutorDocker)
-	o := set.Read(orrery.Job{Executor: orrery.ExecutorDocker, ExecutorConfig: Options{"image": "x", "args": "a"}}.AttemptOptions())
-	if o.Word("pull"); o.Err() == nil || !strings.Contains(o.Err().Error(), "upgrade this member for args") {
+	o := set.Read(
+		orrery.Job{
+			Executor:       orrery.ExecutorDocker,
+			ExecutorConfig: Options{"image": "x", "args": "a"},
+		}.AttemptOptions(),
+	)
+	o.Word("pull")
+	if o.Err() == nil || !strings.Contains(o.Err().Error(), "upgrade this member for args") {
 		t.Errorf("got %v", o.Err())
 	}
 }

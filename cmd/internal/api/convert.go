@@ -32,7 +32,11 @@ func (j *Job) ToDomainAsEdit(stored orrery.Job, cfg orrery.ClusterConfig) (orrer
 	if errs != nil {
 		return orrery.Job{}, errs[0]
 	}
-	return w, cmp.Or(w.CheckShown(), w.ValidateEdit(stored, cfg), withClusterCompat(w, cfg).CheckOptionsOfEdit(withClusterCompat(stored, cfg)))
+	return w, cmp.Or(
+		w.CheckShown(),
+		w.ValidateEdit(stored, cfg),
+		withClusterCompat(w, cfg).CheckOptionsOfEdit(withClusterCompat(stored, cfg)),
+	)
 }
 
 // ToDomainAsShown is ToDomain for an edit of shown, a job as [orrery.Job.ForReaders] returns it. It accepts redacted
@@ -61,7 +65,9 @@ func withClusterCompat(w orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
 func (j *Job) Problems(cfg orrery.ClusterConfig) []error {
 	w, errs := j.convert(cfg)
 	if errs != nil { // these depend on policies that may have failed to convert
-		w.QueueLimit, w.QueueKeep, w.MaxParallel = 0, 0, 0
+		w.QueueLimit = 0
+		w.QueueKeep = 0
+		w.MaxParallel = 0
 	}
 	all := slices.Concat(errs, []error{w.CheckShown()}, w.Problems(cfg), withClusterCompat(w, cfg).OptionProblems())
 	return slices.DeleteFunc(all, func(err error) bool { return err == nil })
@@ -71,19 +77,45 @@ func (j *Job) Problems(cfg orrery.ClusterConfig) []error {
 func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 	c := conversion{}
 	w := orrery.Job{
-		Name: j.Name, DisplayName: j.DisplayName, Description: j.Description, Owner: j.Owner, OwnerEmail: j.OwnerEmail,
-		Schedule: j.Schedule, Timezone: j.Timezone, DST: c.dst(j.DST), Days: c.days(j.Days),
-		WaitFor: c.edges(j.WaitFor), FinishBy: j.FinishBy,
-		Params: convertMap(j.Params, c.param), Triggers: c.triggers(j.Triggers), Uses: convertMap(j.Uses, c.use), PauseAfter: j.PauseAfter,
-		Disabled: j.Disabled, Ephemeral: j.Ephemeral,
-		Tags: j.Tags, Metadata: j.Metadata, Labels: j.Labels,
-		Overlap: c.overlap(j), QueueLimit: int(j.QueueLimit), Priority: j.Priority, MaxParallel: j.MaxParallel,
-		MisfireWindow: time.Duration(j.MisfireWindow), MisfireMax: int(j.MisfireMax),
-		Retry:   c.retry(j),
-		Timeout: time.Duration(j.Timeout), KillGrace: time.Duration(j.KillGrace),
-		StartDeadline: time.Duration(j.StartDeadline), Deadline: time.Duration(j.Deadline),
-		Needs: c.needs(j), Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Processors: j.Processors, History: int(j.History),
-		Notify: c.notify(j.Notify), Legacy: j.Legacy, ResourceQueue: j.ResourceQueue,
+		Name:           j.Name,
+		DisplayName:    j.DisplayName,
+		Description:    j.Description,
+		Owner:          j.Owner,
+		OwnerEmail:     j.OwnerEmail,
+		Schedule:       j.Schedule,
+		Timezone:       j.Timezone,
+		DST:            c.dst(j.DST),
+		Days:           c.days(j.Days),
+		WaitFor:        c.edges(j.WaitFor),
+		FinishBy:       j.FinishBy,
+		Params:         convertMap(j.Params, c.param),
+		Triggers:       c.triggers(j.Triggers),
+		Uses:           convertMap(j.Uses, c.use),
+		PauseAfter:     j.PauseAfter,
+		Disabled:       j.Disabled,
+		Ephemeral:      j.Ephemeral,
+		Tags:           j.Tags,
+		Metadata:       j.Metadata,
+		Labels:         j.Labels,
+		Overlap:        c.overlap(j),
+		QueueLimit:     int(j.QueueLimit),
+		Priority:       j.Priority,
+		MaxParallel:    j.MaxParallel,
+		MisfireWindow:  time.Duration(j.MisfireWindow),
+		MisfireMax:     int(j.MisfireMax),
+		Retry:          c.retry(j),
+		Timeout:        time.Duration(j.Timeout),
+		KillGrace:      time.Duration(j.KillGrace),
+		StartDeadline:  time.Duration(j.StartDeadline),
+		Deadline:       time.Duration(j.Deadline),
+		Needs:          c.needs(j),
+		Executor:       j.Executor,
+		ExecutorConfig: j.ExecutorConfig,
+		Processors:     j.Processors,
+		History:        int(j.History),
+		Notify:         c.notify(j.Notify),
+		Legacy:         j.Legacy,
+		ResourceQueue:  j.ResourceQueue,
 	}
 	c.rules(&w, j.Rules)
 	c.scope(&w, j.Scope)
@@ -103,10 +135,15 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		w.Schedule, w.Labels = "", withLabel(w.Labels, labelIdleSchedule, j.Schedule)
 	}
 	if inner := j.ExecutorConfig["command"]; j.Command != "" && inner != "" && inner != j.Command {
-		c.fail(check.At(check.Invalidf("command and executor_config.command disagree: set only one of them"), "command"))
+		c.fail(check.At(
+			check.Invalidf("command and executor_config.command disagree: set only one of them"), "command",
+		))
 	}
-	if j.Command != "" && (j.Executor == "" || j.Executor == orrery.ExecutorShell && j.ExecutorConfig["command"] == "") {
-		w.Executor, w.ExecutorConfig = orrery.ExecutorShell, map[string]string{"shell": "true"} // as in many of Dkron's examples, though Dkron itself dropped the field
+	if j.Command != "" &&
+		(j.Executor == "" || (j.Executor == orrery.ExecutorShell && j.ExecutorConfig["command"] == "")) {
+		// As in many of Dkron's examples, though Dkron itself dropped the field.
+		w.Executor = orrery.ExecutorShell
+		w.ExecutorConfig = map[string]string{"shell": "true"}
 		maps.Copy(w.ExecutorConfig, j.ExecutorConfig)
 		w.ExecutorConfig["command"] = j.Command
 	}
@@ -121,15 +158,19 @@ func zoneOf(w orrery.Job, cfg orrery.ClusterConfig) *time.Location {
 	return time.UTC
 }
 
-// replaceZeroLimits replaces an explicit limit of 0, which the domain type cannot represent, with the equivalent policy.
+// replaceZeroLimits replaces an explicit limit of 0, which the domain type cannot represent, with
+// the equivalent policy.
 func replaceZeroLimits(w orrery.Job) orrery.Job {
 	if w.QueueLimit == int(explicitZero) {
-		if w.QueueLimit = 0; w.Overlap == orrery.OverlapQueue {
-			w.Overlap, w.QueueKeep = orrery.OverlapSkip, orrery.QueueKeepFirst
+		w.QueueLimit = 0
+		if w.Overlap == orrery.OverlapQueue {
+			w.Overlap = orrery.OverlapSkip
+			w.QueueKeep = orrery.QueueKeepFirst
 		}
 	}
 	if w.MisfireMax == int(explicitZero) {
-		if w.MisfireMax = 0; w.Misfire == orrery.MisfireAll {
+		w.MisfireMax = 0
+		if w.Misfire == orrery.MisfireAll {
 			w.Misfire = orrery.MisfireSkip
 		}
 	}
@@ -194,10 +235,12 @@ func (c *conversion) dst(d *DST) (w orrery.DST) {
 		return w
 	}
 	var err error
-	if w.Gap, err = orrery.ParseGapRule(d.Gap); err != nil {
+	w.Gap, err = orrery.ParseGapRule(d.Gap)
+	if err != nil {
 		c.fail(err)
 	}
-	if w.Repeat, err = orrery.ParseRepeatRule(d.Repeat); err != nil {
+	w.Repeat, err = orrery.ParseRepeatRule(d.Repeat)
+	if err != nil {
 		c.fail(err)
 	}
 	return w
@@ -205,7 +248,8 @@ func (c *conversion) dst(d *DST) (w orrery.DST) {
 
 func (c *conversion) days(d *Days) (w orrery.Days) {
 	if d != nil {
-		w.Only, w.Except = d.Only, d.Except
+		w.Only = d.Only
+		w.Except = d.Except
 		c.enum(&w.Instead, d.Instead)
 	}
 	return w
@@ -224,7 +268,8 @@ func (c *conversion) overlap(j *Job) (w orrery.Overlap) {
 		c.fail(check.Valuef("concurrency", "%q: expected allow or forbid", j.Concurrency))
 	}
 	if j.Overlap != "" && w != was {
-		c.fail(check.Valuef("concurrency", "%q and overlap %q disagree: set only one of them", j.Concurrency, j.Overlap))
+		c.fail(check.Valuef("concurrency", "%q and overlap %q disagree: set only one of them",
+			j.Concurrency, j.Overlap))
 	}
 	return was
 }
@@ -244,7 +289,11 @@ func (c *conversion) retry(j *Job) (w orrery.Retry) {
 	c.enum(&w.On, r.On)
 	c.enum(&w.Node, r.Node)
 	if b := r.Backoff; b != nil {
-		w.Backoff = orrery.Backoff{Initial: time.Duration(b.Initial), Max: time.Duration(b.Max), Factor: c.thousandths("factor", b.Factor)}
+		w.Backoff = orrery.Backoff{
+			Initial: time.Duration(b.Initial),
+			Max:     time.Duration(b.Max),
+			Factor:  c.thousandths("factor", b.Factor),
+		}
 		if w.Backoff.Max == orrery.NoTime {
 			w.Backoff.Initial = orrery.NoTime
 		}
@@ -297,7 +346,8 @@ func (c *conversion) notify(n *Notify) (w orrery.Notify) {
 		return w
 	}
 	c.enum(&w.On, n.On)
-	w.When, w.SlowAfter = c.notifyKinds("notify.when", n.When), time.Duration(n.SlowAfter)
+	w.When = c.notifyKinds("notify.when", n.When)
+	w.SlowAfter = time.Duration(n.SlowAfter)
 	w.Before, w.After = n.Before.toDomain(), n.After.toDomain()
 	return w
 }
@@ -311,7 +361,8 @@ func (c *conversion) rules(w *orrery.Job, rules int) {
 	case rules < rulesOfLegacy || rules > int(schedule.CurrentRules):
 		c.fail(check.Valuef("rules", "%d: %s", rules, jobs.ExpectedRules))
 	case rules == rulesOfLegacy:
-		w.Rules, w.Legacy = schedule.Rules6, true
+		w.Rules = schedule.Rules6
+		w.Legacy = true
 	default:
 		w.Rules = orrery.Rules(rules)
 	}
@@ -335,21 +386,54 @@ func (h *Webhook) toDomain() orrery.Webhook {
 // FromDomain is the inverse of [Job.ToDomain]. Read-only fields are zero.
 func FromDomain(w orrery.Job) Job {
 	j := Job{
-		ID: w.Name, Name: w.Name, DisplayName: w.DisplayName, Description: w.Description, Owner: w.Owner, OwnerEmail: w.OwnerEmail,
-		Schedule: w.Schedule, Timezone: w.Timezone, DST: fromDST(w.DST), Days: fromDays(w.Days), ForDate: enumName(w.ForDate),
-		WaitFor: fromEdges(w.WaitFor), FinishBy: w.FinishBy,
-		Params: convertMap(w.AllParams(), fromParam), Triggers: fromTriggers(w.Triggers), Uses: convertMap(w.Uses, fromAmount), PauseAfter: w.PauseAfter,
-		StartsAt: Time{w.StartsAt}, ExpiresAt: Time{w.ExpiresAt}, Disabled: w.Disabled, Ephemeral: w.Ephemeral,
-		Tags: w.Tags, Metadata: w.Metadata, Labels: w.Labels, Targets: enumName(w.Targets),
-		QueueLimit: CountOrDefault(w.QueueLimit), Priority: w.Priority, QueueKeep: enumName(w.QueueKeep), MaxParallel: w.MaxParallel,
-		Misfire: enumName(w.Misfire), MisfireWindow: DurationOrDefault(w.MisfireWindow), MisfireMax: CountOrDefault(w.MisfireMax),
-		Retries: w.Retry.Max, Retry: fromRetry(w.Retry),
-		Timeout: Duration(w.Timeout), KillGrace: DurationOrDefault(w.KillGrace),
-		StartDeadline: Duration(w.StartDeadline), Deadline: Duration(w.Deadline),
-		OnLost: enumName(w.OnLost), Delivery: enumName(w.Delivery), Join: enumName(w.Join),
-		Executor: w.Executor, ExecutorConfig: w.ExecutorConfig, History: CountOrDefault(w.History),
-		Notify: fromNotify(w.Notify), Compat: enumName(w.Compat), Legacy: w.Legacy && w.LegacyChanges() != nil,
-		ResourceQueue: w.ResourceQueue,
+		ID:             w.Name,
+		Name:           w.Name,
+		DisplayName:    w.DisplayName,
+		Description:    w.Description,
+		Owner:          w.Owner,
+		OwnerEmail:     w.OwnerEmail,
+		Schedule:       w.Schedule,
+		Timezone:       w.Timezone,
+		DST:            fromDST(w.DST),
+		Days:           fromDays(w.Days),
+		ForDate:        enumName(w.ForDate),
+		WaitFor:        fromEdges(w.WaitFor),
+		FinishBy:       w.FinishBy,
+		Params:         convertMap(w.AllParams(), fromParam),
+		Triggers:       fromTriggers(w.Triggers),
+		Uses:           convertMap(w.Uses, fromAmount),
+		PauseAfter:     w.PauseAfter,
+		StartsAt:       Time{w.StartsAt},
+		ExpiresAt:      Time{w.ExpiresAt},
+		Disabled:       w.Disabled,
+		Ephemeral:      w.Ephemeral,
+		Tags:           w.Tags,
+		Metadata:       w.Metadata,
+		Labels:         w.Labels,
+		Targets:        enumName(w.Targets),
+		QueueLimit:     CountOrDefault(w.QueueLimit),
+		Priority:       w.Priority,
+		QueueKeep:      enumName(w.QueueKeep),
+		MaxParallel:    w.MaxParallel,
+		Misfire:        enumName(w.Misfire),
+		MisfireWindow:  DurationOrDefault(w.MisfireWindow),
+		MisfireMax:     CountOrDefault(w.MisfireMax),
+		Retries:        w.Retry.Max,
+		Retry:          fromRetry(w.Retry),
+		Timeout:        Duration(w.Timeout),
+		KillGrace:      DurationOrDefault(w.KillGrace),
+		StartDeadline:  Duration(w.StartDeadline),
+		Deadline:       Duration(w.Deadline),
+		OnLost:         enumName(w.OnLost),
+		Delivery:       enumName(w.Delivery),
+		Join:           enumName(w.Join),
+		Executor:       w.Executor,
+		ExecutorConfig: w.ExecutorConfig,
+		History:        CountOrDefault(w.History),
+		Notify:         fromNotify(w.Notify),
+		Compat:         enumName(w.Compat),
+		Legacy:         w.Legacy && w.LegacyChanges() != nil,
+		ResourceQueue:  w.ResourceQueue,
 	}
 	if jobs.KeepsRules(w) {
 		j.Rules = int(w.Rules)
@@ -420,7 +504,11 @@ func fromDST(w orrery.DST) *DST {
 func fromRetry(w orrery.Retry) *Retry {
 	r := Retry{On: enumName(w.On), Node: enumName(w.Node)}
 	if b := w.Backoff; b != (orrery.Backoff{}) {
-		r.Backoff = &Backoff{Initial: DurationOrDefault(b.Initial), Max: DurationOrDefault(b.Max), Factor: float64(b.Factor) / 1000}
+		r.Backoff = &Backoff{
+			Initial: DurationOrDefault(b.Initial),
+			Max:     DurationOrDefault(b.Max),
+			Factor:  float64(b.Factor) / 1000,
+		}
 		if b.Initial == orrery.NoTime {
 			r.Backoff.Factor = 0 // irrelevant without a delay
 		}
@@ -437,7 +525,11 @@ func fromRetry(w orrery.Retry) *Retry {
 
 func fromNotify(w orrery.Notify) *Notify {
 	n := &Notify{
-		On: enumName(w.On), When: w.When.Names(), SlowAfter: Duration(w.SlowAfter), Before: fromWebhook(w.Before), After: fromWebhook(w.After),
+		On:        enumName(w.On),
+		When:      w.When.Names(),
+		SlowAfter: Duration(w.SlowAfter),
+		Before:    fromWebhook(w.Before),
+		After:     fromWebhook(w.After),
 	}
 	if n.On == "" && n.When == nil && n.SlowAfter == 0 && n.Before == nil && n.After == nil {
 		return nil

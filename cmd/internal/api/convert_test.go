@@ -19,15 +19,22 @@ import (
 )
 
 var (
-	names    = rapid.StringMatching(`[a-zA-Z][a-zA-Z0-9_.-]{0,12}`)
-	texts    = rapid.SampledFrom([]string{"", "x", "line\nbreak", "quote \" and : colon", "- dash", "true", "12", "null", "Ünï", "# no comment"})
-	pairs    = rapid.MapOfN(names, texts, 0, 3)
-	spans    = rapid.SampledFrom([]time.Duration{0, time.Nanosecond, 1500 * time.Millisecond, time.Second, 90 * time.Minute, 1000 * time.Hour})
+	names = rapid.StringMatching(`[a-zA-Z][a-zA-Z0-9_.-]{0,12}`)
+	texts = rapid.SampledFrom([]string{
+		"", "x", "line\nbreak", "quote \" and : colon", "- dash", "true", "12", "null", "Ünï", "# no comment",
+	})
+	pairs = rapid.MapOfN(names, texts, 0, 3)
+	spans = rapid.SampledFrom([]time.Duration{
+		0, time.Nanosecond, 1500 * time.Millisecond, time.Second, 90 * time.Minute, 1000 * time.Hour,
+	})
 	instants = rapid.Custom(func(t *rapid.T) time.Time {
 		if rapid.Bool().Draw(t, "none") {
 			return time.Time{}
 		}
-		return time.Unix(rapid.Int64Range(1, 4e9).Draw(t, "seconds"), rapid.Int64Range(0, 999_999_999).Draw(t, "nanos")).UTC()
+		return time.Unix(
+			rapid.Int64Range(1, 4e9).Draw(t, "seconds"),
+			rapid.Int64Range(0, 999_999_999).Draw(t, "nanos"),
+		).UTC()
 	})
 )
 
@@ -38,20 +45,36 @@ func enum[W ~uint8](t *rapid.T, most W, what string) W {
 // anyJob draws a job that is valid or nearly so.
 func anyJob(t *rapid.T) orrery.Job {
 	j := orrery.Job{
-		Name: names.Draw(t, "name"), DisplayName: texts.Draw(t, "display name"), Description: texts.Draw(t, "description"),
-		Owner: texts.Draw(t, "owner"), OwnerEmail: texts.Draw(t, "email"),
-		Schedule: rapid.SampledFrom([]string{"", "@manually", "@every 90s", "0 30 2 * * *", "~ ~ * * *"}).Draw(t, "schedule"),
-		Timezone: rapid.SampledFrom([]string{"", "UTC", "Europe/Berlin"}).Draw(t, "zone"),
-		DST:      orrery.DST{Gap: enum(t, orrery.GapSkip, "gap"), Repeat: enum(t, orrery.RepeatBoth, "repeat")},
-		StartsAt: instants.Draw(t, "starts"), ExpiresAt: instants.Draw(t, "expires"),
-		Disabled: rapid.Bool().Draw(t, "disabled"), Ephemeral: rapid.Bool().Draw(t, "ephemeral"),
-		Tags: pairs.Draw(t, "tags"), Metadata: pairs.Draw(t, "metadata"), Labels: pairs.Draw(t, "labels"),
-		Targets: enum(t, orrery.TargetsAll, "targets"),
-		Overlap: enum(t, orrery.OverlapReplace, "overlap"), Misfire: enum(t, orrery.MisfireAll, "misfire"),
-		MisfireWindow: spans.Draw(t, "window"), MisfireMax: rapid.IntRange(0, 99).Draw(t, "most"),
-		Timeout: spans.Draw(t, "timeout"), StartDeadline: spans.Draw(t, "start deadline"), Deadline: spans.Draw(t, "deadline"),
-		OnLost: enum(t, orrery.OnLostWait, "on lost"), Delivery: enum(t, orrery.DeliveryAtLeastOnce, "delivery"), Join: enum(t, orrery.JoinAny, "join"),
-		Executor: "a plugin", ExecutorConfig: pairs.Draw(t, "config"), History: rapid.IntRange(0, 99).Draw(t, "history"),
+		Name:        names.Draw(t, "name"),
+		DisplayName: texts.Draw(t, "display name"),
+		Description: texts.Draw(t, "description"),
+		Owner:       texts.Draw(t, "owner"),
+		OwnerEmail:  texts.Draw(t, "email"),
+		Schedule: rapid.SampledFrom([]string{"", "@manually", "@every 90s", "0 30 2 * * *", "~ ~ * * *"}).
+			Draw(t, "schedule"),
+		Timezone:       rapid.SampledFrom([]string{"", "UTC", "Europe/Berlin"}).Draw(t, "zone"),
+		DST:            orrery.DST{Gap: enum(t, orrery.GapSkip, "gap"), Repeat: enum(t, orrery.RepeatBoth, "repeat")},
+		StartsAt:       instants.Draw(t, "starts"),
+		ExpiresAt:      instants.Draw(t, "expires"),
+		Disabled:       rapid.Bool().Draw(t, "disabled"),
+		Ephemeral:      rapid.Bool().Draw(t, "ephemeral"),
+		Tags:           pairs.Draw(t, "tags"),
+		Metadata:       pairs.Draw(t, "metadata"),
+		Labels:         pairs.Draw(t, "labels"),
+		Targets:        enum(t, orrery.TargetsAll, "targets"),
+		Overlap:        enum(t, orrery.OverlapReplace, "overlap"),
+		Misfire:        enum(t, orrery.MisfireAll, "misfire"),
+		MisfireWindow:  spans.Draw(t, "window"),
+		MisfireMax:     rapid.IntRange(0, 99).Draw(t, "most"),
+		Timeout:        spans.Draw(t, "timeout"),
+		StartDeadline:  spans.Draw(t, "start deadline"),
+		Deadline:       spans.Draw(t, "deadline"),
+		OnLost:         enum(t, orrery.OnLostWait, "on lost"),
+		Delivery:       enum(t, orrery.DeliveryAtLeastOnce, "delivery"),
+		Join:           enum(t, orrery.JoinAny, "join"),
+		Executor:       "a plugin",
+		ExecutorConfig: pairs.Draw(t, "config"),
+		History:        rapid.IntRange(0, 99).Draw(t, "history"),
 	}
 	switch j.Overlap {
 	case orrery.OverlapAllow:
@@ -59,7 +82,11 @@ func anyJob(t *rapid.T) orrery.Job {
 	case orrery.OverlapQueue:
 		j.QueueLimit, j.QueueKeep = rapid.IntRange(0, 9).Draw(t, "limit"), enum(t, orrery.QueueKeepLatest, "keep")
 	}
-	j.Retry = orrery.Retry{Max: rapid.IntRange(0, 9).Draw(t, "retries"), On: enum(t, orrery.RetryOnLost, "on"), Node: enum(t, orrery.RetryDifferent, "node")}
+	j.Retry = orrery.Retry{
+		Max:  rapid.IntRange(0, 9).Draw(t, "retries"),
+		On:   enum(t, orrery.RetryOnLost, "on"),
+		Node: enum(t, orrery.RetryDifferent, "node"),
+	}
 	j.Retry.Backoff = orrery.Backoff{
 		Initial: spans.Draw(t, "initial"), Max: spans.Draw(t, "max"),
 		Factor: rapid.SampledFrom([]int{0, 1000, 1001, 1234, 2500, 9999}).Draw(t, "factor"),
@@ -79,7 +106,11 @@ func anyJob(t *rapid.T) orrery.Job {
 		if rapid.Bool().Draw(t, "none") {
 			return orrery.Webhook{}
 		}
-		return orrery.Webhook{URL: "https://example.org/hook", Headers: pairs.Draw(t, "headers"), Payload: texts.Draw(t, "payload")}
+		return orrery.Webhook{
+			URL:     "https://example.org/hook",
+			Headers: pairs.Draw(t, "headers"),
+			Payload: texts.Draw(t, "payload"),
+		}
 	})
 	j.Notify = orrery.Notify{
 		On: enum(t, orrery.NotifyNever, "notify"), SlowAfter: spans.Draw(t, "slow after"),
@@ -137,31 +168,68 @@ func TestPairsMustAgree(t *testing.T) {
 		more string
 		err  string // "": accepted
 	}{
-		"concurrency alone":           {`"concurrency":"forbid"`, ""},
-		"both say the same":           {`"concurrency":"forbid","overlap":"skip"`, ""},
-		"both say forbid":             {`"concurrency":"forbid","overlap":"forbid"`, ""},
-		"overlap alone":               {`"concurrency":"","overlap":"queue"`, ""},
-		"concurrency against overlap": {`"concurrency":"forbid","overlap":"queue"`, `concurrency "forbid" and overlap "queue" disagree: set only one of them`},
-		"allow against skip":          {`"concurrency":"allow","overlap":"skip"`, `concurrency "allow" and overlap "skip" disagree: set only one of them`},
-		"an invalid value":            {`"concurrency":"maybe"`, `concurrency "maybe": expected allow or forbid`},
-		"retries alone":               {`"retries":3`, ""},
-		"retries twice":               {`"retries":3,"retry":{"max":3}`, ""},
-		"retries against retry":       {`"retries":3,"retry":{"max":4}`, "retries 3 and retry.max 4 disagree: set only one of them"},
-		"a parent twice":              {`"parent_job":"a","needs":[{"job":"a"}]`, ""},
-		"a parent against needs":      {`"parent_job":"a","needs":[{"job":"b"}]`, `parent_job "a" and needs disagree: set only one of them`},
-		"a parent's failure":          {`"parent_job":"a","needs":[{"job":"a","on":"failure"}]`, `parent_job "a" and needs disagree: set only one of them`},
-		"a parent, and others":        {`"parent_job":"a","needs":[{"job":"a"},{"job":"b"}]`, `parent_job "a" and needs disagree: set only one of them`},
-		"a negative factor":           {`"retry":{"backoff":{"factor":-1}}`, "retry.backoff.factor -1: expected a number from 0 with at most three decimals"},
-		"too large a factor":          {`"retry":{"backoff":{"factor":1e12}}`, "retry.backoff.factor 1e+12: expected a number from 0 with at most three decimals"},
-		"no gap rule":                 {`"dst":{"gap":"jump"}`, `dst gap "jump": expected shift or skip`},
-		"no repeat rule":              {`"dst":{"repeat":"never"}`, `dst repeat "never": expected first, last or both`},
-		"no news":                     {`"notify":{"when":["sometimes"]}`, `notify.when "sometimes": expected failure, recovery, missed, slow or late`},
-		"an unknown option":           {`"executor_config":{"command":"true","comand":"x"}`, `executor_config: "comand": shell has no such option; did you mean command?`},
-		"too fine a factor":           {`"retry":{"backoff":{"factor":1.2345}}`, "retry.backoff.factor 1.2345: expected a number from 0 with at most three decimals"},
+		"concurrency alone": {`"concurrency":"forbid"`, ""},
+		"both say the same": {`"concurrency":"forbid","overlap":"skip"`, ""},
+		"both say forbid":   {`"concurrency":"forbid","overlap":"forbid"`, ""},
+		"overlap alone":     {`"concurrency":"","overlap":"queue"`, ""},
+		"concurrency against overlap": {
+			`"concurrency":"forbid","overlap":"queue"`,
+			`concurrency "forbid" and overlap "queue" disagree: set only one of them`,
+		},
+		"allow against skip": {
+			`"concurrency":"allow","overlap":"skip"`,
+			`concurrency "allow" and overlap "skip" disagree: set only one of them`,
+		},
+		"an invalid value": {`"concurrency":"maybe"`, `concurrency "maybe": expected allow or forbid`},
+		"retries alone":    {`"retries":3`, ""},
+		"retries twice":    {`"retries":3,"retry":{"max":3}`, ""},
+		"retries against retry": {
+			`"retries":3,"retry":{"max":4}`, "retries 3 and retry.max 4 disagree: set only one of them",
+		},
+		"a parent twice": {`"parent_job":"a","needs":[{"job":"a"}]`, ""},
+		"a parent against needs": {
+			`"parent_job":"a","needs":[{"job":"b"}]`, `parent_job "a" and needs disagree: set only one of them`,
+		},
+		"a parent's failure": {
+			`"parent_job":"a","needs":[{"job":"a","on":"failure"}]`,
+			`parent_job "a" and needs disagree: set only one of them`,
+		},
+		"a parent, and others": {
+			`"parent_job":"a","needs":[{"job":"a"},{"job":"b"}]`,
+			`parent_job "a" and needs disagree: set only one of them`,
+		},
+		"a negative factor": {
+			`"retry":{"backoff":{"factor":-1}}`,
+			"retry.backoff.factor -1: expected a number from 0 with at most three decimals",
+		},
+		"too large a factor": {
+			`"retry":{"backoff":{"factor":1e12}}`,
+			"retry.backoff.factor 1e+12: expected a number from 0 with at most three decimals",
+		},
+		"no gap rule":    {`"dst":{"gap":"jump"}`, `dst gap "jump": expected shift or skip`},
+		"no repeat rule": {`"dst":{"repeat":"never"}`, `dst repeat "never": expected first, last or both`},
+		"no news": {
+			`"notify":{"when":["sometimes"]}`,
+			`notify.when "sometimes": expected failure, recovery, missed, slow or late`,
+		},
+		"an unknown option": {
+			`"executor_config":{"command":"true","comand":"x"}`,
+			`executor_config: "comand": shell has no such option; did you mean command?`,
+		},
+		"too fine a factor": {
+			`"retry":{"backoff":{"factor":1.2345}}`,
+			"retry.backoff.factor 1.2345: expected a number from 0 with at most three decimals",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var j api.Job
-			if _, err := definition.Decode([]byte(`{"name":"x","schedule":"@every 1m","executor":"shell","executor_config":{"command":"true"},`+test.more+`}`), &j); err != nil {
+			if _, err := definition.Decode(
+				[]byte(
+					`{"name":"x","schedule":"@every 1m","executor":"shell","executor_config":{"command":"true"},`+
+						test.more+`}`,
+				),
+				&j,
+			); err != nil {
 				t.Fatal(err)
 			}
 			_, err := j.ToDomain(orrery.ClusterConfig{})
@@ -177,11 +245,26 @@ func TestPairsMustAgree(t *testing.T) {
 
 // A client can read a job, change one of Dkron's fields and write it back without a contradiction.
 func TestDkronFieldsCanBeEdited(t *testing.T) {
-	job := orrery.Job{Name: "x", Executor: "shell", ExecutorConfig: command, Overlap: orrery.OverlapSkip, Retry: orrery.Retry{Max: 2, Node: orrery.RetrySame}, Needs: []orrery.Need{{Job: "a"}}}
+	job := orrery.Job{
+		Name:           "x",
+		Executor:       "shell",
+		ExecutorConfig: command,
+		Overlap:        orrery.OverlapSkip,
+		Retry:          orrery.Retry{Max: 2, Node: orrery.RetrySame},
+		Needs:          []orrery.Need{{Job: "a"}},
+	}
 	j := api.FromDomain(job)
-	j.Concurrency, j.Retries, j.ParentJob = "allow", 5, "b"
+	j.Concurrency = "allow"
+	j.Retries = 5
+	j.ParentJob = "b"
 	got, err := j.ToDomain(orrery.ClusterConfig{})
-	want := orrery.Job{Name: "x", Executor: "shell", ExecutorConfig: command, Retry: orrery.Retry{Max: 5, Node: orrery.RetrySame}, Needs: []orrery.Need{{Job: "b"}}}
+	want := orrery.Job{
+		Name:           "x",
+		Executor:       "shell",
+		ExecutorConfig: command,
+		Retry:          orrery.Retry{Max: 5, Node: orrery.RetrySame},
+		Needs:          []orrery.Need{{Job: "b"}},
+	}
 	if diff := cmp.Diff(want, got, sameJob); err != nil || diff != "" {
 		t.Fatalf("%v\n%s", err, diff)
 	}
@@ -193,7 +276,9 @@ func TestEmptyConcurrencyStaysEmpty(t *testing.T) {
 		sent := orrery.Job{Name: "x", Overlap: overlap, Labels: map[string]string{"team": "a"}}
 		kept := sent
 		api.KeepEmptyConcurrency(&kept)
-		if j := api.FromDomain(kept); j.Concurrency != "" || !maps.Equal(j.Labels, sent.Labels) || api.HasEmptyConcurrency(kept) != (overlap == orrery.OverlapAllow) || api.HasEmptyConcurrency(sent) {
+		j := api.FromDomain(kept)
+		if j.Concurrency != "" || !maps.Equal(j.Labels, sent.Labels) ||
+			api.HasEmptyConcurrency(kept) != (overlap == orrery.OverlapAllow) || api.HasEmptyConcurrency(sent) {
 			t.Errorf("overlap %v: concurrency %q, labels %v", overlap, j.Concurrency, j.Labels)
 		}
 	}
@@ -204,7 +289,14 @@ func TestEmptyConcurrencyStaysEmpty(t *testing.T) {
 
 // The schedule of a child job is returned but ignored, as in Dkron.
 func TestScheduleOfAChildIsIgnored(t *testing.T) {
-	j := api.Job{Name: "x", Schedule: "@every 1s", ParentJob: "a", Executor: "shell", ExecutorConfig: command, Labels: map[string]string{"team": "a"}}
+	j := api.Job{
+		Name:           "x",
+		Schedule:       "@every 1s",
+		ParentJob:      "a",
+		Executor:       "shell",
+		ExecutorConfig: command,
+		Labels:         map[string]string{"team": "a"},
+	}
 	got, err := j.ToDomain(orrery.ClusterConfig{})
 	if err != nil || got.Schedule != "" || len(got.Needs) != 1 {
 		t.Fatalf("%v, %v", got, err)
@@ -217,21 +309,48 @@ func TestScheduleOfAChildIsIgnored(t *testing.T) {
 
 func TestDecodeErrorsHavePositions(t *testing.T) {
 	for name, test := range map[string]struct{ body, err string }{
-		"nothing":               {``, "line 1, column 1: unexpected end of JSON input"},
-		"half":                  {"{\n\"name\": \"x", "line 2, column 11: unexpected end of JSON input"},
-		"no JSON":               {"{\n  name: 1}", "line 2, column 4: invalid character 'n' looking for beginning of object key string"},
-		"a list":                {`[1]`, "line 1, column 1: found a JSON array: expected an object"},
-		"a number for a string": {"{\"name\": \"x\",\n \"schedule\": 5}", "line 2, column 14: schedule: found a JSON number: expected a string in quotes"},
-		"a string for a number": {`{"retries": "5"}`, "line 1, column 13: retries: found a JSON string: expected a whole number"},
-		"a string for a count":  {`{"version": "5"}`, "line 1, column 13: version: found a JSON string: expected a whole number from 0"},
-		"a string for a factor": {`{"retry": {"backoff": {"factor": "2"}}}`, "line 1, column 34: retry.backoff.factor: found a JSON string: expected a number"},
-		"a string for a bool":   {`{"disabled": "no"}`, "line 1, column 14: disabled: found a JSON string: expected true or false"},
-		"a number in a map":     {`{"tags": {"a": 1}}`, "line 1, column 10: tags: found a JSON number: expected a string in quotes"},
-		"a duration":            {`{"timeout": 30}`, `line 1, column 13: timeout: 30: expected a duration in quotes, such as "90s", "10m" or "1h30m"`},
-		"a duration's unit":     {`{"timeout": "30"}`, `line 1, column 13: timeout: "30": expected a duration such as 90s, 10m, 1h30m or 2d`},
-		"a duration deep down":  {"{\"retry\":\n{\"backoff\": {\"initial\": \"soon\"}}}", `line 2, column 25: retry.backoff.initial: "soon": expected a duration such as 90s, 10m, 1h30m or 2d`},
-		"a time":                {`{"starts_at": "tomorrow"}`, `line 1, column 15: starts_at: "tomorrow": expected a time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00`},
-		"a need":                {`{"needs": [{"job": "a"}, {"job": 1}]}`, "line 1, column 34: needs[1].job: found a JSON number: expected a string in quotes"},
+		"nothing": {``, "line 1, column 1: unexpected end of JSON input"},
+		"half":    {"{\n\"name\": \"x", "line 2, column 11: unexpected end of JSON input"},
+		"no JSON": {
+			"{\n  name: 1}", "line 2, column 4: invalid character 'n' looking for beginning of object key string",
+		},
+		"a list": {`[1]`, "line 1, column 1: found a JSON array: expected an object"},
+		"a number for a string": {
+			"{\"name\": \"x\",\n \"schedule\": 5}",
+			"line 2, column 14: schedule: found a JSON number: expected a string in quotes",
+		},
+		"a string for a number": {
+			`{"retries": "5"}`, "line 1, column 13: retries: found a JSON string: expected a whole number",
+		},
+		"a string for a count": {
+			`{"version": "5"}`, "line 1, column 13: version: found a JSON string: expected a whole number from 0",
+		},
+		"a string for a factor": {
+			`{"retry": {"backoff": {"factor": "2"}}}`,
+			"line 1, column 34: retry.backoff.factor: found a JSON string: expected a number",
+		},
+		"a string for a bool": {
+			`{"disabled": "no"}`, "line 1, column 14: disabled: found a JSON string: expected true or false",
+		},
+		"a number in a map": {
+			`{"tags": {"a": 1}}`, "line 1, column 10: tags: found a JSON number: expected a string in quotes",
+		},
+		"a duration": {
+			`{"timeout": 30}`,
+			`line 1, column 13: timeout: 30: expected a duration in quotes, such as "90s", "10m" or "1h30m"`,
+		},
+		"a duration's unit": {
+			`{"timeout": "30"}`, `line 1, column 13: timeout: "30": expected a duration such as 90s, 10m, 1h30m or 2d`,
+		},
+		"a duration deep down": {
+			"{\"retry\":\n{\"backoff\": {\"initial\": \"soon\"}}}",
+			`line 2, column 25: retry.backoff.initial: "soon": expected a duration such as 90s, 10m, 1h30m or 2d`,
+		},
+		"a time": {`{"starts_at": "tomorrow"}`, `line 1, column 15: starts_at: "tomorrow": expected a time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00`},
+		"a need": {
+			`{"needs": [{"job": "a"}, {"job": 1}]}`,
+			"line 1, column 34: needs[1].job: found a JSON number: expected a string in quotes",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var j api.Job
@@ -257,10 +376,21 @@ func TestUnknownFieldsAreNamed(t *testing.T) {
 func TestSettingsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := orrery.ClusterConfig{
-			Zone: texts.Draw(t, "zone"), LostAfter: spans.Draw(t, "lost"), HeartbeatEvery: spans.Draw(t, "heartbeat"), MisfireAfter: spans.Draw(t, "misfire"),
-			MaxClockSkew: spans.Draw(t, "skew"), HistoryMaxBytes: rapid.Int64().Draw(t, "bytes"), HistoryMaxAge: spans.Draw(t, "age"),
-			RequestsKept: rapid.Int().Draw(t, "kept"), RequestsMaxAge: spans.Draw(t, "requests"), DkronPlacement: rapid.Bool().Draw(t, "placement"),
-			Notify: orrery.ClusterNotify{Before: rapid.Bool().Draw(t, "before"), After: enum(t, orrery.NotifyEndsAll, "after"), When: enum(t, orrery.NewsSlow, "when")},
+			Zone:            texts.Draw(t, "zone"),
+			LostAfter:       spans.Draw(t, "lost"),
+			HeartbeatEvery:  spans.Draw(t, "heartbeat"),
+			MisfireAfter:    spans.Draw(t, "misfire"),
+			MaxClockSkew:    spans.Draw(t, "skew"),
+			HistoryMaxBytes: rapid.Int64().Draw(t, "bytes"),
+			HistoryMaxAge:   spans.Draw(t, "age"),
+			RequestsKept:    rapid.Int().Draw(t, "kept"),
+			RequestsMaxAge:  spans.Draw(t, "requests"),
+			DkronPlacement:  rapid.Bool().Draw(t, "placement"),
+			Notify: orrery.ClusterNotify{
+				Before: rapid.Bool().Draw(t, "before"),
+				After:  enum(t, orrery.NotifyEndsAll, "after"),
+				When:   enum(t, orrery.NewsSlow, "when"),
+			},
 		}
 		written, err := json.Marshal(api.FromConfig(want))
 		if err != nil {
@@ -278,7 +408,10 @@ func TestSettingsRoundTrip(t *testing.T) {
 }
 
 func TestInvalidSettings(t *testing.T) {
-	for field, c := range map[string]api.ClusterConfig{"notify_when": {NotifyWhen: api.Words{"x"}}, "notify.after": {NotifyAfter: "x"}} {
+	for field, c := range map[string]api.ClusterConfig{
+		"notify_when":  {NotifyWhen: api.Words{"x"}},
+		"notify.after": {NotifyAfter: "x"},
+	} {
 		if _, err := c.ToDomain(); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("%s: %v", field, err)
 		}
@@ -291,11 +424,17 @@ func TestCommandShorthand(t *testing.T) {
 		"alone":             {Command: "echo 'a b'"},
 		"with an executor":  {Command: "echo 'a b'", Executor: "shell"},
 		"and other options": {Command: "echo 'a b'", Executor: "shell", ExecutorConfig: api.Options{"cwd": "/tmp"}},
-		"said twice":        {Command: "echo 'a b'", Executor: "shell", ExecutorConfig: api.Options{"command": "echo 'a b'", "shell": "true"}},
+		"said twice": {
+			Command:        "echo 'a b'",
+			Executor:       "shell",
+			ExecutorConfig: api.Options{"command": "echo 'a b'", "shell": "true"},
+		},
 	} {
-		j.Name, j.Schedule = "x", "@daily"
+		j.Name = "x"
+		j.Schedule = "@daily"
 		got, err := j.ToDomain(orrery.ClusterConfig{})
-		if err != nil || got.Executor != "shell" || got.ExecutorConfig["command"] != "echo 'a b'" || got.ExecutorConfig["shell"] != "true" || got.ExecutorConfig["cwd"] != j.ExecutorConfig["cwd"] {
+		if err != nil || got.Executor != "shell" || got.ExecutorConfig["command"] != "echo 'a b'" ||
+			got.ExecutorConfig["shell"] != "true" || got.ExecutorConfig["cwd"] != j.ExecutorConfig["cwd"] {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}
@@ -309,9 +448,13 @@ func TestAppendJSONIsMarshal(t *testing.T) {
 			j = api.Job{}
 		}
 		j.SkipCount, j.LastSkip = rapid.Uint64().Draw(t, "skips"), api.Time{instants.Draw(t, "skip")}
-		j.SuccessCount, j.ErrorCount, j.Version = rapid.Uint64().Draw(t, "successes"), rapid.Uint64().Draw(t, "errors"), rapid.Uint64().Draw(t, "version")
+		j.SuccessCount = rapid.Uint64().Draw(t, "successes")
+		j.ErrorCount = rapid.Uint64().Draw(t, "errors")
+		j.Version = rapid.Uint64().Draw(t, "version")
 		j.LastSuccess, j.LastError = api.Time{instants.Draw(t, "success")}, api.Time{instants.Draw(t, "error")}
-		j.Next, j.CreatedAt, j.UpdatedAt = instants.Draw(t, "next"), instants.Draw(t, "created"), instants.Draw(t, "updated")
+		j.Next = instants.Draw(t, "next")
+		j.CreatedAt = instants.Draw(t, "created")
+		j.UpdatedAt = instants.Draw(t, "updated")
 		j.DependentJobs = rapid.SampledFrom([][]string{nil, {}, {"a"}, {"a", "b"}}).Draw(t, "dependents")
 		j.DisplayName, j.Command = rapid.String().Draw(t, "any text"), texts.Draw(t, "command")
 		j.ScheduleText = texts.Draw(t, "when")
@@ -327,11 +470,18 @@ func TestAppendJSONIsMarshal(t *testing.T) {
 
 // Writing a redacted job back would lose its secrets.
 func TestARedactedJobIsNotWrittenBack(t *testing.T) {
-	whole := orrery.Job{Name: "x", Schedule: "@daily", Executor: "shell", ExecutorConfig: map[string]string{"command": "run --password=hunter2"}}
+	whole := orrery.Job{
+		Name:           "x",
+		Schedule:       "@daily",
+		Executor:       "shell",
+		ExecutorConfig: map[string]string{"command": "run --password=hunter2"},
+	}
 	for job, refused := range map[*orrery.Job]bool{&whole: false, new(whole.Redacted()): true} {
 		j := api.FromDomain(*job)
 		_, err := j.ToDomain(orrery.ClusterConfig{})
-		if problems := j.Problems(orrery.ClusterConfig{}); (err != nil) != refused || (len(problems) > 0) != refused || refused && !strings.Contains(err.Error(), "instead of a secret") {
+		problems := j.Problems(orrery.ClusterConfig{})
+		if (err != nil) != refused || (len(problems) > 0) != refused ||
+			(refused && !strings.Contains(err.Error(), "instead of a secret")) {
 			t.Errorf("%v: %v, %v", job.ExecutorConfig, err, problems)
 		}
 	}
@@ -339,20 +489,35 @@ func TestARedactedJobIsNotWrittenBack(t *testing.T) {
 
 // An invalid policy causes no follow-up errors in the fields that depend on it.
 func TestInvalidPolicyIsTheOnlyError(t *testing.T) {
-	j := api.Job{Name: "x", Schedule: "@daily", Executor: "shell", ExecutorConfig: api.Options{"command": "date"}, Overlap: "queu", QueueLimit: 3, QueueKeep: "latest"}
-	if problems := j.Problems(orrery.ClusterConfig{}); len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), `overlap "queu": `) {
+	j := api.Job{
+		Name:           "x",
+		Schedule:       "@daily",
+		Executor:       "shell",
+		ExecutorConfig: api.Options{"command": "date"},
+		Overlap:        "queu",
+		QueueLimit:     3,
+		QueueKeep:      "latest",
+	}
+	problems := j.Problems(orrery.ClusterConfig{})
+	if len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), `overlap "queu": `) {
 		t.Errorf("%v", problems)
 	}
 }
 
 func TestValuesAsOtherToolsWriteThem(t *testing.T) {
-	j := api.Job{Name: "x", Executor: "shell", ExecutorConfig: api.Options{"command": "date"}, Params: map[string]api.Param{"dry": {Type: "boolean", Default: new(api.Scalar("True"))}}}
+	j := api.Job{
+		Name:           "x",
+		Executor:       "shell",
+		ExecutorConfig: api.Options{"command": "date"},
+		Params:         map[string]api.Param{"dry": {Type: "boolean", Default: new(api.Scalar("True"))}},
+	}
 	j.Uses = map[string]api.Amount{"cpu": "2", "memory": "500m"}
 	if problems := j.Problems(orrery.ClusterConfig{}); len(problems) != 0 {
 		t.Errorf("%v", problems)
 	}
 	j.Uses["cpu"] = "500m"
-	if problems := j.Problems(orrery.ClusterConfig{}); len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), `uses.cpu "500m": expected a whole number`) {
+	problems := j.Problems(orrery.ClusterConfig{})
+	if len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), `uses.cpu "500m": expected a whole number`) {
 		t.Errorf("%v", problems)
 	}
 }

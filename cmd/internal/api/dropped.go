@@ -16,7 +16,12 @@ type DroppedWrite struct {
 
 // FromDroppedWrite converts a dropped write to its JSON form.
 func FromDroppedWrite(w *orrerypb.DroppedWrite) DroppedWrite {
-	d := DroppedWrite{Job: w.GetJob(), WrittenAt: Time{wire.Time(w.GetAtNs())}, Deleted: w.GetDeleted(), Exists: w.GetFound() != nil}
+	d := DroppedWrite{
+		Job:       w.GetJob(),
+		WrittenAt: Time{wire.Time(w.GetAtNs())},
+		Deleted:   w.GetDeleted(),
+		Exists:    w.GetFound() != nil,
+	}
 	if w.GetDefinition() != nil {
 		job := FromDomain(wire.ToJob(w.GetDefinition()))
 		d.Definition = &job

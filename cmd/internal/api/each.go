@@ -29,12 +29,16 @@ func (e *Each) UnmarshalJSON(data []byte) error {
 	*e = Each{}
 	switch value := decodeAny(data).(type) {
 	case []any:
-		return orrery.Invalidf("the list needs the name of the parameter that gets each item: write {NAME: %s}", excerpt(data))
+		return orrery.Invalidf("the list needs the name of the parameter that gets each item: write {NAME: %s}",
+			excerpt(data))
 	case map[string]any:
 		maps.DeleteFunc(value, isAnchor)
 		names := slices.Sorted(maps.Keys(value))
 		if len(names) > 1 {
-			return orrery.Invalidf("%d names, such as %s and %s: expected one; for several values an item, list objects", len(names), names[0], names[1])
+			return orrery.Invalidf(
+				"%d names, such as %s and %s: expected one; for several values an item, list objects",
+				len(names), names[0], names[1],
+			)
 		} else if len(names) == 0 || names[0] == "" {
 			return orrery.Invalidf("%s: %s", excerpt(data), expectedEach)
 		}
@@ -66,14 +70,21 @@ func (e *Each) setItems(value any) error {
 			}
 		}
 		if e.From == "" {
-			return orrery.Invalidf("%s: expected {from: PATH} with a parameter, or a result such as customers.ids", excerpt([]byte(itemText(value))))
+			return orrery.Invalidf("%s: expected {from: PATH} with a parameter, or a result such as customers.ids",
+				excerpt([]byte(itemText(value))))
 		}
 		return nil
 	case string:
 		if _, isNumber := yaml.Int(value); !isNumber && e.Name == "from" {
-			return orrery.Invalidf("the list needs the name of the parameter that gets each item: write {NAME: {from: %s}}", excerpt([]byte(value)))
+			return orrery.Invalidf(
+				"the list needs the name of the parameter that gets each item: write {NAME: {from: %s}}",
+				excerpt([]byte(value)),
+			)
 		} else if !isNumber {
-			return orrery.Invalidf("%q is not a list: write [%[1]s] for these items, or {from: %[1]s} for a parameter or a result", excerpt([]byte(value)))
+			return orrery.Invalidf(
+				"%q is not a list: write [%[1]s] for these items, or {from: %[1]s} for a parameter or a result",
+				excerpt([]byte(value)),
+			)
 		}
 	}
 	return e.setShards(value)
@@ -94,7 +105,8 @@ func (e *Each) setShards(value any) error {
 // decodeAny decodes JSON, or returns nil. Numbers keep their spelling.
 func decodeAny(data []byte) (value any) {
 	d := json.NewDecoder(bytes.NewReader(data))
-	if d.UseNumber(); d.Decode(&value) != nil {
+	d.UseNumber()
+	if d.Decode(&value) != nil {
 		return nil
 	}
 	return value
@@ -123,7 +135,8 @@ func (e Each) MarshalJSON() ([]byte, error) {
 	case e.Shards == 0:
 		list := make([]any, len(e.List))
 		for i, item := range e.List {
-			if list[i] = decodeAny([]byte(item)); list[i] == nil || itemText(list[i]) != item {
+			list[i] = decodeAny([]byte(item))
+			if list[i] == nil || itemText(list[i]) != item {
 				list[i] = item
 			}
 		}
@@ -134,7 +147,9 @@ func (e Each) MarshalJSON() ([]byte, error) {
 
 // Schema describes the type in OpenAPI.
 func (Each) Schema(huma.Registry) *huma.Schema {
-	return &huma.Schema{AnyOf: []*huma.Schema{{Type: huma.TypeInteger}, {Type: huma.TypeObject, AdditionalProperties: true}}}
+	return &huma.Schema{
+		AnyOf: []*huma.Schema{{Type: huma.TypeInteger}, {Type: huma.TypeObject, AdditionalProperties: true}},
+	}
 }
 
 // fanOut converts each and parallel, and gives the items their parameters.
@@ -145,7 +160,8 @@ func (c *conversion) fanOut(w *orrery.Job, j *Job) {
 	}
 	if j.Parallel != "" {
 		var err error
-		if w.Parallel, err = orrery.ParseParallel(strings.ReplaceAll(string(j.Parallel), " ", "")); err != nil {
+		w.Parallel, err = orrery.ParseParallel(strings.ReplaceAll(string(j.Parallel), " ", ""))
+		if err != nil {
 			c.fail(err)
 		}
 	}

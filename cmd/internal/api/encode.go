@@ -47,7 +47,7 @@ func (j *Job) AppendJSON(b []byte) []byte {
 }
 
 func isEmpty(v reflect.Value) bool {
-	return v.IsZero() || (v.Kind() == reflect.Map || v.Kind() == reflect.Slice) && v.Len() == 0
+	return v.IsZero() || ((v.Kind() == reflect.Map || v.Kind() == reflect.Slice) && v.Len() == 0)
 }
 
 // appendValue appends the addressable value of a field. It leaves rare types to package json.
@@ -146,19 +146,26 @@ func (j Job) Definition() Fields {
 	return fields
 }
 
-// AsWritten is Definition with the short keys that the docs use, wherever they say the same: command, overlap and needs.
+// AsWritten is Definition with the short keys that the docs use, wherever they say the same: command,
+// overlap and needs.
 func (j Job) AsWritten() Fields {
-	if command := j.ExecutorConfig["command"]; j.Executor == orrery.ExecutorShell && j.ExecutorConfig["shell"] == "true" && command != "" && len(j.ExecutorConfig) == 2 {
-		j.Command, j.Executor, j.ExecutorConfig = command, "", nil
+	command := j.ExecutorConfig["command"]
+	if j.Executor == orrery.ExecutorShell && j.ExecutorConfig["shell"] == "true" &&
+		command != "" && len(j.ExecutorConfig) == 2 {
+		j.Command = command
+		j.Executor = ""
+		j.ExecutorConfig = nil
 	}
 	if j.Concurrency == "forbid" {
-		j.Concurrency, j.Overlap = "", "skip"
+		j.Concurrency = ""
+		j.Overlap = "skip"
 	}
 	if j.ParentJob != "" && j.Schedule == "" {
 		j.ParentJob, j.Needs = "", []Need{{Job: j.ParentJob}}
 	}
 	fields := j.Definition()
-	if i := slices.IndexFunc(fields, func(f Field) bool { return f.Name == "description" }); i > 0 { // it belongs to the name
+	if i := slices.IndexFunc(fields, func(f Field) bool { return f.Name == "description" }); i > 0 {
+		// It belongs to the name.
 		fields = slices.Concat(fields[:1], fields[i:i+1], fields[1:i], fields[i+1:])
 	}
 	return fields
@@ -236,4 +243,8 @@ func (f Fields) MarshalJSON() ([]byte, error) {
 	return append(text, '}'), nil
 }
 
-var jobFields, nowFields, namedFields = fieldsOf(reflect.TypeFor[Job]()), fieldsOf(reflect.TypeFor[JobNow]()), fieldsOf(reflect.TypeFor[Named]())
+var (
+	jobFields   = fieldsOf(reflect.TypeFor[Job]())
+	nowFields   = fieldsOf(reflect.TypeFor[JobNow]())
+	namedFields = fieldsOf(reflect.TypeFor[Named]())
+)

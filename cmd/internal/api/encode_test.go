@@ -44,8 +44,9 @@ func TestSelectedFieldsMatchTheJob(t *testing.T) {
 
 func TestInvalidFields(t *testing.T) {
 	for text, want := range map[string]string{
-		"name,schdule": `fields: "schdule": unknown field; did you mean schedule?`, "zzzzzz": `fields: "zzzzzz": unknown field: expected a field of a job, or recent`,
-		" , ": "fields: expected comma-separated names",
+		"name,schdule": `fields: "schdule": unknown field; did you mean schedule?`,
+		"zzzzzz":       `fields: "zzzzzz": unknown field: expected a field of a job, or recent`,
+		" , ":          "fields: expected comma-separated names",
 	} {
 		if _, err := api.ParseJobFields(text); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)

@@ -15,7 +15,8 @@ import (
 )
 
 // Execution is one slot of an execution, in Dkron's format: the part that runs on one member, or one item. All slots of
-// an execution have the same Group. An execution with items also has an element for the whole: see [Execution.HasItems].
+// an execution have the same Group. An execution with items also has an element for the
+// whole: see [Execution.HasItems].
 type Execution struct {
 	ID              string    `json:"id" doc:"execution number, followed by a dot and the slot for one of several members, or for an item"`
 	JobName         string    `json:"job_name"`
@@ -102,7 +103,7 @@ func (x *Execution) HasItems() bool { return x.Progress != nil }
 
 // Started reports whether the slot, or any item of the whole, has had an attempt.
 func (x *Execution) Started() bool {
-	return len(x.Attempts) > 0 || x.HasItems() && !x.StartedAt.IsZero()
+	return len(x.Attempts) > 0 || (x.HasItems() && !x.StartedAt.IsZero())
 }
 
 // FirstAttempt returns the number of the first attempt that is still kept, or 0 if there is none.
@@ -124,8 +125,11 @@ func (x *Execution) Closed() bool {
 
 // Ending describes why an execution ended or did not run, such as "exit code 3".
 func (x *Execution) Ending() string {
-	if p := x.Progress; p != nil && p.Failed > 0 && x.State != "cancelled" && orrery.Reason(x.Reason) != orrery.ReasonDeadline {
-		return strings.TrimSuffix(fmt.Sprintf("%d of %s failed: %s", p.Failed, check.Plural(p.Total, p.Of), p.NameFailures(3)), ": ")
+	p := x.Progress
+	if p != nil && p.Failed > 0 && x.State != "cancelled" && orrery.Reason(x.Reason) != orrery.ReasonDeadline {
+		return strings.TrimSuffix(
+			fmt.Sprintf("%d of %s failed: %s", p.Failed, check.Plural(p.Total, p.Of), p.NameFailures(3)), ": ",
+		)
 	} else if x.Problem != "" {
 		return x.Problem
 	}
@@ -139,8 +143,8 @@ func (x *Execution) Ending() string {
 	}
 }
 
-// FromExecution returns one element for each member of an execution. It returns a single one if the execution has items,
-// has no slots yet or was skipped.
+// FromExecution returns one element for each member of an execution. It returns a single one if the execution has
+// items, has no slots yet or was skipped.
 func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 	if HasItems(r) || len(r.GetSlots()) == 0 {
 		return []Execution{whole(r)}
@@ -152,7 +156,9 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 func Slots(r *orrerypb.ExecutionRecord) []Execution {
 	base := common(r)
 	if HasItems(r) {
-		base.Values, base.Results, base.Reason = nil, nil, ""
+		base.Values = nil
+		base.Results = nil
+		base.Reason = ""
 	} else {
 		for _, s := range r.GetSlots() {
 			base.Members = append(base.Members, s.GetMember())
@@ -169,11 +175,27 @@ func Slots(r *orrerypb.ExecutionRecord) []Execution {
 // common returns the fields that all elements of an execution share.
 func common(r *orrerypb.ExecutionRecord) Execution {
 	base := Execution{
-		JobName: r.GetJobName(), Scope: r.GetScope(), Group: int64(r.GetId()), Cause: orrery.CauseKind(r.GetCause()).String(),
-		Reason: r.GetReason(), CreatedAt: wire.Time(r.GetCreatedNs()), Due: wire.Time(r.GetDueNs()), SkippedTo: wire.Time(r.GetSkippedToNs()),
-		Blocker: FormatID(r.GetBlocker()), Skips: r.GetSkips(), JobVersion: r.GetJobVersion(),
-		Date: orrery.Date(r.GetDate()).String(), Backfill: FormatID(r.GetBackfill()), Pause: r.GetPause(), By: r.GetAuthor().GetWho(),
-		Repairs: FormatID(r.GetRepairs()), RepairedBy: FormatID(r.GetRepairedBy()), Marked: r.GetMarked(), Results: r.GetResults(), Booking: cmp.Or(r.GetBooking(), r.GetRepairsBooking()), Source: r.GetSource(),
+		JobName:    r.GetJobName(),
+		Scope:      r.GetScope(),
+		Group:      int64(r.GetId()),
+		Cause:      orrery.CauseKind(r.GetCause()).String(),
+		Reason:     r.GetReason(),
+		CreatedAt:  wire.Time(r.GetCreatedNs()),
+		Due:        wire.Time(r.GetDueNs()),
+		SkippedTo:  wire.Time(r.GetSkippedToNs()),
+		Blocker:    FormatID(r.GetBlocker()),
+		Skips:      r.GetSkips(),
+		JobVersion: r.GetJobVersion(),
+		Date:       orrery.Date(r.GetDate()).String(),
+		Backfill:   FormatID(r.GetBackfill()),
+		Pause:      r.GetPause(),
+		By:         r.GetAuthor().GetWho(),
+		Repairs:    FormatID(r.GetRepairs()),
+		RepairedBy: FormatID(r.GetRepairedBy()),
+		Marked:     r.GetMarked(),
+		Results:    r.GetResults(),
+		Booking:    cmp.Or(r.GetBooking(), r.GetRepairsBooking()),
+		Source:     r.GetSource(),
 	}
 	base.Trigger, base.Caller = TriggerOf(r.GetBooking(), r.GetSource(), r.GetAuthor())
 	base.Values = FromValues(r.GetValues())
@@ -181,7 +203,9 @@ func common(r *orrerypb.ExecutionRecord) Execution {
 		base.Root = FormatID(r.GetRoot())
 	}
 	for _, p := range r.GetParents() {
-		base.Parents = append(base.Parents, Parent{p.GetJob(), FormatID(p.GetExecution()), orrery.Outcome(p.GetOutcome()).String()})
+		base.Parents = append(base.Parents, Parent{
+			p.GetJob(), FormatID(p.GetExecution()), orrery.Outcome(p.GetOutcome()).String(),
+		})
 	}
 	return base
 }
@@ -192,11 +216,13 @@ func whole(r *orrerypb.ExecutionRecord) Execution {
 	x.ID, x.State = FormatID(r.GetId()), StateOf(r)
 	x.Success = orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSucceeded
 	x.FinishedAt = wire.Time(r.GetClosedNs())
-	if wait := gate.WaitOf(r); x.State == "queued" {
+	wait := gate.WaitOf(r)
+	if x.State == "queued" {
 		x.Awaits = r.GetWaitsFor()
 		x.setHold(wait, r.GetHeldBy())
 	}
-	if x.Problem = r.GetProblem(); x.Problem != "" {
+	x.Problem = r.GetProblem()
+	if x.Problem != "" {
 		x.Output = x.Problem + "\n"
 	}
 	if HasItems(r) {
@@ -207,7 +233,9 @@ func whole(r *orrerypb.ExecutionRecord) Execution {
 
 // setHold sets what an execution waits for. pause is the name of the one that holds it, if any.
 func (x *Execution) setHold(wait gate.Wait, pause string) {
-	x.Wait, x.WaitsFor, x.Pause = string(wait), DescribeWait(wait), pause
+	x.Wait = string(wait)
+	x.WaitsFor = DescribeWait(wait)
+	x.Pause = pause
 	switch wait {
 	case gate.ForJobs:
 		x.WaitsFor = "it waits for " + strings.Join(x.Awaits, ", ") + " of " + x.Date
@@ -238,19 +266,25 @@ func DescribeWait(w gate.Wait) string { return cmp.Or(waits[w], string(w)) }
 func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	s := r.GetSlots()[slot]
 	x.ID, x.Item = ExecutionID(r, slot), ItemName(r, slot)
-	x.NodeName, x.Fence, x.Attempt = s.GetMember(), s.GetFence(), int(s.GetN())
+	x.NodeName = s.GetMember()
+	x.Fence = s.GetFence()
+	x.Attempt = int(s.GetN())
 	x.State = slotState(r, s)
 	x.Success = orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
 	if x.State == "backoff" && x.Attempt == 0 { // a slot that is pinned to a member begins in this state
-		x.State, x.Wait, x.WaitsFor = "queued", string(gate.ForMember), "it waits for "+x.NodeName
+		x.State = "queued"
+		x.Wait = string(gate.ForMember)
+		x.WaitsFor = "it waits for " + x.NodeName
 	} else if x.State == "backoff" {
-		x.Wait, x.WaitsFor = string(gate.ForRetry), fmt.Sprintf("attempt %d failed; the next one is scheduled", x.Attempt)
+		x.Wait = string(gate.ForRetry)
+		x.WaitsFor = fmt.Sprintf("attempt %d failed; the next one is scheduled", x.Attempt)
 		x.RetryAt = wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
 	}
 	for _, a := range s.GetAttempts() {
 		x.Attempts = append(x.Attempts, fromAttempt(a))
 		if a.GetLate() {
-			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d was declared lost and ended later: %s", a.GetN(), describeResult(a)))
+			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d was declared lost and ended later: %s",
+				a.GetN(), describeResult(a)))
 		}
 	}
 	if len(s.GetAttempts()) == 0 {
@@ -262,14 +296,17 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	last := s.GetAttempts()[len(s.GetAttempts())-1]
 	result := last.GetResult()
 	x.StartedAt = wire.Time(cmp.Or(result.GetStartedNs(), last.GetAssignedNs()))
-	x.Output, x.OutputTruncated, x.ExitCode = string(result.GetOutput()), result.GetTruncated(), int(result.GetExitCode())
+	x.Output = string(result.GetOutput())
+	x.OutputTruncated = result.GetTruncated()
+	x.ExitCode = int(result.GetExitCode())
 	x.Results = result.GetResults()
 	x.Reason = cmp.Or(last.GetReason(), x.Reason)
 	if x.Closed() && len(r.GetSlots()) == 1 { // a deadline or a user may have ended it after that attempt
 		x.Reason = cmp.Or(r.GetReason(), x.Reason)
 	}
 	if x.Output == "" && orrery.Outcome(last.GetOutcome()) == orrery.OutcomeLost {
-		x.Output = "lost: " + DescribeReason(orrery.Reason(last.GetReason()), last.GetMember()) + "\n" // the member reported no output
+		// The member reported no output.
+		x.Output = "lost: " + DescribeReason(orrery.Reason(last.GetReason()), last.GetMember()) + "\n"
 	}
 	if x.Closed() {
 		x.FinishedAt = wire.Time(cmp.Or(result.GetFinishedNs(), last.GetEndedNs(), r.GetClosedNs()))
@@ -324,8 +361,15 @@ func fromAttempt(a *orrerypb.AttemptRecord) Attempt {
 		state = "running"
 	}
 	return Attempt{
-		N: int(a.GetN()), NodeName: a.GetMember(), Fence: a.GetFence(), AssignedAt: wire.Time(a.GetAssignedNs()), EndedAt: wire.Time(a.GetEndedNs()),
-		State: state, Reason: a.GetReason(), ExitCode: int(a.GetResult().GetExitCode()), Late: a.GetLate(),
+		N:          int(a.GetN()),
+		NodeName:   a.GetMember(),
+		Fence:      a.GetFence(),
+		AssignedAt: wire.Time(a.GetAssignedNs()),
+		EndedAt:    wire.Time(a.GetEndedNs()),
+		State:      state,
+		Reason:     a.GetReason(),
+		ExitCode:   int(a.GetResult().GetExitCode()),
+		Late:       a.GetLate(),
 	}
 }
 

@@ -24,9 +24,14 @@ type ExecutionFilter struct {
 func (f *ExecutionFilter) Matches(x *Execution) bool {
 	allows := func(list []string, word string) bool { return len(list) == 0 || slices.Contains(list, word) }
 	switch {
-	case !allows(f.States, x.State), !allows(f.Causes, x.Cause), !allows(f.Reasons, x.Reason),
-		x.CreatedAt.Before(f.From), !f.To.IsZero() && !x.CreatedAt.Before(f.To),
-		f.Date != "" && x.Date != f.Date, f.Key != "" && x.Booking != f.Key, f.By != "" && !strings.EqualFold(x.By, f.By),
+	case !allows(f.States, x.State),
+		!allows(f.Causes, x.Cause),
+		!allows(f.Reasons, x.Reason),
+		x.CreatedAt.Before(f.From),
+		!f.To.IsZero() && !x.CreatedAt.Before(f.To),
+		f.Date != "" && x.Date != f.Date,
+		f.Key != "" && x.Booking != f.Key,
+		f.By != "" && !strings.EqualFold(x.By, f.By),
 		f.Member != "" && !slices.ContainsFunc(x.Attempts, func(a Attempt) bool { return a.NodeName == f.Member }):
 		return false
 	}
@@ -51,7 +56,8 @@ type ExecutionList struct {
 
 // CutShort reports whether executions may be missing from the span of time that the list covers.
 func (l *ExecutionList) CutShort() bool {
-	return !l.CompleteSince.IsZero() && (l.More == 0 || len(l.Executions) > 0 && l.Executions[len(l.Executions)-1].CreatedAt.Before(l.CompleteSince))
+	return !l.CompleteSince.IsZero() &&
+		(l.More == 0 || (len(l.Executions) > 0 && l.Executions[len(l.Executions)-1].CreatedAt.Before(l.CompleteSince)))
 }
 
 // CountExecutions counts the executions in a list of their parts.

@@ -15,11 +15,41 @@ func TestEachSlotIsAnExecution(t *testing.T) {
 		Id: 17, JobName: "a", Cause: uint32(orrery.CauseScheduled), DueNs: 1e18, CreatedNs: 1e18 + 1, Root: 17,
 		State: uint32(orrery.StateRunning),
 		Slots: []*orrerypb.SlotRecord{
-			{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeSucceeded), N: 2, Member: "m1", Fence: 5, Attempts: []*orrerypb.AttemptRecord{
-				{N: 1, Member: "m1", Fence: 3, AssignedNs: 1e18, EndedNs: 2e18, Outcome: uint32(orrery.OutcomeLost), Reason: "silent", Late: true, Result: &orrerypb.Result{ExitCode: 3}},
-				{N: 2, Member: "m1", Fence: 5, AssignedNs: 2e18, EndedNs: 3e18, Outcome: uint32(orrery.OutcomeSucceeded),
-					Result: &orrerypb.Result{Succeeded: true, StartedNs: 2e18 + 1, FinishedNs: 3e18 - 1, Output: []byte("done"), Truncated: true}},
-			}},
+			{
+				State:   uint32(orrery.StateClosed),
+				Outcome: uint32(orrery.OutcomeSucceeded),
+				N:       2,
+				Member:  "m1",
+				Fence:   5,
+				Attempts: []*orrerypb.AttemptRecord{
+					{
+						N:          1,
+						Member:     "m1",
+						Fence:      3,
+						AssignedNs: 1e18,
+						EndedNs:    2e18,
+						Outcome:    uint32(orrery.OutcomeLost),
+						Reason:     "silent",
+						Late:       true,
+						Result:     &orrerypb.Result{ExitCode: 3},
+					},
+					{
+						N:          2,
+						Member:     "m1",
+						Fence:      5,
+						AssignedNs: 2e18,
+						EndedNs:    3e18,
+						Outcome:    uint32(orrery.OutcomeSucceeded),
+						Result: &orrerypb.Result{
+							Succeeded:  true,
+							StartedNs:  2e18 + 1,
+							FinishedNs: 3e18 - 1,
+							Output:     []byte("done"),
+							Truncated:  true,
+						},
+					},
+				},
+			},
 			{State: uint32(orrery.StateRunning), N: 1, Member: "m2", Fence: 4, Attempts: []*orrerypb.AttemptRecord{
 				{N: 1, Member: "m2", Fence: 4, AssignedNs: 1e18},
 			}},
@@ -30,14 +60,18 @@ func TestEachSlotIsAnExecution(t *testing.T) {
 		t.Fatalf("%d executions", len(all))
 	}
 	first, second := all[0], all[1]
-	if first.ID != "17.0" || first.Group != 17 || first.Attempt != 2 || !first.Success || first.State != "succeeded" || first.Output != "done" ||
-		!first.OutputTruncated || first.NodeName != "m1" || first.StartedAt.UnixNano() != 2e18+1 || first.FinishedAt.UnixNano() != 3e18-1 || !first.Closed() {
+	if first.ID != "17.0" || first.Group != 17 || first.Attempt != 2 ||
+		!first.Success || first.State != "succeeded" || first.Output != "done" ||
+		!first.OutputTruncated || first.NodeName != "m1" || first.StartedAt.UnixNano() != 2e18+1 ||
+		first.FinishedAt.UnixNano() != 3e18-1 || !first.Closed() {
 		t.Errorf("%+v", first)
 	}
-	if diff := cmp.Diff([]string{"attempt 1 was declared lost and ended later: failed with exit code 3"}, first.Warnings); diff != "" {
+	diff := cmp.Diff([]string{"attempt 1 was declared lost and ended later: failed with exit code 3"}, first.Warnings)
+	if diff != "" {
 		t.Error(diff)
 	}
-	if second.ID != "17.1" || second.Group != 17 || second.Success || second.State != "running" || !second.FinishedAt.IsZero() || second.StartedAt.UnixNano() != 1e18 || second.Closed() {
+	if second.ID != "17.1" || second.Group != 17 || second.Success || second.State != "running" ||
+		!second.FinishedAt.IsZero() || second.StartedAt.UnixNano() != 1e18 || second.Closed() {
 		t.Errorf("%+v", second)
 	}
 	one := proto.CloneOf(record)
@@ -49,7 +83,11 @@ func TestEachSlotIsAnExecution(t *testing.T) {
 
 // A slot without an attempt has only a member.
 func TestASlotWithoutAnAttempt(t *testing.T) {
-	all := FromExecution(&orrerypb.ExecutionRecord{Id: 3, State: uint32(orrery.StateRunning), Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateRunning), Member: "m"}}})
+	all := FromExecution(&orrerypb.ExecutionRecord{
+		Id:    3,
+		State: uint32(orrery.StateRunning),
+		Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateRunning), Member: "m"}},
+	})
 	if len(all) != 1 || all[0].NodeName != "m" || !all[0].StartedAt.IsZero() || all[0].Attempts != nil {
 		t.Errorf("%+v", all)
 	}
@@ -57,15 +95,33 @@ func TestASlotWithoutAnAttempt(t *testing.T) {
 
 func TestSkippedExecutionHasOneElement(t *testing.T) {
 	all := FromExecution(&orrerypb.ExecutionRecord{
-		Id: 3, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeSkipped), Reason: "overlap", Blocker: 2, ClosedNs: 5, Root: 3,
+		Id:       3,
+		State:    uint32(orrery.StateClosed),
+		Outcome:  uint32(orrery.OutcomeSkipped),
+		Reason:   "overlap",
+		Blocker:  2,
+		ClosedNs: 5,
+		Root:     3,
 	})
-	if len(all) != 1 || all[0].ID != "3" || all[0].State != "skipped" || all[0].Reason != "overlap" || all[0].Blocker != "2" || all[0].FinishedAt.UnixNano() != 5 || !all[0].Closed() {
+	if len(all) != 1 || all[0].ID != "3" || all[0].State != "skipped" || all[0].Reason != "overlap" ||
+		all[0].Blocker != "2" || all[0].FinishedAt.UnixNano() != 5 || !all[0].Closed() {
 		t.Fatalf("%+v", all)
 	}
 }
 
 func TestParseExecutionID(t *testing.T) {
-	for text, want := range map[string][2]int{"17": {17, 0}, "17.2": {17, 2}, "0": {}, "": {}, "x": {}, "1.": {}, "1.-2": {}, "1.2.3": {}, "-1": {}, "99999999999999999999.1": {}} {
+	for text, want := range map[string][2]int{
+		"17":                     {17, 0},
+		"17.2":                   {17, 2},
+		"0":                      {},
+		"":                       {},
+		"x":                      {},
+		"1.":                     {},
+		"1.-2":                   {},
+		"1.2.3":                  {},
+		"-1":                     {},
+		"99999999999999999999.1": {},
+	} {
 		id, slot, err := ParseExecutionID(text)
 		if int(id) != want[0] || slot != want[1] || (err == nil) != (want[0] != 0) {
 			t.Errorf("%q: %d, %d, %v", text, id, slot, err)
@@ -75,17 +131,29 @@ func TestParseExecutionID(t *testing.T) {
 
 // A lost attempt has no output, so the reason takes its place.
 func TestLostAttemptShowsItsReason(t *testing.T) {
-	results := map[orrery.Reason]*orrerypb.Result{orrery.ReasonRestarted: {Reason: string(orrery.ReasonRestarted)}} // some have their own output
+	// Some have their own output.
+	results := map[orrery.Reason]*orrerypb.Result{orrery.ReasonRestarted: {Reason: string(orrery.ReasonRestarted)}}
 	for reason, want := range map[orrery.Reason]string{
-		orrery.ReasonSilent: "lost: m1 was unreachable for too long\n", orrery.ReasonRestarted: "lost: m1 or its supervisor restarted and lost track of it\n",
-		orrery.ReasonRefused: "lost: m1 refused to start it\n", orrery.ReasonShutdown: "lost: m1 was stopped\n",
+		orrery.ReasonSilent:    "lost: m1 was unreachable for too long\n",
+		orrery.ReasonRestarted: "lost: m1 or its supervisor restarted and lost track of it\n",
+		orrery.ReasonRefused:   "lost: m1 refused to start it\n",
+		orrery.ReasonShutdown:  "lost: m1 was stopped\n",
 	} {
-		got := FromExecution(&orrerypb.ExecutionRecord{Id: 1, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeLost), Slots: []*orrerypb.SlotRecord{{
-			State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeLost), N: 1, Member: "m1",
-			Attempts: []*orrerypb.AttemptRecord{{
-				N: 1, Member: "m1", Outcome: uint32(orrery.OutcomeLost), Reason: string(reason), Result: results[reason],
+		got := FromExecution(&orrerypb.ExecutionRecord{
+			Id:      1,
+			State:   uint32(orrery.StateClosed),
+			Outcome: uint32(orrery.OutcomeLost),
+			Slots: []*orrerypb.SlotRecord{{
+				State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeLost), N: 1, Member: "m1",
+				Attempts: []*orrerypb.AttemptRecord{{
+					N:       1,
+					Member:  "m1",
+					Outcome: uint32(orrery.OutcomeLost),
+					Reason:  string(reason),
+					Result:  results[reason],
+				}},
 			}},
-		}}})
+		})
 		if len(got) != 1 || got[0].Output != want {
 			t.Errorf("%s: %q, want %q", reason, got[0].Output, want)
 		}
@@ -113,9 +181,18 @@ func TestEnding(t *testing.T) {
 
 // A list shows the reason that ended the execution, as why does, not that of the attempt before a deadline.
 func TestListShowsTheDecidingReason(t *testing.T) {
-	x := &orrerypb.ExecutionRecord{Id: 1, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed), Reason: "deadline", Slots: []*orrerypb.SlotRecord{{
-		State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed), N: 1, Attempts: []*orrerypb.AttemptRecord{{N: 1, Outcome: uint32(orrery.OutcomeFailed), Reason: "exit"}},
-	}}}
+	x := &orrerypb.ExecutionRecord{
+		Id:      1,
+		State:   uint32(orrery.StateClosed),
+		Outcome: uint32(orrery.OutcomeFailed),
+		Reason:  "deadline",
+		Slots: []*orrerypb.SlotRecord{{
+			State:    uint32(orrery.StateClosed),
+			Outcome:  uint32(orrery.OutcomeFailed),
+			N:        1,
+			Attempts: []*orrerypb.AttemptRecord{{N: 1, Outcome: uint32(orrery.OutcomeFailed), Reason: "exit"}},
+		}},
+	}
 	if got := FromExecution(x)[0].Reason; got != "deadline" {
 		t.Errorf("%s, want deadline", got)
 	}

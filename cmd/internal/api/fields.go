@@ -90,7 +90,9 @@ func Differing(x, y Job) []string { return differing(jobColumns, &x, &y) }
 func (n Named) ChangesTo(other Named) (all []FieldChange) {
 	for _, name := range differing(namedColumns, &n, &other) {
 		i := namedFields[name].index
-		all = append(all, FieldChange{name, reflect.ValueOf(n).Field(i).Interface(), reflect.ValueOf(other).Field(i).Interface()})
+		all = append(all, FieldChange{
+			name, reflect.ValueOf(n).Field(i).Interface(), reflect.ValueOf(other).Field(i).Interface(),
+		})
 	}
 	return all
 }

@@ -177,7 +177,8 @@ func FromViewRedacted(v *orrerypb.JobView) Job {
 func fromView(v *orrerypb.JobView, w orrery.Job) Job {
 	j, s := FromDomain(w), v.GetState()
 	j.Disabled = s.GetDisabled()
-	j.SuccessCount, j.ErrorCount = s.GetSuccessCount(), s.GetErrorCount()
+	j.SuccessCount = s.GetSuccessCount()
+	j.ErrorCount = s.GetErrorCount()
 	j.LastSuccess, j.LastError = Time{wire.Time(s.GetLastSuccessNs())}, Time{wire.Time(s.GetLastErrorNs())}
 	j.SkipCount, j.LastSkip = s.GetSkipCount(), Time{wire.Time(s.GetLastSkipNs())}
 	j.DependentJobs = v.GetDependents()
@@ -264,7 +265,9 @@ func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, crea
 		}
 		return describeSpec(w.ScheduleSpec(cfg, created), w.Days)
 	}
-	spec.StartsAt, spec.ExpiresAt, spec.Calendars = 0, 0, nil
+	spec.StartsAt = 0
+	spec.ExpiresAt = 0
+	spec.Calendars = nil
 	s.mu.Lock()
 	description, ok := s.known[spec]
 	s.mu.Unlock()
@@ -283,7 +286,8 @@ func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, crea
 
 func describeSpec(spec orrery.ScheduleSpec, days orrery.Days) string {
 	for _, name := range days.Calendars() { // only the names appear, so empty calendars do
-		spec.Calendars, spec.Stored = spec.Calendars.With(orrery.Calendar{Name: name}), true
+		spec.Calendars = spec.Calendars.With(orrery.Calendar{Name: name})
+		spec.Stored = true
 	}
 	parsed, err := orrery.ParseSchedule(spec)
 	if err != nil {

@@ -67,7 +67,11 @@ func FromRuns(runs []*orrerypb.Run) []Run {
 			all[i].At = wire.Time(r.GetClosedNs())
 		}
 		if r.GetStartedNs() != 0 {
-			all[i].Took = max(0, time.Duration(cmp.Or(r.GetTookNs(), r.GetClosedNs()-r.GetStartedNs())).Round(time.Millisecond).Seconds())
+			all[i].Took = max(
+				0,
+				time.Duration(cmp.Or(r.GetTookNs(), r.GetClosedNs()-r.GetStartedNs())).Round(time.Millisecond).
+					Seconds(),
+			)
 		}
 	}
 	return all

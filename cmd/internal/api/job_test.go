@@ -15,7 +15,8 @@ func TestDescriptionCacheIsBounded(t *testing.T) {
 	for n := range maxCachedDescriptions {
 		s.known[orrery.ScheduleSpec{Anchor: int64(n)}] = ""
 	}
-	if got := s.describe(orrery.Job{Schedule: "@daily"}, orrery.ClusterConfig{}, time.Time{}); got == "" || len(s.known) != 1 {
+	got := s.describe(orrery.Job{Schedule: "@daily"}, orrery.ClusterConfig{}, time.Time{})
+	if got == "" || len(s.known) != 1 {
 		t.Errorf("%q, and %d are known", got, len(s.known))
 	}
 }
@@ -32,8 +33,16 @@ func TestDescribeSchedule(t *testing.T) {
 		"every 2 weeks from Friday 2027-01-29 at 17:00, UTC": {Schedule: "@every 2w"},
 		"never by itself":                                    {Schedule: "@manually"},
 		"after a":                                            needs(orrery.Need{Job: "a"}),
-		"after a and b has failed and c has ended":           needs(orrery.Need{Job: "a"}, orrery.Need{Job: "b", On: orrery.NeedFailure}, orrery.Need{Job: "c", On: orrery.NeedAlways}),
-		"every hour; after a or b was lost":                  {Schedule: "@hourly", Join: orrery.JoinAny, Needs: []orrery.Need{{Job: "a"}, {Job: "b", On: orrery.NeedLost}}},
+		"after a and b has failed and c has ended": needs(
+			orrery.Need{Job: "a"},
+			orrery.Need{Job: "b", On: orrery.NeedFailure},
+			orrery.Need{Job: "c", On: orrery.NeedAlways},
+		),
+		"every hour; after a or b was lost": {
+			Schedule: "@hourly",
+			Join:     orrery.JoinAny,
+			Needs:    []orrery.Need{{Job: "a"}, {Job: "b", On: orrery.NeedLost}},
+		},
 	} {
 		view := &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: wire.Nanos(created)}}
 		for range 2 { // parsed, then cached

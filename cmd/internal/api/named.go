@@ -92,8 +92,10 @@ func (n Named) Name() string { return cmp.Or(n.Calendar, n.Resource, n.Pause, n.
 func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
 	v := reflect.ValueOf(n)
 	for _, c := range namedColumns {
-		if kind := v.Type().Field(c.index).Tag.Get("kind"); kind != "" && !strings.Contains(kind, n.Kind()) && !isEmpty(v.Field(c.index)) {
-			all = append(all, check.Fieldf(c.name, "only a %s has this field; separate definitions with a line ---", kind))
+		kind := v.Type().Field(c.index).Tag.Get("kind")
+		if kind != "" && !strings.Contains(kind, n.Kind()) && !isEmpty(v.Field(c.index)) {
+			all = append(all,
+				check.Fieldf(c.name, "only a %s has this field; separate definitions with a line ---", kind))
 		}
 	}
 	switch n.Kind() {
@@ -144,11 +146,21 @@ func (n Named) ToPause(cfg orrery.ClusterConfig) (orrery.Pause, error) {
 	c := conversion{}
 	zone := zoneOf(orrery.Job{Schedule: n.Schedule, Timezone: n.Timezone}, cfg)
 	p := orrery.Pause{
-		Name: n.Pause, Description: n.Description, Schedule: n.Schedule, For: time.Duration(n.For), From: n.From.In(zone), Until: n.Until.In(zone),
-		Timezone: n.Timezone, Days: c.days(n.Days), Jobs: n.Jobs, Scope: n.Scope, Members: n.Members,
+		Name:        n.Pause,
+		Description: n.Description,
+		Schedule:    n.Schedule,
+		For:         time.Duration(n.For),
+		From:        n.From.In(zone),
+		Until:       n.Until.In(zone),
+		Timezone:    n.Timezone,
+		Days:        c.days(n.Days),
+		Jobs:        n.Jobs,
+		Scope:       n.Scope,
+		Members:     n.Members,
 	}
 	if p.Schedule == "" && !p.From.IsZero() && p.Until.IsZero() && p.For > 0 {
-		p.Until, p.For = p.From.Add(p.For), 0
+		p.Until = p.From.Add(p.For)
+		p.For = 0
 	}
 	c.enum(&p.Missed, n.Missed)
 	c.enum(&p.Holds, n.Holds)
@@ -161,7 +173,12 @@ func (n Named) ToResource() (orrery.Resource, error) {
 	if n.Capacity == "" {
 		c.fail(check.Missingf("capacity", "expected the amount that the cluster has, such as 1 for a lock"))
 	}
-	r := orrery.Resource{Name: n.Resource, Description: n.Description, Capacity: c.amount("capacity", n.Capacity), Scope: n.Scope}
+	r := orrery.Resource{
+		Name:        n.Resource,
+		Description: n.Description,
+		Capacity:    c.amount("capacity", n.Capacity),
+		Scope:       n.Scope,
+	}
 	return r, cmp.Or(c.errs...)
 }
 
@@ -173,9 +190,19 @@ func FromCalendar(c orrery.Calendar) Named {
 // FromPause is the inverse of [Named.ToPause].
 func FromPause(p orrery.Pause) Named {
 	return Named{
-		Pause: p.Name, Description: p.Description, Schedule: p.Schedule, For: Duration(p.For), From: Time{p.From}, Until: Time{p.Until},
-		Timezone: p.Timezone, Days: fromDays(p.Days), Jobs: p.Jobs, Scope: p.Scope, Members: p.Members, Missed: enumName(p.Missed),
-		Holds: enumName(p.Holds),
+		Pause:       p.Name,
+		Description: p.Description,
+		Schedule:    p.Schedule,
+		For:         Duration(p.For),
+		From:        Time{p.From},
+		Until:       Time{p.Until},
+		Timezone:    p.Timezone,
+		Days:        fromDays(p.Days),
+		Jobs:        p.Jobs,
+		Scope:       p.Scope,
+		Members:     p.Members,
+		Missed:      enumName(p.Missed),
+		Holds:       enumName(p.Holds),
 	}
 }
 
@@ -201,7 +228,12 @@ func FromNamed(n *orrerypb.Named) Named {
 	case KindCalendar:
 		return FromCalendar(wire.ToCalendar(n))
 	case KindResource:
-		return Named{Resource: n.GetName(), Description: n.GetDescription(), Capacity: fromAmount(n.GetName(), n.GetCapacity()), Scope: n.GetScope()}
+		return Named{
+			Resource:    n.GetName(),
+			Description: n.GetDescription(),
+			Capacity:    fromAmount(n.GetName(), n.GetCapacity()),
+			Scope:       n.GetScope(),
+		}
 	case KindScope:
 		return FromScope(wire.ToScope(n))
 	}

@@ -39,7 +39,9 @@ func TestDocTablesMatchCode(t *testing.T) {
 	p := page{t: t, documented: map[string]bool{}}
 	for _, name := range jobPages {
 		current := readPage(t, name)
-		want := regexp.MustCompile(`(?s)(<!-- (\w+)([^>]*) -->\n).*?(<!-- end -->)`).ReplaceAllStringFunc(current, func(block string) string {
+		want := regexp.MustCompile(
+			`(?s)(<!-- (\w+)([^>]*) -->\n).*?(<!-- end -->)`,
+		).ReplaceAllStringFunc(current, func(block string) string {
 			head, _, _ := strings.Cut(block, "\n")
 			args := strings.Fields(strings.Trim(head, "<!->"))
 			return head + "\n" + p.table(args[0], args[1:]) + "<!-- end -->"
@@ -162,12 +164,18 @@ func (p *page) schedules(args []string) string {
 		p.t.Fatal(err)
 	}
 	head, _, _ := strings.Cut(string(text), "\n----")
-	table := fmt.Sprintf("| schedule | meaning | next in %s, after %s |\n|---|---|---|\n", zone, after.Format("2006-01-02 15:04 UTC"))
+	table := fmt.Sprintf("| schedule | meaning | next in %s, after %s |\n|---|---|---|\n",
+		zone, after.Format("2006-01-02 15:04 UTC"))
 	for line := range strings.SplitSeq(head, "\n") {
 		if strings.HasPrefix(line, "#") || strings.HasPrefix(line, "words ") {
 			continue
 		}
-		s, err := orrery.ParseSchedule(orrery.ScheduleSpec{Text: line, Zone: zone, Name: "backup", Anchor: after.UnixNano()})
+		s, err := orrery.ParseSchedule(orrery.ScheduleSpec{
+			Text:   line,
+			Zone:   zone,
+			Name:   "backup",
+			Anchor: after.UnixNano(),
+		})
 		if err != nil {
 			p.t.Error(err)
 			continue
@@ -176,7 +184,8 @@ func (p *page) schedules(args []string) string {
 		for _, o := range s.Preview(after, 1) {
 			next = append(next, o.Due.In(s.Zone()).Format("Mon 2006-01-02 15:04:05"))
 		}
-		table += fmt.Sprintf("| `%s` | %s | %s |\n", line, strings.TrimSuffix(s.Describe(), ", "+zone), strings.Join(next, ", "))
+		table += fmt.Sprintf("| `%s` | %s | %s |\n",
+			line, strings.TrimSuffix(s.Describe(), ", "+zone), strings.Join(next, ", "))
 	}
 	return table
 }
@@ -185,7 +194,8 @@ func (p *page) schedules(args []string) string {
 func fieldsNamed[T any](names []string) (found []reflect.StructField) {
 	all := reflect.VisibleFields(reflect.TypeFor[T]())
 	for _, name := range names {
-		found = append(found, all[slices.IndexFunc(all, func(f reflect.StructField) bool { return jsonName(f) == name })])
+		found = append(found,
+			all[slices.IndexFunc(all, func(f reflect.StructField) bool { return jsonName(f) == name })])
 	}
 	return found
 }
@@ -212,7 +222,8 @@ func (p *page) field(f reflect.StructField, path string) string {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		t = t.Elem()
 	}
-	if t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[api.Job]().PkgPath() && t != reflect.TypeFor[api.Time]() && t != reflect.TypeFor[api.Each]() {
+	if t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[api.Job]().PkgPath() &&
+		t != reflect.TypeFor[api.Time]() && t != reflect.TypeFor[api.Each]() {
 		rows := ""
 		if t.NumField() > 0 && f.Type.Kind() == reflect.Slice {
 			path += "[]"
@@ -249,11 +260,16 @@ func options(sets []*orrery.OptionSet) string {
 			text += " This release does not implement it, but accepts definitions that use it."
 		}
 		if set.Plugin {
-			text += fmt.Sprintf(" It is the [plugin](plugins.md) `orrery-executor-%s`, which comes with the packages and archives.", set.Name)
+			text += fmt.Sprintf(
+				" It is the [plugin](plugins.md) `orrery-executor-%s`, which comes with the packages and archives.",
+				set.Name,
+			)
 		}
 		text += "\n\n| option | meaning | type | default |\n|---|---|---|---|\n"
 		for _, o := range set.Options {
-			name, fallback, form := "`"+o.Name+"`", "", o.Form()
+			fallback := ""
+			form := o.Form()
+			name := "`" + o.Name + "`"
 			if o.Required {
 				name += ", required"
 			}

@@ -19,7 +19,8 @@ type Params map[string]Param
 
 var _ yaml.Ordered = Params(nil)
 
-// SetOrder numbers the parameters. Sorted names need no numbers, so such a job equals the one that an older release stored.
+// SetOrder numbers the parameters. Sorted names need no numbers, so such a job equals the one that an
+// older release stored.
 func (ps Params) SetOrder(names []string) {
 	sorted := slices.IsSorted(names)
 	for i, name := range names {
@@ -34,7 +35,9 @@ func (ps Params) MarshalJSON() ([]byte, error) {
 	if ps == nil {
 		return []byte("null"), nil
 	}
-	byPosition := func(a, b string) int { return cmp.Or(cmp.Compare(ps[a].Position, ps[b].Position), cmp.Compare(a, b)) }
+	byPosition := func(a, b string) int {
+		return cmp.Or(cmp.Compare(ps[a].Position, ps[b].Position), cmp.Compare(a, b))
+	}
 	var fields Fields
 	for _, name := range slices.SortedFunc(maps.Keys(ps), byPosition) {
 		fields = append(fields, Field{name, ps[name]})
@@ -67,7 +70,14 @@ type Param struct {
 }
 
 func (c *conversion) param(name string, p Param) orrery.Param {
-	w := orrery.Param{Choices: p.Choices, Default: (*string)(p.Default), From: p.From, Secret: p.Secret, About: p.About, Position: p.Position}
+	w := orrery.Param{
+		Choices:  p.Choices,
+		Default:  (*string)(p.Default),
+		From:     p.From,
+		Secret:   p.Secret,
+		About:    p.About,
+		Position: p.Position,
+	}
 	if w.Type.UnmarshalText([]byte(p.Type)) != nil {
 		c.fail(check.Valuef("params."+name+".type", "%q: expected text, number, boolean or date", p.Type))
 	}
@@ -81,7 +91,16 @@ func (c *conversion) param(name string, p Param) orrery.Param {
 }
 
 func fromParam(_ string, w orrery.Param) Param {
-	return Param{Type: enumName(w.Type), Choices: w.Choices, Default: (*Scalar)(w.Default), From: w.From, Secret: w.Secret, Slash: enumName(w.Slash), About: w.About, Position: w.Position}
+	return Param{
+		Type:     enumName(w.Type),
+		Choices:  w.Choices,
+		Default:  (*Scalar)(w.Default),
+		From:     w.From,
+		Secret:   w.Secret,
+		Slash:    enumName(w.Slash),
+		About:    w.About,
+		Position: w.Position,
+	}
 }
 
 // Value is the value of a parameter in a run.
@@ -97,7 +116,14 @@ type Value struct {
 // FromValues converts values and masks the secret ones.
 func FromValues(values []*orrerypb.Value) (all []Value) {
 	for _, v := range values {
-		value := Value{v.GetName(), v.GetValue(), v.GetSecret(), cmp.Or(v.GetSource(), string(orrery.SourceGiven)), v.GetJob(), FormatID(v.GetExecution())}
+		value := Value{
+			v.GetName(),
+			v.GetValue(),
+			v.GetSecret(),
+			cmp.Or(v.GetSource(), string(orrery.SourceGiven)),
+			v.GetJob(),
+			FormatID(v.GetExecution()),
+		}
 		if value.Secret {
 			value.Text = orrery.Redacted
 		}

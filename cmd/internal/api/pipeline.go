@@ -20,9 +20,16 @@ func toPipelines(all []Pipeline) (converted []orrery.Pipeline, invalid error) {
 	for i, p := range all {
 		role, err := orrery.ParseRole(p.Role)
 		if p.Role != "" && (err != nil || role < orrery.RoleRead) {
-			return nil, check.Fieldf("pipelines", "entry %d: role %s: expected read, run, write or admin", i+1, check.Quote(p.Role))
+			return nil, check.Fieldf("pipelines", "entry %d: role %s: expected read, run, write or admin",
+				i+1, check.Quote(p.Role))
 		}
-		converted = append(converted, orrery.Pipeline{Name: p.Name, Issuer: p.Issuer, Audience: p.Audience, Claims: p.Claims, Role: role})
+		converted = append(converted, orrery.Pipeline{
+			Name:     p.Name,
+			Issuer:   p.Issuer,
+			Audience: p.Audience,
+			Claims:   p.Claims,
+			Role:     role,
+		})
 	}
 	return converted, nil
 }

@@ -65,10 +65,11 @@ func ProgressOf(r *orrerypb.ExecutionRecord) *Progress {
 	return p
 }
 
-// hasFailed reports whether a slot counts as failed in a [Progress]. One that a deadline has kept from starting does not.
+// hasFailed reports whether a slot counts as failed in a [Progress]. One that a deadline has kept from
+// starting does not.
 func hasFailed(s *orrerypb.SlotRecord) bool {
 	outcome := orrery.Outcome(s.GetOutcome())
-	return outcome == orrery.OutcomeLost || outcome == orrery.OutcomeFailed && s.GetN() > 0
+	return outcome == orrery.OutcomeLost || (outcome == orrery.OutcomeFailed && s.GetN() > 0)
 }
 
 func (p *Progress) describe() string {
@@ -82,7 +83,13 @@ func (p *Progress) describe() string {
 	for _, count := range []struct {
 		n     int
 		state string
-	}{{p.Failed, "failed"}, {p.Cancelled, "cancelled"}, {p.NotStarted, "not started"}, {p.Running, "running"}, {p.Waiting, "waiting"}} {
+	}{
+		{p.Failed, "failed"},
+		{p.Cancelled, "cancelled"},
+		{p.NotStarted, "not started"},
+		{p.Running, "running"},
+		{p.Waiting, "waiting"},
+	} {
 		if count.n > 0 {
 			counts += fmt.Sprintf(", %d %s", count.n, count.state)
 		}
@@ -135,9 +142,11 @@ func (x *Execution) setUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRe
 	case p.GetHeld() != "":
 		x.setHold(gate.Wait(p.GetHeld()), p.GetHeldBy())
 	case orrery.State(s.GetState()) == orrery.StateQueued:
-		x.Wait, x.WaitsFor = waitTurn, "it waits for its turn"
+		x.Wait = waitTurn
+		x.WaitsFor = "it waits for its turn"
 	case p.GetItems():
-		x.Wait, x.WaitsFor = string(gate.ForMember), "it waits for a free member or resources"
+		x.Wait = string(gate.ForMember)
+		x.WaitsFor = "it waits for a free member or resources"
 	}
 }
 
@@ -149,7 +158,8 @@ const (
 
 // ItemName returns the text of a slot's item or, if members take turns, the member. It is "" only without items.
 func ItemName(r *orrerypb.ExecutionRecord, slot int) string {
-	switch s := r.GetSlots()[slot]; {
+	s := r.GetSlots()[slot]
+	switch {
 	case !HasItems(r):
 		return ""
 	case r.GetProgress().GetItems():

@@ -32,7 +32,8 @@ func (c *conversion) quotas(written map[string]Amount) (all map[orrery.Quota]int
 	for _, name := range slices.Sorted(maps.Keys(written)) {
 		n, err := strconv.ParseInt(strings.TrimSpace(string(written[name])), 10, 64)
 		if err != nil {
-			c.fail(check.Valuef("quotas."+check.Shorten(name), "%s: expected a whole number; leave it out for no limit", check.Quote(string(written[name]))))
+			c.fail(check.Valuef("quotas."+check.Shorten(name), "%s: expected a whole number; leave it out for no limit",
+				check.Quote(string(written[name]))))
 			continue
 		}
 		if all == nil {

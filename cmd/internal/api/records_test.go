@@ -21,10 +21,20 @@ import (
 func TestRecordsReachClients(t *testing.T) {
 	const path = "testdata/records.json"
 	shown := map[string]any{
-		"audit": api.FromAudit(full(&orrerypb.AuditRecord{})), "secret": api.FromSecret(full(&orrerypb.SecretView{})), "secret, unused": api.FromSecret(&orrerypb.SecretView{}),
-		"event": api.FromEvent(full(&orrerypb.Event{})), "event without an attempt": api.FromEvent(&orrerypb.Event{Execution: 7}), "event, empty": api.FromEvent(&orrerypb.Event{}),
-		"job": api.FromView(full(&orrerypb.JobView{})), "job, redacted": api.FromViewRedacted(full(&orrerypb.JobView{})),
-		"now": api.NowOf(full(&orrerypb.JobView{}), full(&orrerypb.JobRuns{})), "runs without all times": api.FromRuns([]*orrerypb.Run{{Id: 7, StartedNs: 1e9}, {Id: 8, ClosedNs: 1e9}, {Id: 9, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed)}}),
+		"audit":                    api.FromAudit(full(&orrerypb.AuditRecord{})),
+		"secret":                   api.FromSecret(full(&orrerypb.SecretView{})),
+		"secret, unused":           api.FromSecret(&orrerypb.SecretView{}),
+		"event":                    api.FromEvent(full(&orrerypb.Event{})),
+		"event without an attempt": api.FromEvent(&orrerypb.Event{Execution: 7}),
+		"event, empty":             api.FromEvent(&orrerypb.Event{}),
+		"job":                      api.FromView(full(&orrerypb.JobView{})),
+		"job, redacted":            api.FromViewRedacted(full(&orrerypb.JobView{})),
+		"now":                      api.NowOf(full(&orrerypb.JobView{}), full(&orrerypb.JobRuns{})),
+		"runs without all times": api.FromRuns([]*orrerypb.Run{
+			{Id: 7, StartedNs: 1e9},
+			{Id: 8, ClosedNs: 1e9},
+			{Id: 9, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed)},
+		}),
 	}
 	shown["job, empty"] = api.FromView(&orrerypb.JobView{})
 	for status := actors.MemberAlive; status <= actors.MemberLeft; status++ {
@@ -33,18 +43,22 @@ func TestRecordsReachClients(t *testing.T) {
 		shown[fmt.Sprintf("member status %d", status)] = fmt.Sprint(m.Status, " ", m.StatusText)
 	}
 	for outcome := orrery.OutcomeSucceeded; outcome <= orrery.OutcomeSkipped; outcome++ {
-		shown["status of a job that last "+outcome.String()] = api.FromView(&orrerypb.JobView{State: &orrerypb.JobState{LastOutcome: uint32(outcome)}}).Status
+		shown["status of a job that last "+outcome.String()] = api.FromView(&orrerypb.JobView{
+			State: &orrerypb.JobState{LastOutcome: uint32(outcome)},
+		}).Status
 	}
 	for _, state := range []orrery.State{orrery.StateBackoff, orrery.StateCancelling, orrery.StateClosed} {
 		r := full(&orrerypb.ExecutionRecord{})
-		r.State, r.Slots[0].State = uint32(state), uint32(state)
+		r.State = uint32(state)
+		r.Slots[0].State = uint32(state)
 		if state == orrery.StateCancelling {
 			r.Slots[0].Attempts[0] = &orrerypb.AttemptRecord{N: 1, AssignedNs: 7e9}
 		}
 		shown["execution, "+state.String()] = api.FromExecution(r)
 	}
 	waits := full(&orrerypb.ExecutionRecord{})
-	waits.State, waits.Slots = uint32(orrery.StateQueued), nil
+	waits.State = uint32(orrery.StateQueued)
+	waits.Slots = nil
 	shown["execution that waits for other jobs"] = api.FromExecution(waits)
 	waits.WaitsFor = nil
 	shown["execution that waits for a member"] = api.FromExecution(waits)
@@ -73,7 +87,8 @@ func TestRecordsReachClients(t *testing.T) {
 
 func TestCountsAreAdded(t *testing.T) {
 	got := api.DigestCounts{1, 2, 3, 4, 5}
-	if got.Add(api.DigestCounts{10, 20, 30, 40, 50}); got != (api.DigestCounts{11, 22, 33, 44, 55}) {
+	got.Add(api.DigestCounts{10, 20, 30, 40, 50})
+	if got != (api.DigestCounts{11, 22, 33, 44, 55}) {
 		t.Errorf("%+v", got)
 	}
 }

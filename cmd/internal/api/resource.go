@@ -37,8 +37,10 @@ func (c *conversion) amount(field string, a Amount) int64 {
 }
 
 func (c *conversion) use(resource string, a Amount) int64 {
-	if counted := resource == orrery.ResourceCPU || resource == orrery.ResourceSlots; counted && !check.IsNumber(strings.Trim(string(a), " +")) {
-		c.fail(check.Valuef("uses."+resource, "%s: expected a whole number such as 1, without a unit", check.Quote(string(a))))
+	counted := resource == orrery.ResourceCPU || resource == orrery.ResourceSlots
+	if counted && !check.IsNumber(strings.Trim(string(a), " +")) {
+		c.fail(check.Valuef("uses."+resource, "%s: expected a whole number such as 1, without a unit",
+			check.Quote(string(a))))
 		return 1
 	}
 	return c.amount("uses."+resource, a)

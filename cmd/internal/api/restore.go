@@ -33,11 +33,24 @@ const maxMissedJobs = 10_000
 
 // FromRestoration converts the store's report on a restore to its JSON form.
 func FromRestoration(r store.Restoration) RestorePlan {
-	plan := RestorePlan{SchedulePaused: r.Pauses.Schedule, WritesPaused: r.Pauses.Writes, Jobs: len(r.Missed), Missed: []MissedJob{}, Tokens: r.Tokens, Workers: r.Workers}
+	plan := RestorePlan{
+		SchedulePaused: r.Pauses.Schedule,
+		WritesPaused:   r.Pauses.Writes,
+		Jobs:           len(r.Missed),
+		Missed:         []MissedJob{},
+		Tokens:         r.Tokens,
+		Workers:        r.Workers,
+	}
 	for _, m := range r.Missed {
 		plan.Runs += m.Runs
 		if len(plan.Missed) < maxMissedJobs {
-			plan.Missed = append(plan.Missed, MissedJob{Job: m.Job, From: m.From.UTC(), To: m.To.UTC(), Open: m.Open, Runs: m.Runs})
+			plan.Missed = append(plan.Missed, MissedJob{
+				Job:  m.Job,
+				From: m.From.UTC(),
+				To:   m.To.UTC(),
+				Open: m.Open,
+				Runs: m.Runs,
+			})
 		}
 	}
 	return plan

@@ -20,17 +20,19 @@ func WithKeptRules(job, stored orrery.Job, cfg orrery.ClusterConfig) orrery.Job 
 	before.Params, after.Params = WithoutOrder(stored.Params), WithoutOrder(job.Params)
 	changes := func(field string) bool { return !slices.Contains(noChange, field) }
 	if !slices.ContainsFunc(Differing(WithExplicitDefaults(before, cfg), WithExplicitDefaults(after, cfg)), changes) {
-		job.Rules, job.Former = stored.Rules, stored.Former
+		job.Rules = stored.Rules
+		job.Former = stored.Former
 	}
 	return job
 }
 
-// WithExplicitDefaults returns a job with its defaults filled in, but with its executor options as written, since compat: dkron
-// would translate them. So is its history: no number keeps as much as the default.
+// WithExplicitDefaults returns a job with its defaults filled in, but with its executor options as written, since
+// compat: dkron would translate them. So is its history: no number keeps as much as the default.
 func WithExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) Job {
 	options, history := job.ExecutorConfig, job.History
 	job = job.WithDefaults(cfg)
-	job.ExecutorConfig, job.History = options, history
+	job.ExecutorConfig = options
+	job.History = history
 	return FromDomain(job)
 }
 

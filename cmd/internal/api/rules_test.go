@@ -7,9 +7,16 @@ import (
 )
 
 func TestWhichEditsKeepTheRules(t *testing.T) {
-	file := orrery.Job{Name: "pay", Schedule: "0 2 LW * *", ForDate: orrery.ForPrevious, Days: orrery.Days{Except: []string{"01-01"}}, Executor: "shell"}
+	file := orrery.Job{
+		Name:     "pay",
+		Schedule: "0 2 LW * *",
+		ForDate:  orrery.ForPrevious,
+		Days:     orrery.Days{Except: []string{"01-01"}},
+		Executor: "shell",
+	}
 	stored := file.WithDefaults(orrery.ClusterConfig{})
-	stored.Rules, stored.History = 6, 0
+	stored.Rules = 6
+	stored.History = 0
 	for name, c := range map[string]struct {
 		edit func(*orrery.Job)
 		want orrery.Rules

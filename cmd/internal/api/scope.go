@@ -16,7 +16,8 @@ const labelScopeField = "orrery/scope-field"
 
 // SetScope sets the scope of a job, and where the job shows it.
 func SetScope(w *orrery.Job, scope string, inMetadata bool) {
-	if w.Metadata = withLabel(w.Metadata, ScopeKey, scope); !inMetadata {
+	w.Metadata = withLabel(w.Metadata, ScopeKey, scope)
+	if !inMetadata {
 		w.Labels = withLabel(w.Labels, labelScopeField, "")
 	}
 }
@@ -31,7 +32,7 @@ func HasScopeInMetadata(labels map[string]string) bool {
 // scope stores the field scope in the job.
 func (c *conversion) scope(w *orrery.Job, scope string) {
 	switch other, both := w.Metadata[ScopeKey]; {
-	case scope == "" || both && other == scope:
+	case scope == "" || (both && other == scope):
 	case both:
 		c.fail(check.At(check.Invalidf("scope and metadata[%s] disagree: set only one of them", ScopeKey), "scope"))
 	default:
@@ -42,8 +43,10 @@ func (c *conversion) scope(w *orrery.Job, scope string) {
 // takeScope is the inverse of [conversion.scope].
 func (j *Job) takeScope() {
 	if _, inField := j.takeLabel(labelScopeField); inField && j.Metadata[ScopeKey] != "" {
-		j.Scope, j.Metadata = j.Metadata[ScopeKey], maps.Clone(j.Metadata)
-		if delete(j.Metadata, ScopeKey); len(j.Metadata) == 0 {
+		j.Scope = j.Metadata[ScopeKey]
+		j.Metadata = maps.Clone(j.Metadata)
+		delete(j.Metadata, ScopeKey)
+		if len(j.Metadata) == 0 {
 			j.Metadata = nil
 		}
 	}
@@ -60,17 +63,30 @@ func (j *Job) InScope() string {
 // ToScope is like ToPause, for a scope.
 func (n Named) ToScope() (orrery.Scope, error) {
 	s := orrery.Scope{
-		Name: n.Scope, Description: n.Description, Members: n.Members, RunAs: n.RunAs, Secrets: n.Secrets, Notify: n.Notify, OwnerEmail: n.OwnerEmail,
-		Roles: map[orrery.Role][]string{orrery.RoleAdmin: n.Admin, orrery.RoleWrite: n.Write, orrery.RoleRun: n.Run, orrery.RoleRead: n.Read},
+		Name:        n.Scope,
+		Description: n.Description,
+		Members:     n.Members,
+		RunAs:       n.RunAs,
+		Secrets:     n.Secrets,
+		Notify:      n.Notify,
+		OwnerEmail:  n.OwnerEmail,
+		Roles: map[orrery.Role][]string{
+			orrery.RoleAdmin: n.Admin,
+			orrery.RoleWrite: n.Write,
+			orrery.RoleRun:   n.Run,
+			orrery.RoleRead:  n.Read,
+		},
 	}
 	c := conversion{}
 	s.Quotas = c.quotas(n.Quotas)
 	var err error
 	s.ReadTokens = n.ReadTokens
-	if s.Pipelines, err = toPipelines(n.Pipelines); err != nil {
+	s.Pipelines, err = toPipelines(n.Pipelines)
+	if err != nil {
 		return s, err
 	}
-	if s.NotifyWhen, err = orrery.ParseNews(n.NotifyWhen); err != nil {
+	s.NotifyWhen, err = orrery.ParseNews(n.NotifyWhen)
+	if err != nil {
 		return s, check.OfValue("notify_when", err)
 	}
 	return s, cmp.Or(c.errs...)
@@ -79,10 +95,21 @@ func (n Named) ToScope() (orrery.Scope, error) {
 // FromScope is the inverse of [Named.ToScope].
 func FromScope(s orrery.Scope) Named {
 	return Named{
-		Scope: s.Name, Description: s.Description, Members: s.Members, RunAs: s.RunAs, Secrets: s.Secrets, Quotas: fromQuotas(s.Quotas),
-		Admin: s.Roles[orrery.RoleAdmin], Write: s.Roles[orrery.RoleWrite], Run: s.Roles[orrery.RoleRun], Read: s.Roles[orrery.RoleRead],
-		Pipelines: fromPipelines(s.Pipelines), ReadTokens: s.ReadTokens,
-		Notify: s.Notify, NotifyWhen: s.NotifyWhen.Names(), OwnerEmail: s.OwnerEmail,
+		Scope:       s.Name,
+		Description: s.Description,
+		Members:     s.Members,
+		RunAs:       s.RunAs,
+		Secrets:     s.Secrets,
+		Quotas:      fromQuotas(s.Quotas),
+		Admin:       s.Roles[orrery.RoleAdmin],
+		Write:       s.Roles[orrery.RoleWrite],
+		Run:         s.Roles[orrery.RoleRun],
+		Read:        s.Roles[orrery.RoleRead],
+		Pipelines:   fromPipelines(s.Pipelines),
+		ReadTokens:  s.ReadTokens,
+		Notify:      s.Notify,
+		NotifyWhen:  s.NotifyWhen.Names(),
+		OwnerEmail:  s.OwnerEmail,
 	}
 }
 

@@ -20,8 +20,14 @@ type Secret struct {
 // FromSecret converts a secret to its JSON form.
 func FromSecret(s *orrerypb.SecretView) Secret {
 	return Secret{
-		Name: s.GetName(), Scope: s.GetScope(), Admin: s.GetAdmin(), SetAt: Time{wire.Time(s.GetSetNs())}, SetBy: s.GetAuthor().GetWho(),
-		Jobs: append([]string{}, s.GetJobs()...), JobCount: s.GetUses(), Notifies: s.GetNotifies(),
+		Name:     s.GetName(),
+		Scope:    s.GetScope(),
+		Admin:    s.GetAdmin(),
+		SetAt:    Time{wire.Time(s.GetSetNs())},
+		SetBy:    s.GetAuthor().GetWho(),
+		Jobs:     append([]string{}, s.GetJobs()...),
+		JobCount: s.GetUses(),
+		Notifies: s.GetNotifies(),
 	}
 }
 

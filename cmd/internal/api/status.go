@@ -125,12 +125,14 @@ func (s *Status) ProblemOf(kind, format string, args ...any) {
 
 // AttentionProblem is like ProblemOf, for a sentence that repeats Attention.
 func (s *Status) AttentionProblem(kind, format string, args ...any) {
-	s.Problems, s.ProblemKinds = append(s.Problems, fmt.Sprintf(format, args...)), append(s.ProblemKinds, kind)
+	s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
+	s.ProblemKinds = append(s.ProblemKinds, kind)
 }
 
 // WorstProblem is like Problem, but puts it first.
 func (s *Status) WorstProblem(format string, args ...any) {
-	s.Problems, s.ProblemKinds = slices.Insert(s.Problems, 0, fmt.Sprintf(format, args...)), slices.Insert(s.ProblemKinds, 0, KindCluster)
+	s.Problems, s.ProblemKinds = slices.Insert(s.Problems, 0, fmt.Sprintf(format, args...)),
+		slices.Insert(s.ProblemKinds, 0, KindCluster)
 	s.OtherProblems = slices.Insert(s.OtherProblems, 0, s.Problems[0])
 }
 
@@ -257,14 +259,32 @@ type Event struct {
 // FromEvent converts an event to its JSON form.
 func FromEvent(w *orrerypb.Event) Event {
 	e := Event{
-		Index: w.GetIndex(), At: wire.Time(w.GetAtNs()), Kind: w.GetKind(), JobName: w.GetJob(), Scope: w.GetScope(), Version: w.GetVersion(),
-		Execution: FormatID(w.GetExecution()), NodeName: w.GetMember(), Reason: w.GetReason(),
-		Due: optionalTime(w.GetDueNs()), Next: optionalTime(w.GetNextNs()), SkippedTo: optionalTime(w.GetSkippedToNs()),
-		Parent: FormatID(w.GetParent()), Root: FormatID(w.GetRoot()), Late: w.GetLate(), For: Duration(w.GetForNs()), Count: w.GetCount(),
-		Notification: w.GetNotification(), Name: w.GetName(), Date: orrery.Date(w.GetDate()).String(), Backfill: FormatID(w.GetBackfill()),
+		Index:        w.GetIndex(),
+		At:           wire.Time(w.GetAtNs()),
+		Kind:         w.GetKind(),
+		JobName:      w.GetJob(),
+		Scope:        w.GetScope(),
+		Version:      w.GetVersion(),
+		Execution:    FormatID(w.GetExecution()),
+		NodeName:     w.GetMember(),
+		Reason:       w.GetReason(),
+		Due:          optionalTime(w.GetDueNs()),
+		Next:         optionalTime(w.GetNextNs()),
+		SkippedTo:    optionalTime(w.GetSkippedToNs()),
+		Parent:       FormatID(w.GetParent()),
+		Root:         FormatID(w.GetRoot()),
+		Late:         w.GetLate(),
+		For:          Duration(w.GetForNs()),
+		Count:        w.GetCount(),
+		Notification: w.GetNotification(),
+		Name:         w.GetName(),
+		Date:         orrery.Date(w.GetDate()).String(),
+		Backfill:     FormatID(w.GetBackfill()),
 	}
 	if a := w.GetAttempt(); a != nil {
-		e.Execution, e.Slot, e.Attempt = FormatID(a.GetExecution()), int(a.GetSlot()), int(a.GetN())
+		e.Execution = FormatID(a.GetExecution())
+		e.Slot = int(a.GetSlot())
+		e.Attempt = int(a.GetN())
 	}
 	if o := orrery.Outcome(w.GetOutcome()); o != orrery.OutcomeNone {
 		e.Outcome = o.String()

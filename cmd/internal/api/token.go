@@ -35,12 +35,19 @@ type Token struct {
 // FromToken converts a token to its JSON form.
 func FromToken(w *orrerypb.TokenRecord) Token {
 	t := Token{
-		ID: FormatID(w.GetId()), Name: w.GetName(), Scope: w.GetScope(), Groups: w.GetGroups(), By: w.GetAuthor().GetWho(), Person: w.GetAuthor().GetPerson(),
-		CreatedAt: wire.Time(w.GetCreatedNs()), ExpiresAt: wire.Time(w.GetExpiresNs()),
+		ID:        FormatID(w.GetId()),
+		Name:      w.GetName(),
+		Scope:     w.GetScope(),
+		Groups:    w.GetGroups(),
+		By:        w.GetAuthor().GetWho(),
+		Person:    w.GetAuthor().GetPerson(),
+		CreatedAt: wire.Time(w.GetCreatedNs()),
+		ExpiresAt: wire.Time(w.GetExpiresNs()),
 	}
 	switch {
 	case w.GetWorker():
-		t.Role, t.Tags = RoleWorker, w.GetTags()
+		t.Role = RoleWorker
+		t.Tags = w.GetTags()
 	case w.GetProxy():
 		t.Role = RoleProxy
 	case w.GetRole() != 0:

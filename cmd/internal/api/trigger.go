@@ -27,12 +27,16 @@ func (c *conversion) triggers(all []Trigger) (w []orrery.Trigger) {
 			orrery.ExecutorKafka: t.Kafka, orrery.ExecutorNATS: t.NATS, orrery.ExecutorRabbitMQ: t.RabbitMQ,
 		} {
 			options = maps.Clone(options)
-			if maps.DeleteFunc(options, func(_, value string) bool { return value == "" }); len(options) > 0 {
+			maps.DeleteFunc(options, func(_, value string) bool { return value == "" })
+			if len(options) > 0 {
 				kinds = append(kinds, orrery.Trigger{Kind: kind, Options: options})
 			}
 		}
 		if len(kinds) != 1 {
-			c.fail(check.Fieldf("triggers", "expected one of call, file, kafka, nats and rabbitmq in each entry; only file has settle and min_size"))
+			c.fail(check.Fieldf(
+				"triggers",
+				"expected one of call, file, kafka, nats and rabbitmq in each entry; only file has settle and min_size",
+			))
 			continue
 		}
 		w = append(w, kinds[0])
@@ -45,8 +49,13 @@ func fromTriggers(w []orrery.Trigger) (all []Trigger) {
 		of := map[string]Options{t.Kind: t.Options}
 		file := of[orrery.TriggerFile]
 		all = append(all, Trigger{
-			Call: of[orrery.TriggerCall][orrery.TriggerCall], File: file[orrery.TriggerFile], Settle: Scalar(file["settle"]), MinSize: Scalar(file["min_size"]),
-			Kafka: of[orrery.ExecutorKafka], NATS: of[orrery.ExecutorNATS], RabbitMQ: of[orrery.ExecutorRabbitMQ],
+			Call:     of[orrery.TriggerCall][orrery.TriggerCall],
+			File:     file[orrery.TriggerFile],
+			Settle:   Scalar(file["settle"]),
+			MinSize:  Scalar(file["min_size"]),
+			Kafka:    of[orrery.ExecutorKafka],
+			NATS:     of[orrery.ExecutorNATS],
+			RabbitMQ: of[orrery.ExecutorRabbitMQ],
 		})
 	}
 	return all

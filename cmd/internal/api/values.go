@@ -29,7 +29,9 @@ var zonedLayouts = []string{
 }
 
 // localLayouts are the layouts without an offset. The first is used for encoding.
-var localLayouts = []string{"2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", time.DateOnly}
+var localLayouts = []string{
+	"2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", time.DateOnly,
+}
 
 // unzoned marks a time without an offset. Unless [Time.In] is used, it counts as UTC.
 var unzoned = time.FixedZone("by the clock", 0)
@@ -120,7 +122,8 @@ func (d *Duration) UnmarshalText(text []byte) error {
 func (d *Duration) UnmarshalJSON(data []byte) error {
 	var text string
 	if err := json.Unmarshal(data, &text); err != nil {
-		return orrery.Invalidf("%s: expected a duration in quotes, such as \"90s\", \"10m\" or \"1h30m\"", excerpt(data))
+		return orrery.Invalidf("%s: expected a duration in quotes, such as \"90s\", \"10m\" or \"1h30m\"",
+			excerpt(data))
 	}
 	return d.UnmarshalText([]byte(text))
 }
@@ -183,7 +186,8 @@ func (n *CountOrDefault) UnmarshalText(text []byte) error {
 	if !ok || read <= int64(explicitZero) || read > math.MaxInt32 {
 		return orrery.Invalidf("%q: expected a whole number", text)
 	}
-	if *n = CountOrDefault(read); read == 0 {
+	*n = CountOrDefault(read)
+	if read == 0 {
 		*n = explicitZero
 	}
 	return nil
@@ -222,7 +226,8 @@ func (w *Words) UnmarshalJSON(data []byte) error {
 	var value any
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
-	if *w = nil; d.Decode(&value) != nil || value == "" || !w.add(value) {
+	*w = nil
+	if d.Decode(&value) != nil || value == "" || !w.add(value) {
 		return orrery.Invalidf("%s: expected a string or a list of strings", excerpt(data))
 	}
 	return nil
@@ -274,9 +279,11 @@ func (o *Options) convert(values map[string]any) error {
 		if err != nil {
 			return orrery.Invalidf("%s: %v", name, err)
 		}
-		if _, isList := values[name].([]any); isList && name == "command" && values["image"] != nil && values["shell"] == nil {
+		_, isList := values[name].([]any)
+		if isList && name == "command" && values["image"] != nil && values["shell"] == nil {
 			if operator, _ := orrery.NeedsShell(text); strings.HasSuffix(operator, "=") {
-				text = strings.Replace(text, "=", `\=`, 1) // a container's first argument, such as if=/dev/zero, is no assignment
+				// A container's first argument, such as if=/dev/zero, is no assignment.
+				text = strings.Replace(text, "=", `\=`, 1)
 			}
 		}
 		(*o)[name] = text

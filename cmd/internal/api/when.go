@@ -6,8 +6,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// ParseWhen parses a time, which is in zone unless it has an offset, or a duration from now. It returns the zero time for
-// anything else.
+// ParseWhen parses a time, which is in zone unless it has an offset, or a duration from now. It returns the zero time
+// for anything else.
 func ParseWhen(text string, now time.Time, zone *time.Location) time.Time {
 	if d, err := orrery.ParseDuration(text); err == nil && text != "" {
 		return now.Add(d)

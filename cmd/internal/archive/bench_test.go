@@ -48,7 +48,10 @@ func writeYear(b *testing.B, bucket archive.Bucket) {
 				}
 				id, at := uint64(day*24*runsPerHour+n+1), start.Add(time.Duration(n)*time.Hour/runsPerHour)
 				name := fmt.Sprintf("%02d.jsonl.gz", n/runsPerHour)
-				files[name] = append(files[name], ended(id, id, job, at, at, fmt.Sprintf("processed %d records in %d ms\n", id*7919%10000, id%977)))
+				files[name] = append(files[name], ended(id, id, job, at, at, fmt.Sprintf(
+					"processed %d records in %d ms\n",
+					id*7919%10000, id%977,
+				)))
 			}
 			if day == 364 {
 				last = files["23.jsonl.gz"][runsPerHour-1]
@@ -129,8 +132,11 @@ func BenchmarkAMonthOfAJob(b *testing.B) {
 		q    archive.Query
 		want int
 	}{
-		{"daily", month(50, "daily"), 31}, {"hourly", month(50, "hourly-2000"), 50}, {"minutely", month(50, "minutely"), 50},
-		{"hourly-whole", month(1000, "hourly-2000"), 31 * 24}, {"all-jobs", month(50), 50},
+		{"daily", month(50, "daily"), 31},
+		{"hourly", month(50, "hourly-2000"), 50},
+		{"minutely", month(50, "minutely"), 50},
+		{"hourly-whole", month(1000, "hourly-2000"), 31 * 24},
+		{"all-jobs", month(50), 50},
 		{"by-id", archive.Query{MinID: id, Before: id + 1, Limit: 1}, 1},
 	} {
 		for _, delay := range []time.Duration{0, 20 * time.Millisecond} {

@@ -60,7 +60,8 @@ func Open(l Location, n network.Network) (Bucket, error) {
 	return newS3(p, n)
 }
 
-// Below returns the part of a bucket that is in one folder, such as that of a cluster. The name has no slash at its end.
+// Below returns the part of a bucket that is in one folder, such as that of a cluster. The name has no slash
+// at its end.
 func Below(b Bucket, name string) Bucket { return below{b, name + "/"} }
 
 type below struct {

@@ -48,7 +48,9 @@ func wantError(t *testing.T, err error, code orrery.Code, text string) {
 func conform(t *testing.T, all archive.Bucket) {
 	ctx, b := t.Context(), archive.Below(all, "c1")
 	const odd = "a/zürich +1=%20&:.gz"
-	for _, o := range [][2]string{{"a/b/c", "deep"}, {odd, "first"}, {odd, "second"}, {"a/empty", ""}, {"ab", "beside"}} {
+	for _, o := range [][2]string{
+		{"a/b/c", "deep"}, {odd, "first"}, {odd, "second"}, {"a/empty", ""}, {"ab", "beside"},
+	} {
 		put(t, b, o[0], o[1])
 	}
 	if data, err := archive.Read(ctx, all, "c1/"+odd, 6); string(data) != "second" {
@@ -90,7 +92,9 @@ func TestAFolderIsABucket(t *testing.T) { conform(t, openFolder(t, t.TempDir()))
 func TestS3IsABucket(t *testing.T)      { conform(t, archivetest.Start(t).Bucket) }
 
 func TestCheckGivesTheCause(t *testing.T) {
-	s, denying, closed := archivetest.Start(t), archivetest.Start(t), archivetest.Start(t)
+	s := archivetest.Start(t)
+	denying := archivetest.Start(t)
+	closed := archivetest.Start(t)
 	denying.Refuse(http.StatusForbidden)
 	other := s.Location
 	other.URL = "s3://other"
@@ -156,7 +160,8 @@ func TestALocationIsValidated(t *testing.T) {
 		"expected at most 512":                {URL: "s3://bucket/" + strings.Repeat("a", 512)},
 	} {
 		err := l.Validate()
-		if wantError(t, err, orrery.Invalid, want); err != nil && strings.Contains(err.Error(), "hunter2") {
+		wantError(t, err, orrery.Invalid, want)
+		if err != nil && strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%v repeats the password", err)
 		}
 	}

@@ -23,11 +23,13 @@ func Check(ctx context.Context, b Bucket, member string) (written string, _ erro
 	case err != nil:
 		return "", err
 	case !same:
-		return "", orrery.Errorf(orrery.Unavailable, "the test object %s was accepted, but cannot be read back", checksFolder+member)
+		return "", orrery.Errorf(orrery.Unavailable, "the test object %s was accepted, but cannot be read back",
+			checksFolder+member)
 	}
 	all, err := b.List(ctx, checksFolder)
 	if err == nil && !slices.ContainsFunc(all, func(o Object) bool { return o.Name == member }) {
-		err = orrery.Errorf(orrery.Unavailable, "the test object %s was written, but is not listed", checksFolder+member)
+		err = orrery.Errorf(orrery.Unavailable, "the test object %s was written, but is not listed",
+			checksFolder+member)
 	}
 	return written, err
 }

@@ -30,7 +30,8 @@ const (
 func newCredentialChain(transport http.RoundTripper) *credentialChain {
 	c := &credentialChain{sources: []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}}
 	role := &credentials.IAM{Client: &http.Client{Transport: transport, Timeout: roleTimeout}}
-	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")+os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") == "" {
+	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")+os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+
+		os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") == "" {
 		if strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
 			return c
 		}

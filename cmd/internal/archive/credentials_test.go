@@ -24,7 +24,11 @@ func setCredentials(t *testing.T, variables ...string) {
 		}
 	}
 	none := filepath.Join(t.TempDir(), "none")
-	for _, variable := range append([]string{"AWS_SHARED_CREDENTIALS_FILE=" + none, "AWS_CONFIG_FILE=" + none, "AWS_EC2_METADATA_DISABLED=true"}, variables...) {
+	for _, variable := range append([]string{
+		"AWS_SHARED_CREDENTIALS_FILE=" + none,
+		"AWS_CONFIG_FILE=" + none,
+		"AWS_EC2_METADATA_DISABLED=true",
+	}, variables...) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)
 	}
@@ -34,7 +38,8 @@ func TestCredentialsComeFromVariablesFilesOrARole(t *testing.T) {
 	var signed atomic.Value
 	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/role" {
-			fmt.Fprintf(w, `{"AccessKeyId":"role","SecretAccessKey":"s","Token":"t","Expiration":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339))
+			fmt.Fprintf(w, `{"AccessKeyId":"role","SecretAccessKey":"s","Token":"t","Expiration":%q}`,
+				time.Now().Add(time.Hour).Format(time.RFC3339))
 		} else if r.Method == http.MethodPut && strings.HasPrefix(r.URL.Path, "/history/") {
 			signed.Store(r.Header.Get("Authorization"))
 		} else {
@@ -43,19 +48,31 @@ func TestCredentialsComeFromVariablesFilesOrARole(t *testing.T) {
 	}))
 	defer mock.Close()
 	file := filepath.Join(t.TempDir(), "credentials")
-	if err := os.WriteFile(file, []byte("[default]\naws_access_key_id=file\naws_secret_access_key=s\n"), 0o600); err != nil {
+	err := os.WriteFile(file, []byte("[default]\naws_access_key_id=file\naws_secret_access_key=s\n"), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	putWith := func(variables ...string) error {
 		setCredentials(t, variables...)
-		return open(t, archive.Location{URL: "s3://history", Endpoint: mock.URL, Region: "eu"}).Put(t.Context(), "a", strings.NewReader("a"))
+		return open(t, archive.Location{URL: "s3://history", Endpoint: mock.URL, Region: "eu"}).
+			Put(t.Context(), "a", strings.NewReader("a"))
 	}
-	all := []string{"AWS_ACCESS_KEY_ID=variable", "AWS_SHARED_CREDENTIALS_FILE=" + file, "AWS_CONTAINER_CREDENTIALS_FULL_URI=" + mock.URL + "/role", "AWS_SECRET_ACCESS_KEY=s"}
+	all := []string{
+		"AWS_ACCESS_KEY_ID=variable",
+		"AWS_SHARED_CREDENTIALS_FILE=" + file,
+		"AWS_CONTAINER_CREDENTIALS_FULL_URI=" + mock.URL + "/role",
+		"AWS_SECRET_ACCESS_KEY=s",
+	}
 	for i, key := range []string{"variable", "file", "role"} {
-		if err := putWith(all[i:]...); err != nil || !strings.Contains(fmt.Sprint(signed.Load()), "Credential="+key+"/") {
+		err := putWith(all[i:]...)
+		if err != nil || !strings.Contains(fmt.Sprint(signed.Load()), "Credential="+key+"/") {
 			t.Errorf("%s: %v, signed by %v", key, err, signed.Load())
 		}
 	}
 	wantError(t, putWith(), orrery.Unavailable, "no credentials: set AWS_ACCESS_KEY_ID")
-	wantError(t, putWith("AWS_CONTAINER_CREDENTIALS_FULL_URI="+mock.URL+"/none"), orrery.Unavailable, "asking for a role: 404")
+	wantError(t,
+		putWith("AWS_CONTAINER_CREDENTIALS_FULL_URI="+mock.URL+"/none"),
+		orrery.Unavailable,
+		"asking for a role: 404",
+	)
 }

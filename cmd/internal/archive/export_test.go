@@ -15,7 +15,8 @@ func WriteDay(ctx context.Context, b Bucket, folder string, files map[string][]*
 		if err == nil {
 			err = b.Put(ctx, folder+name, bytes.NewReader(data))
 		}
-		if index[name] = entry; err != nil {
+		index[name] = entry
+		if err != nil {
 			return err
 		}
 	}

@@ -66,7 +66,9 @@ func encodeFile(rows []*orrerypb.ArchiveRow) ([]byte, fileEntry, error) {
 	})
 	var file, text bytes.Buffer
 	var entry fileEntry
-	packer, lines, first := gzip.NewWriter(&file), json.NewEncoder(&text), 0
+	packer := gzip.NewWriter(&file)
+	lines := json.NewEncoder(&text)
+	first := 0
 	lines.SetEscapeHTML(false)
 	for i, row := range rows {
 		if err := encodeRow(lines, row); err != nil {
@@ -149,7 +151,8 @@ func decodeBlock(from *bytes.Reader, needles [][]byte) (rows []*orrerypb.Archive
 			continue
 		}
 		row := new(orrerypb.ArchiveRow)
-		if u.record, err = base64.StdEncoding.AppendDecode(u.record[:0], rest[bytes.LastIndexByte(rest, '"')+1:]); err != nil || proto.Unmarshal(u.record, row) != nil {
+		u.record, err = base64.StdEncoding.AppendDecode(u.record[:0], rest[bytes.LastIndexByte(rest, '"')+1:])
+		if err != nil || proto.Unmarshal(u.record, row) != nil {
 			return nil, errNotRows
 		}
 		rows = append(rows, row)

@@ -96,7 +96,8 @@ func (f *folder) Put(ctx context.Context, name string, body io.ReadSeeker) error
 	}
 	lent := &lentReader{r: body}
 	defer lent.takeBack()
-	if _, err := interruptibly(ctx, f, func() (any, error) { return nil, f.write(f.path(name), lent) }, nil); err != nil {
+	_, err := interruptibly(ctx, f, func() (any, error) { return nil, f.write(f.path(name), lent) }, nil)
+	if err != nil {
 		return f.failure("write", name, err)
 	}
 	return nil
@@ -175,7 +176,13 @@ func (f *folder) GetRange(ctx context.Context, name string, offset, length int64
 	if err != nil {
 		return nil, f.failure("read", name, err)
 	}
-	return &folderFile{ctx: ctx, folder: f, name: name, file: file, part: io.NewSectionReader(file, offset, length)}, nil
+	return &folderFile{
+		ctx:    ctx,
+		folder: f,
+		name:   name,
+		file:   file,
+		part:   io.NewSectionReader(file, offset, length),
+	}, nil
 }
 
 // folderFile reads into its own buffer, which an abandoned call may still fill.

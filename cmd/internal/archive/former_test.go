@@ -33,7 +33,8 @@ func TestTheArchiveOfAReleaseIsReadWhole(t *testing.T) {
 	} {
 		p := search(t, b, c.query)
 		if !slices.Equal(idsOf(p.Rows), c.want) || p.Away != nil || len(p.Unreadable)+len(p.Gaps) > 0 {
-			t.Errorf("%s: got %v, want %v; missing: %v, %q, %v", name, idsOf(p.Rows), c.want, p.Away, p.Unreadable, p.Gaps)
+			t.Errorf("%s: got %v, want %v; missing: %v, %q, %v",
+				name, idsOf(p.Rows), c.want, p.Away, p.Unreadable, p.Gaps)
 		}
 	}
 

@@ -10,10 +10,12 @@ import (
 )
 
 const (
-	// answerTimeout is how long a reader waits for an answer to begin, and bodyTimeout for it to end: a person waits too.
+	// answerTimeout is how long a reader waits for an answer to begin, and bodyTimeout for it to end: a
+	// person waits too.
 	answerTimeout, bodyTimeout = 5 * time.Second, 20 * time.Second
 
-	// awayFor is how long reads fail at once after one got no answer, so that not every list waits for a hanging bucket.
+	// awayFor is how long reads fail at once after one got no answer, so that not every list waits for
+	// a hanging bucket.
 	awayFor = 15 * time.Second
 )
 
@@ -26,7 +28,9 @@ type impatient struct {
 var errNoAnswer = orrery.Errorf(orrery.Unavailable, "no answer within %v", answerTimeout)
 
 // ask calls do with a context that lasts until release is called, which the caller does unless there is an error.
-func ask[T any](ctx context.Context, b *impatient, do func(context.Context) (T, error)) (answer T, release func(), err error) {
+func ask[T any](
+	ctx context.Context, b *impatient, do func(context.Context) (T, error),
+) (answer T, release func(), err error) {
 	if at := b.timedOut.Load(); at != nil && time.Since(*at) < awayFor {
 		return answer, nil, errNoAnswer
 	}
@@ -48,11 +52,15 @@ func (b *impatient) Get(ctx context.Context, name string) (io.ReadCloser, error)
 }
 
 func (b *impatient) GetRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
-	return released(ask(ctx, b, func(ctx context.Context) (io.ReadCloser, error) { return b.Bucket.GetRange(ctx, name, offset, length) }))
+	return released(ask(ctx, b, func(ctx context.Context) (io.ReadCloser, error) {
+		return b.Bucket.GetRange(ctx, name, offset, length)
+	}))
 }
 
 func (b *impatient) List(ctx context.Context, folder string) ([]Object, error) {
-	listed, release, err := ask(ctx, b, func(ctx context.Context) ([]Object, error) { return b.Bucket.List(ctx, folder) })
+	listed, release, err := ask(ctx, b, func(ctx context.Context) ([]Object, error) {
+		return b.Bucket.List(ctx, folder)
+	})
 	if err == nil {
 		release()
 	}

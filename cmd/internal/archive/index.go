@@ -173,7 +173,8 @@ func loadDay(ctx context.Context, b Bucket, folder string, known map[string]file
 	if err != nil {
 		return d, err
 	}
-	if d.files, err = readIndex[fileEntry](ctx, b, folder+indexName); err != nil {
+	d.files, err = readIndex[fileEntry](ctx, b, folder+indexName)
+	if err != nil {
 		return d, err
 	}
 	for name, f := range d.files {
@@ -183,10 +184,12 @@ func loadDay(ctx context.Context, b Bucket, folder string, known map[string]file
 	}
 	d.damaged = map[string]error{}
 	for name, f := range known {
-		d.files[name], d.stale = f, true
+		d.files[name] = f
+		d.stale = true
 	}
 	for _, o := range listed {
-		if f, has := d.files[o.Name]; !strings.HasSuffix(o.Name, ".jsonl.gz") || has && f.Blocks[len(f.Blocks)-1].End == o.Size {
+		if f, has := d.files[o.Name]; !strings.HasSuffix(o.Name, ".jsonl.gz") ||
+			(has && f.Blocks[len(f.Blocks)-1].End == o.Size) {
 			continue
 		}
 		f, err := describeFile(ctx, b, folder+o.Name)
@@ -194,9 +197,11 @@ func loadDay(ctx context.Context, b Bucket, folder string, known map[string]file
 		case orrery.CodeOf(err) == orrery.Unavailable:
 			return d, err
 		case err == nil:
-			d.files[o.Name], d.stale = f, true
+			d.files[o.Name] = f
+			d.stale = true
 		case !has: // otherwise, the index knows more, and readers of the damaged blocks notice
-			if d.damaged[o.Name] = err; f.valid() {
+			d.damaged[o.Name] = err
+			if f.valid() {
 				d.files[o.Name] = f
 			}
 		}

@@ -52,7 +52,9 @@ func (l Location) parse() (place, error) {
 	case u.Scheme != "file":
 		return place{}, check.Entryf("url", l.URL, expected)
 	case u.Host != "" || !path.IsAbs(u.Path):
-		return place{}, check.Entryf("url", l.URL, "expected three slashes and an absolute path, as in file:///mnt/orrery")
+		return place{}, check.Entryf(
+			"url", l.URL, "expected three slashes and an absolute path, as in file:///mnt/orrery",
+		)
 	case l.Endpoint != "":
 		return place{}, check.Fieldf("endpoint", "a folder has none: leave it out, or use an s3:// address")
 	case l.Region != "":
@@ -86,7 +88,8 @@ func (l Location) parseS3(u *url.URL) (place, error) {
 	case e.Scheme != "http" && e.Scheme != "https", e.Hostname() == "", strings.Trim(e.Path, "/") != "":
 		return p, check.Entryf("endpoint", l.Endpoint, expected)
 	}
-	p.host, p.secure = e.Host, e.Scheme == "https"
+	p.host = e.Host
+	p.secure = e.Scheme == "https"
 	return p, nil
 }
 
@@ -97,7 +100,9 @@ func parseAddress(field, text, expected string) (*url.URL, error) {
 	case len(text) > maxAddress:
 		return nil, check.Fieldf(field, "%d bytes long: expected at most %d", len(text), maxAddress)
 	case strings.Contains(text, "@") && (err != nil || u.User != nil || u.Opaque != ""):
-		return nil, check.Fieldf(field, "must not hold credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY on each server")
+		return nil, check.Fieldf(
+			field, "must not hold credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY on each server",
+		)
 	case strings.ContainsAny(text, "?#"):
 		return nil, check.Fieldf(field, "must not have a query or a fragment: %s", expected)
 	case err != nil:

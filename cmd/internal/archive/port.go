@@ -37,7 +37,8 @@ func (p *Port) Open(l *orrerypb.ArchiveLocation) (Bucket, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.at, p.bucket = at, bucket
+		p.at = at
+		p.bucket = bucket
 	}
 	return p.bucket, nil
 }
@@ -52,9 +53,11 @@ func (p *Port) Write(w actors.WriteArchive) {
 	if p.abandon != nil {
 		p.abandon()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), actors.ArchiveTimeout*9/10) // so that the cause arrives in time
+	// End a little early, so that the cause arrives in time.
+	ctx, cancel := context.WithTimeout(context.Background(), actors.ArchiveTimeout*9/10)
 	former, ended := p.ended, make(chan struct{})
-	p.abandon, p.ended = cancel, ended
+	p.abandon = cancel
+	p.ended = ended
 	p.writes.Go(func() {
 		defer close(ended)
 		defer cancel()
@@ -76,7 +79,8 @@ func (p *Port) Write(w actors.WriteArchive) {
 // Close ends the write in progress, and ignores further ones.
 func (p *Port) Close() error {
 	p.mu.Lock()
-	if p.closed = true; p.abandon != nil {
+	p.closed = true
+	if p.abandon != nil {
 		p.abandon()
 	}
 	p.mu.Unlock()

@@ -23,7 +23,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
-// cephConfig is a cluster of one monitor and one disk in memory, on loopback and with as few placement groups as possible.
+// cephConfig is a cluster of one monitor and one disk in memory, on loopback and with as few placement
+// groups as possible.
 const cephConfig = `[global]
 fsid = 7a1c0e52-3b0d-4c57-9a55-0f6f3f1f7c11
 mon host = [v2:MONITOR]
@@ -62,9 +63,16 @@ func startRadosgw(t *testing.T) string {
 			longtest.Missing(t, "radosgw", "apt-get install radosgw ceph-mon ceph-osd")
 		}
 	}
-	dir, monitor, gateway := t.TempDir(), networktest.Address(t), networktest.Address(t)
+	dir := t.TempDir()
+	monitor := networktest.Address(t)
+	gateway := networktest.Address(t)
 	config := filepath.Join(dir, "ceph.conf")
-	if err := os.WriteFile(config, []byte(strings.NewReplacer("DIR", dir, "MONITOR", monitor, "GATEWAY", gateway).Replace(cephConfig)), 0o600); err != nil {
+	err := os.WriteFile(
+		config,
+		[]byte(strings.NewReplacer("DIR", dir, "MONITOR", monitor, "GATEWAY", gateway).Replace(cephConfig)),
+		0o600,
+	)
+	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // generous, for a busy machine
@@ -72,7 +80,9 @@ func startRadosgw(t *testing.T) string {
 	command := func(line string) *exec.Cmd {
 		words := strings.Fields(line)
 		cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-		cmd.Dir, cmd.Env, cmd.SysProcAttr = dir, append(os.Environ(), "CEPH_CONF="+config), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "CEPH_CONF="+config)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		return cmd
 	}
 	run := func(line string) {
@@ -83,13 +93,15 @@ func startRadosgw(t *testing.T) string {
 	start := func(line string) {
 		var out bytes.Buffer
 		cmd, ended := command(line), make(chan struct{})
-		cmd.Stdout, cmd.Stderr = &out, &out
+		cmd.Stdout = &out
+		cmd.Stderr = &out
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
 		go func() {
 			defer close(ended)
-			if err := cmd.Wait(); ctx.Err() == nil {
+			err := cmd.Wait()
+			if ctx.Err() == nil {
 				t.Errorf("%s has ended: %v\n%s", line, err, &out)
 				cancel()
 			}
@@ -107,7 +119,10 @@ func startRadosgw(t *testing.T) string {
 	run("ceph-osd --mkfs -i 0 --osd-uuid " + disk)
 	start("ceph-osd -f -i 0")
 	for _, user := range []string{"owner", "stranger"} {
-		run(fmt.Sprintf("radosgw-admin user create --uid %[1]s --display-name %[1]s --access-key %[1]s --secret-key %[1]s-secret", user))
+		run(fmt.Sprintf(
+			"radosgw-admin user create --uid %[1]s --display-name %[1]s --access-key %[1]s --secret-key %[1]s-secret",
+			user,
+		))
 	}
 	start("radosgw -f")
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
@@ -138,9 +153,15 @@ func TestRadosgwIsABucket_long(t *testing.T) {
 	b := as("owner", "owner-secret", "history")
 	conform(t, b)
 	long := strings.Repeat("fills a block ", 10_000)
-	write(t, b, ended(1, 1, "a", march, march, long), ended(2, 2, "b", march, march, long), ended(3, 3, "c", march, march, long))
+	write(t,
+		b,
+		ended(1, 1, "a", march, march, long),
+		ended(2, 2, "b", march, march, long),
+		ended(3, 3, "c", march, march, long),
+	)
 	write(t, b, ended(4, 4, "b", march, march.AddDate(0, 1, 0), ""))
-	if p := search(t, b, archive.Query{Jobs: []string{"b"}, Limit: 5}); !slices.Equal(idsOf(p.Rows), []uint64{4, 2}) || p.Warnings() != nil {
+	p := search(t, b, archive.Query{Jobs: []string{"b"}, Limit: 5})
+	if !slices.Equal(idsOf(p.Rows), []uint64{4, 2}) || p.Warnings() != nil {
 		t.Errorf("got %v and %q", idsOf(p.Rows), p.Warnings())
 	}
 	for cause, c := range map[string][3]string{

@@ -74,12 +74,14 @@ func (r *Reader) search(ctx context.Context, s *Search, written uint64) error {
 	}
 	var todo []source
 	for folder, sum := range o.days {
-		if s.addGaps(sum.Gaps...); s.q.overlaps(s.q.spanIn(sum)) {
+		s.addGaps(sum.Gaps...)
+		if s.q.overlaps(s.q.spanIn(sum)) {
 			todo = append(todo, source{name: folder, maxID: s.q.spanIn(sum).MaxID})
 		}
 	}
 	for folder, errs := range o.damaged {
-		if start := startOf(folder); start.AddDate(0, 0, 1).After(s.q.From) && (s.q.To.IsZero() || start.Before(s.q.To)) {
+		start := startOf(folder)
+		if start.AddDate(0, 0, 1).After(s.q.From) && (s.q.To.IsZero() || start.Before(s.q.To)) {
 			for _, err := range errs {
 				s.addUnreadable(err)
 			}
@@ -229,7 +231,8 @@ func (r *Reader) readFile(ctx context.Context, s *Search, name string, f *fileEn
 		}
 		end := min(b.End-from, int64(n))
 		rows, err := decodeBlock(bytes.NewReader(data[start:end]), needles)
-		if start = end; err != nil {
+		start = end
+		if err != nil {
 			s.addUnreadable(damaged(name, err))
 		}
 		for _, row := range rows {

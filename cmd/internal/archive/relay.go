@@ -37,8 +37,8 @@ type RelayConfig struct {
 }
 
 // NewRelay returns the cluster's archive as the servers pass it on: only they have its credentials. It stays with one
-// server until that fails. Besides the errors of [Bucket], it fails with [ErrNoArchive], and with code Forbidden for what
-// the member's [Policy] does not allow.
+// server until that fails. Besides the errors of [Bucket], it fails with [ErrNoArchive], and with code Forbidden for
+// what the member's [Policy] does not allow.
 func NewRelay(cfg RelayConfig) Bucket { return &relay{cfg: cfg} }
 
 type relay struct {
@@ -96,13 +96,16 @@ func (b *relay) do(ctx context.Context, q relayed) (body io.ReadCloser, err erro
 		if server == b.cfg.Self {
 			body, err = b.cfg.Local.do(ctx, q)
 		} else {
-			body, err = within(ctx, q.timeout()+relayMargin, func(ctx context.Context) (io.ReadCloser, error) { return b.ask(ctx, server, q) })
+			body, err = within(ctx, q.timeout()+relayMargin, func(ctx context.Context) (io.ReadCloser, error) {
+				return b.ask(ctx, server, q)
+			})
 		}
 		if orrery.CodeOf(err) != orrery.Unavailable || errors.Is(err, ErrNoArchive) {
 			b.answered.Store(server)
 			break
 		}
-		if b.answered.Store(""); ctx.Err() != nil || time.Since(began) >= q.timeout() {
+		b.answered.Store("")
+		if ctx.Err() != nil || time.Since(began) >= q.timeout() {
 			break
 		}
 	}
@@ -121,7 +124,8 @@ func (b *relay) servers() []string {
 }
 
 func (b *relay) ask(ctx context.Context, server string, q relayed) (io.ReadCloser, error) {
-	address := fmt.Sprintf("http://member%s?name=%s&offset=%d&length=%d", RelayPath, url.QueryEscape(q.name), q.offset, q.length)
+	address := fmt.Sprintf("http://member%s?name=%s&offset=%d&length=%d",
+		RelayPath, url.QueryEscape(q.name), q.offset, q.length)
 	request, err := http.NewRequestWithContext(ctx, q.method, address, bytes.NewReader(q.data))
 	if err != nil {
 		return nil, err
@@ -134,7 +138,7 @@ func (b *relay) ask(ctx context.Context, server string, q relayed) (io.ReadClose
 	}
 	defer response.Body.Close()
 	older := response.StatusCode == http.StatusNotFound
-	if response.StatusCode == statusNoArchive || older && q.method == http.MethodGet {
+	if response.StatusCode == statusNoArchive || (older && q.method == http.MethodGet) {
 		return nil, ErrNoArchive
 	}
 	cause, _ := io.ReadAll(io.LimitReader(response.Body, maxCause)) // a part of it will do
@@ -166,7 +170,9 @@ func (b relayedBody) Read(p []byte) (int, error) {
 }
 
 // within opens a body with a context that lasts until that is closed, but no longer than timeout.
-func within(ctx context.Context, timeout time.Duration, open func(context.Context) (io.ReadCloser, error)) (io.ReadCloser, error) {
+func within(
+	ctx context.Context, timeout time.Duration, open func(context.Context) (io.ReadCloser, error),
+) (io.ReadCloser, error) {
 	ctx, release := context.WithTimeout(ctx, timeout)
 	body, err := open(ctx)
 	if err != nil {

@@ -24,9 +24,12 @@ const RelayPath = "/archive"
 // ErrNoArchive says that the cluster has no archive.
 var ErrNoArchive error = orrery.Errorf(orrery.Unavailable, "the cluster has no archive")
 
-// relayStatus has the status of each error that a member must recognize. Others are 503, and 404 means an older release.
+// relayStatus has the status of each error that a member must recognize. Others are 503, and 404 means
+// an older release.
 var relayStatus = map[orrery.Code]int{
-	orrery.NotFound: http.StatusGone, orrery.Invalid: http.StatusUnprocessableEntity, orrery.Forbidden: http.StatusForbidden,
+	orrery.NotFound:  http.StatusGone,
+	orrery.Invalid:   http.StatusUnprocessableEntity,
+	orrery.Forbidden: http.StatusForbidden,
 }
 
 // statusNoArchive stands for [ErrNoArchive].
@@ -69,8 +72,8 @@ type RelayServer struct {
 	turns   *turns
 }
 
-// NewRelayServer passes on the archive that current returns, which is nil while there is none. Unless consistent is set,
-// current may answer from a state that is behind.
+// NewRelayServer passes on the archive that current returns, which is nil while there is none. Unless consistent is
+// set, current may answer from a state that is behind.
 func NewRelayServer(current func(ctx context.Context, consistent bool) (Bucket, error)) *RelayServer {
 	return &RelayServer{current: current, turns: newTurns()}
 }
@@ -91,7 +94,8 @@ func (s *RelayServer) Serve(w http.ResponseWriter, r *http.Request, p Policy) {
 func (s *RelayServer) serveRead(w http.ResponseWriter, r *http.Request, p Policy) error {
 	query := r.URL.Query()
 	q := relayed{method: http.MethodGet, name: query.Get("name")}
-	if !slices.ContainsFunc(p.Reads, func(folder string) bool { return strings.HasPrefix(q.name, folder) }) { // the bucket refuses names with ..
+	if !slices.ContainsFunc(p.Reads, func(folder string) bool { return strings.HasPrefix(q.name, folder) }) {
+		// The bucket refuses names with ..
 		return orrery.Errorf(orrery.Forbidden, "this member may not read %s", check.Quote(q.name))
 	}
 	q.offset, _ = strconv.ParseInt(query.Get("offset"), 10, 64) // absent is 0, as in the following
@@ -130,7 +134,8 @@ func (s *RelayServer) serveWrite(w http.ResponseWriter, r *http.Request, p Polic
 	if _, err := io.ReadFull(r.Body, q.data); err != nil {
 		return err
 	}
-	if q.name, err = p.Accept(q.name, q.data); err != nil {
+	q.name, err = p.Accept(q.name, q.data)
+	if err != nil {
 		return err
 	}
 	answer, err := s.do(ctx, q)

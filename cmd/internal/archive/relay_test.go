@@ -18,7 +18,11 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 )
 
-var anything = archive.Policy{Reads: []string{""}, MaxSize: 1 << 10, Accept: func(name string, _ []byte) (string, error) { return name, nil }}
+var anything = archive.Policy{
+	Reads:   []string{""},
+	MaxSize: 1 << 10,
+	Accept:  func(name string, _ []byte) (string, error) { return name, nil },
+}
 
 // server answers requests without a network.
 type server http.HandlerFunc
@@ -54,7 +58,8 @@ func TestTheRelayIsABucketWhileOneServerAnswers(t *testing.T) {
 		failures++
 		http.Error(w, "no credentials", http.StatusServiceUnavailable)
 	}
-	if conform(t, through(failing, failing, serving(relayServer(openFolder(t, t.TempDir())), anything))); failures > 2 {
+	conform(t, through(failing, failing, serving(relayServer(openFolder(t, t.TempDir())), anything)))
+	if failures > 2 {
 		t.Errorf("it asked servers that fail %d times", failures)
 	}
 	_, err := through(failing).Get(t.Context(), "a")
@@ -63,7 +68,11 @@ func TestTheRelayIsABucketWhileOneServerAnswers(t *testing.T) {
 
 func TestTheRelayFollowsThePolicy(t *testing.T) {
 	s := relayServer(openFolder(t, t.TempDir()))
-	b := through(serving(s, archive.Policy{Reads: []string{"own/"}, MaxSize: 3, Accept: func(name string, _ []byte) (string, error) { return "own/" + name, nil }}))
+	b := through(serving(s, archive.Policy{
+		Reads:   []string{"own/"},
+		MaxSize: 3,
+		Accept:  func(name string, _ []byte) (string, error) { return "own/" + name, nil },
+	}))
 	put(t, b, "a", "123")
 	for name, want := range map[string]orrery.Code{"own/a": "", "a": orrery.Forbidden, "own/../a": orrery.Invalid} {
 		if _, err := archive.Read(t.Context(), b, name, 3); orrery.CodeOf(err) != want {
@@ -71,7 +80,11 @@ func TestTheRelayFollowsThePolicy(t *testing.T) {
 		}
 	}
 	wantError(t, b.Put(t.Context(), "a", strings.NewReader("1234")), orrery.Invalid, "at most 3 bytes")
-	wantError(t, through(serving(s, archive.Policy{})).Put(t.Context(), "a", strings.NewReader("")), orrery.Forbidden, "may not write")
+	wantError(t,
+		through(serving(s, archive.Policy{})).Put(t.Context(), "a", strings.NewReader("")),
+		orrery.Forbidden,
+		"may not write",
+	)
 }
 
 func TestAWriterHearsOfNoArchiveOnlyIfThatIsCertain(t *testing.T) {
@@ -83,7 +96,8 @@ func TestAWriterHearsOfNoArchiveOnlyIfThatIsCertain(t *testing.T) {
 	})
 	put(t, through(serving(behind, anything)), "a", "")
 	for certain, s := range map[bool]server{true: serving(relayServer(nil), anything), false: http.NotFound} {
-		if err := through(s).Put(t.Context(), "a", strings.NewReader("")); err == nil || errors.Is(err, archive.ErrNoArchive) != certain {
+		err := through(s).Put(t.Context(), "a", strings.NewReader(""))
+		if err == nil || errors.Is(err, archive.ErrNoArchive) != certain {
 			t.Errorf("certain: %v, got %v", certain, err)
 		}
 	}
@@ -109,13 +123,15 @@ func TestUntrustedWritersTakeTurns(t *testing.T) {
 		var refused atomic.Int32
 		write := func(caller string) {
 			p := anything
-			if p.Untrusted = caller; through(serving(s, p)).Put(t.Context(), "a", strings.NewReader("")) != nil {
+			p.Untrusted = caller
+			if through(serving(s, p)).Put(t.Context(), "a", strings.NewReader("")) != nil {
 				refused.Add(1)
 			}
 		}
 		want := func(began int32) {
 			t.Helper()
-			if synctest.Wait(); b.began.Load() != began || refused.Load() != 2 {
+			synctest.Wait()
+			if b.began.Load() != began || refused.Load() != 2 {
 				t.Errorf("%d writes began and %d were refused, want %d and 2", b.began.Load(), refused.Load(), began)
 			}
 		}

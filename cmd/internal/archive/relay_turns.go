@@ -57,7 +57,8 @@ func (t *turns) count(caller string, by int) (head chan struct{}, length int) {
 		q = &queue{head: make(chan struct{}, 1)}
 		t.queues[caller] = q
 	}
-	if q.length += by; q.length == 0 {
+	q.length += by
+	if q.length == 0 {
 		delete(t.queues, caller)
 	}
 	return q.head, q.length

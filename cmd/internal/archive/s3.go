@@ -37,8 +37,10 @@ const s3Tries = 3
 
 func newS3(p place, n network.Network) (Bucket, error) {
 	transport := &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
+		Proxy: http.ProxyFromEnvironment,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return n.Dial(ctx, address)
+		},
 		TLSHandshakeTimeout: 10 * time.Second,
 		IdleConnTimeout:     30 * time.Second, // nothing else closes them
 		MaxIdleConnsPerHost: parallelReads,
@@ -63,7 +65,8 @@ func (s *s3) Put(ctx context.Context, name string, body io.ReadSeeker) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	short, long := md5.New(), sha256.New() // buckets with object lock demand the first, and the signature covers the second
+	// Buckets with object lock demand the first, and the signature covers the second.
+	short, long := md5.New(), sha256.New()
 	var size int64
 	_, err := body.Seek(0, io.SeekStart)
 	if err == nil {
@@ -165,7 +168,8 @@ func (s *s3) failure(verb, name string, err error) error {
 	}
 	switch answer := minio.ToErrorResponse(err); {
 	case s3Advice[answer.Code] != "":
-		return orrery.Errorf(orrery.Unavailable, "%s %s: %s (%s)", verb, s.address(name), s3Advice[answer.Code], answer.Code)
+		return orrery.Errorf(orrery.Unavailable, "%s %s: %s (%s)",
+			verb, s.address(name), s3Advice[answer.Code], answer.Code)
 	case answer.StatusCode != 0: // perhaps a web page
 		return orrery.Errorf(orrery.Unavailable, "%s %s: %s answers %d %s: %.200q", verb, s.address(name), s.host,
 			answer.StatusCode, http.StatusText(answer.StatusCode), cmp.Or(answer.Message, answer.Code))

@@ -54,7 +54,8 @@ type Search struct {
 	page    Page
 }
 
-// rowKey identifies an execution or an audit entry. A new cluster numbers its entries from 1 until a snapshot is restored.
+// rowKey identifies an execution or an audit entry. A new cluster numbers its entries from 1 until a
+// snapshot is restored.
 type rowKey struct {
 	id uint64
 	at int64 // of an audit entry
@@ -100,7 +101,8 @@ func (s *Search) Add(row *orrerypb.ArchiveRow) {
 		return
 	}
 	q, is := &s.q, spanOf(row)
-	if q.Audit != (row.GetAudit() != nil) || !q.overlaps(is) || len(q.Jobs) > 0 && !slices.Contains(q.Jobs, jobOf(row)) {
+	if q.Audit != (row.GetAudit() != nil) || !q.overlaps(is) ||
+		(len(q.Jobs) > 0 && !slices.Contains(q.Jobs, jobOf(row))) {
 		return
 	}
 	key, c := rowKey{is.MaxID, row.GetAudit().GetAtNs()}, candidate{number: row.GetNumber()}
@@ -109,11 +111,12 @@ func (s *Search) Add(row *orrerypb.ArchiveRow) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if former, has := s.pending[key]; key.id < s.floor || has && former.number >= c.number {
+	if former, has := s.pending[key]; key.id < s.floor || (has && former.number >= c.number) {
 		return
 	}
 	s.drop(key)
-	if s.pending[key] = c; c.row != nil {
+	s.pending[key] = c
+	if c.row != nil {
 		s.matches++
 	}
 	if len(s.pending) > maxPending || s.matches > q.Limit+spareMatches {
@@ -129,7 +132,9 @@ func (s *Search) drop(key rowKey) {
 }
 
 func (s *Search) descending() []rowKey {
-	return slices.SortedFunc(maps.Keys(s.pending), func(a, b rowKey) int { return cmp.Or(cmp.Compare(b.id, a.id), cmp.Compare(b.at, a.at)) })
+	return slices.SortedFunc(maps.Keys(s.pending), func(a, b rowKey) int {
+		return cmp.Or(cmp.Compare(b.id, a.id), cmp.Compare(b.at, a.at))
+	})
 }
 
 // trim raises the floor, so that just the rows for the page remain.
@@ -159,8 +164,10 @@ func (s *Search) settle(unread uint64) bool {
 			s.page.More = last
 			return true
 		}
-		if s.drop(key); row != nil {
-			s.page.Rows, last = append(s.page.Rows, row), key.id
+		s.drop(key)
+		if row != nil {
+			s.page.Rows = append(s.page.Rows, row)
+			last = key.id
 		}
 	}
 	switch {
@@ -179,8 +186,9 @@ func (s *Search) addGaps(gaps ...Gap) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, g := range gaps {
-		ofKind := s.q.Audit && g.AuditEntries > 0 || !s.q.Audit && g.Executions > 0
-		if ofKind && !g.To.Before(s.q.From) && (s.q.To.IsZero() || g.From.Before(s.q.To)) && !slices.Contains(s.page.Gaps, g) {
+		ofKind := (s.q.Audit && g.AuditEntries > 0) || (!s.q.Audit && g.Executions > 0)
+		if ofKind && !g.To.Before(s.q.From) && (s.q.To.IsZero() || g.From.Before(s.q.To)) &&
+			!slices.Contains(s.page.Gaps, g) {
 			s.page.Gaps = append(s.page.Gaps, g)
 		}
 	}
@@ -218,7 +226,8 @@ func (p Page) Warnings() (all []string) {
 		all = append(all, "some history is missing: in the archive, "+clause)
 	}
 	if p.Others > 0 {
-		all = append(all, fmt.Sprintf("some history is missing: further objects of the archive are damaged or gone: %d", p.Others))
+		all = append(all, fmt.Sprintf("some history is missing: further objects of the archive are damaged or gone: %d",
+			p.Others))
 	}
 	if !p.Expired.IsZero() {
 		all = append(all, fmt.Sprintf("some history is missing: the archive no longer has %s, or other days before it: they have expired or were deleted",
@@ -227,7 +236,8 @@ func (p Page) Warnings() (all []string) {
 	if len(p.Gaps) > 0 {
 		sum := Gap{From: p.Gaps[0].From}
 		for _, g := range p.Gaps {
-			sum.Executions, sum.AuditEntries = sum.Executions+g.Executions, sum.AuditEntries+g.AuditEntries
+			sum.Executions = sum.Executions + g.Executions
+			sum.AuditEntries = sum.AuditEntries + g.AuditEntries
 			if g.To.After(sum.To) {
 				sum.To = g.To
 			}

@@ -32,13 +32,37 @@ var march = time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)
 // ended returns the row of an execution that succeeded.
 func ended(number, id uint64, job string, created, closed time.Time, output string) *orrerypb.ArchiveRow {
 	done, fine := uint32(orrery.StateClosed), uint32(orrery.OutcomeSucceeded)
-	return &orrerypb.ArchiveRow{Number: number, AtNs: closed.UnixNano(), Body: &orrerypb.ArchiveRow_Execution{Execution: &orrerypb.ExecutionRecord{
-		Id: id, Root: id, JobName: job, JobVersion: 1, DueNs: created.UnixNano(), CreatedNs: created.UnixNano(), ClosedNs: closed.UnixNano(), State: done, Outcome: fine,
-		Slots: []*orrerypb.SlotRecord{{State: done, Outcome: fine, N: 1, Member: "w1", Fence: id, Attempts: []*orrerypb.AttemptRecord{{
-			N: 1, Member: "w1", Fence: id, AssignedNs: created.UnixNano(), EndedNs: closed.UnixNano(), Outcome: fine,
-			Result: &orrerypb.Result{Succeeded: true, Output: []byte(output), StartedNs: created.UnixNano(), FinishedNs: closed.UnixNano()},
-		}}}},
-	}}}
+	return &orrerypb.ArchiveRow{
+		Number: number,
+		AtNs:   closed.UnixNano(),
+		Body: &orrerypb.ArchiveRow_Execution{Execution: &orrerypb.ExecutionRecord{
+			Id:         id,
+			Root:       id,
+			JobName:    job,
+			JobVersion: 1,
+			DueNs:      created.UnixNano(),
+			CreatedNs:  created.UnixNano(),
+			ClosedNs:   closed.UnixNano(),
+			State:      done,
+			Outcome:    fine,
+			Slots: []*orrerypb.SlotRecord{
+				{State: done, Outcome: fine, N: 1, Member: "w1", Fence: id, Attempts: []*orrerypb.AttemptRecord{{
+					N:          1,
+					Member:     "w1",
+					Fence:      id,
+					AssignedNs: created.UnixNano(),
+					EndedNs:    closed.UnixNano(),
+					Outcome:    fine,
+					Result: &orrerypb.Result{
+						Succeeded:  true,
+						Output:     []byte(output),
+						StartedNs:  created.UnixNano(),
+						FinishedNs: closed.UnixNano(),
+					},
+				}}},
+			},
+		}},
+	}
 }
 
 // write stores rows of one day, and returns the name of their file.
@@ -67,7 +91,13 @@ func TestAFileIsJSONLinesForOtherTools(t *testing.T) {
 	both := ended(1, 7, "billing", march, march, "a <b> \xff\n"+strings.Repeat("fills a block ", 10_000))
 	both.GetExecution().Slots = append(both.GetExecution().Slots, both.GetExecution().Slots[0])
 	name := write(t, b, both, ended(2, 8, "report", march, march, ""),
-		&orrerypb.ArchiveRow{Number: 3, AtNs: march.UnixNano(), Body: &orrerypb.ArchiveRow_Audit{Audit: &orrerypb.AuditRecord{Id: 4, AtNs: march.UnixNano(), Action: "run_job"}}})
+		&orrerypb.ArchiveRow{
+			Number: 3,
+			AtNs:   march.UnixNano(),
+			Body: &orrerypb.ArchiveRow_Audit{
+				Audit: &orrerypb.AuditRecord{Id: 4, AtNs: march.UnixNano(), Action: "run_job"},
+			},
+		})
 	data, _ := archive.Read(t.Context(), b, name, 1<<20)
 	text, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
@@ -88,7 +118,8 @@ func TestAFileIsJSONLinesForOtherTools(t *testing.T) {
 	if want := []string{"3 run_job", "1 7.0billing", "1 7.1billing", "2 8report"}; !slices.Equal(got, want) {
 		t.Errorf("the lines are %q, want %q", got, want)
 	}
-	if p := search(t, b, archive.Query{MinID: 7, Before: 8, Limit: 1}); len(p.Rows) != 1 || !proto.Equal(p.Rows[0], both) {
+	p := search(t, b, archive.Query{MinID: 7, Before: 8, Limit: 1})
+	if len(p.Rows) != 1 || !proto.Equal(p.Rows[0], both) {
 		t.Errorf("read back %d rows, or another one", len(p.Rows))
 	}
 	if p := search(t, b, archive.Query{Audit: true, Limit: 5}); !slices.Equal(idsOf(p.Rows), []uint64{4}) {
@@ -104,7 +135,9 @@ func TestPagesHaveTheLatestRowOfEachExecutionOnce(t *testing.T) {
 	for id := uint64(1); id <= 300; id++ {
 		created := march.Add(time.Duration(id) * 30 * time.Minute)
 		took := []time.Duration{time.Second, time.Second, time.Hour, 70 * time.Hour}[random.IntN(4)]
-		rows = append(rows, ended(0, id, fmt.Sprint("job", random.IntN(3)), created, created.Add(took), fmt.Sprint(random.IntN(2))))
+		rows = append(rows, ended(
+			0, id, fmt.Sprint("job", random.IntN(3)), created, created.Add(took), fmt.Sprint(random.IntN(2)),
+		))
 	}
 	slices.SortStableFunc(rows, func(a, b *orrerypb.ArchiveRow) int { return int(a.AtNs - b.AtNs) })
 	for range 10 {
@@ -143,8 +176,9 @@ func TestPagesHaveTheLatestRowOfEachExecutionOnce(t *testing.T) {
 			var want, got []*orrerypb.ArchiveRow
 			for _, id := range slices.Backward(slices.Sorted(maps.Keys(latest))) {
 				x := latest[id].GetExecution()
-				if id >= q.MinID && (q.Before == 0 || id < q.Before) && (q.Jobs == nil || slices.Contains(q.Jobs, x.JobName)) && (q.Match == nil || q.Match(latest[id])) &&
-					(q.From.IsZero() || x.CreatedNs >= q.From.UnixNano() && x.CreatedNs < q.To.UnixNano()) {
+				if id >= q.MinID && (q.Before == 0 || id < q.Before) &&
+					(q.Jobs == nil || slices.Contains(q.Jobs, x.JobName)) && (q.Match == nil || q.Match(latest[id])) &&
+					(q.From.IsZero() || (x.CreatedNs >= q.From.UnixNano() && x.CreatedNs < q.To.UnixNano())) {
 					want = append(want, latest[id])
 				}
 			}
@@ -158,9 +192,11 @@ func TestPagesHaveTheLatestRowOfEachExecutionOnce(t *testing.T) {
 				if len(p.Rows) > q.Limit || p.Warnings() != nil || pages > 300 {
 					t.Fatalf("%s: page %d has %d rows, and %q", name, pages, len(p.Rows), p.Warnings())
 				}
-				got, q.Before = append(got, p.Rows...), p.More
+				got = append(got, p.Rows...)
+				q.Before = p.More
 			}
-			if len(want) == 0 || !slices.EqualFunc(got, want, func(a, b *orrerypb.ArchiveRow) bool { return proto.Equal(a, b) }) {
+			if len(want) == 0 ||
+				!slices.EqualFunc(got, want, func(a, b *orrerypb.ArchiveRow) bool { return proto.Equal(a, b) }) {
 				t.Errorf("%s: got %v, want %v", name, idsOf(got), idsOf(want))
 			}
 			if !q.Until.IsZero() && pages < 2 {
@@ -171,7 +207,7 @@ func TestPagesHaveTheLatestRowOfEachExecutionOnce(t *testing.T) {
 	t.Run("with indexes", check)
 	indexes, _ := filepath.Glob(dir + "/runs/*/*/*/index")
 	for i, index := range append(indexes, dir+"/runs/index") {
-		if os.Remove(index) != nil || i%2 == 0 && os.WriteFile(index, []byte("damaged"), 0o600) != nil {
+		if os.Remove(index) != nil || (i%2 == 0 && os.WriteFile(index, []byte("damaged"), 0o600) != nil) {
 			t.Fatal(index)
 		}
 	}
@@ -191,7 +227,8 @@ func TestASearchBoundsWhatWaits(t *testing.T) {
 			s.Add(ended(1, uint64(n+1), "a", march, march, ""))
 		}
 		p := reader.Finish(t.Context(), s, 0)
-		if q.Before = p.More; !slices.Equal(idsOf(p.Rows), want) {
+		q.Before = p.More
+		if !slices.Equal(idsOf(p.Rows), want) {
 			t.Errorf("got %v, want %v", idsOf(p.Rows), want)
 		}
 	}
@@ -204,20 +241,36 @@ func TestWhatCannotBeReadIsNamedAndTheRestIsRead(t *testing.T) {
 		want []uint64
 		says string
 	}{
-		"deleted":   {os.Remove, []uint64{6, 5, 4, 1}, "runs/2027/03/02/0000000000000002.jsonl.gz has expired or was deleted"},
+		"deleted": {
+			os.Remove, []uint64{6, 5, 4, 1}, "runs/2027/03/02/0000000000000002.jsonl.gz has expired or was deleted",
+		},
 		"cut short": {truncate, []uint64{6, 5, 4, 1}, "runs/2027/03/02/0000000000000002.jsonl.gz is damaged"},
 		"one block": {func(path string) error {
 			data, _ := os.ReadFile(path)
 			data[100] ^= 1
 			return os.WriteFile(path, data, 0o600)
 		}, []uint64{6, 5, 4, 3, 1}, "0002.jsonl.gz is damaged"},
-		"with its index": {func(path string) error { os.Remove(filepath.Dir(path) + "/index"); return truncate(path) }, []uint64{6, 5, 4, 1}, "0002.jsonl.gz is damaged"},
-		"its day":        {func(path string) error { return os.RemoveAll(filepath.Dir(path)) }, []uint64{6, 5, 4, 1}, "no longer has runs/2027/03/02/"},
+		"with its index": {
+			func(path string) error { os.Remove(filepath.Dir(path) + "/index"); return truncate(path) },
+			[]uint64{6, 5, 4, 1},
+			"0002.jsonl.gz is damaged",
+		},
+		"its day": {
+			func(path string) error { return os.RemoveAll(filepath.Dir(path)) },
+			[]uint64{6, 5, 4, 1},
+			"no longer has runs/2027/03/02/",
+		},
 	} {
 		dir := t.TempDir()
 		b := openFolder(t, dir)
 		on := func(id uint64, day int) *orrerypb.ArchiveRow {
-			return ended(id, id, "a", march.AddDate(0, 0, day), march.AddDate(0, 0, day), strings.Repeat("fills a block ", 10_000))
+			return ended(id,
+				id,
+				"a",
+				march.AddDate(0, 0, day),
+				march.AddDate(0, 0, day),
+				strings.Repeat("fills a block ", 10_000),
+			)
 		}
 		write(t, b, on(1, 0))
 		file := write(t, b, on(2, 1), on(3, 1))
@@ -228,7 +281,8 @@ func TestWhatCannotBeReadIsNamedAndTheRestIsRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := search(t, b, archive.Query{Limit: 10})
-		if said := p.Warnings(); !slices.Equal(idsOf(p.Rows), c.want) || len(said) != 1 || !strings.Contains(said[0], c.says) {
+		said := p.Warnings()
+		if !slices.Equal(idsOf(p.Rows), c.want) || len(said) != 1 || !strings.Contains(said[0], c.says) {
 			t.Errorf("%s: got %v and %q", name, idsOf(p.Rows), said)
 		}
 		if p := search(t, b, archive.Query{Limit: 10, From: march.AddDate(0, 0, 2)}); p.Warnings() != nil {
@@ -239,16 +293,25 @@ func TestWhatCannotBeReadIsNamedAndTheRestIsRead(t *testing.T) {
 
 func TestAGapAndABucketThatIsAwayAreSaid(t *testing.T) {
 	server := archivetest.Start(t)
-	write(t, server.Bucket, ended(1, 1, "a", march, march, ""), &orrerypb.ArchiveRow{Number: 2, AtNs: march.UnixNano(), Body: &orrerypb.ArchiveRow_Gap{
-		Gap: &orrerypb.ArchiveGap{Executions: 12, FromNs: march.UnixNano(), ToNs: march.Add(time.Hour).UnixNano()},
-	}})
-	if p := search(t, server.Bucket, archive.Query{Limit: 5}); len(p.Rows) != 1 || !strings.Contains(fmt.Sprint(p.Warnings()), "to 2027-03-01T01:00:00Z (executions: 12") {
+	write(t, server.Bucket, ended(1, 1, "a", march, march, ""), &orrerypb.ArchiveRow{
+		Number: 2,
+		AtNs:   march.UnixNano(),
+		Body: &orrerypb.ArchiveRow_Gap{
+			Gap: &orrerypb.ArchiveGap{Executions: 12, FromNs: march.UnixNano(), ToNs: march.Add(time.Hour).UnixNano()},
+		},
+	})
+	p := search(t, server.Bucket, archive.Query{Limit: 5})
+	if len(p.Rows) != 1 || !strings.Contains(fmt.Sprint(p.Warnings()), "to 2027-03-01T01:00:00Z (executions: 12") {
 		t.Errorf("got %v and %q", idsOf(p.Rows), p.Warnings())
 	}
 	server.Refuse(http.StatusForbidden)
 	s := archive.NewSearch(archive.Query{Limit: 5})
 	s.Add(ended(3, 2, "a", march, march, ""))
-	if p := archive.NewReader(server.Bucket).Finish(t.Context(), s, 0); !slices.Equal(idsOf(p.Rows), []uint64{2}) || !strings.Contains(fmt.Sprint(p.Warnings()), "cannot be read, so older history is missing: read s3://history/prod/runs/index: access denied") {
+	if p := archive.NewReader(server.Bucket).Finish(t.Context(), s, 0); !slices.Equal(idsOf(p.Rows), []uint64{2}) ||
+		!strings.Contains(
+			fmt.Sprint(p.Warnings()),
+			"cannot be read, so older history is missing: read s3://history/prod/runs/index: access denied",
+		) {
 		t.Errorf("got %v and %q", idsOf(p.Rows), p.Warnings())
 	}
 }

@@ -66,7 +66,8 @@ type member struct {
 	process           *os.Process // nil while it is down
 }
 
-// sweep is the janitor's script. If the demo is killed, its input ends, and it stops the agents and removes their files.
+// sweep is the janitor's script. If the demo is killed, its input ends, and it stops the agents and
+// removes their files.
 const sweep = `trap '' TERM HUP; read -r _; kill 0; sleep 5; rm -rf "$0"`
 
 // newCluster prepares a cluster. Unless it fails, the caller must call stop.
@@ -79,13 +80,15 @@ func newCluster(program string, say func(string, ...any)) (_ *cluster, err error
 	}
 	for i, name := range names {
 		m := &member{name: name, http: free[3*i], gossip: free[3*i+1], rpc: free[3*i+2]}
-		if m.api, err = client.New(client.Config{Address: m.http}); err != nil {
+		m.api, err = client.New(client.Config{Address: m.http})
+		if err != nil {
 			return nil, err
 		}
 		c.members = append(c.members, m)
 	}
 	c.spared.Store(c.members[0])
-	if c.dir, err = os.MkdirTemp("", "orrery-demo-"); err != nil {
+	c.dir, err = os.MkdirTemp("", "orrery-demo-")
+	if err != nil {
 		return nil, fmt.Errorf("%w: set TMPDIR to a folder that you can write to", err)
 	}
 	if err := c.prepare(); err != nil {
@@ -109,7 +112,8 @@ func (c *cluster) prepare() error {
 			return err
 		}
 	}
-	if c.released, c.held, err = os.Pipe(); err != nil {
+	c.released, c.held, err = os.Pipe()
+	if err != nil {
 		return err
 	}
 	c.janitor = exec.Command("/bin/sh", "-c", sweep, c.dir)
@@ -123,8 +127,16 @@ func (c *cluster) prepare() error {
 func (c *cluster) settings(m *member, secret string) map[string]any {
 	_, rpc, _ := net.SplitHostPort(m.rpc)
 	s := map[string]any{
-		"node-name": m.name, "data-dir": c.path(m, ""), "encrypt": secret, "stop": "end", "log-level": "warn", "slots": 16,
-		"http-addr": m.http, "bind-addr": m.gossip, "rpc-port": json.Number(rpc), "retry-interval": "200ms",
+		"node-name":      m.name,
+		"data-dir":       c.path(m, ""),
+		"encrypt":        secret,
+		"stop":           "end",
+		"log-level":      "warn",
+		"slots":          16,
+		"http-addr":      m.http,
+		"bind-addr":      m.gossip,
+		"rpc-port":       json.Number(rpc),
+		"retry-interval": "200ms",
 	}
 	var join []string
 	for _, server := range c.members[:servers] {
@@ -132,7 +144,8 @@ func (c *cluster) settings(m *member, secret string) map[string]any {
 	}
 	s["retry-join"] = join
 	if slices.Index(c.members, m) < servers {
-		s["server"], s["bootstrap-expect"] = true, servers
+		s["server"] = true
+		s["bootstrap-expect"] = servers
 	}
 	return s
 }
@@ -147,7 +160,8 @@ func (c *cluster) path(m *member, suffix string) string { return filepath.Join(c
 
 // confine keeps a process from the user's settings and the terminal's signals, and makes it end with the cluster.
 func (c *cluster) confine(cmd *exec.Cmd) {
-	cmd.Dir, cmd.Env = c.dir, []string{"PATH=" + cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin"), "HOME=" + c.dir, "TMPDIR=" + c.dir}
+	cmd.Env = []string{"PATH=" + cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin"), "HOME=" + c.dir, "TMPDIR=" + c.dir}
+	cmd.Dir = c.dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: c.janitor.Process.Pid}
 }
 
@@ -223,7 +237,9 @@ func (c *cluster) runAgent(m *member) error {
 	}
 	defer log.Close()
 	cmd := exec.Command(c.program, "agent", "--config", c.path(m, ".json"))
-	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{c.held}
+	cmd.ExtraFiles = []*os.File{c.held}
+	cmd.Stdout = log
+	cmd.Stderr = log
 	c.confine(cmd)
 	c.mu.Lock()
 	select {
@@ -286,7 +302,8 @@ func (c *cluster) killLeader(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("killed %s: %w", leader.name, err)
 	}
-	return fmt.Sprintf("Killed the leader %s. %s took over within %.1f s.", leader.name, successor, time.Since(killed).Seconds()), nil
+	return fmt.Sprintf("Killed the leader %s. %s took over within %.1f s.",
+		leader.name, successor, time.Since(killed).Seconds()), nil
 }
 
 // stop ends all processes and removes all files.
@@ -321,7 +338,8 @@ func (c *cluster) stopSupervisors() error {
 		if _, err := c.released.Read(make([]byte, 512)); errors.Is(err, io.EOF) && !running {
 			return nil
 		} else if late {
-			return fmt.Errorf("a process that a job has started did not end within %v, and may still be running", stopTimeout)
+			return fmt.Errorf("a process that a job has started did not end within %v, and may still be running",
+				stopTimeout)
 		}
 	}
 }

@@ -63,7 +63,11 @@ func (c *cluster) runPast(ctx context.Context, server *client.Client) error {
 	if err := os.WriteFile(filepath.Join(c.dir, "bank-outage-"+before(1)), nil, 0o600); err != nil {
 		return err
 	}
-	if _, err := server.Backfill(ctx, api.Backfill{Jobs: []string{"export-orders", "fetch-rates"}, From: before(nights), To: before(1)}, false); err != nil {
+	if _, err := server.Backfill(ctx, api.Backfill{
+		Jobs: []string{"export-orders", "fetch-rates"},
+		From: before(nights),
+		To:   before(1),
+	}, false); err != nil {
 		return err
 	}
 	for _, job := range []string{"backup-orders", "stock-sync", "search-index", "clean-sessions"} {

@@ -53,7 +53,9 @@ func launch(t *testing.T, flags ...string) *session {
 	defer out.Close()
 
 	s.cmd = exec.Command(filepath.Join(home, "orrery"), append([]string{"demo"}, flags...)...)
-	s.cmd.Dir, s.cmd.Stdout, s.cmd.Stderr = home, out, out
+	s.cmd.Dir = home
+	s.cmd.Stdout = out
+	s.cmd.Stderr = out
 	s.cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + home, "TMPDIR=" + s.tmp,
 		"ORRERY_CONFIG=orrery.yml", "ORRERY_DISABLE_SHELL=true", "ORRERY_SCOPE=other", "DKRON_LOG_LEVEL=wrong",
@@ -204,7 +206,10 @@ func (s *session) stop(signal syscall.Signal) {
 // startLongJob starts a job that ends only if it is killed.
 func (s *session) startLongJob() {
 	s.t.Helper()
-	if status, body := s.send(s.request("POST", "/v1/jobs", `{"name": "long", "schedule": "@manually", "targets": "all", "command": "sleep 987; true"}`)); status >= 300 {
+	status, body := s.send(s.request(
+		"POST", "/v1/jobs", `{"name": "long", "schedule": "@manually", "targets": "all", "command": "sleep 987; true"}`,
+	))
+	if status >= 300 {
 		s.t.Fatal(status, body)
 	}
 	s.orrery("job", "run", "long")
@@ -219,15 +224,19 @@ func TestTheTour_long(t *testing.T) {
 	s := launch(t, "--port", "0")
 	s.ready()
 	members := get[[]api.Member](s, "/v1/members")
-	if workers := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Server }); len(members) != 4 || len(workers) != 1 {
+	workers := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Server })
+	if len(members) != 4 || len(workers) != 1 {
 		t.Errorf("want three servers and a worker: %+v", members)
 	}
 	s.wantOnlyLoopback()
 
-	if reports, failures := s.count("morning-report", "succeeded"), len(get[[]api.Execution](s, "/v1/executions?state=failed")); reports != 6 || failures != 1 {
+	reports := s.count("morning-report", "succeeded")
+	failures := len(get[[]api.Execution](s, "/v1/executions?state=failed"))
+	if reports != 6 || failures != 1 {
 		t.Errorf("the history has %d reports and %d failures, want 6 and 1", reports, failures)
 	}
-	if chain := get[api.Chain](s, "/v1/jobs/morning-report/chain"); chain.Finish == nil || len(chain.Finish.Unknown) > 0 {
+	chain := get[api.Chain](s, "/v1/jobs/morning-report/chain")
+	if chain.Finish == nil || len(chain.Finish.Unknown) > 0 {
 		t.Errorf("the promised hour has no complete forecast: %+v", chain.Finish)
 	}
 	s.until("the failure needs attention", func() bool {
@@ -273,7 +282,9 @@ func TestTheTour_long(t *testing.T) {
 		return status.Leader != "" && len(status.Failed) == 0 && !status.NoSpare
 	})
 	queue := strings.Fields(s.printed(`orrery (resource .*) --addr`))
-	s.until("the lock is held", func() bool { return regexp.MustCompile("count-stock|update-prices").MatchString(s.orrery(queue...)) })
+	s.until("the lock is held", func() bool {
+		return regexp.MustCompile("count-stock|update-prices").MatchString(s.orrery(queue...))
+	})
 
 	s.startLongJob()
 	killLeader() // so one job has no agent that could end it
@@ -297,7 +308,8 @@ func (s *session) wantOnlyLoopback() {
 		text, _ := os.ReadFile("/proc/net/" + table)
 		for line := range strings.Lines(string(text)) {
 			if f := strings.Fields(line); len(f) > 9 && ours["socket:["+f[9]+"]"] {
-				if seen++; !strings.HasPrefix(f[1], "0100007F:") {
+				seen++
+				if !strings.HasPrefix(f[1], "0100007F:") {
 					s.t.Errorf("a socket is not on 127.0.0.1: %s %s", table, line)
 				}
 			}

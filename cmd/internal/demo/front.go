@@ -27,7 +27,9 @@ func newFront(ctx context.Context, c *cluster) *http.Server {
 	quiet := log.New(io.Discard, "", 0) // browsers abort requests all the time
 	members := &httputil.ReverseProxy{
 		// The Host header stays, because the members check it.
-		Rewrite:       func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", c.spared.Load().http },
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", c.spared.Load().http
+		},
 		Transport:     &http.Transport{DialContext: c.dialAny, DisableCompression: true},
 		FlushInterval: -1,
 		ErrorLog:      quiet,
@@ -62,7 +64,8 @@ func killHandler(c *cluster) http.HandlerFunc {
 	var oneAtATime sync.Mutex // two kills would cost the quorum
 	return func(w http.ResponseWriter, r *http.Request) {
 		host := (&url.URL{Host: r.Host}).Hostname()
-		if _, err := netip.ParseAddr(host); err != nil && host != "localhost" { // a foreign page whose name resolves to loopback
+		if _, err := netip.ParseAddr(host); err != nil && host != "localhost" {
+			// A foreign page whose name resolves to loopback.
 			http.Error(w, "expected the host 127.0.0.1 or localhost", http.StatusForbidden)
 			return
 		}

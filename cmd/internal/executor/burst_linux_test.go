@@ -44,7 +44,10 @@ func newCountingServer(t *testing.T) *countingServer {
 
 // expect announces n calls to a server, and waits until it has a number of connections.
 func (m *member) expect(s *countingServer, options map[string]string, n uint32, in time.Duration, connections int32) {
-	m.Expect(actors.CallsExpected{In: in, Calls: []*orrerypb.ExpectedCalls{{Executor: orrery.ExecutorHTTP, Options: options, Count: n}}})
+	m.Expect(actors.CallsExpected{
+		In:    in,
+		Calls: []*orrerypb.ExpectedCalls{{Executor: orrery.ExecutorHTTP, Options: options, Count: n}},
+	})
 	eventually(m.t, "the member has connected", func() bool { return s.opened.Load() >= connections })
 }
 
@@ -97,7 +100,8 @@ func TestOnlyAReadIsRepeatedIfAPreparedConnectionBreaks(t *testing.T) {
 		s.hangUps.Store(1)
 		options := map[string]string{"url": s.URL, "method": method}
 		m.expect(s, options, 2, time.Hour, 2)
-		if r := m.run(order(1, orrery.ExecutorHTTP, options)); s.requests.Load() != requests || r.Succeeded != (method == "GET") {
+		r := m.run(order(1, orrery.ExecutorHTTP, options))
+		if s.requests.Load() != requests || r.Succeeded != (method == "GET") {
 			t.Errorf("%s: %d requests, want %d; succeeded: %t", method, s.requests.Load(), requests, r.Succeeded)
 		}
 		s.CloseClientConnections()

@@ -102,7 +102,8 @@ func Kinds(o Options) []string {
 	}
 	for _, name := range plugin.Names(o.Plugins, plugin.Executor) {
 		set, ours := orrery.ExecutorOptions(name)
-		if !ours || set.Later || set.Plugin || name == orrery.ExecutorDocker && o.Docker == "" { // Dkron includes plugins for some of ours
+		if !ours || set.Later || set.Plugin || (name == orrery.ExecutorDocker && o.Docker == "") {
+			// Dkron includes plugins for some of ours.
 			kinds = append(kinds, name)
 		}
 	}
@@ -111,9 +112,17 @@ func Kinds(o Options) []string {
 
 func (o Options) settings() *supervisorpb.Settings {
 	return &supervisorpb.Settings{
-		DisableShell: o.DisableShell, DisableSu: o.DisableSu,
-		SpoolAttemptBytes: o.Spool.Attempt, SpoolMaxBytes: o.Spool.Total, SpoolMaxAgeNs: int64(o.Spool.Age),
-		RunAs: o.RunAs, PluginDirs: o.Plugins, Member: o.Member, JobEnv: o.JobEnv, Docker: o.Docker, ResultsKey: o.ResultsKey,
+		DisableShell:      o.DisableShell,
+		DisableSu:         o.DisableSu,
+		SpoolAttemptBytes: o.Spool.Attempt,
+		SpoolMaxBytes:     o.Spool.Total,
+		SpoolMaxAgeNs:     int64(o.Spool.Age),
+		RunAs:             o.RunAs,
+		PluginDirs:        o.Plugins,
+		Member:            o.Member,
+		JobEnv:            o.JobEnv,
+		Docker:            o.Docker,
+		ResultsKey:        o.ResultsKey,
 	}
 }
 
@@ -184,7 +193,9 @@ func Open(ctx context.Context, cfg Config) (*Client, []actors.ProcessFound, erro
 }
 
 // open is Open with a custom way to find supervisors.
-func open(ctx context.Context, cfg Config, find func(c *Client, ctx context.Context) ([]*peer, error)) (*Client, []actors.ProcessFound, error) {
+func open(
+	ctx context.Context, cfg Config, find func(c *Client, ctx context.Context) ([]*peer, error),
+) (*Client, []actors.ProcessFound, error) {
 	cfg.HangTimeout = cmp.Or(cfg.HangTimeout, 20*time.Second)
 	c := &Client{cfg: cfg, tests: map[orrery.Fence]chan orrery.Result{}}
 	c.spool = spool.Open(supervisor.SpoolDir(cfg.Dir), c.Running)
@@ -315,8 +326,15 @@ func (c *Client) Start(order actors.StartProcess) {
 	if a.run != nil {
 		return // a new supervisor might not know it
 	}
-	a.run, a.running, a.leased = order.Run, true, order.Leased
-	a.start = &supervisorpb.Start{Run: order.Run, Leased: order.Leased, TimeoutNs: int64(order.Timeout), GraceNs: int64(order.Grace)}
+	a.run = order.Run
+	a.running = true
+	a.leased = order.Leased
+	a.start = &supervisorpb.Start{
+		Run:       order.Run,
+		Leased:    order.Leased,
+		TimeoutNs: int64(order.Timeout),
+		GraceNs:   int64(order.Grace),
+	}
 	p.markDirty(fence)
 }
 
@@ -357,7 +375,8 @@ func (c *Client) SetLeased(fence orrery.Fence, leased bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p, a := c.lookup(fence); a != nil {
-		a.leased, a.setLeased = leased, true
+		a.leased = leased
+		a.setLeased = true
 		p.markDirty(fence)
 	}
 }
@@ -450,7 +469,9 @@ func (c *Client) ForgetEnded() {
 // TestRun runs one attempt and passes its output to each. It sets the attempt's numbers itself. If ctx ends
 // or each fails, the attempt is cancelled. It returns when the process has ended and its output is
 // deleted; the error is Unavailable if the client was closed before that.
-func (c *Client) TestRun(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
+func (c *Client) TestRun(
+	ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error,
+) (orrery.Result, error) {
 	ended := make(chan orrery.Result, 1)
 	c.mu.Lock()
 	c.lastTest = max(c.lastTest+1, task.FirstTest+orrery.Fence(time.Now().UnixMicro())) // unique across restarts
@@ -461,7 +482,12 @@ func (c *Client) TestRun(ctx context.Context, run *orrerypb.RunAttempt, each fun
 	id := testID(fence)
 	run = proto.CloneOf(run)
 	run.Attempt = wire.FromAttempt(id, fence)
-	c.Start(actors.StartProcess{Run: run, Leased: run.GetExclusive() && run.GetRestartable(), Timeout: time.Duration(run.GetTimeoutNs()), Grace: time.Duration(run.GetKillGraceNs())})
+	c.Start(actors.StartProcess{
+		Run:     run,
+		Leased:  run.GetExclusive() && run.GetRestartable(),
+		Timeout: time.Duration(run.GetTimeoutNs()),
+		Grace:   time.Duration(run.GetKillGraceNs()),
+	})
 	_, err := c.spool.Follow(ctx, id, spool.Any, 0, each)
 	unwritten := orrery.CodeOf(err) == orrery.NotFound
 	if err != nil && !unwritten {

@@ -51,7 +51,8 @@ func (m *suiteMachine) Boot(hear func(msg any)) (actors.Supervisor, []actors.Pro
 		m.t.Fatal(err)
 	}
 	m.t.Cleanup(agent.Crash)
-	m.agent, m.inbox.Hear = agent, hear
+	m.agent = agent
+	m.inbox.Hear = hear
 	agent.Begin()
 	return agent, found
 }

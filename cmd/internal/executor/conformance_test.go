@@ -35,7 +35,8 @@ func TestConformanceInFakeTime(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMachine(t)
 			s := &realSupervisor{machine: m, dir: t.TempDir()}
-			m.connect, m.cut = s.connect, s.powerOn
+			m.connect = s.connect
+			m.cut = s.powerOn
 			s.powerOn()
 			defer m.Crash()
 			test(t, m)
@@ -91,7 +92,13 @@ func (i *Inbox) Listen() {
 }
 
 func newMachine(t *testing.T) *machine {
-	return &machine{t: t, start: time.Now(), does: map[orrery.Fence]supervisortest.Process{}, began: map[orrery.Fence]int{}, runs: map[orrery.Fence]bool{}}
+	return &machine{
+		t:     t,
+		start: time.Now(),
+		does:  map[orrery.Fence]supervisortest.Process{},
+		began: map[orrery.Fence]int{},
+		runs:  map[orrery.Fence]bool{},
+	}
 }
 
 func (m *machine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessFound) {
@@ -110,7 +117,8 @@ func (m *machine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessF
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	m.agent, m.inbox.Hear = agent, hear
+	m.agent = agent
+	m.inbox.Hear = hear
 	agent.Begin()
 	return agent, found
 }
@@ -132,7 +140,11 @@ func (m *machine) Order(fence orrery.Fence, p supervisortest.Process) *orrerypb.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.does[fence] = p
-	return &orrerypb.RunAttempt{Job: "backup", Executor: "suite", Attempt: &orrerypb.AttemptRef{Execution: uint64(fence), Fence: uint64(fence)}}
+	return &orrerypb.RunAttempt{
+		Job:      "backup",
+		Executor: "suite",
+		Attempt:  &orrerypb.AttemptRef{Execution: uint64(fence), Fence: uint64(fence)},
+	}
 }
 
 func (m *machine) Began(fence orrery.Fence) int {
@@ -191,7 +203,12 @@ func (s *realSupervisor) powerOn() {
 	s.lives++
 	s.mu.Unlock()
 	s.supervisor, err = supervisor.New(supervisor.Config{
-		Dir: s.dir, Release: "r1", Executors: map[string]task.Planner{"suite": s.plan}, Idle: 1000 * time.Hour, Boot: s.Now, Log: slog.New(slog.DiscardHandler),
+		Dir:       s.dir,
+		Release:   "r1",
+		Executors: map[string]task.Planner{"suite": s.plan},
+		Idle:      1000 * time.Hour,
+		Boot:      s.Now,
+		Log:       slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		s.t.Fatal(err)
@@ -266,7 +283,8 @@ func TestSandboxConformance(t *testing.T) {
 	supervisortest.Run(t, func(t *testing.T, test func(*testing.T, supervisortest.Machine)) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &sandboxed{machine: newMachine(t)}
-			s.machine.connect, s.cut = s.connect, s.powerLoss
+			s.machine.connect = s.connect
+			s.cut = s.powerLoss
 			s.processes = model.New(s, rand.New(rand.NewPCG(1, 2)), s.plan)
 			defer func() {
 				s.Crash()
@@ -310,7 +328,13 @@ func (s *sandboxed) Ended(p *model.Process) { s.runs[fenceIn(p.Run)] = false }
 
 func (s *sandboxed) plan(run *orrerypb.RunAttempt) model.Plan {
 	does := s.does[fenceIn(run)]
-	return model.Plan{StartFails: does.Missing, Output: []byte(does.Output), ExitCode: does.ExitCode, Hangs: does.Hangs, IgnoresTERM: does.IgnoresTERM}
+	return model.Plan{
+		StartFails:  does.Missing,
+		Output:      []byte(does.Output),
+		ExitCode:    does.ExitCode,
+		Hangs:       does.Hangs,
+		IgnoresTERM: does.IgnoresTERM,
+	}
 }
 
 func (s *sandboxed) powerLoss() {

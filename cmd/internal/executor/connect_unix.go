@@ -57,7 +57,8 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 			return peers, err
 		case conn != nil:
 			peers = append(peers, s.peer(conn))
-			if one := c.cfg.Options.OneSupervisor; one && number == 1 && c.checkProtocol(conn) == nil || died && !one {
+			one := c.cfg.Options.OneSupervisor
+			if (one && number == 1 && c.checkProtocol(conn) == nil) || (died && !one) {
 				own, shared = peers[len(peers)-1], !died
 			}
 		case free == nil:
@@ -78,7 +79,11 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 		if err := c.checkProtocol(own.conn); err != nil {
 			return peers, err
 		}
-		c.cfg.Log.Warn("too many supervisors of earlier agents still have attempts: reusing one, with its environment and limits", "supervisors", maxSupervisors)
+		c.cfg.Log.Warn(
+			"too many supervisors of earlier agents still have attempts: reusing one, with its environment and limits",
+			"supervisors",
+			maxSupervisors,
+		)
 	}
 	if shared {
 		supervisor.ForgetAgents(c.cfg.Dir) // a supervisor of an older release may not record every start
@@ -128,7 +133,10 @@ func (s *supervisorDir) connectOrStart(ctx context.Context) (*connection, error)
 // earlier release would ignore run-as. That can happen after a downgrade.
 func (c *Client) checkProtocol(conn *connection) error {
 	if c.cfg.Options.RunAs != "" && conn.protocol < supervisor.ProtocolUsers {
-		return fmt.Errorf("the supervisor speaks protocol %d, run-as needs %d: restart the agent with the installed version", conn.protocol, supervisor.ProtocolUsers)
+		return fmt.Errorf(
+			"the supervisor speaks protocol %d, run-as needs %d: restart the agent with the installed version",
+			conn.protocol, supervisor.ProtocolUsers,
+		)
 	}
 	return nil
 }
@@ -264,7 +272,8 @@ func (s *supervisorDir) start(before *startedSupervisor) (*startedSupervisor, er
 	defer stderr.Close()
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env = task.WithoutAgentVariables(os.Environ())
-	cmd.Stdout, cmd.Stderr = stderr, stderr
+	cmd.Stdout = stderr
+	cmd.Stderr = stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start supervisor: %w", err)
@@ -311,7 +320,9 @@ func (c *Client) prefer(own *peer) bool {
 		p.retiring = true
 		p.notify()
 	}
-	own.sendLease, own.sendSettings = c.lease != 0, true // the settings may have changed since its Hello
+	// The settings may have changed since its Hello.
+	own.sendLease = c.lease != 0
+	own.sendSettings = true
 	c.peers = append(c.peers, own)
 	if c.began {
 		go own.run()

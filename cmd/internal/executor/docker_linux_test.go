@@ -25,11 +25,22 @@ import (
 
 func TestContainers_long(t *testing.T) {
 	eachEngine(t, map[string]func(*testing.T, *engine){
-		"options": testContainerOptions, "failures": testContainerFailures, "login": testRegistryLogin, "slow pull": testSlowPull,
-		"termination": testContainerTermination, "restarts": testContainerSurvives, "ends unwatched": testContainerEndsUnwatched,
-		"limits after a restart": testLimitsSurvive, "secret on standard input": testUnknownSecret, "removed": testContainerRemoved,
-		"engine away": testEngineAway, "start unanswered": testStartUnanswered, "start lost": testStartLost, "name in use": testNameInUse,
-		"arguments": testContainerArguments, "latin-1": testInvalidTextSurvives,
+		"options":                  testContainerOptions,
+		"failures":                 testContainerFailures,
+		"login":                    testRegistryLogin,
+		"slow pull":                testSlowPull,
+		"termination":              testContainerTermination,
+		"restarts":                 testContainerSurvives,
+		"ends unwatched":           testContainerEndsUnwatched,
+		"limits after a restart":   testLimitsSurvive,
+		"secret on standard input": testUnknownSecret,
+		"removed":                  testContainerRemoved,
+		"engine away":              testEngineAway,
+		"start unanswered":         testStartUnanswered,
+		"start lost":               testStartLost,
+		"name in use":              testNameInUse,
+		"arguments":                testContainerArguments,
+		"latin-1":                  testInvalidTextSurvives,
 	})
 }
 
@@ -48,7 +59,9 @@ func newDock(t *testing.T, e *engine, socket string) *dock {
 }
 
 func (d *dock) boot() {
-	d.member = boot(d.t, d.dir, "r1", withVault(io.Discard), func(c *executor.Config) { c.Options.Docker = "unix://" + d.socket })
+	d.member = boot(d.t, d.dir, "r1", withVault(io.Discard), func(c *executor.Config) {
+		c.Options.Docker = "unix://" + d.socket
+	})
 }
 
 // order returns an attempt with options, given as names and values.
@@ -58,7 +71,8 @@ func (d *dock) order(fence uint64, options ...string) actors.StartProcess {
 		config[pair[0]] = pair[1]
 	}
 	p := withSecret(d.t.(*testing.T), order(fence, "docker", config), password)
-	p.Run.Cluster, p.Run.KillGraceNs = d.cluster, int64(p.Grace)
+	p.Run.Cluster = d.cluster
+	p.Run.KillGraceNs = int64(p.Grace)
 	return p
 }
 
@@ -99,8 +113,10 @@ func (d *dock) killSupervisor() {
 func (d *dock) expect(fence uint64, reason orrery.Reason, output string) orrery.Result {
 	d.t.Helper()
 	r := d.wait(orrery.Fence(fence))
-	if r.Reason != reason || r.Succeeded != (reason == "") || !strings.Contains(string(r.Output), output) || strings.Contains(string(r.Output), password) {
-		d.t.Errorf("attempt %d: reason %q, exit code %d, output %q; want %q and %q", fence, r.Reason, r.ExitCode, r.Output, reason, output)
+	if r.Reason != reason || r.Succeeded != (reason == "") ||
+		!strings.Contains(string(r.Output), output) || strings.Contains(string(r.Output), password) {
+		d.t.Errorf("attempt %d: reason %q, exit code %d, output %q; want %q and %q",
+			fence, r.Reason, r.ExitCode, r.Output, reason, output)
 	}
 	if status, _ := d.e.ask("GET", d.path(fence)+"/json"); status != http.StatusNotFound {
 		d.t.Errorf("attempt %d: its container is left: status %d", fence, status)
@@ -119,19 +135,22 @@ func testContainerOptions(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
 	d.Start(d.order(1))
 	d.Start(d.order(2, "command", `echo "a  b" '$c'`))
-	d.Start(withParams(t, d.order(3, "user", "7:8", "cwd", "/bin", "env", `{"A": "x{{secret \"db\"}}"}`, "payload", base64.StdEncoding.EncodeToString([]byte("in\xff")),
+	d.Start(withParams(t, d.order(3, "user", "7:8", "cwd", "/bin", "env",
+		`{"A": "x{{secret \"db\"}}"}`, "payload", base64.StdEncoding.EncodeToString([]byte("in\xff")),
 		"command", `cat; echo " $(id -u):$(id -g) $PWD $A $ORRERY_JOB $customer $token"; echo warning >&2; echo "rows=$A" > $ORRERY_RESULTS`), "$(acme)"))
 	d.Start(d.order(4, "command", gated("echo waiting", "seq 100000"), "cpus", "0.5", "mem_limit", "64MB"))
 
 	d.expect(1, "", "the default\n")
 	d.expect(2, "", "a  b $c\n")
 	r := d.expect(3, "", "")
-	if out, errs := d.stored(3, spool.Stdout), d.stored(3, spool.Stderr); out != "in\xff 7:8 /bin x[redacted] backup $(acme) [redacted]\n" || errs != "warning\n" ||
+	out, errs := d.stored(3, spool.Stdout), d.stored(3, spool.Stderr)
+	if out != "in\xff 7:8 /bin x[redacted] backup $(acme) [redacted]\n" || errs != "warning\n" ||
 		!maps.Equal(r.Results, map[string]string{"rows": "x[redacted]"}) {
 		t.Errorf("stdout %q, stderr %q, results %q", out, errs, r.Results)
 	}
 	d.waitOutput(4, "waiting")
-	if _, found := e.ask("GET", d.path(4)+"/json"); !strings.Contains(found, `"NanoCpus":500000000`) || !strings.Contains(found, `"Memory":67108864`) {
+	_, found := e.ask("GET", d.path(4)+"/json")
+	if !strings.Contains(found, `"NanoCpus":500000000`) || !strings.Contains(found, `"Memory":67108864`) {
 		t.Errorf("without its limits: %s", found)
 	}
 	d.openGate()
@@ -154,7 +173,11 @@ func testContainerArguments(t *testing.T, e *engine) {
 		{"echo", []string{"command", "cd /bin && echo $PWD"}, "/bin\n"},
 		{"bare", []string{"command", "exec sh -c 'echo bare'"}, "bare\n"},
 		{"echo", []string{"args", "--job=${ORRERY_JOB} $$1"}, "got --job=backup $1\n"},
-		{"echo", []string{"entrypoint", "/bin/busybox printf <%s>", "args", `["$customer", "", 1.0]`}, "<" + value + "><><1.0>"},
+		{
+			"echo",
+			[]string{"entrypoint", "/bin/busybox printf <%s>", "args", `["$customer", "", 1.0]`},
+			"<" + value + "><><1.0>",
+		},
 		{"echo", []string{"entrypoint", "/bin/busybox echo", "command", "exit 1"}, "exit 1\n"},
 		{"echo", []string{"entrypoint", "/bin/busybox echo alone"}, "alone\n"},
 	} {
@@ -228,9 +251,12 @@ func testSlowPull(t *testing.T, e *engine) {
 
 func testContainerTermination(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
-	heeds, ignores := d.order(1, "command", gated("trap 'sleep 1; echo cleaned up; exit' TERM; echo ready", "")), d.order(2, "command", gated("echo ready", ""))
-	heeds.Grace, heeds.Run.KillGraceNs = time.Hour, int64(time.Hour)
-	ignores.Grace, ignores.Run.KillGraceNs = time.Second, int64(time.Second)
+	heeds := d.order(1, "command", gated("trap 'sleep 1; echo cleaned up; exit' TERM; echo ready", ""))
+	ignores := d.order(2, "command", gated("echo ready", ""))
+	heeds.Grace = time.Hour
+	heeds.Run.KillGraceNs = int64(time.Hour)
+	ignores.Grace = time.Second
+	ignores.Run.KillGraceNs = int64(time.Second)
 	d.Start(heeds)
 	d.Start(ignores)
 	for fence := range uint64(2) {
@@ -245,7 +271,13 @@ func testContainerTermination(t *testing.T, e *engine) {
 
 func testContainerSurvives(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
-	p := d.order(1, "env", `{"DSN": "u:{{secret \"db\"}}@host"}`, "command", gated(`p=${DSN#u:}; p=${p%@host}; echo "before $p"`, `echo "after $p"; echo "p=$p" > $ORRERY_RESULTS`))
+	p := d.order(
+		1,
+		"env",
+		`{"DSN": "u:{{secret \"db\"}}@host"}`,
+		"command",
+		gated(`p=${DSN#u:}; p=${p%@host}; echo "before $p"`, `echo "after $p"; echo "p=$p" > $ORRERY_RESULTS`),
+	)
 	p.Leased = true
 	d.SetLease(leaseIn(time.Hour))
 	d.Start(p)
@@ -263,7 +295,8 @@ func testContainerSurvives(t *testing.T, e *engine) {
 	}
 	d.openGate()
 	const want = "before [redacted]\nafter [redacted]\n"
-	if r := d.expect(1, "", ""); string(r.Output) != want || d.stored(1, spool.Any) != want || r.Results["p"] != "[redacted]" {
+	r := d.expect(1, "", "")
+	if string(r.Output) != want || d.stored(1, spool.Any) != want || r.Results["p"] != "[redacted]" {
 		t.Errorf("output %q, stored %q, results %q", r.Output, d.stored(1, spool.Any), r.Results)
 	}
 	d.expectOneRun()
@@ -290,7 +323,8 @@ func testContainerEndsUnwatched(t *testing.T, e *engine) {
 	ended := time.Now()
 	d.boot()
 	d.SetLease(leaseIn(-time.Second))
-	if r := d.expect(1, orrery.ReasonExit, "exit status 3; output:\nbefore\nafter\n"); r.Finished.After(ended) || !r.Started.Before(r.Finished) {
+	r := d.expect(1, orrery.ReasonExit, "exit status 3; output:\nbefore\nafter\n")
+	if r.Finished.After(ended) || !r.Started.Before(r.Finished) {
 		t.Errorf("ran from %v to %v; it had ended by %v", r.Started, r.Finished, ended)
 	}
 	d.expectOneRun()
@@ -303,7 +337,8 @@ func testLimitsSurvive(t *testing.T, e *engine) {
 	d.SetLease(leaseIn(time.Hour))
 	for fence := range uint64(3) {
 		p := d.order(fence+1, "command", gated("trap 'echo refused' TERM; echo ready", "exit 1"))
-		switch p.Grace = time.Second; fence + 1 {
+		p.Grace = time.Second
+		switch fence + 1 {
 		case 1:
 			p.Timeout = limit
 		case 2:
@@ -408,7 +443,8 @@ func testNameInUse(t *testing.T, e *engine) {
 	p := d.order(1, "command", gated("echo before", "echo after"))
 	d.Start(p)
 	d.waitOutput(1, "before")
-	if r := restored.run(p); r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "already in use") {
+	r := restored.run(p)
+	if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "already in use") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 	d.openGate()
@@ -418,16 +454,19 @@ func testNameInUse(t *testing.T, e *engine) {
 func TestDockerMustBeEnabled(t *testing.T) {
 	t.Parallel()
 	for address, want := range map[string]bool{"": false, "unix:///none": true} {
-		if got := executor.Kinds(executor.Options{Docker: address}); slices.Contains(got, orrery.ExecutorDocker) != want {
+		got := executor.Kinds(executor.Options{Docker: address})
+		if slices.Contains(got, orrery.ExecutorDocker) != want {
 			t.Errorf("with docker %q: %q", address, got)
 		}
 	}
-	if r := newMember(t).run(order(1, "docker", map[string]string{"image": "none"})); r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "not enabled") {
+	r := newMember(t).run(order(1, "docker", map[string]string{"image": "none"}))
+	if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "not enabled") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 	cfg := config(t.TempDir(), "r1", nil)
 	cfg.Options.Docker = "tcp://127.0.0.1:1"
-	if _, _, err := executor.Open(context.Background(), cfg); err == nil || !strings.Contains(err.Error(), "such as unix:///run/docker.sock") {
+	_, _, err := executor.Open(context.Background(), cfg)
+	if err == nil || !strings.Contains(err.Error(), "such as unix:///run/docker.sock") {
 		t.Errorf("with an address that is no socket: %v", err)
 	}
 }
@@ -440,8 +479,12 @@ func TestEngineIsOpenedAsJobUser(t *testing.T) {
 	if err := os.Chmod(proxy.socket, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	m := boot(t, t.TempDir(), "r1", func(c *executor.Config) { c.Options.Docker, c.Options.RunAs = proxy.socket, "nobody" })
-	if r := m.run(order(1, "docker", map[string]string{"image": "none"})); r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "permission denied") {
+	m := boot(t, t.TempDir(), "r1", func(c *executor.Config) {
+		c.Options.Docker = proxy.socket
+		c.Options.RunAs = "nobody"
+	})
+	r := m.run(order(1, "docker", map[string]string{"image": "none"}))
+	if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "permission denied") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 }

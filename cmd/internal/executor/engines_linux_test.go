@@ -45,7 +45,8 @@ func eachEngine(t *testing.T, tests map[string]func(*testing.T, *engine)) {
 				e.ask("DELETE", "/images/"+e.registry+"/busybox")
 				e.ask("DELETE", "/images/"+e.private+"/busybox")
 			})
-			e.ask("POST", "/images/create?tag=latest&fromImage="+e.registry+"/busybox") // once, not by all tests together
+			// Once, not by all tests together.
+			e.ask("POST", "/images/create?tag=latest&fromImage="+e.registry+"/busybox")
 			for name, test := range tests {
 				t.Run(name, func(t *testing.T) { t.Parallel(); test(t, e) })
 			}
@@ -63,7 +64,12 @@ func findDocker(t *testing.T) (socket string) {
 
 // ask sends a request to the engine. The status is 0 if there is no answer.
 func (e *engine) ask(method, path string) (status int, body string) {
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", e.socket) }}
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(context.Context, string, string) (net.Conn, error) {
+			return net.Dial("unix", e.socket)
+		},
+	}
 	request, _ := http.NewRequest(method, "http://engine"+path, nil)
 	answer, err := transport.RoundTrip(request)
 	if err != nil {
@@ -79,7 +85,8 @@ func (e *engine) startRegistries(t *testing.T) {
 	push := func(method, path, kind string, content []byte) {
 		request, answer := httptest.NewRequest(method, path, bytes.NewReader(content)), httptest.NewRecorder()
 		request.Header.Set("Content-Type", kind)
-		if images.ServeHTTP(answer, request); answer.Code != http.StatusCreated {
+		images.ServeHTTP(answer, request)
+		if answer.Code != http.StatusCreated {
 			t.Fatalf("%s: %d %s", path, answer.Code, answer.Body)
 		}
 	}
@@ -89,12 +96,17 @@ func (e *engine) startRegistries(t *testing.T) {
 		return fmt.Sprintf(`{"mediaType": %q, "digest": %q, "size": %d}`, kind, digest, len(content))
 	}
 	layer := podmantest.BusyboxLayer(t, nil)
-	for tag, entrypoint := range map[string]string{"latest": `["/bin/busybox"]`, "echo": `["/bin/busybox", "echo", "got"]`, "bare": "null"} {
+	for tag, entrypoint := range map[string]string{
+		"latest": `["/bin/busybox"]`,
+		"echo":   `["/bin/busybox", "echo", "got"]`,
+		"bare":   "null",
+	} {
 		config := fmt.Sprintf(`{"os": "linux", "architecture": %q, "author": %q, "rootfs": {"type": "layers", "diff_ids": ["sha256:%x"]},
 		"config": {"Entrypoint": %s, "Cmd": ["echo", "the default"], "Env": ["PATH=/bin"]}}`, runtime.GOARCH, rand.Text(), sha256.Sum256(layer), entrypoint)
 		const kind = "application/vnd.oci.image.manifest.v1+json"
 		manifest := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": %q, "config": %s, "layers": [%s]}`, kind,
-			blob("application/vnd.oci.image.config.v1+json", []byte(config)), blob("application/vnd.oci.image.layer.v1.tar", layer))
+			blob("application/vnd.oci.image.config.v1+json", []byte(config)),
+			blob("application/vnd.oci.image.layer.v1.tar", layer))
 		push("PUT", "/v2/busybox/manifests/"+tag, kind, []byte(manifest))
 	}
 	serve := func(private bool) (address string) {
@@ -108,7 +120,9 @@ func (e *engine) startRegistries(t *testing.T) {
 				}
 			case private && (user != "ci" || pass != password):
 				w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
-				http.Error(w, `{"errors": [{"code": "UNAUTHORIZED", "message": "wrong login"}]}`, http.StatusUnauthorized)
+				http.Error(
+					w, `{"errors": [{"code": "UNAUTHORIZED", "message": "wrong login"}]}`, http.StatusUnauthorized,
+				)
 			default:
 				images.ServeHTTP(w, r)
 			}
@@ -182,7 +196,8 @@ func (p *proxy) serve(client net.Conn, to string) {
 func (p *proxy) cut(at string, drop bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cutAt, p.dropCut = at, drop
+	p.cutAt = at
+	p.dropCut = drop
 }
 
 func (p *proxy) setAway(away bool) {
@@ -193,7 +208,10 @@ func (p *proxy) setAway(away bool) {
 			conn.Close()
 		}
 	}
-	p.away, p.conns, p.refused, p.cutAt = away, nil, 0, ""
+	p.away = away
+	p.conns = nil
+	p.refused = 0
+	p.cutAt = ""
 }
 
 // waitRetries waits until the supervisor has tried a few times to reach the engine.

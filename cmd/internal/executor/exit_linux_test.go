@@ -35,10 +35,22 @@ func TestTerminatedAttemptNeverSucceeds(t *testing.T) {
 		reason orrery.Reason
 		why    string
 	}{
-		"time-out":           {change: func(p *actors.StartProcess) { p.Timeout = 200 * time.Millisecond }, reason: "timeout", why: "killed after its timeout of 200ms"},
-		"time-out, option":   {change: func(p *actors.StartProcess) { p.Run.ExecutorConfig["timeout"] = "0.2" }, reason: "timeout", why: "killed after its timeout of 200ms"},
-		"cancel":             {end: end("user"), reason: "user", why: "killed: it was cancelled"},
-		"deadline":           {end: end("deadline"), reason: "deadline", why: "killed: its execution reached its deadline"},
+		"time-out": {
+			change: func(p *actors.StartProcess) { p.Timeout = 200 * time.Millisecond },
+			reason: "timeout",
+			why:    "killed after its timeout of 200ms",
+		},
+		"time-out, option": {
+			change: func(p *actors.StartProcess) { p.Run.ExecutorConfig["timeout"] = "0.2" },
+			reason: "timeout",
+			why:    "killed after its timeout of 200ms",
+		},
+		"cancel": {end: end("user"), reason: "user", why: "killed: it was cancelled"},
+		"deadline": {
+			end:    end("deadline"),
+			reason: "deadline",
+			why:    "killed: its execution reached its deadline",
+		},
 		"replaced":           {end: end("replaced"), reason: "replaced", why: "killed: a newer execution replaced it"},
 		"stop of the member": {end: end("shutdown"), reason: "shutdown", why: "killed: this member was stopped"},
 		"lease": {end: func(fence orrery.Fence) { m.SetLease(leaseIn(time.Second)); m.SetLeased(fence, true) },
@@ -87,7 +99,10 @@ func TestGraceIsForAllProcesses(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	tidied := filepath.Join(t.TempDir(), "tidied")
-	p := startOf(1, fmt.Sprintf(`sh -c 'trap "sleep 0.3; touch %s; exit 1" TERM; echo ready; while :; do sleep 0.02; done'; true`, tidied))
+	p := startOf(1, fmt.Sprintf(
+		`sh -c 'trap "sleep 0.3; touch %s; exit 1" TERM; echo ready; while :; do sleep 0.02; done'; true`,
+		tidied,
+	))
 	p.Grace = within
 	m.Start(p)
 	eventually(t, "the trap", func() bool { b, _ := m.Spool().Tail(idOf(1), 0, 10); return len(b) > 0 })
@@ -103,17 +118,22 @@ func TestReasonSurvivesLongOutput(t *testing.T) {
 	m := newMember(t)
 	r := m.run(startOf(1, "head -c 100000 /dev/zero | tr '\\0' x; printf end; exit 1"))
 	const first = "exit status 1; output:\n"
-	if out := string(r.Output); !strings.HasPrefix(out, first) || !strings.HasSuffix(out, "xend") || len(out) != orrery.MaxOutputTail || !r.Truncated {
+	out := string(r.Output)
+	if !strings.HasPrefix(out, first) || !strings.HasSuffix(out, "xend") ||
+		len(out) != orrery.MaxOutputTail || !r.Truncated {
 		t.Errorf("%q", out)
 	}
-	if out, err := m.Spool().Tail(idOf(1), spool.Any, 2000); err != nil || len(out) != 2000 || !strings.HasPrefix(string(out), first) || !strings.HasSuffix(string(out), "xend") {
+	if out, err := m.Spool().Tail(idOf(1), spool.Any, 2000); err != nil || len(out) != 2000 ||
+		!strings.HasPrefix(string(out), first) || !strings.HasSuffix(string(out), "xend") {
 		t.Errorf("%q, %v", out, err)
 	}
 	var all strings.Builder
-	if _, err := m.Spool().Read(idOf(1), spool.Any, 0, func(r spool.Record) error { all.Write(r.Data); return nil }); err != nil {
+	_, err := m.Spool().Read(idOf(1), spool.Any, 0, func(r spool.Record) error { all.Write(r.Data); return nil })
+	if err != nil {
 		t.Fatal(err)
 	}
-	if out := all.String(); len(out) != 100003+len("\norrery: exit status 1\n") || !strings.HasSuffix(out, "xend\norrery: exit status 1\n") {
+	if out := all.String(); len(out) != 100003+len("\norrery: exit status 1\n") ||
+		!strings.HasSuffix(out, "xend\norrery: exit status 1\n") {
 		t.Errorf("%d bytes, the last %q", len(out), out[max(0, len(out)-40):])
 	}
 }
@@ -144,7 +164,8 @@ func TestReasonOfLostSupervisor(t *testing.T) {
 	m.Start(startOf(1, "sleep 1000"))
 	m.waitStarted(1)
 	_ = syscall.Kill(supervisorPID(m.dir), syscall.SIGKILL)
-	if r := m.wait(1); r.Reason != orrery.ReasonRestarted || string(r.Output) != "killed: the supervisor of its member ended\n" {
+	r := m.wait(1)
+	if r.Reason != orrery.ReasonRestarted || string(r.Output) != "killed: the supervisor of its member ended\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -185,7 +206,10 @@ func server(t *testing.T, apart bool) (line, pids string, beats func() int) {
 	dir := t.TempDir()
 	pids = filepath.Join(dir, "pid")
 	script := filepath.Join(dir, "server")
-	text := fmt.Sprintf("#!/bin/sh\necho $$ > %s\nwhile :; do echo output; echo errors >&2; echo x >> %s/beats; sleep 0.02; done\n", pids, dir)
+	text := fmt.Sprintf(
+		"#!/bin/sh\necho $$ > %s\nwhile :; do echo output; echo errors >&2; echo x >> %s/beats; sleep 0.02; done\n",
+		pids, dir,
+	)
 	writeProgram(t, script, strings.NewReader(text))
 	t.Cleanup(func() {
 		if pid := readPID(t, pids); runs(pid) {
@@ -211,7 +235,8 @@ func TestKilledLeftoversAreListed(t *testing.T) {
 	waitGone(t, pid)
 	want := fmt.Sprintf("server (pid %d)", pid)
 	_, listed, _ := strings.Cut(string(r.Output), "orrery: ended with the job: ")
-	if !r.Succeeded || !strings.Contains(listed, want) || !strings.HasSuffix(string(r.Output), "set keep_children: true to keep them running\n") {
+	if !r.Succeeded || !strings.Contains(listed, want) ||
+		!strings.HasSuffix(string(r.Output), "set keep_children: true to keep them running\n") {
 		t.Errorf("%+v: %q, want %q", r, r.Output, want)
 	}
 }
@@ -253,7 +278,11 @@ func TestAttemptsLeaveNothingOpen(t *testing.T) {
 	open := func(attempts int) (files []string) {
 		for range attempts {
 			for _, config := range []map[string]string{
-				{"command": "true"}, {"command": "true", "keep_children": "true"}, {"command": "cat", "payload": "aGVsbG8="}, {"command": "/none"}, {"command": "true", "mem_limit": "1GB"},
+				{"command": "true"},
+				{"command": "true", "keep_children": "true"},
+				{"command": "cat", "payload": "aGVsbG8="},
+				{"command": "/none"},
+				{"command": "true", "mem_limit": "1GB"},
 			} {
 				fence++
 				m.run(shellOf(fence, config))
@@ -278,7 +307,10 @@ func TestAttemptsLeaveNothingOpen(t *testing.T) {
 func TestKeepChildren(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ apart, cgroups bool }{
-		"in the group": {false, true}, "apart": {true, true}, "in the group, no cgroups": {false, false}, "apart, no cgroups": {true, false},
+		"in the group":             {false, true},
+		"apart":                    {true, true},
+		"in the group, no cgroups": {false, false},
+		"apart, no cgroups":        {true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMember(t)

@@ -81,16 +81,29 @@ func TestGRPCResults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, text := range map[string][]byte{protoset: described, ca: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certified.Certificate().Raw})} {
+	for path, text := range map[string][]byte{
+		protoset: described,
+		ca:       pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certified.Certificate().Raw}),
+	} {
 		if err := os.WriteFile(path, text, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	plain, silent, old := serving(t, reflects), serving(t, nil), serving(t, reflectsV1Alpha)
-	secure := serving(t, reflects, grpc.Creds(credentials.NewTLS(&tls.Config{Certificates: certified.TLS.Certificates})))
-	piecemeal := serving(t, reflects, grpc.StreamInterceptor(func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-		return handle(srv, fileByFile{s})
-	}))
+	plain := serving(t, reflects)
+	silent := serving(t, nil)
+	old := serving(t, reflectsV1Alpha)
+	secure := serving(t, reflects, grpc.Creds(credentials.NewTLS(&tls.Config{
+		Certificates: certified.TLS.Certificates,
+	})))
+	piecemeal := serving(
+		t,
+		reflects,
+		grpc.StreamInterceptor(func(
+			srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler,
+		) error {
+			return handle(srv, fileByFile{s})
+		}),
+	)
 	gone := networktest.Address(t)
 	const check, well = "/grpc.health.v1.Health/Check", `{"status":"SERVING"}` + "\n"
 	for name, c := range map[string]struct {
@@ -98,34 +111,109 @@ func TestGRPCResults(t *testing.T) {
 		reason orrery.Reason
 		output string
 	}{
-		"a success":                          {map[string]string{"url": plain + check}, "", well},
-		"as grpcurl writes it":               {map[string]string{"url": plain + "/grpc.health.v1.Health.Check", "body": `{"service": "shop"}`}, "", well},
-		"a status":                           {map[string]string{"url": plain + check, "body": `{"service": "bank"}`}, "exit", "ended with NOT_FOUND, expected OK: unknown service\n"},
-		"an expected status":                 {map[string]string{"url": plain + check, "body": `{"service": "bank"}`, "expectCode": "0,5"}, "", "orrery: ended with NOT_FOUND: unknown service\n"},
-		"another status":                     {map[string]string{"url": plain + check, "expectCode": "NotFound"}, "exit", "ended with OK, expected NotFound; output:\n" + well},
-		"too slow":                           {map[string]string{"url": plain + "/grpc.health.v1.Health/Watch", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
-		"a field, misspelt":                  {map[string]string{"url": plain + check, "body": `{"servce": "shop"}`}, "exit", `body: not a valid grpc.health.v1.HealthCheckRequest: (line 1:2): unknown field "servce"`},
-		"a service, misspelt":                {map[string]string{"url": plain + "/grpc.health.v1.Helth/Check"}, "exit", "unknown service grpc.health.v1.Helth; did you mean grpc.health.v1.Health?"},
-		"a method, misspelt":                 {map[string]string{"url": plain + "/grpc.health.v1.Health/Chek"}, "exit", "unknown method Chek in grpc.health.v1.Health; did you mean Check?"},
-		"imports":                            {map[string]string{"url": plain + "/grpc.channelz.v1.Channelz/GetServers"}, "", `"lastCallStartedTimestamp":"`},
-		"imports, one by one":                {map[string]string{"url": piecemeal + "/grpc.channelz.v1.Channelz/GetServers"}, "", `"lastCallStartedTimestamp":"`},
-		"reflection of old":                  {map[string]string{"url": old + check}, "", well},
-		"no reflection":                      {map[string]string{"url": silent + check}, "exit", "the server does not support reflection: enable it, or set protoset"},
-		"a protoset":                         {map[string]string{"url": silent + check, "protoset": protoset}, "", well},
-		"no protoset":                        {map[string]string{"url": silent + check, "protoset": "/etc/passwd"}, "start_failed", "protoset: /etc/passwd: expected the output of protoc --include_imports"},
-		"not in the protoset":                {map[string]string{"url": silent + "/shop.Orders/Close", "protoset": protoset}, "exit", "unknown service shop.Orders: expected one of grpc.health.v1.Health"},
-		"unreachable":                        {map[string]string{"url": gone + check}, "exit", "call " + gone + ": dial tcp " + gone + ": connect: connection refused\n"},
-		"unreachable, expecting UNAVAILABLE": {map[string]string{"url": gone + check, "protoset": protoset, "expectCode": "UNAVAILABLE"}, "exit", "call " + gone + ": dial tcp "},
-		"no method":                          {map[string]string{"url": plain}, "start_failed", "url: expected host:port/package.Service/Method"},
-		"TLS":                                {map[string]string{"url": secure + check, "tlsRootCAsFile": ca}, "", well},
-		"TLS, unverified":                    {map[string]string{"url": secure + check, "tlsNoVerifyPeer": "true"}, "", well},
-		"TLS, not trusted":                   {map[string]string{"url": secure + check, "tlsEnable": "true"}, "exit", ": authentication handshake failed: tls: failed to verify certificate: x509: "},
-		"TLS, not asked for":                 {map[string]string{"url": secure + check}, "exit", "tlsEnable: true"},
-		"no TLS":                             {map[string]string{"url": plain + check, "tlsEnable": "true"}, "exit", "first record does not look like a TLS handshake"},
+		"a success": {map[string]string{"url": plain + check}, "", well},
+		"as grpcurl writes it": {
+			map[string]string{"url": plain + "/grpc.health.v1.Health.Check", "body": `{"service": "shop"}`}, "", well,
+		},
+		"a status": {
+			map[string]string{"url": plain + check, "body": `{"service": "bank"}`},
+			"exit",
+			"ended with NOT_FOUND, expected OK: unknown service\n",
+		},
+		"an expected status": {
+			map[string]string{"url": plain + check, "body": `{"service": "bank"}`, "expectCode": "0,5"},
+			"",
+			"orrery: ended with NOT_FOUND: unknown service\n",
+		},
+		"another status": {
+			map[string]string{"url": plain + check, "expectCode": "NotFound"},
+			"exit",
+			"ended with OK, expected NotFound; output:\n" + well,
+		},
+		"too slow": {
+			map[string]string{"url": plain + "/grpc.health.v1.Health/Watch", "timeout": "1"},
+			"timeout",
+			"aborted after its timeout of 1s",
+		},
+		"a field, misspelt": {
+			map[string]string{"url": plain + check, "body": `{"servce": "shop"}`},
+			"exit",
+			`body: not a valid grpc.health.v1.HealthCheckRequest: (line 1:2): unknown field "servce"`,
+		},
+		"a service, misspelt": {
+			map[string]string{"url": plain + "/grpc.health.v1.Helth/Check"},
+			"exit",
+			"unknown service grpc.health.v1.Helth; did you mean grpc.health.v1.Health?",
+		},
+		"a method, misspelt": {
+			map[string]string{"url": plain + "/grpc.health.v1.Health/Chek"},
+			"exit",
+			"unknown method Chek in grpc.health.v1.Health; did you mean Check?",
+		},
+		"imports": {
+			map[string]string{"url": plain + "/grpc.channelz.v1.Channelz/GetServers"},
+			"",
+			`"lastCallStartedTimestamp":"`,
+		},
+		"imports, one by one": {
+			map[string]string{"url": piecemeal + "/grpc.channelz.v1.Channelz/GetServers"},
+			"",
+			`"lastCallStartedTimestamp":"`,
+		},
+		"reflection of old": {map[string]string{"url": old + check}, "", well},
+		"no reflection": {
+			map[string]string{"url": silent + check},
+			"exit",
+			"the server does not support reflection: enable it, or set protoset",
+		},
+		"a protoset": {
+			map[string]string{"url": silent + check, "protoset": protoset}, "", well,
+		},
+		"no protoset": {
+			map[string]string{"url": silent + check, "protoset": "/etc/passwd"},
+			"start_failed",
+			"protoset: /etc/passwd: expected the output of protoc --include_imports",
+		},
+		"not in the protoset": {
+			map[string]string{"url": silent + "/shop.Orders/Close", "protoset": protoset},
+			"exit",
+			"unknown service shop.Orders: expected one of grpc.health.v1.Health",
+		},
+		"unreachable": {
+			map[string]string{"url": gone + check},
+			"exit",
+			"call " + gone + ": dial tcp " + gone + ": connect: connection refused\n",
+		},
+		"unreachable, expecting UNAVAILABLE": {
+			map[string]string{"url": gone + check, "protoset": protoset, "expectCode": "UNAVAILABLE"},
+			"exit",
+			"call " + gone + ": dial tcp ",
+		},
+		"no method": {
+			map[string]string{"url": plain}, "start_failed", "url: expected host:port/package.Service/Method",
+		},
+		"TLS": {
+			map[string]string{"url": secure + check, "tlsRootCAsFile": ca}, "", well,
+		},
+		"TLS, unverified": {
+			map[string]string{"url": secure + check, "tlsNoVerifyPeer": "true"}, "", well,
+		},
+		"TLS, not trusted": {
+			map[string]string{"url": secure + check, "tlsEnable": "true"},
+			"exit",
+			": authentication handshake failed: tls: failed to verify certificate: x509: ",
+		},
+		"TLS, not asked for": {map[string]string{"url": secure + check}, "exit", "tlsEnable: true"},
+		"no TLS": {
+			map[string]string{"url": plain + check, "tlsEnable": "true"},
+			"exit",
+			"first record does not look like a TLS handshake",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := m.run(order(nextFence(), "grpc", c.config))
-			if r.Reason != c.reason || r.Succeeded != (c.reason == "") || !strings.Contains(string(r.Output), c.output) {
+			if r.Reason != c.reason || r.Succeeded != (c.reason == "") ||
+				!strings.Contains(string(r.Output), c.output) {
 				t.Errorf("ended %+v with %q, want %q and %q", r, r.Output, c.reason, c.output)
 			}
 		})
@@ -142,7 +230,8 @@ func TestGRPCStream(t *testing.T) {
 		return string(out) == "{\"status\":\"SERVING\"}\n"
 	})
 	m.End(1, orrery.ReasonUser)
-	if r := m.wait(1); r.Reason != orrery.ReasonUser || !strings.HasPrefix(string(r.Output), "aborted: it was cancelled") {
+	r := m.wait(1)
+	if r.Reason != orrery.ReasonUser || !strings.HasPrefix(string(r.Output), "aborted: it was cancelled") {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -153,13 +242,20 @@ func TestGRPCMetadata(t *testing.T) {
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", withVault(io.Discard))
 	got := make(chan metadata.MD, 1)
-	address := serving(t, reflects, grpc.UnaryInterceptor(func(ctx context.Context, _ any, _ *grpc.UnaryServerInfo, _ grpc.UnaryHandler) (any, error) {
-		md, _ := metadata.FromIncomingContext(ctx)
-		got <- md
-		return nil, fmt.Errorf("%s may not", md["authorization"])
-	}))
+	address := serving(
+		t,
+		reflects,
+		grpc.UnaryInterceptor(func(
+			ctx context.Context, _ any, _ *grpc.UnaryServerInfo, _ grpc.UnaryHandler,
+		) (any, error) {
+			md, _ := metadata.FromIncomingContext(ctx)
+			got <- md
+			return nil, fmt.Errorf("%s may not", md["authorization"])
+		}),
+	)
 	p := order(7, "grpc", map[string]string{
-		"url": address + "/grpc.health.v1.Health/Check", "headers": `{"Authorization": "Bearer {{secret \"db\"}}", "trace-bin": "AAH/", "X-Orrery-Cause": "mine"}`,
+		"url":     address + "/grpc.health.v1.Health/Check",
+		"headers": `{"Authorization": "Bearer {{secret \"db\"}}", "trace-bin": "AAH/", "X-Orrery-Cause": "mine"}`,
 	})
 	p.Run.Job = "größe"
 	r := m.run(withSecret(t, p, password))
@@ -168,8 +264,13 @@ func TestGRPCMetadata(t *testing.T) {
 	}
 	md := <-got
 	for name, want := range map[string]string{
-		"authorization": "Bearer " + password, "trace-bin": "\x00\x01\xff", "x-orrery-cause": "mine",
-		"x-orrery-job": "gr%C3%B6%C3%9Fe", "idempotency-key": "7.0.1", "x-orrery-fence": "7", "x-orrery-due": "2026-03-01T02:00:00Z",
+		"authorization":   "Bearer " + password,
+		"trace-bin":       "\x00\x01\xff",
+		"x-orrery-cause":  "mine",
+		"x-orrery-job":    "gr%C3%B6%C3%9Fe",
+		"idempotency-key": "7.0.1",
+		"x-orrery-fence":  "7",
+		"x-orrery-due":    "2026-03-01T02:00:00Z",
 	} {
 		if values := md[name]; len(values) != 1 || values[0] != want {
 			t.Errorf("%s: %q, want %q", name, values, want)

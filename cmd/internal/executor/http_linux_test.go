@@ -47,12 +47,17 @@ func sink(t testing.TB) *httptest.Server {
 	mux.HandleFunc("/moved", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/echo", http.StatusTemporaryRedirect)
 	})
-	mux.HandleFunc("/found", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/echo", http.StatusFound) })
-	mux.HandleFunc("/round", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/round", http.StatusFound) })
+	mux.HandleFunc("/found", func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, "/echo", http.StatusFound)
+	})
+	mux.HandleFunc("/round", func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, "/round", http.StatusFound)
+	})
 	mux.HandleFunc("/echo", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		h := r.Header
-		fmt.Fprintf(w, "%s %s host=%s key=%s job=%s due=%s fence=%s own=%s: %s", r.Method, r.URL.Path, r.Host, h.Get("Idempotency-Key"),
+		fmt.Fprintf(w, "%s %s host=%s key=%s job=%s due=%s fence=%s own=%s: %s",
+			r.Method, r.URL.Path, r.Host, h.Get("Idempotency-Key"),
 			h.Get("X-Orrery-Job"), h.Get("X-Orrery-Due"), h.Get("X-Orrery-Fence"), h.Get("X-Own"), body)
 	})
 	mux.HandleFunc("/slow", func(w http.ResponseWriter, r *http.Request) {
@@ -84,33 +89,84 @@ func TestHTTPResults(t *testing.T) {
 		reason orrery.Reason
 		output string
 	}{
-		"a success":            {map[string]string{"url": "/ok"}, "", "all is well"},
-		"not found":            {map[string]string{"url": "/status/404"}, "exit", "answered 404 Not Found: expected 200 to 299"},
+		"a success": {map[string]string{"url": "/ok"}, "", "all is well"},
+		"not found": {
+			map[string]string{"url": "/status/404"}, "exit", "answered 404 Not Found: expected 200 to 299",
+		},
 		"a code of 200 to 299": {map[string]string{"url": "/status/204"}, "", ""},
 		"an expected code":     {map[string]string{"url": "/status/404", "expectCode": "200, 404"}, "", ""},
-		"another code":         {map[string]string{"url": "/status/201", "expectCode": "200,404"}, "exit", "answered 201 Created: expected 200,404"},
-		"an expected body":     {map[string]string{"url": "/ok", "expectBody": "is w.ll$"}, "", "all is well"},
-		"another body":         {map[string]string{"url": "/ok", "expectBody": "^is"}, "exit", `response does not match "^is"`},
-		"everything is redirected": {map[string]string{"url": "/moved", "method": "PUT", "body": "b:c", "headers": `["X-Own: a:b", "Host: me"]`},
-			"", "PUT /echo host=me key=%[1]d.0.1 job=backup due=2026-03-01T02:00:00Z fence=%[1]d own=a:b: b:c"},
-		"a POST, redirected":             {map[string]string{"url": "/found", "method": "POST", "body": "b"}, "exit", "where a POST is not repeated"},
-		"a POST that continues as a GET": {map[string]string{"url": "/found", "method": "POST", "body": "b", "redirectPost": "true"}, "", "GET /echo"},
-		"a circle":                       {map[string]string{"url": "/round"}, "exit", "call failed: stopped after 10 redirects"},
-		"too slow":                       {map[string]string{"url": "/slow", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
-		"unreachable":                    {map[string]string{"url": "http://" + gone + "/?password=hidden"}, "exit", "connection refused"},
-		"no url":                         {map[string]string{}, "start_failed", `url "": expected a URL such as https://host/path`},
-		"a url of a file":                {map[string]string{"url": "file:///etc/passwd"}, "start_failed", "expected a URL such as https://host/path"},
-		"no such method":                 {map[string]string{"url": "/ok", "method": "GE T"}, "start_failed", `method "GE T": expected`},
-		"headers as lines":               {map[string]string{"url": "/echo", "headers": "X-Own: y"}, "", "own=y"},
-		"a header, no name":              {map[string]string{"url": "/ok", "headers": `[": y"]`}, "start_failed", "headers: entry 1 has no valid header name"},
-		"a duration":                     {map[string]string{"url": "/ok", "timeout": "10s"}, "", "all is well"},
-		"timeout, no span":               {map[string]string{"url": "/ok", "timeout": "soon"}, "start_failed", `timeout "soon": expected a duration`},
-		"a class of codes":               {map[string]string{"url": "/status/404", "expectCode": "2xx,404"}, "", ""},
-		"code, no number":                {map[string]string{"url": "/ok", "expectCode": "ok"}, "start_failed", `expectCode "ok": expected codes`},
-		"body, no pattern":               {map[string]string{"url": "/ok", "expectBody": "("}, "start_failed", `expectBody "(": expected a regular expression`},
-		"no certificate":                 {map[string]string{"url": "/ok", "tlsCertificateFile": "/no/such", "tlsCertificateKeyFile": "/no"}, "start_failed", "tlsCertificateFile, tlsCertificateKeyFile: open /no/such"},
-		"no authorities":                 {map[string]string{"url": "/ok", "tlsRootCAsFile": "/etc/passwd"}, "start_failed", "tlsRootCAsFile: /etc/passwd contains no PEM certificate"},
-		"debug":                          {map[string]string{"url": "/ok?token=hidden", "debug": "true", "headers": `["Authorization: hidden"]`}, "", "response: HTTP/1.1 200 OK"},
+		"another code": {
+			map[string]string{"url": "/status/201", "expectCode": "200,404"},
+			"exit",
+			"answered 201 Created: expected 200,404",
+		},
+		"an expected body": {map[string]string{"url": "/ok", "expectBody": "is w.ll$"}, "", "all is well"},
+		"another body": {
+			map[string]string{"url": "/ok", "expectBody": "^is"}, "exit", `response does not match "^is"`,
+		},
+		"everything is redirected": {
+			map[string]string{"url": "/moved", "method": "PUT", "body": "b:c", "headers": `["X-Own: a:b", "Host: me"]`},
+			"",
+			"PUT /echo host=me key=%[1]d.0.1 job=backup due=2026-03-01T02:00:00Z fence=%[1]d own=a:b: b:c",
+		},
+		"a POST, redirected": {
+			map[string]string{"url": "/found", "method": "POST", "body": "b"}, "exit", "where a POST is not repeated",
+		},
+		"a POST that continues as a GET": {
+			map[string]string{"url": "/found", "method": "POST", "body": "b", "redirectPost": "true"}, "", "GET /echo",
+		},
+		"a circle": {
+			map[string]string{"url": "/round"}, "exit", "call failed: stopped after 10 redirects",
+		},
+		"too slow": {
+			map[string]string{"url": "/slow", "timeout": "1"}, "timeout", "aborted after its timeout of 1s",
+		},
+		"unreachable": {
+			map[string]string{"url": "http://" + gone + "/?password=hidden"}, "exit", "connection refused",
+		},
+		"no url": {
+			map[string]string{}, "start_failed", `url "": expected a URL such as https://host/path`,
+		},
+		"a url of a file": {
+			map[string]string{"url": "file:///etc/passwd"}, "start_failed", "expected a URL such as https://host/path",
+		},
+		"no such method": {
+			map[string]string{"url": "/ok", "method": "GE T"}, "start_failed", `method "GE T": expected`,
+		},
+		"headers as lines": {map[string]string{"url": "/echo", "headers": "X-Own: y"}, "", "own=y"},
+		"a header, no name": {
+			map[string]string{"url": "/ok", "headers": `[": y"]`},
+			"start_failed",
+			"headers: entry 1 has no valid header name",
+		},
+		"a duration": {map[string]string{"url": "/ok", "timeout": "10s"}, "", "all is well"},
+		"timeout, no span": {
+			map[string]string{"url": "/ok", "timeout": "soon"}, "start_failed", `timeout "soon": expected a duration`,
+		},
+		"a class of codes": {map[string]string{"url": "/status/404", "expectCode": "2xx,404"}, "", ""},
+		"code, no number": {
+			map[string]string{"url": "/ok", "expectCode": "ok"}, "start_failed", `expectCode "ok": expected codes`,
+		},
+		"body, no pattern": {
+			map[string]string{"url": "/ok", "expectBody": "("},
+			"start_failed",
+			`expectBody "(": expected a regular expression`,
+		},
+		"no certificate": {
+			map[string]string{"url": "/ok", "tlsCertificateFile": "/no/such", "tlsCertificateKeyFile": "/no"},
+			"start_failed",
+			"tlsCertificateFile, tlsCertificateKeyFile: open /no/such",
+		},
+		"no authorities": {
+			map[string]string{"url": "/ok", "tlsRootCAsFile": "/etc/passwd"},
+			"start_failed",
+			"tlsRootCAsFile: /etc/passwd contains no PEM certificate",
+		},
+		"debug": {
+			map[string]string{"url": "/ok?token=hidden", "debug": "true", "headers": `["Authorization: hidden"]`},
+			"",
+			"response: HTTP/1.1 200 OK",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if strings.HasPrefix(c.config["url"], "/") {
@@ -125,7 +181,7 @@ func TestHTTPResults(t *testing.T) {
 			if strings.Contains(c.output, "%[1]d") {
 				c.output = fmt.Sprintf(c.output, fence)
 			}
-			if !strings.Contains(string(r.Output), c.output) || c.output == "" && len(r.Output) != 0 {
+			if !strings.Contains(string(r.Output), c.output) || (c.output == "" && len(r.Output) != 0) {
 				t.Errorf("output %q, want %q", r.Output, c.output)
 			}
 			if strings.Contains(string(r.Output), "hidden") {
@@ -168,7 +224,8 @@ func TestHugeResponse(t *testing.T) {
 	t.Parallel()
 	m, s := newMember(t), sink(t)
 	r := m.run(order(1, "http", map[string]string{"url": s.URL + "/huge", "expectBody": "x; the last word$"}))
-	if !r.Succeeded || len(r.Output) != orrery.MaxChainOutput || !r.Truncated || !strings.HasSuffix(string(r.Output), "x; the last word") {
+	if !r.Succeeded || len(r.Output) != orrery.MaxChainOutput || !r.Truncated ||
+		!strings.HasSuffix(string(r.Output), "x; the last word") {
 		t.Error(r.Succeeded, len(r.Output), r.Truncated)
 	}
 	all, err := m.Spool().Tail(idOf(1), spool.Stdout, 1<<30)
@@ -204,7 +261,8 @@ func TestCallsOverTLS(t *testing.T) {
 	s.StartTLS()
 	t.Cleanup(s.Close)
 	ca := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600); err != nil {
+	err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
@@ -229,7 +287,9 @@ func TestCallsOverTLS(t *testing.T) {
 // BenchmarkCalls measures http calls to a local sink through client and supervisor.
 func BenchmarkCalls(b *testing.B) {
 	s := sink(b)
-	benchmark(b, func(fence uint64) (string, map[string]string) { return "http", map[string]string{"url": s.URL + "/ok"} })
+	benchmark(b, func(fence uint64) (string, map[string]string) {
+		return "http", map[string]string{"url": s.URL + "/ok"}
+	})
 }
 
 // BenchmarkTrue measures processes through client and supervisor.
@@ -329,7 +389,8 @@ func TestPostIsSentOnce(t *testing.T) {
 	if r := m.run(order(1, "http", post)); !r.Succeeded {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
-	if r := m.run(order(2, "http", post)); string(r.Output) != "call failed: the server closed the connection without a response\n" {
+	r := m.run(order(2, "http", post))
+	if string(r.Output) != "call failed: the server closed the connection without a response\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 	mu.Lock()
@@ -361,7 +422,9 @@ func redirecting(t *testing.T) *httptest.Server {
 		}
 		body, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "%s %s", r.Method, body)
-		for _, name := range []string{"Authorization", "Cookie", "X-Own", "Referer", "Accept", "X-Orrery-Job", "Idempotency-Key"} {
+		for _, name := range []string{
+			"Authorization", "Cookie", "X-Own", "Referer", "Accept", "X-Orrery-Job", "Idempotency-Key",
+		} {
 			if value := r.Header.Get(name); value != "" {
 				fmt.Fprintf(w, " %s=%s", name, value)
 			}
@@ -386,12 +449,36 @@ func TestRedirects(t *testing.T) {
 		{"GET", "/302/away/302/back/end", "", true, "GET  Accept=x"},
 		{"POST", "/307/end", "", true, "POST b Authorization=x Cookie=x X-Own=x Accept=x"},
 		{"POST", "/308/away/end", "", true, "POST b Accept=x"},
-		{"POST", "/301/end", "", false, "answered 301 Moved Permanently to " + s.URL + "/end, where a POST is not repeated: expected 200 to 299\n"},
-		{"DELETE", "/302/end", "", false, "answered 302 Found to " + s.URL + "/end, where a DELETE is not repeated: expected 200 to 299"},
+		{
+			"POST",
+			"/301/end",
+			"",
+			false,
+			"answered 301 Moved Permanently to " + s.URL + "/end, where a POST is not repeated: expected 200 to 299\n",
+		},
+		{
+			"DELETE",
+			"/302/end",
+			"",
+			false,
+			"answered 302 Found to " + s.URL + "/end, where a DELETE is not repeated: expected 200 to 299",
+		},
 		{"POST", "/302/end", "2xx,302", true, ""},
-		{"POST", "/303/end", "", true, "orrery: answered 303 See Other; the output is the response to GET " + s.URL + "/end\nGET  Authorization=x"},
+		{
+			"POST",
+			"/303/end",
+			"",
+			true,
+			"orrery: answered 303 See Other; the output is the response to GET " + s.URL + "/end\nGET  Authorization=x",
+		},
 		{"GET", "/302/away/denied", "", false, "answered 401 Unauthorized by "},
-		{"GET", "/302/away/denied", "", false, ", a redirect target that did not get the job's headers: expected 200 to 299\n"},
+		{
+			"GET",
+			"/302/away/denied",
+			"",
+			false,
+			", a redirect target that did not get the job's headers: expected 200 to 299\n",
+		},
 	} {
 		fence := nextFence()
 		m.Start(order(fence, "http", map[string]string{
@@ -399,10 +486,12 @@ func TestRedirects(t *testing.T) {
 			"headers": `{"Authorization": "x", "Cookie": "x", "X-Own": "x", "Accept": "x"}`,
 		}))
 		r := m.wait(orrery.Fence(fence))
-		if r.Succeeded != c.ok || !strings.Contains(string(r.Output), c.output) || strings.Contains(string(r.Output), "hidden") || strings.Contains(string(r.Output), "Referer") {
+		if r.Succeeded != c.ok || !strings.Contains(string(r.Output), c.output) ||
+			strings.Contains(string(r.Output), "hidden") || strings.Contains(string(r.Output), "Referer") {
 			t.Errorf("%s %s: %+v: %q, want %q", c.method, c.path, r, r.Output, c.output)
 		}
-		if strings.Contains(c.path, "away") && (strings.Contains(string(r.Output), "X-O") || strings.Contains(string(r.Output), "Idem")) {
+		if strings.Contains(c.path, "away") &&
+			(strings.Contains(string(r.Output), "X-O") || strings.Contains(string(r.Output), "Idem")) {
 			t.Errorf("%s %s: another host got the job's headers: %q", c.method, c.path, r.Output)
 		}
 	}
@@ -426,8 +515,19 @@ func TestRedirectBodies(t *testing.T) {
 	}{
 		{plain.URL + "/307/away/end", "b", true, "POST b"},
 		{plain.URL + "/307/end", secret, true, "POST [redacted]"},
-		{plain.URL + "/307/away/end", secret, false, "/end, another host, which must not get the secrets in the body: expected 200 to 299"},
-		{safe.URL, "b", false, "answered 308 Permanent Redirect to " + plain.URL + "/end?token=[redacted], where the body would be sent unencrypted: expected"},
+		{
+			plain.URL + "/307/away/end",
+			secret,
+			false,
+			"/end, another host, which must not get the secrets in the body: expected 200 to 299",
+		},
+		{
+			safe.URL,
+			"b",
+			false,
+			"answered 308 Permanent Redirect to " + plain.URL +
+				"/end?token=[redacted], where the body would be sent unencrypted: expected",
+		},
 		{safe.URL, "", true, "POST "},
 	} {
 		r := m.run(withSecret(t, order(nextFence(), "http", map[string]string{
@@ -473,19 +573,41 @@ func TestResponseEncodings(t *testing.T) {
 		output string
 	}{
 		{"packed", map[string]string{"url": "/packed", "expectBody": "^unpacked$"}, true, "unpacked"},
-		{"packed, by a copied header", map[string]string{"url": "/packed", "headers": "Accept-Encoding: gzip, deflate, br", "expectBody": "^unpacked$"}, true, "unpacked"},
+		{
+			"packed, by a copied header",
+			map[string]string{
+				"url":        "/packed",
+				"headers":    "Accept-Encoding: gzip, deflate, br",
+				"expectBody": "^unpacked$",
+			},
+			true,
+			"unpacked",
+		},
 		{"empty", map[string]string{"url": "/empty"}, true, ""},
-		{"empty, not as expected", map[string]string{"url": "/empty", "expectBody": "."}, false, "response does not match \".\"\n"},
-		{"a header twice", map[string]string{"url": "/types", "headers": "Content-Type: a/a\nX-Own: 1\ncontent-type: b/b\nX-Own: 2"}, true, "[b/b] [1 2]"},
+		{
+			"empty, not as expected",
+			map[string]string{"url": "/empty", "expectBody": "."},
+			false,
+			"response does not match \".\"\n",
+		},
+		{
+			"a header twice",
+			map[string]string{"url": "/types", "headers": "Content-Type: a/a\nX-Own: 1\ncontent-type: b/b\nX-Own: 2"},
+			true,
+			"[b/b] [1 2]",
+		},
 		{"no body asked for", map[string]string{"url": "/version", "method": "HEAD"}, true, ""},
 		{"in part", map[string]string{"url": "/half"}, false, "answered 200 OK, but the body was cut short: "},
 		{"HTTP/2", map[string]string{"url": "/version"}, true, "GET HTTP/2.0"},
 		{"HTTP/2, alone", map[string]string{"url": "/version", "method": "POST"}, true, "POST HTTP/2.0"},
 	} {
-		c.config["url"], c.config["tlsNoVerifyPeer"] = s.URL+c.config["url"], "yes"
+		c.config["url"] = s.URL + c.config["url"]
+		c.config["tlsNoVerifyPeer"] = "yes"
 		fence := nextFence()
 		m.Start(order(fence, "http", c.config))
-		if r := m.wait(orrery.Fence(fence)); r.Succeeded != c.ok || !strings.HasPrefix(string(r.Output), c.output) || c.output == "" && len(r.Output) > 0 {
+		r := m.wait(orrery.Fence(fence))
+		if r.Succeeded != c.ok || !strings.HasPrefix(string(r.Output), c.output) ||
+			(c.output == "" && len(r.Output) > 0) {
 			t.Errorf("%s: %+v: %q, want %q", c.name, r, r.Output, c.output)
 		}
 	}
@@ -493,11 +615,14 @@ func TestResponseEncodings(t *testing.T) {
 
 // Calls use the proxy from the member's environment.
 func TestProxyFromEnvironment(t *testing.T) {
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "for ", r.URL) }))
+	proxy := httptest.NewServer(
+		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "for ", r.URL) }),
+	)
 	t.Cleanup(proxy.Close)
 	t.Setenv("http_proxy", proxy.URL)
 	m := newMember(t)
-	if r := m.run(order(1, "http", map[string]string{"url": "http://outside.invalid/x"})); string(r.Output) != "for http://outside.invalid/x" {
+	r := m.run(order(1, "http", map[string]string{"url": "http://outside.invalid/x"}))
+	if string(r.Output) != "for http://outside.invalid/x" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -510,8 +635,13 @@ func certificateOf(t *testing.T, name string) (certificate, key string) {
 		t.Fatal(err)
 	}
 	about := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), BasicConstraintsValid: true, IsCA: true,
+		SerialNumber:          big.NewInt(1),
+		Subject:               pkix.Name{CommonName: name},
+		IPAddresses:           []net.IP{net.IPv4(127, 0, 0, 1)},
+		NotBefore:             time.Now().Add(-time.Hour),
+		NotAfter:              time.Now().Add(24 * time.Hour),
+		BasicConstraintsValid: true,
+		IsCA:                  true,
 	}
 	public, err := x509.CreateCertificate(rand.Reader, about, about, private.Public(), private)
 	if err != nil {

@@ -29,10 +29,16 @@ func kafkaCluster(t *testing.T, options ...kfake.Opt) *kfake.Cluster {
 
 func TestMessagesToKafka(t *testing.T) {
 	t.Parallel()
-	m, away, mute := newMember(t), networktest.Address(t), silent(t)
+	m := newMember(t)
+	away := networktest.Address(t)
+	mute := silent(t)
 	plain := kafkaCluster(t)
 	at := plain.ListenAddrs()[0]
-	login := kafkaCluster(t, kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-512", "bob", "hidden/1"), kfake.Superuser("PLAIN", "bob", "hidden/1"))
+	login := kafkaCluster(t,
+		kfake.EnableSASL(),
+		kfake.Superuser("SCRAM-SHA-512", "bob", "hidden/1"),
+		kfake.Superuser("PLAIN", "bob", "hidden/1"),
+	)
 	guarded := login.ListenAddrs()[0]
 	web := httptest.NewTLSServer(nil) // for its certificate
 	t.Cleanup(web.Close)
@@ -43,23 +49,84 @@ func TestMessagesToKafka(t *testing.T) {
 		reason orrery.Reason
 		output string // prefix
 	}{
-		{"sent", map[string]string{"brokerAddress": at, "key": "a", "message": "hello"}, "", "sent 5 bytes to topic there, partition 6, offset 0\n"},
-		{"the second broker", map[string]string{"brokerAddress": away + ", " + at, "key": "a"}, "", "sent 0 bytes to topic there, partition 6, offset 1\n"},
-		{"no topic", map[string]string{"brokerAddress": at, "topic": "nowhere"}, "exit", "send to topic nowhere via " + at + ": UNKNOWN_TOPIC_OR_PARTITION"},
+		{
+			"sent",
+			map[string]string{"brokerAddress": at, "key": "a", "message": "hello"},
+			"",
+			"sent 5 bytes to topic there, partition 6, offset 0\n",
+		},
+		{
+			"the second broker",
+			map[string]string{"brokerAddress": away + ", " + at, "key": "a"},
+			"",
+			"sent 0 bytes to topic there, partition 6, offset 1\n",
+		},
+		{
+			"no topic",
+			map[string]string{"brokerAddress": at, "topic": "nowhere"},
+			"exit",
+			"send to topic nowhere via " + at + ": UNKNOWN_TOPIC_OR_PARTITION",
+		},
 		{"away", map[string]string{"brokerAddress": away}, "exit", "connect to " + away + ": connection refused\n"},
-		{"silent", map[string]string{"brokerAddress": mute, "timeout": "200ms"}, "timeout", "aborted after its timeout of 200ms: could not connect to " + mute + "\n"},
-		{"logged in", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden/1", "saslMechanism": "sha512"}, "", "sent 0 bytes"},
-		{"logged in plainly", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden/1", "saslMechanism": "plain"}, "", "sent 0 bytes"},
-		{"another password", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden", "saslMechanism": "sha512"}, "exit", "connect to " + guarded + ": "},
-		{"unverified", map[string]string{"brokerAddress": secure, "tlsEnable": "true", "tlsInsecureSkipVerify": "true"}, "", "sent 0 bytes"},
-		{"a stranger", map[string]string{"brokerAddress": secure, "tlsEnable": "true"}, "exit", "connect to " + secure + ": "},
+		{
+			"silent",
+			map[string]string{"brokerAddress": mute, "timeout": "200ms"},
+			"timeout",
+			"aborted after its timeout of 200ms: could not connect to " + mute + "\n",
+		},
+		{
+			"logged in",
+			map[string]string{
+				"brokerAddress": guarded,
+				"saslUsername":  "bob",
+				"saslPassword":  "hidden/1",
+				"saslMechanism": "sha512",
+			},
+			"",
+			"sent 0 bytes",
+		},
+		{
+			"logged in plainly",
+			map[string]string{
+				"brokerAddress": guarded,
+				"saslUsername":  "bob",
+				"saslPassword":  "hidden/1",
+				"saslMechanism": "plain",
+			},
+			"",
+			"sent 0 bytes",
+		},
+		{
+			"another password",
+			map[string]string{
+				"brokerAddress": guarded,
+				"saslUsername":  "bob",
+				"saslPassword":  "hidden",
+				"saslMechanism": "sha512",
+			},
+			"exit",
+			"connect to " + guarded + ": ",
+		},
+		{
+			"unverified",
+			map[string]string{"brokerAddress": secure, "tlsEnable": "true", "tlsInsecureSkipVerify": "true"},
+			"",
+			"sent 0 bytes",
+		},
+		{
+			"a stranger",
+			map[string]string{"brokerAddress": secure, "tlsEnable": "true"},
+			"exit",
+			"connect to " + secure + ": ",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.config["topic"] == "" {
 				c.config["topic"] = "there"
 			}
 			r := m.run(order(nextFence(), "kafka", c.config))
-			if r.Reason != c.reason || !strings.HasPrefix(string(r.Output), c.output) || strings.Contains(string(r.Output), "hidden") {
+			if r.Reason != c.reason || !strings.HasPrefix(string(r.Output), c.output) ||
+				strings.Contains(string(r.Output), "hidden") {
 				t.Errorf("%+v: %q, want %q", r, r.Output, c.output)
 			}
 		})
@@ -87,22 +154,33 @@ func TestKafkaErrors_long(t *testing.T) {
 		ok     bool
 		output string
 	}{
-		"no right to write once":     {kmsg.InitProducerID, kerr.ClusterAuthorizationFailed.Code, 0, true, "sent 0 bytes to topic there"},
-		"no right to write":          {kmsg.Produce, kerr.TopicAuthorizationFailed.Code, 0, false, "TOPIC_AUTHORIZATION_FAILED"},
-		"replicas away for a bit":    {kmsg.Produce, kerr.NotEnoughReplicas.Code, 2, true, "sent 0 bytes to topic there"},
+		"no right to write once": {
+			kmsg.InitProducerID, kerr.ClusterAuthorizationFailed.Code, 0, true, "sent 0 bytes to topic there",
+		},
+		"no right to write": {
+			kmsg.Produce, kerr.TopicAuthorizationFailed.Code, 0, false, "TOPIC_AUTHORIZATION_FAILED",
+		},
+		"replicas away for a bit": {
+			kmsg.Produce, kerr.NotEnoughReplicas.Code, 2, true, "sent 0 bytes to topic there",
+		},
 		"replicas away":              {kmsg.Produce, kerr.NotEnoughReplicas.Code, 0, false, "NOT_ENOUGH_REPLICAS"},
 		"a message that is too long": {kmsg.Produce, kerr.MessageTooLarge.Code, 0, false, "MESSAGE_TOO_LARGE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster, answered := kafkaCluster(t), 0
 			cluster.ControlKey(int16(c.to), func(request kmsg.Request) (kmsg.Response, error, bool) {
-				if answered++; c.times != 0 && answered > c.times {
+				answered++
+				if c.times != 0 && answered > c.times {
 					return nil, nil, false
 				}
 				cluster.KeepControl()
 				return refusal(request, c.code), nil, true
 			})
-			r := m.run(order(nextFence(), "kafka", map[string]string{"brokerAddress": cluster.ListenAddrs()[0], "topic": "there", "key": "a"}))
+			r := m.run(order(nextFence(), "kafka", map[string]string{
+				"brokerAddress": cluster.ListenAddrs()[0],
+				"topic":         "there",
+				"key":           "a",
+			}))
 			if r.Succeeded != c.ok || !strings.Contains(string(r.Output), c.output) {
 				t.Errorf("%+v: %q, want %q", r, r.Output, c.output)
 			}
@@ -121,10 +199,12 @@ func refusal(request kmsg.Request, code int16) kmsg.Response {
 		response := request.ResponseKind().(*kmsg.ProduceResponse)
 		for _, topic := range request.Topics {
 			answer := kmsg.NewProduceResponseTopic()
-			answer.Topic, answer.TopicID = topic.Topic, topic.TopicID
+			answer.Topic = topic.Topic
+			answer.TopicID = topic.TopicID
 			for _, partition := range topic.Partitions {
 				one := kmsg.NewProduceResponseTopicPartition()
-				one.Partition, one.ErrorCode = partition.Partition, code
+				one.Partition = partition.Partition
+				one.ErrorCode = code
 				answer.Partitions = append(answer.Partitions, one)
 			}
 			response.Topics = append(response.Topics, answer)

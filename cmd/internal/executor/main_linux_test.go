@@ -42,7 +42,8 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 2 {
 		switch os.Args[1] {
 		case "plugin":
-			signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // only the plugin exits on it, as in the real program
+			// Only the plugin exits on it, as in the real program.
+			signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM)
 			if err := plugin.Run(plugin.Kind(os.Args[2]), os.Args[3], os.Stdin, os.Stdout, os.Stderr); err != nil {
 				fmt.Fprintln(os.Stderr, "orrery:", err)
 				os.Exit(1)
@@ -53,7 +54,8 @@ func TestMain(m *testing.M) {
 			fallthrough
 		case "supervise":
 			host.RelaxTimers()
-			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // as the program does
+			// As the program does.
+			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			go func() { awaitEndOfTests(); stop() }()
 			idle, err := time.ParseDuration(os.Getenv("TEST_IDLE"))
@@ -168,7 +170,8 @@ func boot(t testing.TB, dir, release string, change ...func(*executor.Config)) *
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.Client, m.found = c, found
+	m.Client = c
+	m.found = found
 	t.Cleanup(func() { c.Close() })
 	c.Begin()
 	return m
@@ -256,8 +259,11 @@ func shellOf(fence uint64, config map[string]string) actors.StartProcess {
 func order(fence uint64, kind string, config map[string]string) actors.StartProcess {
 	return actors.StartProcess{
 		Run: &orrerypb.RunAttempt{
-			Attempt: wire.FromAttempt(idOf(fence), orrery.Fence(fence)), Job: "backup", Executor: kind, ExecutorConfig: config,
-			DueNs: time.Date(2026, 3, 1, 2, 0, 0, 0, time.UTC).UnixNano(),
+			Attempt:        wire.FromAttempt(idOf(fence), orrery.Fence(fence)),
+			Job:            "backup",
+			Executor:       kind,
+			ExecutorConfig: config,
+			DueNs:          time.Date(2026, 3, 1, 2, 0, 0, 0, time.UTC).UnixNano(),
 		},
 		Grace: 10 * time.Second,
 	}
@@ -352,7 +358,10 @@ func leaseIn(d time.Duration) time.Duration { return host.Boot() + d }
 // onlyLinux are the tests that need Linux: control of processes that leave their group, and
 // capabilities.
 var onlyLinux = []string{
-	"TestKeepChildren/apart", "TestTerminationKillsKeptChildren", "TestEscapedDaemonIsListed", "TestJobInheritsNoPrivileges",
+	"TestKeepChildren/apart",
+	"TestTerminationKillsKeptChildren",
+	"TestEscapedDaemonIsListed",
+	"TestJobInheritsNoPrivileges",
 }
 
 // The tests also pass with only the features of any Unix, such as macOS and FreeBSD.

@@ -21,7 +21,15 @@ import (
 
 // natsServer starts a NATS server with the user bob, who may not publish to others' secrets.
 func natsServer(t *testing.T, change func(*natsserver.Options)) string {
-	o := &natsserver.Options{Host: "127.0.0.1", Port: -1, NoSigs: true, NoLog: true, MaxPayload: 1 << 10, JetStream: true, StoreDir: t.TempDir()}
+	o := &natsserver.Options{
+		Host:       "127.0.0.1",
+		Port:       -1,
+		NoSigs:     true,
+		NoLog:      true,
+		MaxPayload: 1 << 10,
+		JetStream:  true,
+		StoreDir:   t.TempDir(),
+	}
 	o.Users = []*natsserver.User{{Username: "bob", Password: "hidden/1", Permissions: &natsserver.Permissions{
 		Publish: &natsserver.SubjectPermission{Deny: []string{"closed.>"}},
 	}}}
@@ -52,7 +60,10 @@ func silent(t *testing.T) string {
 
 func TestMessagesToNATS(t *testing.T) {
 	t.Parallel()
-	m, at, away, mute := newMember(t), natsServer(t, nil), networktest.Address(t), silent(t)
+	m := newMember(t)
+	at := natsServer(t, nil)
+	away := networktest.Address(t)
+	mute := silent(t)
 	conn, err := nats.Connect(at, nats.UserInfo("bob", "hidden/1"))
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +80,10 @@ func TestMessagesToNATS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.*"}}); err != nil {
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{
+		Name:     "ORDERS",
+		Subjects: []string{"orders.*"},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	tiny := jetstream.StreamConfig{Name: "FULL", Subjects: []string{"full"}, MaxMsgs: 1, Discard: jetstream.DiscardNew}
@@ -85,18 +99,78 @@ func TestMessagesToNATS(t *testing.T) {
 		reason orrery.Reason
 		output string // the whole output
 	}{
-		{"sent", map[string]string{"url": "nats://" + at, "subject": "open.a", "message": "hello"}, "", "sent 5 bytes to open.a at " + at},
-		{"the second server", map[string]string{"url": away + ", " + at, "subject": "open.b"}, "", "sent 0 bytes to open.b at " + at},
-		{"user in the address", map[string]string{"url": "nats://bob:hidden%2F1@" + at, "subject": "open.c", "userName": ""}, "", "sent 0 bytes to open.c at " + at},
-		{"stored", map[string]string{"url": at, "subject": "orders.new", "message": "hello", "jetStream": "true"}, "", "stored 5 bytes to orders.new in stream ORDERS at " + at + ", sequence 1"},
-		{"no stream", map[string]string{"url": at, "subject": "nowhere", "jetStream": "true"}, "exit", "store to nowhere at " + at + ": no stream has this subject"},
-		{"a full stream", map[string]string{"url": at, "subject": "full", "jetStream": "true"}, "exit", "store to full at " + at + ": API error: code=503 err_code=10077 description=maximum messages exceeded"},
-		{"not allowed", map[string]string{"url": at, "subject": "closed.a"}, "exit", "send to closed.a at " + at + `: permissions violation: Permissions Violation for Publish to "closed.a"`},
-		{"too long", map[string]string{"url": at, "subject": "open.a", "message": strings.Repeat("x", 1<<11)}, "exit", "send to open.a at " + at + ": maximum payload exceeded"},
-		{"another password", map[string]string{"url": at, "subject": "open.a", "password": "hidden"}, "exit", "connect to " + at + ": Authorization Violation"},
-		{"away", map[string]string{"url": "nats://me:hidden@" + away, "subject": "open.a"}, "exit", "connect to " + away + ": connection refused"},
-		{"silent", map[string]string{"url": mute, "subject": "open.a", "timeout": "200ms"}, "timeout", "aborted after its timeout of 200ms: could not connect to " + mute},
-		{"no address", map[string]string{"url": "http://bob:hidden@host", "subject": "open.a"}, "start_failed", "url: expected nats://host:port or tls:// or ws:// or wss://…"},
+		{
+			"sent",
+			map[string]string{"url": "nats://" + at, "subject": "open.a", "message": "hello"},
+			"",
+			"sent 5 bytes to open.a at " + at,
+		},
+		{
+			"the second server",
+			map[string]string{"url": away + ", " + at, "subject": "open.b"},
+			"",
+			"sent 0 bytes to open.b at " + at,
+		},
+		{
+			"user in the address",
+			map[string]string{"url": "nats://bob:hidden%2F1@" + at, "subject": "open.c", "userName": ""},
+			"",
+			"sent 0 bytes to open.c at " + at,
+		},
+		{
+			"stored",
+			map[string]string{"url": at, "subject": "orders.new", "message": "hello", "jetStream": "true"},
+			"",
+			"stored 5 bytes to orders.new in stream ORDERS at " + at + ", sequence 1",
+		},
+		{
+			"no stream",
+			map[string]string{"url": at, "subject": "nowhere", "jetStream": "true"},
+			"exit",
+			"store to nowhere at " + at + ": no stream has this subject",
+		},
+		{
+			"a full stream",
+			map[string]string{"url": at, "subject": "full", "jetStream": "true"},
+			"exit",
+			"store to full at " + at + ": API error: code=503 err_code=10077 description=maximum messages exceeded",
+		},
+		{
+			"not allowed",
+			map[string]string{"url": at, "subject": "closed.a"},
+			"exit",
+			"send to closed.a at " + at + `: permissions violation: Permissions Violation for Publish to "closed.a"`,
+		},
+		{
+			"too long",
+			map[string]string{"url": at, "subject": "open.a", "message": strings.Repeat("x", 1<<11)},
+			"exit",
+			"send to open.a at " + at + ": maximum payload exceeded",
+		},
+		{
+			"another password",
+			map[string]string{"url": at, "subject": "open.a", "password": "hidden"},
+			"exit",
+			"connect to " + at + ": Authorization Violation",
+		},
+		{
+			"away",
+			map[string]string{"url": "nats://me:hidden@" + away, "subject": "open.a"},
+			"exit",
+			"connect to " + away + ": connection refused",
+		},
+		{
+			"silent",
+			map[string]string{"url": mute, "subject": "open.a", "timeout": "200ms"},
+			"timeout",
+			"aborted after its timeout of 200ms: could not connect to " + mute,
+		},
+		{
+			"no address",
+			map[string]string{"url": "http://bob:hidden@host", "subject": "open.a"},
+			"start_failed",
+			"url: expected nats://host:port or tls:// or ws:// or wss://…",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if _, given := c.config["userName"]; !given {
@@ -133,15 +207,20 @@ func TestJetStreamDeduplicatesRetries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders"}}); err != nil {
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{
+		Name:     "ORDERS",
+		Subjects: []string{"orders"},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	first := order(1, "nats", map[string]string{"url": at, "subject": "orders", "jetStream": "yes"})
 	again := order(2, "nats", first.Run.GetExecutorConfig())
-	again.Run.Attempt.Execution, again.Run.Attempt.N = first.Run.Attempt.Execution, 2
+	again.Run.Attempt.Execution = first.Run.Attempt.Execution
+	again.Run.Attempt.N = 2
 	other := order(3, "nats", first.Run.GetExecutorConfig())
 	for i, want := range []string{"sequence 1\n", "already has the message, at sequence 1\n", "sequence 2\n"} {
-		if r := m.run([]actors.StartProcess{first, again, other}[i]); !r.Succeeded || !strings.HasSuffix(string(r.Output), want) {
+		r := m.run([]actors.StartProcess{first, again, other}[i])
+		if !r.Succeeded || !strings.HasSuffix(string(r.Output), want) {
 			t.Errorf("%+v: %q, want %q", r, r.Output, want)
 		}
 	}
@@ -153,21 +232,36 @@ func TestNATSOverTLS(t *testing.T) {
 	t.Cleanup(web.Close)
 	m := newMember(t)
 	at := natsServer(t, func(o *natsserver.Options) {
-		o.Users, o.TLS, o.TLSTimeout = nil, true, within.Seconds()
+		o.Users = nil
+		o.TLS = true
+		o.TLSTimeout = within.Seconds()
 		o.TLSConfig = &tls.Config{Certificates: web.TLS.Certificates}
 	})
 	ca := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600); err != nil {
+	err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
 		url, option, value string
 		output             string
 	}{
-		"a stranger":                 {"tls://" + at, "", "", "connect to " + at + ": tls error: tls: failed to verify certificate: x509: certificate signed by unknown authority"},
-		"a stranger, by any address": {at, "", "", "connect to " + at + ": tls error: tls: failed to verify certificate: x509: certificate signed by unknown authority"},
-		"its authority":              {"tls://" + at, "tlsRootCAsFile", ca, "sent 0 bytes"},
-		"unverified":                 {at, "tlsNoVerifyPeer", "true", "sent 0 bytes"},
+		"a stranger": {
+			"tls://" + at,
+			"",
+			"",
+			"connect to " + at +
+				": tls error: tls: failed to verify certificate: x509: certificate signed by unknown authority",
+		},
+		"a stranger, by any address": {
+			at,
+			"",
+			"",
+			"connect to " + at +
+				": tls error: tls: failed to verify certificate: x509: certificate signed by unknown authority",
+		},
+		"its authority": {"tls://" + at, "tlsRootCAsFile", ca, "sent 0 bytes"},
+		"unverified":    {at, "tlsNoVerifyPeer", "true", "sent 0 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := m.run(order(nextFence(), "nats", map[string]string{"url": c.url, "subject": "a", c.option: c.value}))
@@ -191,7 +285,8 @@ func TestCancelPublish(t *testing.T) {
 		m.Start(order(fence, kind, config))
 		m.waitStarted(orrery.Fence(fence))
 		m.End(orrery.Fence(fence), orrery.ReasonUser)
-		if r := m.wait(orrery.Fence(fence)); r.Reason != orrery.ReasonUser || string(r.Output) != "aborted: it was cancelled\n" {
+		r := m.wait(orrery.Fence(fence))
+		if r.Reason != orrery.ReasonUser || string(r.Output) != "aborted: it was cancelled\n" {
 			t.Errorf("%s: %+v: %q", kind, r, r.Output)
 		}
 	}

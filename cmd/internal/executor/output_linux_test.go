@@ -31,7 +31,8 @@ func TestOutputIsFollowedWhileItIsWritten(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil || !end.Ended || !strings.Contains(all, "stdout:one\n") || !strings.Contains(all, "stderr:two\n") || !strings.HasSuffix(all, "stdout:three\n") {
+	if err != nil || !end.Ended || !strings.Contains(all, "stdout:one\n") ||
+		!strings.Contains(all, "stderr:two\n") || !strings.HasSuffix(all, "stdout:three\n") {
 		t.Errorf("%q, %+v, %v", all, end, err)
 	}
 }
@@ -58,7 +59,8 @@ func TestHugeOutputIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Options.Spool.Attempt = 100_000 })
 	r := m.run(startOf(1, "head -c 50000000 /dev/zero | tr '\\0' x; printf end"))
-	if !r.Succeeded || !r.Truncated || len(r.Output) != orrery.MaxChainOutput || !strings.HasSuffix(string(r.Output), "xend") {
+	if !r.Succeeded || !r.Truncated || len(r.Output) != orrery.MaxChainOutput ||
+		!strings.HasSuffix(string(r.Output), "xend") {
 		t.Error(r.Succeeded, r.Truncated, len(r.Output))
 	}
 	if info, err := os.Stat(filepath.Join(dir, "spool", "1.0.1")); err != nil || info.Size() > 101_000 {
@@ -73,7 +75,8 @@ func TestDiskFull(t *testing.T) {
 	if err := os.Symlink("/dev/full", filepath.Join(m.dir, "spool", "1.0.1")); err != nil {
 		t.Fatal(err)
 	}
-	if r := m.run(startOf(1, "echo lost; exit 3")); r.ExitCode != 3 || !r.Truncated || string(r.Output) != "exit status 3; output:\nlost\n" {
+	r := m.run(startOf(1, "echo lost; exit 3"))
+	if r.ExitCode != 3 || !r.Truncated || string(r.Output) != "exit status 3; output:\nlost\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }

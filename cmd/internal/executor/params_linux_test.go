@@ -24,7 +24,10 @@ func withParams(t *testing.T, p actors.StartProcess, customer string) actors.Sta
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Run.Params = &orrerypb.Values{Plain: map[string]string{"customer": customer}, Sealed: map[string][]byte{"token": sealed}}
+	p.Run.Params = &orrerypb.Values{
+		Plain:  map[string]string{"customer": customer},
+		Sealed: map[string][]byte{"token": sealed},
+	}
 	p.Run.Date = int32(orrery.NewDate(2027, time.March, 3))
 	return p
 }
@@ -35,7 +38,10 @@ func TestValuesAreNeverShellCode(t *testing.T) {
 	m := boot(t, dir, "r1", withVault(io.Discard))
 	mark := filepath.Join(dir, "mark")
 	value := `'"; touch ` + mark + "; $(touch " + mark + `) {{secret "db"}}`
-	r := m.run(withSecret(t, withParams(t, shellOf(1, map[string]string{"command": `printf '%s|%s' "$customer" "$token"`}), value), "another secret"))
+	r := m.run(withSecret(t,
+		withParams(t, shellOf(1, map[string]string{"command": `printf '%s|%s' "$customer" "$token"`}), value),
+		"another secret",
+	))
 	if _, err := os.Stat(mark); err == nil || !r.Succeeded || string(r.Output) != value+"|[redacted]" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
@@ -63,7 +69,9 @@ func TestParametersOfCalls(t *testing.T) {
 	defer server.Close()
 	m := boot(t, t.TempDir(), "r1", withVault(io.Discard))
 	r := m.run(withParams(t, order(1, "http", map[string]string{
-		"url": server.URL + `/{{param "date"}}?c={{param "customer"}}`, "method": "POST", "body": `{"c": "{{param "customer"}}", "t": "{{param "token"}}"}`,
+		"url":    server.URL + `/{{param "date"}}?c={{param "customer"}}`,
+		"method": "POST",
+		"body":   `{"c": "{{param "customer"}}", "t": "{{param "token"}}"}`,
 	}), `a&b="c"`))
 	if !r.Succeeded || string(r.Output) != `{"id": 7}` {
 		t.Fatalf("%+v: %q", r, r.Output)
@@ -81,20 +89,38 @@ func TestResults(t *testing.T) {
 		reason         orrery.Reason
 		results        map[string]string
 	}{
-		"none":                   {script: `test ! -e $f && test $(stat -c %a ${f%/*}) = 700`},
-		"lines":                  {script: `echo rows=1 >> $f; echo rows=12 >> $f; echo a=b=c >> $f`, results: map[string]string{"rows": "12", "a": "b=c"}},
-		"several lines, as JSON": {script: `printf %s '{"text": "a\nb"}' > $f`, results: map[string]string{"text": "a\nb"}},
-		"replaced":               {script: `echo a=1 > $f.new; mv $f.new $f`, results: map[string]string{"a": "1"}},
-		"the folder is removed":  {script: `rmdir ${f%/*}`},
-		"of a failure":           {script: `echo a=1 > $f; exit 3`, reason: orrery.ReasonExit, results: map[string]string{"a": "1"}},
-		"a secret":               {script: `echo "t=$token" > $f`, results: map[string]string{"t": "[redacted]"}},
-		"a stray line":           {script: `printf 'text=a\nb\n' > $f`, reason: orrery.ReasonResults, output: "line 2"},
-		"bad, of a failure":      {script: `echo b > $f; exit 3`, reason: orrery.ReasonExit, output: "exit status 3"},
-		"too long":               {script: `for i in $(seq 300); do echo "t=$token"; done > $f`, reason: orrery.ReasonResults, output: "results"},
-		"a pipe":                 {script: `mkfifo $f`, reason: orrery.ReasonResults, output: "not a regular file"},
+		"none": {script: `test ! -e $f && test $(stat -c %a ${f%/*}) = 700`},
+		"lines": {
+			script:  `echo rows=1 >> $f; echo rows=12 >> $f; echo a=b=c >> $f`,
+			results: map[string]string{"rows": "12", "a": "b=c"},
+		},
+		"several lines, as JSON": {
+			script:  `printf %s '{"text": "a\nb"}' > $f`,
+			results: map[string]string{"text": "a\nb"},
+		},
+		"replaced":              {script: `echo a=1 > $f.new; mv $f.new $f`, results: map[string]string{"a": "1"}},
+		"the folder is removed": {script: `rmdir ${f%/*}`},
+		"of a failure": {
+			script:  `echo a=1 > $f; exit 3`,
+			reason:  orrery.ReasonExit,
+			results: map[string]string{"a": "1"},
+		},
+		"a secret":          {script: `echo "t=$token" > $f`, results: map[string]string{"t": "[redacted]"}},
+		"a stray line":      {script: `printf 'text=a\nb\n' > $f`, reason: orrery.ReasonResults, output: "line 2"},
+		"bad, of a failure": {script: `echo b > $f; exit 3`, reason: orrery.ReasonExit, output: "exit status 3"},
+		"too long": {
+			script: `for i in $(seq 300); do echo "t=$token"; done > $f`,
+			reason: orrery.ReasonResults,
+			output: "results",
+		},
+		"a pipe": {script: `mkfifo $f`, reason: orrery.ReasonResults, output: "not a regular file"},
 	} {
-		r := m.run(withParams(t, shellOf(nextFence(), map[string]string{"shell": "true", "command": `f=$ORRERY_RESULTS; echo "<$f>"; ` + c.script}), ""))
-		if r.Reason != c.reason || r.Succeeded != (c.reason == "") || !maps.Equal(r.Results, c.results) || !strings.Contains(string(r.Output), c.output) {
+		r := m.run(withParams(t, shellOf(nextFence(), map[string]string{
+			"shell":   "true",
+			"command": `f=$ORRERY_RESULTS; echo "<$f>"; ` + c.script,
+		}), ""))
+		if r.Reason != c.reason || r.Succeeded != (c.reason == "") ||
+			!maps.Equal(r.Results, c.results) || !strings.Contains(string(r.Output), c.output) {
 			t.Errorf("%s: %+v: %s", name, r, r.Output)
 		}
 		_, rest, _ := strings.Cut(string(r.Output), "</")
@@ -110,9 +136,16 @@ func TestALongListAndThePositionOfAnItem(t *testing.T) {
 	t.Parallel()
 	m := boot(t, t.TempDir(), "r1")
 	for _, list := range []bool{false, true} {
-		run := shellOf(nextFence(), map[string]string{"shell": "true", "command": `echo "ids=[$(seq -s, 1000000 1001023)]" > "$ORRERY_RESULTS"; echo $ORRERY_INDEX of $ORRERY_TOTAL`})
-		run.Run.HandOver, run.Run.Index, run.Run.Total = &orrerypb.HandOver{List: list}, 2, 5
-		if r := m.run(run); r.Succeeded != list || list && len(r.Results["ids"]) != 8*1024+1 || !strings.Contains(string(r.Output), "2 of 5") {
+		run := shellOf(nextFence(), map[string]string{
+			"shell":   "true",
+			"command": `echo "ids=[$(seq -s, 1000000 1001023)]" > "$ORRERY_RESULTS"; echo $ORRERY_INDEX of $ORRERY_TOTAL`,
+		})
+		run.Run.HandOver = &orrerypb.HandOver{List: list}
+		run.Run.Index = 2
+		run.Run.Total = 5
+		r := m.run(run)
+		if r.Succeeded != list || (list && len(r.Results["ids"]) != 8*1024+1) ||
+			!strings.Contains(string(r.Output), "2 of 5") {
 			t.Errorf("with a list %t: %s, %d bytes: %s", list, r.Reason, len(r.Results["ids"]), r.Output)
 		}
 	}
@@ -123,7 +156,10 @@ func TestFoldersOfResults(t *testing.T) {
 	t.Parallel()
 	m := boot(t, t.TempDir(), "r1")
 	folder := func() string {
-		r := m.run(shellOf(nextFence(), map[string]string{"shell": "true", "command": `echo "in=${ORRERY_RESULTS%/*}" > "$ORRERY_RESULTS"`}))
+		r := m.run(shellOf(nextFence(), map[string]string{
+			"shell":   "true",
+			"command": `echo "in=${ORRERY_RESULTS%/*}" > "$ORRERY_RESULTS"`,
+		}))
 		if !r.Succeeded {
 			t.Fatalf("%+v: %s", r, r.Output)
 		}
@@ -157,7 +193,9 @@ func TestResultsOfAnotherUser(t *testing.T) {
 	if r := as(`echo "user=$(id -un)" >> "$ORRERY_RESULTS"`); !r.Succeeded || r.Results["user"] != "nobody" {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
-	if r := as(`ln -sf ` + private + ` "$ORRERY_RESULTS"`); r.Reason != orrery.ReasonResults || r.Results != nil || !strings.Contains(string(r.Output), "permission denied") {
+	r := as(`ln -sf ` + private + ` "$ORRERY_RESULTS"`)
+	if r.Reason != orrery.ReasonResults || r.Results != nil ||
+		!strings.Contains(string(r.Output), "permission denied") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 }

@@ -80,7 +80,14 @@ type connection struct {
 
 // newPeer returns a peer with an existing connection.
 func (c *Client) newPeer(conn *connection, connect func(ctx context.Context) (*connection, error)) *peer {
-	p := &peer{c: c, connect: connect, conn: conn, stopped: make(chan struct{}), wake: make(chan struct{}, 1), attempts: map[orrery.Fence]*attempt{}}
+	p := &peer{
+		c:        c,
+		connect:  connect,
+		conn:     conn,
+		stopped:  make(chan struct{}),
+		wake:     make(chan struct{}, 1),
+		attempts: map[orrery.Fence]*attempt{},
+	}
 	p.later = time.AfterFunc(forgetDelay, p.notify)
 	for _, h := range conn.found {
 		if h.GetEnded() == nil {
@@ -93,7 +100,9 @@ func (c *Client) newPeer(conn *connection, connect func(ctx context.Context) (*c
 }
 
 // connectOnly implements Client.find for systems with a single supervisor.
-func (c *Client) connectOnly(ctx context.Context, connect func(ctx context.Context) (*connection, error)) ([]*peer, error) {
+func (c *Client) connectOnly(
+	ctx context.Context, connect func(ctx context.Context) (*connection, error),
+) ([]*peer, error) {
 	conn, err := connect(ctx)
 	if err != nil {
 		return nil, err
@@ -306,7 +315,13 @@ func (p *peer) watch(conn *connection, heard *atomic.Bool, over <-chan struct{})
 				pinged = time.Now()
 			}
 		case silent > p.c.cfg.HangTimeout, silent > 2*pingInterval && p.leaseExpired():
-			p.c.cfg.Log.Error("supervisor is not responding: killing it and its attempts", "dir", p.c.cfg.Dir, "silent", silent.Round(time.Millisecond))
+			p.c.cfg.Log.Error(
+				"supervisor is not responding: killing it and its attempts",
+				"dir",
+				p.c.cfg.Dir,
+				"silent",
+				silent.Round(time.Millisecond),
+			)
 			if err := p.kill(); err != nil {
 				p.c.cfg.Log.Error("cannot kill the supervisor", "dir", p.c.cfg.Dir, "error", err)
 				pinged = time.Now()
@@ -369,7 +384,8 @@ func (p *peer) resume(conn *connection) {
 	}
 	var ends []*supervisorpb.Held
 	p.c.mu.Lock()
-	p.dirty, p.sendLease = nil, p.c.lease != 0
+	p.dirty = nil
+	p.sendLease = p.c.lease != 0
 	for _, fence := range slices.Sorted(maps.Keys(p.attempts)) {
 		a, h := p.attempts[fence], known[fence]
 		a.queued = false
@@ -390,7 +406,8 @@ func (p *peer) resume(conn *connection) {
 		}
 	}
 	for _, h := range conn.found {
-		if a := p.attempts[supervisor.FenceOf(h)]; h.GetEnded() != nil && (a == nil || !a.reported || a.running) { // running: it was started again
+		if a := p.attempts[supervisor.FenceOf(h)]; h.GetEnded() != nil && (a == nil || !a.reported || a.running) {
+			// Running: it was started again.
 			ends = append(ends, h)
 		}
 	}
@@ -422,7 +439,9 @@ func (p *peer) orders(conn *connection) (all []proto.Message, refused []*supervi
 	defer p.c.mu.Unlock()
 	if p.sendLease {
 		p.sendLease = false
-		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Lease{Lease: &supervisorpb.Lease{UntilBootNs: int64(p.c.lease)}}})
+		all = append(all, &supervisorpb.Order{
+			Body: &supervisorpb.Order_Lease{Lease: &supervisorpb.Lease{UntilBootNs: int64(p.c.lease)}},
+		})
 	}
 	if p.sendSettings {
 		p.sendSettings = false
@@ -433,7 +452,9 @@ func (p *peer) orders(conn *connection) (all []proto.Message, refused []*supervi
 		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Ping{Ping: &supervisorpb.Ping{}}})
 	}
 	if in := time.Until(p.expectedAt); p.expected != nil && in > 0 {
-		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Expect{Expect: &orrerypb.ExpectCalls{InNs: int64(in), Calls: p.expected}}})
+		all = append(all, &supervisorpb.Order{
+			Body: &supervisorpb.Order_Expect{Expect: &orrerypb.ExpectCalls{InNs: int64(in), Calls: p.expected}},
+		})
 	}
 	p.expected = nil
 	for _, fence := range p.dirty {
@@ -448,13 +469,19 @@ func (p *peer) orders(conn *connection) (all []proto.Message, refused []*supervi
 			all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Start{Start: start}})
 		}
 		if a.setLeased {
-			all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Leased{Leased: &supervisorpb.Leased{Fence: uint64(fence), Leased: a.leased}}})
+			all = append(all, &supervisorpb.Order{
+				Body: &supervisorpb.Order_Leased{Leased: &supervisorpb.Leased{Fence: uint64(fence), Leased: a.leased}},
+			})
 		}
 		if a.end != "" {
-			all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_End{End: &supervisorpb.End{Fence: uint64(fence), Reason: string(a.end)}}})
+			all = append(all, &supervisorpb.Order{
+				Body: &supervisorpb.Order_End{End: &supervisorpb.End{Fence: uint64(fence), Reason: string(a.end)}},
+			})
 		}
 		if a.forget {
-			all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Forget{Forget: &supervisorpb.Forget{Fence: uint64(fence)}}})
+			all = append(all, &supervisorpb.Order{
+				Body: &supervisorpb.Order_Forget{Forget: &supervisorpb.Forget{Fence: uint64(fence)}},
+			})
 			delete(p.attempts, fence)
 		}
 	}
@@ -477,7 +504,8 @@ func (c *Client) hello(ctx context.Context, raw net.Conn) (*connection, error) {
 		Protocol: supervisor.Protocol, Release: c.cfg.Release, Incarnation: c.cfg.Incarnation, Settings: c.settings(),
 	}
 	conn := &connection{Conn: raw, r: bufio.NewReader(raw), w: bufio.NewWriter(raw)}
-	if _, err := protodelim.MarshalTo(raw, &supervisorpb.Order{Body: &supervisorpb.Order_Hello{Hello: hello}}); err != nil {
+	_, err := protodelim.MarshalTo(raw, &supervisorpb.Order{Body: &supervisorpb.Order_Hello{Hello: hello}})
+	if err != nil {
 		return nil, nil // it has ended in the meantime
 	}
 	for {
@@ -493,10 +521,13 @@ func (c *Client) hello(ctx context.Context, raw net.Conn) (*connection, error) {
 			conn.protocol = a.Welcome.GetProtocol()
 			if conn.protocol < supervisor.OldestProtocol {
 				return nil, fmt.Errorf("the supervisor (pid %d, release %s) speaks protocol %d, this agent needs %d to %d: let its attempts end, or stop it",
-					a.Welcome.GetPid(), a.Welcome.GetRelease(), conn.protocol, supervisor.OldestProtocol, supervisor.Protocol)
+					a.Welcome.GetPid(), a.Welcome.GetRelease(), conn.protocol,
+					supervisor.OldestProtocol, supervisor.Protocol)
 			}
 			for _, left := range a.Welcome.GetLeft() {
-				c.cfg.Log.Warn("cannot kill a process of an earlier attempt: it belongs to another user", "process", left)
+				c.cfg.Log.Warn(
+					"cannot kill a process of an earlier attempt: it belongs to another user", "process", left,
+				)
 			}
 		case *supervisorpb.Answer_Held:
 			conn.found = append(conn.found, a.Held)
@@ -545,7 +576,10 @@ func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error 
 		case !set:
 			continue
 		case len(sealed) == 0:
-			return orrery.Invalidf("secret %q: restricted to jobs written by an admin: ask an admin to save this job again", name)
+			return orrery.Invalidf(
+				"secret %q: restricted to jobs written by an admin: ask an admin to save this job again",
+				name,
+			)
 		case open == nil:
 			return orrery.Invalidf("secret %q: this member has no key to decrypt it", name)
 		}
@@ -564,6 +598,9 @@ func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error 
 // notStarted is the end of an attempt that never reached a supervisor.
 func notStarted(run *orrerypb.RunAttempt, err error) *supervisorpb.Held {
 	return &supervisorpb.Held{Run: run, Ended: wire.FromResult(orrery.Result{
-		Reason: orrery.ReasonStartFailed, ExitCode: task.ExitNotStarted, Finished: time.Now().Round(0), Output: []byte(task.OneLine(err.Error()) + "\n"),
+		Reason:   orrery.ReasonStartFailed,
+		ExitCode: task.ExitNotStarted,
+		Finished: time.Now().Round(0),
+		Output:   []byte(task.OneLine(err.Error()) + "\n"),
 	})}
 }

@@ -57,14 +57,19 @@ func TestLeaseExpired(t *testing.T) {
 
 // A supervisor of an older release would run the attempt with references instead of the secrets.
 func TestOldSupervisorGetsNoSecrets(t *testing.T) {
-	c := &Client{cfg: Config{Options: Options{OpenSecret: func(string, []byte) (string, error) { return "value", nil }}}}
+	c := &Client{
+		cfg: Config{Options: Options{OpenSecret: func(string, []byte) (string, error) { return "value", nil }}},
+	}
 	start := func(env string) *supervisorpb.Start {
 		return &supervisorpb.Start{Run: &orrerypb.RunAttempt{
-			Executor: orrery.ExecutorShell, ExecutorConfig: map[string]string{"command": "true", "env": env}, Secrets: map[string][]byte{"db": {1}},
+			Executor:       orrery.ExecutorShell,
+			ExecutorConfig: map[string]string{"command": "true", "env": env},
+			Secrets:        map[string][]byte{"db": {1}},
 		}}
 	}
 	former, ours := &connection{protocol: supervisor.ProtocolUsers - 1}, &connection{protocol: supervisor.Protocol}
-	if err := c.openSecrets(start("A=secret://db"), former); err == nil || !strings.Contains(err.Error(), "older release") {
+	err := c.openSecrets(start("A=secret://db"), former)
+	if err == nil || !strings.Contains(err.Error(), "older release") {
 		t.Errorf("got %v", err)
 	}
 	if s := start("A=x"); c.openSecrets(s, former) != nil || len(s.GetSecrets()) > 0 {

@@ -57,15 +57,23 @@ func newMemberWithPlugins(t *testing.T, change ...func(*executor.Config)) (m *me
 func TestPluginsOfferExecutors(t *testing.T) {
 	folder := t.TempDir()
 	for name, mode := range map[string]os.FileMode{
-		"dkron-executor-nats": 0o755, "orrery-executor-nats": 0o755, "orrery-executor-my_own": 0o755, "dkron-executor-shell": 0o755,
-		"dkron-executor-old.bak": 0o755, "dkron-executor-notes": 0o644, "dkron-processor-slack": 0o755, "dkron": 0o755, "dkron-executor-docker": 0o755,
+		"dkron-executor-nats":    0o755,
+		"orrery-executor-nats":   0o755,
+		"orrery-executor-my_own": 0o755,
+		"dkron-executor-shell":   0o755,
+		"dkron-executor-old.bak": 0o755,
+		"dkron-executor-notes":   0o644,
+		"dkron-processor-slack":  0o755,
+		"dkron":                  0o755,
+		"dkron-executor-docker":  0o755,
 	} {
 		if err := os.WriteFile(filepath.Join(folder, name), nil, mode); err != nil {
 			t.Fatal(err)
 		}
 	}
 	o := executor.Options{Plugins: []string{filepath.Join(folder, "none"), folder}, DisableShell: true}
-	if got, want := executor.Kinds(o), append(executor.Kinds(executor.Options{DisableShell: true}), "docker", "my_own"); !slices.Equal(got, want) {
+	got, want := executor.Kinds(o), append(executor.Kinds(executor.Options{DisableShell: true}), "docker", "my_own")
+	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
@@ -79,13 +87,26 @@ func TestExecutorPlugins(t *testing.T) {
 		reason   orrery.Reason
 		output   []string // substrings that each occur once
 	}{
-		"it works":                    {"odd", "work", 0, orrery.ReasonNone, []string{"one\n", "two\n"}},
-		"it answers in the end":       {"odd", "answer", 0, orrery.ReasonNone, []string{"of backup\n"}},
-		"it fails":                    {"odd", "fail", 0, orrery.ReasonExit, []string{"tried", "\norrery: the queue is full\n"}}, // two pipes, read in any order
-		"it crashes":                  {"odd", "crash", 0, orrery.ReasonExit, []string{"dkron-executor-odd exited without answering: exit status 2\n"}},
+		"it works":              {"odd", "work", 0, orrery.ReasonNone, []string{"one\n", "two\n"}},
+		"it answers in the end": {"odd", "answer", 0, orrery.ReasonNone, []string{"of backup\n"}},
+		// Two pipes, read in any order.
+		"it fails": {"odd", "fail", 0, orrery.ReasonExit, []string{"tried", "\norrery: the queue is full\n"}},
+		"it crashes": {
+			"odd",
+			"crash",
+			0,
+			orrery.ReasonExit,
+			[]string{"dkron-executor-odd exited without answering: exit status 2\n"},
+		},
 		"it hangs until the time-out": {"odd", "hang", 300 * time.Millisecond, orrery.ReasonTimeout, nil},
 		"it floods":                   {"odd", "flood", 0, orrery.ReasonNone, []string{"the end\n"}},
-		"there is none of that name":  {"even", "", 0, orrery.ReasonStartFailed, []string{`executor "even": expected one of `, `, shell, or a program orrery-executor-even in `}},
+		"there is none of that name": {
+			"even",
+			"",
+			0,
+			orrery.ReasonStartFailed,
+			[]string{`executor "even": expected one of `, `, shell, or a program orrery-executor-even in `},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := order(nextFence(), c.kind, map[string]string{"do": c.do})
@@ -135,7 +156,10 @@ func TestSecretsOfPlugins(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	m, _ := newMemberWithPlugins(t, withVault(&log))
-	p := withSecret(t, order(nextFence(), "odd", map[string]string{"do": "secret", "password": "secret://db"}), password)
+	p := withSecret(t, order(nextFence(), "odd", map[string]string{
+		"do":       "secret",
+		"password": "secret://db",
+	}), password)
 	if r := m.run(p); !r.Succeeded || string(r.Output) != "21 bytes: [redacted]\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
@@ -165,11 +189,16 @@ func TestProcessorPlugins(t *testing.T) {
 	}{
 		"what it returns is shown": {"shout", "HELLO\nbackup true 1\n"},
 		"it changes nothing":       {"", "hello\n"},
-		"it crashes":               {"crash", "hello\norrery: processor loud: orrery-processor-loud exited without answering: exit status 2\n"},
+		"it crashes": {
+			"crash", "hello\norrery: processor loud: orrery-processor-loud exited without answering: exit status 2\n",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := startOf(nextFence(), "echo hello")
-			p.Run.Processors = map[string]*orrerypb.Processor{"loud": {Config: map[string]string{"do": c.do}}, "none": {}}
+			p.Run.Processors = map[string]*orrerypb.Processor{
+				"loud": {Config: map[string]string{"do": c.do}},
+				"none": {},
+			}
 			if r := m.run(p); !r.Succeeded || string(r.Output) != c.output {
 				t.Errorf("%+v: %q, want %q", r, r.Output, c.output)
 			}
@@ -271,7 +300,8 @@ func TestKilledPluginsLeaveNoSockets(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := m.wait(fence); r.Reason != orrery.ReasonRestarted || len(sockets) != 1 || len(left()) != 0 {
-		t.Errorf("%+v: while it ran there was %q, want one folder, and under the next supervisor %q", r, sockets, left())
+		t.Errorf("%+v: while it ran there was %q, want one folder, and under the next supervisor %q",
+			r, sockets, left())
 	}
 }
 

@@ -59,7 +59,7 @@ func (h *inbox) want(all ...string) {
 	eventually(h.t, fmt.Sprintf("%q", all), func() bool {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if len(h.of) > len(all) || len(h.of) == len(all) && !slices.Equal(h.of, all) {
+		if len(h.of) > len(all) || (len(h.of) == len(all) && !slices.Equal(h.of, all)) {
 			h.t.Fatalf("heard %q, want %q", h.of, all)
 		}
 		return len(h.of) == len(all)
@@ -83,10 +83,12 @@ func (h *inbox) message(m syslog.Message, err error) {
 		b.Message = new(string)
 	}
 	when := "when it was written"
-	if age := time.Since(*b.Timestamp); b.Hostname != nil && (age < 0 || age > within) { // the traditional format has no year
+	if age := time.Since(*b.Timestamp); b.Hostname != nil && (age < 0 || age > within) {
+		// The traditional format has no year.
 		when = "at " + b.Timestamp.String()
 	}
-	h.add(fmt.Sprintf("%s.%s %s[%s] %s: %s", *b.FacilityLevel(), *b.SeverityShortLevel(), *b.Appname, *b.ProcID, when, *b.Message))
+	h.add(fmt.Sprintf("%s.%s %s[%s] %s: %s",
+		*b.FacilityLevel(), *b.SeverityShortLevel(), *b.Appname, *b.ProcID, when, *b.Message))
 }
 
 func listen(t testing.TB, secure *tls.Config, serve func(net.Conn)) (address string) {
@@ -124,11 +126,19 @@ func TestSyslogOverTheNetwork(t *testing.T) {
 	certified := httptest.NewTLSServer(nil)
 	certified.Close()
 	ca := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certified.Certificate().Raw}), 0o600); err != nil {
+	err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{
+		Type:  "CERTIFICATE",
+		Bytes: certified.Certificate().Raw,
+	}), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	m := newMember(t)
-	for name, secure := range map[string]*tls.Config{"tcp": nil, "tls": {Certificates: certified.TLS.Certificates}, "udp": nil} {
+	for name, secure := range map[string]*tls.Config{
+		"tcp": nil,
+		"tls": {Certificates: certified.TLS.Certificates},
+		"udp": nil,
+	} {
 		t.Run(name, func(t *testing.T) {
 			h := &inbox{t: t}
 			address := ""
@@ -151,7 +161,9 @@ func TestSyslogOverTheNetwork(t *testing.T) {
 				}()
 			} else {
 				address = listen(t, secure, func(conn net.Conn) {
-					octetcounting.NewParser(syslog.WithListener(func(r *syslog.Result) { h.message(r.Message, r.Error) })).Parse(conn)
+					octetcounting.NewParser(
+						syslog.WithListener(func(r *syslog.Result) { h.message(r.Message, r.Error) }),
+					).Parse(conn)
 				})
 			}
 			config := map[string]string{"address": name + "://" + address}
@@ -160,16 +172,20 @@ func TestSyslogOverTheNetwork(t *testing.T) {
 			}
 			fence := nextFence()
 			r := m.run(processed(fence, `echo one; printf 'Größe 2\n\nlast'; exit 3`, "syslog", config))
-			if want := "exit status 3; output:\noutput goes to syslog at " + name + "://" + address; r.Reason != orrery.ReasonExit || string(r.Output) != want {
+			want := "exit status 3; output:\noutput goes to syslog at " + name + "://" + address
+			if r.Reason != orrery.ReasonExit || string(r.Output) != want {
 				t.Errorf("%+v: %q, want %q", r, r.Output, want)
 			}
 			from := fmt.Sprintf("cron.err backup[%d.0.1] when it was written: ", fence)
 			h.want(from+"one", from+"Größe 2", from, from+"last", from+"orrery: exit status 3")
 			h.forget()
 
-			config["facility"], config["tag"], config["forward"] = "local3", "my jobs", "true"
+			config["facility"] = "local3"
+			config["tag"] = "my jobs"
+			config["forward"] = "true"
 			fence = nextFence()
-			if r := m.run(processed(fence, `head -c 9000 /dev/zero | tr '\0' x`, "syslog", config)); !r.Succeeded || len(r.Output) < orrery.MaxOutputTail {
+			if r := m.run(processed(fence, `head -c 9000 /dev/zero | tr '\0' x`, "syslog", config)); !r.Succeeded ||
+				len(r.Output) < orrery.MaxOutputTail {
 				t.Errorf("%+v", r)
 			}
 			from = fmt.Sprintf("local3.info my_jobs[%d.0.1] when it was written: ", fence)
@@ -216,7 +232,8 @@ func TestLocalSyslog(t *testing.T) {
 		}
 		useLocalSyslog(t, filepath.Join(t.TempDir(), "none"), path)
 		m := newMember(t)
-		if r := m.run(processed(7, "echo one; echo two", "syslog", nil)); string(r.Output) != "output goes to the member's syslog" {
+		r := m.run(processed(7, "echo one; echo two", "syslog", nil))
+		if string(r.Output) != "output goes to the member's syslog" {
 			t.Errorf("%+v: %q", r, r.Output)
 		}
 		h.want("cron.info backup[7.0.1] when it was written: one", "cron.info backup[7.0.1] when it was written: two")
@@ -235,11 +252,13 @@ func TestFluent(t *testing.T) {
 			t.Error(err)
 			return
 		}
-		if calls++; calls == 1 {
+		calls++
+		if calls == 1 {
 			return
 		}
 		record := m.Record.(map[string]any)
-		h.add(fmt.Sprintf("%s %v %v %v %v %q", m.Tag, record["job_name"], record["execution"], record["attempt"], record["success"], record["message"]))
+		h.add(fmt.Sprintf("%s %v %v %v %v %q",
+			m.Tag, record["job_name"], record["execution"], record["attempt"], record["success"], record["message"]))
 		if name, _ := os.Hostname(); record["host"] != name || time.Since(time.Time(m.Time)) > within {
 			t.Errorf("%+v", m)
 		}
@@ -252,7 +271,8 @@ func TestFluent(t *testing.T) {
 	t.Setenv("FLUENTBIT_PORT", port)
 	t.Setenv("FLUENTBIT_TAG", "jobs")
 	m := newMember(t)
-	if r := m.run(processed(1, "echo one; echo two", "fluent", map[string]string{"forward": "true"})); !r.Succeeded || string(r.Output) != "one\ntwo\n" {
+	r := m.run(processed(1, "echo one; echo two", "fluent", map[string]string{"forward": "true"}))
+	if !r.Succeeded || string(r.Output) != "one\ntwo\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 	h.want(`jobs backup 1 1.0.1 true "one\ntwo\n"`)
@@ -270,7 +290,10 @@ func TestUndelivered(t *testing.T) {
 	m.run(processed(1, "echo one", "syslog", map[string]string{"address": address}))
 	m.run(processed(2, "echo two", "syslog", map[string]string{"address": address}))
 	m.Close()
-	for _, want := range []string{`msg="output was not delivered" receiver="syslog at ` + address + `" job=backup attempt=1.0.1 error="dial tcp`, "attempt=2.0.1"} {
+	for _, want := range []string{
+		`msg="output was not delivered" receiver="syslog at ` + address + `" job=backup attempt=1.0.1 error="dial tcp`,
+		"attempt=2.0.1",
+	} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("%s: want %s", log.String(), want)
 		}
@@ -332,13 +355,20 @@ func TestFluentWithASharedKey(t *testing.T) {
 		}
 	}
 	for _, c := range []struct{ keyFile, ack, refused string }{
-		{"key", "true", ""}, {"key", "false", ""},
-		{"other", "true", "the receiver rejected the shared key: shared_key mismatch"}, {"empty", "true", "empty is empty"}, {"none", "true", "no such file"},
-		{"", "true", "set sharedKeyFile"}, {"", "false", "set sharedKeyFile"},
+		{"key", "true", ""},
+		{"key", "false", ""},
+		{"other", "true", "the receiver rejected the shared key: shared_key mismatch"},
+		{"empty", "true", "empty is empty"},
+		{"none", "true", "no such file"},
+		{"", "true", "set sharedKeyFile"},
+		{"", "false", "set sharedKeyFile"},
 	} {
 		for _, asText := range []bool{false, true} {
 			h := &inbox{t: t}
-			config := map[string]string{"address": "tcp://" + secureFluentd(t, h, "s3cret", asText), "requestAck": c.ack}
+			config := map[string]string{
+				"address":    "tcp://" + secureFluentd(t, h, "s3cret", asText),
+				"requestAck": c.ack,
+			}
 			if c.keyFile != "" {
 				config["sharedKeyFile"] = filepath.Join(dir, c.keyFile)
 			}
@@ -351,7 +381,8 @@ func TestFluentWithASharedKey(t *testing.T) {
 				h.want("one\n")
 			}
 			m.Close()
-			if lost := strings.Contains(log.String(), "not delivered"); lost != (c.refused != "") || !strings.Contains(log.String(), c.refused) {
+			lost := strings.Contains(log.String(), "not delivered")
+			if lost != (c.refused != "") || !strings.Contains(log.String(), c.refused) {
 				t.Errorf("%+v: %s", c, log.String())
 			}
 			h.mu.Lock()
@@ -407,8 +438,14 @@ func newRsyslog(t *testing.T, driver string) *rsyslog {
 	dir := t.TempDir()
 	certificate, key := certificateOf(t, "logs")
 	s := &rsyslog{
-		plain: networktest.Address(t), secure: networktest.Address(t), packets: networktest.Address(t), strict: networktest.Address(t),
-		socket: filepath.Join(dir, "log"), written: filepath.Join(dir, "written"), certificate: certificate, key: key,
+		plain:       networktest.Address(t),
+		secure:      networktest.Address(t),
+		packets:     networktest.Address(t),
+		strict:      networktest.Address(t),
+		socket:      filepath.Join(dir, "log"),
+		written:     filepath.Join(dir, "written"),
+		certificate: certificate,
+		key:         key,
 	}
 	port := func(address string) string {
 		_, port, _ := net.SplitHostPort(address)
@@ -488,9 +525,14 @@ func TestRealRsyslog(t *testing.T) {
 			m := boot(t, dir, "r1", func(c *executor.Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 			for name, config := range map[string]map[string]string{
 				"tcp": {"address": "tcp://" + s.plain}, "udp": {"address": "udp://" + s.packets}, "the member's": nil,
-				"tcp in lines":           {"address": "tcp://" + s.plain, "framing": "lines"},
-				"tls":                    {"address": "tls://" + s.secure, "tlsRootCAsFile": s.certificate},
-				"tls with a certificate": {"address": "tls://" + s.strict, "tlsRootCAsFile": s.certificate, "tlsCertificateFile": s.certificate, "tlsCertificateKeyFile": s.key},
+				"tcp in lines": {"address": "tcp://" + s.plain, "framing": "lines"},
+				"tls":          {"address": "tls://" + s.secure, "tlsRootCAsFile": s.certificate},
+				"tls with a certificate": {
+					"address":               "tls://" + s.strict,
+					"tlsRootCAsFile":        s.certificate,
+					"tlsCertificateFile":    s.certificate,
+					"tlsCertificateKeyFile": s.key,
+				},
 			} {
 				fence := nextFence()
 				m.run(processed(fence, `echo one; printf 'Größe 2\n\n5 <3>last'; exit 3`, "syslog", config))
@@ -499,7 +541,10 @@ func TestRealRsyslog(t *testing.T) {
 					t.Errorf("%s: it wrote\n%s\nwant\n%s", name, got, want)
 				}
 			}
-			m.run(processed(nextFence(), "echo one", "syslog", map[string]string{"address": "tls://" + s.strict, "tlsRootCAsFile": s.certificate}))
+			m.run(processed(nextFence(), "echo one", "syslog", map[string]string{
+				"address":        "tls://" + s.strict,
+				"tlsRootCAsFile": s.certificate,
+			}))
 			m.Close()
 			if !strings.Contains(log.String(), "output was not delivered") {
 				t.Errorf("that it refuses a member without a certificate is not noticed: %s", log.String())

@@ -45,20 +45,91 @@ func TestMessagesToRabbitMQ_long(t *testing.T) {
 		reason orrery.Reason
 		output string // the whole output
 	}{
-		{"sent", map[string]string{"queue.name": "there", "message.body": "hello"}, "", "sent 5 bytes to queue there at " + at},
-		{"base64", map[string]string{"queue.name": "there", "message.base64Body": "aGk="}, "", "sent 2 bytes to queue there at " + at},
-		{"as Dkron calls the default exchange", map[string]string{"queue.name": "there", "exchange": "amq.default"}, "", "sent 0 bytes to queue there at " + at},
-		{"a new queue", map[string]string{"queue.name": "made", "queue.create": "true", "queue.durable": "true"}, "", "sent 0 bytes to queue made at " + at},
-		{"a queue that is there", map[string]string{"queue.name": "there", "queue.create": "true"}, "", "sent 0 bytes to queue there at " + at},
-		{"a queue of another kind", map[string]string{"queue.name": "there", "queue.create": "true", "queue.durable": "false"}, "exit", "create queue there at " + at + ": 406 PRECONDITION_FAILED - inequivalent arg 'durable' for queue 'there' in vhost '/': received 'false' but current is 'true'"},
-		{"no queue", map[string]string{"queue.name": "nowhere"}, "exit", "send to queue nowhere at " + at + ": no such queue; set queue.create: true to create it"},
-		{"no exchange", map[string]string{"queue.name": "there", "exchange": "nowhere"}, "exit", "send to exchange nowhere with key there at " + at + ": 404 NOT_FOUND - no exchange 'nowhere' in vhost '/'"},
-		{"no binding", map[string]string{"queue.name": "x", "exchange": "amq.topic"}, "exit", "send to exchange amq.topic with key x at " + at + ": no queue is bound to this key; set mandatory: false to ignore this"},
-		{"no binding, not mandatory", map[string]string{"queue.name": "x", "exchange": "amq.topic", "mandatory": "false"}, "", "sent 0 bytes to exchange amq.topic with key x at " + at},
-		{"a full queue", map[string]string{"queue.name": "full"}, "exit", "send to queue full at " + at + ": the server rejected the message; a queue may be full"},
-		{"another password", map[string]string{"queue.name": "there", "url": "amqp://guest:hidden@" + at + "/"}, "exit", "connect to " + at + ": 403 username or password not allowed"},
-		{"another virtual host", map[string]string{"queue.name": "there", "url": url + "shop"}, "exit", "connect to " + at + ": 530 NOT_ALLOWED - vhost shop not found"},
-		{"away", map[string]string{"queue.name": "there", "url": "amqp://me:hidden@" + away}, "exit", "connect to " + away + ": connection refused"},
+		{
+			"sent",
+			map[string]string{"queue.name": "there", "message.body": "hello"},
+			"",
+			"sent 5 bytes to queue there at " + at,
+		},
+		{
+			"base64",
+			map[string]string{"queue.name": "there", "message.base64Body": "aGk="},
+			"",
+			"sent 2 bytes to queue there at " + at,
+		},
+		{
+			"as Dkron calls the default exchange",
+			map[string]string{"queue.name": "there", "exchange": "amq.default"},
+			"",
+			"sent 0 bytes to queue there at " + at,
+		},
+		{
+			"a new queue",
+			map[string]string{"queue.name": "made", "queue.create": "true", "queue.durable": "true"},
+			"",
+			"sent 0 bytes to queue made at " + at,
+		},
+		{
+			"a queue that is there",
+			map[string]string{"queue.name": "there", "queue.create": "true"},
+			"",
+			"sent 0 bytes to queue there at " + at,
+		},
+		{
+			"a queue of another kind",
+			map[string]string{"queue.name": "there", "queue.create": "true", "queue.durable": "false"},
+			"exit",
+			"create queue there at " + at + ": 406 PRECONDITION_FAILED - inequivalent arg 'durable' for queue 'there' in vhost '/': received 'false' but current is 'true'",
+		},
+		{
+			"no queue",
+			map[string]string{"queue.name": "nowhere"},
+			"exit",
+			"send to queue nowhere at " + at + ": no such queue; set queue.create: true to create it",
+		},
+		{
+			"no exchange",
+			map[string]string{"queue.name": "there", "exchange": "nowhere"},
+			"exit",
+			"send to exchange nowhere with key there at " + at + ": 404 NOT_FOUND - no exchange 'nowhere' in vhost '/'",
+		},
+		{
+			"no binding",
+			map[string]string{"queue.name": "x", "exchange": "amq.topic"},
+			"exit",
+			"send to exchange amq.topic with key x at " + at +
+				": no queue is bound to this key; set mandatory: false to ignore this",
+		},
+		{
+			"no binding, not mandatory",
+			map[string]string{"queue.name": "x", "exchange": "amq.topic", "mandatory": "false"},
+			"",
+			"sent 0 bytes to exchange amq.topic with key x at " + at,
+		},
+		{
+			"a full queue",
+			map[string]string{"queue.name": "full"},
+			"exit",
+			"send to queue full at " + at + ": the server rejected the message; a queue may be full",
+		},
+		{
+			"another password",
+			map[string]string{"queue.name": "there", "url": "amqp://guest:hidden@" + at + "/"},
+			"exit",
+			"connect to " + at + ": 403 username or password not allowed",
+		},
+		{
+			"another virtual host",
+			map[string]string{"queue.name": "there", "url": url + "shop"},
+			"exit",
+			"connect to " + at + ": 530 NOT_ALLOWED - vhost shop not found",
+		},
+		{
+			"away",
+			map[string]string{"queue.name": "there", "url": "amqp://me:hidden@" + away},
+			"exit",
+			"connect to " + away + ": connection refused",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.config["url"] == "" {
@@ -72,7 +143,8 @@ func TestMessagesToRabbitMQ_long(t *testing.T) {
 	}
 	for _, want := range []string{"hello", "hi", "", ""} {
 		got, ok, err := channel.Get("there", true)
-		if !ok || err != nil || string(got.Body) != want || got.ContentType != "text/plain" || !strings.HasPrefix(got.MessageId, "backup/2026-03-01T02:00:00Z/") {
+		if !ok || err != nil || string(got.Body) != want || got.ContentType != "text/plain" ||
+			!strings.HasPrefix(got.MessageId, "backup/2026-03-01T02:00:00Z/") {
 			t.Errorf("received %q, %v, %+v, want %q", got.Body, err, got, want)
 		}
 	}
@@ -162,9 +234,17 @@ func (s *newRabbitMQ) serve(conn net.Conn) {
 			s.mu.Unlock()
 			switch {
 			case there && is != durable:
-				say(channel, amqpMethod{20, 40}, "\x01\x96"+short("PRECONDITION_FAILED - inequivalent arg 'durable'")+"\x00\x32\x00\x0a")
+				say(
+					channel,
+					amqpMethod{20, 40},
+					"\x01\x96"+short("PRECONDITION_FAILED - inequivalent arg 'durable'")+"\x00\x32\x00\x0a",
+				)
 			case !there && !durable && !exclusive:
-				say(0, amqpMethod{10, 50}, "\x02\x1d"+short("INTERNAL_ERROR - Feature `transient_nonexcl_queues` is deprecated.\nBy default, this feature is not permitted anymore.")+"\x00\x32\x00\x0a")
+				say(
+					0,
+					amqpMethod{10, 50},
+					"\x02\x1d"+short("INTERNAL_ERROR - Feature `transient_nonexcl_queues` is deprecated.\nBy default, this feature is not permitted anymore.")+"\x00\x32\x00\x0a",
+				)
 			default:
 				say(channel, amqpMethod{50, 11}, short(name)+"\x00\x00\x00\x00\x00\x00\x00\x00")
 			}
@@ -182,9 +262,19 @@ func TestRabbitMQTakesOnlyDurableQueues(t *testing.T) {
 		{"made", "", "sent 2 bytes to queue made at " + at},
 		{"made", "", "sent 2 bytes to queue made at " + at}, // it is there now
 		{"made", "true", "sent 2 bytes to queue made at " + at},
-		{"other", "false", "create queue other at " + at + ": this server only accepts durable or exclusive queues; set queue.durable: true"},
+		{
+			"other",
+			"false",
+			"create queue other at " + at +
+				": this server only accepts durable or exclusive queues; set queue.durable: true",
+		},
 	} {
-		config := map[string]string{"url": "amqp://guest:guest@" + at + "/", "queue.name": c.name, "queue.create": "true", "message.body": "hi"}
+		config := map[string]string{
+			"url":          "amqp://guest:guest@" + at + "/",
+			"queue.name":   c.name,
+			"queue.create": "true",
+			"message.body": "hi",
+		}
 		if c.durable != "" {
 			config["queue.durable"] = c.durable
 		}

@@ -126,7 +126,8 @@ func TestStoppedSupervisorIsReplacedOnOpen(t *testing.T) {
 	stopped := supervisorPID(m.dir)
 	pause(t, stopped)
 	m = boot(t, m.dir, "r1", shortHangTimeout)
-	if slices.Contains(supervisors(m.dir), stopped) || len(m.found) != 1 || m.found[0].Ended == nil || m.found[0].Ended.Reason != orrery.ReasonRestarted {
+	if slices.Contains(supervisors(m.dir), stopped) || len(m.found) != 1 ||
+		m.found[0].Ended == nil || m.found[0].Ended.Reason != orrery.ReasonRestarted {
 		t.Error("the stopped supervisor still runs", m.found)
 	}
 	waitGone(t, job)
@@ -249,7 +250,10 @@ func TestUnkillableJob(t *testing.T) {
 	m.waitStarted(1)
 	m.End(1, orrery.ReasonUser)
 	r := m.wait(1)
-	if out := string(r.Output); r.Reason != orrery.ReasonUser || !strings.Contains(out, "as another user") || !strings.Contains(out, fmt.Sprintf("pid %d", job)) {
+	out := string(r.Output)
+	if r.Reason != orrery.ReasonUser ||
+		!strings.Contains(out, "as another user") ||
+		!strings.Contains(out, fmt.Sprintf("pid %d", job)) {
 		t.Errorf("%v: %s", r, out)
 	}
 

@@ -51,21 +51,34 @@ func TestJobsRunAsTheMembersUser(t *testing.T) {
 		output string
 		ok     bool
 	}{
-		{map[string]string{"command": "id -un; echo $HOME $USER", "shell": "true"}, "nobody\n/nonexistent nobody\n", true},
+		{
+			map[string]string{"command": "id -un; echo $HOME $USER", "shell": "true"},
+			"nobody\n/nonexistent nobody\n",
+			true,
+		},
 		{map[string]string{"command": "id -un"}, "nobody\n", true},
 		{map[string]string{"command": "id -un", "keep_children": "true"}, "nobody\n", true},
 		{map[string]string{"command": "id -un", "su": "daemon"}, "daemon\n", true},
-		{map[string]string{"command": "id -un", "su": "root"}, `su "root": this member only runs jobs as nobody, daemon:daemon (run-as)`, false},
+		{
+			map[string]string{"command": "id -un", "su": "root"},
+			`su "root": this member only runs jobs as nobody, daemon:daemon (run-as)`,
+			false,
+		},
 		{map[string]string{"command": "id -un", "su": "0:0"}, "(run-as)", false},
 		{map[string]string{"command": "id -un", "su": "nobody:root"}, "(run-as)", false},
-		{map[string]string{"command": "grep Cap /proc/self/status | grep -v Bnd | grep [1-9a-f]$", "shell": "true"}, "exit status 1", false},
+		{
+			map[string]string{"command": "grep Cap /proc/self/status | grep -v Bnd | grep [1-9a-f]$", "shell": "true"},
+			"exit status 1",
+			false,
+		},
 		{map[string]string{"command": "ls " + dir + "/spool"}, denied, false},
 		{map[string]string{"command": "ls " + dir + "/supervisor"}, denied, false},
 		{map[string]string{"command": "cat /proc/$PPID/environ", "shell": "true"}, denied, false},
 		{map[string]string{"command": "kill -9 $PPID", "shell": "true"}, "not permitted", false},
 	} {
 		r := m.run(shellOf(nextFence(), c.config))
-		if r.Succeeded != c.ok || c.ok && string(r.Output) != c.output || !strings.Contains(string(r.Output), c.output) {
+		if r.Succeeded != c.ok || (c.ok && string(r.Output) != c.output) ||
+			!strings.Contains(string(r.Output), c.output) {
 			t.Errorf("%v: %+v: %q, want %q", c.config, r, r.Output, c.output)
 		}
 	}
@@ -198,7 +211,11 @@ func TestJobInheritsNoPrivileges(t *testing.T) {
 				t.Errorf("run-as %q, %v: %+v: %q", members, c, r, r.Output)
 			}
 		}
-		byName := shellOf(nextFence(), map[string]string{"command": "echo said > /dev/stdout", "shell": "true", "su": "nobody"})
+		byName := shellOf(nextFence(), map[string]string{
+			"command": "echo said > /dev/stdout",
+			"shell":   "true",
+			"su":      "nobody",
+		})
 		if r := m.run(byName); string(r.Output) != "said\n" {
 			t.Errorf("run-as %q, to an output by its name: %+v: %q", members, r, r.Output)
 		}
@@ -209,7 +226,10 @@ func TestJobInheritsNoPrivileges(t *testing.T) {
 
 // Jobs inherit neither the agent's variables nor its open files.
 func TestJobsInheritNothingSecret(t *testing.T) {
-	for _, name := range []string{"ORRERY_ENCRYPT", "ORRERY_API_TOKEN", "DKRON_ENCRYPT", "CREDENTIALS_DIRECTORY", "NOTIFY_SOCKET", "STATE_DIRECTORY"} {
+	for _, name := range []string{
+		"ORRERY_ENCRYPT", "ORRERY_API_TOKEN", "DKRON_ENCRYPT",
+		"CREDENTIALS_DIRECTORY", "NOTIFY_SOCKET", "STATE_DIRECTORY",
+	} {
 		t.Setenv(name, "the key of the cluster")
 	}
 	for _, name := range []string{"AWS_SECRET_ACCESS_KEY", "OTEL_EXPORTER_OTLP_HEADERS"} {
@@ -229,7 +249,9 @@ func TestJobsInheritNothingSecret(t *testing.T) {
 	defer unix.Close(fd)
 	m := boot(t, t.TempDir(), "r1", func(c *executor.Config) { c.Options.JobEnv = []string{"FOR_*"} })
 	r := m.run(startOf(1, "env; ls -l /proc/self/fd"))
-	if out := string(r.Output); !r.Succeeded || strings.Contains(out, "the key of") || strings.Contains(out, key) || !strings.Contains(out, "FOR_JOBS=too") || !strings.Contains(out, "http_proxy=http://proxy:3128") {
+	out := string(r.Output)
+	if !r.Succeeded || strings.Contains(out, "the key of") || strings.Contains(out, key) ||
+		!strings.Contains(out, "FOR_JOBS=too") || !strings.Contains(out, "http_proxy=http://proxy:3128") {
 		t.Errorf("%+v: %s", r, out)
 	}
 }

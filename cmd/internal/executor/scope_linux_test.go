@@ -29,7 +29,9 @@ func TestAJobRunsOnlyAsTheUserOfItsScope(t *testing.T) {
 	} {
 		p := shellOf(nextFence(), map[string]string{"command": "id -un", "su": c.su})
 		p.Run.Confinement = &orrerypb.Confinement{Scope: "shop", User: c.user}
-		p.Run.Processors = map[string]*orrerypb.Processor{"files": {Config: map[string]string{"log_dir": logs, "forward": "true"}}}
+		p.Run.Processors = map[string]*orrerypb.Processor{
+			"files": {Config: map[string]string{"log_dir": logs, "forward": "true"}},
+		}
 		if r := m.run(p); !strings.Contains(string(r.Output), c.want) || r.Succeeded != (c.want == "daemon\n") {
 			t.Errorf("%+v: %q", c, r.Output)
 		}

@@ -50,7 +50,10 @@ func TestSecretsOfCommands(t *testing.T) {
 	go func() {
 		var text strings.Builder
 		for text.Len() == 0 && t.Context().Err() == nil { // there is nothing to follow before the attempt begins
-			_, _ = m.Spool().Follow(t.Context(), idOf(1), spool.Any, 0, func(r spool.Record) error { text.Write(r.Data); return nil })
+			_, _ = m.Spool().Follow(t.Context(), idOf(1), spool.Any, 0, func(r spool.Record) error {
+				text.Write(r.Data)
+				return nil
+			})
 			time.Sleep(time.Millisecond)
 		}
 		said <- text.String()
@@ -59,12 +62,16 @@ func TestSecretsOfCommands(t *testing.T) {
 		"env": "PASSWORD=secret://db", "shell": "true",
 		"command": `test ${#PASSWORD} -ge 18 && printf 'with %.9s' "$PASSWORD"; sleep 0.1; printf '%s!\n' "${PASSWORD#?????????}"; echo "$PASSWORD" >&2`,
 	}), password)
-	p.Run.Processors = map[string]*orrerypb.Processor{"log": {Config: map[string]string{"forward": "true"}}, "files": {Config: map[string]string{"log_dir": dir, "forward": "true"}}}
+	p.Run.Processors = map[string]*orrerypb.Processor{
+		"log":   {Config: map[string]string{"forward": "true"}},
+		"files": {Config: map[string]string{"log_dir": dir, "forward": "true"}},
+	}
 	r := m.run(p)
 	if out := string(r.Output); !r.Succeeded || strings.Count(out, "[redacted]") != 2 {
 		t.Errorf("%+v: %q", r, out)
 	}
-	if out, err := m.Spool().Tail(idOf(1), spool.Stdout, 100); err != nil || string(out) != "with [redacted]!\n" { // two pipes have no order
+	if out, err := m.Spool().Tail(idOf(1), spool.Stdout, 100); err != nil || string(out) != "with [redacted]!\n" {
+		// Two pipes have no order.
 		t.Errorf("%q, %v", out, err)
 	}
 	if out := <-said; strings.Count(out, "[redacted]") != 2 || len(out) != len(r.Output) {
@@ -80,7 +87,8 @@ func TestSecretsOfCommands(t *testing.T) {
 			return err
 		}
 		files++
-		if b, err := os.ReadFile(path); err != nil || bytes.Contains(b, []byte(password)) || bytes.Contains(b, []byte(password[:9])) {
+		if b, err := os.ReadFile(path); err != nil || bytes.Contains(b, []byte(password)) ||
+			bytes.Contains(b, []byte(password[:9])) {
 			t.Errorf("%s has the secret, or %v", path, err)
 		}
 		return nil
@@ -103,12 +111,19 @@ func TestSecretsOfCalls(t *testing.T) {
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", withVault(io.Discard))
 	r := m.run(withSecret(t, order(1, "http", map[string]string{
-		"url": server.URL + `/?p={{secret "db"}}`, "method": "POST", "body": `{"p": "{{secret "db"}}"}`, "headers": `["X-Token: {{secret \"db\"}}"]`, "debug": "true",
+		"url":     server.URL + `/?p={{secret "db"}}`,
+		"method":  "POST",
+		"body":    `{"p": "{{secret "db"}}"}`,
+		"headers": `["X-Token: {{secret \"db\"}}"]`,
+		"debug":   "true",
 	}), password))
 	if got, want := <-alive, password+"\n"+password+"\n"+`{"p": "`+password+`"}`; got != want {
 		t.Errorf("heard %q, want %q", got, want)
 	}
-	if out := string(r.Output); r.Reason != orrery.ReasonExit || !strings.Contains(out, "no p=[redacted] [redacted]") || strings.Contains(out, password[:9]) {
+	out := string(r.Output)
+	if r.Reason != orrery.ReasonExit ||
+		!strings.Contains(out, "no p=[redacted] [redacted]") ||
+		strings.Contains(out, password[:9]) {
 		t.Errorf("%+v: %q", r, out)
 	}
 }
@@ -129,7 +144,8 @@ func TestMissingSecrets(t *testing.T) {
 	} {
 		p := shellOf(nextFence(), map[string]string{"command": "true", "env": `A={{secret "db"}}`})
 		p.Run.Secrets = sealed
-		if r := m.run(p); r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), want) || !r.Started.IsZero() {
+		r := m.run(p)
+		if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), want) || !r.Started.IsZero() {
 			t.Errorf("%+v: %q, want %q", r, r.Output, want)
 		}
 	}

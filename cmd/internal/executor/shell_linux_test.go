@@ -33,27 +33,97 @@ func TestShellExitStatus(t *testing.T) {
 		reason orrery.Reason
 		output string
 	}{
-		"a success":               {map[string]string{"command": "true"}, 0, "", ""},
-		"a code":                  {map[string]string{"command": "exit 3", "shell": "true"}, 3, "exit", "exit status 3\n"},
-		"a signal":                {map[string]string{"command": "kill -SEGV $$", "shell": "true"}, 128 + 11, "exit", "killed by signal 11 (segmentation fault)\n"},
-		"words, not a shell":      {map[string]string{"command": `echo 'a  b' $HOME`, "shell": "false"}, 0, "", "a  b $HOME\n"},
-		"environment":             {map[string]string{"command": "echo $A/$B", "shell": "true", "env": "A=1,2,B=x=y"}, 0, "", "1,2/x=y\n"},
-		"folder":                  {map[string]string{"command": "pwd", "cwd": "/usr"}, 0, "", "/usr\n"},
-		"input":                   {map[string]string{"command": "cat", "payload": base64.StdEncoding.EncodeToString([]byte("in"))}, 0, "", "in"},
-		"much input, not read":    {map[string]string{"command": "true", "payload": base64.StdEncoding.EncodeToString(make([]byte, 1<<20))}, 0, "", ""},
-		"no input":                {map[string]string{"command": "cat"}, 0, "", ""},
-		"no such command":         {map[string]string{"command": "no-such-command -x"}, 127, "start_failed", `command "no-such-command": executable file not found in $PATH`},
-		"no command":              {map[string]string{"command": " "}, 127, "start_failed", "command: missing"},
-		"open quotes":             {map[string]string{"command": "echo 'x"}, 127, "start_failed", "command: Unterminated single-quoted string"},
-		"no such folder":          {map[string]string{"command": "true", "cwd": "/no/such"}, 127, "start_failed", `cwd "/no/such": no such file or directory`},
-		"a folder that is none":   {map[string]string{"command": "true", "cwd": "/etc/passwd"}, 127, "start_failed", `cwd "/etc/passwd" is not a directory`},
-		"no such user":            {map[string]string{"command": "true", "su": "no-such-user"}, 127, "start_failed", `su "no-such-user": unknown user "no-such-user"`},
-		"no such group":           {map[string]string{"command": "true", "su": "root:no-such-group"}, 127, "start_failed", `unknown group "no-such-group"`},
-		"payload is not base64":   {map[string]string{"command": "true", "payload": "%"}, 127, "start_failed", "payload: expected base64: illegal base64 data at input byte 0"},
-		"invalid timeout":         {map[string]string{"command": "true", "timeout": "soon"}, 127, "start_failed", `timeout "soon": expected a duration`},
-		"invalid mem_limit":       {map[string]string{"command": "true", "mem_limit": "-1MB"}, 127, "start_failed", `mem_limit "-1MB": expected`},
-		"a variable without name": {map[string]string{"command": "true", "env": "=1"}, 127, "start_failed", "env: variable 1 has no name"},
-		"timeout of its options":  {map[string]string{"command": "sleep 1000", "timeout": "50ms"}, 128 + 15, "timeout", "killed after its timeout of 50ms\n"},
+		"a success": {map[string]string{"command": "true"}, 0, "", ""},
+		"a code": {
+			map[string]string{"command": "exit 3", "shell": "true"}, 3, "exit", "exit status 3\n",
+		},
+		"a signal": {
+			map[string]string{"command": "kill -SEGV $$", "shell": "true"},
+			128 + 11,
+			"exit",
+			"killed by signal 11 (segmentation fault)\n",
+		},
+		"words, not a shell": {
+			map[string]string{"command": `echo 'a  b' $HOME`, "shell": "false"}, 0, "", "a  b $HOME\n",
+		},
+		"environment": {
+			map[string]string{"command": "echo $A/$B", "shell": "true", "env": "A=1,2,B=x=y"}, 0, "", "1,2/x=y\n",
+		},
+		"folder": {map[string]string{"command": "pwd", "cwd": "/usr"}, 0, "", "/usr\n"},
+		"input": {
+			map[string]string{"command": "cat", "payload": base64.StdEncoding.EncodeToString([]byte("in"))},
+			0,
+			"",
+			"in",
+		},
+		"much input, not read": {
+			map[string]string{"command": "true", "payload": base64.StdEncoding.EncodeToString(make([]byte, 1<<20))},
+			0,
+			"",
+			"",
+		},
+		"no input": {map[string]string{"command": "cat"}, 0, "", ""},
+		"no such command": {
+			map[string]string{"command": "no-such-command -x"},
+			127,
+			"start_failed",
+			`command "no-such-command": executable file not found in $PATH`,
+		},
+		"no command": {map[string]string{"command": " "}, 127, "start_failed", "command: missing"},
+		"open quotes": {
+			map[string]string{"command": "echo 'x"}, 127, "start_failed", "command: Unterminated single-quoted string",
+		},
+		"no such folder": {
+			map[string]string{"command": "true", "cwd": "/no/such"},
+			127,
+			"start_failed",
+			`cwd "/no/such": no such file or directory`,
+		},
+		"a folder that is none": {
+			map[string]string{"command": "true", "cwd": "/etc/passwd"},
+			127,
+			"start_failed",
+			`cwd "/etc/passwd" is not a directory`,
+		},
+		"no such user": {
+			map[string]string{"command": "true", "su": "no-such-user"},
+			127,
+			"start_failed",
+			`su "no-such-user": unknown user "no-such-user"`,
+		},
+		"no such group": {
+			map[string]string{"command": "true", "su": "root:no-such-group"},
+			127,
+			"start_failed",
+			`unknown group "no-such-group"`,
+		},
+		"payload is not base64": {
+			map[string]string{"command": "true", "payload": "%"},
+			127,
+			"start_failed",
+			"payload: expected base64: illegal base64 data at input byte 0",
+		},
+		"invalid timeout": {
+			map[string]string{"command": "true", "timeout": "soon"},
+			127,
+			"start_failed",
+			`timeout "soon": expected a duration`,
+		},
+		"invalid mem_limit": {
+			map[string]string{"command": "true", "mem_limit": "-1MB"},
+			127,
+			"start_failed",
+			`mem_limit "-1MB": expected`,
+		},
+		"a variable without name": {
+			map[string]string{"command": "true", "env": "=1"}, 127, "start_failed", "env: variable 1 has no name",
+		},
+		"timeout of its options": {
+			map[string]string{"command": "sleep 1000", "timeout": "50ms"},
+			128 + 15,
+			"timeout",
+			"killed after its timeout of 50ms\n",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fence := nextFence()
@@ -62,7 +132,7 @@ func TestShellExitStatus(t *testing.T) {
 			if r.ExitCode != c.code || r.Reason != c.reason || r.Succeeded != (c.reason == "") {
 				t.Errorf("ended %+v, want code %d, reason %q", r, c.code, c.reason)
 			}
-			if !strings.Contains(string(r.Output), c.output) || c.output == "" && len(r.Output) != 0 {
+			if !strings.Contains(string(r.Output), c.output) || (c.output == "" && len(r.Output) != 0) {
 				t.Errorf("output %q, want %q", r.Output, c.output)
 			}
 			if r.Finished.IsZero() || r.Started.IsZero() != (r.Reason == orrery.ReasonStartFailed) {
@@ -96,8 +166,14 @@ func TestShellRunsAsAnotherUser(t *testing.T) {
 	t.Parallel()
 	longtest.NeedRoot(t)
 	m := newMember(t)
-	r := m.run(shellOf(1, map[string]string{"command": "id -un; id -gn; echo $HOME", "shell": "true", "su": "nobody:daemon", "cwd": "/"}))
-	if lines := strings.Split(string(r.Output), "\n"); len(lines) < 3 || lines[0] != "nobody" || lines[1] != "daemon" || lines[2] == "/root" {
+	r := m.run(shellOf(1, map[string]string{
+		"command": "id -un; id -gn; echo $HOME",
+		"shell":   "true",
+		"su":      "nobody:daemon",
+		"cwd":     "/",
+	}))
+	lines := strings.Split(string(r.Output), "\n")
+	if len(lines) < 3 || lines[0] != "nobody" || lines[1] != "daemon" || lines[2] == "/root" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -106,7 +182,8 @@ func TestDisableShellAndSu(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Options.DisableSu = true })
-	if r := m.run(shellOf(1, map[string]string{"command": "true", "su": "root"})); r.Reason != orrery.ReasonStartFailed ||
+	r := m.run(shellOf(1, map[string]string{"command": "true", "su": "root"}))
+	if r.Reason != orrery.ReasonStartFailed ||
 		string(r.Output) != "su is disabled on this member (disable-su)\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
@@ -128,7 +205,9 @@ func TestDisableShellAndSu(t *testing.T) {
 func TestUnknownExecutorAndProcessor(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
-	if r := m.run(order(1, "ftp", nil)); r.Reason != orrery.ReasonStartFailed || !strings.HasPrefix(string(r.Output), `executor "ftp": expected one of `) {
+	r := m.run(order(1, "ftp", nil))
+	if r.Reason != orrery.ReasonStartFailed ||
+		!strings.HasPrefix(string(r.Output), `executor "ftp": expected one of `) {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 	p := startOf(2, "true")
@@ -138,7 +217,8 @@ func TestUnknownExecutorAndProcessor(t *testing.T) {
 	}
 	p = startOf(3, "true")
 	p.Run.Processors = map[string]*orrerypb.Processor{"log": {Config: map[string]string{"forward": "maybe"}}}
-	if r := m.run(p); r.Reason != orrery.ReasonStartFailed || string(r.Output) != "processor log: forward \"maybe\": expected true or false\n" {
+	if r := m.run(p); r.Reason != orrery.ReasonStartFailed ||
+		string(r.Output) != "processor log: forward \"maybe\": expected true or false\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -237,7 +317,12 @@ func TestOutputFilesStayInDirectory(t *testing.T) {
 	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(other, []byte("another's"), 0o644)); err != nil {
 		t.Fatal(err)
 	}
-	for job, name := range map[string]string{"linked": "linked", "../up": ".._up", "резерв-日次": "резерв-日次", "/etc/x": "_etc_x"} {
+	for job, name := range map[string]string{
+		"linked":    "linked",
+		"../up":     ".._up",
+		"резерв-日次": "резерв-日次",
+		"/etc/x":    "_etc_x",
+	} {
 		p := startOf(nextFence(), "echo out")
 		p.Run.Job = job
 		p.Run.Processors = map[string]*orrerypb.Processor{"files": {Config: map[string]string{"log_dir": dir}}}
@@ -266,26 +351,28 @@ func TestShellIsUsedWhenNeeded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct{ command, shell, output string }{
-		"output elsewhere":         {"cp a b > /dev/null 2>&1", "", ""},
-		"the same, copied":         {"cat b", "", "1\n2\n3\n"},
-		"a pipe":                   {"cat a | wc -l", "", "3\n"},
-		"one after the other":      {"echo x && echo y; echo z", "", "x\ny\nz\n"},
-		"two lines from Windows":   {"echo x\r\necho y\r\n", "", "x\ny\n"},
-		"a word from Windows":      {"echo x\r\n", "", "x\n"},
-		"an assignment":            {"A=1 sh -c 'echo $A'", "", "1\n"},
-		"a substitution":           {`echo "$(cat a | head -n1)"`, "", "1\n"},
-		"a pattern of files":       {"ls ./a*", "", "./a\n"},
-		"a builtin":                {"cd / && pwd", "", "/\n"},
-		"a loop, yes":              {"cat a | while read n; do echo =$n; done", "yes", "=1\n=2\n=3\n"},
-		"a loop, on":               {"cat a | while read n; do echo =$n; done", "On", "=1\n=2\n=3\n"},
-		"a loop, path":             {`[[ a == a ]] && echo "${BASH_VERSION:+bash}"`, "/bin/bash", "bash\n"},
-		"a loop, name":             {`[[ a == a ]] && echo "${BASH_VERSION:+bash}"`, "bash", "bash\n"},
-		"words, as was asked for":  {"echo a > b | c & $HOME", "false", "a > b | c & $HOME\n"},
-		"words, no":                {"echo a > b", "no", "a > b\n"},
-		"an address":               {"echo http://localhost/?a=1&b=2;c", "", "http://localhost/?a=1&b=2;c\n"},
-		"a search":                 {"find . -name a* -exec echo {} ;", "", "./a\n"},
-		"no complaint of a pipe":   {"yes | head -n1", "", "y\n"},
-		"a signal that is trapped": {"trap 'echo caught' INT; kill -INT $$; trap 'echo hung up' HUP; kill -HUP $$", "", "caught\nhung up\n"},
+		"output elsewhere":        {"cp a b > /dev/null 2>&1", "", ""},
+		"the same, copied":        {"cat b", "", "1\n2\n3\n"},
+		"a pipe":                  {"cat a | wc -l", "", "3\n"},
+		"one after the other":     {"echo x && echo y; echo z", "", "x\ny\nz\n"},
+		"two lines from Windows":  {"echo x\r\necho y\r\n", "", "x\ny\n"},
+		"a word from Windows":     {"echo x\r\n", "", "x\n"},
+		"an assignment":           {"A=1 sh -c 'echo $A'", "", "1\n"},
+		"a substitution":          {`echo "$(cat a | head -n1)"`, "", "1\n"},
+		"a pattern of files":      {"ls ./a*", "", "./a\n"},
+		"a builtin":               {"cd / && pwd", "", "/\n"},
+		"a loop, yes":             {"cat a | while read n; do echo =$n; done", "yes", "=1\n=2\n=3\n"},
+		"a loop, on":              {"cat a | while read n; do echo =$n; done", "On", "=1\n=2\n=3\n"},
+		"a loop, path":            {`[[ a == a ]] && echo "${BASH_VERSION:+bash}"`, "/bin/bash", "bash\n"},
+		"a loop, name":            {`[[ a == a ]] && echo "${BASH_VERSION:+bash}"`, "bash", "bash\n"},
+		"words, as was asked for": {"echo a > b | c & $HOME", "false", "a > b | c & $HOME\n"},
+		"words, no":               {"echo a > b", "no", "a > b\n"},
+		"an address":              {"echo http://localhost/?a=1&b=2;c", "", "http://localhost/?a=1&b=2;c\n"},
+		"a search":                {"find . -name a* -exec echo {} ;", "", "./a\n"},
+		"no complaint of a pipe":  {"yes | head -n1", "", "y\n"},
+		"a signal that is trapped": {
+			"trap 'echo caught' INT; kill -INT $$; trap 'echo hung up' HUP; kill -HUP $$", "", "caught\nhung up\n",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "the same, copied" {
@@ -329,22 +416,62 @@ func TestPrograms(t *testing.T) {
 		output string
 		ok     bool
 	}{
-		"a script without #!":      {map[string]string{"command": "./plain 1"}, "./plain 1\n", true},
-		"by its path":              {map[string]string{"command": dir + "/own-script"}, "script\n", true},
-		"only a name":              {map[string]string{"command": "own-script"}, `command "own-script": executable file not found in $PATH; use ./own-script for the file in the working directory`, false},
-		"lines from Windows":       {map[string]string{"command": "./windows"}, `command "./windows": no such file or directory: it has Windows line endings, so it asks for the interpreter "/bin/sh\r"`, false},
-		"no interpreter":           {map[string]string{"command": "./python"}, `command "./python": no such file or directory: its interpreter /opt/none/python3 -u does not exist on this member`, false},
-		"not marked":               {map[string]string{"command": "./no-mode"}, `command "./no-mode": permission denied: it is not marked as executable (chmod +x)`, false},
-		"a folder":                 {map[string]string{"command": "./bin"}, `command "./bin": permission denied: it is a directory`, false},
-		"another machine's":        {map[string]string{"command": "./other"}, `command "./other": exec format error: it was built for another architecture`, false},
-		"nothing":                  {map[string]string{"command": "./none"}, `command "./none": no such file or directory`, false},
-		"no such shell":            {map[string]string{"command": "true", "shell": "/bin/none"}, `shell "/bin/none" does not exist on this member`, false},
-		"a custom PATH":            {map[string]string{"command": "tool", "env": "PATH=" + dir + "/bin:$PATH"}, "tool\nfound\n", true},
-		"a PATH that lacks it":     {map[string]string{"command": "env", "env": "PATH=/none"}, "PATH=/none\n", true},
-		"a relative PATH":          {map[string]string{"command": "tool", "env": "PATH=bin:${PATH}"}, "tool\nfound\n", true},
-		"other variables, to word": {map[string]string{"command": "env", "env": "A=$B ${C} $AB"}, "A=$B ${C} $AB\n", true},
-		"a word that is too long":  {map[string]string{"command": "echo " + strings.Repeat("x", 200_000)}, "each argument and variable is limited to 128 KB", false},
-		"a home":                   {map[string]string{"command": "pwd", "cwd": "~/bin", "env": "HOME=" + dir}, dir + "/bin\n", true},
+		"a script without #!": {map[string]string{"command": "./plain 1"}, "./plain 1\n", true},
+		"by its path":         {map[string]string{"command": dir + "/own-script"}, "script\n", true},
+		"only a name": {
+			map[string]string{"command": "own-script"},
+			`command "own-script": executable file not found in $PATH; use ./own-script for the file in the working directory`,
+			false,
+		},
+		"lines from Windows": {
+			map[string]string{"command": "./windows"},
+			`command "./windows": no such file or directory: it has Windows line endings, so it asks for the interpreter "/bin/sh\r"`,
+			false,
+		},
+		"no interpreter": {
+			map[string]string{"command": "./python"},
+			`command "./python": no such file or directory: its interpreter /opt/none/python3 -u does not exist on this member`,
+			false,
+		},
+		"not marked": {
+			map[string]string{"command": "./no-mode"},
+			`command "./no-mode": permission denied: it is not marked as executable (chmod +x)`,
+			false,
+		},
+		"a folder": {
+			map[string]string{"command": "./bin"}, `command "./bin": permission denied: it is a directory`, false,
+		},
+		"another machine's": {
+			map[string]string{"command": "./other"},
+			`command "./other": exec format error: it was built for another architecture`,
+			false,
+		},
+		"nothing": {
+			map[string]string{"command": "./none"}, `command "./none": no such file or directory`, false,
+		},
+		"no such shell": {
+			map[string]string{"command": "true", "shell": "/bin/none"},
+			`shell "/bin/none" does not exist on this member`,
+			false,
+		},
+		"a custom PATH": {
+			map[string]string{"command": "tool", "env": "PATH=" + dir + "/bin:$PATH"}, "tool\nfound\n", true,
+		},
+		"a PATH that lacks it": {map[string]string{"command": "env", "env": "PATH=/none"}, "PATH=/none\n", true},
+		"a relative PATH": {
+			map[string]string{"command": "tool", "env": "PATH=bin:${PATH}"}, "tool\nfound\n", true,
+		},
+		"other variables, to word": {
+			map[string]string{"command": "env", "env": "A=$B ${C} $AB"}, "A=$B ${C} $AB\n", true,
+		},
+		"a word that is too long": {
+			map[string]string{"command": "echo " + strings.Repeat("x", 200_000)},
+			"each argument and variable is limited to 128 KB",
+			false,
+		},
+		"a home": {
+			map[string]string{"command": "pwd", "cwd": "~/bin", "env": "HOME=" + dir}, dir + "/bin\n", true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.config["cwd"] == "" {
@@ -367,7 +494,8 @@ func TestEnvironmentOfCron(t *testing.T) {
 	t.Setenv("PATH", "")
 	m := newMember(t)
 	r := m.run(shellOf(1, map[string]string{"command": "echo $SHELL $HOME/ $USER=$LOGNAME; umask; date > /dev/null"}))
-	if lines := strings.Split(string(r.Output), "\n"); !r.Succeeded || !strings.HasPrefix(lines[0], "/bin/sh /") || strings.HasSuffix(lines[0], " =") {
+	lines := strings.Split(string(r.Output), "\n")
+	if !r.Succeeded || !strings.HasPrefix(lines[0], "/bin/sh /") || strings.HasSuffix(lines[0], " =") {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -401,7 +529,13 @@ func TestAnotherUser(t *testing.T) {
 	}{
 		{"nobody", byName, "", "a\nb\nc\nd\nd\n", true},
 		{"", byName, "", "a\nb\nc\nd\nd\n", true},
-		{"nobody", "echo $(id -un) $USER $LOGNAME $SHELL ${SSH_AUTH_SOCK-none}; pwd", "", "nobody nobody nobody /bin/sh none\n/\n", true},
+		{
+			"nobody",
+			"echo $(id -un) $USER $LOGNAME $SHELL ${SSH_AUTH_SOCK-none}; pwd",
+			"",
+			"nobody nobody nobody /bin/sh none\n/\n",
+			true,
+		},
 		{"nobody:daemon", "id -gn", "", "daemon\n", true},
 		{"65534:1", "id -un; id -g", "", "nobody\n1\n", true},
 		{"54321:54322", "echo $(id -u) $(id -g) $HOME", "", "54321 54322 /\n", true},
@@ -416,7 +550,7 @@ func TestAnotherUser(t *testing.T) {
 		if strings.Contains(c.command, "stderr") { // two pipes have no order
 			got = sortedLines(got)
 		}
-		if r.Succeeded != c.ok || c.ok && got != c.output || !strings.Contains(got, c.output) {
+		if r.Succeeded != c.ok || (c.ok && got != c.output) || !strings.Contains(got, c.output) {
 			t.Errorf("%s as %q: %+v: %q, want %q", c.command, c.su, r, got, c.output)
 		}
 	}
@@ -441,7 +575,12 @@ func refuseClone3(errno unix.Errno) {
 	runtime.LockOSThread() // both calls apply to one thread, until the second synchronizes all
 	err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
 	if err == nil {
-		_, _, e := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
+		_, _, e := unix.Syscall(
+			unix.SYS_SECCOMP,
+			unix.SECCOMP_SET_MODE_FILTER,
+			unix.SECCOMP_FILTER_FLAG_TSYNC,
+			uintptr(unsafe.Pointer(&program)),
+		)
 		if e != 0 {
 			err = e
 		}
@@ -458,7 +597,8 @@ func TestStartWithoutClone3(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Command[1] = "supervise-filtered" })
-	if r := m.run(shellOf(1, map[string]string{"command": "sh -c 'exit 3'"})); r.ExitCode != 3 || r.Reason != orrery.ReasonExit {
+	r := m.run(shellOf(1, map[string]string{"command": "sh -c 'exit 3'"}))
+	if r.ExitCode != 3 || r.Reason != orrery.ReasonExit {
 		t.Error(r)
 	}
 	line, pids, _ := server(t, true)

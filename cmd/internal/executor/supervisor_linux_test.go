@@ -76,7 +76,8 @@ func TestSupervisorIsKilled(t *testing.T) {
 	m := newMember(t)
 	pids := t.TempDir()
 	m.run(startOf(1, "exit 4"))
-	m.Start(startOf(2, fmt.Sprintf("sh -c 'sleep 1000 & echo $! > %s/grandchild; wait' & echo $$ > %s/child; wait", pids, pids)))
+	m.Start(startOf(2, fmt.Sprintf("sh -c 'sleep 1000 & echo $! > %s/grandchild; wait' & echo $$ > %s/child; wait",
+		pids, pids)))
 	child, grandchild := readPID(t, pids+"/child"), readPID(t, pids+"/grandchild")
 	m.waitStarted(2)
 	before := supervisorPID(m.dir)
@@ -220,7 +221,9 @@ func TestOneSupervisorForADirectory(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	err := supervisor.Run(context.Background(), supervisor.Options{Dir: m.dir})
-	if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("%s already has a supervisor: pid %d", m.dir, supervisorPID(m.dir))) {
+	if err == nil ||
+		!strings.Contains(err.Error(), fmt.Sprintf("%s already has a supervisor: pid %d",
+			m.dir, supervisorPID(m.dir))) {
 		t.Error(err)
 	}
 }
@@ -330,7 +333,13 @@ func TestPortGuarantees(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := &driver{t: t, dir: dir, marks: filepath.Join(dir, "marks"), reported: map[orrery.Fence]bool{}, over: map[orrery.Fence]bool{}}
+		d := &driver{
+			t:        t,
+			dir:      dir,
+			marks:    filepath.Join(dir, "marks"),
+			reported: map[orrery.Fence]bool{},
+			over:     map[orrery.Fence]bool{},
+		}
 		if err := os.Mkdir(d.marks, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -339,10 +348,17 @@ func TestPortGuarantees(t *testing.T) {
 		defer func() { d.m.Close() }()
 		fence := func() orrery.Fence { return orrery.Fence(rapid.IntRange(1, max(1, d.fences)).Draw(rt, "fence")) }
 		for range rapid.IntRange(5, 25).Draw(rt, "steps") {
-			switch rapid.SampledFrom([]string{"start", "start", "start", "again", "end", "lease", "leased", "forget", "reopen", "kill"}).Draw(rt, "what") {
+			switch rapid.SampledFrom([]string{
+				"start", "start", "start", "again", "end", "lease", "leased", "forget", "reopen", "kill",
+			}).Draw(rt, "what") {
 			case "start":
 				d.fences++
-				line := rapid.SampledFrom([]string{"exit 0", "exit 1", "sleep 1000", "trap '' TERM; sleep 1000 & wait; sleep 1000"}).Draw(rt, "line")
+				line := rapid.SampledFrom([]string{
+					"exit 0",
+					"exit 1",
+					"sleep 1000",
+					"trap '' TERM; sleep 1000 & wait; sleep 1000",
+				}).Draw(rt, "line")
 				p := d.order(orrery.Fence(d.fences), line)
 				p.Leased = rapid.Bool().Draw(rt, "leased")
 				d.m.Start(p)
@@ -487,10 +503,14 @@ func (m *member) wantNothingLeft() {
 func TestTestRunLeavesNothingBehind(t *testing.T) {
 	m := newMember(t)
 	var out strings.Builder
-	r, err := m.TestRun(t.Context(), startOf(1, `echo "$ORRERY_CAUSE $ORRERY_FENCE"; exit 3`).Run, func(r spool.Record) error {
-		out.Write(r.Data)
-		return nil
-	})
+	r, err := m.TestRun(
+		t.Context(),
+		startOf(1, `echo "$ORRERY_CAUSE $ORRERY_FENCE"; exit 3`).Run,
+		func(r spool.Record) error {
+			out.Write(r.Data)
+			return nil
+		},
+	)
 	if err != nil || r.ExitCode != 3 || !strings.HasPrefix(out.String(), "test 0\n") {
 		t.Errorf("got %+v, %v, output %q", r, err, &out)
 	}

@@ -181,7 +181,9 @@ func (s *Sender) repeatTo(ctx context.Context, service Service, batch []*report,
 
 // firing returns a report of each unresolved problem that should alert, by the scope of its job, which may be nil.
 // Disabled jobs have none.
-func (s *Sender) firing(ctx context.Context, wants orrery.ClusterNotify, scopes map[string]*orrery.Scope) (map[*orrery.Scope][]*report, error) {
+func (s *Sender) firing(
+	ctx context.Context, wants orrery.ClusterNotify, scopes map[string]*orrery.Scope,
+) (map[*orrery.Scope][]*report, error) {
 	all := map[*orrery.Scope][]*report{}
 	for after := ""; ; {
 		page, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListJobs{
@@ -217,25 +219,38 @@ func (s *Sender) firing(ctx context.Context, wants orrery.ClusterNotify, scopes 
 }
 
 // firingReport returns a report of one problem of a job, or nil if it is over or should not alert.
-func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event orrery.News, wants orrery.ClusterNotify) (*report, error) {
+func (s *Sender) firingReport(
+	ctx context.Context, job *orrerypb.JobState, event orrery.News, wants orrery.ClusterNotify,
+) (*report, error) {
 	x, err := s.culprit(ctx, job, event)
-	if x == nil && event != orrery.NewsLate || err != nil {
+	if (x == nil && event != orrery.NewsLate) || err != nil {
 		return nil, err
 	}
 	occasion := orrery.Occasion{News: event}
-	n := &orrerypb.Notification{Job: job.GetName(), Uid: job.GetUid(), Execution: x.GetId(), Reason: x.GetReason(), Record: x}
+	n := &orrerypb.Notification{
+		Job:       job.GetName(),
+		Uid:       job.GetUid(),
+		Execution: x.GetId(),
+		Reason:    x.GetReason(),
+		Record:    x,
+	}
 	switch event {
 	case orrery.NewsMissed:
-		n.Kind, n.AtNs = store.NotificationMissed, job.GetMissedNs()
+		n.Kind = store.NotificationMissed
+		n.AtNs = job.GetMissedNs()
 		if n.Reason == "" {
 			n.Reason = string(orrery.ReasonUnplaced) // it still waits
 		}
 	case orrery.NewsSlow:
-		n.Kind, n.AtNs = store.NotificationSlow, x.GetWatch().GetSetNs()+x.GetWatch().GetForNs()
+		n.Kind = store.NotificationSlow
+		n.AtNs = x.GetWatch().GetSetNs() + x.GetWatch().GetForNs()
 	case orrery.NewsLate:
-		n.Kind, n.Forecast = store.NotificationLate, job.GetLate()
+		n.Kind = store.NotificationLate
+		n.Forecast = job.GetLate()
 	default:
-		n.Kind, n.AtNs, n.Outcome = store.NotificationAfter, x.GetClosedNs(), x.GetOutcome()
+		n.Kind = store.NotificationAfter
+		n.AtNs = x.GetClosedNs()
+		n.Outcome = x.GetOutcome()
 		occasion.Ended = orrery.Outcome(x.GetOutcome())
 	}
 	view, err := s.job(ctx, n.Job, n.Uid)
@@ -244,7 +259,8 @@ func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event
 	}
 	definition := wire.ToJob(view.GetRecord().GetJob()).WithDefaults(orrery.ClusterConfig{})
 	receivers := definition.Notify.Receivers
-	if job.GetMissedNs() != 0 { // the state has sent a notification of a missed run, so it applies the defaults for missed runs
+	if job.GetMissedNs() != 0 {
+		// The state has sent a notification of a missed run, so it applies the defaults for missed runs.
 		receivers = definition.Receivers
 	}
 	if _, members := receivers(wants, occasion); members != orrery.AudienceAll {
@@ -254,32 +270,39 @@ func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event
 }
 
 // culprit returns the execution that a problem is about, or nil if there is none.
-func (s *Sender) culprit(ctx context.Context, job *orrerypb.JobState, event orrery.News) (*orrerypb.ExecutionRecord, error) {
+func (s *Sender) culprit(
+	ctx context.Context, job *orrerypb.JobState, event orrery.News,
+) (*orrerypb.ExecutionRecord, error) {
 	if event == orrery.NewsFailure {
 		record, _, err := s.record(ctx, &orrerypb.Notification{Execution: job.GetLastFailure()})
 		return record, err
 	}
 	slow := event == orrery.NewsSlow
-	if event == orrery.NewsLate || !slow && job.GetMissedNs() == 0 { // without MissedNs, notifications were off
+	if event == orrery.NewsLate || (!slow && job.GetMissedNs() == 0) { // without MissedNs, notifications were off
 		return nil, nil
 	}
 	latest := &orrerypb.ListExecutionsRequest{Job: job.GetName(), Limit: missedLookback}
 	if slow {
-		latest.Open, latest.Limit = true, 0
+		latest.Open = true
+		latest.Limit = 0
 	}
 	page, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: latest}})
 	if err != nil {
 		return nil, err
 	}
 	for _, x := range page.GetExecutions() {
-		if slow && x.GetWatch().GetSlow() || !slow && x.GetMissed() {
+		if (slow && x.GetWatch().GetSlow()) || (!slow && x.GetMissed()) {
 			return x, nil
 		}
 	}
 	if slow {
 		return nil, nil
 	}
-	return &orrerypb.ExecutionRecord{Uid: job.GetUid(), Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonMisfire)}, nil
+	return &orrerypb.ExecutionRecord{
+		Uid:     job.GetUid(),
+		Outcome: uint32(orrery.OutcomeSkipped),
+		Reason:  string(orrery.ReasonMisfire),
+	}, nil
 }
 
 // read queries the state. A refusal is returned as an error.

@@ -47,10 +47,17 @@ func (a *alertmanagerServer) start() {
 	a.t.Helper()
 	dir := a.t.TempDir()
 	config := filepath.Join(dir, "alertmanager.yml")
-	if err := os.WriteFile(config, []byte("route: {receiver: nobody}\nreceivers: [{name: nobody}]\n"), 0o600); err != nil {
+	err := os.WriteFile(config, []byte("route: {receiver: nobody}\nreceivers: [{name: nobody}]\n"), 0o600)
+	if err != nil {
 		a.t.Fatal(err)
 	}
-	a.process = exec.Command(a.program, "--config.file="+config, "--storage.path="+dir, "--web.listen-address="+a.address, "--cluster.listen-address=")
+	a.process = exec.Command(
+		a.program,
+		"--config.file="+config,
+		"--storage.path="+dir,
+		"--web.listen-address="+a.address,
+		"--cluster.listen-address=",
+	)
 	if err := a.process.Start(); err != nil {
 		a.t.Fatal(err)
 	}
@@ -152,7 +159,8 @@ func (b *fakeState) ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Respo
 	response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
 	view := func(name string) *orrerypb.JobView {
 		j := b.jobs[name]
-		j.state.Name, j.job.Name = name, name
+		j.state.Name = name
+		j.job.Name = name
 		return &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(j.job)}, State: j.state}
 	}
 	switch {
@@ -186,10 +194,28 @@ func (b *fakeState) ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Respo
 
 // failing is a job whose last execution has failed.
 func failing(id uint64) *troubled {
-	x := &orrerypb.ExecutionRecord{Id: id, Outcome: uint32(orrery.OutcomeFailed), ClosedNs: ended.UnixNano(), Slots: []*orrerypb.SlotRecord{{
-		N: 1, Member: "m2", Outcome: uint32(orrery.OutcomeFailed), Attempts: []*orrerypb.AttemptRecord{{N: 1, Member: "m2", Outcome: uint32(orrery.OutcomeFailed), Result: &orrerypb.Result{ExitCode: 3, Output: []byte("disk full")}}},
-	}}}
-	return &troubled{state: &orrerypb.JobState{Trouble: uint32(orrery.NewsFailure), LastOutcome: x.Outcome, LastFailure: id}, runs: []*orrerypb.ExecutionRecord{x}}
+	x := &orrerypb.ExecutionRecord{
+		Id:       id,
+		Outcome:  uint32(orrery.OutcomeFailed),
+		ClosedNs: ended.UnixNano(),
+		Slots: []*orrerypb.SlotRecord{{
+			N:       1,
+			Member:  "m2",
+			Outcome: uint32(orrery.OutcomeFailed),
+			Attempts: []*orrerypb.AttemptRecord{
+				{
+					N:       1,
+					Member:  "m2",
+					Outcome: uint32(orrery.OutcomeFailed),
+					Result:  &orrerypb.Result{ExitCode: 3, Output: []byte("disk full")},
+				},
+			},
+		}},
+	}
+	return &troubled{
+		state: &orrerypb.JobState{Trouble: uint32(orrery.NewsFailure), LastOutcome: x.Outcome, LastFailure: id},
+		runs:  []*orrerypb.ExecutionRecord{x},
+	}
 }
 
 func alertsIn(t *testing.T, body string) (all []alert) {
@@ -207,13 +233,31 @@ func TestFiringAlertsAreRepeated(t *testing.T) {
 		"works": {state: &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}},
 		"missed": {
 			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()},
-			runs: []*orrerypb.ExecutionRecord{{Id: 5, Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonOverlap), ClosedNs: 1},
-				{Id: 4, Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonMisfire), Missed: true, ClosedNs: 1}},
+			runs: []*orrerypb.ExecutionRecord{
+				{Id: 5, Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonOverlap), ClosedNs: 1},
+				{
+					Id:       4,
+					Outcome:  uint32(orrery.OutcomeSkipped),
+					Reason:   string(orrery.ReasonMisfire),
+					Missed:   true,
+					ClosedNs: 1,
+				},
+			},
 		},
 		"missed-long-ago": {state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()}},
 		"slow": {
 			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsSlow)},
-			runs:  []*orrerypb.ExecutionRecord{{Id: 6, StartedNs: 1, Watch: &orrerypb.Watch{SetNs: ended.Add(-time.Hour).UnixNano(), ForNs: int64(time.Hour), Slow: true}}},
+			runs: []*orrerypb.ExecutionRecord{
+				{
+					Id:        6,
+					StartedNs: 1,
+					Watch: &orrerypb.Watch{
+						SetNs: ended.Add(-time.Hour).UnixNano(),
+						ForNs: int64(time.Hour),
+						Slow:  true,
+					},
+				},
+			},
 		},
 		"was-slow": {
 			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsSlow)},
@@ -223,7 +267,11 @@ func TestFiringAlertsAreRepeated(t *testing.T) {
 	b.jobs["was-disabled"].state.Disabled = true
 	b.jobs["only-recoveries"].job.Notify.When = orrery.NewsRecovery
 	url, got := listen(t, nil)
-	h := open(t, Hooks{Services: services(t, "alertmanager "+url+"/am KEY", "pagerduty "+url+"/v2 KEY"), When: orrery.NewsAll, Cluster: "main"}, b.ask)
+	h := open(t, Hooks{
+		Services: services(t, "alertmanager "+url+"/am KEY", "pagerduty "+url+"/v2 KEY"),
+		When:     orrery.NewsAll,
+		Cluster:  "main",
+	}, b.ask)
 	leads := false
 	h.cfg.Leads = func() bool { return leads }
 	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 0 {
@@ -241,7 +289,9 @@ func TestFiringAlertsAreRepeated(t *testing.T) {
 		if a.StartsAt == nil || !a.StartsAt.Equal(ended) || a.EndsAt != nil || a.Labels["cluster"] != "main" {
 			t.Errorf("received %+v", a)
 		}
-		stand = append(stand, a.Labels["alertname"]+": "+a.Annotations["summary"]+". "+strings.Split(a.Annotations["description"], "\n")[0])
+		stand = append(stand,
+			a.Labels["alertname"]+": "+a.Annotations["summary"]+". "+
+				strings.Split(a.Annotations["description"], "\n")[0])
 	}
 	want := []string{
 		"OrreryJobFailed: fails failed on m2. Attempt 1 of 1 failed on m2.",
@@ -301,7 +351,8 @@ func TestThousandsOfAlerts(t *testing.T) {
 	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
 		t.Fatalf("%v, received %d requests", err, len(got()))
 	}
-	if first, second := alertsIn(t, got()[0].body), alertsIn(t, got()[1].body); len(first) != alertsPerRequest || len(second) != 1 {
+	first, second := alertsIn(t, got()[0].body), alertsIn(t, got()[1].body)
+	if len(first) != alertsPerRequest || len(second) != 1 {
 		t.Errorf("%d and %d alerts", len(first), len(second))
 	}
 }

@@ -21,20 +21,32 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 	}
 	outcome := orrery.Outcome(n.GetOutcome())
 	e := orrery.Notice{
-		JobName: n.GetJob(), ReportingNode: self, Success: outcome == orrery.OutcomeSucceeded,
-		Kind: kindOf(n), News: eventOf(n).String(), Execution: n.GetExecution(), Outcome: outcome.String(), Reason: n.GetReason(),
-		Cause: orrery.CauseKind(record.GetCause()).String(), Due: wire.Time(record.GetDueNs()), StartTime: wire.Time(record.GetStartedNs()),
+		JobName:       n.GetJob(),
+		ReportingNode: self,
+		Success:       outcome == orrery.OutcomeSucceeded,
+		Kind:          kindOf(n),
+		News:          eventOf(n).String(),
+		Execution:     n.GetExecution(),
+		Outcome:       outcome.String(),
+		Reason:        n.GetReason(),
+		Cause:         orrery.CauseKind(record.GetCause()).String(),
+		Due:           wire.Time(record.GetDueNs()),
+		StartTime:     wire.Time(record.GetStartedNs()),
 	}
 	e.Date = orrery.Date(record.GetDate()).String()
 	booked := record
 	if n.GetRecord().GetBooking() != "" { // also that of the run that it repairs or follows
 		booked = n.GetRecord()
 	}
-	if e.Key = booked.GetBooking(); orrery.IsFileKey(e.Key) {
+	e.Key = booked.GetBooking()
+	if orrery.IsFileKey(e.Key) {
 		e.File = booked.GetSource()
 	}
 	if f := n.GetForecast(); f != nil {
-		e.Date, e.Due, e.FinishBy, e.ExpectedEnd = orrery.Date(f.GetDate()).String(), wire.Time(f.GetDueNs()), wire.Time(f.GetByNs()), wire.Time(f.GetExpectedNs())
+		e.Date = orrery.Date(f.GetDate()).String()
+		e.Due = wire.Time(f.GetDueNs())
+		e.FinishBy = wire.Time(f.GetByNs())
+		e.ExpectedEnd = wire.Time(f.GetExpectedNs())
 		e.Path = strings.Join(f.GetPath(), " → ")
 		e.Culprit, _, _ = strings.Cut(e.Path, " ")
 	}
@@ -42,9 +54,11 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 		e.FinishedAt = wire.Time(n.GetAtNs())
 	}
 	if slot := reportedSlot(record, n.GetOutcome()); slot != nil {
-		e.NodeName, e.Attempt = slot.GetMember(), int(slot.GetN())
+		e.NodeName = slot.GetMember()
+		e.Attempt = int(slot.GetN())
 		if last := lastAttempt(slot); last != nil && outcome != orrery.OutcomeNone {
-			e.Output, e.ExitCode = string(last.GetResult().GetOutput()), int(last.GetResult().GetExitCode())
+			e.Output = string(last.GetResult().GetOutput())
+			e.ExitCode = int(last.GetResult().GetExitCode())
 		}
 	}
 	switch {
@@ -138,7 +152,8 @@ func dkronReport(e orrery.Notice, record *orrerypb.ExecutionRecord) string {
 			continue
 		}
 		fmt.Fprintf(&b, "\t[Node]: %s [Start]: %s [End]: %s [Success]: %t\n",
-			slot.GetMember(), wire.Time(last.GetAssignedNs()), wire.Time(last.GetEndedNs()), slot.GetOutcome() == uint32(orrery.OutcomeSucceeded))
+			slot.GetMember(), wire.Time(last.GetAssignedNs()), wire.Time(last.GetEndedNs()),
+			slot.GetOutcome() == uint32(orrery.OutcomeSucceeded))
 	}
 	return b.String()
 }
@@ -249,8 +264,10 @@ const maxOutputs = 16
 func outputOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
 	var names, outputs []string
 	for i, slot := range record.GetSlots() {
-		if output := lastAttempt(slot).GetResult().GetOutput(); len(output) > 0 && slot.GetOutcome() == uint32(outcome) {
-			names, outputs = append(names, cmp.Or(api.ShortItem(api.ItemName(record, i)), slot.GetMember())), append(outputs, string(output))
+		output := lastAttempt(slot).GetResult().GetOutput()
+		if len(output) > 0 && slot.GetOutcome() == uint32(outcome) {
+			names = append(names, cmp.Or(api.ShortItem(api.ItemName(record, i)), slot.GetMember()))
+			outputs = append(outputs, string(output))
 		}
 	}
 	if len(outputs) < 2 {

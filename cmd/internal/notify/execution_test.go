@@ -17,16 +17,41 @@ var ended = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 // failed is an execution of two slots, of which the second failed.
 func failed(output string) (*orrerypb.Notification, *orrerypb.ExecutionRecord) {
 	slot := func(member string, outcome orrery.Outcome, output string) *orrerypb.SlotRecord {
-		return &orrerypb.SlotRecord{Member: member, N: 2, Outcome: uint32(outcome), Attempts: []*orrerypb.AttemptRecord{{
-			N: 2, Member: member, AssignedNs: ended.Add(-time.Minute).UnixNano(), EndedNs: ended.UnixNano(), Outcome: uint32(outcome),
-			Result: &orrerypb.Result{Succeeded: outcome == orrery.OutcomeSucceeded, ExitCode: 3, Output: []byte(output)},
-		}}}
+		return &orrerypb.SlotRecord{
+			Member:  member,
+			N:       2,
+			Outcome: uint32(outcome),
+			Attempts: []*orrerypb.AttemptRecord{{
+				N:          2,
+				Member:     member,
+				AssignedNs: ended.Add(-time.Minute).UnixNano(),
+				EndedNs:    ended.UnixNano(),
+				Outcome:    uint32(outcome),
+				Result: &orrerypb.Result{
+					Succeeded: outcome == orrery.OutcomeSucceeded,
+					ExitCode:  3,
+					Output:    []byte(output),
+				},
+			}},
+		}
 	}
 	return &orrerypb.Notification{
-			Id: 7, Kind: "after", Job: "backup", Execution: 42, Outcome: uint32(orrery.OutcomeFailed), Reason: "exit", AtNs: ended.UnixNano(),
+			Id:        7,
+			Kind:      "after",
+			Job:       "backup",
+			Execution: 42,
+			Outcome:   uint32(orrery.OutcomeFailed),
+			Reason:    "exit",
+			AtNs:      ended.UnixNano(),
 		}, &orrerypb.ExecutionRecord{
-			Id: 42, JobName: "backup", StartedNs: ended.Add(-time.Minute).UnixNano(), Outcome: uint32(orrery.OutcomeFailed),
-			Slots: []*orrerypb.SlotRecord{slot("m1", orrery.OutcomeSucceeded, "fine"), slot("m2", orrery.OutcomeFailed, output)},
+			Id:        42,
+			JobName:   "backup",
+			StartedNs: ended.Add(-time.Minute).UnixNano(),
+			Outcome:   uint32(orrery.OutcomeFailed),
+			Slots: []*orrerypb.SlotRecord{
+				slot("m1", orrery.OutcomeSucceeded, "fine"),
+				slot("m2", orrery.OutcomeFailed, output),
+			},
 		}
 }
 
@@ -54,11 +79,15 @@ Execution group: 42
 func TestNoticeWithoutRecord(t *testing.T) {
 	n, record := failed("x")
 	gone := noticeOf(n, nil, "m3")
-	if gone.Outcome != "failed" || gone.JobName != "backup" || !gone.FinishedAt.Equal(ended) || gone.Output != "" || gone.ExitCode != 255 {
+	if gone.Outcome != "failed" || gone.JobName != "backup" ||
+		!gone.FinishedAt.Equal(ended) || gone.Output != "" || gone.ExitCode != 255 {
 		t.Errorf("an execution that is gone: %+v", gone)
 	}
-	n.Kind, n.Outcome = "before", 0
-	if starts := noticeOf(n, record, "m3"); !starts.FinishedAt.IsZero() || starts.Output != "" || starts.Outcome != "none" || starts.Success || starts.ExitCode != 0 {
+	n.Kind = "before"
+	n.Outcome = 0
+	starts := noticeOf(n, record, "m3")
+	if !starts.FinishedAt.IsZero() || starts.Output != "" ||
+		starts.Outcome != "none" || starts.Success || starts.ExitCode != 0 {
 		t.Errorf("an execution that starts: %+v", starts)
 	}
 }
@@ -86,7 +115,8 @@ func TestFailureHasExitCode(t *testing.T) {
 func TestNoticeUsesEmbeddedRecord(t *testing.T) {
 	n, record := failed("disk full")
 	n.Record = &orrerypb.ExecutionRecord{Id: 42, StartedNs: record.StartedNs, Slots: record.Slots[1:]}
-	if e := noticeOf(n, nil, "m3"); e.ExitCode != 3 || e.Output != "disk full" || e.NodeName != "m2" || e.StartTime.IsZero() {
+	e := noticeOf(n, nil, "m3")
+	if e.ExitCode != 3 || e.Output != "disk full" || e.NodeName != "m2" || e.StartTime.IsZero() {
 		t.Errorf("%+v", e)
 	}
 }
@@ -95,12 +125,19 @@ func TestNoticeUsesEmbeddedRecord(t *testing.T) {
 // outcome. That also holds if the execution is gone from the history.
 func TestMessageCoversAllMembers(t *testing.T) {
 	n, record := failed("disk full")
-	for i, outcome := range []orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeSucceeded, orrery.OutcomeFailed} {
+	for i, outcome := range []orrery.Outcome{
+		orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeSucceeded, orrery.OutcomeFailed,
+	} {
 		member := fmt.Sprint("m", i+3)
-		record.Slots = append(record.Slots, &orrerypb.SlotRecord{Member: member, N: 1, Outcome: uint32(outcome), Attempts: []*orrerypb.AttemptRecord{{
-			N: 1, Member: member, Outcome: uint32(outcome), Reason: []string{"timeout", "silent", "", "exit"}[i],
-			Result: &orrerypb.Result{ExitCode: 7, Output: []byte("of " + member + "\n")},
-		}}})
+		record.Slots = append(record.Slots, &orrerypb.SlotRecord{
+			Member:  member,
+			N:       1,
+			Outcome: uint32(outcome),
+			Attempts: []*orrerypb.AttemptRecord{{
+				N: 1, Member: member, Outcome: uint32(outcome), Reason: []string{"timeout", "silent", "", "exit"}[i],
+				Result: &orrerypb.Result{ExitCode: 7, Output: []byte("of " + member + "\n")},
+			}},
+		})
 	}
 	const ends = "failed on m2 (exit code 3), m3 (timeout), m6 (exit code 7); was lost on m4; succeeded on m1, m5"
 	e := noticeOf(n, record, "m9")
@@ -129,16 +166,25 @@ func TestEventOf(t *testing.T) {
 		recovers orrery.News
 		want     orrery.News
 	}{
-		"a start":             {kind: store.NotificationBefore},
-		"a success":           {outcome: orrery.OutcomeSucceeded},
-		"one after a failure": {outcome: orrery.OutcomeSucceeded, recovers: orrery.NewsFailure, want: orrery.NewsRecovery},
-		"a failure":           {outcome: orrery.OutcomeFailed, want: orrery.NewsFailure},
-		"a loss":              {outcome: orrery.OutcomeLost, want: orrery.NewsFailure},
-		"what was cancelled":  {outcome: orrery.OutcomeCancelled},
-		"what did not start":  {kind: store.NotificationMissed, outcome: orrery.OutcomeSkipped, want: orrery.NewsMissed},
+		"a start":   {kind: store.NotificationBefore},
+		"a success": {outcome: orrery.OutcomeSucceeded},
+		"one after a failure": {
+			outcome:  orrery.OutcomeSucceeded,
+			recovers: orrery.NewsFailure,
+			want:     orrery.NewsRecovery,
+		},
+		"a failure":          {outcome: orrery.OutcomeFailed, want: orrery.NewsFailure},
+		"a loss":             {outcome: orrery.OutcomeLost, want: orrery.NewsFailure},
+		"what was cancelled": {outcome: orrery.OutcomeCancelled},
+		"what did not start": {
+			kind:    store.NotificationMissed,
+			outcome: orrery.OutcomeSkipped,
+			want:    orrery.NewsMissed,
+		},
 		"what takes too long": {kind: store.NotificationSlow, want: orrery.NewsSlow},
 	} {
-		if got := eventOf(&orrerypb.Notification{Kind: c.kind, Outcome: uint32(c.outcome), Recovers: uint32(c.recovers)}); got != c.want {
+		got := eventOf(&orrerypb.Notification{Kind: c.kind, Outcome: uint32(c.outcome), Recovers: uint32(c.recovers)})
+		if got != c.want {
 			t.Errorf("%s is news of kind %v, want %v", name, got, c.want)
 		}
 	}
@@ -148,7 +194,8 @@ func TestEventOf(t *testing.T) {
 func TestPartsThatNeverStarted(t *testing.T) {
 	n, record := failed("x")
 	record.Slots[0].Attempts = nil
-	if got := noticeOf(n, record, "m3").Report; strings.Contains(got, "[Node]: m1") || !strings.Contains(got, "[Node]: m2") {
+	got := noticeOf(n, record, "m3").Report
+	if strings.Contains(got, "[Node]: m1") || !strings.Contains(got, "[Node]: m2") {
 		t.Errorf("%s", got)
 	}
 }
@@ -158,7 +205,8 @@ func TestKeysNameTheCluster(t *testing.T) {
 	url, got := listen(t, nil)
 	h := open(t, Hooks{}, nil)
 	h.cfg.Cluster = func() string { return "C1" }
-	if done := h.post(orrery.Webhook{URL: url}); done.Err != "" || len(got()) != 1 || got()[0].header.Get("Idempotency-Key") != "C1-42-after" {
+	done := h.post(orrery.Webhook{URL: url})
+	if done.Err != "" || len(got()) != 1 || got()[0].header.Get("Idempotency-Key") != "C1-42-after" {
 		t.Errorf("%+v: received %+v", done, got())
 	}
 }

@@ -15,16 +15,22 @@ func TestAReportNamesOnlyTheFirstFailedItems(t *testing.T) {
 	n, record := failed("no address")
 	good, bad := record.Slots[0], record.Slots[1]
 	bad.Attempts[0].Reason = string(orrery.ReasonExit)
-	record.Slots, record.Progress = nil, &orrerypb.Progress{Items: true, Slots: 1024, Succeeded: 512, Failed: 512}
+	record.Slots = nil
+	record.Progress = &orrerypb.Progress{Items: true, Slots: 1024, Succeeded: 512, Failed: 512}
 	for i := range 1024 {
 		slot := proto.CloneOf([]*orrerypb.SlotRecord{good, bad}[i%2])
-		slot.State, slot.Item = uint32(orrery.StateClosed), &orrerypb.Item{Text: fmt.Sprint("c", i)}
+		slot.State = uint32(orrery.StateClosed)
+		slot.Item = &orrerypb.Item{Text: fmt.Sprint("c", i)}
 		record.Slots = append(record.Slots, slot)
 	}
 	notice := noticeOf(n, record, "m3")
 	text := whyOf(record, orrery.Job{}) + "\n" + notice.Report + countMembers(record, orrery.OutcomeFailed)
 	for _, want := range []string{
-		"512 of 1024 items succeeded, 512 failed.", "c1 (exit code 3), c3 (", "c19 (exit code 3) and 502 more", "c1:\nno address", "the output of 496 more items",
+		"512 of 1024 items succeeded, 512 failed.",
+		"c1 (exit code 3), c3 (",
+		"c19 (exit code 3) and 502 more",
+		"c1:\nno address",
+		"the output of 496 more items",
 	} {
 		if !strings.Contains(text, want) || len(text) > 2000 {
 			t.Fatalf("no %q in %d bytes:\n%s", want, len(text), text)

@@ -18,22 +18,38 @@ const lateText = "Its run for 2026-01-02 has to end by 2026-01-02 07:00:00Z, but
 // late returns the notification that backup will not finish by 07:00.
 func late(id uint64) *orrerypb.Notification {
 	by := time.Date(2026, time.January, 2, 7, 0, 0, 0, time.UTC)
-	return &orrerypb.Notification{Id: id, Kind: store.NotificationLate, Job: "backup", AtNs: ended.UnixNano(), Forecast: &orrerypb.Forecast{
-		Job: "backup", Date: int32(orrery.DateOf(by, time.UTC)), ByNs: by.UnixNano(), ExpectedNs: by.Add(40 * time.Minute).UnixNano(),
-		Late: true, Path: []string{"import", "dump", "backup"},
-		Unmeasured: []string{"dump"},
-	}}
+	return &orrerypb.Notification{
+		Id:   id,
+		Kind: store.NotificationLate,
+		Job:  "backup",
+		AtNs: ended.UnixNano(),
+		Forecast: &orrerypb.Forecast{
+			Job:        "backup",
+			Date:       int32(orrery.DateOf(by, time.UTC)),
+			ByNs:       by.UnixNano(),
+			ExpectedNs: by.Add(40 * time.Minute).UnixNano(),
+			Late:       true,
+			Path:       []string{"import", "dump", "backup"},
+			Unmeasured: []string{"dump"},
+		},
+	}
 }
 
 // lateState has the job backup, which is late.
 func lateState() *fakeState {
 	state := &orrerypb.JobState{Trouble: uint32(orrery.NewsLate), Late: late(0).GetForecast()}
-	return &fakeState{jobs: map[string]*troubled{"backup": {state: state, job: orrery.Job{OwnerEmail: "ann@example.org", FinishBy: "07:00"}}}}
+	return &fakeState{
+		jobs: map[string]*troubled{
+			"backup": {state: state, job: orrery.Job{OwnerEmail: "ann@example.org", FinishBy: "07:00"}},
+		},
+	}
 }
 
 func TestServicesGetLateAndItsRecovery(t *testing.T) {
 	for line, want := range map[string][2]string{
-		"slack %s":            {`:red_circle: backup will not finish in time\n` + lateText, "backup finished successfully"},
+		"slack %s": {
+			`:red_circle: backup will not finish in time\n` + lateText, "backup finished successfully",
+		},
 		"pagerduty %s/v2 KEY": {"backup will not finish in time: " + lateText, `"event_action":"resolve"`},
 		"alertmanager %s":     {lateText, `[{"labels":{"alertname":"OrreryJobLate"`},
 		"healthchecks %s/KEY": {lateText, ""},
@@ -55,9 +71,13 @@ func TestServicesGetLateAndItsRecovery(t *testing.T) {
 
 func TestLateIsMailed(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
-	h := open(t, Hooks{Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}, Link: "https://orrery.example.org"}, lateState().ask)
+	h := open(t, Hooks{
+		Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"},
+		Link: "https://orrery.example.org",
+	}, lateState().ask)
 	n := late(7)
-	n.Forecast.ExpectedNs, n.Forecast.Unmeasured = 0, nil
+	n.Forecast.ExpectedNs = 0
+	n.Forecast.Unmeasured = nil
 	if done := h.notify(n); done.Err != "" || len(server.Letters()) != 1 {
 		t.Fatalf("%+v, received %v", done, server.Letters())
 	}
@@ -71,7 +91,10 @@ func TestLateIsMailed(t *testing.T) {
 // Receivers drop requests whose Idempotency-Key they know, and late has no execution to tell two apart.
 func TestLateWebhooksHaveTheirOwnKeys(t *testing.T) {
 	url, got := listen(t, nil)
-	hook := orrery.Webhook{URL: url, Payload: "{{.Kind}} {{.Date}} {{.FinishBy.Hour}} {{.ExpectedEnd.Minute}} {{.Culprit}} {{.Path}}"}
+	hook := orrery.Webhook{
+		URL:     url,
+		Payload: "{{.Kind}} {{.Date}} {{.FinishBy.Hour}} {{.ExpectedEnd.Minute}} {{.Culprit}} {{.Path}}",
+	}
 	h := open(t, Hooks{After: hook}, lateState().ask)
 	for id := range uint64(2) {
 		if done := h.notify(late(7 + id)); done.Err != "" {
@@ -79,7 +102,8 @@ func TestLateWebhooksHaveTheirOwnKeys(t *testing.T) {
 		}
 	}
 	all := got()
-	if len(all) != 2 || all[0].body != "late 2026-01-02 7 40 import import → dump → backup" || all[0].header.Get("Idempotency-Key") == all[1].header.Get("Idempotency-Key") {
+	if len(all) != 2 || all[0].body != "late 2026-01-02 7 40 import import → dump → backup" ||
+		all[0].header.Get("Idempotency-Key") == all[1].header.Get("Idempotency-Key") {
 		t.Errorf("received %+v", all)
 	}
 }
@@ -92,7 +116,8 @@ func TestLateAlertIsRepeated(t *testing.T) {
 		t.Fatalf("%v, received %v", err, got())
 	}
 	all := alertsIn(t, got()[0].body)
-	if len(all) != 1 || all[0].Labels["alertname"] != "OrreryJobLate" || all[0].Annotations["description"] != lateText || all[0].StartsAt != nil || all[0].EndsAt != nil {
+	if len(all) != 1 || all[0].Labels["alertname"] != "OrreryJobLate" ||
+		all[0].Annotations["description"] != lateText || all[0].StartsAt != nil || all[0].EndsAt != nil {
 		t.Errorf("received %+v", all)
 	}
 }
@@ -100,7 +125,8 @@ func TestLateAlertIsRepeated(t *testing.T) {
 func TestLateDoesNotNameTheSameTimeTwice(t *testing.T) {
 	n := late(7)
 	n.Forecast.ExpectedNs = n.Forecast.ByNs + 1
-	if got := whyLate(noticeOf(n, nil, "m1"), n.Forecast); !strings.Contains(got, "07:00:00Z, but has fallen behind. It is held up by import") {
+	got := whyLate(noticeOf(n, nil, "m1"), n.Forecast)
+	if !strings.Contains(got, "07:00:00Z, but has fallen behind. It is held up by import") {
 		t.Error(got)
 	}
 }

@@ -62,7 +62,12 @@ func (l *leader) Send(_ actors.Address, msg any) {
 func (l *leader) enqueue(kind string, execution uint64, url string) {
 	l.last++
 	l.outbox[l.last] = &orrerypb.Notification{
-		Id: l.last, Kind: kind, Job: "beat", Execution: execution, AtNs: time.Now().UnixNano(), Webhook: &orrerypb.Webhook{Url: url},
+		Id:        l.last,
+		Kind:      kind,
+		Job:       "beat",
+		Execution: execution,
+		AtNs:      time.Now().UnixNano(),
+		Webhook:   &orrerypb.Webhook{Url: url},
 	}
 }
 
@@ -103,7 +108,12 @@ func TestStartsArriveBeforeEnds(t *testing.T) {
 		}
 	})
 
-	l := &leader{mail: make(chan any, 10_000), begin: time.Now(), outbox: map[uint64]*orrerypb.Notification{}, empty: make(chan struct{})}
+	l := &leader{
+		mail:   make(chan any, 10_000),
+		begin:  time.Now(),
+		outbox: map[uint64]*orrerypb.Notification{},
+		empty:  make(chan struct{}),
+	}
 	h := open(t, Hooks{}, nil)
 	h.cfg.Deliver = l.post
 	for i := range uint64(200) {

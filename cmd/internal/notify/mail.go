@@ -96,7 +96,8 @@ func (m Mail) compose(r *report, recipients []*mail.Address, others []string, li
 	msg.ToMailAddress(recipients...)
 	msg.Subject(m.subject(r, len(others)))
 	msg.SetDate()
-	msg.SetMessageIDWithValue(fmt.Sprintf("%d.%d.%d.orrery@%s", r.id, r.Execution, r.at.UnixNano(), from.Address[strings.LastIndexByte(from.Address, '@')+1:]))
+	msg.SetMessageIDWithValue(fmt.Sprintf("%d.%d.%d.orrery@%s",
+		r.id, r.Execution, r.at.UnixNano(), from.Address[strings.LastIndexByte(from.Address, '@')+1:]))
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // prevents automatic replies
 	body, err := m.text(r, text)
 	if err != nil {
@@ -121,7 +122,8 @@ func (m Mail) subject(r *report, others int) string {
 	}
 	subject := fmt.Sprintf("%s%s %s execution report", m.SubjectPrefix, how, r.JobName)
 	if others > 0 {
-		subject = fmt.Sprintf("%s%s %s and %d more, execution report", m.SubjectPrefix, how, cut(r.JobName, 100), others)
+		subject = fmt.Sprintf("%s%s %s and %d more, execution report",
+			m.SubjectPrefix, how, cut(r.JobName, 100), others)
 	}
 	return oneLine(subject, maxSubject)
 }
@@ -144,7 +146,9 @@ func (m Mail) text(r *report, text message) (string, error) {
 // send sends a mail, with TLS if the server offers it. The certificate is only verified where that
 // protects something: a password, or all mail with RequireTLS. Otherwise an attacker could simply
 // not offer TLS. An error with code Invalid is final. reached reports whether the server answered.
-func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPool, msg *gomail.Msg) (reached bool, err error) {
+func (m Mail) send(
+	ctx context.Context, dial network.Network, roots *x509.CertPool, msg *gomail.Msg,
+) (reached bool, err error) {
 	config := &tls.Config{ServerName: m.Host, RootCAs: roots, MinVersion: tls.VersionTLS12}
 	implicitTLS := m.Port == portTLS || m.secure
 	config.InsecureSkipVerify = !m.RequireTLS && !implicitTLS && (m.Username == "" || m.isLocal())
@@ -154,7 +158,10 @@ func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPo
 	}
 	stop := func() bool { return true }
 	options := []gomail.Option{
-		gomail.WithTLSPolicy(policy), gomail.WithTLSConfig(config), gomail.WithTimeout(mailTimeout), gomail.WithoutNoop(),
+		gomail.WithTLSPolicy(policy),
+		gomail.WithTLSConfig(config),
+		gomail.WithTimeout(mailTimeout),
+		gomail.WithoutNoop(),
 		gomail.WithDialContextFunc(func(dialing context.Context, _, _ string) (net.Conn, error) {
 			dialing, cancel := context.WithTimeout(dialing, requestTimeout)
 			defer cancel()
@@ -163,7 +170,8 @@ func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPo
 				return nil, err
 			}
 			reached = true
-			stop = context.AfterFunc(ctx, func() { _ = conn.Close() }) // the library waits for answers without a timeout
+			// The library waits for answers without a timeout.
+			stop = context.AfterFunc(ctx, func() { _ = conn.Close() })
 			if !implicitTLS {
 				return conn, nil
 			}
@@ -171,7 +179,11 @@ func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPo
 		}),
 	}
 	if m.Username != "" {
-		options = append(options, gomail.WithSMTPAuth(m.auth()), gomail.WithUsername(m.Username), gomail.WithPassword(m.Password))
+		options = append(options,
+			gomail.WithSMTPAuth(m.auth()),
+			gomail.WithUsername(m.Username),
+			gomail.WithPassword(m.Password),
+		)
 	}
 	client, err := gomail.NewClient(m.Host, options...)
 	if err != nil {
@@ -214,7 +226,7 @@ func (m Mail) auth() gomail.SMTPAuthType {
 // isLocal reports whether the mail server is on this machine.
 func (m Mail) isLocal() bool {
 	ip, err := netip.ParseAddr(m.Host)
-	return m.Host == "localhost" || err == nil && ip.IsLoopback()
+	return m.Host == "localhost" || (err == nil && ip.IsLoopback())
 }
 
 // classify describes an error without the password. If the server rejects a mail, that is final.
@@ -231,7 +243,8 @@ func (m Mail) classify(ctx context.Context, err error) error {
 	case ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("%s: no answer within %s", m.receiver(), mailTimeout)
 	case errors.Is(err, gomail.ErrNoSupportedAuthDiscovered):
-		return fmt.Errorf("%s offers no secure way to send the password: expected a server with STARTTLS, or port %d", m.receiver(), portTLS)
+		return fmt.Errorf("%s offers no secure way to send the password: expected a server with STARTTLS, or port %d",
+			m.receiver(), portTLS)
 	case isRefused && refused.ErrorCode() >= 500:
 		return orrery.Invalidf("%s rejected the mail: %s", m.receiver(), oneLine(text, 300))
 	}

@@ -19,7 +19,11 @@ import (
 )
 
 func TestMailPorts(t *testing.T) {
-	for want, m := range map[string]Mail{"h:25": {Host: "h"}, "h:587": {Host: "h", Username: "jobs"}, "[::1]:465": {Host: "::1", Port: 465, Username: "jobs"}} {
+	for want, m := range map[string]Mail{
+		"h:25":      {Host: "h"},
+		"h:587":     {Host: "h", Username: "jobs"},
+		"[::1]:465": {Host: "::1", Port: 465, Username: "jobs"},
+	} {
 		if got := m.address(); got != want {
 			t.Errorf("%+v is at %s, want %s", m, got, want)
 		}
@@ -28,15 +32,19 @@ func TestMailPorts(t *testing.T) {
 
 func TestSubjectsAndTexts(t *testing.T) {
 	for want, s := range map[string]report{
-		"Success a execution report": {Notice: orrery.Notice{Success: true}}, "Failed a execution report": {event: orrery.NewsFailure},
-		"Missed a execution report": {event: orrery.NewsMissed}, "Slow a execution report": {event: orrery.NewsSlow},
+		"Success a execution report": {Notice: orrery.Notice{Success: true}},
+		"Failed a execution report":  {event: orrery.NewsFailure},
+		"Missed a execution report":  {event: orrery.NewsMissed},
+		"Slow a execution report":    {event: orrery.NewsSlow},
 	} {
-		if s.JobName = "a"; (Mail{}).subject(&s, 0) != want {
+		s.JobName = "a"
+		if (Mail{}).subject(&s, 0) != want {
 			t.Errorf("%q, want %q", Mail{}.subject(&s, 0), want)
 		}
 	}
 	s := report{Notice: orrery.Notice{JobName: "a"}}
-	if text, err := (Mail{Payload: "{{.JobName}} ended"}).text(&s, s.message([]string{"b failed"}, "")); err != nil || text != "a ended\n\nAlso affected:\nb failed" {
+	text, err := (Mail{Payload: "{{.JobName}} ended"}).text(&s, s.message([]string{"b failed"}, ""))
+	if err != nil || text != "a ended\n\nAlso affected:\nb failed" {
 		t.Errorf("%q, %v", text, err)
 	}
 	many := strings.Repeat("ann@example.org,", orrery.MaxOwners-1)
@@ -46,8 +54,10 @@ func TestSubjectsAndTexts(t *testing.T) {
 		want  string // "": it is written
 		final bool
 	}{
-		"as many as may be":    {Mail{}, many + "bob@example.org", "", false},
-		"one more":             {Mail{}, many + "bob@example.org,eve@example.org", "owner_email has 11 addresses", true},
+		"as many as may be": {Mail{}, many + "bob@example.org", "", false},
+		"one more": {
+			Mail{}, many + "bob@example.org,eve@example.org", "owner_email has 11 addresses", true,
+		},
 		"an unreadable sender": {Mail{From: "jobs"}, "ann@example.org", "mail-from", false},
 		"an unreadable text":   {Mail{Payload: "{{.Nothing}}"}, "ann@example.org", "mail-payload", true},
 	} {
@@ -55,7 +65,9 @@ func TestSubjectsAndTexts(t *testing.T) {
 		if err == nil {
 			_, err = test.mail.compose(&s, to, nil, "")
 		}
-		if (err == nil) != (test.want == "") || err != nil && (!strings.Contains(err.Error(), test.want) || (orrery.CodeOf(err) == orrery.Invalid) != test.final) {
+		if (err == nil) != (test.want == "") ||
+			(err != nil &&
+				(!strings.Contains(err.Error(), test.want) || (orrery.CodeOf(err) == orrery.Invalid) != test.final)) {
 			t.Errorf("%s: %v, want %q, final %t", name, err, test.want, test.final)
 		}
 	}
@@ -64,7 +76,11 @@ func TestSubjectsAndTexts(t *testing.T) {
 // The message says when a missed run was due, once or over a period, and why it did not start as far
 // as the notification knows.
 func TestWhyMissed(t *testing.T) {
-	n := &orrerypb.Notification{Kind: store.NotificationMissed, Reason: string(orrery.ReasonOverlap), Record: &orrerypb.ExecutionRecord{DueNs: ended.UnixNano(), Blocker: 5}}
+	n := &orrerypb.Notification{
+		Kind:   store.NotificationMissed,
+		Reason: string(orrery.ReasonOverlap),
+		Record: &orrerypb.ExecutionRecord{DueNs: ended.UnixNano(), Blocker: 5},
+	}
 	const why = "It was skipped because execution  of the job had not ended."
 	for to, want := range map[int64]string{
 		0: "It was due at 2026-01-02 03:04:05Z. " + why, ended.UnixNano(): "It was due at 2026-01-02 03:04:05Z. " + why,
@@ -75,7 +91,10 @@ func TestWhyMissed(t *testing.T) {
 			t.Errorf("%q\nwant %q", got, want)
 		}
 	}
-	for usual, want := range map[bool]string{true: "than 2m0s, which is longer than usual.", false: "than 2m0s, its slow_after limit."} {
+	for usual, want := range map[bool]string{
+		true:  "than 2m0s, which is longer than usual.",
+		false: "than 2m0s, its slow_after limit.",
+	} {
 		if got := whySlow(&orrerypb.Watch{ForNs: int64(2 * time.Minute), Usual: usual}); !strings.Contains(got, want) {
 			t.Errorf("%q, want %q", got, want)
 		}
@@ -93,7 +112,11 @@ func TestLinks(t *testing.T) {
 }
 
 func TestTerminalSequencesAreRemoved(t *testing.T) {
-	for text, want := range map[string]string{"10 %\r20 %\r\nend": "10 %\n20 %\nend", "\x1b[1;31mred\x1b[0m\x07\x7f\u0080\u009f\u00a0 \t~": "red\u00a0 \t~", "a\xffb": "a\ufffdb"} {
+	for text, want := range map[string]string{
+		"10 %\r20 %\r\nend": "10 %\n20 %\nend",
+		"\x1b[1;31mred\x1b[0m\x07\x7f\u0080\u009f\u00a0 \t~": "red\u00a0 \t~",
+		"a\xffb": "a\ufffdb",
+	} {
 		if got := plain(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
@@ -113,14 +136,24 @@ func TestUnreadableStateIsRetried(t *testing.T) {
 		for name, answer := range map[string]struct {
 			*orrerypb.Response
 			error
-		}{"an error": {nil, orrery.Invalidf("broken")}, "a refusal": {&orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: "broken"}}, nil}} {
-			h := open(t, Hooks{Mail: Mail{Host: server.Host, Port: server.Port}}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-				if (r.GetGetJob() != nil) == (of == "job") {
-					return answer.Response, answer.error
-				}
-				return whole(ctx, r)
-			})
-			if done := h.notify(end(7, orrery.OutcomeFailed)); done.Final || !strings.HasPrefix(done.Err, "read "+of) || !strings.HasSuffix(done.Err, "broken") {
+		}{
+			"an error": {nil, orrery.Invalidf("broken")},
+			"a refusal": {
+				&orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: "broken"}}, nil,
+			},
+		} {
+			h := open(
+				t,
+				Hooks{Mail: Mail{Host: server.Host, Port: server.Port}},
+				func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+					if (r.GetGetJob() != nil) == (of == "job") {
+						return answer.Response, answer.error
+					}
+					return whole(ctx, r)
+				},
+			)
+			done := h.notify(end(7, orrery.OutcomeFailed))
+			if done.Final || !strings.HasPrefix(done.Err, "read "+of) || !strings.HasSuffix(done.Err, "broken") {
 				t.Errorf("%s about the %s: %+v", name, of, done)
 			}
 		}
@@ -136,7 +169,8 @@ func TestUnreadableStateIsRetried(t *testing.T) {
 // Errors hide secret hosts, but still say what is wrong.
 func TestErrorsHideSecretHosts(t *testing.T) {
 	for _, err := range []error{
-		&net.DNSError{Err: "no such host", Name: "s3cret"}, &net.OpError{Op: "dial", Addr: &net.UnixAddr{Name: "s3cret"}, Err: errors.New("refused")},
+		&net.DNSError{Err: "no such host", Name: "s3cret"},
+		&net.OpError{Op: "dial", Addr: &net.UnixAddr{Name: "s3cret"}, Err: errors.New("refused")},
 		x509.HostnameError{Certificate: &x509.Certificate{}, Host: "s3cret"},
 	} {
 		if got := withoutHost(fmt.Errorf("post: %w", err)).Error(); strings.Contains(got, "s3cret") || got == "" {
@@ -171,7 +205,10 @@ func TestFinishedBatchesAreRemoved(t *testing.T) {
 func TestTryAllEvents(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	url, got := listen(t, nil)
-	hooks := Hooks{Before: orrery.Webhook{URL: url + "/before"}, Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}}
+	hooks := Hooks{
+		Before: orrery.Webhook{URL: url + "/before"},
+		Mail:   Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"},
+	}
 	for _, tried := range Try(t.Context(), network.System(), hooks, "here", "", problems|orrery.NewsRecovery) {
 		if tried.Err != nil {
 			t.Errorf("%+v", tried)
@@ -182,14 +219,17 @@ func TestTryAllEvents(t *testing.T) {
 		subjects = append(subjects, strings.Fields(l.Subject)[0]+" "+l.To[0])
 	}
 	const to = " jobs@example.org"
-	if want := "Failed" + to + ", Missed" + to + ", Slow" + to + ", Late" + to + ", Success" + to; strings.Join(subjects, ", ") != want || len(got()) != 1 || got()[0].path != "/before" {
+	want := "Failed" + to + ", Missed" + to + ", Slow" + to + ", Late" + to + ", Success" + to
+	if strings.Join(subjects, ", ") != want || len(got()) != 1 || got()[0].path != "/before" {
 		t.Errorf("mailed %q, received %v", subjects, got())
 	}
 }
 
 // One refused address does not keep the mail from the others.
 func TestOneRefusedAddress(t *testing.T) {
-	server := mailtest.New(t, mailtest.Options{Answers: map[string]string{"RCPT eve@example.org": "550 5.1.1 no such user"}})
+	server := mailtest.New(t, mailtest.Options{
+		Answers: map[string]string{"RCPT eve@example.org": "550 5.1.1 no such user"},
+	})
 	h := mailer(t, server, Mail{}, owned("ann@example.org; eve@example.org, ops"))
 	if done := h.notify(end(7, orrery.OutcomeFailed)); !done.Final || !strings.Contains(done.Err, "no such user") {
 		t.Errorf("%+v", done)
@@ -238,7 +278,9 @@ func TestMailCertificateVerification(t *testing.T) {
 		"opportunistic": {Mail{}, true},
 		"required":      {Mail{RequireTLS: true}, false},
 	} {
-		test.mail.Host, test.mail.Port, test.mail.From = server.Host, server.Port, "jobs@example.org"
+		test.mail.Host = server.Host
+		test.mail.Port = server.Port
+		test.mail.From = "jobs@example.org"
 		msg, err := test.mail.compose(&report{}, []*mail.Address{{Address: "ann@example.org"}}, nil, "")
 		if err != nil {
 			t.Fatal(err)
@@ -253,7 +295,9 @@ func TestMailCertificateVerification(t *testing.T) {
 }
 
 func TestSlugsOfOtherScripts(t *testing.T) {
-	if slug("Backup.db-1") != "backup-db-1" || slug("отчёты") == slug("деньги") || len(slug("отчёты")) != len("------")+9 {
+	if slug("Backup.db-1") != "backup-db-1" ||
+		slug("отчёты") == slug("деньги") ||
+		len(slug("отчёты")) != len("------")+9 {
 		t.Errorf("%q, %q, %q", slug("Backup.db-1"), slug("отчёты"), slug("деньги"))
 	}
 }

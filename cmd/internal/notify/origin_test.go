@@ -11,13 +11,18 @@ import (
 
 func TestMessagesNameTheOriginOfARunThatIsGone(t *testing.T) {
 	n := example(orrery.NewsFailure, "m1")
-	n.Record.Booking, n.Record.Source = "file-"+strings.Repeat("0", 32), "/in/<!here>\n.csv"
-	n.Record.Given = &orrerypb.Values{Plain: map[string]string{"who": "a \"b\"\n"}, Sealed: map[string][]byte{"pin": nil}}
+	n.Record.Booking = "file-" + strings.Repeat("0", 32)
+	n.Record.Source = "/in/<!here>\n.csv"
+	n.Record.Given = &orrerypb.Values{
+		Plain:  map[string]string{"who": "a \"b\"\n"},
+		Sealed: map[string][]byte{"pin": nil},
+	}
 	r := &report{Notice: noticeOf(n, nil, "m1")}
 	r.Values = valuesOf(n, nil)
 	var chat struct{ Text string }
 	_ = json.Unmarshal([]byte(slack(Service{}, r, r.message(nil, "")).Payload), &chat)
-	if want := "File: /in/&lt;!here&gt; .csv\nValues: pin=" + orrery.Redacted + `, who="a \"b\"\n"`; !strings.Contains(chat.Text, want) {
+	want := "File: /in/&lt;!here&gt; .csv\nValues: pin=" + orrery.Redacted + `, who="a \"b\"\n"`
+	if !strings.Contains(chat.Text, want) {
 		t.Errorf("got %q, want %q", chat.Text, want)
 	}
 	values := `{"pin":"` + orrery.Redacted + `","who":"a \"b\"\n"}`
@@ -26,7 +31,8 @@ func TestMessagesNameTheOriginOfARunThatIsGone(t *testing.T) {
 		`{"v": {{json .Values}}}`: values,
 		`{"t": "{{.Values.who}}|{{.Values.none}}|{{.File}}"}`: `"a \"b\"\n||/in/<!here>\n.csv"`,
 	} {
-		if got, err := (orrery.Webhook{Payload: template}).Fill(r.Notice); err != nil || !strings.Contains(got.Payload, want) {
+		got, err := (orrery.Webhook{Payload: template}).Fill(r.Notice)
+		if err != nil || !strings.Contains(got.Payload, want) {
 			t.Errorf("%s: got %s, %v; want %s", template, got.Payload, err, want)
 		}
 	}

@@ -53,7 +53,8 @@ type pausedError struct {
 }
 
 func (e *pausedError) Error() string {
-	return fmt.Sprintf("%s is paused for another %s after %d failures; last error: %v", e.name, e.wait.Round(time.Millisecond), e.failures, e.lastErr)
+	return fmt.Sprintf("%s is paused for another %s after %d failures; last error: %v",
+		e.name, e.wait.Round(time.Millisecond), e.failures, e.lastErr)
 }
 
 func (e *pausedError) delay() time.Duration { return e.wait }
@@ -187,7 +188,8 @@ func (b *batcher) finish(key string, ok bool) {
 	defer b.mu.Unlock()
 	set := b.set(key)
 	sent := set.sending
-	if set.sending = nil; !ok || len(sent) == 0 {
+	set.sending = nil
+	if !ok || len(sent) == 0 {
 		return
 	}
 	set.until = b.now().Add(batchWindow)
@@ -206,7 +208,9 @@ func (b *batcher) confirm(key string, id uint64) {
 
 func (b *batcher) set(key string) *batch {
 	if len(b.batches) >= maxBatches {
-		maps.DeleteFunc(b.batches, func(_ string, s *batch) bool { return s.sending == nil && b.now().Sub(s.until) > batchTTL })
+		maps.DeleteFunc(b.batches, func(_ string, s *batch) bool {
+			return s.sending == nil && b.now().Sub(s.until) > batchTTL
+		})
 	}
 	set := b.batches[key]
 	if set == nil {

@@ -41,7 +41,9 @@ func owned(by string) orrery.Job { return orrery.Job{Name: "backup", OwnerEmail:
 // end returns a notification for the configured receivers.
 func end(id uint64, how orrery.Outcome) *orrerypb.Notification {
 	n, _ := failed("")
-	n.Id, n.Execution, n.Outcome = id, 35+id, uint32(how)
+	n.Id = id
+	n.Execution = 35 + id
+	n.Outcome = uint32(how)
 	if how == orrery.OutcomeSucceeded {
 		n.Reason = ""
 	}
@@ -63,7 +65,9 @@ func (h *harness) notify(n *orrerypb.Notification) actors.NotifyDone {
 
 // mailer returns an office that sends mail through a server.
 func mailer(t *testing.T, server *mailtest.Server, m Mail, job orrery.Job) *harness {
-	m.Host, m.Port, m.From = server.Host, server.Port, "Jobs <jobs@example.org>"
+	m.Host = server.Host
+	m.Port = server.Port
+	m.From = "Jobs <jobs@example.org>"
 	h := open(t, Hooks{Mail: m, Link: "https://orrery.example.org/"}, state(job))
 	h.roots = server.Roots
 	return h
@@ -74,10 +78,16 @@ func TestTheOwnerIsMailed(t *testing.T) {
 		server mailtest.Options
 		mail   Mail
 	}{
-		"in the clear":             {mailtest.Options{}, Mail{}},
-		"STARTTLS and a password":  {mailtest.Options{StartTLS: true, Password: "s3cret"}, Mail{Username: "jobs", Password: "s3cret"}},
-		"TLS from the first byte":  {mailtest.Options{TLS: true, Password: "s3cret"}, Mail{Username: "jobs", Password: "s3cret", secure: true}},
-		"an own text and a prefix": {mailtest.Options{}, Mail{SubjectPrefix: "[night] ", Payload: "{{.JobName}} has {{.ExitCode}}"}},
+		"in the clear": {mailtest.Options{}, Mail{}},
+		"STARTTLS and a password": {
+			mailtest.Options{StartTLS: true, Password: "s3cret"}, Mail{Username: "jobs", Password: "s3cret"},
+		},
+		"TLS from the first byte": {
+			mailtest.Options{TLS: true, Password: "s3cret"}, Mail{Username: "jobs", Password: "s3cret", secure: true},
+		},
+		"an own text and a prefix": {
+			mailtest.Options{}, Mail{SubjectPrefix: "[night] ", Payload: "{{.JobName}} has {{.ExitCode}}"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := mailtest.New(t, test.server)
@@ -86,10 +96,13 @@ func TestTheOwnerIsMailed(t *testing.T) {
 				t.Fatalf("%+v, received %v", done, server.Letters())
 			}
 			l := server.Letters()[0]
-			if !slices.Equal(l.To, []string{"ann@example.org", "bob@example.org"}) || l.Header.Get("Auto-Submitted") != "auto-generated" || l.Header.Get("Message-ID") == "" {
+			if !slices.Equal(l.To, []string{"ann@example.org", "bob@example.org"}) ||
+				l.Header.Get("Auto-Submitted") != "auto-generated" ||
+				l.Header.Get("Message-ID") == "" {
 				t.Errorf("received %+v", l)
 			}
-			if l.Secure != (test.server.TLS || test.server.StartTLS) || test.mail.Username != "" && l.Login != "jobs:s3cret" {
+			if l.Secure != (test.server.TLS || test.server.StartTLS) ||
+				(test.mail.Username != "" && l.Login != "jobs:s3cret") {
 				t.Errorf("secure %t, login %q", l.Secure, l.Login)
 			}
 			subject := test.mail.SubjectPrefix + "Failed backup execution report"
@@ -112,16 +125,20 @@ func TestEditedJobIsExplainedAsItWas(t *testing.T) {
 	now := owned("ann@example.org")
 	now.Retry.Max = 5
 	ask := state(now)
-	h := open(t, Hooks{Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-		response, err := ask(ctx, r)
-		for _, view := range response.GetJobs() {
-			view.Record.Version = 2
-			if r.GetGetJob().GetFormer() {
-				view.Former = []*orrerypb.JobRecord{{Job: wire.FromJob(orrery.Job{Name: "backup"})}}
+	h := open(
+		t,
+		Hooks{Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}},
+		func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+			response, err := ask(ctx, r)
+			for _, view := range response.GetJobs() {
+				view.Record.Version = 2
+				if r.GetGetJob().GetFormer() {
+					view.Former = []*orrerypb.JobRecord{{Job: wire.FromJob(orrery.Job{Name: "backup"})}}
+				}
 			}
-		}
-		return response, err
-	})
+			return response, err
+		},
+	)
 	h.roots = server.Roots
 	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
 		t.Fatalf("%+v, received %v", done, server.Letters())
@@ -141,11 +158,13 @@ func TestJobNameCannotInjectHeaders(t *testing.T) {
 		t.Fatalf("%+v, received %v", done, server.Letters())
 	}
 	l := server.Letters()[0]
-	if l.Header.Get("Bcc") != "" || l.Header.Get("X-Evil") != "" || len(l.To) != 1 || !strings.Contains(l.Subject, "näme Bcc: evil@example.org") {
+	if l.Header.Get("Bcc") != "" || l.Header.Get("X-Evil") != "" || len(l.To) != 1 ||
+		!strings.Contains(l.Subject, "näme Bcc: evil@example.org") {
 		t.Errorf("received %+v", l)
 	}
 	h = mailer(t, server, Mail{}, owned("ann@example.org\r\nBcc: evil@example.org"))
-	if done := h.notify(end(8, orrery.OutcomeFailed)); !done.Final || !strings.Contains(done.Err, "expected email addresses") {
+	done := h.notify(end(8, orrery.OutcomeFailed))
+	if !done.Final || !strings.Contains(done.Err, "expected email addresses") {
 		t.Errorf("an address of two lines: %+v", done)
 	}
 }
@@ -157,9 +176,17 @@ func TestMailServersThatFail(t *testing.T) {
 		final  bool
 	}{
 		"refuses the password": {mailtest.Options{StartTLS: true, Password: "other"}, "wrong password", false},
-		"is full":              {mailtest.Options{Answers: map[string]string{"DATA": "452 4.3.1 no space left"}}, "no space left", false},
-		"unknown recipient":    {mailtest.Options{Answers: map[string]string{"RCPT": "550 5.1.1 no such user"}}, "no such user", true},
-		"is closed":            {mailtest.Options{Answers: map[string]string{"GREETING": "421 closed for the night"}}, "closed for the night", false},
+		"is full": {
+			mailtest.Options{Answers: map[string]string{"DATA": "452 4.3.1 no space left"}}, "no space left", false,
+		},
+		"unknown recipient": {
+			mailtest.Options{Answers: map[string]string{"RCPT": "550 5.1.1 no such user"}}, "no such user", true,
+		},
+		"is closed": {
+			mailtest.Options{Answers: map[string]string{"GREETING": "421 closed for the night"}},
+			"closed for the night",
+			false,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := mailtest.New(t, test.server)
@@ -199,7 +226,8 @@ func TestSilentMailServerTimesOut(t *testing.T) {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		if _, err := m.send(ctx, network.System(), nil, msg); err == nil || !strings.Contains(err.Error(), "no answer") {
+		if _, err := m.send(ctx, network.System(), nil, msg); err == nil ||
+			!strings.Contains(err.Error(), "no answer") {
 			t.Errorf("silent at %s: %v", at, err)
 		}
 		cancel()
@@ -229,7 +257,8 @@ func TestManyFailuresAreOneMail(t *testing.T) {
 		}
 	}
 	letters := server.Letters()
-	if len(letters) != 2 || letters[1].Subject != "Failed backup and 98 more, execution report" || !strings.Contains(letters[1].Text, "\nand 78 more\n") {
+	if len(letters) != 2 || letters[1].Subject != "Failed backup and 98 more, execution report" ||
+		!strings.Contains(letters[1].Text, "\nand 78 more\n") {
 		t.Fatalf("%d mails, the last: %+v", len(letters), letters[len(letters)-1])
 	}
 	if done := h.notify(end(failures, orrery.OutcomeLost)); done.Err != "" || len(server.Letters()) != 3 {
@@ -291,12 +320,37 @@ func TestServiceFormats(t *testing.T) {
 	for name, test := range map[string]struct {
 		line, path, failure, recovery string
 	}{
-		"slack":        {"slack %s/hook", "/hook", `{"text":":red_circle: backup failed on m2\n`, `{"text":":large_green_circle: backup has recovered`},
-		"teams":        {"teams %s/hook", "/hook", `{"attachments":[{"content":{"$schema":"http://adaptivecards.io/schemas/adaptive-card.json","actions":[{"title":"Open","type":"Action.OpenUrl","url":"https://o/ui/#/executions/42"}]`, `"color":"Good"`},
-		"discord":      {"discord %s/hook", "/hook", `{"allowed_mentions":{"parse":[]},"content":"backup failed on m2\n`, `"content":"backup has recovered`},
-		"ntfy":         {"ntfy %s/topic tk_1", "/topic", "It succeeded on m1", ""},
-		"pagerduty":    {"pagerduty %s/v2/enqueue KEY", "/v2/enqueue", `"dedup_key":"orrery/backup","event_action":"trigger"`, `{"dedup_key":"orrery/backup","event_action":"resolve","routing_key":"KEY"}`},
-		"alertmanager": {"alertmanager %s/am", "/am/api/v2/alerts", `"summary":"backup failed on m2"},"generatorURL":"https://o/ui/#/executions/42"}]`, `"endsAt":"2026-01-02T03:04:05Z"`},
+		"slack": {
+			"slack %s/hook",
+			"/hook",
+			`{"text":":red_circle: backup failed on m2\n`,
+			`{"text":":large_green_circle: backup has recovered`,
+		},
+		"teams": {
+			"teams %s/hook",
+			"/hook",
+			`{"attachments":[{"content":{"$schema":"http://adaptivecards.io/schemas/adaptive-card.json","actions":[{"title":"Open","type":"Action.OpenUrl","url":"https://o/ui/#/executions/42"}]`,
+			`"color":"Good"`,
+		},
+		"discord": {
+			"discord %s/hook",
+			"/hook",
+			`{"allowed_mentions":{"parse":[]},"content":"backup failed on m2\n`,
+			`"content":"backup has recovered`,
+		},
+		"ntfy": {"ntfy %s/topic tk_1", "/topic", "It succeeded on m1", ""},
+		"pagerduty": {
+			"pagerduty %s/v2/enqueue KEY",
+			"/v2/enqueue",
+			`"dedup_key":"orrery/backup","event_action":"trigger"`,
+			`{"dedup_key":"orrery/backup","event_action":"resolve","routing_key":"KEY"}`,
+		},
+		"alertmanager": {
+			"alertmanager %s/am",
+			"/am/api/v2/alerts",
+			`"summary":"backup failed on m2"},"generatorURL":"https://o/ui/#/executions/42"}]`,
+			`"endsAt":"2026-01-02T03:04:05Z"`,
+		},
 		"healthchecks": {"healthchecks %s/KEY", "/KEY/backup/fail", "Attempt 2 of 2 failed on m2.", ""},
 		"cronitor":     {"cronitor %s/p/KEY", "/p/KEY/backup", "", ""},
 	} {
@@ -309,10 +363,12 @@ func TestServiceFormats(t *testing.T) {
 				}
 			}
 			failure, recovery := got()[0], got()[1]
-			if failure.path != test.path || !strings.Contains(failure.body, test.failure) || !strings.Contains(recovery.body, test.recovery) {
+			if failure.path != test.path || !strings.Contains(failure.body, test.failure) ||
+				!strings.Contains(recovery.body, test.recovery) {
 				t.Errorf("received %s\n%s\nand then\n%s", failure.path, failure.body, recovery.body)
 			}
-			if kind := failure.header.Get("Content-Type"); kind == "application/json" && failure.body != "" && !json.Valid([]byte(failure.body)) {
+			kind := failure.header.Get("Content-Type")
+			if kind == "application/json" && failure.body != "" && !json.Valid([]byte(failure.body)) {
 				t.Errorf("no JSON: %s", failure.body)
 			}
 		})
@@ -340,7 +396,8 @@ func TestWhichServicesGetWhichEvents(t *testing.T) {
 		paths = append(paths, r.path)
 	}
 	slices.Sort(paths)
-	if want := []string{"/hc/backup", "/hc/backup/start", "/none/backup", "/none/backup/start"}; !slices.Equal(paths, want) {
+	want := []string{"/hc/backup", "/hc/backup/start", "/none/backup", "/none/backup/start"}
+	if !slices.Equal(paths, want) {
 		t.Errorf("notified %q, want %q", paths, want)
 	}
 	if wants := hooks.Wants(); !wants.Before || wants.After != orrery.NotifyEndsAll {
@@ -357,7 +414,10 @@ func TestOneReceiverDoesNotHoldUpTheOthers(t *testing.T) {
 		}
 	})
 	good, got := listen(t, nil)
-	hooks := Hooks{After: orrery.Webhook{URL: good + "/hook"}, Services: services(t, "ntfy "+bad+"/s3cret", "discord "+good+"/s3cret")}
+	hooks := Hooks{
+		After:    orrery.Webhook{URL: good + "/hook"},
+		Services: services(t, "ntfy "+bad+"/s3cret", "discord "+good+"/s3cret"),
+	}
 	h := open(t, hooks, state(owned("")))
 	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err == "" || done.Final || len(got()) != 2 {
 		t.Fatalf("%+v, received %v", done, got())
@@ -372,13 +432,23 @@ func TestOneReceiverDoesNotHoldUpTheOthers(t *testing.T) {
 
 // No service is sent more than it accepts, however long the texts are.
 func TestMessagesKeepToTheLimits(t *testing.T) {
-	long := report{Notice: orrery.Notice{JobName: strings.Repeat("n", 250), Output: strings.Repeat("<ü>\n", 3000)}, why: strings.Repeat("why ", 500), event: orrery.NewsFailure}
+	long := report{
+		Notice: orrery.Notice{JobName: strings.Repeat("n", 250), Output: strings.Repeat("<ü>\n", 3000)},
+		why:    strings.Repeat("why ", 500),
+		event:  orrery.NewsFailure,
+	}
 	var others []string
 	for range 100 {
 		others = append(others, strings.Repeat("o", 300))
 	}
 	m := long.message(others, "https://o")
-	for name, limit := range map[string]int{"slack": 4000, "discord": 2000, "teams": 28 << 10, "ntfy": 4096, "pagerduty": 512 << 10} {
+	for name, limit := range map[string]int{
+		"slack":     4000,
+		"discord":   2000,
+		"teams":     28 << 10,
+		"ntfy":      4096,
+		"pagerduty": 512 << 10,
+	} {
 		s := services(t, name+" http://h KEY")[0]
 		body := s.hook(&long, m).Payload
 		var said struct{ Text, Content string }
@@ -401,7 +471,8 @@ func TestInvalidServices(t *testing.T) {
 		"pagerduty":                    "1: pagerduty: expected a key",
 		"ntfy http://s3cret a s3cret2": "1: ntfy: expected at most a name, a URL and a key",
 	} {
-		if _, err := ParseServices([]string{line}); err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
+		_, err := ParseServices([]string{line})
+		if err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%q: %v, want %q", line, err, want)
 		}
 	}
@@ -433,10 +504,13 @@ func TestTry(t *testing.T) {
 			failed = append(failed, one.Receiver+": "+one.Err.Error())
 		}
 	}
-	if want := "slack " + url + ": " + url + " answered 403 Forbidden"; len(tried) != 4 || len(failed) != 1 || failed[0] != want {
+	want := "slack " + url + ": " + url + " answered 403 Forbidden"
+	if len(tried) != 4 || len(failed) != 1 || failed[0] != want {
 		t.Errorf("%+v", tried)
 	}
-	if letters := server.Letters(); len(letters) != 1 || letters[0].To[0] != "me@example.org" || !strings.Contains(letters[0].Text, "Nothing is wrong") {
+	letters := server.Letters()
+	if len(letters) != 1 || letters[0].To[0] != "me@example.org" ||
+		!strings.Contains(letters[0].Text, "Nothing is wrong") {
 		t.Errorf("mailed %+v", letters)
 	}
 	if len(got()) != 4 {
@@ -447,13 +521,25 @@ func TestTry(t *testing.T) {
 // Missed and slow runs are reported in the format of each service that distinguishes alerts.
 func TestServicesGetMissedAndSlow(t *testing.T) {
 	missed, slow := end(7, orrery.OutcomeNone), end(8, orrery.OutcomeNone)
-	missed.Kind, missed.Reason = store.NotificationMissed, string(orrery.ReasonMisfire)
-	slow.Kind, slow.Reason = store.NotificationSlow, ""
-	slow.Record = &orrerypb.ExecutionRecord{Watch: &orrerypb.Watch{ForNs: int64(40 * time.Minute), Usual: true, Slow: true}}
+	missed.Kind = store.NotificationMissed
+	missed.Reason = string(orrery.ReasonMisfire)
+	slow.Kind = store.NotificationSlow
+	slow.Reason = ""
+	slow.Record = &orrerypb.ExecutionRecord{
+		Watch: &orrerypb.Watch{ForNs: int64(40 * time.Minute), Usual: true, Slow: true},
+	}
 	for line, want := range map[string][3]string{
-		"slack %s":            {`":red_circle: backup did not start\n`, `":red_circle: backup is slow on m1\nIt has run for more than 40m0s, which is longer than usual.`, "backup has recovered"},
+		"slack %s": {
+			`":red_circle: backup did not start\n`,
+			`":red_circle: backup is slow on m1\nIt has run for more than 40m0s, which is longer than usual.`,
+			"backup has recovered",
+		},
 		"pagerduty %s/v2 KEY": {`"severity":"error"`, `"severity":"warning"`, `"event_action":"resolve"`},
-		"alertmanager %s":     {`"alertname":"OrreryJobMissed"`, `"alertname":"OrreryJobSlow"`, `"endsAt":"2026-01-02T03:04:05Z"},{"labels":{"alertname":"OrreryJobSlow"`},
+		"alertmanager %s": {
+			`"alertname":"OrreryJobMissed"`,
+			`"alertname":"OrreryJobSlow"`,
+			`"endsAt":"2026-01-02T03:04:05Z"},{"labels":{"alertname":"OrreryJobSlow"`,
+		},
 		"healthchecks %s/KEY": {"It succeeded on m1", "It is still running.", ""},
 		"cronitor %s/KEY":     {},
 	} {
@@ -478,20 +564,27 @@ func TestLateAlertIsResolved(t *testing.T) {
 	url, got := listen(t, nil)
 	ask := state(owned(""))
 	ok := &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
-	h := open(t, Hooks{Services: services(t, "pagerduty "+url+"/v2 KEY")}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-		response, err := ask(ctx, r)
-		for _, job := range response.GetJobs() {
-			job.State = ok
-		}
-		return response, err
-	})
+	h := open(
+		t,
+		Hooks{Services: services(t, "pagerduty "+url+"/v2 KEY")},
+		func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+			response, err := ask(ctx, r)
+			for _, job := range response.GetJobs() {
+				job.State = ok
+			}
+			return response, err
+		},
+	)
 	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(got()) != 2 {
 		t.Fatalf("%+v, received %v", done, got())
 	}
 	if last := got()[1].body; !strings.Contains(last, `"event_action":"resolve"`) {
 		t.Errorf("its last message is %s", last)
 	}
-	for i, now := range []*orrerypb.JobState{{LastOutcome: uint32(orrery.OutcomeSucceeded), Trouble: 1}, {LastOutcome: uint32(orrery.OutcomeFailed)}} {
+	for i, now := range []*orrerypb.JobState{
+		{LastOutcome: uint32(orrery.OutcomeSucceeded), Trouble: 1},
+		{LastOutcome: uint32(orrery.OutcomeFailed)},
+	} {
 		ok = now
 		if done := h.notify(end(8+uint64(i), orrery.OutcomeFailed)); done.Err != "" || len(got()) != 3+i {
 			t.Errorf("a job that still fails: %+v, received %v", done, got()[2:])
@@ -503,7 +596,10 @@ func TestLateAlertIsResolved(t *testing.T) {
 // selected events.
 func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 	url, got := listen(t, nil)
-	hooks := Hooks{After: orrery.Webhook{URL: url + "/hook"}, Services: services(t, "ntfy "+url+"/ntfy", "cronitor "+url+"/cronitor")}
+	hooks := Hooks{
+		After:    orrery.Webhook{URL: url + "/hook"},
+		Services: services(t, "ntfy "+url+"/ntfy", "cronitor "+url+"/cronitor"),
+	}
 	h := open(t, hooks, state(owned("")))
 	for audience, want := range map[orrery.Audience][]string{
 		orrery.AudienceAll:      {"/cronitor/backup", "/hook", "/ntfy"},
@@ -511,7 +607,8 @@ func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 		orrery.AudienceWatchers: {"/cronitor/backup"},
 	} {
 		n, before := end(20+uint64(audience), orrery.OutcomeFailed), len(got())
-		n.Audience, n.Reason = uint32(audience), fmt.Sprint(audience)
+		n.Audience = uint32(audience)
+		n.Reason = fmt.Sprint(audience)
 		if done := h.notify(n); done.Err != "" {
 			t.Fatalf("%+v", done)
 		}
@@ -519,7 +616,8 @@ func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 		for _, r := range got()[before:] {
 			paths = append(paths, r.path)
 		}
-		if slices.Sort(paths); !slices.Equal(paths, want) {
+		slices.Sort(paths)
+		if !slices.Equal(paths, want) {
 			t.Errorf("audience %d: notified %q, want %q", audience, paths, want)
 		}
 	}
@@ -538,7 +636,11 @@ func TestMissedRunNamesRequiredTags(t *testing.T) {
 			t.Errorf("%v: %q, want %q", tags, got, want)
 		}
 	}
-	late := &orrerypb.ExecutionRecord{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed), Reason: string(orrery.ReasonStartDeadline)}
+	late := &orrerypb.ExecutionRecord{
+		State:   uint32(orrery.StateClosed),
+		Outcome: uint32(orrery.OutcomeFailed),
+		Reason:  string(orrery.ReasonStartDeadline),
+	}
 	if got := whyOf(late, orrery.Job{}); got == "" || strings.Contains(got, "alive") {
 		t.Errorf("too late to start: %q", got)
 	}

@@ -91,7 +91,9 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 
 // job returns a job with its former versions, or nil if it is gone.
 func (s *Sender) job(ctx context.Context, name string, uid uint64) (*orrerypb.JobView, error) {
-	response, err := s.cfg.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: name, Former: true}}})
+	response, err := s.cfg.Ask(ctx, &orrerypb.Request{
+		Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: name, Former: true}},
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read job %s: %s", name, err)
 	}
@@ -169,7 +171,7 @@ func whyLate(n orrery.Notice, f *orrerypb.Forecast) string {
 // whyOf explains how an execution ended, if its record still says.
 func whyOf(record *orrerypb.ExecutionRecord, job orrery.Job) string {
 	noAttempts := func(slot *orrerypb.SlotRecord) bool { return len(slot.GetAttempts()) == 0 }
-	if record == nil || !api.HasItems(record) && slices.ContainsFunc(record.GetSlots(), noAttempts) {
+	if record == nil || (!api.HasItems(record) && slices.ContainsFunc(record.GetSlots(), noAttempts)) {
 		return ""
 	}
 	return explain.FromRecord(record, job).Text
@@ -218,7 +220,8 @@ func (r *report) line() string {
 	if origin := cmp.Or(r.File, r.ValuesText(), r.Key); origin != "" {
 		text += " (" + oneLine(origin, 100) + ")"
 	}
-	if lines := strings.Split(strings.TrimSpace(plain(r.Output)), "\n"); r.event == orrery.NewsFailure && lines[len(lines)-1] != "" {
+	lines := strings.Split(strings.TrimSpace(plain(r.Output)), "\n")
+	if r.event == orrery.NewsFailure && lines[len(lines)-1] != "" {
 		text += ": " + lines[len(lines)-1]
 	}
 	return oneLine(text, 300)
@@ -240,7 +243,14 @@ const maxOthers = 20
 
 // message formats a report. link is the public address of the API.
 func (r *report) message(others []string, link string) message {
-	m := message{title: r.headline(), good: !r.isProblem(), why: r.why, origin: r.origin(), output: r.ownOutput(), link: r.link(link)}
+	m := message{
+		title:  r.headline(),
+		good:   !r.isProblem(),
+		why:    r.why,
+		origin: r.origin(),
+		output: r.ownOutput(),
+		link:   r.link(link),
+	}
 	if len(others) > 0 {
 		m.title = fmt.Sprintf("%s, and %d more", m.title, len(others))
 	}
@@ -293,7 +303,13 @@ func (r *report) link(address string) string {
 // body returns the message without its title.
 func (m message) body() string {
 	var parts []string
-	for _, part := range []string{m.why, m.origin, m.section("Last output:", m.output), m.section("Also affected:", strings.Join(m.others, "\n")), m.link} {
+	for _, part := range []string{
+		m.why,
+		m.origin,
+		m.section("Last output:", m.output),
+		m.section("Also affected:", strings.Join(m.others, "\n")),
+		m.link,
+	} {
 		if part != "" {
 			parts = append(parts, part)
 		}
@@ -355,7 +371,9 @@ const (
 
 // exampleEvents are the events for which there are examples. The recovery comes last and resolves
 // the alerts raised by the others.
-var exampleEvents = []orrery.News{orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsLate, orrery.NewsRecovery}
+var exampleEvents = []orrery.News{
+	orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsLate, orrery.NewsRecovery,
+}
 
 // Try sends examples to each receiver in turn: the given events, or a start and a success to services
 // that monitor jobs. Mail goes to the address to, or to the sender if it is "".
@@ -363,17 +381,23 @@ func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string,
 	s := New(Config{
 		Self: self, Network: net, Hooks: hooks, Log: slog.New(slog.DiscardHandler),
 		Ask: func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
-			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil // an example has none
+			// An example has none.
+			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
 		},
 	})
 	defer s.Close()
 	var all []Tried
-	try := func(name, of string, examples []*orrerypb.Notification, send func(ctx context.Context, n *orrerypb.Notification) error) {
+	try := func(
+		name, of string,
+		examples []*orrerypb.Notification,
+		send func(ctx context.Context, n *orrerypb.Notification) error,
+	) {
 		tried := Tried{Receiver: name, Of: of}
 		for _, n := range examples {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			tried.Err = send(ctx, n)
-			if cancel(); tried.Err != nil {
+			cancel()
+			if tried.Err != nil {
 				break
 			}
 		}
@@ -387,31 +411,51 @@ func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string,
 	}
 	start := &orrerypb.Notification{Kind: store.NotificationBefore, Job: TriedJob, AtNs: time.Now().UnixNano()}
 	if hook := hooks.Before; hook.URL != "" {
-		try("pre-webhook-endpoint "+hook.Receiver(), "a start", []*orrerypb.Notification{start}, func(ctx context.Context, n *orrerypb.Notification) error {
-			return s.send(ctx, n, hook)
-		})
+		try(
+			"pre-webhook-endpoint "+hook.Receiver(),
+			"a start",
+			[]*orrerypb.Notification{start},
+			func(ctx context.Context, n *orrerypb.Notification) error {
+				return s.send(ctx, n, hook)
+			},
+		)
 	}
 	if hook := hooks.After; hook.URL != "" {
-		try("webhook-endpoint "+hook.Receiver(), events.String(), ofEvents, func(ctx context.Context, n *orrerypb.Notification) error { return s.send(ctx, n, hook) })
+		try(
+			"webhook-endpoint "+hook.Receiver(),
+			events.String(),
+			ofEvents,
+			func(ctx context.Context, n *orrerypb.Notification) error { return s.send(ctx, n, hook) },
+		)
 	}
 	if m := hooks.Mail; m.Host != "" {
 		if to == "" {
 			to = m.sender()
 		}
-		try("mail "+m.receiver()+" to "+to, events.String(), ofEvents, func(ctx context.Context, n *orrerypb.Notification) error {
-			r := s.exampleReport(ctx, n)
-			r.owner = to
-			return s.mail(ctx, m, r, hooks.Link)
-		})
+		try(
+			"mail "+m.receiver()+" to "+to,
+			events.String(),
+			ofEvents,
+			func(ctx context.Context, n *orrerypb.Notification) error {
+				r := s.exampleReport(ctx, n)
+				r.owner = to
+				return s.mail(ctx, m, r, hooks.Link)
+			},
+		)
 	}
 	for _, service := range hooks.Services {
 		of, examples := events.String(), ofEvents
 		if service.kind.pings { // a failure would raise an alert that must be resolved manually
 			of, examples = "a start and a success", []*orrerypb.Notification{start, example(orrery.NewsRecovery, self)}
 		}
-		try(service.Name+" "+orrery.Webhook{URL: service.url}.Receiver(), of, examples, func(ctx context.Context, n *orrerypb.Notification) error {
-			return s.notifyService(ctx, service, s.exampleReport(ctx, n), hooks.Link)
-		})
+		try(
+			service.Name+" "+orrery.Webhook{URL: service.url}.Receiver(),
+			of,
+			examples,
+			func(ctx context.Context, n *orrerypb.Notification) error {
+				return s.notifyService(ctx, service, s.exampleReport(ctx, n), hooks.Link)
+			},
+		)
 	}
 	return all
 }
@@ -423,21 +467,33 @@ func example(event orrery.News, self string) *orrerypb.Notification {
 	result := &orrerypb.Result{Output: []byte(exampleOutput)}
 	switch event {
 	case orrery.NewsFailure:
-		n.Outcome, n.Reason = uint32(orrery.OutcomeFailed), "test"
+		n.Outcome = uint32(orrery.OutcomeFailed)
+		n.Reason = "test"
 	case orrery.NewsRecovery:
-		n.Outcome, n.Recovers = uint32(orrery.OutcomeSucceeded), uint32(problems)
+		n.Outcome = uint32(orrery.OutcomeSucceeded)
+		n.Recovers = uint32(problems)
 	case orrery.NewsMissed:
-		n.Kind, n.Reason = store.NotificationMissed, "test"
+		n.Kind = store.NotificationMissed
+		n.Reason = "test"
 		return n
 	case orrery.NewsLate:
-		n.Kind, n.Forecast = store.NotificationLate, &orrerypb.Forecast{ByNs: now, ExpectedNs: now + int64(time.Hour), Path: []string{TriedJob}}
+		n.Kind = store.NotificationLate
+		n.Forecast = &orrerypb.Forecast{ByNs: now, ExpectedNs: now + int64(time.Hour), Path: []string{TriedJob}}
 		return n
 	case orrery.NewsSlow:
 		n.Kind = store.NotificationSlow
 	}
-	n.Record = &orrerypb.ExecutionRecord{JobName: TriedJob, StartedNs: now, Outcome: n.Outcome, Slots: []*orrerypb.SlotRecord{{
-		N: 1, Member: self, Outcome: n.Outcome, Attempts: []*orrerypb.AttemptRecord{{N: 1, Member: self, Outcome: n.Outcome, Result: result}},
-	}}}
+	n.Record = &orrerypb.ExecutionRecord{
+		JobName:   TriedJob,
+		StartedNs: now,
+		Outcome:   n.Outcome,
+		Slots: []*orrerypb.SlotRecord{{
+			N:        1,
+			Member:   self,
+			Outcome:  n.Outcome,
+			Attempts: []*orrerypb.AttemptRecord{{N: 1, Member: self, Outcome: n.Outcome, Result: result}},
+		}},
+	}
 	return n
 }
 

@@ -62,7 +62,8 @@ func (s *Sender) scopes(ctx context.Context, only string) (map[string]*orrery.Sc
 		}
 		for _, view := range page.GetNamed() {
 			scope := wire.ToScope(view.GetRecord().GetNamed())
-			all[scope.Name], after = &scope, wire.KindScope+"/"+scope.Name
+			all[scope.Name] = &scope
+			after = wire.KindScope + "/" + scope.Name
 		}
 		if !page.GetCut() {
 			return all, nil
@@ -78,7 +79,8 @@ func (s *Sender) withSecrets(ctx context.Context, service Service) (_ Service, e
 	}
 	if name := secretName(service.url); name != "" {
 		service.alias = service.url
-		if service.url, err = s.secret(ctx, service.scope, name); err == nil && !isHTTP(service.url) {
+		service.url, err = s.secret(ctx, service.scope, name)
+		if err == nil && !isHTTP(service.url) {
 			err = fmt.Errorf("secret %q: expected a URL that begins with http:// or https://", name)
 		}
 	}
@@ -100,7 +102,8 @@ func (s *Sender) secret(ctx context.Context, scope *orrery.Scope, name string) (
 		return "", err
 	}
 	for _, secret := range found.GetSecrets() {
-		if orrery.MayUseSecret(scope.Name, scope, name, secret.GetScope()) && !secret.GetAdmin() && s.cfg.OpenSecret != nil {
+		if orrery.MayUseSecret(scope.Name, scope, name, secret.GetScope()) &&
+			!secret.GetAdmin() && s.cfg.OpenSecret != nil {
 			value, err := s.cfg.OpenSecret(name, secret.GetSealed())
 			return strings.TrimSpace(value), err
 		}

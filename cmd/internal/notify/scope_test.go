@@ -21,7 +21,9 @@ func (h *harness) define(scope orrery.Scope, secrets ...*orrerypb.SecretView) {
 		case named != nil && named.GetName() != "" && named.GetName() != scope.Name:
 			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
 		case named != nil:
-			return &orrerypb.Response{Named: []*orrerypb.NamedView{{Record: &orrerypb.NamedRecord{Named: wire.FromScope(scope)}}}}, nil
+			return &orrerypb.Response{
+				Named: []*orrerypb.NamedView{{Record: &orrerypb.NamedRecord{Named: wire.FromScope(scope)}}},
+			}, nil
 		case r.GetListSecrets() != nil:
 			return &orrerypb.Response{Secrets: secrets}, nil
 		}
@@ -63,13 +65,25 @@ func TestAScopeOnlyUsesItsSecrets(t *testing.T) {
 		shared []string
 		want   string
 	}{
-		"its own":             {&orrerypb.SecretView{Scope: "shop", Sealed: []byte(url + "/own\n")}, nil, "/own"},
-		"one that it lists":   {&orrerypb.SecretView{Sealed: []byte(url + "/shared")}, []string{"hook"}, "/shared"},
-		"one without a scope": {&orrerypb.SecretView{Sealed: []byte(url)}, nil, `slack of scope shop: secret "hook" is not set for this scope`},
-		"another scope's":     {&orrerypb.SecretView{Scope: "billing", Sealed: []byte(url)}, []string{"hook"}, "is not set for this scope"},
-		"one for admins":      {&orrerypb.SecretView{Scope: "shop", Admin: true, Sealed: []byte(url)}, nil, "reserved for admins"},
-		"one that is no URL":  {&orrerypb.SecretView{Scope: "shop", Sealed: []byte("%")}, nil, "expected a URL"},
-		"its host is hidden":  {&orrerypb.SecretView{Scope: "shop", Sealed: []byte("http://127.0.0.1:1")}, nil, "post to secret://hook: connect"},
+		"its own":           {&orrerypb.SecretView{Scope: "shop", Sealed: []byte(url + "/own\n")}, nil, "/own"},
+		"one that it lists": {&orrerypb.SecretView{Sealed: []byte(url + "/shared")}, []string{"hook"}, "/shared"},
+		"one without a scope": {
+			&orrerypb.SecretView{Sealed: []byte(url)},
+			nil,
+			`slack of scope shop: secret "hook" is not set for this scope`,
+		},
+		"another scope's": {
+			&orrerypb.SecretView{Scope: "billing", Sealed: []byte(url)}, []string{"hook"}, "is not set for this scope",
+		},
+		"one for admins": {
+			&orrerypb.SecretView{Scope: "shop", Admin: true, Sealed: []byte(url)}, nil, "reserved for admins",
+		},
+		"one that is no URL": {&orrerypb.SecretView{Scope: "shop", Sealed: []byte("%")}, nil, "expected a URL"},
+		"its host is hidden": {
+			&orrerypb.SecretView{Scope: "shop", Sealed: []byte("http://127.0.0.1:1")},
+			nil,
+			"post to secret://hook: connect",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, before := open(t, Hooks{}, state(owned(""))), len(got())
@@ -102,11 +116,15 @@ func TestAScopesAlertsAreRepeatedToItsAlertmanager(t *testing.T) {
 	b.jobs["cart"].state.Scope = "shop"
 	h := open(t, Hooks{}, b.ask)
 	h.cfg.Leads = func() bool { return true }
-	h.define(orrery.Scope{Name: "shop", Notify: []string{"alertmanager " + url + " secret://key"}}, &orrerypb.SecretView{Scope: "shop", Sealed: []byte("KEY")})
+	h.define(
+		orrery.Scope{Name: "shop", Notify: []string{"alertmanager " + url + " secret://key"}},
+		&orrerypb.SecretView{Scope: "shop", Sealed: []byte("KEY")},
+	)
 	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
 		t.Fatalf("%v, received %v", err, got())
 	}
-	if r, all := got()[0], alertsIn(t, got()[0].body); len(all) != 1 || all[0].Labels["job_name"] != "cart" || r.header.Get("Authorization") != "Bearer KEY" {
+	r, all := got()[0], alertsIn(t, got()[0].body)
+	if len(all) != 1 || all[0].Labels["job_name"] != "cart" || r.header.Get("Authorization") != "Bearer KEY" {
 		t.Errorf("received %+v", r)
 	}
 }
@@ -116,7 +134,8 @@ func TestTheStateKnowsWhatAScopesServicesNeed(t *testing.T) {
 	for _, kind := range serviceKinds {
 		line := kind.name + " https://example.org key"
 		scope := &orrery.Scope{Notify: []string{line}}
-		if got, want := scope.Notifies(orrery.ClusterNotify{}), (Hooks{Services: services(t, line)}).Wants(); got != want {
+		got, want := scope.Notifies(orrery.ClusterNotify{}), (Hooks{Services: services(t, line)}).Wants()
+		if got != want {
 			t.Errorf("%s: %+v, want %+v", kind.name, got, want)
 		}
 	}

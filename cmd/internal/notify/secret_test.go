@@ -35,12 +35,15 @@ func TestWebhooksGetTheirSecrets(t *testing.T) {
 	v := vault.New([]byte("key"))
 	h.cfg.OpenSecret = v.Open
 	err, _ := h.postWithSecrets(v, orrery.Webhook{
-		URL: `{{secret "hook"}}/x`, Headers: map[string]string{"Authorization": `Bearer {{secret "api"}}`}, Payload: `{"k": "{{secret "api"}}"}`,
+		URL:     `{{secret "hook"}}/x`,
+		Headers: map[string]string{"Authorization": `Bearer {{secret "api"}}`},
+		Payload: `{"k": "{{secret "api"}}"}`,
 	}, map[string]string{"hook": url + "/services", "api": `s3"cret`})
 	if err != "" {
 		t.Fatal(err)
 	}
-	if r := got()[0]; r.path != "/services/x" || r.header.Get("Authorization") != `Bearer s3"cret` || r.body != `{"k": "s3\"cret"}` {
+	r := got()[0]
+	if r.path != "/services/x" || r.header.Get("Authorization") != `Bearer s3"cret` || r.body != `{"k": "s3\"cret"}` {
 		t.Errorf("received %+v", r)
 	}
 }
@@ -65,12 +68,17 @@ func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 		"no address":      {v, hook, "s3cret", "post to secret://hook: "},
 		"another key":     {vault.New([]byte("other")), hook, url, "orrery secret set hook"},
 		"one that is not": {v, orrery.Webhook{URL: url, Payload: "secret://none"}, "", "orrery secret set none"},
-		"one for admins":  {v, orrery.Webhook{URL: url, Payload: "secret://admins"}, "", `secret "admins" is restricted to jobs written by an admin`},
-		"an invalid URL":  {v, hook, "http://s3cret\n.h/%zz", "invalid webhook URL"},
+		"one for admins": {
+			v,
+			orrery.Webhook{URL: url, Payload: "secret://admins"},
+			"",
+			`secret "admins" is restricted to jobs written by an admin`,
+		},
+		"an invalid URL": {v, hook, "http://s3cret\n.h/%zz", "invalid webhook URL"},
 	} {
 		h.receivers = newReceivers()
 		err, final := h.postWithSecrets(test.vault, test.hook, map[string]string{"hook": test.value})
-		if !strings.Contains(err, test.want) || final && name != "an invalid URL" {
+		if !strings.Contains(err, test.want) || (final && name != "an invalid URL") {
 			t.Errorf("%s: %q, final %t, want %q", name, err, final, test.want)
 		}
 		for _, secret := range []string{"s3cret", strings.TrimPrefix(gone, "http://")} {

@@ -200,7 +200,10 @@ func (s *Sender) Notify(n *orrerypb.Notification) {
 	select {
 	case s.inFlight <- struct{}{}:
 	default:
-		s.cfg.Deliver(actors.NotifyDone{ID: n.GetId(), Err: fmt.Sprintf("too many notifications in progress (%d)", maxInFlight)})
+		s.cfg.Deliver(actors.NotifyDone{
+			ID:  n.GetId(),
+			Err: fmt.Sprintf("too many notifications in progress (%d)", maxInFlight),
+		})
 		return
 	}
 	s.work.Go(func() {
@@ -218,7 +221,10 @@ func (s *Sender) deliver(n *orrerypb.Notification) {
 		if retry, ok := errors.AsType[retryAfter](err); ok {
 			done.Wait = retry.delay()
 		}
-		s.cfg.Log.Debug("notification not delivered", "job", n.GetJob(), "execution", n.GetExecution(), "kind", n.GetKind(), "error", err)
+		s.cfg.Log.Debug(
+			"notification not delivered", "job", n.GetJob(), "execution",
+			n.GetExecution(), "kind", n.GetKind(), "error", err,
+		)
 	}
 	if s.ctx.Err() == nil {
 		s.failures.record(n, done, time.Now())
@@ -251,7 +257,9 @@ func (s *Sender) post(ctx context.Context, service Service, r *report, m message
 // exchange makes a request unless the receiver is paused. accepted, which may be nil, reports which
 // other statuses count as success. An error with code Invalid is final. Errors only show the host
 // of a URL, as the rest may be secret.
-func (s *Sender) exchange(ctx context.Context, hook orrery.Webhook, accepted func(status int) bool, build func() (*http.Request, error)) error {
+func (s *Sender) exchange(
+	ctx context.Context, hook orrery.Webhook, accepted func(status int) bool, build func() (*http.Request, error),
+) error {
 	host, address := hook.Receiver(), nameOf(hook)
 	addressTicket, err := s.receivers.admit(address)
 	if err != nil {
@@ -272,7 +280,8 @@ func (s *Sender) exchange(ctx context.Context, hook orrery.Webhook, accepted fun
 	}))
 	response, err := s.client.Do(request)
 	if err != nil {
-		if err = withoutAddress(err); hook.IsSecret() {
+		err = withoutAddress(err)
+		if hook.IsSecret() {
 			err = withoutHost(err)
 		}
 		err = fmt.Errorf("post to %s: %w", host, err)
@@ -346,7 +355,9 @@ func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orr
 
 // requestOf returns the request for the filled-in webhook of a notification. Its idempotency key
 // includes the cluster, since every cluster numbers its executions from 1.
-func (s *Sender) requestOf(ctx context.Context, hook orrery.Webhook, id, execution uint64, kind string) (*http.Request, error) {
+func (s *Sender) requestOf(
+	ctx context.Context, hook orrery.Webhook, id, execution uint64, kind string,
+) (*http.Request, error) {
 	request, err := newRequest(ctx, hook)
 	if err == nil {
 		key := fmt.Sprintf("%d-%s", execution, kind)
@@ -379,12 +390,15 @@ func newRequest(ctx context.Context, hook orrery.Webhook) (*http.Request, error)
 }
 
 // record returns the execution and its values, or nil if it is no longer kept.
-func (s *Sender) record(ctx context.Context, n *orrerypb.Notification) (*orrerypb.ExecutionRecord, []*orrerypb.Value, error) {
+func (s *Sender) record(
+	ctx context.Context, n *orrerypb.Notification,
+) (*orrerypb.ExecutionRecord, []*orrerypb.Value, error) {
 	response, err := s.cfg.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_GetExecution{
 		GetExecution: &orrerypb.GetExecutionRequest{Id: n.GetExecution()},
 	}})
 	if err != nil {
-		return nil, nil, fmt.Errorf("read execution %d: %s", n.GetExecution(), err) // not wrapped, so delivery is retried after any error
+		// Not wrapped, so delivery is retried after any error.
+		return nil, nil, fmt.Errorf("read execution %d: %s", n.GetExecution(), err)
 	}
 	switch answer := response.GetAnswer(); {
 	case len(response.GetExecutions()) == 1:
@@ -397,7 +411,9 @@ func (s *Sender) record(ctx context.Context, n *orrerypb.Notification) (*orreryp
 }
 
 // notice returns the template data for a notification, and its execution if that is still kept.
-func (s *Sender) notice(ctx context.Context, n *orrerypb.Notification) (orrery.Notice, *orrerypb.ExecutionRecord, error) {
+func (s *Sender) notice(
+	ctx context.Context, n *orrerypb.Notification,
+) (orrery.Notice, *orrerypb.ExecutionRecord, error) {
 	record, values, err := s.record(ctx, n)
 	notice := noticeOf(n, record, s.cfg.Self)
 	notice.Values = valuesOf(n, values)
@@ -438,7 +454,8 @@ func statusError(name string, r *http.Response) error {
 	case status >= 200 && status < 300:
 		return nil
 	case status >= 300 && status < 400:
-		return fmt.Errorf("%s answered %s: only 307 and 308 to the same host are followed, up to %d times", name, r.Status, maxRedirects)
+		return fmt.Errorf("%s answered %s: only 307 and 308 to the same host are followed, up to %d times",
+			name, r.Status, maxRedirects)
 	case status < 500 && !isRetryable(status):
 		return orrery.Invalidf("%s answered %s", name, r.Status)
 	}
@@ -458,8 +475,8 @@ func isRetryable(status int) bool {
 // headers, which may be secret, to another host.
 func checkRedirect(next *http.Request, before []*http.Request) error {
 	first := before[0]
-	sameHost := next.URL.Scheme == first.URL.Scheme && next.URL.Host == first.URL.Host ||
-		next.URL.Scheme == "https" && first.URL.Scheme == "http" && next.URL.Hostname() == first.URL.Hostname()
+	sameHost := (next.URL.Scheme == first.URL.Scheme && next.URL.Host == first.URL.Host) ||
+		(next.URL.Scheme == "https" && first.URL.Scheme == "http" && next.URL.Hostname() == first.URL.Hostname())
 	if len(before) > maxRedirects || next.Method != http.MethodPost || !sameHost {
 		return http.ErrUseLastResponse
 	}

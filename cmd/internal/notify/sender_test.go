@@ -39,7 +39,9 @@ type harness struct {
 	log  witness.Log
 }
 
-func open(t *testing.T, hooks Hooks, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error)) *harness {
+func open(
+	t *testing.T, hooks Hooks, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error),
+) *harness {
 	h := &harness{t: t, done: make(chan actors.NotifyDone, 1000)}
 	if ask == nil {
 		_, record := failed("the \"disk\" is full")
@@ -118,7 +120,8 @@ func TestJobWebhook(t *testing.T) {
 		t.Fatalf("delivered %+v, received %v", done, got())
 	}
 	r := got()[0]
-	if r.method != "POST" || r.path != "/hook" || r.host != "receiver.test" || r.body != `{"text": "backup: the \"disk\" is full"}` {
+	if r.method != "POST" || r.path != "/hook" || r.host != "receiver.test" ||
+		r.body != `{"text": "backup: the \"disk\" is full"}` {
 		t.Errorf("received %+v", r)
 	}
 	for key, want := range map[string]string{
@@ -133,7 +136,10 @@ func TestJobWebhook(t *testing.T) {
 
 func TestConfiguredWebhooks(t *testing.T) {
 	url, got := listen(t, nil)
-	hooks := Hooks{Before: orrery.Webhook{URL: url + "/before", Payload: "x"}, After: orrery.Webhook{URL: url + "/after", Payload: "x"}}
+	hooks := Hooks{
+		Before: orrery.Webhook{URL: url + "/before", Payload: "x"},
+		After:  orrery.Webhook{URL: url + "/after", Payload: "x"},
+	}
 	h := open(t, hooks, nil)
 	notify := func(kind string) {
 		n, _ := failed("")
@@ -166,8 +172,10 @@ func TestWants(t *testing.T) {
 		hooks Hooks
 		want  orrery.ClusterNotify
 	}{
-		"nothing":       {Hooks{OnlyFailure: true}, orrery.ClusterNotify{}},
-		"all":           {Hooks{Before: hook, After: hook}, orrery.ClusterNotify{Before: true, After: orrery.NotifyEndsAll}},
+		"nothing": {Hooks{OnlyFailure: true}, orrery.ClusterNotify{}},
+		"all": {
+			Hooks{Before: hook, After: hook}, orrery.ClusterNotify{Before: true, After: orrery.NotifyEndsAll},
+		},
 		"only failures": {Hooks{After: hook, OnlyFailure: true}, orrery.ClusterNotify{After: orrery.NotifyEndsFailure}},
 	} {
 		if got := test.hooks.Wants(); got != test.want {
@@ -178,7 +186,8 @@ func TestWants(t *testing.T) {
 
 func TestParseHeaders(t *testing.T) {
 	got, err := ParseHeaders([]string{"Content-Type:application/json", " X-Url : http://h:80 "})
-	if want := map[string]string{"Content-Type": "application/json", "X-Url": "http://h:80"}; err != nil || !maps.Equal(got, want) {
+	want := map[string]string{"Content-Type": "application/json", "X-Url": "http://h:80"}
+	if err != nil || !maps.Equal(got, want) {
 		t.Errorf("read %v, %v", got, err)
 	}
 	for line, want := range map[string]string{
@@ -239,10 +248,16 @@ func TestRetryAfter(t *testing.T) {
 // A header value that ends with a newline is sent without it.
 func TestHeaderWithTrailingNewline(t *testing.T) {
 	url, got := listen(t, nil)
-	if done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url + "/{{.ExitCode}}", Headers: map[string]string{"Authorization": "Bearer x\n", "Title": "{{.JobName}} {{.Output}}"}}); done.Err != "" {
+	done := open(t, Hooks{}, nil).post(orrery.Webhook{
+		URL:     url + "/{{.ExitCode}}",
+		Headers: map[string]string{"Authorization": "Bearer x\n", "Title": "{{.JobName}} {{.Output}}"},
+	})
+	if done.Err != "" {
 		t.Fatal(done.Err)
 	}
-	if r := got()[0]; r.path != "/3" || r.header.Get("Authorization") != "Bearer x" || r.header.Get("Title") != `backup the "disk" is full` {
+	r := got()[0]
+	if r.path != "/3" || r.header.Get("Authorization") != "Bearer x" ||
+		r.header.Get("Title") != `backup the "disk" is full` {
 		t.Errorf("received %+v", r)
 	}
 }
@@ -281,10 +296,12 @@ func TestRedirects(t *testing.T) {
 		}
 	})
 	h := open(t, Hooks{}, nil)
-	if done := h.post(orrery.Webhook{URL: url + "/moved", Payload: "x"}); done.Err != "" || got()[1].path != "/here" || got()[1].body != "x" {
+	done := h.post(orrery.Webhook{URL: url + "/moved", Payload: "x"})
+	if done.Err != "" || got()[1].path != "/here" || got()[1].body != "x" {
 		t.Errorf("to the same host: %+v, received %v", done, got())
 	}
-	if done := h.post(orrery.Webhook{URL: url + "/abroad"}); !strings.Contains(done.Err, "307") || len(gotOther()) != 0 {
+	if done := h.post(orrery.Webhook{URL: url + "/abroad"}); !strings.Contains(done.Err, "307") ||
+		len(gotOther()) != 0 {
 		t.Errorf("to another host, which must not see the headers: %+v", done)
 	}
 	before := len(got())
@@ -303,7 +320,8 @@ func TestSecretsAreNotShown(t *testing.T) {
 	h := open(t, Hooks{}, nil)
 	for _, base := range []string{url, gone} {
 		done := h.post(orrery.Webhook{
-			URL: strings.Replace(base, "://", "://me:s3cret@", 1) + "/s3cret?key=s3cret", Headers: map[string]string{"X-Token": "s3cret"},
+			URL:     strings.Replace(base, "://", "://me:s3cret@", 1) + "/s3cret?key=s3cret",
+			Headers: map[string]string{"X-Token": "s3cret"},
 		})
 		if done.Err == "" || strings.Contains(done.Err, "s3cret") || !strings.Contains(done.Err, base) {
 			t.Errorf("delivered %q, want an error that names %s alone", done.Err, base)
@@ -320,7 +338,8 @@ func TestCertificatesAreVerified(t *testing.T) {
 	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	server.StartTLS()
 	t.Cleanup(server.Close)
-	if done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: server.URL}); !strings.Contains(done.Err, "certificate") || done.Final {
+	done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: server.URL})
+	if !strings.Contains(done.Err, "certificate") || done.Final {
 		t.Errorf("delivered %+v", done)
 	}
 }
@@ -356,7 +375,9 @@ func TestHangingReceiver(t *testing.T) {
 			t.Errorf("delivered %+v", done)
 		}
 	}
-	if done := h.post(orrery.Webhook{URL: hanging}); !strings.Contains(done.Err, "is paused for") || done.Final || done.Wait <= 0 || len(got()) != failuresUntilPause+1 {
+	done := h.post(orrery.Webhook{URL: hanging})
+	if !strings.Contains(done.Err, "is paused for") || done.Final ||
+		done.Wait <= 0 || len(got()) != failuresUntilPause+1 {
 		t.Errorf("then: %+v after %d requests", done, len(got()))
 	}
 	if done := h.post(orrery.Webhook{URL: works}); done.Err != "" {
@@ -475,17 +496,20 @@ func TestStateErrors(t *testing.T) {
 	if done := answer(nil, orrery.Invalidf("no")); done.Err != "read execution 42: no" || done.Final {
 		t.Errorf("an error: %+v", done)
 	}
-	if done := answer(&orrerypb.Response{Answer: &orrerypb.Answer{Code: "unavailable", Text: "busy"}}, nil); done.Err != "read execution 42: busy" || done.Final {
+	done := answer(&orrerypb.Response{Answer: &orrerypb.Answer{Code: "unavailable", Text: "busy"}}, nil)
+	if done.Err != "read execution 42: busy" || done.Final {
 		t.Errorf("a refusal: %+v", done)
 	}
-	if done := answer(&orrerypb.Response{Answer: &orrerypb.Answer{Code: "not_found"}}, nil); done.Err != "" || got()[0].body != "failed " {
+	if done := answer(&orrerypb.Response{Answer: &orrerypb.Answer{Code: "not_found"}}, nil); done.Err != "" ||
+		got()[0].body != "failed " {
 		t.Errorf("one that is gone: %+v, received %v", done, got())
 	}
 }
 
 func TestInvalidPayloadIsFinal(t *testing.T) {
 	url, got := listen(t, nil)
-	if done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url, Payload: "{{.Rapport}}"}); !done.Final || len(got()) != 0 {
+	done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url, Payload: "{{.Rapport}}"})
+	if !done.Final || len(got()) != 0 {
 		t.Errorf("delivered %+v after %d requests", done, len(got()))
 	}
 }

@@ -64,7 +64,13 @@ var serviceKinds = []*serviceKind{
 	{name: "teams", request: teams},
 	{name: "discord", request: discord},
 	{name: "ntfy", request: ntfy},
-	{name: "pagerduty", preset: "https://events.pagerduty.com/v2/enqueue", needKey: true, alerts: true, request: pagerDuty},
+	{
+		name:    "pagerduty",
+		preset:  "https://events.pagerduty.com/v2/enqueue",
+		needKey: true,
+		alerts:  true,
+		request: pagerDuty,
+	},
 	{name: "alertmanager", alerts: true, expires: true, request: alertmanager},
 	{name: "healthchecks", pings: true, request: healthchecks},
 	{name: "cronitor", pings: true, request: cronitor},
@@ -105,11 +111,15 @@ func parseService(fields []string, secrets bool) (Service, error) {
 		return Service{}, fmt.Errorf("expected a line that begins with one of %s", strings.Join(names, ", "))
 	}
 	s, rest := Service{Name: names[at], kind: serviceKinds[at]}, fields[1:]
-	if s.url = s.kind.preset; len(rest) > 0 && (s.url == "" || len(rest) > 1 || strings.Contains(rest[0], "://") && secretName(rest[0]) == "") {
-		s.url, rest = rest[0], rest[1:]
+	s.url = s.kind.preset
+	if len(rest) > 0 &&
+		(s.url == "" || len(rest) > 1 || (strings.Contains(rest[0], "://") && secretName(rest[0]) == "")) {
+		s.url = rest[0]
+		rest = rest[1:]
 	}
 	if len(rest) > 0 {
-		s.key, rest = rest[0], rest[1:]
+		s.key = rest[0]
+		rest = rest[1:]
 	}
 	switch {
 	case !secrets && secretName(s.url)+secretName(s.key) != "":
@@ -195,7 +205,11 @@ func teams(_ Service, _ *report, m message) orrery.Webhook {
 		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.4",
 		"body": []any{
 			map[string]any{"type": "TextBlock", "text": m.title, "weight": "Bolder", "color": colour, "wrap": true},
-			map[string]any{"type": "TextBlock", "text": strings.ReplaceAll(m.truncated(teamsText/2), "\n", "\n\n"), "wrap": true},
+			map[string]any{
+				"type": "TextBlock",
+				"text": strings.ReplaceAll(m.truncated(teamsText/2), "\n", "\n\n"),
+				"wrap": true,
+			},
 		},
 	}
 	if link != "" {
@@ -208,10 +222,14 @@ func teams(_ Service, _ *report, m message) orrery.Webhook {
 
 func ntfy(s Service, _ *report, m message) orrery.Webhook {
 	h := orrery.Webhook{Headers: map[string]string{
-		"Content-Type": "text/plain; charset=utf-8", "Title": mime.BEncoding.Encode("utf-8", m.title), "Tags": "rotating_light", "Priority": "high",
+		"Content-Type": "text/plain; charset=utf-8",
+		"Title":        mime.BEncoding.Encode("utf-8", m.title),
+		"Tags":         "rotating_light",
+		"Priority":     "high",
 	}}
 	if m.good {
-		h.Headers["Tags"], h.Headers["Priority"] = "white_check_mark", "default"
+		h.Headers["Tags"] = "white_check_mark"
+		h.Headers["Priority"] = "default"
 	}
 	if m.link != "" {
 		h.Headers["Click"] = m.link
@@ -245,8 +263,13 @@ func pagerDuty(s Service, r *report, m message) orrery.Webhook {
 			event["client_url"] = m.link
 		}
 		event["payload"] = map[string]any{
-			"summary": cut(m.title+": "+m.why, pagerDutyTitle), "source": cmp.Or(r.member, r.ReportingNode), "severity": severity, "component": r.JobName, "group": s.cluster,
-			"timestamp": r.at.Format(time.RFC3339), "custom_details": map[string]any{"why": m.why, "output": m.output, "execution": r.Execution},
+			"summary":        cut(m.title+": "+m.why, pagerDutyTitle),
+			"source":         cmp.Or(r.member, r.ReportingNode),
+			"severity":       severity,
+			"component":      r.JobName,
+			"group":          s.cluster,
+			"timestamp":      r.at.Format(time.RFC3339),
+			"custom_details": map[string]any{"why": m.why, "output": m.output, "execution": r.Execution},
 		}
 	}
 	return payload(event)
@@ -275,7 +298,8 @@ func healthchecks(s Service, r *report, m message) orrery.Webhook {
 	}
 	u := s.at(parts...)
 	query := u.Query()
-	query.Set("rid", fmt.Sprintf("%08x-0000-4000-8000-%012x", uint32(r.Execution>>48), r.Execution&(1<<48-1))) // distinguishes overlapping runs
+	// Distinguishes overlapping runs.
+	query.Set("rid", fmt.Sprintf("%08x-0000-4000-8000-%012x", uint32(r.Execution>>48), r.Execution&(1<<48-1)))
 	u.RawQuery = query.Encode()
 	h := orrery.Webhook{URL: u.String(), Headers: map[string]string{"Content-Type": "text/plain; charset=utf-8"}}
 	if r.Kind != store.NotificationBefore {
@@ -289,7 +313,7 @@ func healthchecks(s Service, r *report, m message) orrery.Webhook {
 func slug(name string) string {
 	foreign := false
 	slug := strings.Map(func(r rune) rune {
-		if 'a' <= r && r <= 'z' || '0' <= r && r <= '9' || r == '-' || r == '_' {
+		if ('a' <= r && r <= 'z') || ('0' <= r && r <= '9') || r == '-' || r == '_' {
 			return r
 		}
 		foreign = foreign || r > unicode.MaxASCII

@@ -24,12 +24,24 @@ func TestServiceRequests(t *testing.T) {
 	stories := []report{
 		{Notice: orrery.Notice{Kind: store.NotificationBefore, Outcome: "none"}},
 		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, always: true},
-		{Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: "disk <full>\n"}, event: orrery.NewsFailure, why: "Attempt 1 of 1 failed."},
+		{
+			Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: "disk <full>\n"},
+			event:  orrery.NewsFailure,
+			why:    "Attempt 1 of 1 failed.",
+		},
 		{Notice: orrery.Notice{Outcome: "lost", ExitCode: 255}, event: orrery.NewsFailure, why: "m2 was silent."},
 		{Notice: orrery.Notice{Outcome: "skipped"}, event: orrery.NewsMissed, why: "No member was available."},
 		{Notice: orrery.Notice{Outcome: "none"}, event: orrery.NewsSlow, why: "It is still running."},
-		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, event: orrery.NewsRecovery, recovers: orrery.NewsFailure | orrery.NewsMissed},
-		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, event: orrery.NewsRecovery, recovers: orrery.NewsSlow},
+		{
+			Notice:   orrery.Notice{Outcome: "succeeded", Success: true},
+			event:    orrery.NewsRecovery,
+			recovers: orrery.NewsFailure | orrery.NewsMissed,
+		},
+		{
+			Notice:   orrery.Notice{Outcome: "succeeded", Success: true},
+			event:    orrery.NewsRecovery,
+			recovers: orrery.NewsSlow,
+		},
 	}
 	var got strings.Builder
 	for _, kind := range serviceKinds {
@@ -39,13 +51,17 @@ func TestServiceRequests(t *testing.T) {
 				continue // it needs a key
 			}
 			for _, s := range stories {
-				if s.Kind == store.NotificationBefore && !kind.pings || all[0].key == "" && s.ExitCode != 3 {
+				if (s.Kind == store.NotificationBefore && !kind.pings) || (all[0].key == "" && s.ExitCode != 3) {
 					continue // they get nothing, or the same request
 				}
-				s.JobName, s.Execution, s.at = "Back_up 1", 1<<50+42, ended
+				s.JobName = "Back_up 1"
+				s.Execution = 1<<50 + 42
+				s.at = ended
 				link := ""
 				if all[0].key != "" {
-					s.member, link, all[0].cluster = "m2", "https://o/", "main"
+					s.member = "m2"
+					link = "https://o/"
+					all[0].cluster = "main"
 				}
 				h := all[0].hook(&s, s.message([]string{"other failed"}, link))
 				fmt.Fprintf(&got, "%s, when it %s\n%s\n", line, s.headline(), h.URL)
@@ -102,7 +118,14 @@ func TestAcceptedStatuses(t *testing.T) {
 
 // A password is only sent in plain text to this machine.
 func TestPasswordsInPlainText(t *testing.T) {
-	for host, want := range map[string]bool{"localhost": true, "127.0.0.1": true, "::1": true, "10.0.0.1": false, "mail.example.org": false, "": false} {
+	for host, want := range map[string]bool{
+		"localhost":        true,
+		"127.0.0.1":        true,
+		"::1":              true,
+		"10.0.0.1":         false,
+		"mail.example.org": false,
+		"":                 false,
+	} {
 		if got := (Mail{Host: host}).auth() == gomail.SMTPAuthPlainNoEnc; got != want {
 			t.Errorf("%s gets it in plain text: %t", host, got)
 		}

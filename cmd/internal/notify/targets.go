@@ -55,7 +55,9 @@ func (s *Sender) notifyConfigured(ctx context.Context, n *orrerypb.Notification)
 // targets returns the receivers of a notification. The notification's details are only read if
 // there are receivers other than webhooks: for webhooks, the state has already decided.
 func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]target, error) {
-	hooks, before, audience := *s.hooks.Load(), kindOf(n) == store.NotificationBefore, orrery.Audience(n.GetAudience())
+	hooks := *s.hooks.Load()
+	before := kindOf(n) == store.NotificationBefore
+	audience := orrery.Audience(n.GetAudience())
 	scope, err := s.scopeOf(ctx, n)
 	if err != nil {
 		return nil, err
@@ -75,18 +77,26 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 	if before {
 		hook = hooks.Before
 	}
-	if hook.URL != "" && audience <= orrery.AudienceRegular && (r == nil || before || !hooks.OnlyFailure || r.isProblem() || r.always) {
-		all = append(all, target{"webhook " + hook.URL, func(ctx context.Context) error { return s.send(ctx, n, hook) }})
+	if hook.URL != "" && audience <= orrery.AudienceRegular &&
+		(r == nil || before || !hooks.OnlyFailure || r.isProblem() || r.always) {
+		all = append(all, target{
+			"webhook " + hook.URL, func(ctx context.Context) error { return s.send(ctx, n, hook) },
+		})
 	}
 	if r == nil {
 		return all, nil
 	}
-	if mail := hooks.Mail; mail.Host != "" && r.owner != "" && !before && audience <= orrery.AudienceRegular && (!mail.OnlyFailure || r.isProblemOrRecovery()) {
+	mail := hooks.Mail
+	if mail.Host != "" && r.owner != "" && !before && audience <= orrery.AudienceRegular &&
+		(!mail.OnlyFailure || r.isProblemOrRecovery()) {
 		all = append(all, target{"mail", func(ctx context.Context) error { return s.mail(ctx, mail, r, hooks.Link) }})
 	}
 	for _, service := range hooks.Services {
-		if service.kind.pings || !before && audience == orrery.AudienceAll && r.isProblemOrRecovery() {
-			all = append(all, target{service.Name + " " + service.url + " " + service.key, func(ctx context.Context) error { return s.notifyService(ctx, service, r, hooks.Link) }})
+		if service.kind.pings || (!before && audience == orrery.AudienceAll && r.isProblemOrRecovery()) {
+			all = append(all, target{
+				service.Name + " " + service.url + " " + service.key,
+				func(ctx context.Context) error { return s.notifyService(ctx, service, r, hooks.Link) },
+			})
 		}
 	}
 	return all, nil
@@ -167,8 +177,13 @@ func (s *Sender) resolveIfRecovered(ctx context.Context, service Service, r *rep
 		return err
 	}
 	again := *r
-	again.Success, again.Outcome, again.ExitCode, again.Kind = true, orrery.OutcomeSucceeded.String(), 0, store.NotificationAfter
-	again.event, again.recovers, again.why = orrery.NewsRecovery, r.event, "It has succeeded since."
+	again.Outcome = orrery.OutcomeSucceeded.String()
+	again.Success = true
+	again.ExitCode = 0
+	again.Kind = store.NotificationAfter
+	again.recovers = r.event
+	again.event = orrery.NewsRecovery
+	again.why = "It has succeeded since."
 	return s.post(ctx, service, &again, again.message(nil, link))
 }
 

@@ -33,7 +33,9 @@ func TestCombine(t *testing.T) {
 		if retry, ok := errors.AsType[retryAfter](err); ok {
 			again = retry.delay()
 		}
-		if err == nil && c.code != "" || err != nil && (c.code == "" || (orrery.CodeOf(err) == orrery.Invalid) != (c.code == orrery.Invalid)) || again != c.again {
+		if (err == nil && c.code != "") ||
+			(err != nil && (c.code == "" || (orrery.CodeOf(err) == orrery.Invalid) != (c.code == orrery.Invalid))) ||
+			again != c.again {
 			t.Errorf("%s: %v, again in %v; want code %q and %v", name, err, again, c.code, c.again)
 		}
 	}
@@ -46,14 +48,17 @@ func TestProgress(t *testing.T) {
 	refused := errors.New("refused")
 	p.set(7, "mail", nil)
 	p.set(7, "slack", refused)
-	if done := p.get(7); len(done) != 2 || done["mail"] != nil || !errors.Is(done["slack"], refused) || len(p.get(8)) != 0 {
+	done := p.get(7)
+	if len(done) != 2 || done["mail"] != nil || !errors.Is(done["slack"], refused) || len(p.get(8)) != 0 {
 		t.Errorf("notified: %v, and for another notification: %v", done, p.get(8))
 	}
-	if p.forget(7); len(p.get(7)) != 0 {
+	p.forget(7)
+	if len(p.get(7)) != 0 {
 		t.Errorf("a finished notification still has %v", p.get(7))
 	}
 	for id := range uint64(2 * maxProgress) {
-		if p.set(id, "mail", nil); len(p.rows) > maxProgress {
+		p.set(id, "mail", nil)
+		if len(p.rows) > maxProgress {
 			t.Fatalf("%d notifications are remembered", len(p.rows))
 		}
 	}

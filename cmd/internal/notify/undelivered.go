@@ -46,7 +46,8 @@ func (f *failures) record(n *orrerypb.Notification, done actors.NotifyDone, now 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	was, known := f.of[to]
-	switch made := wire.Time(n.GetAtNs()); {
+	made := wire.Time(n.GetAtNs())
+	switch {
 	case done.Err == "":
 		delete(f.of, to)
 	case known || len(f.of) < maxFailures:
@@ -59,7 +60,9 @@ func (f *failures) record(n *orrerypb.Notification, done actors.NotifyDone, now 
 		if made.After(was.Made) {
 			was.Made = made
 		}
-		if was.At, was.final = now, done.Final; f.of == nil {
+		was.At = now
+		was.final = done.Final
+		if f.of == nil {
 			f.of = map[destination]failure{}
 		}
 		f.of[to] = was

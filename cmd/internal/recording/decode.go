@@ -191,26 +191,31 @@ func (r *reader) value(at int, v reflect.Value) {
 	case asSnapshot:
 		return
 	case asLocation:
-		if name := r.text(); v.IsValid() {
+		name := r.text()
+		if v.IsValid() {
 			v.Set(reflect.ValueOf(locationOf(name)))
 		}
 		return
 	}
 	switch s.Kind {
 	case reflect.Bool:
-		if yes := r.boolean(); v.IsValid() {
+		yes := r.boolean()
+		if v.IsValid() {
 			v.SetBool(yes)
 		}
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		if n := r.signed(); v.IsValid() {
+		n := r.signed()
+		if v.IsValid() {
 			v.SetInt(n)
 		}
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		if n := r.number(); v.IsValid() {
+		n := r.number()
+		if v.IsValid() {
 			v.SetUint(n)
 		}
 	case reflect.String:
-		if text := r.maskedBytes(r.number()); v.IsValid() {
+		text := r.maskedBytes(r.number())
+		if v.IsValid() {
 			v.SetString(string(text))
 		}
 	case reflect.Func:
@@ -248,7 +253,8 @@ func (r *reader) fields(s *shape, v reflect.Value) {
 	for _, f := range s.Fields {
 		before, key := r.masker, r.key
 		if r.masks && before == nil {
-			r.masker, r.key = maskerOf(s.Name, f.Name), ""
+			r.masker = maskerOf(s.Name, f.Name)
+			r.key = ""
 		}
 		var to reflect.Value
 		if v.IsValid() && f.at >= 0 {
@@ -256,7 +262,8 @@ func (r *reader) fields(s *shape, v reflect.Value) {
 			to = reflect.NewAt(to.Type(), unsafe.Pointer(to.UnsafeAddr())).Elem()
 		}
 		r.value(f.Type, to)
-		r.masker, r.key = before, key
+		r.masker = before
+		r.key = key
 	}
 }
 
@@ -292,7 +299,8 @@ func (r *reader) slice(s *shape, v reflect.Value) {
 		v.Set(reflect.MakeSlice(v.Type(), n, n))
 	}
 	if r.layout.Types[s.Elem].Kind == reflect.Uint8 {
-		if b := r.maskedBytes(uint64(n)); v.IsValid() {
+		b := r.maskedBytes(uint64(n))
+		if v.IsValid() {
 			copy(v.Bytes(), b)
 		}
 		return
@@ -353,8 +361,11 @@ func (r *reader) pointer(s *shape, v reflect.Value) {
 		}
 		r.seen[at] = reflect.ValueOf(store.Define(record, config))
 	case s.Form == asCatalog || s.Form == asCalendars:
-		catalog := store.NewCatalog(r.proto(&shape{goType: reflect.TypeFor[*orrerypb.Catalog]()}).Interface().(*orrerypb.Catalog))
-		if r.seen[at] = reflect.ValueOf(catalog); s.Form == asCalendars {
+		catalog := store.NewCatalog(
+			r.proto(&shape{goType: reflect.TypeFor[*orrerypb.Catalog]()}).Interface().(*orrerypb.Catalog),
+		)
+		r.seen[at] = reflect.ValueOf(catalog)
+		if s.Form == asCalendars {
 			r.seen[at] = reflect.ValueOf(catalog.Calendars())
 		}
 	case s.goType != nil:
@@ -434,7 +445,10 @@ func (r *stepReader) step() *recordedStep {
 		s.nth = uint32(r.number())
 	}
 	if has&hasOwn != 0 {
-		s.own, s.seq, s.index, s.term = true, r.number(), r.number(), r.number()
+		s.own = true
+		s.seq = r.number()
+		s.index = r.number()
+		s.term = r.number()
 	}
 	if has&hasNow != 0 {
 		r.now += r.signed()

@@ -69,7 +69,9 @@ func formOf(t reflect.Type) form {
 			return asCalendars
 		case t == reflect.TypeFor[*time.Location]():
 			return asLocation
-		case t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[orrerypb.Job]().PkgPath() && t.Implements(reflect.TypeFor[proto.Message]()): // not a struct that embeds one
+		case t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[orrerypb.Job]().PkgPath() &&
+			t.Implements(reflect.TypeFor[proto.Message]()):
+			// Not a struct that embeds one.
 			return asProto
 		}
 	}
@@ -130,7 +132,8 @@ func (w *writer) proto(m proto.Message) {
 	const lengthSize = 4 // the length is filled in later
 	w.out = append(w.out, make([]byte, lengthSize)...)
 	var err error
-	if w.out, err = (proto.MarshalOptions{AllowPartial: true}).MarshalAppend(w.out, m); err != nil {
+	w.out, err = (proto.MarshalOptions{AllowPartial: true}).MarshalAppend(w.out, m)
+	if err != nil {
 		w.fail(err)
 		return
 	}
@@ -315,8 +318,14 @@ func address(t reflect.Type) uintptr { return reflect.ValueOf(t).Pointer() }
 
 // kinds builds the catalogue once.
 var kinds = sync.OnceValue(func() *catalogue {
-	c := &catalogue{kinds: map[uintptr]uint16{}, forms: map[uintptr]form{}, shapes: map[uintptr]int{}, named: map[string]reflect.Type{}}
-	c.Acts, c.Actors = acts[:], actorNames
+	c := &catalogue{
+		kinds:  map[uintptr]uint16{},
+		forms:  map[uintptr]form{},
+		shapes: map[uintptr]int{},
+		named:  map[string]reflect.Type{},
+	}
+	c.Acts = acts[:]
+	c.Actors = actorNames
 	for _, value := range actors.Kinds() {
 		t := reflect.TypeOf(value)
 		c.types = append(c.types, t)

@@ -28,10 +28,15 @@ import (
 // reported.
 func TestRoundTrip(t *testing.T) {
 	for _, kind := range kinds().types {
-		comesBack(t, kind, func(w *writer, v reflect.Value) { w.message(v.Interface()) }, func(r *reader) reflect.Value {
-			msg, _ := r.message()
-			return reflect.ValueOf(msg)
-		})
+		comesBack(
+			t,
+			kind,
+			func(w *writer, v reflect.Value) { w.message(v.Interface()) },
+			func(r *reader) reflect.Value {
+				msg, _ := r.message()
+				return reflect.ValueOf(msg)
+			},
+		)
 	}
 	for _, kind := range actorTypes {
 		comesBack(t, kind, (*writer).value, func(r *reader) reflect.Value {
@@ -47,18 +52,20 @@ var holidays = orrery.Calendar{Name: "holidays", Dates: []string{"12-25 Christma
 var sameMessage = cmp.Options{
 	protocmp.Transform(), cmp.Exporter(func(reflect.Type) bool { return true }),
 	cmp.Comparer(func(a, b *store.Definition) bool {
-		return a == b || a != nil && b != nil && a.Zone == b.Zone && a.Compat == b.Compat && proto.Equal(a.Record, b.Record) &&
-			a.Schedule.Next(time.Time{}).Equal(b.Schedule.Next(time.Time{}))
+		return a == b ||
+			(a != nil && b != nil && a.Zone == b.Zone && a.Compat == b.Compat && proto.Equal(a.Record, b.Record) &&
+				a.Schedule.Next(time.Time{}).Equal(b.Schedule.Next(time.Time{})))
 	}),
 	cmp.Comparer(func(a, b *store.Catalog) bool {
-		return a == b || a != nil && b != nil && proto.Equal(a.Source(), b.Source())
+		return a == b || (a != nil && b != nil && proto.Equal(a.Source(), b.Source()))
 	}),
 }
 
 func comesBack(t *testing.T, kind reflect.Type, write func(*writer, reflect.Value), read func(*reader) reflect.Value) {
 	written := func(v reflect.Value) []byte {
 		w := writer{}
-		if write(&w, v); w.err != nil {
+		write(&w, v)
+		if w.err != nil {
 			t.Fatalf("%v: %v", kind, w.err)
 		}
 		return w.out
@@ -98,7 +105,8 @@ func TestEncodeErrors(t *testing.T) {
 		"a half-read snapshot":       func(w *writer) { w.value(reflect.ValueOf(&store.Snapshot{})) },
 	} {
 		w := writer{}
-		if write(&w); w.err == nil {
+		write(&w)
+		if w.err == nil {
 			t.Errorf("%s is written as %x", name, w.out)
 		}
 	}
@@ -165,15 +173,23 @@ func (f filler) fill(v reflect.Value) {
 		return
 	case asDefinition:
 		job := &orrerypb.Job{Name: "a", Schedule: "@daily", Days: &orrerypb.Days{Only: []string{holidays.Name}}}
-		v.Set(reflect.ValueOf(store.Define(&orrerypb.JobRecord{Uid: 7, Job: job}, orrery.ClusterConfig{Zone: "Asia/Tokyo", Calendars: orrery.NewCalendars(holidays)})))
+		v.Set(reflect.ValueOf(store.Define(
+			&orrerypb.JobRecord{Uid: 7, Job: job},
+			orrery.ClusterConfig{Zone: "Asia/Tokyo", Calendars: orrery.NewCalendars(holidays)},
+		)))
 		return
 	case asCalendars:
 		v.Set(reflect.ValueOf(orrery.NewCalendars(holidays)))
 		return
 	case asCatalog:
-		v.Set(reflect.ValueOf(store.NewCatalog(&orrerypb.Catalog{Revision: 3, ZoneSet: 2, Records: []*orrerypb.NamedRecord{
-			{Named: wire.FromCalendar(holidays)}, {Named: wire.FromPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour})},
-		}})))
+		v.Set(reflect.ValueOf(store.NewCatalog(&orrerypb.Catalog{
+			Revision: 3,
+			ZoneSet:  2,
+			Records: []*orrerypb.NamedRecord{
+				{Named: wire.FromCalendar(holidays)},
+				{Named: wire.FromPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour})},
+			},
+		})))
 		return
 	}
 	switch v.Kind() {
@@ -227,7 +243,8 @@ func (f filler) fill(v reflect.Value) {
 	}
 }
 
-// TestAllMessagesAreKnown checks that actors.Kinds is complete, because a step with an unlisted message cannot be replayed.
+// TestAllMessagesAreKnown checks that actors.Kinds is complete, because a step with an unlisted message
+// cannot be replayed.
 func TestAllMessagesAreKnown(t *testing.T) {
 	known := map[string]bool{}
 	for _, kind := range kinds().types {
@@ -258,8 +275,10 @@ func TestAllMessagesAreKnown(t *testing.T) {
 				}
 				for _, expr := range c.List {
 					name := typeIn("actors", expr)
-					if handled++; !known[name] {
-						t.Errorf("%s is handled in %s.Receive and is not in actors.Kinds", name, f.Recv.List[0].Names[0])
+					handled++
+					if !known[name] {
+						t.Errorf("%s is handled in %s.Receive and is not in actors.Kinds",
+							name, f.Recv.List[0].Names[0])
 					}
 				}
 				return true

@@ -110,7 +110,8 @@ func nextFrame(b []byte) (f frame, rest []byte, ok bool) {
 	if end > uint64(len(b)) {
 		return f, nil, false
 	}
-	f.packed, f.whole = b[at+4:end], b[:end]
+	f.packed = b[at+4 : end]
+	f.whole = b[:end]
 	return f, b[end:], crc32.Checksum(f.packed, castagnoli) == binary.LittleEndian.Uint32(b[at:])
 }
 
@@ -145,7 +146,8 @@ func (p *Part) layout() (l *layout, err error) {
 func Parse(b []byte) (parts []*Part, err error) {
 	for len(b) > 0 {
 		p := &Part{}
-		if p.Header, b, err = parseHeader(b); err != nil {
+		p.Header, b, err = parseHeader(b)
+		if err != nil {
 			return nil, err
 		}
 		for len(b) > 0 && !bytes.HasPrefix(b, []byte(preamble)) {
@@ -291,7 +293,9 @@ func (l *layout) add(c *catalogue, t reflect.Type) int {
 	}
 	at, s := len(l.Types), &shape{Name: instrument.TypeName(t), Kind: t.Kind(), Form: formOf(t), goType: t}
 	l.Types = append(l.Types, s)
-	c.shapes[address(t)], c.forms[address(t)], c.named[s.Name] = at, s.Form, t
+	c.shapes[address(t)] = at
+	c.forms[address(t)] = s.Form
+	c.named[s.Name] = t
 	switch {
 	case s.Form == asProto:
 		c.protos = append(c.protos, fieldsOf(t)...)
@@ -334,7 +338,16 @@ func (l *layout) encode() []byte {
 
 // actorTypes are the types of the actors, in the order of actorNames.
 var actorTypes = []reflect.Type{
-	reflect.TypeFor[*actors.Gateway](), reflect.TypeFor[*actors.Proposer](), reflect.TypeFor[*actors.Store](), reflect.TypeFor[*actors.Scheduler](),
-	reflect.TypeFor[*actors.Dispatcher](), reflect.TypeFor[*actors.Chain](), reflect.TypeFor[*actors.Executor](), reflect.TypeFor[*actors.Roster](),
-	reflect.TypeFor[*actors.Janitor](), reflect.TypeFor[*actors.Notifier](), reflect.TypeFor[*actors.Watcher](), reflect.TypeFor[*actors.Archiver](),
+	reflect.TypeFor[*actors.Gateway](),
+	reflect.TypeFor[*actors.Proposer](),
+	reflect.TypeFor[*actors.Store](),
+	reflect.TypeFor[*actors.Scheduler](),
+	reflect.TypeFor[*actors.Dispatcher](),
+	reflect.TypeFor[*actors.Chain](),
+	reflect.TypeFor[*actors.Executor](),
+	reflect.TypeFor[*actors.Roster](),
+	reflect.TypeFor[*actors.Janitor](),
+	reflect.TypeFor[*actors.Notifier](),
+	reflect.TypeFor[*actors.Watcher](),
+	reflect.TypeFor[*actors.Archiver](),
 }

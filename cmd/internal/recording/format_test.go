@@ -46,7 +46,10 @@ func TestAnotherLayoutIsReadByItsNames(t *testing.T) {
 		t.Errorf("%s %+v, and %d bytes are left", name, msg, len(r.in))
 	}
 	got := decodeActs(l, []byte{1, 1, 'x', 2, 1})
-	want := []decodedAct{{text: "a new thing: x", texts: []string{"x"}}, {act: actEmit, text: "emit StateHash", kind: "StateHash"}}
+	want := []decodedAct{
+		{text: "a new thing: x", texts: []string{"x"}},
+		{act: actEmit, text: "emit StateHash", kind: "StateHash"},
+	}
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(decodedAct{})); diff != "" {
 		t.Errorf("acts (-want +got):\n%s", diff)
 	}
@@ -108,7 +111,8 @@ func TestCorruptionErrors(t *testing.T) {
 		if _, _, err := parts[0].Known(); err == nil || err.Error() != "the recording is damaged: "+want {
 			t.Errorf("it is known, with the error %v, want %s", err, want)
 		}
-		if err := parts[0].Copy(io.Discard, true); actor != nil && (err == nil || err.Error() != "the recording is damaged: "+want) {
+		if err := parts[0].Copy(io.Discard, true); actor != nil &&
+			(err == nil || err.Error() != "the recording is damaged: "+want) {
 			t.Errorf("it is masked, with the error %v, want %s", err, want)
 		}
 	}
@@ -139,7 +143,9 @@ func TestALayoutHasAllFields(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("it is described as\n%q\nwant\n%q", got, want)
 	}
-	if a, b := string(fieldsOf(reflect.TypeFor[*orrerypb.AttemptRef]())), string(fieldsOf(reflect.TypeFor[*orrerypb.AttemptDoneAck]())); a == b {
+	a := string(fieldsOf(reflect.TypeFor[*orrerypb.AttemptRef]()))
+	b := string(fieldsOf(reflect.TypeFor[*orrerypb.AttemptDoneAck]()))
+	if a == b {
 		t.Errorf("two messages have the same fields: %s", a)
 	}
 }

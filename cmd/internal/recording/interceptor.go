@@ -43,7 +43,8 @@ type inputs struct {
 var _ actors.Env = (*interceptor)(nil)
 
 func (w *interceptor) begin(step uint64) {
-	w.step, w.sent = step, 0
+	w.step = step
+	w.sent = 0
 	w.effects.bytes = w.effects.bytes[:0]
 	w.inputs = inputs{yes: w.yes[:0], servers: w.servers[:0]}
 }
@@ -62,7 +63,8 @@ func (w *interceptor) Now() time.Time {
 
 func (w *interceptor) Boot() time.Duration {
 	if !w.hasBoot {
-		w.boot, w.hasBoot = w.env.Boot(), true
+		w.boot = w.env.Boot()
+		w.hasBoot = true
 	}
 	return w.boot
 }
@@ -424,7 +426,8 @@ var displayFormats = map[act]string{
 // actorNames maps actor numbers in recordings to names.
 var actorNames = []string{
 	actors.GatewayName, actors.ProposerName, actors.StoreName, actors.SchedulerName, actors.DispatcherName,
-	actors.ChainName, actors.ExecutorName, actors.RosterName, actors.JanitorName, actors.NotifierName, actors.WatcherName,
+	actors.ChainName, actors.ExecutorName, actors.RosterName,
+	actors.JanitorName, actors.NotifierName, actors.WatcherName,
 	actors.ArchiverName,
 }
 

@@ -58,8 +58,16 @@ func TestAllActsAreRecorded(t *testing.T) {
 		recorded, asked string
 	}{
 		{func() { w.Send(actors.Address{Actor: actors.StoreName}, run) }, "RunAttempt to store", "Sendstore"},
-		{func() { w.Send(actors.Address{Member: "m1", Actor: actors.StoreName}, run) }, "RunAttempt to store", "Sendm1store"},
-		{func() { w.Send(actors.Address{Member: "m2", Actor: actors.ExecutorName}, run) }, "RunAttempt of 4 bytes to executor of m2", "Sendm2executor"},
+		{
+			func() { w.Send(actors.Address{Member: "m1", Actor: actors.StoreName}, run) },
+			"RunAttempt to store",
+			"Sendm1store",
+		},
+		{
+			func() { w.Send(actors.Address{Member: "m2", Actor: actors.ExecutorName}, run) },
+			"RunAttempt of 4 bytes to executor of m2",
+			"Sendm2executor",
+		},
 		{func() { w.Send(actors.Address{Member: "m2", Actor: "user"}, run) }, "RunAttempt to a client", "Sendm2user"},
 		{func() { w.Send(actors.Address{Actor: "user"}, run) }, "RunAttempt to a client", "Senduser"},
 		{func() { w.After(time.Second, run) }, "a timer, RunAttempt in 1s", "After1s"},
@@ -67,7 +75,11 @@ func TestAllActsAreRecorded(t *testing.T) {
 		{func() { w.Emit(actors.StateHash{Index: 3, Hash: 255}) }, "emit state hash: index 3, hash ff", "Emit"},
 		{func() { w.Emit(actors.Probe("here")) }, "emit probe here", "Emit"},
 		{func() { w.Emit(actors.AttemptBegun{}) }, "emit AttemptBegun", "Emit"},
-		{func() { p.Log.Propose(4, 2, []byte{1}) }, "propose entry 4 in term 2: 1 bytes, checksum a016d052", "Propose4 2 [1]"},
+		{
+			func() { p.Log.Propose(4, 2, []byte{1}) },
+			"propose entry 4 in term 2: 1 bytes, checksum a016d052",
+			"Propose4 2 [1]",
+		},
 		{func() { p.Log.Verify(5, 2) }, "verify leadership, question 5 in term 2", "Verify5 2"},
 		{func() { p.Log.TransferLeadership() }, "hand over leadership", "TransferLeadership"},
 		{func() { p.Log.Applied(6) }, "applied up to 6", "Applied6"},
@@ -76,11 +88,27 @@ func TestAllActsAreRecorded(t *testing.T) {
 		{func() { p.Log.Restored(8, errors.New("torn")) }, "restored snapshot 8: torn", "Restored8 torn"},
 		{func() { p.Disk.Put("k", []byte{1, 2}) }, "write record k of 2 bytes", "Putk[1 2]"},
 		{func() { p.Disk.Delete("k") }, "delete record k", "Deletek"},
-		{func() { p.Supervisor.Start(actors.StartProcess{Run: run, Grace: time.Second}) }, "start a process, fence 7", "Start1s"},
-		{func() { p.Supervisor.End(7, orrery.ReasonUser) }, "end the process with fence 7: " + string(orrery.ReasonUser), "End7 " + string(orrery.ReasonUser)},
-		{func() { p.Supervisor.SetLease(time.Minute) }, "processes may run until 1m0s after the machine's start", "SetLease1m0s"},
+		{
+			func() { p.Supervisor.Start(actors.StartProcess{Run: run, Grace: time.Second}) },
+			"start a process, fence 7",
+			"Start1s",
+		},
+		{
+			func() { p.Supervisor.End(7, orrery.ReasonUser) },
+			"end the process with fence 7: " + string(orrery.ReasonUser),
+			"End7 " + string(orrery.ReasonUser),
+		},
+		{
+			func() { p.Supervisor.SetLease(time.Minute) },
+			"processes may run until 1m0s after the machine's start",
+			"SetLease1m0s",
+		},
 		{func() { p.Supervisor.SetLeased(7, true) }, "the lease binds the process with fence 7: 1", "SetLeased7 true"},
-		{func() { p.Supervisor.SetLeased(7, false) }, "the lease binds the process with fence 7: 0", "SetLeased7 false"},
+		{
+			func() { p.Supervisor.SetLeased(7, false) },
+			"the lease binds the process with fence 7: 0",
+			"SetLeased7 false",
+		},
 		{func() { p.Supervisor.Forget(7) }, "forget the process with fence 7", "Forget7"},
 		{func() { p.Membership.SetTags(map[string]string{"a": "b"}) }, "set 1 tags", "SetTagsmap[a:b]"},
 		{func() { p.Membership.Leave() }, "leave the cluster", "Leave"},
@@ -89,8 +117,10 @@ func TestAllActsAreRecorded(t *testing.T) {
 		c.do()
 		done++
 		all := describeActs(&kinds().layout, w.effects.bytes)
-		if len(all) != done || all[done-1] != c.recorded || len(world.asked) != done || strings.ReplaceAll(world.asked[done-1], " ", "") != strings.ReplaceAll(c.asked, " ", "") {
-			t.Fatalf("recorded %q and called %q, want %q and %q", all[min(done, len(all))-1:], world.asked, c.recorded, c.asked)
+		if len(all) != done || all[done-1] != c.recorded || len(world.asked) != done ||
+			strings.ReplaceAll(world.asked[done-1], " ", "") != strings.ReplaceAll(c.asked, " ", "") {
+			t.Fatalf("recorded %q and called %q, want %q and %q",
+				all[min(done, len(all))-1:], world.asked, c.recorded, c.asked)
 		}
 	}
 	if got := p.Log.Servers(); len(got) != 2 || len(w.servers) != 1 || !slices.Equal(w.servers[0], got) {

@@ -48,7 +48,9 @@ func (a *recorded) busy(t *testing.T) {
 // A ring keeps the last part of a life, and that part replays.
 func TestTheEndOfALifeIsKept(t *testing.T) {
 	const limit, lasts = 60_000, 100
-	dir, ends, steps := t.TempDir(), time.Time{}, uint64(0)
+	dir := t.TempDir()
+	ends := time.Time{}
+	steps := uint64(0)
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		ring, err := OpenRing(dir, limit)
@@ -60,13 +62,24 @@ func TestTheEndOfALifeIsKept(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- ring.Keep(ctx, recorder) }()
-		for _, a := range recorder.Actors(actors.Ports{Disk: world, Supervisor: world, Membership: world, Roster: actors.RosterBoot{Member: actors.Member{Name: "m1", Incarnation: 7}}}) {
+		for _, a := range recorder.Actors(actors.Ports{
+			Disk:       world,
+			Supervisor: world,
+			Membership: world,
+			Roster:     actors.RosterBoot{Member: actors.Member{Name: "m1", Incarnation: 7}},
+		}) {
 			a.New(world).Receive(actors.Start{})
 		}
 		roster := recorder.actorOf(actors.RosterName)
 		for i := range lasts {
 			for j := range 40 {
-				roster.Receive(actors.MemberChanged{Member: actors.Member{Name: fmt.Sprintf("m%d", i), Incarnation: uint64(j), Tags: map[string]string{"a": string(random(20 + i))}}})
+				roster.Receive(actors.MemberChanged{
+					Member: actors.Member{
+						Name:        fmt.Sprintf("m%d", i),
+						Incarnation: uint64(j),
+						Tags:        map[string]string{"a": string(random(20 + i))},
+					},
+				})
 			}
 			if i == lasts/10 {
 				recorder.tape.setDropping(true) // as if the disk were too slow
@@ -77,7 +90,8 @@ func TestTheEndOfALifeIsKept(t *testing.T) {
 			time.Sleep(time.Second)
 			synctest.Wait()
 			if recorder.Pending() > 0 || recorder.tape.dropping() {
-				t.Fatalf("after %d s %d bytes wait, and more is dropped: %t", i, recorder.Pending(), recorder.tape.dropping())
+				t.Fatalf("after %d s %d bytes wait, and more is dropped: %t",
+					i, recorder.Pending(), recorder.tape.dropping())
 			}
 		}
 		roster.Receive(actors.RosterWanted{})
@@ -95,8 +109,11 @@ func TestTheEndOfALifeIsKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	last, acts := uint64(0), 0
-	out, err := Lives(parts)[0].Replay(Options{Each: func(s Step) bool { last = s.N; acts += len(s.Acts); return true }})
-	if err != nil || out.Difference != nil || out.Cut != 0 || !parts[0].Header.Local || acts == 0 || last != steps || !out.To.Equal(ends) {
+	out, err := Lives(parts)[0].Replay(Options{
+		Each: func(s Step) bool { last = s.N; acts += len(s.Acts); return true },
+	})
+	if err != nil || out.Difference != nil || out.Cut != 0 ||
+		!parts[0].Header.Local || acts == 0 || last != steps || !out.To.Equal(ends) {
 		t.Errorf("it replays to step %d of %d: %+v, %v", last, steps, out, err)
 	}
 }

@@ -21,21 +21,40 @@ import (
 
 // maskedFields lists the message fields to mask; for maps, the values.
 var maskedFields = map[protoreflect.FullName]bool{
-	"orrery.v1.Job.executor_config": true, "orrery.v1.Processor.config": true, "orrery.v1.RunAttempt.executor_config": true,
-	"orrery.v1.Webhook.url": true, "orrery.v1.Webhook.headers": true, "orrery.v1.Webhook.payload": true,
-	"orrery.v1.Result.output": true, "orrery.v1.Parent.output": true, "orrery.v1.PingRequest.output": true,
-	"orrery.v1.RunAttempt.secrets": true, "orrery.v1.Notification.secrets": true, "orrery.v1.PutSecret.sealed": true, "orrery.v1.SecretRecord.sealed": true,
-	"orrery.v1.SecretView.sealed": true, "orrery.v1.Values.sealed": true, "orrery.v1.WatchedTrigger.secrets": true,
-	"orrery.v1.Scope.notify": true, "orrery.v1.Body.content": true, "orrery.v1.ExpectedCalls.options": true,
-	"orrery.v1.Handed.output": true, "orrery.v1.Handed.stdout": true, "orrery.v1.Handed.sealed": true, "orrery.v1.Parent.stdout": true,
-	"orrery.v1.Value.value": true, "orrery.v1.Repair.sealed": true, "orrery.v1.ExecutionRecord.sealed_results": true,
+	"orrery.v1.Job.executor_config":            true,
+	"orrery.v1.Processor.config":               true,
+	"orrery.v1.RunAttempt.executor_config":     true,
+	"orrery.v1.Webhook.url":                    true,
+	"orrery.v1.Webhook.headers":                true,
+	"orrery.v1.Webhook.payload":                true,
+	"orrery.v1.Result.output":                  true,
+	"orrery.v1.Parent.output":                  true,
+	"orrery.v1.PingRequest.output":             true,
+	"orrery.v1.RunAttempt.secrets":             true,
+	"orrery.v1.Notification.secrets":           true,
+	"orrery.v1.PutSecret.sealed":               true,
+	"orrery.v1.SecretRecord.sealed":            true,
+	"orrery.v1.SecretView.sealed":              true,
+	"orrery.v1.Values.sealed":                  true,
+	"orrery.v1.WatchedTrigger.secrets":         true,
+	"orrery.v1.Scope.notify":                   true,
+	"orrery.v1.Body.content":                   true,
+	"orrery.v1.ExpectedCalls.options":          true,
+	"orrery.v1.Handed.output":                  true,
+	"orrery.v1.Handed.stdout":                  true,
+	"orrery.v1.Handed.sealed":                  true,
+	"orrery.v1.Parent.stdout":                  true,
+	"orrery.v1.Value.value":                    true,
+	"orrery.v1.Repair.sealed":                  true,
+	"orrery.v1.ExecutionRecord.sealed_results": true,
 }
 
 // maybeSecretFields lists the message fields whose values are masked only if they look like secrets.
 var maybeSecretFields = map[protoreflect.FullName]bool{
 	"orrery.v1.Job.metadata": true, "orrery.v1.Job.labels": true,
 	"orrery.v1.ListJobsRequest.metadata": true, "orrery.v1.ListJobsRequest.labels": true,
-	"orrery.v1.Values.plain": true, "orrery.v1.Result.results": true, "orrery.v1.Parent.results": true, // they decide whether a run starts
+	// They decide whether a run starts.
+	"orrery.v1.Values.plain": true, "orrery.v1.Result.results": true, "orrery.v1.Parent.results": true,
 	"orrery.v1.Repair.results": true, "orrery.v1.ExecutionRecord.results": true,
 }
 

@@ -38,9 +38,16 @@ func TestMaskKeepsLengthAndForm(t *testing.T) {
 func TestMaskCoversJobs(t *testing.T) {
 	command := func(config map[string]string, url, output, sealed string) *orrerypb.Entry {
 		job := &orrerypb.Job{
-			Name: "backup", ExecutorConfig: config, Metadata: map[string]string{"team": "a", "password": output}, Labels: map[string]string{"token": output}, Processors: map[string]*orrerypb.Processor{"syslog": {Config: map[string]string{"to": url}}},
-			Triggers: []*orrerypb.JobTrigger{{Options: map[string]string{"file": "/in/*.csv"}}, {Options: map[string]string{"url": url}}},
-			Notify:   &orrerypb.Notify{After: &orrerypb.Webhook{Url: url, Headers: map[string]string{"X": url}}},
+			Name:           "backup",
+			ExecutorConfig: config,
+			Metadata:       map[string]string{"team": "a", "password": output},
+			Labels:         map[string]string{"token": output},
+			Processors:     map[string]*orrerypb.Processor{"syslog": {Config: map[string]string{"to": url}}},
+			Triggers: []*orrerypb.JobTrigger{
+				{Options: map[string]string{"file": "/in/*.csv"}},
+				{Options: map[string]string{"url": url}},
+			},
+			Notify: &orrerypb.Notify{After: &orrerypb.Webhook{Url: url, Headers: map[string]string{"X": url}}},
 		}
 		done := &orrerypb.FinishItem{Result: &orrerypb.Result{Output: []byte(output), Reason: "exit"}}
 		return &orrerypb.Entry{Commands: []*orrerypb.Command{
@@ -49,12 +56,15 @@ func TestMaskCoversJobs(t *testing.T) {
 			{Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: "db", Sealed: []byte(sealed)}}},
 		}}
 	}
-	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(command(map[string]string{"command": "rm 7", "timeout": "30s"}, "http://a/b", "gone", "k3y"))
+	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(command(
+		map[string]string{"command": "rm 7", "timeout": "30s"}, "http://a/b", "gone", "k3y",
+	))
 	if err != nil {
 		t.Fatal(err)
 	}
 	maskProto(b, (*orrerypb.Entry)(nil).ProtoReflect().Descriptor())
-	got, want := new(orrerypb.Entry), command(map[string]string{"command": "xx 1", "timeout": "30s"}, "http://x/x", "xxxx", "x1x")
+	got := new(orrerypb.Entry)
+	want := command(map[string]string{"command": "xx 1", "timeout": "30s"}, "http://x/x", "xxxx", "x1x")
 	if err := proto.Unmarshal(b, got); err != nil {
 		t.Fatal(err)
 	}
@@ -67,14 +77,21 @@ func TestMaskCoversJobs(t *testing.T) {
 func TestMaskCoversActorState(t *testing.T) {
 	job := func(command, to string) orrery.Job {
 		return orrery.Job{
-			Name: "backup", ExecutorConfig: map[string]string{"command": command, "timeout": "30s"}, Metadata: map[string]string{"a": "b", "password": command}, Labels: map[string]string{"timeout": "b", "token": command},
-			Processors: map[string]map[string]string{"syslog": {"address": to}}, Notify: orrery.Notify{After: orrery.Webhook{URL: to}},
+			Name:           "backup",
+			ExecutorConfig: map[string]string{"command": command, "timeout": "30s"},
+			Metadata:       map[string]string{"a": "b", "password": command},
+			Labels:         map[string]string{"timeout": "b", "token": command},
+			Processors:     map[string]map[string]string{"syslog": {"address": to}},
+			Notify:         orrery.Notify{After: orrery.Webhook{URL: to}},
 		}
 	}
 	for _, c := range []struct{ plain, masked any }{
 		{job("rm 7", "tcp://a:2"), job("xx 1", "tcp://x:1")},
 		{orrery.Result{Reason: "exit", Output: []byte("gone")}, orrery.Result{Reason: "exit", Output: []byte("xxxx")}},
-		{actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("k3y")}}, actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("x1x")}}},
+		{
+			actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("k3y")}},
+			actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("x1x")}},
+		},
 	} {
 		w := writer{}
 		w.value(reflect.ValueOf(c.plain))
@@ -90,17 +107,48 @@ func TestMaskCoversActorState(t *testing.T) {
 // TestMaskedJobStaysValid matters because a replay would otherwise reject a job that the member accepted.
 func TestMaskedJobStaysValid(t *testing.T) {
 	for executor, config := range map[string]map[string]string{
-		orrery.ExecutorShell:    {"command": "echo 'it is'", "env": "A=1,B=2", "payload": "aGVsbG8=", "mem_limit": "64MB"},
-		orrery.ExecutorHTTP:     {"url": "http://127.0.0.1:65000/a", "headers": `["A: b"]`, "expectCode": "2xx", "expectBody": `^(?i)ok\d+$`},
-		orrery.ExecutorGRPC:     {"url": "127.0.0.1:9000/a.B/C", "body": `{"ok": true, "n": null}`, "expectCode": "OK,5"},
-		orrery.ExecutorNATS:     {"url": "nats://n1:4222,tls://n2", "subject": "a.b", "jetStream": "true"},
-		orrery.ExecutorRabbitMQ: {"url": `amqps://u:{{secret "mq"}}@mq:5671/`, "queue.name": "q", "message.delivery_mode": "2"},
-		orrery.ExecutorKafka:    {"brokerAddress": "k1:9092,k2:9092", "topic": "t", "saslUsername": "u", "saslPassword": "p", "saslMechanism": "sha512"},
+		orrery.ExecutorShell: {
+			"command":   "echo 'it is'",
+			"env":       "A=1,B=2",
+			"payload":   "aGVsbG8=",
+			"mem_limit": "64MB",
+		},
+		orrery.ExecutorHTTP: {
+			"url":        "http://127.0.0.1:65000/a",
+			"headers":    `["A: b"]`,
+			"expectCode": "2xx",
+			"expectBody": `^(?i)ok\d+$`,
+		},
+		orrery.ExecutorGRPC: {
+			"url":        "127.0.0.1:9000/a.B/C",
+			"body":       `{"ok": true, "n": null}`,
+			"expectCode": "OK,5",
+		},
+		orrery.ExecutorNATS: {"url": "nats://n1:4222,tls://n2", "subject": "a.b", "jetStream": "true"},
+		orrery.ExecutorRabbitMQ: {
+			"url":                   `amqps://u:{{secret "mq"}}@mq:5671/`,
+			"queue.name":            "q",
+			"message.delivery_mode": "2",
+		},
+		orrery.ExecutorKafka: {
+			"brokerAddress": "k1:9092,k2:9092",
+			"topic":         "t",
+			"saslUsername":  "u",
+			"saslPassword":  "p",
+			"saslMechanism": "sha512",
+		},
 	} {
 		job := orrery.Job{
 			Name: "a", Schedule: "@daily", Executor: executor, ExecutorConfig: config,
-			Processors: map[string]map[string]string{"syslog": {"address": "tls://logs:6514", "facility": "local0", "forward": "true"}},
-			Notify:     orrery.Notify{After: orrery.Webhook{URL: "http://127.0.0.1:19000/{{.JobName}}", Payload: `{"at": {{json (.StartTime.Format "15:04")}}}`}},
+			Processors: map[string]map[string]string{
+				"syslog": {"address": "tls://logs:6514", "facility": "local0", "forward": "true"},
+			},
+			Notify: orrery.Notify{
+				After: orrery.Webhook{
+					URL:     "http://127.0.0.1:19000/{{.JobName}}",
+					Payload: `{"at": {{json (.StartTime.Format "15:04")}}}`,
+				},
+			},
 		}
 		if err := job.Validate(orrery.ClusterConfig{}); err != nil {
 			t.Fatalf("%s: %v", executor, err)

@@ -97,14 +97,16 @@ func (p *player) reopen(part *Part) error {
 		return err
 	}
 	p.state.Close()
-	p.state, p.playback.stale = state, false
+	p.state = state
+	p.playback.stale = false
 	return nil
 }
 
 // playBack fills in a step from the recording alone.
 func (p *player) playBack(s *recordedStep, step *Step) {
 	at := sending{s.cause, s.nth}
-	step.Name, step.Panic = p.playback.names[at], s.panic
+	step.Name = p.playback.names[at]
+	step.Panic = s.panic
 	delete(p.playback.names, at)
 	switch {
 	case s.content != nil:
@@ -130,7 +132,11 @@ func (p *player) playBack(s *recordedStep, step *Step) {
 			nth++
 			p.playback.names[sending{s.n, nth}] = d.kind
 		case actTransmit:
-			step.Sent = append(step.Sent, Sent{To: actors.Address{Actor: d.texts[0], Member: d.texts[1]}, Name: d.kind, Size: int(d.numbers[0])})
+			step.Sent = append(step.Sent, Sent{
+				To:   actors.Address{Actor: d.texts[0], Member: d.texts[1]},
+				Name: d.kind,
+				Size: int(d.numbers[0]),
+			})
 		case actStart:
 			fence = d.numbers[0]
 			if step.Message == nil && p.playback.runs[fence] != nil {
@@ -140,19 +146,25 @@ func (p *player) playBack(s *recordedStep, step *Step) {
 			step.Events = append(step.Events, actors.Probe(d.texts[0]))
 		case actHash:
 			if hash, ok := p.hashOf(d); ok {
-				step.Events = append(step.Events, actors.StateHash{Index: d.numbers[0], Hash: hash, Restored: step.Name == NameOf(store.Restore{})})
+				step.Events = append(step.Events, actors.StateHash{
+					Index:    d.numbers[0],
+					Hash:     hash,
+					Restored: step.Name == NameOf(store.Restore{}),
+				})
 			}
 		case actEmit:
 			event := p.emitted(step, d.kind, fence)
 			if _, ok := event.(*orrerypb.Event); !ok {
 				step.Events = append(step.Events, event)
 			} else if len(happened) > 0 {
-				step.Events, happened = append(step.Events, happened[0]), happened[1:]
+				step.Events = append(step.Events, happened[0])
+				happened = happened[1:]
 			}
 		}
 	}
 	if s.panic != "" {
-		p.out.Panic, p.over = step, true
+		p.out.Panic = step
+		p.over = true
 	}
 }
 
@@ -167,7 +179,8 @@ func (p *player) follow(step *Step) (events []any) {
 		if m.Index <= p.state.Index() {
 			return nil
 		}
-		if p.playback.stale = p.playback.stale || m.Index != p.state.Index()+1; p.playback.stale {
+		p.playback.stale = p.playback.stale || m.Index != p.state.Index()+1
+		if p.playback.stale {
 			return nil
 		}
 		entry := &orrerypb.Entry{Term: m.Term}
@@ -194,9 +207,16 @@ func (p *player) assigned(e *orrerypb.Event) {
 	if p.playback.runs[fence] != nil {
 		return
 	}
-	run := &orrerypb.RunAttempt{Attempt: e.GetAttempt(), Job: e.GetJob(), Uid: e.GetUid(), DueNs: e.GetDueNs(), Cause: e.GetCause()}
+	run := &orrerypb.RunAttempt{
+		Attempt: e.GetAttempt(),
+		Job:     e.GetJob(),
+		Uid:     e.GetUid(),
+		DueNs:   e.GetDueNs(),
+		Cause:   e.GetCause(),
+	}
 	for _, x := range p.state.Executions([]orrery.ExecutionID{orrery.ExecutionID(e.GetExecution())}) {
-		run.Exclusive, run.Date = x.Definition.Job.Delivery == orrery.DeliveryExclusive, x.Execution.GetDate()
+		run.Exclusive = x.Definition.Job.Delivery == orrery.DeliveryExclusive
+		run.Date = x.Execution.GetDate()
 		if values, err := store.ValuesOf(&x.Definition.Job, x.Execution); err == nil {
 			run.Params = wire.FromGiven(values.Given())
 		}
@@ -204,7 +224,8 @@ func (p *player) assigned(e *orrerypb.Event) {
 	p.playback.runs[fence] = run
 }
 
-// hashOf returns the state hash that an act reports. A masked recording omits it, so it is computed from the masked state.
+// hashOf returns the state hash that an act reports. A masked recording omits it, so it is computed from
+// the masked state.
 func (p *player) hashOf(d decodedAct) (hash uint64, ok bool) {
 	if !p.header.Masked {
 		return d.numbers[1], true

@@ -81,7 +81,9 @@ func Lives(parts []*Part) []*Life {
 	var lives []*Life
 	all := &cluster{parts: parts}
 	for _, p := range parts {
-		i := slices.IndexFunc(lives, func(l *Life) bool { return l.Member == p.Header.Member && l.Incarnation == p.Header.Incarnation })
+		i := slices.IndexFunc(lives, func(l *Life) bool {
+			return l.Member == p.Header.Member && l.Incarnation == p.Header.Incarnation
+		})
 		if i < 0 {
 			i = len(lives)
 			lives = append(lives, &Life{Member: p.Header.Member, Incarnation: p.Header.Incarnation, cluster: all})
@@ -166,11 +168,13 @@ func (p *Part) Known() (state *store.State, members []actors.Member, err error) 
 func (h Header) check(release string) error {
 	switch {
 	case release != "" && h.Release != release:
-		return fmt.Errorf("recorded by release %s, but this is %s: replay it with the sim of that release", h.Release, release)
+		return fmt.Errorf("recorded by release %s, but this is %s: replay it with the sim of that release",
+			h.Release, release)
 	case h.Layout != Layout():
 		return fmt.Errorf("recorded by another build of release %s (layout %s, but this build has %s): replay it with the sim of that build", h.Release, h.Layout, Layout())
 	case h.Zones != orrery.ZoneRelease():
-		return fmt.Errorf("recorded with time zone data %s, but this build has %s: due times may differ", h.Zones, orrery.ZoneRelease())
+		return fmt.Errorf("recorded with time zone data %s, but this build has %s: due times may differ",
+			h.Zones, orrery.ZoneRelease())
 	}
 	return nil
 }
@@ -218,8 +222,16 @@ func newPlayer(p *Part, o Options) (pl *player, err error) {
 		}
 	}()
 	pl = &player{
-		opts: o, header: p.Header, layout: written, state: state, actors: make([]*replayed, len(written.Actors)), cuts: make([]uint64, len(written.Actors)),
-		now: p.Header.At, early: map[uint64]*recordedStep{}, sent: map[sending]any{}, restored: map[uint64][]byte{},
+		opts:     o,
+		header:   p.Header,
+		layout:   written,
+		state:    state,
+		actors:   make([]*replayed, len(written.Actors)),
+		cuts:     make([]uint64, len(written.Actors)),
+		now:      p.Header.At,
+		early:    map[uint64]*recordedStep{},
+		sent:     map[sending]any{},
+		restored: map[uint64][]byte{},
 	}
 	for _, f := range p.frames {
 		if f.kind == frameActor {
@@ -230,7 +242,8 @@ func newPlayer(p *Part, o Options) (pl *player, err error) {
 			pl.restoreActor(body)
 		}
 	}
-	pl.next, whole = slices.Min(pl.actorCuts())+1, true
+	pl.next = slices.Min(pl.actorCuts()) + 1
+	whole = true
 	return pl, nil
 }
 
@@ -286,19 +299,33 @@ func (p *player) restoreActor(body []byte) {
 	cut := r.number()
 	a := &replayed{player: p, interceptor: interceptor{effects: actBuffer{masked: p.header.Masked}}}
 	a.interceptor.env = a
-	ports := a.interceptor.wrap(actors.Ports{Log: replayedLog{a}, Disk: nopPort{}, Supervisor: nopPort{}, Membership: nopPort{}, Notify: nopPort{}, Sources: nopSources{}, Archive: nopPort{}})
+	ports := a.interceptor.wrap(actors.Ports{
+		Log:        replayedLog{a},
+		Disk:       nopPort{},
+		Supervisor: nopPort{},
+		Membership: nopPort{},
+		Notify:     nopPort{},
+		Sources:    nopSources{},
+		Archive:    nopPort{},
+	})
 	r.ports = map[reflect.Type]any{
-		reflect.TypeFor[actors.Env](): &a.interceptor, reflect.TypeFor[store.Log](): ports.Log, reflect.TypeFor[store.Disk](): ports.Disk,
-		reflect.TypeFor[actors.Supervisor](): ports.Supervisor, reflect.TypeFor[actors.Membership](): ports.Membership,
-		reflect.TypeFor[actors.Notify](): ports.Notify, reflect.TypeFor[actors.Sources](): ports.Sources, reflect.TypeFor[*store.State](): p.state,
-		reflect.TypeFor[actors.Archive](): ports.Archive,
+		reflect.TypeFor[actors.Env]():        &a.interceptor,
+		reflect.TypeFor[store.Log]():         ports.Log,
+		reflect.TypeFor[store.Disk]():        ports.Disk,
+		reflect.TypeFor[actors.Supervisor](): ports.Supervisor,
+		reflect.TypeFor[actors.Membership](): ports.Membership,
+		reflect.TypeFor[actors.Notify]():     ports.Notify,
+		reflect.TypeFor[actors.Sources]():    ports.Sources,
+		reflect.TypeFor[*store.State]():      p.state,
+		reflect.TypeFor[actors.Archive]():    ports.Archive,
 	}
 	index, actor := r.state()
 	if actor.IsValid() {
 		a.actor = actor.Interface().(actors.Actor)
 	}
 	a.interceptor.index = index
-	p.actors[index], p.cuts[index] = a, cut
+	p.actors[index] = a
+	p.cuts[index] = cut
 }
 
 // part replays the steps of a part in order.
@@ -385,14 +412,19 @@ func (p *player) noteJump(boot time.Duration) {
 
 // repeat sends an actor a recorded message and compares its acts.
 func (p *player) repeat(a *replayed, s *recordedStep, step *Step) {
-	a.step, a.asked, a.events, a.sent = s, 0, nil, nil
+	a.step = s
+	a.asked = 0
+	a.events = nil
+	a.sent = nil
 	a.interceptor.begin(s.n)
 	step.Message = p.message(s)
 	step.Name = NameOf(step.Message)
 	step.Panic = panicOf(func() { a.actor.Receive(step.Message) })
 	same := bytes.Equal(a.interceptor.effects.bytes, s.effects) && step.Panic == s.panic
 	if p.opts.Each != nil || !same || s.panic != "" {
-		step.Acts, step.Events, step.Sent = describeActs(p.layout, a.interceptor.effects.bytes), a.events, a.sent
+		step.Acts = describeActs(p.layout, a.interceptor.effects.bytes)
+		step.Events = a.events
+		step.Sent = a.sent
 	}
 	switch {
 	case !same:
@@ -405,7 +437,8 @@ func (p *player) repeat(a *replayed, s *recordedStep, step *Step) {
 		}
 		p.over = true
 	case s.panic != "":
-		p.out.Panic, p.over = step, true
+		p.out.Panic = step
+		p.over = true
 	}
 }
 

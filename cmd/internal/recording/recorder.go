@@ -88,7 +88,8 @@ func (r *Recorder) Actors(p actors.Ports) []actors.Named {
 	all := p.Actors()
 	for i, plain := range all {
 		if plain.Name == actors.ComparerName {
-			continue // the Comparer decides by hashes, which masking changes; its messages are recorded like those of a port
+			// The Comparer decides by hashes, which masking changes; its messages are recorded like those of a port.
+			continue
 		}
 		index, ok := indexOf(plain.Name)
 		if !ok {
@@ -145,7 +146,8 @@ func (a *recorded) unwrap(msg any) any {
 	a.origin = origin{}
 	a.content.out = a.content.out[:0]
 	if letter, ok := msg.(actors.Letter); ok {
-		a.origin.local, a.origin.letter = true, letter
+		a.origin.local = true
+		a.origin.letter = letter
 		letter.Message, msg = nil, letter.Message
 		if letter.Step > a.recorder.cuts[letter.From].Load() {
 			return msg
@@ -269,7 +271,10 @@ func (t *tape) take(spare []byte) (out []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	out = t.out
-	t.out, t.step, t.now, t.boot = spare[:0], 0, 0, 0
+	t.out = spare[:0]
+	t.step = 0
+	t.now = 0
+	t.boot = 0
 	return out
 }
 
@@ -277,7 +282,8 @@ func (t *tape) take(spare []byte) (out []byte) {
 func (t *tape) discard() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.out, t.dropped = nil, true
+	t.out = nil
+	t.dropped = true
 }
 
 // dropping reports whether steps are being dropped.
@@ -291,7 +297,8 @@ func (t *tape) dropping() bool {
 func (t *tape) setDropping(now bool) (before bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	before, t.dropped = t.dropped, now
+	before = t.dropped
+	t.dropped = now
 	return before
 }
 
@@ -329,7 +336,8 @@ func (r *Recorder) frame(kind byte, body []byte) error {
 		r.framed = appendFrame(r.framed[:0], kind, body, r.packed[:cap(r.packed)])
 		_, r.failed = r.cfg.Sink.Write(r.framed)
 		if cap(r.packed) > maxSpare {
-			r.packed, r.framed = nil, nil
+			r.packed = nil
+			r.framed = nil
 		}
 	}
 	return r.failed
@@ -401,7 +409,8 @@ func (r *Recorder) nextPart(known [][]byte) error {
 	defer r.writeMu.Unlock()
 	r.holding = false
 	r.part++
-	if r.failed = r.cfg.Sink.Part(); r.failed == nil {
+	r.failed = r.cfg.Sink.Part()
+	if r.failed == nil {
 		_, r.failed = r.cfg.Sink.Write(r.header())
 	}
 	for _, k := range known {
@@ -500,7 +509,8 @@ func (s *restoring) Write(piece []byte) (int, error) {
 	s.recorder.writeMu.Lock()
 	defer s.recorder.writeMu.Unlock()
 	if s.recorder.part > 0 {
-		s.recorder.frame(frameRestored, append(appendNumber(nil, s.step), piece...)) // a recording error must not fail the restore
+		// A recording error must not fail the restore.
+		s.recorder.frame(frameRestored, append(appendNumber(nil, s.step), piece...))
 	}
 	return len(piece), nil
 }

@@ -64,7 +64,8 @@ func replayed(t testing.TB, l *recording.Life, o recording.Options) (steps int) 
 			t.Fatalf("%s, life %d, part %d: %v", l.Member, l.Incarnation, i, err)
 		}
 		if out.Difference != nil {
-			t.Fatalf("%s, life %d, part %d of %d: %s", l.Member, l.Incarnation, i, len(l.Parts), playBack(out.Difference))
+			t.Fatalf("%s, life %d, part %d of %d: %s",
+				l.Member, l.Incarnation, i, len(l.Parts), playBack(out.Difference))
 		}
 		if out.Cut > 0 {
 			t.Fatalf("%s, life %d: %d steps after a gap", l.Member, l.Incarnation, out.Cut)
@@ -166,7 +167,8 @@ func TestAMaskedRecordingDecidesTheSame(t *testing.T) {
 			commands[true] += countCommands(t, again[0])
 			masked.Parts = append(masked.Parts, again[0])
 		}
-		if plain, now := replayed(t, l, recording.Options{}), replayed(t, masked, recording.Options{Each: count}); now != plain {
+		plain, now := replayed(t, l, recording.Options{}), replayed(t, masked, recording.Options{Each: count})
+		if now != plain {
 			t.Errorf("%s: %d steps when masked, %d before", l.Member, now, plain)
 		}
 	}
@@ -194,8 +196,8 @@ func countCommands(t testing.TB, p *recording.Part) (n int) {
 	return n
 }
 
-// TestReplayFindsFirstDifference replays with a knob that the recording did not have. The replay must stop at the first step
-// that differs.
+// TestReplayFindsFirstDifference replays with a knob that the recording did not have. The replay must stop at the first
+// step that differs.
 func TestReplayFindsFirstDifference(t *testing.T) {
 	lives, _ := record(t, load(t, "taken-name.scenario"))
 	for knob, actor := range map[string]string{
@@ -248,7 +250,8 @@ func TestReplayReproducesPanic(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out.Panic == nil || out.Panic.Actor != actors.StoreName || !strings.Contains(out.Panic.Panic, "was given entry 21 after 19") {
+	if out.Panic == nil || out.Panic.Actor != actors.StoreName ||
+		!strings.Contains(out.Panic.Panic, "was given entry 21 after 19") {
 		t.Errorf("the replay ended with %+v after %d steps", out.Panic, out.Steps)
 	}
 }

@@ -75,7 +75,9 @@ func (r *Ring) Part() error {
 	if r.open != nil {
 		r.open.Close() // it is unbuffered
 	}
-	r.files, r.open, r.checkpointSize = append(r.files, next), f, 0
+	r.files = append(r.files, next)
+	r.open = f
+	r.checkpointSize = 0
 	return nil
 }
 

@@ -105,7 +105,8 @@ func TestDamageIsLeftOut(t *testing.T) {
 		damaged := bytes.Clone(first)
 		damaged[at] ^= 0x10
 		parts, err := Parse(append(damaged, part(2, 40)...))
-		if err != nil || len(parts) != 2 || len(parts[0].frames) != 0 || parts[0].Complete || len(parts[1].frames) != 1 || !parts[1].Complete {
+		if err != nil || len(parts) != 2 || len(parts[0].frames) != 0 ||
+			parts[0].Complete || len(parts[1].frames) != 1 || !parts[1].Complete {
 			t.Fatalf("byte %d of %d: %+v, %v", at-begins, len(first)-begins, parts, err)
 		}
 	}
@@ -122,7 +123,8 @@ func TestEmptyFileIsSkipped(t *testing.T) {
 	if parts, err := Load([]string{dir}); err != nil || len(parts) != 1 {
 		t.Errorf("%d parts, %v", len(parts), err)
 	}
-	if _, err := Load([]string{t.TempDir()}); err == nil || !strings.Contains(err.Error(), "no recording in this directory") {
+	_, err := Load([]string{t.TempDir()})
+	if err == nil || !strings.Contains(err.Error(), "no recording in this directory") {
 		t.Errorf("an empty folder: %v", err)
 	}
 }
@@ -148,10 +150,12 @@ func TestInvalidRecordings(t *testing.T) {
 		t.Fatal(err)
 	}
 	parts[0].Complete = true
-	if _, err := Lives(parts)[0].Replay(Options{Release: "1.2.3"}); err == nil || !strings.Contains(err.Error(), "another build of release 1.2.3") {
+	if _, err := Lives(parts)[0].Replay(Options{Release: "1.2.3"}); err == nil ||
+		!strings.Contains(err.Error(), "another build of release 1.2.3") {
 		t.Errorf("another layout: %v", err)
 	}
-	if _, err := Lives(parts)[0].Replay(Options{Release: "1.3.0"}); err == nil || !strings.Contains(err.Error(), "recorded by release 1.2.3, but this is 1.3.0") {
+	if _, err := Lives(parts)[0].Replay(Options{Release: "1.3.0"}); err == nil ||
+		!strings.Contains(err.Error(), "recorded by release 1.2.3, but this is 1.3.0") {
 		t.Errorf("another release: %v", err)
 	}
 }
@@ -164,7 +168,9 @@ func TestFailedRecorderFreesMemory(t *testing.T) {
 	}
 	recorder := New(Config{Sink: r})
 	close(recorder.started)
-	recorder.part, recorder.tape.out = 1, make([]byte, 1000) // and no file is open
+	// No file is open.
+	recorder.part = 1
+	recorder.tape.out = make([]byte, 1000)
 	if err := r.Keep(t.Context(), recorder); err == nil || recorder.Pending() != 0 || !recorder.tape.dropping() {
 		t.Errorf("error %v, %d bytes wait", err, recorder.Pending())
 	}
@@ -172,7 +178,8 @@ func TestFailedRecorderFreesMemory(t *testing.T) {
 
 // partAt returns a part that starts at a time and has one byte of steps.
 func partAt(n uint64, at time.Time, layout string) []byte {
-	return append(Header{Member: "a", Part: n, At: at, Layout: layout}.encode(), appendFrame(nil, frameSteps, nil, nil)...)
+	return append(Header{Member: "a", Part: n, At: at, Layout: layout}.encode(),
+		appendFrame(nil, frameSteps, nil, nil)...)
 }
 
 // Save writes all parts. With masking, it omits those that this release cannot mask.
@@ -212,7 +219,8 @@ func TestARingIsSaved(t *testing.T) {
 	if want := append(bytes.Clone(parts[0]), parts[2]...); !bytes.Equal(plain.Bytes(), want) {
 		t.Errorf("saved: %q, want %q", &plain, want)
 	}
-	if got, err := Parse(masked.Bytes()); err != nil || len(got) != 1 || got[0].Header.Part != 3 || !got[0].Header.Masked {
+	if got, err := Parse(masked.Bytes()); err != nil || len(got) != 1 ||
+		got[0].Header.Part != 3 || !got[0].Header.Masked {
 		t.Errorf("masked: %q, %v", &masked, err)
 	}
 	over, cancel := context.WithCancel(t.Context())
@@ -249,10 +257,12 @@ func TestWhenAPartIsFull(t *testing.T) {
 		}
 		write(checkpoint)
 		r.checkpointed()
-		if write(more); r.full() {
+		write(more)
+		if r.full() {
 			t.Errorf("a part with a checkpoint of %d bytes is full after %d more", checkpoint, more)
 		}
-		if write(1); !r.full() {
+		write(1)
+		if !r.full() {
 			t.Errorf("a part with a checkpoint of %d bytes is not full after %d more", checkpoint, more+1)
 		}
 	}

@@ -13,7 +13,10 @@ import (
 // second's data at a time.
 func BenchmarkStep(b *testing.B) {
 	begun := &orrerypb.AttemptStarted{Attempt: &orrerypb.AttemptRef{Execution: 1 << 20, N: 1, Fence: 1 << 20}}
-	for name, msg := range map[string]any{"inside": actors.Letter{Message: actors.BackoffElapsed{Execution: 1 << 20}, Step: 1, Nth: 1}, "outside": begun} {
+	for name, msg := range map[string]any{
+		"inside":  actors.Letter{Message: actors.BackoffElapsed{Execution: 1 << 20}, Step: 1, Nth: 1},
+		"outside": begun,
+	} {
 		b.Run(name, func(b *testing.B) {
 			r := New(Config{Sink: &memory{}})
 			a := &recorded{recorder: r, interceptor: interceptor{env: quick{}, index: 4}}

@@ -79,8 +79,10 @@ func (a *arrivals) note(l listing) ([]actors.File, error) {
 	for i, f := range l.files {
 		s := a.sight(f, l.began, kin)
 		a.unsaved = a.unsaved || s != a.files[s.Name]
-		a.files[s.Name], present[s.Name] = s, true
-		if files[i] = f.File; s.Returned != 0 {
+		a.files[s.Name] = s
+		present[s.Name] = true
+		files[i] = f.File
+		if s.Returned != 0 {
 			files[i].Returned = time.Unix(0, s.Returned).UTC()
 		}
 		files[i].Arrived = time.Unix(0, s.Arrived).UTC()
@@ -113,12 +115,16 @@ func (a *arrivals) sight(f foundFile, now time.Time, kin map[uint64]sighting) si
 			s.Arrived = max(s.Arrived, a.last.Began)
 		}
 	case changed != s.Changed && (s.Gone != 0 || s.Inode != f.inode || s.Born != f.born): // neither is proof alone
-		s.Arrived, s.Returned = max(changed, a.last.Began), changed
+		s.Arrived = max(changed, a.last.Began)
+		s.Returned = changed
 	}
 	if s.Arrived > now.Add(farAhead).UnixNano() { // or it would stay young after its key is forgotten
 		s.Arrived = now.UnixNano()
 	}
-	s.Inode, s.Born, s.Changed, s.Gone = f.inode, f.born, changed, 0
+	s.Inode = f.inode
+	s.Born = f.born
+	s.Changed = changed
+	s.Gone = 0
 	return s
 }
 
@@ -131,7 +137,8 @@ func (a *arrivals) forget(present map[uint64]bool, l listing) {
 			continue
 		case s.Gone == 0 && l.complete:
 			s.Gone = l.began.UnixNano()
-			a.files[name], a.unsaved = s, true
+			a.files[name] = s
+			a.unsaved = true
 		case s.Gone != 0 && l.began.Sub(time.Unix(0, s.Gone)) > goneKept:
 			delete(a.files, name)
 			continue
@@ -139,18 +146,21 @@ func (a *arrivals) forget(present map[uint64]bool, l listing) {
 		absent = append(absent, s)
 	}
 	if surplus := len(absent) - MaxFiles; surplus > 0 {
-		slices.SortFunc(absent, func(a, b sighting) int { return cmp.Compare(cmp.Or(a.Gone, a.Arrived), cmp.Or(b.Gone, b.Arrived)) })
+		slices.SortFunc(absent, func(a, b sighting) int {
+			return cmp.Compare(cmp.Or(a.Gone, a.Arrived), cmp.Or(b.Gone, b.Arrived))
+		})
 		for _, s := range absent[:surplus] {
 			delete(a.files, s.Name)
 		}
 	}
 }
 
-// load reads what was saved. A pattern that is new gets the sightings of the folder's other patterns as its kin, so that
-// an edit forgets nothing. It also removes what has not been used for long.
+// load reads what was saved. A pattern that is new gets the sightings of the folder's other patterns as its kin, so
+// that an edit forgets nothing. It also removes what has not been used for long.
 func (a *arrivals) load() (kin map[uint64]sighting) {
 	a.last, a.files = readArrivals(a.path)
-	a.saved, kin = a.last.Began, map[uint64]sighting{}
+	a.saved = a.last.Began
+	kin = map[uint64]sighting{}
 	dir, own := filepath.Split(a.path)
 	entries, _ := os.ReadDir(dir) // at first it does not exist
 	for _, entry := range entries {
@@ -171,7 +181,8 @@ func (a *arrivals) load() (kin map[uint64]sighting) {
 	return kin
 }
 
-// readArrivals returns nothing for a file that is missing or damaged: the stamps of the files then stand in, as at the first scan.
+// readArrivals returns nothing for a file that is missing or damaged: the stamps of the files then stand in, as at the
+// first scan.
 func readArrivals(path string) (last lastScan, files map[uint64]sighting) {
 	files = map[uint64]sighting{}
 	data, _ := os.ReadFile(path)
@@ -207,6 +218,7 @@ func (a *arrivals) save() error {
 		_ = os.Remove(f.Name()) // or load does
 		return err
 	}
-	a.saved, a.unsaved = a.last.Began, false
+	a.saved = a.last.Began
+	a.unsaved = false
 	return nil
 }

@@ -57,7 +57,8 @@ func (w *folderWorld) want(what string, f actors.File, arrived, returned bool) {
 
 func TestChownIsNoArrival(t *testing.T) {
 	w := newFolderWorld(t)
-	if w.chown(); birthOf(w.file) != 0 {
+	w.chown()
+	if birthOf(w.file) != 0 {
 		w.want("before the first scan", w.scan("/in/*.csv"), false, false)
 	} else {
 		w.scan("/in/*.csv")
@@ -99,7 +100,8 @@ func TestTheSameFileCanArriveAgain(t *testing.T) {
 		after := w.scan("/in/*")
 		w.later()
 		w.chown()
-		if w.want(what, after, true, true); after.Returned.Equal(before.Returned) || !w.scan("/in/*").Returned.Equal(after.Returned) {
+		w.want(what, after, true, true)
+		if after.Returned.Equal(before.Returned) || !w.scan("/in/*").Returned.Equal(after.Returned) {
 			t.Errorf("%s: each return needs one stamp of its own: %+v, then %+v", what, before, after)
 		}
 	}
@@ -107,16 +109,22 @@ func TestTheSameFileCanArriveAgain(t *testing.T) {
 
 func TestADriveThatIsMountedBringsNoArrivals(t *testing.T) {
 	a, now := &arrivals{path: filepath.Join(t.TempDir(), "a.b")}, time.Now()
-	old := foundFile{File: actors.File{Path: "/mnt/a", Changed: time.Unix(1e9, 0)}, device: 2, placed: time.Unix(1e9, 0)}
+	old := foundFile{
+		File:   actors.File{Path: "/mnt/a", Changed: time.Unix(1e9, 0)},
+		device: 2,
+		placed: time.Unix(1e9, 0),
+	}
 	for range 2 {
 		must(a.note(listing{began: now, complete: true, device: 1}))
 		old.inode++
-		if got := must(a.note(listing{began: now, complete: true, device: 2, files: []foundFile{old}}))[0]; !got.Arrived.Equal(old.placed) || !got.Returned.IsZero() {
+		got := must(a.note(listing{began: now, complete: true, device: 2, files: []foundFile{old}}))[0]
+		if !got.Arrived.Equal(old.placed) || !got.Returned.IsZero() {
 			t.Errorf("got %+v", got)
 		}
 	}
 	must(a.note(listing{began: now, complete: true}))
-	if must(a.note(listing{began: now.Add(goneKept + time.Second), complete: true})); len(a.files) > 0 {
+	must(a.note(listing{began: now.Add(goneKept + time.Second), complete: true}))
+	if len(a.files) > 0 {
 		t.Errorf("still remembered: %v", a.files)
 	}
 	must(0, os.WriteFile(a.path, make([]byte, 200), 0o600))

@@ -71,7 +71,8 @@ func (s *Sources) Scan(ref uint64, pattern string, as *orrerypb.Confinement) {
 			answer.Err = err.Error()
 		}
 		if len(files) > 0 && slices.Equal(scans.last, files) { // keeps them out of the recording
-			answer.Files, answer.Unchanged = nil, true
+			answer.Files = nil
+			answer.Unchanged = true
 		}
 		scans.last = files
 		s.cfg.Deliver(answer)
@@ -119,7 +120,9 @@ func scan(pattern string) (l listing, problem error) {
 	}
 	paths, problem := filepath.Glob(pattern)
 	if len(paths) > MaxFiles {
-		paths, problem = paths[:MaxFiles], fmt.Errorf("%d files match, and only the first %d are watched; remove those that are done", len(paths), MaxFiles)
+		problem = fmt.Errorf("%d files match, and only the first %d are watched; remove those that are done",
+			len(paths), MaxFiles)
+		paths = paths[:MaxFiles]
 	}
 	l.complete = problem == nil
 	for _, path := range paths {
@@ -129,7 +132,8 @@ func scan(pattern string) (l listing, problem error) {
 		switch file, regular, err := stat(path); {
 		case errors.Is(err, fs.ErrNotExist): // it was just removed
 		case err != nil:
-			problem, l.complete = cmp.Or(problem, err), false
+			problem = cmp.Or(problem, err)
+			l.complete = false
 		case regular && !utf8.ValidString(path):
 			problem = cmp.Or(problem, fmt.Errorf("the name %q is not UTF-8; rename the file", path))
 		case regular:
@@ -142,8 +146,8 @@ func scan(pattern string) (l listing, problem error) {
 // folders has those that one scan has looked at, by path.
 type folders map[string]foundFile
 
-// of describes a folder, or the nearest one above it that exists. placed is when it, or one above it, was moved there, if
-// that still shows: a move stamps it and its new parent at once.
+// of describes a folder, or the nearest one above it that exists. placed is when it, or one above it, was moved there,
+// if that still shows: a move stamps it and its new parent at once.
 func (all folders) of(path string) foundFile {
 	if known, ok := all[path]; ok {
 		return known
@@ -151,9 +155,11 @@ func (all folders) of(path string) foundFile {
 	folder, _, err := stat(path)
 	if up := filepath.Dir(path); up != path {
 		parent := all.of(up)
-		if folder.placed = parent.placed; err != nil {
+		folder.placed = parent.placed
+		if err != nil {
 			folder = parent
-		} else if folder.Changed.After(folder.Modified.Add(clockTick)) && folder.Changed.Equal(parent.Modified.Add(clockTick)) {
+		} else if folder.Changed.After(folder.Modified.Add(clockTick)) &&
+			folder.Changed.Equal(parent.Modified.Add(clockTick)) {
 			folder.placed = latest(folder.placed, folder.Changed)
 		}
 	}
@@ -165,8 +171,10 @@ func (all folders) of(path string) foundFile {
 // created, written or renamed there, as after chown.
 func (all folders) place(f foundFile) foundFile {
 	folder := all.of(filepath.Dir(f.Path))
-	f.device, f.placed = folder.device, f.Changed
-	if touched := latest(time.Unix(0, f.born), f.Modified, folder.Modified).Add(clockTick); f.born != 0 && touched.Before(f.placed) {
+	f.device = folder.device
+	f.placed = f.Changed
+	touched := latest(time.Unix(0, f.born), f.Modified, folder.Modified).Add(clockTick)
+	if f.born != 0 && touched.Before(f.placed) {
 		f.placed = touched
 	}
 	f.placed = latest(f.placed, folder.placed)

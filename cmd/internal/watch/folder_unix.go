@@ -24,7 +24,14 @@ func stat(path string) (file foundFile, regular bool, err error) {
 	if err != nil {
 		return file, false, &fs.PathError{Op: "stat", Path: path, Err: err}
 	}
-	file.inode, file.device, file.born = uint64(s.Ino), uint64(s.Dev), birthOf(path)
-	file.File = actors.File{Path: path, Size: s.Size, Modified: time.Unix(s.Mtim.Unix()).UTC(), Changed: time.Unix(s.Ctim.Unix()).Add(clockTick).UTC()}
+	file.inode = uint64(s.Ino)
+	file.device = uint64(s.Dev)
+	file.born = birthOf(path)
+	file.File = actors.File{
+		Path:     path,
+		Size:     s.Size,
+		Modified: time.Unix(s.Mtim.Unix()).UTC(),
+		Changed:  time.Unix(s.Ctim.Unix()).Add(clockTick).UTC(),
+	}
 	return file, s.Mode&unix.S_IFMT == unix.S_IFREG, nil
 }

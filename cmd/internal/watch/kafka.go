@@ -32,7 +32,8 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 	}
 	defer func() {
 		time.AfterFunc(time.Second, end) // to commit and to leave the group
-		// Close commits nothing if a heartbeat has just failed. If this fails too, the records come again, with their keys.
+		// Close commits nothing if a heartbeat has just failed. If this fails too, the records come again,
+		// with their keys.
 		_ = client.CommitMarkedOffsets(life)
 		client.Close()
 	}()
@@ -46,7 +47,8 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 		cancel()
 		for _, r := range fetches.Records() {
 			if err := s.book(ctx, message{
-				id:     fmt.Sprintf("%s:%d:%d:%d", r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()), // a topic that is created again counts from 0
+				// A topic that is created again counts from 0.
+				id:     fmt.Sprintf("%s:%d:%d:%d", r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()),
 				source: fmt.Sprintf("offset %d of %s, partition %d", r.Offset, r.Topic, r.Partition),
 				body:   r.Value,
 			}, check); err != nil {
@@ -54,7 +56,8 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 			}
 			client.MarkCommitRecords(r)
 		}
-		if err = fetches.Err(); errors.Is(err, context.DeadlineExceeded) || err == nil && time.Since(health.checked) > checkEvery {
+		err = fetches.Err()
+		if errors.Is(err, context.DeadlineExceeded) || (err == nil && time.Since(health.checked) > checkEvery) {
 			err = check()
 		}
 	}
@@ -65,10 +68,17 @@ func kafkaOptions(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
 	topic := o.Text("topic")
 	var secure *tls.Config
 	options := []kgo.Opt{
-		kgo.ClientID("orrery"), kgo.SeedBrokers(o.Servers("brokerAddress")...), kgo.RequestRetries(2),
-		kgo.ConsumeTopics(topic), kgo.ConsumerGroup(s.group(topic)), kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(start(s.trigger.GetSinceNs()).UnixMilli())),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxBytes(1 << 20), // it books one at a time
-		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(time.Second), kgo.SessionTimeout(3 * checkEvery),
+		kgo.ClientID("orrery"),
+		kgo.SeedBrokers(o.Servers("brokerAddress")...),
+		kgo.RequestRetries(2),
+		kgo.ConsumeTopics(topic),
+		kgo.ConsumerGroup(s.group(topic)),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(start(s.trigger.GetSinceNs()).UnixMilli())),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.FetchMaxBytes(1 << 20), // it books one at a time
+		kgo.AutoCommitMarks(),
+		kgo.AutoCommitInterval(time.Second),
+		kgo.SessionTimeout(3 * checkEvery),
 		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 			defer cancel()
@@ -81,7 +91,8 @@ func kafkaOptions(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
 			return tls.Client(conn, config), nil
 		}),
 	}
-	switch login := (scram.Auth{User: o.Text("saslUsername"), Pass: o.Text("saslPassword")}); o.Word("saslMechanism") {
+	login := scram.Auth{User: o.Text("saslUsername"), Pass: o.Text("saslPassword")}
+	switch o.Word("saslMechanism") {
 	case "sha256":
 		options = append(options, kgo.SASL(login.AsSha256Mechanism()))
 	case "sha512":

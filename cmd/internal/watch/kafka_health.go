@@ -32,7 +32,9 @@ func (h *kafkaHealth) check(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	defer func() { h.checked = time.Now() }()
-	answer, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &h.topic}}}).RequestWith(ctx, client)
+	answer, err := (&kmsg.MetadataRequest{
+		Topics: []kmsg.MetadataRequestTopic{{Topic: &h.topic}},
+	}).RequestWith(ctx, client)
 	if err != nil || len(answer.Topics) == 0 {
 		return err
 	}
@@ -54,15 +56,17 @@ func (h *kafkaHealth) check(ctx context.Context, client *kgo.Client) error {
 	return nil
 }
 
-// checkGroup returns an error unless this listener is in its group, and that has shared out the partitions. One listener
-// may well have none of them.
+// checkGroup returns an error unless this listener is in its group, and that has shared out the partitions. One
+// listener may well have none of them.
 func (h *kafkaHealth) checkGroup(ctx context.Context, client *kgo.Client) error {
 	group := h.group(h.topic)
 	answer, err := (&kmsg.DescribeGroupsRequest{Groups: []string{group}}).RequestWith(ctx, client)
 	if err == nil && len(answer.Groups) > 0 {
 		g := answer.Groups[0]
 		self, _ := client.GroupMetadata()
-		joined := slices.ContainsFunc(g.Members, func(m kmsg.DescribeGroupsResponseGroupMember) bool { return m.MemberID == self })
+		joined := slices.ContainsFunc(g.Members, func(m kmsg.DescribeGroupsResponseGroupMember) bool {
+			return m.MemberID == self
+		})
 		switch err = kerr.ErrorForCode(g.ErrorCode); {
 		case err != nil:
 		case !joined:
@@ -77,9 +81,11 @@ func (h *kafkaHealth) checkGroup(ctx context.Context, client *kgo.Client) error 
 	return nil
 }
 
-// checkLeaders returns an error unless the leader of each partition answers. It has an address of its own, which the broker
-// advertises.
-func (h *kafkaHealth) checkLeaders(ctx context.Context, client *kgo.Client, partitions []kmsg.MetadataResponseTopicPartition) error {
+// checkLeaders returns an error unless the leader of each partition answers. It has an address of its own, which the
+// broker advertises.
+func (h *kafkaHealth) checkLeaders(
+	ctx context.Context, client *kgo.Client, partitions []kmsg.MetadataResponseTopicPartition,
+) error {
 	answered := map[int32]bool{}
 	for _, p := range partitions {
 		if p.Leader < 0 {

@@ -24,7 +24,10 @@ func TestAListenerWithoutPartitionsSaysSo(t *testing.T) {
 		return nil, nil, false
 	})
 	m.cfg.stallsAfter = checkEvery / 2
-	trigger := m.trigger(orrery.ExecutorKafka, map[string]string{"brokerAddress": cluster.ListenAddrs()[0], "topic": "orders"})
+	trigger := m.trigger(orrery.ExecutorKafka, map[string]string{
+		"brokerAddress": cluster.ListenAddrs()[0],
+		"topic":         "orders",
+	})
 	await := func(what string, is func(answer any) bool) {
 		eventually(t, what, func() bool {
 			answer := m.next()

@@ -30,7 +30,13 @@ func listenToNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) 
 	if err != nil {
 		return err
 	}
-	l := &natsListener{subscription: s, js: js, subject: o.Text("subject"), reading: map[string]bool{}, turn: make(chan struct{}, 1)}
+	l := &natsListener{
+		subscription: s,
+		js:           js,
+		subject:      o.Text("subject"),
+		reading:      map[string]bool{},
+		turn:         make(chan struct{}, 1),
+	}
 	l.unmarked = map[string]jetstream.ConsumerConfig{}
 	l.turn <- struct{}{}
 	defer l.readers.Wait()
@@ -63,8 +69,8 @@ type natsListener struct {
 	unmarked map[string]jetstream.ConsumerConfig // by stream: the consumers without natsReadsAll
 }
 
-// readNewStreams begins to read the streams that have the subject and are not read yet. One that cannot be read does not
-// stop the others.
+// readNewStreams begins to read the streams that have the subject and are not read yet. One that cannot be read does
+// not stop the others.
 func (l *natsListener) readNewStreams(ctx context.Context) error {
 	names, err := natsStreams(ctx, l.js, l.subject)
 	if err != nil {
@@ -82,7 +88,8 @@ func (l *natsListener) readNewStreams(ctx context.Context) error {
 		if err == nil {
 			consumer, err = l.consumer(ctx, stream, notBefore())
 		}
-		if problem = cmp.Or(problem, err); err == nil {
+		problem = cmp.Or(problem, err)
+		if err == nil {
 			l.reading[name] = true
 			if config := consumer.CachedInfo().Config; config.Description == "" {
 				l.unmarked[name] = config
@@ -103,7 +110,8 @@ func (l *natsListener) readNewStreams(ctx context.Context) error {
 	return nil
 }
 
-// read books the messages of one stream. Those of a work queue run however old they are: no other consumer would get them.
+// read books the messages of one stream. Those of a work queue run however old they are: no other consumer
+// would get them.
 func (l *natsListener) read(ctx context.Context, consumer jetstream.Consumer, workQueue bool) error {
 	var filteredUntil time.Time // older messages are only there because the consumer began early, for a former subject
 	if !workQueue && l.trigger.GetFormer() != nil {
@@ -136,7 +144,8 @@ func (l *natsListener) take(ctx context.Context, m jetstream.Msg, filteredUntil 
 	}
 	if err = await(ctx, l.turn, m.InProgress); err == nil {
 		err = l.book(ctx, message{
-			id:     fmt.Sprintf("%s:%d:%d", stored.Stream, stored.Sequence.Stream, stored.Timestamp.UnixNano()), // a stream that is created again counts from 1
+			// A stream that is created again counts from 1.
+			id:     fmt.Sprintf("%s:%d:%d", stored.Stream, stored.Sequence.Stream, stored.Timestamp.UnixNano()),
 			source: fmt.Sprintf("message %d of %s", stored.Sequence.Stream, m.Subject()),
 			body:   m.Data(),
 		}, m.InProgress)
@@ -152,8 +161,14 @@ func (l *natsListener) take(ctx context.Context, m jetstream.Msg, filteredUntil 
 func connectNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) (*nats.Conn, error) {
 	d := &natsDialer{ctx: ctx, s: s}
 	options := []nats.Option{
-		nats.Name("orrery"), nats.NoReconnect(), nats.IgnoreDiscoveredServers(), nats.SkipHostLookup(), nats.Timeout(brokerTimeout), nats.SetCustomDialer(d),
-		nats.UserInfo(o.Text("userName"), o.Text("password")), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), // the default prints
+		nats.Name("orrery"),
+		nats.NoReconnect(),
+		nats.IgnoreDiscoveredServers(),
+		nats.SkipHostLookup(),
+		nats.Timeout(brokerTimeout),
+		nats.SetCustomDialer(d),
+		nats.UserInfo(o.Text("userName"), o.Text("password")),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), // the default prints
 	}
 	servers, files := o.Servers("url"), s.readTLS(o, "tlsNoVerifyPeer")
 	if o.Err() != nil {

@@ -25,8 +25,8 @@ const (
 	// formerJobsTried is how many jobs back the owner of a consumer is searched. That takes under a second.
 	formerJobsTried = 1_000_000
 
-	// natsReadsAll is the description of a consumer whose job reads all streams of its subject. Those of release 1.0.0, which
-	// read only one, have none, nor have those of 1.1.0.
+	// natsReadsAll is the description of a consumer whose job reads all streams of its subject. Those of release 1.0.0,
+	// which read only one, have none, nor have those of 1.1.0.
 	natsReadsAll = "Orrery reads this subject in all streams"
 )
 
@@ -52,8 +52,8 @@ func isWorkQueue(stream jetstream.Stream) bool {
 	return stream.CachedInfo().Config.Retention == jetstream.WorkQueuePolicy
 }
 
-// readSince returns the time before which the job's streams without a consumer were not read, and stay unread: that of the
-// upgrade, if the job has a consumer that may be of release 1.0.0. Otherwise it is zero.
+// readSince returns the time before which the job's streams without a consumer were not read, and stay unread: that of
+// the upgrade, if the job has a consumer that may be of release 1.0.0. Otherwise it is zero.
 func (l *natsListener) readSince(ctx context.Context, streams []string) time.Time {
 	subjects := []string{l.subject}
 	for _, f := range l.trigger.GetFormer() {
@@ -61,7 +61,8 @@ func (l *natsListener) readSince(ctx context.Context, streams []string) time.Tim
 	}
 	for _, subject := range subjects {
 		for _, stream := range streams {
-			if c, err := l.js.Consumer(ctx, stream, l.group(subject)); err == nil && c.CachedInfo().Config.Description == "" {
+			c, err := l.js.Consumer(ctx, stream, l.group(subject))
+			if err == nil && c.CachedInfo().Config.Description == "" {
 				return l.Upgraded
 			}
 		}
@@ -69,7 +70,8 @@ func (l *natsListener) readSince(ctx context.Context, streams []string) time.Tim
 	return time.Time{}
 }
 
-// markReadsAll records in the consumers that each stream has one. A member that joins later then skips nothing of a new stream.
+// markReadsAll records in the consumers that each stream has one. A member that joins later then skips nothing of
+// a new stream.
 func (l *natsListener) markReadsAll(ctx context.Context) {
 	for stream, c := range l.unmarked {
 		c.Description = natsReadsAll
@@ -78,30 +80,38 @@ func (l *natsListener) markReadsAll(ctx context.Context) {
 	clear(l.unmarked)
 }
 
-// consumer finds or creates the job's consumer. A new one skips what is older than notBefore, except in a work queue. The
-// server deletes one that is left unused.
-func (l *natsListener) consumer(ctx context.Context, stream jetstream.Stream, notBefore time.Time) (jetstream.Consumer, error) {
+// consumer finds or creates the job's consumer. A new one skips what is older than notBefore, except in a work queue.
+// The server deletes one that is left unused.
+func (l *natsListener) consumer(
+	ctx context.Context, stream jetstream.Stream, notBefore time.Time,
+) (jetstream.Consumer, error) {
 	config := jetstream.ConsumerConfig{
-		Durable: l.group(l.subject), FilterSubject: l.subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: 3 * checkEvery, InactiveThreshold: orrery.BookingKept,
-		Description: natsReadsAll,
+		Durable:           l.group(l.subject),
+		FilterSubject:     l.subject,
+		AckPolicy:         jetstream.AckExplicitPolicy,
+		AckWait:           3 * checkEvery,
+		InactiveThreshold: orrery.BookingKept,
+		Description:       natsReadsAll,
 	}
 	if consumer, err := stream.Consumer(ctx, config.Durable); !errors.Is(err, jetstream.ErrConsumerNotFound) {
 		return consumer, err
 	}
 	if !isWorkQueue(stream) {
-		config.DeliverPolicy, config.OptStartTime = jetstream.DeliverByStartTimePolicy, new(l.startIn(ctx, stream, notBefore).UTC())
+		config.OptStartTime = new(l.startIn(ctx, stream, notBefore).UTC())
+		config.DeliverPolicy = jetstream.DeliverByStartTimePolicy
 	} else if err := l.removeFormerConsumers(ctx, stream); err != nil {
 		return nil, err
 	}
 	consumer, err := stream.CreateConsumer(ctx, config)
 	if refusal := (*jetstream.APIError)(nil); errors.As(err, &refusal) && refusal.ErrorCode == natsSubjectTaken {
-		return nil, fmt.Errorf("%s is a work queue, and another consumer has this subject; see nats consumer ls", stream.CachedInfo().Config.Name)
+		return nil, fmt.Errorf("%s is a work queue, and another consumer has this subject; see nats consumer ls",
+			stream.CachedInfo().Config.Name)
 	}
 	return consumer, err
 }
 
-// startIn returns where a new consumer begins: where those of the former subjects have stopped. If that is not known, it
-// begins where they did, and the keys of the bookings keep messages from running again.
+// startIn returns where a new consumer begins: where those of the former subjects have stopped. If that is not known,
+// it begins where they did, and the keys of the bookings keep messages from running again.
 func (l *natsListener) startIn(ctx context.Context, stream jetstream.Stream, notBefore time.Time) time.Time {
 	first := latest(start(l.trigger.GetSinceNs()), notBefore)
 	for _, f := range l.trigger.GetFormer() {
@@ -129,8 +139,8 @@ func stoppedAt(ctx context.Context, stream jetstream.Stream, c *jetstream.Consum
 	return at
 }
 
-// removeFormerConsumers frees a work queue of the idle consumers that block the subject, if this cluster made them for a
-// deleted job with the same name, or for a subject that was edited. The queue keeps their messages.
+// removeFormerConsumers frees a work queue of the idle consumers that block the subject, if this cluster made them for
+// a deleted job with the same name, or for a subject that was edited. The queue keeps their messages.
 func (l *natsListener) removeFormerConsumers(ctx context.Context, queue jetstream.Stream) error {
 	var former []string
 	list := queue.ListConsumers(ctx)
@@ -152,8 +162,8 @@ func natsTrigger(subject string) orrery.Trigger {
 	return orrery.Trigger{Kind: orrery.ExecutorNATS, Options: map[string]string{"subject": subject}}
 }
 
-// isFormer reports whether a consumer has a name that this cluster would give it for this job, or for an earlier one with
-// the same name. Nothing else tells whose it is, and jobs are numbered in the order of their creation.
+// isFormer reports whether a consumer has a name that this cluster would give it for this job, or for an earlier one
+// with the same name. Nothing else tells whose it is, and jobs are numbered in the order of their creation.
 func (l *natsListener) isFormer(c *jetstream.ConsumerInfo) bool {
 	identity, sameName := strings.CutPrefix(c.Name, l.groupPrefix())
 	if !sameName || c.Name == l.group(l.subject) {

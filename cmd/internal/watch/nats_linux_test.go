@@ -31,7 +31,11 @@ func newNATSWorld(t *testing.T) natsWorld {
 }
 
 func (w natsWorld) stream(name, subject string, retention jetstream.RetentionPolicy) jetstream.Stream {
-	return must(w.js.CreateStream(w.t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{subject}, Retention: retention}))
+	return must(w.js.CreateStream(w.t.Context(), jetstream.StreamConfig{
+		Name:      name,
+		Subjects:  []string{subject},
+		Retention: retention,
+	}))
 }
 
 func (w natsWorld) send(subject string, n int) {
@@ -42,7 +46,8 @@ func (w natsWorld) job(name string, uid uint64, subject string) *orrerypb.Watche
 	options := maps.Clone(w.broker.options)
 	options["subject"] = subject
 	trigger := w.trigger(w.broker.kind, options)
-	trigger.Job, trigger.Uid = name, uid
+	trigger.Job = name
+	trigger.Uid = uid
 	return trigger
 }
 
@@ -75,7 +80,8 @@ func TestAllStreamsOfASubjectAreRead(t *testing.T) {
 		w.send(subject, n)
 	}
 	w.listen(trigger)
-	if got, _ := w.next().(actors.ListenStalled); !strings.Contains(got.Err, "c is a work queue, and another consumer has this subject") {
+	got, _ := w.next().(actors.ListenStalled)
+	if !strings.Contains(got.Err, "c is a work queue, and another consumer has this subject") {
 		t.Errorf("a stream that cannot be read: got %+v", got)
 	}
 	if got := w.take(trigger, 4); !slices.Equal(slices.Sorted(slices.Values(got)), []string{"0", "1", "2", "3"}) {
@@ -100,14 +106,16 @@ func TestAWorkQueueIsOnlyFreedOfTheJobsOwnConsumers(t *testing.T) {
 		w.listeners.Wait()
 		w.cluster = other.cluster
 		w.listen(w.job(other.job, 2, "ev.a"))
-		if got, _ := w.next().(actors.ListenEnded); !strings.Contains(got.Err, "a is a work queue, and another consumer has this subject") {
+		got, _ := w.next().(actors.ListenEnded)
+		if !strings.Contains(got.Err, "a is a work queue, and another consumer has this subject") {
 			t.Fatalf("%v: got %+v", other, got)
 		}
 	}
 	w.cluster = "c"
 	w.send("ev.a", 1)
 	recreated := w.job("load", 3, "ev.*")
-	if w.listen(recreated); w.take(recreated, 1)[0] != "1" {
+	w.listen(recreated)
+	if w.take(recreated, 1)[0] != "1" {
 		t.Error("a job that is created again gets another message")
 	}
 }
@@ -122,9 +130,12 @@ func TestAWiderSubjectContinuesWhereTheFormerStopped(t *testing.T) {
 	w.listen(narrow)
 	w.take(narrow, 2)
 	w.message(narrow) // it is not booked
-	eventually(t, "the acknowledgements", func() bool { return (<-stream.ListConsumers(t.Context()).Info()).AckFloor.Stream >= 2 })
+	eventually(t, "the acknowledgements", func() bool {
+		return (<-stream.ListConsumers(t.Context()).Info()).AckFloor.Stream >= 2
+	})
 	wide := w.job("load", 1, "ev.*")
-	wide.SinceNs, wide.Former = time.Now().UnixNano(), []*orrerypb.FormerTrigger{{Trigger: narrow.Trigger, SinceNs: narrow.SinceNs}}
+	wide.Former = []*orrerypb.FormerTrigger{{Trigger: narrow.Trigger, SinceNs: narrow.SinceNs}}
+	wide.SinceNs = time.Now().UnixNano()
 	w.send("ev.b", 4)
 	w.listen(wide)
 	got := w.take(wide, 2)
@@ -142,8 +153,11 @@ func TestAStreamThatWasIgnoredIsReadFromTheUpgrade(t *testing.T) {
 	first := w.stream("a", "ev.a", jetstream.LimitsPolicy)
 	w.stream("b", "ev.b", jetstream.LimitsPolicy)
 	must(first.CreateConsumer(t.Context(), jetstream.ConsumerConfig{ // as release 1.0.0 did
-		Durable: (&subscription{Config: w.cfg, trigger: trigger}).group("ev.*"), FilterSubject: "ev.*", AckPolicy: jetstream.AckExplicitPolicy,
-		DeliverPolicy: jetstream.DeliverByStartTimePolicy, OptStartTime: new(time.Unix(0, trigger.SinceNs).UTC()),
+		Durable:       (&subscription{Config: w.cfg, trigger: trigger}).group("ev.*"),
+		FilterSubject: "ev.*",
+		AckPolicy:     jetstream.AckExplicitPolicy,
+		DeliverPolicy: jetstream.DeliverByStartTimePolicy,
+		OptStartTime:  new(time.Unix(0, trigger.SinceNs).UTC()),
 	}))
 	takeAll := func(trigger *orrerypb.WatchedTrigger, want ...string) {
 		t.Helper()
@@ -154,7 +168,8 @@ func TestAStreamThatWasIgnoredIsReadFromTheUpgrade(t *testing.T) {
 		eventually(t, "the acknowledgements", func() bool {
 			for s := range w.js.ListStreams(t.Context()).Info() {
 				for c := range must(w.js.Stream(t.Context(), s.Config.Name)).ListConsumers(t.Context()).Info() {
-					if c.Config.FilterSubject == trigger.Trigger.Options["subject"] && c.NumPending+uint64(c.NumAckPending) > 0 {
+					if c.Config.FilterSubject == trigger.Trigger.Options["subject"] &&
+						c.NumPending+uint64(c.NumAckPending) > 0 {
 						return false
 					}
 				}

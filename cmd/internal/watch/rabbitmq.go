@@ -27,7 +27,8 @@ func listenToRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValu
 	return listenOnOwnConnection(ctx, s, o)
 }
 
-// listenOnOwnConnection consumes a queue until the subscription ends. The server then takes back what is not acknowledged.
+// listenOnOwnConnection consumes a queue until the subscription ends. The server then takes back what
+// is not acknowledged.
 func listenOnOwnConnection(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
 	conn, err := connectRabbitMQ(ctx, s, o)
 	if err != nil {
@@ -60,7 +61,8 @@ func consume(conn *amqp.Connection, queue string) (*rabbitConsumer, error) {
 	if err := channel.Qos(1, 0, false); err != nil {
 		return nil, err
 	}
-	if c.deliveries, err = channel.Consume(queue, "", false, false, false, false, nil); err != nil {
+	c.deliveries, err = channel.Consume(queue, "", false, false, false, false, nil)
+	if err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -97,8 +99,8 @@ func (c *rabbitConsumer) serve(ctx context.Context, s *subscription) error {
 	}
 }
 
-// giveBack returns the message that is held or waits, if there is one, to its place in the queue. That restarts the server's
-// consumer_timeout. After an error the consumer has ended.
+// giveBack returns the message that is held or waits, if there is one, to its place in the queue. That restarts the
+// server's consumer_timeout. After an error the consumer has ended.
 func (c *rabbitConsumer) giveBack() error {
 	if c.held == nil {
 		select {
@@ -116,7 +118,8 @@ func (c *rabbitConsumer) giveBack() error {
 	return err
 }
 
-// fromRabbitMQ names a message by its id and content. The id is the publisher's, and some use one for all events of an order.
+// fromRabbitMQ names a message by its id and content. The id is the publisher's, and some use one for all events
+// of an order.
 func fromRabbitMQ(queue string, d amqp.Delivery) message {
 	_, counted := d.Headers["x-delivery-count"] // by a quorum queue
 	counted = counted && d.Redelivered
@@ -124,7 +127,12 @@ func fromRabbitMQ(queue string, d amqp.Delivery) message {
 		return message{id: queue + ":" + rand.Text(), source: "a message of " + queue, body: d.Body, counted: counted}
 	}
 	content := sha256.Sum256(fmt.Appendf(nil, "%q %q %s", d.RoutingKey, d.Type, d.Body))
-	m := message{id: fmt.Sprintf("%s:%s:%.8x", queue, d.MessageId, content), source: "message " + d.MessageId + " of " + queue, body: d.Body, counted: counted}
+	m := message{
+		id:      fmt.Sprintf("%s:%s:%.8x", queue, d.MessageId, content),
+		source:  "message " + d.MessageId + " of " + queue,
+		body:    d.Body,
+		counted: counted,
+	}
 	if d.Redelivered {
 		m.formerID = queue + ":" + d.MessageId
 	}

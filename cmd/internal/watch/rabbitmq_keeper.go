@@ -22,14 +22,15 @@ const (
 	autoDeletePhrase = "inequivalent arg 'auto_delete'"
 )
 
-// keeperRetry is how long a keeper waits after it has failed to connect. A queue that has no consumer yet is not deleted.
+// keeperRetry is how long a keeper waits after it has failed to connect. A queue that has no consumer yet
+// is not deleted.
 const keeperRetry = 30 * time.Second
 
-// keeper keeps a consumer on an auto-delete queue for as long as the member has its trigger: RabbitMQ deletes such a queue
-// with its last consumer. Subscriptions borrow that consumer. On any other queue, it has none.
+// keeper keeps a consumer on an auto-delete queue for as long as the member has its trigger: RabbitMQ deletes such a
+// queue with its last consumer. Subscriptions borrow that consumer. On any other queue, it has none.
 //
-// A consumer cannot decline messages, so the keeper returns the one that it gets, every checkEvery. That costs the message
-// nothing: only classic queues can be auto-delete, and they count no returns.
+// A consumer cannot decline messages, so the keeper returns the one that it gets, every checkEvery. That costs the
+// message nothing: only classic queues can be auto-delete, and they count no returns.
 type keeper struct {
 	source *subscription   // for its connection; it delivers nothing
 	ctx    context.Context // of its connection
@@ -41,7 +42,8 @@ type keeper struct {
 	needless bool   // the queue is not auto-delete, as far as the user may know
 }
 
-// Keep keeps the auto-delete queues of these triggers, also without a subscription, and no others. Call it before Listen.
+// Keep keeps the auto-delete queues of these triggers, also without a subscription, and no others. Call
+// it before Listen.
 func (s *Sources) Keep(triggers []*orrerypb.WatchedTrigger) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,7 +59,8 @@ func (s *Sources) Keep(triggers []*orrerypb.WatchedTrigger) {
 			former = slices.Delete(former, i, i+1)
 		} else if indexOfKeeper(s.keepers, t) < 0 {
 			k := s.startKeeper(t)
-			s.keepers, added = append(s.keepers, k), append(added, k)
+			s.keepers = append(s.keepers, k)
+			added = append(added, k)
 		}
 	}
 	s.keeping.Go(func() {
@@ -81,7 +84,11 @@ func (s *Sources) keeperOf(t *orrerypb.WatchedTrigger) *keeper {
 // indexOfKeeper finds the keeper that connects for the same job, and in the same way.
 func indexOfKeeper(keepers []*keeper, t *orrerypb.WatchedTrigger) int {
 	connection := func(t *orrerypb.WatchedTrigger) *orrerypb.WatchedTrigger {
-		return &orrerypb.WatchedTrigger{Trigger: t.GetTrigger(), Secrets: t.GetSecrets(), Confinement: t.GetConfinement()}
+		return &orrerypb.WatchedTrigger{
+			Trigger:     t.GetTrigger(),
+			Secrets:     t.GetSecrets(),
+			Confinement: t.GetConfinement(),
+		}
 	}
 	return slices.IndexFunc(keepers, func(k *keeper) bool {
 		return k.source.trigger.GetUid() == t.GetUid() && proto.Equal(connection(k.source.trigger), connection(t))
@@ -90,12 +97,18 @@ func indexOfKeeper(keepers []*keeper, t *orrerypb.WatchedTrigger) int {
 
 func (s *Sources) startKeeper(t *orrerypb.WatchedTrigger) *keeper {
 	ctx, cancel := context.WithCancel(s.running)
-	k := &keeper{source: &subscription{Config: s.cfg, trigger: t, cancel: cancel}, ctx: ctx, tried: make(chan struct{}), turn: make(chan struct{}, 1)}
+	k := &keeper{
+		source: &subscription{Config: s.cfg, trigger: t, cancel: cancel},
+		ctx:    ctx,
+		tried:  make(chan struct{}),
+		turn:   make(chan struct{}, 1),
+	}
 	s.keeping.Go(k.run)
 	return k
 }
 
-// run tends the consumer until the keeper ends. It starts with the turn. Its failures are left to the subscription to report.
+// run tends the consumer until the keeper ends. It starts with the turn. Its failures are left to the
+// subscription to report.
 func (k *keeper) run() {
 	err := k.connect()
 	close(k.tried)
@@ -176,8 +189,9 @@ func (k *keeper) serve(ctx context.Context, s *subscription, o *orrery.OptionVal
 	return k.consumer.serve(ctx, s)
 }
 
-// isAutoDelete finds out whether a queue is auto-delete. AMQP has no such question, but the server refuses a declaration
-// that differs from the queue, and says how. The answer is false if the user lacks the permission to declare.
+// isAutoDelete finds out whether a queue is auto-delete. AMQP has no such question, but the server refuses a
+// declaration that differs from the queue, and says how. The answer is false if the user lacks the
+// permission to declare.
 func isAutoDelete(conn *amqp.Connection, queue string) (bool, error) {
 	refusal, err := declare(conn, func(c *amqp.Channel) (amqp.Queue, error) {
 		return c.QueueDeclarePassive(queue, false, false, false, false, nil)
@@ -190,7 +204,8 @@ func isAutoDelete(conn *amqp.Connection, queue string) (bool, error) {
 	}
 	for _, durable := range []bool{true, false} {
 		refusal, err = declare(conn, func(c *amqp.Channel) (amqp.Queue, error) {
-			invalid := amqp.Table{amqp.QueueMessageTTLArg: int32(-1)} // so that a queue that was just deleted is not created
+			// An invalid argument, so that a queue that was just deleted is not created.
+			invalid := amqp.Table{amqp.QueueMessageTTLArg: int32(-1)}
 			return c.QueueDeclare(queue, durable, false, false, false, invalid)
 		})
 		if !strings.Contains(refusal.Reason, notDurablePhrase) {
@@ -201,7 +216,9 @@ func isAutoDelete(conn *amqp.Connection, queue string) (bool, error) {
 }
 
 // declare makes a declaration on a new channel, as a refusal closes that. The refusal is zero if there is none.
-func declare(conn *amqp.Connection, declaration func(*amqp.Channel) (amqp.Queue, error)) (refusal amqp.Error, err error) {
+func declare(
+	conn *amqp.Connection, declaration func(*amqp.Channel) (amqp.Queue, error),
+) (refusal amqp.Error, err error) {
 	channel, err := conn.Channel()
 	if err != nil {
 		return refusal, err

@@ -37,8 +37,11 @@ func TestOnlyAnAutoDeleteQueueIsKept_long(t *testing.T) {
 		durable, autoDelete bool
 		args                amqp.Table
 	}{
-		"plain": {true, false, nil}, "transient": {false, false, nil}, "quorum": {true, false, amqp.Table{"x-queue-type": "quorum"}},
-		"auto": {true, true, nil}, "auto and transient": {false, true, amqp.Table{"x-max-length": int32(100)}},
+		"plain":              {true, false, nil},
+		"transient":          {false, false, nil},
+		"quorum":             {true, false, amqp.Table{"x-queue-type": "quorum"}},
+		"auto":               {true, true, nil},
+		"auto and transient": {false, true, amqp.Table{"x-max-length": int32(100)}},
 	} {
 		must(channel.QueueDeclare(queue, c.durable, c.autoDelete, false, false, c.args))
 		if got, err := isAutoDelete(conn, queue); got != c.autoDelete || err != nil {
@@ -77,7 +80,8 @@ func TestOnlyAnAutoDeleteQueueIsKept_long(t *testing.T) {
 	edited := on("auto", url+"?heartbeat=20")
 	m.Keep([]*orrerypb.WatchedTrigger{edited})
 	must(0, channel.Publish("", "auto", true, false, amqp.Publishing{Body: []byte(`{"n": 3}`)}))
-	if m.listen(edited); m.message(edited).Given.Values["n"] != "3" {
+	m.listen(edited)
+	if m.message(edited).Given.Values["n"] != "3" {
 		t.Error("an edit of the address loses the message")
 	}
 	m.Ack(m.ref)

@@ -20,7 +20,8 @@ func TestAFolderIsReadAsTheUserOfTheScope(t *testing.T) {
 	s := New(Config{Dir: t.TempDir(), RunAs: "nobody,daemon", Deliver: func(msg any) { answers <- msg }})
 	for ref, user := range []string{"nobody", "daemon", "bin"} {
 		s.Scan(uint64(ref), dir+"/*.csv", &orrerypb.Confinement{Scope: "shop", User: user})
-		if got := (<-answers).(actors.Scanned); (len(got.Files) == 1) != (user == "nobody") || (got.Err == "") != (user == "nobody") {
+		got := (<-answers).(actors.Scanned)
+		if (len(got.Files) == 1) != (user == "nobody") || (got.Err == "") != (user == "nobody") {
 			t.Errorf("%s: %+v", user, got)
 		}
 	}

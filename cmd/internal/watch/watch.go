@@ -67,7 +67,13 @@ type Sources struct {
 // New returns sources that watch nothing yet.
 func New(cfg Config) *Sources {
 	running, stop := context.WithCancel(context.Background())
-	return &Sources{cfg: cfg, running: running, stop: stop, subscriptions: map[uint64]*subscription{}, scans: map[uint64]*series{}}
+	return &Sources{
+		cfg:           cfg,
+		running:       running,
+		stop:          stop,
+		subscriptions: map[uint64]*subscription{},
+		scans:         map[uint64]*series{},
+	}
 }
 
 // broker runs a subscription until it fails or ctx ends. It never returns nil.
@@ -94,7 +100,8 @@ func (s *Sources) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
 	defer s.mu.Unlock()
 	s.subscriptions[ref], sub.keeper = sub, s.keeperOf(trigger)
 	s.listeners.Go(func() {
-		if err := sub.run(ctx); ctx.Err() == nil {
+		err := sub.run(ctx)
+		if ctx.Err() == nil {
 			s.cfg.Deliver(actors.ListenEnded{Ref: ref, Err: err.Error()})
 		}
 	})
@@ -143,9 +150,11 @@ func (s *subscription) run(ctx context.Context) error {
 	return errors.New(s.withoutSecrets(listen(ctx, s, o)))
 }
 
-// options returns the trigger's options with the values of their secrets, and sets RunAs and masks. Its errors have no secrets.
+// options returns the trigger's options with the values of their secrets, and sets RunAs and masks. Its errors
+// have no secrets.
 func (s *subscription) options() (_ *orrery.OptionValues, err error) {
-	if s.RunAs, err = wire.ToConfinement(s.trigger.GetConfinement()).RunAs(s.RunAs); err != nil {
+	s.RunAs, err = wire.ToConfinement(s.trigger.GetConfinement()).RunAs(s.RunAs)
+	if err != nil {
 		return nil, err
 	}
 	t := orrery.Trigger{Kind: s.trigger.GetTrigger().GetKind(), Options: s.trigger.GetTrigger().GetOptions()}
@@ -159,7 +168,8 @@ func (s *subscription) options() (_ *orrery.OptionValues, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if secrets[name] = value; value != "" {
+		secrets[name] = value
+		if value != "" {
 			masks = append(masks, value, orrery.Redacted)
 		}
 	}
@@ -219,8 +229,13 @@ func (s *subscription) book(ctx context.Context, m message, hold func() error) e
 		return err
 	}
 	s.Deliver(actors.MessageArrived{
-		Ref: s.ref, Key: keyOf(m.id), OtherKey: keyOf(m.formerID), Source: strings.ToValidUTF8(m.source, "?"), Given: given,
-		Counted: m.counted, Body: s.Vault.KeepBody(m.body, params, len(values)),
+		Ref:      s.ref,
+		Key:      keyOf(m.id),
+		OtherKey: keyOf(m.formerID),
+		Source:   strings.ToValidUTF8(m.source, "?"),
+		Given:    given,
+		Counted:  m.counted,
+		Body:     s.Vault.KeepBody(m.body, params, len(values)),
 	})
 	return await(ctx, s.acked, hold)
 }

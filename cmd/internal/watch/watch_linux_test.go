@@ -59,7 +59,13 @@ type member struct {
 
 func newMember(t *testing.T) *member {
 	m := &member{t: t, answers: make(chan any, 1000), cluster: "c"}
-	m.Sources = New(Config{Dir: t.TempDir(), Network: network.System(), Vault: vault.New(make([]byte, 32)), Cluster: func() string { return m.cluster }, Deliver: func(msg any) { m.answers <- msg }})
+	m.Sources = New(Config{
+		Dir:     t.TempDir(),
+		Network: network.System(),
+		Vault:   vault.New(make([]byte, 32)),
+		Cluster: func() string { return m.cluster },
+		Deliver: func(msg any) { m.answers <- msg },
+	})
 	t.Cleanup(m.Stop)
 	return m
 }
@@ -103,8 +109,14 @@ func (m *member) message(trigger *orrerypb.WatchedTrigger) (arrived actors.Messa
 
 func (m *member) trigger(kind string, options map[string]string) *orrerypb.WatchedTrigger {
 	return &orrerypb.WatchedTrigger{
-		Job: "load.é", Uid: 1, Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options}, SinceNs: time.Now().UnixNano(),
-		Params:  wire.FromParams(orrery.Params{"n": {Type: orrery.ParamNumber}, "pin": {Secret: true, Default: new("")}}),
+		Job:     "load.é",
+		Uid:     1,
+		Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options},
+		SinceNs: time.Now().UnixNano(),
+		Params: wire.FromParams(orrery.Params{
+			"n":   {Type: orrery.ParamNumber},
+			"pin": {Secret: true, Default: new("")},
+		}),
 		Secrets: map[string][]byte{"password": must(m.cfg.Vault.Seal("password", "hidden"))},
 	}
 }
@@ -118,7 +130,16 @@ type testBroker struct {
 }
 
 func natsBroker(t *testing.T) testBroker {
-	o := &natsserver.Options{Host: "127.0.0.1", Port: must(strconv.Atoi(networktest.Port(t))), NoSigs: true, NoLog: true, JetStream: true, StoreDir: t.TempDir(), Username: "bob", Password: "hidden"}
+	o := &natsserver.Options{
+		Host:      "127.0.0.1",
+		Port:      must(strconv.Atoi(networktest.Port(t))),
+		NoSigs:    true,
+		NoLog:     true,
+		JetStream: true,
+		StoreDir:  t.TempDir(),
+		Username:  "bob",
+		Password:  "hidden",
+	}
 	var server *natsserver.Server
 	start := func() {
 		server = must(natsserver.NewServer(o.Clone()))
@@ -129,39 +150,65 @@ func natsBroker(t *testing.T) testBroker {
 	start()
 	t.Cleanup(stop)
 	url := server.ClientURL()
-	return testBroker{orrery.ExecutorNATS, map[string]string{"url": url, "subject": "orders.*", "userName": "bob", "password": "secret://password"}, func(body string) {
-		conn := must(nats.Connect(url, nats.UserInfo("bob", "hidden")))
-		defer conn.Close()
-		js := must(jetstream.New(conn, jetstream.WithDefaultTimeout(within)))
-		must(js.CreateOrUpdateStream(t.Context(), jetstream.StreamConfig{Name: "shop", Subjects: []string{"orders.>"}}))
-		must(js.Publish(t.Context(), "orders.new", []byte(body)))
-	}, func() { stop(); start() }}
+	return testBroker{
+		orrery.ExecutorNATS,
+		map[string]string{"url": url, "subject": "orders.*", "userName": "bob", "password": "secret://password"},
+		func(body string) {
+			conn := must(nats.Connect(url, nats.UserInfo("bob", "hidden")))
+			defer conn.Close()
+			js := must(jetstream.New(conn, jetstream.WithDefaultTimeout(within)))
+			must(js.CreateOrUpdateStream(t.Context(), jetstream.StreamConfig{
+				Name:     "shop",
+				Subjects: []string{"orders.>"},
+			}))
+			must(js.Publish(t.Context(), "orders.new", []byte(body)))
+		},
+		func() { stop(); start() },
+	}
 }
 
 func kafkaBroker(t *testing.T) testBroker {
-	options := []kfake.Opt{kfake.Ports(must(strconv.Atoi(networktest.Port(t)))), kfake.DataDir(t.TempDir()), kfake.SeedTopics(1, "orders")}
+	options := []kfake.Opt{
+		kfake.Ports(must(strconv.Atoi(networktest.Port(t)))),
+		kfake.DataDir(t.TempDir()),
+		kfake.SeedTopics(1, "orders"),
+	}
 	cluster := must(kfake.NewCluster(options...))
 	t.Cleanup(func() { cluster.Close() })
 	at := cluster.ListenAddrs()[0]
-	return testBroker{orrery.ExecutorKafka, map[string]string{"brokerAddress": at, "topic": "orders"}, func(body string) {
-		client := must(kgo.NewClient(kgo.SeedBrokers(at)))
-		defer client.Close()
-		must(client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte(body)}).First())
-	}, func() { cluster.Close(); cluster = must(kfake.NewCluster(options...)) }}
+	return testBroker{
+		orrery.ExecutorKafka,
+		map[string]string{"brokerAddress": at, "topic": "orders"},
+		func(body string) {
+			client := must(kgo.NewClient(kgo.SeedBrokers(at)))
+			defer client.Close()
+			must(client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte(body)}).First())
+		},
+		func() { cluster.Close(); cluster = must(kfake.NewCluster(options...)) },
+	}
 }
 
 func rabbitMQBroker(t *testing.T) testBroker {
 	url, restart := rabbitmqtest.Start(t)
 	sent := 0
-	return testBroker{orrery.ExecutorRabbitMQ, map[string]string{"url": url, "queue.name": "orders"}, func(body string) {
-		conn := must(amqp.Dial(url))
-		defer conn.Close()
-		channel := must(conn.Channel())
-		must(channel.QueueDeclare("orders", true, false, false, false, nil))
-		must(0, channel.Confirm(false))
-		sent++
-		must(channel.PublishWithDeferredConfirm("", "orders", true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, MessageId: strconv.Itoa(sent), Body: []byte(body)})).Wait()
-	}, restart}
+	return testBroker{
+		orrery.ExecutorRabbitMQ,
+		map[string]string{"url": url, "queue.name": "orders"},
+		func(body string) {
+			conn := must(amqp.Dial(url))
+			defer conn.Close()
+			channel := must(conn.Channel())
+			must(channel.QueueDeclare("orders", true, false, false, false, nil))
+			must(0, channel.Confirm(false))
+			sent++
+			must(channel.PublishWithDeferredConfirm("", "orders", true, false, amqp.Publishing{
+				DeliveryMode: amqp.Persistent,
+				MessageId:    strconv.Itoa(sent),
+				Body:         []byte(body),
+			})).Wait()
+		},
+		restart,
+	}
 }
 
 func TestEachMessageHasOneKeyWhoeverDies(t *testing.T) {
@@ -195,7 +242,9 @@ func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
 		arrived := m.message(trigger)
 		n := arrived.Given.Values["n"]
 		known, again := keys[n]
-		if keys[n] = arrived.Key; n == "0" || again && known != arrived.Key || !again && booked[arrived.Key] || orrery.CheckBookingKey(arrived.Key) != nil {
+		keys[n] = arrived.Key
+		if n == "0" || (again && known != arrived.Key) ||
+			(!again && booked[arrived.Key]) || orrery.CheckBookingKey(arrived.Key) != nil {
 			t.Fatalf("message %s has the key %q; before: %q; booked: %v", n, arrived.Key, known, booked)
 		}
 		if n == "3" && !again {
@@ -219,14 +268,16 @@ func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
 	}
 	b.send(`{"n": 11, "pin": "1234"}`)
 	secret, _ := unbooked()
-	if pin, err := m.cfg.Vault.Open(orrery.SealedName("pin"), secret.Given.Sealed["pin"]); pin != "1234" || len(secret.Given.Values) != 1 {
+	pin, err := m.cfg.Vault.Open(orrery.SealedName("pin"), secret.Given.Sealed["pin"])
+	if pin != "1234" || len(secret.Given.Values) != 1 {
 		t.Errorf("a secret value: got %+v, %v", secret, err)
 	}
 	booked[secret.Key] = true
 	m.Ack(m.ref)
 	b.send("not JSON")
 	unfit, _ := unbooked()
-	if _, err := (orrery.Params{}).Resolve(unfit.Given, orrery.Given{}, nil); err == nil || !strings.Contains(err.Error(), "not JSON") {
+	if _, err := (orrery.Params{}).Resolve(unfit.Given, orrery.Given{}, nil); err == nil ||
+		!strings.Contains(err.Error(), "not JSON") {
 		t.Errorf("a message that does not fit: got %+v", unfit)
 	}
 	// A subscription that closes waits only a second for its broker, so its last acknowledgements may be lost.
@@ -247,7 +298,10 @@ func TestMessagesOfRabbitMQMayShareAnID_long(t *testing.T) {
 	b.send(`{"n": 0}`) // with the id 1
 	conn := must(amqp.Dial(b.options["url"]))
 	defer conn.Close()
-	must(0, must(conn.Channel()).Publish("", "orders", true, false, amqp.Publishing{MessageId: "1", Body: []byte(`{"n": 1}`)}))
+	must(0, must(conn.Channel()).Publish("", "orders", true, false, amqp.Publishing{
+		MessageId: "1",
+		Body:      []byte(`{"n": 1}`),
+	}))
 	trigger := m.trigger(b.kind, b.options)
 	m.listen(trigger)
 	first := m.message(trigger)
@@ -257,7 +311,8 @@ func TestMessagesOfRabbitMQMayShareAnID_long(t *testing.T) {
 		m.listen(trigger)
 	}
 	m.Ack(m.ref)
-	if second := m.message(trigger); again.Key != first.Key || second.Key == first.Key || first.OtherKey != "" || again.OtherKey != "orders:1" {
+	second := m.message(trigger)
+	if again.Key != first.Key || second.Key == first.Key || first.OtherKey != "" || again.OtherKey != "orders:1" {
 		t.Errorf("got %+v, then %+v, then %+v", first, again, second)
 	}
 }
@@ -273,7 +328,8 @@ func TestAQuorumQueueCountsWhatComesBack_long(t *testing.T) {
 	must(0, channel.Publish("", "orders", true, false, amqp.Publishing{Body: []byte(`{"n": 1}`)}))
 	trigger := m.trigger(b.kind, b.options)
 	for _, want := range []bool{false, true} {
-		if m.listen(trigger); m.message(trigger).Counted != want {
+		m.listen(trigger)
+		if m.message(trigger).Counted != want {
 			t.Errorf("want counted to be %t", want)
 		}
 	}
@@ -290,8 +346,16 @@ func TestAFailedSubscriptionSaysWhyWithoutSecrets(t *testing.T) {
 	}{
 		{"nats", map[string]string{"url": "nats://bob:hidden@" + away, "subject": "a"}, "connection refused"},
 		{"nats", map[string]string{"url": natsAt, "subject": "a"}, "Authorization Violation"},
-		{"nats", map[string]string{"url": natsAt, "subject": "a", "userName": "bob", "password": "secret://password"}, "no JetStream stream has this subject"},
-		{"nats", map[string]string{"url": natsAt, "subject": "a", "password": "secret://other"}, `secret "other" is not set`},
+		{
+			"nats",
+			map[string]string{"url": natsAt, "subject": "a", "userName": "bob", "password": "secret://password"},
+			"no JetStream stream has this subject",
+		},
+		{
+			"nats",
+			map[string]string{"url": natsAt, "subject": "a", "password": "secret://other"},
+			`secret "other" is not set`,
+		},
 		{"kafka", map[string]string{"brokerAddress": away, "topic": "a"}, "connection refused"},
 		{"kafka", map[string]string{"brokerAddress": kafkaAt, "topic": "a"}, "UNKNOWN_TOPIC_OR_PARTITION"},
 		{"rabbitmq", map[string]string{"url": "amqp://bob:hidden@" + away, "queue.name": "a"}, "connection refused"},
@@ -299,7 +363,8 @@ func TestAFailedSubscriptionSaysWhyWithoutSecrets(t *testing.T) {
 		{"sqs", nil, "upgrade"},
 	} {
 		m.listen(m.trigger(c.kind, c.options))
-		if ended, _ := m.next().(actors.ListenEnded); !strings.Contains(ended.Err, c.want) || strings.Contains(ended.Err, "hidden") {
+		ended, _ := m.next().(actors.ListenEnded)
+		if !strings.Contains(ended.Err, c.want) || strings.Contains(ended.Err, "hidden") {
 			t.Errorf("%s %v: got %q, want %q", c.kind, c.options, ended.Err, c.want)
 		}
 	}
@@ -307,7 +372,9 @@ func TestAFailedSubscriptionSaysWhyWithoutSecrets(t *testing.T) {
 
 func TestAScanFindsRegularFiles(t *testing.T) {
 	t.Parallel()
-	m, dir, began := newMember(t), t.TempDir(), time.Now()
+	m := newMember(t)
+	dir := t.TempDir()
+	began := time.Now()
 	for _, name := range []string{"a.csv", ".upload.csv", "b.txt", "\xff.csv"} {
 		must(0, os.WriteFile(filepath.Join(dir, name), []byte("123"), 0o600))
 	}
@@ -323,7 +390,8 @@ func TestAScanFindsRegularFiles(t *testing.T) {
 	if len(got.Files) != 1 || !strings.Contains(got.Err, "is not UTF-8") {
 		t.Fatalf("got %+v", got)
 	}
-	if f := got.Files[0]; f.Path != dir+"/a.csv" || f.Size != 3 || f.Modified.Unix() != 1e9 || f.Changed.Before(began.Add(-time.Second)) {
+	f := got.Files[0]
+	if f.Path != dir+"/a.csv" || f.Size != 3 || f.Modified.Unix() != 1e9 || f.Changed.Before(began.Add(-time.Second)) {
 		t.Errorf("got %+v", f)
 	}
 	if got := scan(1, "/*.csv"); !got.Unchanged || got.Files != nil {
@@ -336,7 +404,10 @@ func TestAScanFindsRegularFiles(t *testing.T) {
 	if got := scan(2, "/.*.csv"); len(got.Files) != 1 || got.Err != "" {
 		t.Errorf("with a dot: got %+v", got)
 	}
-	for pattern, want := range map[string]string{"/missing/*": "no such file or directory", "/pipe.csv/*": "not a directory"} {
+	for pattern, want := range map[string]string{
+		"/missing/*":  "no such file or directory",
+		"/pipe.csv/*": "not a directory",
+	} {
 		if got := scan(3, pattern); !strings.Contains(got.Err, want) {
 			t.Errorf("%s: got %+v", pattern, got)
 		}

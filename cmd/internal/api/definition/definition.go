@@ -1,5 +1,5 @@
-// Package definition reads jobs, calendars, pauses, resources and scopes from YAML and JSON; package crontab below it converts
-// crontabs. It reports every error with its line and column. It does no I/O.
+// Package definition reads jobs, calendars, pauses, resources and scopes from YAML and JSON; package crontab below it
+// converts crontabs. It reports every error with its line and column. It does no I/O.
 //
 // Both formats go through one decoder, that of package yaml, whose values know their positions. Valid JSON
 // without unknown fields takes a shortcut through encoding/json. The fields and their validation are defined by
@@ -48,7 +48,8 @@ func (d *Definition) Name() string {
 	return d.Job.Name
 }
 
-// Problems returns the decoding errors, followed by the validation errors of [api.Job.Problems] or [api.Named.Problems].
+// Problems returns the decoding errors, followed by the validation errors of
+// [api.Job.Problems] or [api.Named.Problems].
 func (d *Definition) Problems(cfg orrery.ClusterConfig) (all []error) {
 	if d.Named == nil {
 		all = d.Job.Problems(cfg)
@@ -86,7 +87,8 @@ func ParseFile(file string, data []byte) (all []Definition, err error) {
 		for _, v := range found {
 			d := fromYAML(v)
 			d.file, d.Where = file, text.Position{Line: v.Line}.In(file)
-			if d.Errors = slices.Concat(d.Unknown, d.Errors); d.Errors != nil && firstErr == nil {
+			d.Errors = slices.Concat(d.Unknown, d.Errors)
+			if d.Errors != nil && firstErr == nil {
 				firstErr = text.In(file, d.Errors[0])
 			}
 			all = append(all, *d)
@@ -260,7 +262,8 @@ func kindOf(v *yaml.Value) string {
 			return kind
 		}
 	}
-	if has(api.KindScope) && !slices.ContainsFunc(append([]string{"jobs", "prune", "prune_scope"}, typicalFields...), has) {
+	if has(api.KindScope) &&
+		!slices.ContainsFunc(append([]string{"jobs", "prune", "prune_scope"}, typicalFields...), has) {
 		return api.KindScope
 	}
 	return ""
@@ -289,15 +292,23 @@ func namedFromYAML(v *yaml.Value, n api.Named) *Definition {
 		field.Suggestion = cmp.Or(namedSynonyms[strings.ToLower(field.Name)], field.Suggestion)
 		d.Errors = append(d.Errors, field.Err())
 	}
-	if (n.Name() == "" || n.Kind() != cmp.Or(kindOf(v), n.Kind()) && n.Kind() == api.KindScope) && d.Errors == nil {
-		d.Errors = []error{&text.Error{Position: v.Position, Path: d.Kind(), Text: d.Kind() + ": missing: expected its name, with the other fields below it at the same indentation"}}
+	if (n.Name() == "" || (n.Kind() != cmp.Or(kindOf(v), n.Kind()) && n.Kind() == api.KindScope)) && d.Errors == nil {
+		d.Errors = []error{
+			&text.Error{
+				Position: v.Position,
+				Path:     d.Kind(),
+				Text: d.Kind() +
+					": missing: expected its name, with the other fields below it at the same indentation",
+			},
+		}
 	}
 	return d
 }
 
 // namedSynonyms is like synonyms, for an [api.Named].
 var namedSynonyms = map[string]string{
-	"start": "from", "end": "until", "to": "until", "duration": "for", "tags": "members", "misfire": "missed", "holidays": "dates", "limit": "capacity", "size": "capacity",
+	"start": "from", "end": "until", "to": "until", "duration": "for", "tags": "members",
+	"misfire": "missed", "holidays": "dates", "limit": "capacity", "size": "capacity",
 	"user": "run_as", "users": "run_as", "su": "run_as", "admins": "admin", "writers": "write", "readers": "read",
 }
 
@@ -328,7 +339,10 @@ func joinSchedules(job *yaml.Value, strict bool) {
 			schedules, valid = append(schedules, item.Text), valid && item.Quoted
 		}
 		if valid || !strict {
-			value.Kind, value.Quoted, value.Block, value.Text = yaml.Scalar, true, true, strings.Join(schedules, "; ")
+			value.Kind = yaml.Scalar
+			value.Quoted = true
+			value.Block = true
+			value.Text = strings.Join(schedules, "; ")
 		}
 	}
 }
@@ -373,7 +387,9 @@ func optionName(executor, name string) string {
 }
 
 // typicalFields are fields of which every job has at least one, and other files hardly any.
-var typicalFields = []string{"schedule", "executor", "executor_config", "command", "parent_job", "needs", "crontab", "cron", "cmd"}
+var typicalFields = []string{
+	"schedule", "executor", "executor_config", "command", "parent_job", "needs", "crontab", "cron", "cmd",
+}
 
 // typicalField matches such a field in a text that cannot be parsed. Other tools nest command and needs, so these
 // count only at the top level.
@@ -394,7 +410,8 @@ func LooksLikeJobs(found []Definition, data []byte) bool {
 			return true
 		}
 		for name := range d.value.Pairs() {
-			if orrery.Nearest(name.Text, typicalFields) != "" && len(name.Text) > 3 || slices.Contains(typicalFields, strings.ToLower(name.Text)) {
+			if (orrery.Nearest(name.Text, typicalFields) != "" && len(name.Text) > 3) ||
+				slices.Contains(typicalFields, strings.ToLower(name.Text)) {
 				return true
 			}
 		}

@@ -19,19 +19,49 @@ func TestParseFile(t *testing.T) {
 		data string
 		want []api.Job
 	}{
-		"one behind the other": {"name: a\n---\n# b is gone\n---\n- name: c\n-\n- name: d\n", []api.Job{{Name: "a"}, {Name: "c"}, {Name: "d"}}},
+		"one behind the other": {
+			"name: a\n---\n# b is gone\n---\n- name: c\n-\n- name: d\n",
+			[]api.Job{{Name: "a"}, {Name: "c"}, {Name: "d"}},
+		},
 		"strings keep their spelling": {"name: 2026.10\nowner: 07\ntags: {rack: 07, on: yes}\nmetadata: {phone: +491701234567, version: 1.10, none: ~}\nlabels: {at: 12:30:00}\nexecutor_config: {timeout: 1_0, expectCode: 0200}\n", []api.Job{{
-			Name: "2026.10", Owner: "07", Tags: map[string]string{"rack": "07", "on": "yes"}, Metadata: map[string]string{"phone": "+491701234567", "version": "1.10", "none": "~"},
-			Labels: map[string]string{"at": "12:30:00"}, ExecutorConfig: api.Options{"timeout": "1_0", "expectCode": "0200"}}}},
+			Name:           "2026.10",
+			Owner:          "07",
+			Tags:           map[string]string{"rack": "07", "on": "yes"},
+			Metadata:       map[string]string{"phone": "+491701234567", "version": "1.10", "none": "~"},
+			Labels:         map[string]string{"at": "12:30:00"},
+			ExecutorConfig: api.Options{"timeout": "1_0", "expectCode": "0200"},
+		}}},
 		"numbers and words": {"name: a\nretries: 0x3\ndisabled: on\nretry: {backoff: {initial: 10s, factor: 1.5}}\nstarts_at: 2027-01-31T08:00\n", []api.Job{{
-			Name: "a", Retries: 3, Disabled: true, Retry: &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(10 * time.Second), Factor: 1.5}}, StartsAt: api.Time{Time: time.Date(2027, 1, 31, 8, 0, 0, 0, time.UTC)}}}},
-		"one from the other": {"- &a\n  name: a\n  executor: shell\n- <<: *a\n  name: b\n", []api.Job{{Name: "a", Executor: "shell"}, {Name: "b", Executor: "shell"}}},
-		"defaults":           {"x-defaults: &d {executor: shell}\njobs:\n- {<<: *d, name: a}\n---\n<<: *d\nname: b\nx-note: none\n", []api.Job{{Name: "a", Executor: "shell"}, {Name: "b", Executor: "shell"}}},
-		"defaults alone":     {"x-defaults: {executor: shell}\n", nil},
+			Name:     "a",
+			Retries:  3,
+			Disabled: true,
+			Retry:    &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(10 * time.Second), Factor: 1.5}},
+			StartsAt: api.Time{Time: time.Date(2027, 1, 31, 8, 0, 0, 0, time.UTC)},
+		}}},
+		"one from the other": {
+			"- &a\n  name: a\n  executor: shell\n- <<: *a\n  name: b\n",
+			[]api.Job{{Name: "a", Executor: "shell"}, {Name: "b", Executor: "shell"}},
+		},
+		"defaults": {
+			"x-defaults: &d {executor: shell}\njobs:\n- {<<: *d, name: a}\n---\n<<: *d\nname: b\nx-note: none\n",
+			[]api.Job{{Name: "a", Executor: "shell"}, {Name: "b", Executor: "shell"}},
+		},
+		"defaults alone": {"x-defaults: {executor: shell}\n", nil},
 		"an export of Dkron": {`[{"id":"a","name":"a","displayname":"","timezone":"","schedule":"@daily","success_count":3,"last_success":"2026-10-25T00:00:00Z","last_error":null,"tags":null,"dependent_jobs":["b"],` +
 			`"executor":"shell","executor_config":{"command":"date"},"next":"0001-01-01T00:00:00Z","expires_at":null}]`, []api.Job{{
-			ID: "a", Name: "a", Schedule: "@daily", SuccessCount: 3, LastSuccess: api.Time{Time: time.Date(2026, 10, 25, 0, 0, 0, 0, time.UTC)}, DependentJobs: []string{"b"}, Executor: "shell", ExecutorConfig: api.Options{"command": "date"}}}},
-		"nothing": {"# none\n", nil}, "an empty list": {"[]", nil}, "null": {"null", nil}, "a list of nothing": {"jobs:\n", nil},
+			ID:             "a",
+			Name:           "a",
+			Schedule:       "@daily",
+			SuccessCount:   3,
+			LastSuccess:    api.Time{Time: time.Date(2026, 10, 25, 0, 0, 0, 0, time.UTC)},
+			DependentJobs:  []string{"b"},
+			Executor:       "shell",
+			ExecutorConfig: api.Options{"command": "date"},
+		}}},
+		"nothing":           {"# none\n", nil},
+		"an empty list":     {"[]", nil},
+		"null":              {"null", nil},
+		"a list of nothing": {"jobs:\n", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			all, err := ParseFile("a.yml", []byte(c.data))
@@ -58,7 +88,8 @@ func TestInvalidDefinitions(t *testing.T) {
 		"jobs:\n  a: {schedule: x}\n":            "a.yml:2:3: jobs: expected a list: begin each job with - name: and its name",
 		"jobs: []\nprune: true\n":                `a.yml:1:1: unknown field "jobs"`,
 	} {
-		if _, err := ParseFile("a.yml", []byte(data)); err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
+		_, err := ParseFile("a.yml", []byte(data))
+		if err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%q: %v\nwant %s", data, err, want)
 		}
 	}
@@ -69,9 +100,20 @@ func TestInvalidDefinitions(t *testing.T) {
 }
 
 func TestExportOmitsDefaults(t *testing.T) {
-	j := api.Job{ID: "a", Name: "a", Schedule: "@daily", Concurrency: "allow", Status: "success", Version: 3, Tags: map[string]string{}, Executor: "shell", ExecutorConfig: api.Options{"command": "date"}}
+	j := api.Job{
+		ID:             "a",
+		Name:           "a",
+		Schedule:       "@daily",
+		Concurrency:    "allow",
+		Status:         "success",
+		Version:        3,
+		Tags:           map[string]string{},
+		Executor:       "shell",
+		ExecutorConfig: api.Options{"command": "date"},
+	}
 	text, err := j.Definition().MarshalJSON()
-	if want := `{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"command":"date"}}`; err != nil || string(text) != want {
+	want := `{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"command":"date"}}`
+	if err != nil || string(text) != want {
 		t.Errorf("%s, %v\nwant %s", text, err, want)
 	}
 }
@@ -83,7 +125,13 @@ func TestOptionsInADefinition(t *testing.T) {
 		`{command: "true", shell: /bin/bash, env: "B=1,A=2"}`: `{"command":"true","env":"B=1,A=2","shell":"/bin/bash"}`,
 		`{command: date, env: {A: "1,B=2"}, shell: "yes"}`:    `{"command":"date","env":{"A":"1,B=2"},"shell":"yes"}`,
 	} {
-		all, err := ParseFile("a.yml", []byte("name: a\nexecutor: shell\nexecutor_config: "+written+"\nprocessors: {files: {forward: true, log_dir: /a}, mine: {forward: true}}\n"))
+		all, err := ParseFile(
+			"a.yml",
+			[]byte(
+				"name: a\nexecutor: shell\nexecutor_config: "+written+
+					"\nprocessors: {files: {forward: true, log_dir: /a}, mine: {forward: true}}\n",
+			),
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,9 +165,14 @@ func TestProblemsOfADefinition(t *testing.T) {
 
 // Headers are a map, unless that would not survive the round trip.
 func TestHeadersInADefinition(t *testing.T) {
-	for headers, want := range map[string]string{`["A: x","B: 7"]`: `{"A":"x","B":"7"}`, `["A: x","A: y"]`: `"[\"A: x\",\"A: y\"]"`} {
-		text, err := api.Job{Executor: "http", ExecutorConfig: api.Options{"headers": headers}}.Definition().MarshalJSON()
-		if want := `{"executor":"http","executor_config":{"headers":` + want + `}}`; err != nil || string(text) != want {
+	for headers, want := range map[string]string{
+		`["A: x","B: 7"]`: `{"A":"x","B":"7"}`,
+		`["A: x","A: y"]`: `"[\"A: x\",\"A: y\"]"`,
+	} {
+		text, err := api.Job{Executor: "http", ExecutorConfig: api.Options{"headers": headers}}.Definition().
+			MarshalJSON()
+		want := `{"executor":"http","executor_config":{"headers":` + want + `}}`
+		if err != nil || string(text) != want {
 			t.Errorf("%s, %v\nwant %s", text, err, want)
 		}
 	}
@@ -141,10 +194,12 @@ func TestAListOfSchedules(t *testing.T) {
 		`[ "@daily" ]`:                         "@daily",
 		"[\n  \"@every 1h\",\n  \"@daily\"\n]": "@every 1h; @daily",
 	} {
-		body := `{"name":"a","executor":"mine","description":"\"schedule\": [\"x\"]","schedule": ` + written + `,"of":1}`
+		body := `{"name":"a","executor":"mine","description":"\"schedule\": [\"x\"]","schedule": ` +
+			written + `,"of":1}`
 		var j api.Job
 		unknown, err := Decode([]byte(body), &j)
-		if err != nil || j.Schedule != want || !slices.Equal(unknown, []string{"of"}) || j.Description != `"schedule": ["x"]` {
+		if err != nil || j.Schedule != want || !slices.Equal(unknown, []string{"of"}) ||
+			j.Description != `"schedule": ["x"]` {
 			t.Errorf("JSON: %v, unknown %v, %q of %q; want %q", err, unknown, j.Schedule, j.Description, want)
 		}
 		if _, err := j.ToDomain(orrery.ClusterConfig{}); err != nil {

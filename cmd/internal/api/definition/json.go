@@ -59,7 +59,10 @@ func DecodeJobs(data []byte, each func(*Definition) error) (d api.Declaration, u
 	job := func(element rawValue) error {
 		d.Jobs = []api.Job{}
 		if err := CheckSize(element.text); err != nil {
-			return each(&Definition{Source: sourceOf(element), Errors: []error{errorAt(element.at, "a job of %v", err)}})
+			return each(&Definition{
+				Source: sourceOf(element),
+				Errors: []error{errorAt(element.at, "a job of %v", err)},
+			})
 		}
 		job, ignored := fromJSON(element)
 		unknown = append(unknown, ignored[:min(len(ignored), maxUnknown-len(unknown))]...)
@@ -77,7 +80,8 @@ func DecodeJobs(data []byte, each func(*Definition) error) (d api.Declaration, u
 	if root.first() != '{' {
 		return d, nil, errorAt(root.at, "expected a list of jobs or an object that contains one")
 	}
-	if len(data) <= maxElementBytes && CheckValues(data) == nil { // one pause may look like a declaration: it has jobs and scope
+	if len(data) <= maxElementBytes && CheckValues(data) == nil {
+		// One pause may look like a declaration: it has jobs and scope.
 		if v, _ := yaml.ParseJSONAt(data, root.at); kindOf(v) != "" {
 			return d, nil, each(fromYAML(v))
 		}
@@ -174,11 +178,13 @@ func decodeExact(data []byte, v any) bool {
 // fromJSON decodes as much of a job as is valid. unknown is as in [Decode].
 func fromJSON(raw rawValue) (d *Definition, unknown []string) {
 	d = &Definition{Source: sourceOf(raw)}
-	if decodeExact(raw.text, &d.Job) && (d.Job.Name != "" || d.Job.Scope == "") { // a scope may have only keys that jobs have too
+	if decodeExact(raw.text, &d.Job) && (d.Job.Name != "" || d.Job.Scope == "") {
+		// A scope may have only keys that jobs have too.
 		return d, nil
 	}
 	var report yaml.Report
-	if d.value, report = raw.decode(&d.Job); kindOf(d.value) != "" {
+	d.value, report = raw.decode(&d.Job)
+	if kindOf(d.value) != "" {
 		return fromYAML(d.value), nil
 	}
 	if report.Errors != nil {
@@ -253,7 +259,9 @@ func (r rawValue) each(do func(i int, name string, value rawValue) error) error 
 		} else {
 			value.path = r.path + "[" + strconv.Itoa(i) + "]"
 		}
-		value.text, value.at, previous = r.text[start:end], value.at.After(r.text[previous:start]), start
+		value.at = value.at.After(r.text[previous:start])
+		value.text = r.text[start:end]
+		previous = start
 		if err := do(i, name, value); err != nil {
 			return err
 		}

@@ -26,7 +26,12 @@ func (r *read) rest(d api.Declaration, unknown []string, err error) string {
 	if err != nil {
 		return strings.Join(append(r.parts, "fails: "+err.Error()), " ")
 	}
-	for part, is := range map[string]bool{"no list": d.Jobs == nil, "prune": d.Prune, "scope " + d.Scope: d.Scope != "", "ignores " + strings.Join(unknown, ", "): unknown != nil} {
+	for part, is := range map[string]bool{
+		"no list":                                d.Jobs == nil,
+		"prune":                                  d.Prune,
+		"scope " + d.Scope:                       d.Scope != "",
+		"ignores " + strings.Join(unknown, ", "): unknown != nil,
+	} {
 		if is {
 			r.parts = append(r.parts, part)
 		}
@@ -70,13 +75,19 @@ func TestDecodeJobs(t *testing.T) {
 }
 
 func TestJobsAreReadUntilOneIsRefused(t *testing.T) {
-	for _, data := range []string{`[{"name":"a"},{"name":"b"}]`, `{"jobs":[{"name":"a"},{"name":"b"}]}`, `{"name":"a"}`, "- name: a\n- name: b\n"} {
+	for _, data := range []string{
+		`[{"name":"a"},{"name":"b"}]`,
+		`{"jobs":[{"name":"a"},{"name":"b"}]}`,
+		`{"name":"a"}`,
+		"- name: a\n- name: b\n",
+	} {
 		decode := DecodeJobs
 		if IsYAML("", []byte(data)) {
 			decode = DecodeYAMLJobs
 		}
 		refused, taken := errors.New("refused"), 0
-		if _, _, err := decode([]byte(data), func(*Definition) error { taken++; return refused }); !errors.Is(err, refused) || taken != 1 {
+		_, _, err := decode([]byte(data), func(*Definition) error { taken++; return refused })
+		if !errors.Is(err, refused) || taken != 1 {
 			t.Errorf("%s: %v after %d jobs", data, err, taken)
 		}
 	}
@@ -106,7 +117,10 @@ func TestDecodeJob(t *testing.T) {
 
 func TestElementsOfAList(t *testing.T) {
 	for data, want := range map[string]string{
-		`[1, "a" ,{}]`: `0=1 1="a" 2={}`, "[]": "", "[1,": "line 1, column 4: unexpected end of JSON input", "{}": "line 1, column 1: found a JSON object: expected a list",
+		`[1, "a" ,{}]`:      `0=1 1="a" 2={}`,
+		"[]":                "",
+		"[1,":               "line 1, column 4: unexpected end of JSON input",
+		"{}":                "line 1, column 1: found a JSON object: expected a list",
 		`[1, 2, "stop", 3]`: "0=1 1=2 stop",
 	} {
 		var got []string
@@ -135,14 +149,18 @@ func TestUnknownNamesAreLimited(t *testing.T) {
 		return strings.Join(all, ",")
 	}
 	for _, data := range []string{
-		"{" + names(`"zzz%d":1`) + "}", "[" + names(`{"zzz%d":1}`) + "]", `{"name":"a",` + names(`"zzz%d":1`) + "}", `{"name":"a","needs":[` + names(`{"zzz%d":1}`) + "]}",
+		"{" + names(`"zzz%d":1`) + "}",
+		"[" + names(`{"zzz%d":1}`) + "]",
+		`{"name":"a",` + names(`"zzz%d":1`) + "}",
+		`{"name":"a","needs":[` + names(`{"zzz%d":1}`) + "]}",
 		"jobs: []\n" + strings.ReplaceAll(names("zzz%d: 1"), ",", "\n"),
 	} {
 		decode := DecodeJobs
 		if IsYAML("", []byte(data)) {
 			decode = DecodeYAMLJobs
 		}
-		if _, unknown, err := decode([]byte(data), func(*Definition) error { return nil }); err != nil || len(unknown) != maxUnknown {
+		_, unknown, err := decode([]byte(data), func(*Definition) error { return nil })
+		if err != nil || len(unknown) != maxUnknown {
 			t.Errorf("%.40s…: %d names, %v", data, len(unknown), err)
 		}
 	}

@@ -42,7 +42,8 @@ func TestOnePauseIsNotADeclaration(t *testing.T) {
 	take := func(d *definition.Definition) error { names = append(names, d.Kind()+" "+d.Name()); return nil }
 	fromJSON, _, errJSON := definition.DecodeJobs([]byte(text), take)
 	fromYAML, _, errYAML := definition.DecodeYAMLJobs([]byte(text), take)
-	if got := strings.Join(names, ", "); got != "pause p, pause p" || errJSON != nil || errYAML != nil || fromJSON.Scope+fromYAML.Scope != "" {
+	got := strings.Join(names, ", ")
+	if got != "pause p, pause p" || errJSON != nil || errYAML != nil || fromJSON.Scope+fromYAML.Scope != "" {
 		t.Errorf("read %s with the scopes %q and %q: %v, %v", got, fromJSON.Scope, fromYAML.Scope, errJSON, errYAML)
 	}
 }
@@ -112,7 +113,9 @@ uses:
   db1: 1
   memory: "2GB"
 `
-	typed := strings.NewReplacer(`"007"`, "007", `"1.10"`, "1.10", `"true"`, "true", `"0"`, "0", `"2GB"`, "2048MB", " {}", "").Replace(text)
+	typed := strings.NewReplacer(
+		`"007"`, "007", `"1.10"`, "1.10", `"true"`, "true", `"0"`, "0", `"2GB"`, "2048MB", " {}", "",
+	).Replace(text)
 	all, err := definition.ParseFile("f.yml", []byte(typed))
 	if err != nil {
 		t.Fatal(err)

@@ -73,7 +73,8 @@ func (s *Source) MistakeIn(job, field string, err error) api.Mistake {
 	if located, ok := errors.AsType[*text.Error](err); ok {
 		skip := listPrefix(located.Path)
 		m.Message, m.Field = located.Text[skip:], knownField(check.Field(located.Path[skip:]))
-		m.Line, m.Column = located.Line, located.Column
+		m.Line = located.Line
+		m.Column = located.Column
 		return m
 	}
 	about := check.Field(field)
@@ -86,7 +87,8 @@ func (s *Source) MistakeIn(job, field string, err error) api.Mistake {
 	}
 	at := s.value.Position
 	if found, path := findValue(s.value, about.Path()); found != nil {
-		m.Field, at = path, found.Position
+		m.Field = path
+		at = found.Position
 		if path == "retries" && about.Head() == "retry.max" { // name the shorthand that the job uses
 			m.Message = path + m.Message[len(about.Head()):]
 		}
@@ -94,7 +96,8 @@ func (s *Source) MistakeIn(job, field string, err error) api.Mistake {
 			at.Column += scheduleErrorOffset(found)
 		}
 	}
-	m.Line, m.Column = at.Line, at.Column
+	m.Line = at.Line
+	m.Column = at.Column
 	return m
 }
 
@@ -110,14 +113,21 @@ func listPrefix(path string) int {
 // knownField returns the outermost field if definitions have it and its path consists of field names, or else "".
 func knownField(f check.Field) string {
 	head := f.Head()
-	if first, _, _ := strings.Cut(head, "."); !api.IsField(first) || strings.Trim(head, "abcdefghijklmnopqrstuvwxyz_.") != "" {
+	first, _, _ := strings.Cut(head, ".")
+	if !api.IsField(first) || strings.Trim(head, "abcdefghijklmnopqrstuvwxyz_.") != "" {
 		return ""
 	}
 	return head
 }
 
 // shorthands maps fields to the fields that a definition may use instead.
-var shorthands = map[string]string{"retry": "retries", "overlap": "concurrency", "needs": "parent_job", "executor_config": "command", "executor": "command"}
+var shorthands = map[string]string{
+	"retry":           "retries",
+	"overlap":         "concurrency",
+	"needs":           "parent_job",
+	"executor_config": "command",
+	"executor":        "command",
+}
 
 // findValue follows a path as far as the job has it. It returns the innermost value with the keys that lead to it,
 // or nil if the job lacks even the outermost.
@@ -152,7 +162,8 @@ func child(v *yaml.Value, name string) *yaml.Value {
 		}
 	default:
 		for _, item := range v.Items() {
-			if job := child(item, "job"); item.Kind == yaml.Scalar && item.Text == name || job != nil && job.Text == name {
+			job := child(item, "job")
+			if (item.Kind == yaml.Scalar && item.Text == name) || (job != nil && job.Text == name) {
 				return item
 			}
 		}

@@ -40,17 +40,18 @@ func mistakesIn(t *testing.T, data string) (all []string) {
 func TestMistakesHaveTheirPositions(t *testing.T) {
 	const rest = "\nexecutor: shell\nexecutor_config: {command: date}\n"
 	for field, marked := range map[string]string{
-		"schedule":                         "name: a\nschedule: 0 ^99 * * *" + rest,
-		"schedule ":                        "name: a\nschedule: \"0 9 * * MON,^FUN\"" + rest,
-		"schedule  ":                       "name: a\nschedule: ^>-\n  0 99 * * *" + rest,
-		"schedule   ":                      "name: a\nschedule: [\"0 9 * * *\", \"0 ^99 * * *\"]" + rest,
-		"schedule    ":                     "^name: a" + rest,
-		"name":                             "name: ^a b\nschedule: '@daily'" + rest,
-		"timezone":                         "name: a\nschedule: '@daily'\ntimezone: ^Berlin" + rest,
-		"tags.rack":                        "name: a\nschedule: '@daily'\ntags: {zone: x, rack: ^'r:0'}" + rest,
-		"retry.max":                        "name: a\nschedule: '@daily'\nretry:\n  max: ^5000" + rest,
-		"retries":                          "name: a\nschedule: '@daily'\nretries: ^5000" + rest,
-		"retry.backoff.max":                "name: a\nschedule: '@daily'\nretry: {backoff: {initial: 20s, max: ^10s}}" + rest,
+		"schedule":     "name: a\nschedule: 0 ^99 * * *" + rest,
+		"schedule ":    "name: a\nschedule: \"0 9 * * MON,^FUN\"" + rest,
+		"schedule  ":   "name: a\nschedule: ^>-\n  0 99 * * *" + rest,
+		"schedule   ":  "name: a\nschedule: [\"0 9 * * *\", \"0 ^99 * * *\"]" + rest,
+		"schedule    ": "^name: a" + rest,
+		"name":         "name: ^a b\nschedule: '@daily'" + rest,
+		"timezone":     "name: a\nschedule: '@daily'\ntimezone: ^Berlin" + rest,
+		"tags.rack":    "name: a\nschedule: '@daily'\ntags: {zone: x, rack: ^'r:0'}" + rest,
+		"retry.max":    "name: a\nschedule: '@daily'\nretry:\n  max: ^5000" + rest,
+		"retries":      "name: a\nschedule: '@daily'\nretries: ^5000" + rest,
+		"retry.backoff.max": "name: a\nschedule: '@daily'\nretry: {backoff: {initial: 20s, max: ^10s}}" +
+			rest,
 		"dst.gap":                          "name: a\nschedule: '@daily'\ndst: {gap: ^jump}" + rest,
 		"overlap":                          "name: a\nschedule: '@daily'\noverlap: ^never" + rest,
 		"concurrency":                      "name: a\nschedule: '@daily'\nconcurrency: ^never" + rest,
@@ -80,7 +81,8 @@ func TestMistakesHaveTheirPositions(t *testing.T) {
 					break
 				}
 				line = line[:at] + line[at+1:]
-				want = append(want, fmt.Sprintf("%d:%d %s", i+1, len([]rune(line[:at]))+1, strings.TrimSpace(fields[min(len(want), len(fields)-1)])))
+				want = append(want, fmt.Sprintf("%d:%d %s",
+					i+1, len([]rune(line[:at]))+1, strings.TrimSpace(fields[min(len(want), len(fields)-1)])))
 			}
 		}
 		if diff := cmp.Diff(want, mistakesIn(t, plain)); diff != "" {
@@ -111,9 +113,11 @@ func TestAnswersHaveThePositionOfTheirField(t *testing.T) {
 func TestMistakesInJSONHaveThePositionsOfYAML(t *testing.T) {
 	for _, jobs := range []string{
 		`[{"name":"b"},` + "\n" + ` {"name":"ä", "schedule":"0 99 * * *", "tags":{"rack":"r:0"}, "executor":"shell", "executor_config":{"command":"x", "timeout":"soon"}}]`,
-		`{"prune":false, "jobs":[` + "\n\n" + `{"name":"a", "retry":{"max":5000}, "schdule":1, "executor":"x", "schedule":["@daily", "@dayly"]}]}`,
+		`{"prune":false, "jobs":[` + "\n\n" +
+			`{"name":"a", "retry":{"max":5000}, "schdule":1, "executor":"x", "schedule":["@daily", "@dayly"]}]}`,
 		`{"name":"a",` + "\n" + `"schedule":"x"}`,
-		`[{"name":"a", "executor":"x", "schedule":"x"},` + "\n" + `{"name":"a", "retry":{"max":{}}, "timeout":"soon", "disabled":[]}]`,
+		`[{"name":"a", "executor":"x", "schedule":"x"},` + "\n" +
+			`{"name":"a", "retry":{"max":{}}, "timeout":"soon", "disabled":[]}]`,
 	} {
 		if !json.Valid([]byte(jobs)) {
 			t.Fatalf("no JSON: %s", jobs)
@@ -139,10 +143,14 @@ func TestMistakesInJSONHaveThePositionsOfYAML(t *testing.T) {
 
 func TestIsYAML(t *testing.T) {
 	for data, want := range map[string]bool{
-		"name: a\n": true, "- name: a": true, "---\n": true, "{name: a}": true, "[{name: a}]": true, "# a": true, "no job": true,
-		`{"name":"a"}`: false, "[]": false, "{": false, "[{]": false, "": false, "5": false, "null": false, "[true]": false, ` {"name":"a",}`: false,
+		"name: a\n": true, "- name: a": true, "---\n": true, "{name: a}": true,
+		"[{name: a}]": true, "# a": true, "no job": true,
+		`{"name":"a"}`: false, "[]": false, "{": false, "[{]": false, "": false,
+		"5": false, "null": false, "[true]": false, ` {"name":"a",}`: false,
 	} {
-		if IsYAML("", []byte(data)) != want || !IsYAML("application/yaml; charset=utf-8", []byte(data)) || IsYAML("application/json", []byte(data)) {
+		if IsYAML("", []byte(data)) != want ||
+			!IsYAML("application/yaml; charset=utf-8", []byte(data)) ||
+			IsYAML("application/json", []byte(data)) {
 			t.Errorf("%q is YAML: %t; want %t", data, !want, want)
 		}
 	}

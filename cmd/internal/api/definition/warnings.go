@@ -23,10 +23,14 @@ func (d *Definition) Warnings() (all []string) {
 	}
 	for _, name := range []string{"until", "expires_at"} {
 		if end := child(v, name); end != nil && len(end.Text) == len(time.DateOnly) {
-			all = append(all, fmt.Sprintf("%s: %s is the start of that day; write %[2]sT00:00 if you mean that, or the next date to include it", name, end.Text))
+			all = append(all, fmt.Sprintf(
+				"%s: %s is the start of that day; write %[2]sT00:00 if you mean that, or the next date to include it",
+				name, end.Text,
+			))
 		}
 	}
-	if jobs := child(v, "jobs"); jobs != nil && d.Named != nil && d.Named.Pause != "" && len(d.Named.Jobs) == 0 && d.Named.Members == nil {
+	jobs := child(v, "jobs")
+	if jobs != nil && d.Named != nil && d.Named.Pause != "" && len(d.Named.Jobs) == 0 && d.Named.Members == nil {
 		all = append(all, "jobs: is empty, so the pause covers all jobs; leave jobs out if you mean that")
 	}
 	all = append(all, d.zeroWarnings(child(v, "retry"))...)
@@ -43,7 +47,8 @@ func (d *Definition) Warnings() (all []string) {
 // zeroWarnings reports each 0 in retry that has no effect because it counts as unset.
 func (d *Definition) zeroWarnings(retry *yaml.Value) (all []string) {
 	if isZero(retry, "max") && d.Job.Retries != 0 {
-		all = append(all, fmt.Sprintf("retry.max: 0 is ignored because retries is %d; set only one of them", d.Job.Retries))
+		all = append(all, fmt.Sprintf("retry.max: 0 is ignored because retries is %d; set only one of them",
+			d.Job.Retries))
 	}
 	if isZero(retry, "backoff", "factor") {
 		all = append(all, "retry.backoff.factor: 0 is the default, 2; write 1 for a constant delay")
@@ -102,7 +107,8 @@ func startsCommand(before, line string) bool {
 	if scriptPath.MatchString(before) && scriptPath.MatchString(line) && !continued.MatchString(before) {
 		return true
 	}
-	return !continued.MatchString(before) && (startsVariable.MatchString(line) || slices.Contains(commands, firstWord.FindString(line)))
+	return !continued.MatchString(before) &&
+		(startsVariable.MatchString(line) || slices.Contains(commands, firstWord.FindString(line)))
 }
 
 // commands lists words that often start a line of a script and are rarely arguments.

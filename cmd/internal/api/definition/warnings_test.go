@@ -40,7 +40,8 @@ func TestTimesWithoutAnOffsetAreOfTheJobsZone(t *testing.T) {
 		if _, err := Decode(d.Job.AppendJSON(nil), &sent); err != nil {
 			t.Fatal(err)
 		}
-		if again, err := sent.ToDomain(orrery.ClusterConfig{Zone: "Europe/Berlin"}); err != nil || !again.StartsAt.Equal(job.StartsAt) {
+		if again, err := sent.ToDomain(orrery.ClusterConfig{Zone: "Europe/Berlin"}); err != nil ||
+			!again.StartsAt.Equal(job.StartsAt) {
 			t.Errorf("%s\nis %s when it is sent, want %s; %v", text, again.StartsAt, want, err)
 		}
 	}
@@ -55,17 +56,45 @@ func TestExplicitZero(t *testing.T) {
 		yaml, json string
 		holds      func(orrery.Job) bool
 	}{
-		"no wait": {"retries: 40\nretry: {backoff: {initial: 0s, factor: 3}}", `"retries":40,"retry":{"backoff":{"initial":"0s","factor":3}}`, func(j orrery.Job) bool {
-			return j.Retry.Delay(1, 7) <= 1 && j.Retry.Delay(40, 7) <= 1
-		}},
-		"a maximum delay of 0": {"retry: {backoff: {initial: 5s, max: 0}}", `"retry":{"backoff":{"initial":"5s","max":"0"}}`, func(j orrery.Job) bool { return j.Retry.Delay(3, 7) <= 1 }},
-		"no grace":             {"kill_grace: 0s", `"kill_grace":"0s"`, func(j orrery.Job) bool { return j.KillGrace <= 1 }},
-		"no history":           {"history: 0", `"history":0`, func(j orrery.Job) bool { return j.History == orrery.NoHistory }},
-		"no queue":             {"overlap: queue\nqueue_limit: 0", `"overlap":"queue","queue_limit":0`, func(j orrery.Job) bool { return j.Overlap == orrery.OverlapSkip }},
-		"nothing made up for":  {"misfire_window: 0s", `"misfire_window":"0s"`, func(j orrery.Job) bool { return j.MisfireWindow <= 1 }},
-		"misfire_max 0":        {"misfire: all\nmisfire_max: 0", `"misfire":"all","misfire_max":0`, func(j orrery.Job) bool { return j.Misfire == orrery.MisfireSkip }},
-		"nothing said":         {"retry: {on: any}", `"history":null`, func(j orrery.Job) bool { return j.History == 100 && j.KillGrace == 10*time.Second }},
-		"an empty text":        {"kill_grace: ''", `"kill_grace":""`, func(j orrery.Job) bool { return j.KillGrace == 10*time.Second }},
+		"no wait": {
+			"retries: 40\nretry: {backoff: {initial: 0s, factor: 3}}",
+			`"retries":40,"retry":{"backoff":{"initial":"0s","factor":3}}`,
+			func(j orrery.Job) bool {
+				return j.Retry.Delay(1, 7) <= 1 && j.Retry.Delay(40, 7) <= 1
+			},
+		},
+		"a maximum delay of 0": {
+			"retry: {backoff: {initial: 5s, max: 0}}",
+			`"retry":{"backoff":{"initial":"5s","max":"0"}}`,
+			func(j orrery.Job) bool { return j.Retry.Delay(3, 7) <= 1 },
+		},
+		"no grace": {
+			"kill_grace: 0s", `"kill_grace":"0s"`, func(j orrery.Job) bool { return j.KillGrace <= 1 },
+		},
+		"no history": {
+			"history: 0", `"history":0`, func(j orrery.Job) bool { return j.History == orrery.NoHistory },
+		},
+		"no queue": {
+			"overlap: queue\nqueue_limit: 0",
+			`"overlap":"queue","queue_limit":0`,
+			func(j orrery.Job) bool { return j.Overlap == orrery.OverlapSkip },
+		},
+		"nothing made up for": {
+			"misfire_window: 0s", `"misfire_window":"0s"`, func(j orrery.Job) bool { return j.MisfireWindow <= 1 },
+		},
+		"misfire_max 0": {
+			"misfire: all\nmisfire_max: 0",
+			`"misfire":"all","misfire_max":0`,
+			func(j orrery.Job) bool { return j.Misfire == orrery.MisfireSkip },
+		},
+		"nothing said": {
+			"retry: {on: any}",
+			`"history":null`,
+			func(j orrery.Job) bool { return j.History == 100 && j.KillGrace == 10*time.Second },
+		},
+		"an empty text": {
+			"kill_grace: ''", `"kill_grace":""`, func(j orrery.Job) bool { return j.KillGrace == 10*time.Second },
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, fromYAML, err := readOne(t, plainJob+"schedule: '@daily'\n"+c.yaml)
@@ -80,7 +109,9 @@ func TestExplicitZero(t *testing.T) {
 			}
 			shown := api.FromDomain(fromYAML)
 			again, err := shown.ToDomain(orrery.ClusterConfig{})
-			if text := string(shown.AppendJSON(nil)); err != nil || !c.holds(again.WithDefaults(orrery.ClusterConfig{})) || strings.Contains(text, "1ns") || strings.Contains(text, ":-") {
+			text := string(shown.AppendJSON(nil))
+			if err != nil || !c.holds(again.WithDefaults(orrery.ClusterConfig{})) ||
+				strings.Contains(text, "1ns") || strings.Contains(text, ":-") {
 				t.Errorf("shown as %s, %v", text, err)
 			}
 		})
@@ -98,7 +129,8 @@ func TestExplicitZero(t *testing.T) {
 
 // Two commands are an error, unless they are equal.
 func TestTwoCommandsAreRefused(t *testing.T) {
-	if _, _, err := readOne(t, plainJob+"schedule: '@daily'\ncommand: uptime"); err == nil || !strings.Contains(err.Error(), "command and executor_config.command disagree") {
+	_, _, err := readOne(t, plainJob+"schedule: '@daily'\ncommand: uptime")
+	if err == nil || !strings.Contains(err.Error(), "command and executor_config.command disagree") {
 		t.Errorf("two commands: %v", err)
 	}
 	if _, _, err := readOne(t, plainJob+"schedule: '@daily'\ncommand: date"); err != nil {
@@ -127,7 +159,9 @@ func TestIgnoredFieldsGetAWarning(t *testing.T) {
 			t.Fatal(err)
 		}
 		all := d.Job.Warnings(job, orrery.ClusterConfig{}, time.Now())
-		if want == "" && len(all) > 0 || want != "" && !slices.ContainsFunc(all, func(warning string) bool { return strings.HasPrefix(warning, want) }) {
+		if (want == "" && len(all) > 0) ||
+			(want != "" &&
+				!slices.ContainsFunc(all, func(warning string) bool { return strings.HasPrefix(warning, want) })) {
 			t.Errorf("%s\nwarns %q, want %q", text, all, want)
 		}
 	}
@@ -160,7 +194,8 @@ func TestFoldedLinesGetAWarning(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		if doubts := all[0].Warnings(); want == "" && len(doubts) > 0 || want != "" && (len(doubts) != 1 || !strings.Contains(doubts[0], want)) {
+		doubts := all[0].Warnings()
+		if (want == "" && len(doubts) > 0) || (want != "" && (len(doubts) != 1 || !strings.Contains(doubts[0], want))) {
 			t.Errorf("%s\ndoubts %q, want %q", text, doubts, want)
 		}
 	}

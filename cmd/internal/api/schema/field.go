@@ -22,7 +22,9 @@ var names = map[string]string{
 }
 
 // examples are the values to offer for fields that accept others too.
-var examples = map[string][]any{"schedule": {"@hourly", "@daily", "@weekly", "@monthly", "@every 10m", "@manually", "@reboot"}}
+var examples = map[string][]any{
+	"schedule": {"@hourly", "@daily", "@weekly", "@monthly", "@every 10m", "@manually", "@reboot"},
+}
 
 // field describes a field of a struct. parent is the path of the struct with a dot at its end, or "". anchor is that of
 // its section in the reference.
@@ -69,7 +71,8 @@ func value(t reflect.Type, path, anchor string) *node {
 		s.Types = append(s.Types, "object")
 		return s
 	case reflect.TypeFor[api.Duration](), reflect.TypeFor[api.DurationOrDefault]():
-		return &node{Types: []string{"string", "integer", "null"}, Minimum: new(0.0), Maximum: new(0.0)} // only 0 needs no unit
+		// Only 0 needs no unit.
+		return &node{Types: []string{"string", "integer", "null"}, Minimum: new(0.0), Maximum: new(0.0)}
 	case reflect.TypeFor[api.CountOrDefault]():
 		return &node{Types: []string{"integer", "null"}, Minimum: new(0.0)}
 	case reflect.TypeFor[api.Time](), reflect.TypeOf(api.Time{}.Time):
@@ -115,10 +118,22 @@ func value(t reflect.Type, path, anchor string) *node {
 // each describes a number of shards, or one name with a list, a source or such a number.
 func each(anchor string) *node {
 	items := object()
-	items.Types, items.Minimum, items.Maximum = []string{"object", "array", "integer"}, new(1.0), new(float64(orrery.MaxItems))
-	items.Required, items.MaxItems = []string{"from"}, new(orrery.MaxItems)
-	add(items, "from", describe(&node{Type: "string"}, "path to a JSON list: a parameter, or a result such as `customers.ids`", anchor))
-	return &node{Types: []string{"object", "integer", "null"}, Minimum: items.Minimum, Maximum: items.Maximum, MinProperties: new(1), MaxProperties: new(1), AdditionalProperties: items}
+	items.Types = []string{"object", "array", "integer"}
+	items.Minimum = new(1.0)
+	items.Maximum = new(float64(orrery.MaxItems))
+	items.Required = []string{"from"}
+	items.MaxItems = new(orrery.MaxItems)
+	add(items, "from", describe(
+		&node{Type: "string"}, "path to a JSON list: a parameter, or a result such as `customers.ids`", anchor,
+	))
+	return &node{
+		Types:                []string{"object", "integer", "null"},
+		Minimum:              items.Minimum,
+		Maximum:              items.Maximum,
+		MinProperties:        new(1),
+		MaxProperties:        new(1),
+		AdditionalProperties: items,
+	}
 }
 
 // text is any scalar: YAML needs no quotes around 42 or true, and they are read as they are written.
@@ -166,7 +181,8 @@ func option(o orrery.Option, anchor string) *node {
 	var fallback any = o.Default
 	switch o.Kind {
 	case orrery.OptionSwitch, orrery.OptionShell:
-		s.Examples, fallback = []any{true, false}, o.Default == "true"
+		s.Examples = []any{true, false}
+		fallback = o.Default == "true"
 	case orrery.OptionMethod:
 		s.Examples = []any{"GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"}
 	}

@@ -63,7 +63,10 @@ func describe(s *node, meaning, anchor string) *node {
 		url = docs + "dkron.md#" + anchor
 	}
 	s.Description = meaning
-	return annotate(s, map[string]any{"x-reference": url, "markdownDescription": meaning + "\n\n[Reference](" + url + ")"})
+	return annotate(s, map[string]any{
+		"x-reference":         url,
+		"markdownDescription": meaning + "\n\n[Reference](" + url + ")",
+	})
 }
 
 var zeroUnits = regexp.MustCompile(`([hm])0[ms](0s)?$`)

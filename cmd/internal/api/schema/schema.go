@@ -69,8 +69,10 @@ func document() *node {
 		when(hasKey(api.KindPause), ref("definition")), // a pause has the key jobs too
 		when(hasKey("jobs"), ref("declaration")),
 		when(&node{Type: "object", MinProperties: new(1), PropertyNames: &node{Pattern: anchorKeys}}, &node{}))
-	root.Schema, root.Definitions = "http://json-schema.org/draft-07/schema#", definitions
-	root.Title, root.Description = "Orrery definitions", "A job, calendar, pause, resource or scope, or a list of them"
+	root.Schema = "http://json-schema.org/draft-07/schema#"
+	root.Definitions = definitions
+	root.Title = "Orrery definitions"
+	root.Description = "A job, calendar, pause, resource or scope, or a list of them"
 	return root
 }
 
@@ -85,7 +87,9 @@ func job() *node {
 		}
 	}
 	byExecutor := func(condition *node, executor string) {
-		s.AllOf = append(s.AllOf, when(condition, &node{Properties: map[string]*node{"executor_config": ref("executor." + executor)}}))
+		s.AllOf = append(s.AllOf, when(condition, &node{
+			Properties: map[string]*node{"executor_config": ref("executor." + executor)},
+		}))
 	}
 	for _, set := range orrery.ExecutorSets() {
 		condition := hasKey("executor")
@@ -140,7 +144,11 @@ func declaration() *node {
 
 // object returns a map without keys. It may be null, as YAML reads a key without a value.
 func object() *node {
-	return &node{Types: []string{"object", "null"}, PatternProperties: map[string]*node{anchorKeys: {}}, AdditionalProperties: &node{Not: &node{}}}
+	return &node{
+		Types:                []string{"object", "null"},
+		PatternProperties:    map[string]*node{anchorKeys: {}},
+		AdditionalProperties: &node{Not: &node{}},
+	}
 }
 
 // add gives a map another key. The order is that in which editors offer them.
@@ -148,7 +156,8 @@ func add(to *node, key string, value *node) {
 	if to.Properties == nil {
 		to.Properties = map[string]*node{}
 	}
-	to.Properties[key], to.PropertyOrder = value, append(to.PropertyOrder, key)
+	to.Properties[key] = value
+	to.PropertyOrder = append(to.PropertyOrder, key)
 }
 
 func annotate(s *node, annotations map[string]any) *node {

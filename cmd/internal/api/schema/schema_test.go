@@ -85,7 +85,9 @@ var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 
 // Every file and every example in the repository that Orrery accepts fits the schema.
 func TestRealDefinitionsFit(t *testing.T) {
-	s, files, count := published(t), os.DirFS(repository), 0
+	s := published(t)
+	files := os.DirFS(repository)
+	count := 0
 	for _, folder := range []string{"cmd", "deploy", "docs"} {
 		err := fs.WalkDir(files, folder, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !slices.Contains([]string{".yml", ".yaml", ".json", ".md"}, path.Ext(name)) {
@@ -113,7 +115,8 @@ func TestRealDefinitionsFit(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if t.Logf("%d definitions", count); count < 100 {
+	t.Logf("%d definitions", count)
+	if count < 100 {
 		t.Error("this test no longer finds the definitions")
 	}
 }
@@ -121,7 +124,12 @@ func TestRealDefinitionsFit(t *testing.T) {
 func TestTheSchemaAgreesWithTheReader(t *testing.T) {
 	const job = "name: a\nschedule: '@daily'\ncommand: ls\n"
 	const call = "name: a\nschedule: '@daily'\nexecutor: http\n"
-	exported, err := json.Marshal(api.FromDomain(orrery.Job{Name: "a", Schedule: "@daily", Executor: "shell", ExecutorConfig: map[string]string{"command": "ls"}}))
+	exported, err := json.Marshal(api.FromDomain(orrery.Job{
+		Name:           "a",
+		Schedule:       "@daily",
+		Executor:       "shell",
+		ExecutorConfig: map[string]string{"command": "ls"},
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,12 +137,14 @@ func TestTheSchemaAgreesWithTheReader(t *testing.T) {
 		text  string
 		wrong string // part of the schema's error; "": both accept the text
 	}{
-		"what the API returns":       {string(exported), ""},
-		"no document":                {"# nothing\n---\n", ""},
-		"only anchors":               {"x-common: &c {retries: 1}", ""},
-		"a list with anchors":        {"x-common: &c {command: ls}\njobs:\n- {<<: *c, name: a, schedule: '@daily'}\n- {resource: db, capacity: 2GB}", ""},
-		"keys without values":        {job + "retry:\noverlap:\ntags:\nneeds:\ntimeout:\nretries:", ""},
-		"text without quotes":        {"name: 2027\nschedule: '@daily'\ncommand: true\ntags: {server: true, rack: 4}", ""},
+		"what the API returns": {string(exported), ""},
+		"no document":          {"# nothing\n---\n", ""},
+		"only anchors":         {"x-common: &c {retries: 1}", ""},
+		"a list with anchors":  {"x-common: &c {command: ls}\njobs:\n- {<<: *c, name: a, schedule: '@daily'}\n- {resource: db, capacity: 2GB}", ""},
+		"keys without values":  {job + "retry:\noverlap:\ntags:\nneeds:\ntimeout:\nretries:", ""},
+		"text without quotes": {
+			"name: 2027\nschedule: '@daily'\ncommand: true\ntags: {server: true, rack: 4}", "",
+		},
 		"several schedules":          {"name: a\ncommand: ls\nschedule: ['@daily', '0 12 * * *']", ""},
 		"zero without a unit":        {job + "kill_grace: 0", ""},
 		"one word for a list":        {job + "days: {except: SUN}\nnotify: {when: failure}", ""},
@@ -158,9 +168,11 @@ func TestTheSchemaAgreesWithTheReader(t *testing.T) {
 		"another executor's option":  {call + "executor_config: {url: 'http://h/', cwd: /}", "cwd"},
 		"a missing option":           {call + "executor_config: {method: GET}", "url"},
 		"a command's unknown option": {job + "executor_config: {dir: /}", "dir"},
-		"a broker's unknown option":  {"name: a\ncommand: ls\ntriggers: [{nats: {url: 'nats://h', subject: s, topic: t}}]", "topic"},
-		"a processor's unknown key":  {job + "processors: {files: {dir: /}}", "dir"},
-		"a key of another kind":      {"calendar: c\ndates: [12-25]\ncapacity: 1", "capacity"},
+		"a broker's unknown option": {
+			"name: a\ncommand: ls\ntriggers: [{nats: {url: 'nats://h', subject: s, topic: t}}]", "topic",
+		},
+		"a processor's unknown key": {job + "processors: {files: {dir: /}}", "dir"},
+		"a key of another kind":     {"calendar: c\ndates: [12-25]\ncapacity: 1", "capacity"},
 	}
 	s := published(t)
 	for name, c := range cases {
@@ -168,7 +180,8 @@ func TestTheSchemaAgreesWithTheReader(t *testing.T) {
 			if _, err := read(c.text); (err == nil) != (c.wrong == "") {
 				t.Errorf("the reader says %v", err)
 			}
-			if err := validate(s, c.text); (err == nil) != (c.wrong == "") || err != nil && !strings.Contains(err.Error(), c.wrong) {
+			err := validate(s, c.text)
+			if (err == nil) != (c.wrong == "") || (err != nil && !strings.Contains(err.Error(), c.wrong)) {
 				t.Errorf("the schema says %v, want %q", err, c.wrong)
 			}
 		})

@@ -63,7 +63,8 @@ func New() (*Server, error) {
 	s.http = httptest.NewServer(http.HandlerFunc(s.serve))
 	s.Location = archive.Location{URL: "s3://" + bucket + "/" + prefix, Endpoint: s.http.URL, Region: "us-east-1"}
 	var err error
-	if s.Bucket, err = archive.Open(s.Location, network.System()); err != nil {
+	s.Bucket, err = archive.Open(s.Location, network.System())
+	if err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -107,7 +108,8 @@ func (s *Server) Resume() {
 	if s.resumed != nil {
 		close(s.resumed)
 	}
-	s.resumed, s.refusal = nil, 0
+	s.resumed = nil
+	s.refusal = 0
 }
 
 // Waiting returns how many requests hang, including those whose clients gave up.

@@ -58,6 +58,8 @@ func (c *Client) CancelBooking(ctx context.Context, job, key string) (b api.Book
 }
 
 // RetryBooking runs a booking again, with values in the place of those of their names, and returns the repair.
-func (c *Client) RetryBooking(ctx context.Context, job, key string, values map[string]string) (parts []api.Execution, err error) {
+func (c *Client) RetryBooking(
+	ctx context.Context, job, key string, values map[string]string,
+) (parts []api.Execution, err error) {
 	return parts, c.do(ctx, http.MethodPost, jobPath(job, "bookings", key, "retry"), valuesBody(values), &parts)
 }

@@ -143,7 +143,9 @@ func (c *Client) Run(ctx context.Context, name string) (execution string, err er
 }
 
 // RunWith is Run for a date such as 2027-05-06, with values for the job's parameters. The date "" is today.
-func (c *Client) RunWith(ctx context.Context, name, date string, values map[string]string) (execution string, err error) {
+func (c *Client) RunWith(
+	ctx context.Context, name, date string, values map[string]string,
+) (execution string, err error) {
 	run, err := c.public.Run(ctx, name, public.Date(date), public.Params(values))
 	return run.ID, c.convert(err)
 }
@@ -197,7 +199,8 @@ const maxItemsListed = 100_000
 // slowPage is how long a page takes before the user is notified of the progress. One from the archive may take 10 s.
 const slowPage = 5 * time.Second
 
-// ListExecutions is like [Client.Executions], and also says whether there are more, and since when the list is complete.
+// ListExecutions is like [Client.Executions], and also says whether there are more, and since when the
+// list is complete.
 func (c *Client) ListExecutions(ctx context.Context, q ExecutionQuery) (list api.ExecutionList, err error) {
 	const atOnce = 1000
 	path, v := q.values()
@@ -217,14 +220,19 @@ func (c *Client) ListExecutions(ctx context.Context, q ExecutionQuery) (list api
 		var page []api.Execution
 		began := time.Now()
 		header, err := c.roundTrip(ctx, public.Request{Path: path, Query: v}, &page)
-		list.Executions = append(list.Executions, slices.DeleteFunc(page, func(x api.Execution) bool { return !recent.Matches(&x) })...)
+		list.Executions = append(list.Executions,
+			slices.DeleteFunc(page, func(x api.Execution) bool { return !recent.Matches(&x) })...)
 		list.More, _ = strconv.ParseUint(header.Get("X-Orrery-More"), 10, 64) // absent is 0, as in the following
 		list.CompleteSince, _ = time.Parse(time.RFC3339Nano, header.Get("X-Orrery-Complete-Since"))
-		if err != nil || list.More == 0 || q.Limit > 0 && found() >= q.Limit || q.Items && len(list.Executions) >= maxItemsListed {
+		if err != nil || list.More == 0 || (q.Limit > 0 && found() >= q.Limit) ||
+			(q.Items && len(list.Executions) >= maxItemsListed) {
 			return list, err
 		}
 		if c.notice != nil && time.Since(began) > slowPage {
-			c.notice(fmt.Sprintf("still searching, now before execution %d; %d found so far. A job or --since makes it faster", list.More, len(list.Executions)))
+			c.notice(fmt.Sprintf(
+				"still searching, now before execution %d; %d found so far. A job or --since makes it faster",
+				list.More, len(list.Executions),
+			))
 		}
 		v.Set("before", strconv.FormatUint(list.More, 10))
 	}
@@ -278,7 +286,8 @@ func (c *Client) Execution(ctx context.Context, job, id string) (x api.Execution
 	return x, c.get(ctx, jobPath(job, "executions", id), nil, &x)
 }
 
-// Items returns the items or members of an execution that are in some comma-separated states, or all. Failed ones come first.
+// Items returns the items or members of an execution that are in some comma-separated states, or all. Failed
+// ones come first.
 func (c *Client) Items(ctx context.Context, id, states string) (items []api.Execution, err error) {
 	return items, c.get(ctx, "/v1/executions/"+url.PathEscape(id)+"/items", query("state", states), &items)
 }
@@ -318,7 +327,12 @@ func (c *Client) Agent(ctx context.Context) (agent api.Agent, err error) {
 // Leave makes the server leave the cluster permanently once its running jobs have ended; with now it ends
 // them. It returns the server's name.
 func (c *Client) Leave(ctx context.Context, now bool) (member string, err error) {
-	header, err := c.roundTrip(ctx, public.Request{Method: http.MethodPost, Path: "/v1/leave", Query: flag("now", now), Once: true}, nil)
+	header, err := c.roundTrip(ctx, public.Request{
+		Method: http.MethodPost,
+		Path:   "/v1/leave",
+		Query:  flag("now", now),
+		Once:   true,
+	}, nil)
 	return header.Get(headerMember), err
 }
 
@@ -350,13 +364,21 @@ func (c *Client) RemovePeer(ctx context.Context, id string) error {
 
 // TransferLeader makes the leader transfer its leadership.
 func (c *Client) TransferLeader(ctx context.Context) error {
-	_, err := c.roundTrip(ctx, public.Request{Method: http.MethodPost, Path: "/v1/raft/transfer-leader", Once: true}, nil)
+	_, err := c.roundTrip(ctx, public.Request{
+		Method: http.MethodPost,
+		Path:   "/v1/raft/transfer-leader",
+		Once:   true,
+	}, nil)
 	return err
 }
 
 // ChooseState makes the other servers rebuild their states from that of a server.
 func (c *Client) ChooseState(ctx context.Context, server string) error {
-	_, err := c.roundTrip(ctx, public.Request{Method: http.MethodPost, Path: "/v1/members/" + url.PathEscape(server) + "/choose-state", Once: true}, nil)
+	_, err := c.roundTrip(ctx, public.Request{
+		Method: http.MethodPost,
+		Path:   "/v1/members/" + url.PathEscape(server) + "/choose-state",
+		Once:   true,
+	}, nil)
 	return err
 }
 
@@ -508,7 +530,7 @@ func (c *Client) Audit(ctx context.Context, q AuditQuery) (rows []api.AuditRow, 
 		header, err := c.roundTrip(ctx, public.Request{Path: "/v1/audit", Query: v}, &page)
 		rows = append(rows, page...)
 		more := header.Get("X-Orrery-More") // the archive continues
-		if err != nil || more == "" || q.Limit > 0 && len(rows) >= q.Limit {
+		if err != nil || more == "" || (q.Limit > 0 && len(rows) >= q.Limit) {
 			return rows, err
 		}
 		v.Set("before", more)
@@ -541,7 +563,11 @@ type UpcomingQuery struct {
 
 // Upcoming returns the number of due times over a period.
 func (c *Client) Upcoming(ctx context.Context, q UpcomingQuery) (found api.Upcoming, err error) {
-	v := url.Values{"from": {q.From.UTC().Format(time.RFC3339)}, "to": {q.To.UTC().Format(time.RFC3339)}, "step": {q.Step.String()}}
+	v := url.Values{
+		"from": {q.From.UTC().Format(time.RFC3339)},
+		"to":   {q.To.UTC().Format(time.RFC3339)},
+		"step": {q.Step.String()},
+	}
 	set(v, "job", q.Job)
 	return found, c.get(ctx, "/v1/upcoming", v, &found)
 }
@@ -563,7 +589,10 @@ func (c *Client) Restore(ctx context.Context, jobs []api.Job) (lines []string, e
 	}
 	var text string
 	_, err = c.roundTrip(ctx, public.Request{
-		Method: http.MethodPost, Path: "/v1/restore", Body: body.Bytes(), Header: http.Header{"Content-Type": {form.FormDataContentType()}},
+		Method: http.MethodPost,
+		Path:   "/v1/restore",
+		Body:   body.Bytes(),
+		Header: http.Header{"Content-Type": {form.FormDataContentType()}},
 	}, &text)
 	if err != nil {
 		return nil, err

@@ -59,7 +59,8 @@ type Client struct {
 // New returns a client. It only connects to exchange an ID token, so that a refusal is not retried like a lost request.
 func New(cfg Config) (_ *Client, err error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	if transport.TLSClientConfig, err = TLS(cfg); err != nil {
+	transport.TLSClientConfig, err = TLS(cfg)
+	if err != nil {
 		return nil, err
 	}
 	if cfg.Socket != "" {
@@ -78,7 +79,10 @@ func New(cfg Config) (_ *Client, err error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &exchanger{transport: transport, exchange: func(ctx context.Context) (api.Exchanged, error) { return anonymous.Exchange(ctx, cfg.IDTokens) }}
+	e := &exchanger{
+		transport: transport,
+		exchange:  func(ctx context.Context) (api.Exchanged, error) { return anonymous.Exchange(ctx, cfg.IDTokens) },
+	}
 	if _, err := e.current(context.Background()); err != nil {
 		return nil, err
 	}
@@ -167,7 +171,11 @@ func (c *Client) convert(err error) error {
 	if !ok {
 		return err
 	}
-	f := &failure{error: &orrery.Error{Code: orrery.Code(e.Code), Text: e.Message}, status: e.Status, mistakes: e.Mistakes}
+	f := &failure{
+		error:    &orrery.Error{Code: orrery.Code(e.Code), Text: e.Message},
+		status:   e.Status,
+		mistakes: e.Mistakes,
+	}
 	if dial, ok := errors.AsType[*net.OpError](e); ok && dial.Op == "dial" && e.Code == public.Unavailable {
 		f.kind = ErrNoAgent
 	} else if e.Status == http.StatusUnauthorized && !c.hasToken {

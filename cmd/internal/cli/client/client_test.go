@@ -69,7 +69,9 @@ func TestCallsWithoutKeyAreNotRetried(t *testing.T) {
 		"leave":    func(c *Client) error { _, err := c.Leave(context.Background(), false); return err },
 		"join":     func(c *Client) error { _, err := c.Join(context.Background()); return err },
 		"transfer": func(c *Client) error { return c.TransferLeader(context.Background()) },
-		"restore":  func(c *Client) error { return c.RestoreSnapshot(context.Background(), strings.NewReader("x"), false) },
+		"restore": func(c *Client) error {
+			return c.RestoreSnapshot(context.Background(), strings.NewReader("x"), false)
+		},
 	} {
 		r := &replies{all: []func(http.ResponseWriter){status(503, "no leader")}}
 		if err := ask(connect(t, r)); orrery.CodeOf(err) != orrery.Unavailable || len(r.seen) != 1 {
@@ -95,7 +97,8 @@ func TestErrorsHaveTheCodeOfTheirStatus(t *testing.T) {
 		413: {"long", orrery.Invalid, "long"},
 		500: {"a bug", orrery.Internal, "a bug"},
 	} {
-		_, err := connect(t, &replies{all: []func(http.ResponseWriter){status(code, c.body)}}).Job(context.Background(), "a")
+		_, err := connect(t, &replies{all: []func(http.ResponseWriter){status(code, c.body)}}).
+			Job(context.Background(), "a")
 		if orrery.CodeOf(err) != c.code || err.Error() != c.text {
 			t.Errorf("%d: %s %q, want %s %q", code, orrery.CodeOf(err), err, c.code, c.text)
 		}
@@ -115,7 +118,8 @@ func TestRetriesTimeOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Toggle(context.Background(), "a"); orrery.CodeOf(err) != orrery.Unavailable || !errors.Is(err, ErrNoAgent) {
+	if _, err := c.Toggle(context.Background(), "a"); orrery.CodeOf(err) != orrery.Unavailable ||
+		!errors.Is(err, ErrNoAgent) {
 		t.Errorf("a write that was never sent: %v, want unavailable", err)
 	}
 	server := httptest.NewServer(&replies{all: []func(http.ResponseWriter){cut}})
@@ -134,7 +138,8 @@ func TestRetriesTimeOut(t *testing.T) {
 func TestNamesAndQueriesAreEscaped(t *testing.T) {
 	r := &replies{all: []func(http.ResponseWriter){status(200, "[]")}}
 	c := connect(t, r)
-	if _, err := c.Jobs(context.Background(), JobQuery{Text: "a&b", Metadata: map[string]string{"k": "v=1"}, Desc: true}); err != nil {
+	_, err := c.Jobs(context.Background(), JobQuery{Text: "a&b", Metadata: map[string]string{"k": "v=1"}, Desc: true})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Next(context.Background(), "a/b ?", 3); err != nil {
@@ -168,7 +173,8 @@ func TestAnUntrustedServerIsDenied(t *testing.T) {
 	}
 	own, other := filepath.Join(t.TempDir(), "ca.pem"), filepath.Join(t.TempDir(), "other.pem")
 	for path, kind := range map[string]string{own: "CERTIFICATE", other: "PUBLIC KEY"} {
-		if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: server.Certificate().Raw}), 0o600); err != nil {
+		err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: server.Certificate().Raw}), 0o600)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -183,7 +189,8 @@ func TestAnUntrustedServerIsDenied(t *testing.T) {
 		"an invalid file":        {Config{CAFile: own + "x"}, orrery.Invalid},
 		"a file of other things": {Config{CAFile: other}, orrery.Invalid},
 	} {
-		test.cfg.Address, test.cfg.Patience = server.URL, patience
+		test.cfg.Address = server.URL
+		test.cfg.Patience = patience
 		c, err := New(test.cfg)
 		if err == nil {
 			_, err = c.Jobs(t.Context(), JobQuery{})
@@ -205,7 +212,8 @@ func TestNoToken(t *testing.T) {
 	if _, err := c.Jobs(t.Context(), JobQuery{}); !errors.Is(err, ErrNoToken) || orrery.CodeOf(err) != Denied {
 		t.Errorf("%v, want that a token is required", err)
 	}
-	if _, err := connect(t, server.Config.Handler).Jobs(t.Context(), JobQuery{}); errors.Is(err, ErrNoToken) || orrery.CodeOf(err) != Denied {
+	if _, err := connect(t, server.Config.Handler).Jobs(t.Context(), JobQuery{}); errors.Is(err, ErrNoToken) ||
+		orrery.CodeOf(err) != Denied {
 		t.Errorf("%v, want that the token is denied", err)
 	}
 }
@@ -217,28 +225,46 @@ func TestFollowResumes(t *testing.T) {
 	r := &replies{all: []func(http.ResponseWriter){
 		func(w http.ResponseWriter) { fmt.Fprint(w, output("5", "one ")); w.(http.Flusher).Flush(); cut(w) },
 		status(503, "the member is away"),
-		status(200, output("9", "two")+"event: end\ndata: {\"truncated\":true,\"execution\":{\"id\":\"7\",\"state\":\"failed\"}}\n\n"),
+		status(
+			200,
+			output("9", "two")+
+				"event: end\ndata: {\"truncated\":true,\"execution\":{\"id\":\"7\",\"state\":\"failed\"}}\n\n",
+		),
 	}}
 	var got string
-	end, err := connect(t, r).Follow(context.Background(), "a", "7", 1, "", func(o api.OutputEvent) error { got += o.Data; return nil })
+	end, err := connect(t, r).Follow(context.Background(), "a", "7", 1, "", func(o api.OutputEvent) error {
+		got += o.Data
+		return nil
+	})
 	if err != nil || got != "one two" || !end.Truncated || end.Execution.State != "failed" {
 		t.Errorf("%q, %+v, %v", got, end, err)
 	}
 	if len(r.seen) != 3 || r.seen[2].Header.Get("Last-Event-ID") != "5" {
-		t.Errorf("%d requests; the last resumes from %q, want 5", len(r.seen), r.seen[len(r.seen)-1].Header.Get("Last-Event-ID"))
+		t.Errorf("%d requests; the last resumes from %q, want 5",
+			len(r.seen), r.seen[len(r.seen)-1].Header.Get("Last-Event-ID"))
 	}
-	r = &replies{all: []func(http.ResponseWriter){status(200, "event: error\ndata: {\"code\":\"not_found\",\"detail\":\"it is gone\"}\n\n")}}
-	if _, err := connect(t, r).Follow(context.Background(), "a", "7", 1, "", nil); orrery.CodeOf(err) != orrery.NotFound {
+	r = &replies{
+		all: []func(http.ResponseWriter){
+			status(200, "event: error\ndata: {\"code\":\"not_found\",\"detail\":\"it is gone\"}\n\n"),
+		},
+	}
+	if _, err := connect(t, r).Follow(
+		context.Background(), "a", "7", 1, "", nil,
+	); orrery.CodeOf(err) != orrery.NotFound {
 		t.Errorf("%v, want the server's error", err)
 	}
 	r = &replies{all: []func(http.ResponseWriter){status(200, "")}}
-	if _, err := connectWith(t, r, 0).Follow(context.Background(), "a", "7", 1, "", nil); orrery.CodeOf(err) != orrery.Unavailable {
+	if _, err := connectWith(t, r, 0).Follow(
+		context.Background(), "a", "7", 1, "", nil,
+	); orrery.CodeOf(err) != orrery.Unavailable {
 		t.Errorf("a stream that always breaks: %v, want unavailable", err)
 	}
 }
 
 func TestPauses(t *testing.T) {
-	got, err := connect(t, &replies{all: []func(http.ResponseWriter){status(200, `{"paused":true}`), status(200, `{"paused":false}`)}}).Pauses(t.Context())
+	got, err := connect(t, &replies{
+		all: []func(http.ResponseWriter){status(200, `{"paused":true}`), status(200, `{"paused":false}`)},
+	}).Pauses(t.Context())
 	if want := (Pauses{Schedule: true}); got != want || err != nil {
 		t.Errorf("%+v, %v", got, err)
 	}
@@ -246,9 +272,18 @@ func TestPauses(t *testing.T) {
 
 // No more executions are fetched than requested.
 func TestExecutionsComeInPages(t *testing.T) {
-	for limit, want := range map[int][]string{0: {"limit=1000", "before=7&limit=1000", "before=5&limit=1000"}, 3: {"limit=3", "before=7&limit=1"}} {
+	for limit, want := range map[int][]string{
+		0: {"limit=1000", "before=7&limit=1000", "before=5&limit=1000"},
+		3: {"limit=3", "before=7&limit=1"},
+	} {
 		two := `[{"id":"8"},{"id":"7"}]`
-		r := &replies{all: []func(http.ResponseWriter){with("X-Orrery-More", "7", status(200, two)), with("X-Orrery-More", "5", status(200, `[{"id":"6"}]`)), status(200, "[]")}}
+		r := &replies{
+			all: []func(http.ResponseWriter){
+				with("X-Orrery-More", "7", status(200, two)),
+				with("X-Orrery-More", "5", status(200, `[{"id":"6"}]`)),
+				status(200, "[]"),
+			},
+		}
 		found, err := connect(t, r).Executions(t.Context(), ExecutionQuery{Limit: limit})
 		var asked []string
 		for _, q := range r.seen {
@@ -263,7 +298,8 @@ func TestExecutionsComeInPages(t *testing.T) {
 // Older members ignore the search and return all jobs.
 func TestSearch(t *testing.T) {
 	const all = `[{"name":"Backup"},{"name":"b","displayname":"the backup"},{"name":"c","owner":"backups"},{"name":"d","executor":"shell","executor_config":{"command":"/bin/backup"}},{"name":"e"}]`
-	jobs, err := connect(t, &replies{all: []func(http.ResponseWriter){status(200, all)}}).Jobs(t.Context(), JobQuery{Search: " BACKup "})
+	jobs, err := connect(t, &replies{all: []func(http.ResponseWriter){status(200, all)}}).
+		Jobs(t.Context(), JobQuery{Search: " BACKup "})
 	if err != nil || len(jobs) != 4 {
 		t.Errorf("found %+v, %v", jobs, err)
 	}
@@ -291,7 +327,9 @@ func TestMalformedResponse(t *testing.T) {
 }
 
 func TestOverviewFallsBackToStatus(t *testing.T) {
-	o, err := connect(t, &replies{all: []func(http.ResponseWriter){status(404, "404 page not found"), status(200, `{"member":"a"}`)}}).Overview(t.Context())
+	o, err := connect(t, &replies{
+		all: []func(http.ResponseWriter){status(404, "404 page not found"), status(200, `{"member":"a"}`)},
+	}).Overview(t.Context())
 	if err != nil || o.Member != "a" {
 		t.Errorf("%+v, %v", o, err)
 	}
@@ -304,7 +342,12 @@ func noticing(t *testing.T, latest bool, answers ...func(http.ResponseWriter)) (
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
 	heard := new([]string)
-	c, err := New(Config{Address: server.URL, Patience: patience, Latest: latest, Notice: func(text string) { *heard = append(*heard, text) }})
+	c, err := New(Config{
+		Address:  server.URL,
+		Patience: patience,
+		Latest:   latest,
+		Notice:   func(text string) { *heard = append(*heard, text) },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,8 +21,16 @@ func (c *Client) Release(ctx context.Context, id string) (parts []api.Execution,
 }
 
 // MarkDone repairs an execution without running it, and returns the repair.
-func (c *Client) MarkDone(ctx context.Context, id string, results map[string]string, force bool) (parts []api.Execution, err error) {
-	return parts, c.doWith(ctx, http.MethodPost, "/v1/executions/"+url.PathEscape(id)+"/done", flag("force", force), valuesBody(results), &parts)
+func (c *Client) MarkDone(
+	ctx context.Context, id string, results map[string]string, force bool,
+) (parts []api.Execution, err error) {
+	return parts, c.doWith(ctx,
+		http.MethodPost,
+		"/v1/executions/"+url.PathEscape(id)+"/done",
+		flag("force", force),
+		valuesBody(results),
+		&parts,
+	)
 }
 
 // Wait is [public.Client.Wait] for an execution.
@@ -34,6 +42,8 @@ func (c *Client) Wait(ctx context.Context, job, id string) (public.Execution, er
 // Watch is [public.Client.Watch] for an execution.
 func (c *Client) Watch(ctx context.Context, job, id string) iter.Seq2[public.Update, error] {
 	return func(yield func(public.Update, error) bool) {
-		c.public.Watch(ctx, public.Run{Job: job, ID: id})(func(u public.Update, err error) bool { return yield(u, c.convert(err)) })
+		c.public.Watch(ctx, public.Run{Job: job, ID: id})(func(u public.Update, err error) bool {
+			return yield(u, c.convert(err))
+		})
 	}
 }

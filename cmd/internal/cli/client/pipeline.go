@@ -64,8 +64,8 @@ func (c *Client) Exchange(ctx context.Context, source IDTokens) (e api.Exchanged
 	return e, err
 }
 
-// exchanger is a transport that authorizes requests with exchanged tokens. It renews one after a third of its time, so a
-// command can run for longer, and each request has ten minutes.
+// exchanger is a transport that authorizes requests with exchanged tokens. It renews one after a third of its time, so
+// a command can run for longer, and each request has ten minutes.
 type exchanger struct {
 	transport http.RoundTripper
 	exchange  func(context.Context) (api.Exchanged, error)
@@ -84,9 +84,12 @@ func (e *exchanger) current(ctx context.Context) (string, error) {
 		return e.token, nil
 	}
 	exchanged, err := e.exchange(ctx)
-	switch lasts := time.Duration(exchanged.ExpiresIn) * time.Second; {
+	lasts := time.Duration(exchanged.ExpiresIn) * time.Second
+	switch {
 	case err == nil:
-		e.token, e.renew, e.until = exchanged.Token, now.Add(lasts/3), now.Add(lasts)
+		e.token = exchanged.Token
+		e.renew = now.Add(lasts / 3)
+		e.until = now.Add(lasts)
 	case now.Before(e.until):
 		e.renew = now.Add(e.until.Sub(now) / 3)
 	default:

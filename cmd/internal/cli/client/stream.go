@@ -19,8 +19,13 @@ import (
 
 // Follow passes the output of an attempt to each until the attempt ends. attempt counts from 1. after is a
 // result of [Client.Position], or "" to start at the beginning.
-func (c *Client) Follow(ctx context.Context, job, id string, attempt int, after string, each func(api.OutputEvent) error) (end api.EndEvent, err error) {
-	r := public.Request{Path: jobPath(job, "executions", id, "output"), Query: url.Values{"follow": {"true"}, "attempt": {strconv.Itoa(attempt)}}}
+func (c *Client) Follow(
+	ctx context.Context, job, id string, attempt int, after string, each func(api.OutputEvent) error,
+) (end api.EndEvent, err error) {
+	r := public.Request{
+		Path:  jobPath(job, "executions", id, "output"),
+		Query: url.Values{"follow": {"true"}, "attempt": {strconv.Itoa(attempt)}},
+	}
 	if after != "" {
 		r.Header = http.Header{"Last-Event-ID": {after}}
 	}
@@ -53,7 +58,10 @@ func (c *Client) Digests(ctx context.Context, job string, each func(api.Digest) 
 			d = api.Digest{}
 			err = json.Unmarshal([]byte(e.Data), &d)
 		case "event":
-			err = orrery.Errorf(orrery.Unavailable, "this server runs an older release that cannot stream changes: use an upgraded server")
+			err = orrery.Errorf(
+				orrery.Unavailable,
+				"this server runs an older release that cannot stream changes: use an upgraded server",
+			)
 		}
 		if err == nil {
 			err = each(d)
@@ -85,7 +93,9 @@ func (c *Client) output(ctx context.Context, job, id string, query url.Values, b
 
 // Records passes the output of an attempt so far to each, starting at byte from. incomplete reports that the
 // member has warned of missing output.
-func (c *Client) Records(ctx context.Context, job, id string, attempt int, from int64, each func(api.OutputEvent) error) (incomplete bool, err error) {
+func (c *Client) Records(
+	ctx context.Context, job, id string, attempt int, from int64, each func(api.OutputEvent) error,
+) (incomplete bool, err error) {
 	query := url.Values{"attempt": {strconv.Itoa(attempt)}, "records": {"true"}}
 	rest := ""
 	if from > 0 {
@@ -100,7 +110,9 @@ func (c *Client) Records(ctx context.Context, job, id string, attempt int, from 
 }
 
 // SearchOutput returns up to limit lines in the output of an attempt that match a regular expression.
-func (c *Client) SearchOutput(ctx context.Context, x *api.Execution, attempt int, pattern string, limit int) (found api.Matches, err error) {
+func (c *Client) SearchOutput(
+	ctx context.Context, x *api.Execution, attempt int, pattern string, limit int,
+) (found api.Matches, err error) {
 	query := url.Values{"attempt": {strconv.Itoa(attempt)}, "grep": {pattern}, "limit": {strconv.Itoa(limit)}}
 	return found, c.get(ctx, jobPath(x.JobName, "executions", x.ID, "output", "matches"), query, &found)
 }
@@ -162,7 +174,9 @@ func (c *Client) Position(ctx context.Context, job, id string, attempt int, from
 	if from == 0 {
 		return "", nil
 	}
-	response, err := c.output(ctx, job, id, url.Values{"attempt": {strconv.Itoa(attempt)}}, fmt.Sprintf("%d-%d", from-1, from-1))
+	response, err := c.output(
+		ctx, job, id, url.Values{"attempt": {strconv.Itoa(attempt)}}, fmt.Sprintf("%d-%d", from-1, from-1),
+	)
 	if err != nil {
 		return "", err
 	}

@@ -28,10 +28,18 @@ func TestLastLinesOffset(t *testing.T) {
 		lines int
 		want  int64
 	}{
-		{"one\ntwo\nthree\n", 1, 8}, {"one\ntwo\nthree", 2, 4}, {"one\ntwo\nthree\n", 3, 0}, {"one\ntwo\n", 9, 0}, {"one\n", 0, 4}, {"one\n\n", 1, 4}, {"", 2, 0},
-		{strings.Repeat("x", maxTail) + "\nlast", 1, maxTail + 1}, {strings.Repeat("x", maxTail+7), 1, 7},
+		{"one\ntwo\nthree\n", 1, 8},
+		{"one\ntwo\nthree", 2, 4},
+		{"one\ntwo\nthree\n", 3, 0},
+		{"one\ntwo\n", 9, 0},
+		{"one\n", 0, 4},
+		{"one\n\n", 1, 4},
+		{"", 2, 0},
+		{strings.Repeat("x", maxTail) + "\nlast", 1, maxTail + 1},
+		{strings.Repeat("x", maxTail+7), 1, 7},
 	} {
-		if from, err := connect(t, serving(c.text)).LastLines(t.Context(), "a", "7", 1, c.lines); err != nil || from != c.want {
+		from, err := connect(t, serving(c.text)).LastLines(t.Context(), "a", "7", 1, c.lines)
+		if err != nil || from != c.want {
 			t.Errorf("the last %d lines of %d bytes begin at %d, %v; want %d", c.lines, len(c.text), from, err, c.want)
 		}
 	}
@@ -40,7 +48,9 @@ func TestLastLinesOffset(t *testing.T) {
 // Older members send plain text instead of records.
 func TestRecords(t *testing.T) {
 	records := func(text string) http.Handler {
-		return &replies{all: []func(http.ResponseWriter){with("Content-Type", "application/x-ndjson", status(200, text))}}
+		return &replies{
+			all: []func(http.ResponseWriter){with("Content-Type", "application/x-ndjson", status(200, text))},
+		}
 	}
 	for name, c := range map[string]struct {
 		handler http.Handler
@@ -48,11 +58,18 @@ func TestRecords(t *testing.T) {
 		want    string
 		code    orrery.Code
 	}{
-		"records":       {records("{\"stream\":\"stderr\",\"data\":\"one\"}\n{\"stream\":\"stdout\",\"data\":\"two\"}\n"), 0, "stderr one stdout two ", ""},
-		"half a record": {records("{\"stream\":\"stderr\",\"data\":\"one\"}\n{\"str"), 0, "stderr one ", orrery.Unavailable},
-		"a text":        {serving("one"), 0, "stdout one ", ""},
-		"its end":       {serving("one"), 2, "stdout e ", ""},
-		"nothing":       {serving(""), 0, "", ""},
+		"records": {
+			records("{\"stream\":\"stderr\",\"data\":\"one\"}\n{\"stream\":\"stdout\",\"data\":\"two\"}\n"),
+			0,
+			"stderr one stdout two ",
+			"",
+		},
+		"half a record": {
+			records("{\"stream\":\"stderr\",\"data\":\"one\"}\n{\"str"), 0, "stderr one ", orrery.Unavailable,
+		},
+		"a text":  {serving("one"), 0, "stdout one ", ""},
+		"its end": {serving("one"), 2, "stdout e ", ""},
+		"nothing": {serving(""), 0, "", ""},
 	} {
 		got := ""
 		_, err := connect(t, c.handler).Records(t.Context(), "a", "7", 1, c.from, func(o api.OutputEvent) error {
@@ -63,14 +80,18 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, c.want)
 		}
 	}
-	if _, err := connect(t, serving("one")).Records(t.Context(), "a", "7", 1, 0, func(api.OutputEvent) error { return http.ErrBodyNotAllowed }); err != http.ErrBodyNotAllowed {
+	_, err := connect(t, serving("one")).Records(t.Context(), "a", "7", 1, 0, func(api.OutputEvent) error {
+		return http.ErrBodyNotAllowed
+	})
+	if err != http.ErrBodyNotAllowed {
 		t.Errorf("%v, want the callback's error", err)
 	}
 }
 
 func TestPosition(t *testing.T) {
 	for from, want := range map[int64]string{0: "", 1: "behind bytes=0-0", 3: "behind bytes=2-2"} {
-		if after, err := connect(t, serving("one")).Position(t.Context(), "a", "7", 1, from); err != nil || after != want {
+		after, err := connect(t, serving("one")).Position(t.Context(), "a", "7", 1, from)
+		if err != nil || after != want {
 			t.Errorf("after %d bytes: %q, %v; want %q", from, after, err, want)
 		}
 	}
@@ -84,15 +105,28 @@ func TestDigests(t *testing.T) {
 		want []api.Digest
 		code orrery.Code
 	}{
-		"after a break":   {[]func(http.ResponseWriter){status(200, "event: begin\ndata: {}\n\n"+digest), status(200, digest), status(200, "event: error\ndata: {\"code\":\"not_found\"}\n\n")}, []api.Digest{{More: true, Cluster: true}, {Jobs: []string{"a"}}, {Jobs: []string{"a"}}}, orrery.NotFound},
-		"an older server": {[]func(http.ResponseWriter){status(200, "event: event\ndata: {}\n\n")}, nil, orrery.Unavailable},
-		"nobody":          {[]func(http.ResponseWriter){status(404, "no such job")}, nil, orrery.NotFound},
-		"nothing comes":   {[]func(http.ResponseWriter){status(200, "")}, nil, orrery.Unavailable},
-		"nonsense":        {[]func(http.ResponseWriter){status(200, "event: digest\ndata: x\n\n")}, nil, orrery.Internal},
+		"after a break": {
+			[]func(http.ResponseWriter){
+				status(200, "event: begin\ndata: {}\n\n"+digest),
+				status(200, digest),
+				status(200, "event: error\ndata: {\"code\":\"not_found\"}\n\n"),
+			},
+			[]api.Digest{{More: true, Cluster: true}, {Jobs: []string{"a"}}, {Jobs: []string{"a"}}},
+			orrery.NotFound,
+		},
+		"an older server": {
+			[]func(http.ResponseWriter){status(200, "event: event\ndata: {}\n\n")}, nil, orrery.Unavailable,
+		},
+		"nobody":        {[]func(http.ResponseWriter){status(404, "no such job")}, nil, orrery.NotFound},
+		"nothing comes": {[]func(http.ResponseWriter){status(200, "")}, nil, orrery.Unavailable},
+		"nonsense": {
+			[]func(http.ResponseWriter){status(200, "event: digest\ndata: x\n\n")}, nil, orrery.Internal,
+		},
 	} {
 		var got []api.Digest
 		r := &replies{all: c.all}
-		err := connectWith(t, r, time.Duration(len(c.all)-1)*time.Minute).Digests(t.Context(), "a", func(d api.Digest) error { got = append(got, d); return nil })
+		err := connectWith(t, r, time.Duration(len(c.all)-1)*time.Minute).
+			Digests(t.Context(), "a", func(d api.Digest) error { got = append(got, d); return nil })
 		if diff := cmp.Diff(c.want, got); diff != "" || orrery.CodeOf(err) != c.code {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, diff)
 		}

@@ -48,7 +48,8 @@ func (o *output) pipeTo(to *os.File) *os.File {
 	if err != nil {
 		return to
 	}
-	o.readers, o.writers = append(o.readers, r), append(o.writers, w)
+	o.readers = append(o.readers, r)
+	o.writers = append(o.writers, w)
 	o.copying.Go(func() {
 		defer r.Close()
 		if _, err := io.Copy(tee{o, to}, r); errors.Is(err, os.ErrDeadlineExceeded) {

@@ -43,7 +43,8 @@ func (p pinger) ping(ctx context.Context, signal string, output []byte) error {
 		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(certs) // without any, verification fails
 	}
 	for {
-		retry, err := p.try(ctx, &http.Client{Transport: transport, Timeout: patience / 4}, signal, output) // the next connection may reach another member
+		// The next connection may reach another member.
+		retry, err := p.try(ctx, &http.Client{Transport: transport, Timeout: patience / 4}, signal, output)
 		if !retry {
 			return err
 		}
@@ -56,7 +57,9 @@ func (p pinger) ping(ctx context.Context, signal string, output []byte) error {
 }
 
 func (p pinger) try(ctx context.Context, c *http.Client, signal string, output []byte) (retry bool, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url+"/"+signal+"?rid="+p.run, bytes.NewReader(output))
+	request, err := http.NewRequestWithContext(
+		ctx, http.MethodPost, p.url+"/"+signal+"?rid="+p.run, bytes.NewReader(output),
+	)
 	if err != nil {
 		return false, errors.Unwrap(err) // without the URL, which contains the key
 	}

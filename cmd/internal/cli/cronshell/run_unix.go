@@ -27,12 +27,18 @@ import (
 //
 // The process ends up to [patience] after the shell if the cluster is unreachable.
 func Run(args []string) (exitCode int) {
-	shell, base, job := cmp.Or(take(crontab.VarShell), "/bin/sh"), take(crontab.VarPing), take(crontab.VarJob)
+	shell := cmp.Or(take(crontab.VarShell), "/bin/sh")
+	base := take(crontab.VarPing)
+	job := take(crontab.VarJob)
 	os.Setenv("SHELL", shell) // flock -c, ssh and others run it
 	if base == "" || job == "" {
 		return cannotRun(shell, syscall.Exec(shell, append([]string{shell}, args...), os.Environ()))
 	}
-	p := pinger{url: strings.TrimRight(base, "/") + "/" + url.PathEscape(job), run: rand.Text(), caFile: os.Getenv("ORRERY_CA_FILE")}
+	p := pinger{
+		url:    strings.TrimRight(base, "/") + "/" + url.PathEscape(job),
+		run:    rand.Text(),
+		caFile: os.Getenv("ORRERY_CA_FILE"),
+	}
 	signals := catchSignals()
 	cmd := &exec.Cmd{Path: shell, Args: append([]string{shell}, args...), Stdin: os.Stdin}
 	out := tap(cmd)
@@ -53,10 +59,14 @@ func Run(args []string) (exitCode int) {
 	var status syscall.WaitStatus
 	if err != nil {
 		exitCode = cannotRun(shell, errors.Unwrap(err))
-	} else if _ = cmd.Wait(); cmd.ProcessState != nil {
-		status = cmd.ProcessState.Sys().(syscall.WaitStatus)
-		if exitCode = status.ExitStatus(); status.Signaled() {
-			exitCode = 128 + int(status.Signal())
+	} else {
+		_ = cmd.Wait()
+		if cmd.ProcessState != nil {
+			status = cmd.ProcessState.Sys().(syscall.WaitStatus)
+			exitCode = status.ExitStatus()
+			if status.Signaled() {
+				exitCode = 128 + int(status.Signal())
+			}
 		}
 	}
 	tail := out.finish()
@@ -87,7 +97,10 @@ func cannotRun(shell string, err error) int {
 // catchSignals returns the signals to pass on to the shell. Those that are ignored, as under nohup, stay ignored.
 func catchSignals() <-chan os.Signal {
 	signals := make(chan os.Signal, 8) // one of each
-	for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM} {
+	for _, s := range []os.Signal{
+		syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM,
+		syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM,
+	} {
 		if !signal.Ignored(s) {
 			signal.Notify(signals, s)
 		}

@@ -36,7 +36,12 @@ func TestMain(m *testing.M) {
 // watched returns a command as cron starts it in a watched crontab.
 func watched(t *testing.T, server, command string, env ...string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-c", command)
-	cmd.Env = append([]string{"PATH=/usr/bin:/bin", "SHELL=" + os.Args[0], "ORRERY_PING=" + server + "/ping/KEY/", "ORRERY_JOB=backup"}, env...)
+	cmd.Env = append([]string{
+		"PATH=/usr/bin:/bin",
+		"SHELL=" + os.Args[0],
+		"ORRERY_PING=" + server + "/ping/KEY/",
+		"ORRERY_JOB=backup",
+	}, env...)
 	return cmd
 }
 
@@ -60,7 +65,9 @@ func serve(t *testing.T, h http.Handler) string {
 // outcome runs a command and describes all that its parent can see.
 func outcome(cmd *exec.Cmd, oneFile bool) string {
 	var stdout, stderr strings.Builder
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader("100%\n\x00\xff"), &stdout, &stderr
+	cmd.Stdin = strings.NewReader("100%\n\x00\xff")
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	if oneFile {
 		cmd.Stderr = &stdout
 	}
@@ -70,9 +77,11 @@ func outcome(cmd *exec.Cmd, oneFile bool) string {
 func TestCommandsRunAsWithoutPings(t *testing.T) {
 	accepts, _ := recorder()
 	clusters := map[string]string{
-		"accepts":  serve(t, accepts),
-		"refuses":  serve(t, http.NotFoundHandler()),
-		"hangs up": serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })),
+		"accepts": serve(t, accepts),
+		"refuses": serve(t, http.NotFoundHandler()),
+		"hangs up": serve(
+			t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }),
+		),
 		"is silent": serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			<-r.Context().Done()
@@ -92,7 +101,8 @@ func TestCommandsRunAsWithoutPings(t *testing.T) {
 			} {
 				plain := exec.Command("/bin/sh", "-c", command)
 				cmd := watched(t, server, command, "PATIENCE=100ms")
-				plain.Env, plain.Dir = []string{"PATH=/usr/bin:/bin", "SHELL=/bin/sh"}, t.TempDir()
+				plain.Env = []string{"PATH=/usr/bin:/bin", "SHELL=/bin/sh"}
+				plain.Dir = t.TempDir()
 				cmd.Dir = plain.Dir
 				got, want := outcome(cmd, oneFile), strings.Replace(outcome(plain, oneFile), " (core dumped)", "", 1)
 				if got != want {
@@ -115,7 +125,8 @@ func TestPingsReportTheRun(t *testing.T) {
 	}))
 	defer server.Close()
 	ca := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
+	err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	_, _ = watched(t, server.URL, "seq 1000; echo disk full >&2; exit 3", "ORRERY_CA_FILE="+ca).CombinedOutput()
@@ -123,7 +134,8 @@ func TestPingsReportTheRun(t *testing.T) {
 		t.Fatalf("%d pings, want 2", len(pings))
 	}
 	start, end := <-pings, <-pings
-	if start.path != "/ping/KEY/backup/start" || end.path != "/ping/KEY/backup/3" || start.run == "" || end.run != start.run {
+	if start.path != "/ping/KEY/backup/start" || end.path != "/ping/KEY/backup/3" ||
+		start.run == "" || end.run != start.run {
 		t.Errorf("pings %v and %v", start, end)
 	}
 	if len(end.body) != maxTail || !strings.HasSuffix(end.body, "\n1000\ndisk full\n") {
@@ -139,7 +151,8 @@ func start(t *testing.T, cmd *exec.Cmd) *bufio.Reader {
 	}
 	t.Cleanup(func() { r.Close() })
 	defer w.Close()
-	cmd.Stdout, cmd.Stderr = w, w
+	cmd.Stdout = w
+	cmd.Stderr = w
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +168,11 @@ func expect(t *testing.T, r *bufio.Reader, want string) {
 
 func TestTheCommandDoesNotWaitForItsPing(t *testing.T) {
 	printed := make(chan struct{})
-	cmd := watched(t, serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-printed })), "echo running", "PATIENCE=1h")
+	cmd := watched(t,
+		serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-printed })),
+		"echo running",
+		"PATIENCE=1h",
+	)
 	expect(t, start(t, cmd), "running")
 	close(printed)
 	if err := cmd.Wait(); err != nil {
@@ -218,10 +235,12 @@ func TestAClosedOutputStopsTheCommand(t *testing.T) {
 func TestTheFormerShellRunsTheCommand(t *testing.T) {
 	accepts, pings := recorder()
 	server := serve(t, accepts)
-	if got := outcome(watched(t, server, "x", "ORRERY_SHELL=/bin/echo", "ORRERY_JOB="), true); !strings.Contains(got, `<nil>, stdout "-c x\n"`) || len(pings) > 0 {
+	got := outcome(watched(t, server, "x", "ORRERY_SHELL=/bin/echo", "ORRERY_JOB="), true)
+	if !strings.Contains(got, `<nil>, stdout "-c x\n"`) || len(pings) > 0 {
 		t.Errorf("without a job: %s, %d pings", got, len(pings))
 	}
-	if got := outcome(watched(t, server, "x", "ORRERY_SHELL=/missing"), true); !strings.Contains(got, "status 127") || !strings.Contains(got, "run /missing: no such file") || len(pings) != 2 {
+	if got := outcome(watched(t, server, "x", "ORRERY_SHELL=/missing"), true); !strings.Contains(got, "status 127") ||
+		!strings.Contains(got, "run /missing: no such file") || len(pings) != 2 {
 		t.Errorf("without a shell: %s, %d pings", got, len(pings))
 	}
 }

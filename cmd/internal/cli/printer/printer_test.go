@@ -15,7 +15,11 @@ import (
 func TestTable(t *testing.T) {
 	long := strings.Repeat("long ", 8)
 	noon := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
-	table := Table{Columns: []string{"NAME", "RUNS", "AT", "REASON"}, Optional: []string{"RUNS"}, AlignRight: []string{"RUNS"}}
+	table := Table{
+		Columns:    []string{"NAME", "RUNS", "AT", "REASON"},
+		Optional:   []string{"RUNS"},
+		AlignRight: []string{"RUNS"},
+	}
 	table.Add("a\tb", 7, noon, long)
 	table.Add("ü", 12345, time.Time{}, "")
 	for width, want := range map[int]string{
@@ -39,7 +43,8 @@ a b   2027-01-31 12:00:00Z  long long l…
 			t.Errorf("width %d:%swant%s", width, got, want)
 		}
 	}
-	if table.NoTruncate = true; table.Text(10) != table.Text(0) {
+	table.NoTruncate = true
+	if table.Text(10) != table.Text(0) {
 		t.Errorf("NoTruncate:\n%s", table.Text(10))
 	}
 	if got := (Table{}).Text(80); got != "" {
@@ -58,7 +63,12 @@ func TestWideColumnsShareTheWidth(t *testing.T) {
 // However the text is split into writes, the terminal gets the same, and no control characters.
 func TestFilter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		text := strings.Join(rapid.SliceOf(rapid.SampledFrom([]string{"\x1b", "[", "1;3", "m", "ä", "\xc3", "\xff", "\r", "\n", "x", "\u009b", "\t"})).Draw(t, "text"), "")
+		text := strings.Join(
+			rapid.SliceOf(rapid.SampledFrom([]string{
+				"\x1b", "[", "1;3", "m", "ä", "\xc3", "\xff", "\r", "\n", "x", "\u009b", "\t",
+			})).Draw(t, "text"),
+			"",
+		)
 		show := func(size int) string {
 			var got bytes.Buffer
 			f := &filter{w: &got, colours: true}
@@ -92,7 +102,9 @@ func TestProgress(t *testing.T) {
 		var out bytes.Buffer
 		now := time.Unix(0, 0)
 		p := c.progress
-		p.w, p.now, p.last = &out, func() time.Time { return now }, now
+		p.w = &out
+		p.now = func() time.Time { return now }
+		p.last = now
 		p.Printf("one\ntwo\nthree")
 		now = now.Add(time.Second)
 		p.Printf("one\ntwo\nthree")

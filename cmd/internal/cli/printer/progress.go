@@ -26,7 +26,9 @@ type Progress struct {
 func NewProgress(w io.Writer, interval time.Duration) *Progress {
 	p := &Progress{w: w, interval: interval, now: time.Now, last: time.Now()}
 	if f := Terminal(w); f != nil {
-		p.w, p.terminal = f, true // a Filter would escape the cursor movements
+		// A Filter would escape the cursor movements.
+		p.w = f
+		p.terminal = true
 	}
 	return p
 }

@@ -50,7 +50,8 @@ func (t Table) WithoutEmpty(columns ...string) Table {
 		for r, row := range rows {
 			rows[r] = slices.Concat(row[:i], row[i+1:])
 		}
-		t.Columns, t.Rows = rows[0], rows[1:]
+		t.Columns = rows[0]
+		t.Rows = rows[1:]
 	}
 	return t
 }

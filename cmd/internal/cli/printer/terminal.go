@@ -52,7 +52,7 @@ func Plain(text string) string {
 
 // isControl reports whether r controls a terminal or changes the direction of the text after it.
 func isControl(r rune) bool {
-	return r < ' ' || 0x7f <= r && r < 0xa0 || text.IsBidiControl(r)
+	return r < ' ' || (0x7f <= r && r < 0xa0) || text.IsBidiControl(r)
 }
 
 // Filter returns a writer that escapes control characters, as in \u001b, if w is a terminal. Unfiltered job output
@@ -94,14 +94,16 @@ func (f *filter) Write(b []byte) (int, error) {
 	for len(text) > 0 {
 		if f.colours && text[0] == '\x1b' {
 			if found := colour.Find(text); found != nil {
-				out, text, f.painted = append(out, found...), text[len(found):], true
+				out = append(out, found...)
+				text = text[len(found):]
+				f.painted = true
 				continue
 			}
 			if partialColour.Match(text) {
 				break
 			}
 		}
-		if !utf8.FullRune(text) || len(text) == 1 && text[0] == '\r' {
+		if !utf8.FullRune(text) || (len(text) == 1 && text[0] == '\r') {
 			break
 		}
 		out, text = escapeFirst(out, text)

@@ -32,7 +32,8 @@ func TestReleaseIdentifiesTheCommit(t *testing.T) {
 		{"(devel)", revision, "+devel.0123456789ab"},
 		{"", nil, "+devel"},
 	} {
-		if got := releaseOf(&debug.BuildInfo{Main: debug.Module{Version: c.module}, Settings: c.settings}); got != Version+c.want {
+		got := releaseOf(&debug.BuildInfo{Main: debug.Module{Version: c.module}, Settings: c.settings})
+		if got != Version+c.want {
 			t.Errorf("module version %q: got %s, want %s", c.module, got, Version+c.want)
 		}
 	}
@@ -59,26 +60,34 @@ func TestPackagesUseVersion(t *testing.T) {
 func TestFailedWriteCancelsCommand(t *testing.T) {
 	var wrote []error
 	root := func(fail error) *cobra.Command {
-		return &cobra.Command{Use: "x", SilenceErrors: true, SilenceUsage: true, RunE: func(cmd *cobra.Command, args []string) error {
-			text, _ := io.ReadAll(cmd.InOrStdin())
-			for range 2 {
-				_, err := fmt.Fprint(cmd.OutOrStdout(), args, string(text))
-				wrote = append(wrote, err)
-			}
-			fmt.Fprint(cmd.ErrOrStderr(), "complains")
-			if wrote[0] != nil {
-				<-cmd.Context().Done()
-			}
-			return fail
-		}}
+		return &cobra.Command{
+			Use:           "x",
+			SilenceErrors: true,
+			SilenceUsage:  true,
+			RunE: func(cmd *cobra.Command, args []string) error {
+				text, _ := io.ReadAll(cmd.InOrStdin())
+				for range 2 {
+					_, err := fmt.Fprint(cmd.OutOrStdout(), args, string(text))
+					wrote = append(wrote, err)
+				}
+				fmt.Fprint(cmd.ErrOrStderr(), "complains")
+				if wrote[0] != nil {
+					<-cmd.Context().Done()
+				}
+				return fail
+			},
+		}
 	}
 	var out, complaint bytes.Buffer
-	if err := Execute(t.Context(), root(io.ErrNoProgress), []string{"a"}, strings.NewReader("in"), &out, &complaint); err != io.ErrNoProgress || out.String() != "[a]in[a]in" || complaint.String() != "complains" {
+	err := Execute(t.Context(), root(io.ErrNoProgress), []string{"a"}, strings.NewReader("in"), &out, &complaint)
+	if err != io.ErrNoProgress || out.String() != "[a]in[a]in" || complaint.String() != "complains" {
 		t.Errorf("%v, wrote %q and %q", err, &out, &complaint)
 	}
 	wrote = nil
 	var full fullOnce
-	if err := Execute(t.Context(), root(nil), nil, strings.NewReader(""), &full, &complaint); !errors.Is(err, io.ErrShortWrite) || wrote[0] == nil || wrote[1] == nil || full.Len() > 0 {
+	if err := Execute(
+		t.Context(), root(nil), nil, strings.NewReader(""), &full, &complaint,
+	); !errors.Is(err, io.ErrShortWrite) || wrote[0] == nil || wrote[1] == nil || full.Len() > 0 {
 		t.Errorf("%v, the command's writes returned %v, and %q was written after the failure", err, wrote, &full)
 	}
 }

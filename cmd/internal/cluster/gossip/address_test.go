@@ -71,7 +71,9 @@ func TestSavePeers(t *testing.T) {
 	at := func(name, address string, status actors.MemberStatus) Info {
 		return Info{Name: name, Address: address, Status: status}
 	}
-	self, a, b := at("self", "10.0.0.9:1", actors.MemberAlive), at("a", "10.0.0.1:1", actors.MemberAlive), at("b", "10.0.0.2:1", actors.MemberAlive)
+	self := at("self", "10.0.0.9:1", actors.MemberAlive)
+	a := at("a", "10.0.0.1:1", actors.MemberAlive)
+	b := at("b", "10.0.0.2:1", actors.MemberAlive)
 	gone := at("a", "10.0.0.1:1", actors.MemberFailed)
 	for i, c := range []struct {
 		members []Info
@@ -82,18 +84,25 @@ func TestSavePeers(t *testing.T) {
 		{[]Info{gone, b, self}, false, "[10.0.0.2:1]"},
 		{[]Info{gone, self}, false, "[10.0.0.2:1]"},
 		{[]Info{a, self}, true, "[10.0.0.2:1]"},
-		{slices.Repeat([]Info{b}, 2*maxRemembered), false, fmt.Sprint(slices.Repeat([]string{b.Address}, maxRemembered))},
+		{
+			slices.Repeat([]Info{b}, 2*maxRemembered),
+			false,
+			fmt.Sprint(slices.Repeat([]string{b.Address}, maxRemembered)),
+		},
 	} {
 		g.left = c.left
-		if g.savePeers(c.members); fmt.Sprint(g.loadPeers()) != c.want {
+		g.savePeers(c.members)
+		if fmt.Sprint(g.loadPeers()) != c.want {
 			t.Errorf("%d: remembered are %v, want %s", i, g.loadPeers(), c.want)
 		}
 	}
-	if g.forgetPeers(); g.loadPeers() != nil {
+	g.forgetPeers()
+	if g.loadPeers() != nil {
 		t.Errorf("%v is not forgotten", g.loadPeers())
 	}
 	t.Chdir(t.TempDir())
-	g.cfg.Remember, g.left = "", false
+	g.cfg.Remember = ""
+	g.left = false
 	g.savePeers([]Info{a})
 	if made, err := os.ReadDir("."); err != nil || len(made) > 0 {
 		t.Errorf("without Config.Remember it writes %v, %v", made, err)
@@ -107,11 +116,19 @@ func TestAdvertiseAddress(t *testing.T) {
 		t.Errorf("advertised %s, want %s", machine, private)
 	}
 	for _, c := range []struct{ text, bound, want string }{
-		{"", "10.0.0.1", "10.0.0.1:7"}, {"10.0.0.2", "10.0.0.1", "10.0.0.2:7"}, {"10.0.0.2:5", "", "10.0.0.2:5"}, {`{{ "10.0.0.2" }}`, "", "10.0.0.2:7"},
-		{"", "", net.JoinHostPort(machine, "7")}, {"", "0.0.0.0", net.JoinHostPort(machine, "7")}, {"0.0.0.0:5", "10.0.0.1", net.JoinHostPort(machine, "5")}, {":5", "10.0.0.1", ""}, {"{{", "10.0.0.1", ""}, {"no..name", "10.0.0.1", ""},
+		{"", "10.0.0.1", "10.0.0.1:7"},
+		{"10.0.0.2", "10.0.0.1", "10.0.0.2:7"},
+		{"10.0.0.2:5", "", "10.0.0.2:5"},
+		{`{{ "10.0.0.2" }}`, "", "10.0.0.2:7"},
+		{"", "", net.JoinHostPort(machine, "7")},
+		{"", "0.0.0.0", net.JoinHostPort(machine, "7")},
+		{"0.0.0.0:5", "10.0.0.1", net.JoinHostPort(machine, "5")},
+		{":5", "10.0.0.1", ""},
+		{"{{", "10.0.0.1", ""},
+		{"no..name", "10.0.0.1", ""},
 	} {
 		got, err := advertiseAddress(t.Context(), c.text, c.bound, 7)
-		if (err == nil) != (c.want != "") || err == nil && got.String() != c.want {
+		if (err == nil) != (c.want != "") || (err == nil && got.String() != c.want) {
 			t.Errorf("%q on %q: %v, %v; want %s", c.text, c.bound, got, err, c.want)
 		}
 	}
@@ -119,12 +136,22 @@ func TestAdvertiseAddress(t *testing.T) {
 
 // A join address defaults to the member's own port, and the member's own address is skipped.
 func TestResolveJoinAddresses(t *testing.T) {
-	g := &Gossip{ctx: t.Context(), port: 7, wire: &wire{advertise: netip.MustParseAddrPort("127.0.0.1:7")}, joinErrors: map[string]error{}, cfg: Config{Log: slog.New(slog.DiscardHandler)}}
+	g := &Gossip{
+		ctx:        t.Context(),
+		port:       7,
+		wire:       &wire{advertise: netip.MustParseAddrPort("127.0.0.1:7")},
+		joinErrors: map[string]error{},
+		cfg:        Config{Log: slog.New(slog.DiscardHandler)},
+	}
 	for target, want := range map[string]struct{ addresses, silent string }{
-		"127.0.0.2": {"[127.0.0.2:7]", "<nil>"}, "127.0.0.1:8": {"[127.0.0.1:8]", "<nil>"}, "127.0.0.1": {"[]", errSelf.Error()},
-		"a:b:c": {"[]", "want host:port"}, "no..name": {"[]", "no such host"},
+		"127.0.0.2":   {"[127.0.0.2:7]", "<nil>"},
+		"127.0.0.1:8": {"[127.0.0.1:8]", "<nil>"},
+		"127.0.0.1":   {"[]", errSelf.Error()},
+		"a:b:c":       {"[]", "want host:port"},
+		"no..name":    {"[]", "no such host"},
 	} {
-		if got := fmt.Sprint(g.resolve(target, slog.LevelDebug)); got != want.addresses || !strings.Contains(fmt.Sprint(g.joinErrors[target]), want.silent) {
+		got := fmt.Sprint(g.resolve(target, slog.LevelDebug))
+		if got != want.addresses || !strings.Contains(fmt.Sprint(g.joinErrors[target]), want.silent) {
 			t.Errorf("%s: %s, want %s; %v", target, got, want, g.joinErrors[target])
 		}
 	}

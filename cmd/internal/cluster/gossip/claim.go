@@ -15,8 +15,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// ErrSameIncarnation is passed to [Config.Failed] if the member that has the name also has this incarnation, as when both
-// started within one second. If this one took the name over later, nobody could tell their attempts apart.
+// ErrSameIncarnation is passed to [Config.Failed] if the member that has the name also has this incarnation, as when
+// both started within one second. If this one took the name over later, nobody could tell their attempts apart.
 var ErrSameIncarnation = errors.New("two members started with the same name and incarnation")
 
 // claim tracks whether the other members accept this member's name. The name is not accepted at
@@ -42,7 +42,9 @@ type claim struct {
 }
 
 func (c *claim) init(name string, addr netip.AddrPort, onConflict func()) {
-	c.name, c.addr, c.onConflict = name, addressBytes(addr), onConflict
+	c.addr = addressBytes(addr)
+	c.name = name
+	c.onConflict = onConflict
 	c.accepted = make(chan struct{})
 }
 
@@ -133,7 +135,8 @@ func (c *claim) wait(ctx context.Context) error {
 // Both results are false if it considers the name failed or suspect.
 func (c *claim) ask(f func()) (elsewhere, here bool) {
 	c.mu.Lock()
-	c.elsewhere, c.here = false, false
+	c.elsewhere = false
+	c.here = false
 	c.mu.Unlock()
 	f()
 	c.mu.Lock()
@@ -168,7 +171,8 @@ func (c *claim) settle(v votes, incarnation uint64, limit time.Duration) error {
 		if !c.confirmed() {
 			close(c.accepted)
 		}
-		c.disputedSince, c.rivalAliveSince = time.Time{}, time.Time{}
+		c.disputedSince = time.Time{}
+		c.rivalAliveSince = time.Time{}
 		return nil
 	case v.elsewhere == 0 && !v.answers:
 		if old {
@@ -183,7 +187,7 @@ func (c *claim) settle(v votes, incarnation uint64, limit time.Duration) error {
 		c.gaveUp = true
 		return fmt.Errorf("%w: %w", ErrSameIncarnation, c.takenError())
 	}
-	if old || v.answers && time.Since(c.rivalAliveSince) > min(limit, shutdownGrace) {
+	if old || (v.answers && time.Since(c.rivalAliveSince) > min(limit, shutdownGrace)) {
 		c.gaveUp = true
 		return c.takenError()
 	}

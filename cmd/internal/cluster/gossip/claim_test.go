@@ -20,35 +20,49 @@ type round struct {
 // The owner of a name follows from the votes, their duration, and whether the rival answers.
 func TestNameOwnership(t *testing.T) {
 	const limit = time.Minute
-	here, there, tie := votes{here: 2, elsewhere: 1}, votes{here: 1, elsewhere: 2, answers: true}, votes{here: 1, elsewhere: 1}
+	here := votes{here: 2, elsewhere: 1}
+	there := votes{here: 1, elsewhere: 2, answers: true}
+	tie := votes{here: 1, elsewhere: 1}
 	silent := votes{here: 1, elsewhere: 2}
 	for name, c := range map[string]struct {
 		incarnation uint64 // of this one; the other's is 5
 		rounds      []round
 		mine, gone  bool
 	}{
-		"more know it here":                             {9, []round{{0, here}}, true, false},
-		"as many do, and it was first":                  {4, []round{{0, tie}}, true, false},
-		"as many do, and it was later":                  {6, []round{{0, tie}}, false, false},
-		"no votes":                                      {4, []round{{0, votes{}}}, false, false},
-		"only the rival, which is younger":              {4, []round{{0, votes{answers: true}}}, true, false},
-		"more know it there, where the rival answers":   {4, []round{{0, there}, {shutdownGrace, there}}, false, false},
-		"the rival keeps answering":                     {4, []round{{0, there}, {shutdownGrace + 1, there}}, false, true},
-		"the rival was silent in between":               {4, []round{{0, there}, {shutdownGrace, silent}, {shutdownGrace, there}}, false, false},
+		"more know it here":                           {9, []round{{0, here}}, true, false},
+		"as many do, and it was first":                {4, []round{{0, tie}}, true, false},
+		"as many do, and it was later":                {6, []round{{0, tie}}, false, false},
+		"no votes":                                    {4, []round{{0, votes{}}}, false, false},
+		"only the rival, which is younger":            {4, []round{{0, votes{answers: true}}}, true, false},
+		"more know it there, where the rival answers": {4, []round{{0, there}, {shutdownGrace, there}}, false, false},
+		"the rival keeps answering": {
+			4, []round{{0, there}, {shutdownGrace + 1, there}}, false, true,
+		},
+		"the rival was silent in between": {
+			4, []round{{0, there}, {shutdownGrace, silent}, {shutdownGrace, there}}, false, false,
+		},
 		"more know it there, where the rival is silent": {4, []round{{0, silent}, {limit, silent}}, false, false},
 		"for longer than the limit":                     {4, []round{{0, silent}, {limit + 1, silent}}, false, true},
 		"the silent rival has the same incarnation":     {5, []round{{0, silent}}, false, true},
 		"so has one that fewer know":                    {5, []round{{0, here}}, true, false},
-		"giving up is final":                            {4, []round{{0, silent}, {limit + 1, silent}, {0, here}}, false, true},
-		"it had the name, and lost it":                  {4, []round{{0, here}, {0, there}}, false, false},
-		"it lost the name, and has it again":            {4, []round{{0, there}, {shutdownGrace, here}}, true, false},
+		"giving up is final": {
+			4, []round{{0, silent}, {limit + 1, silent}, {0, here}}, false, true,
+		},
+		"it had the name, and lost it":       {4, []round{{0, here}, {0, there}}, false, false},
+		"it lost the name, and has it again": {4, []round{{0, there}, {shutdownGrace, here}}, true, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			woken := 0
 			var cl claim
 			cl.init("m", netip.MustParseAddrPort("127.0.0.1:1"), func() { woken++ })
 			hear := func(port uint16) {
-				if err := cl.NotifyAlive(&memberlist.Node{Name: "m", Addr: []byte{127, 0, 0, 1}, Port: port, Meta: encodeTags(t, map[string]string{tagIncarnation: "5"})}); err != nil {
+				err := cl.NotifyAlive(&memberlist.Node{
+					Name: "m",
+					Addr: []byte{127, 0, 0, 1},
+					Port: port,
+					Meta: encodeTags(t, map[string]string{tagIncarnation: "5"}),
+				})
+				if err != nil {
 					t.Error(err)
 				}
 			}
@@ -60,7 +74,8 @@ func TestNameOwnership(t *testing.T) {
 					failed = err
 				}
 			}
-			if accepted := cl.wait(ended(t)) == nil; accepted != c.mine || cl.gaveUp != c.gone || (failed != nil) != c.gone || woken == 0 {
+			accepted := cl.wait(ended(t)) == nil
+			if accepted != c.mine || cl.gaveUp != c.gone || (failed != nil) != c.gone || woken == 0 {
 				t.Errorf("%s: the name is its own: %t; it gave up: %t, %v", name, accepted, cl.gaveUp, failed)
 			}
 			if _, disputed := cl.other(); disputed == c.mine {
@@ -101,7 +116,12 @@ func TestNameQuery(t *testing.T) {
 	for name, c := range map[string]struct {
 		ports           []uint16
 		elsewhere, here bool
-	}{"nowhere": {nil, false, false}, "here": {[]uint16{1}, false, true}, "there": {[]uint16{2}, true, false}, "both": {[]uint16{2, 1}, false, true}} {
+	}{
+		"nowhere": {nil, false, false},
+		"here":    {[]uint16{1}, false, true},
+		"there":   {[]uint16{2}, true, false},
+		"both":    {[]uint16{2, 1}, false, true},
+	} {
 		elsewhere, here := cl.ask(func() {
 			_ = cl.NotifyAlive(&memberlist.Node{Name: "another", Addr: []byte{127, 0, 0, 1}, Port: 2})
 			for _, port := range c.ports {
@@ -131,16 +151,21 @@ func TestUnanswered(t *testing.T) {
 		}
 	}
 	g := &Gossip{joinErrors: map[string]error{}}
-	g.cfg.Join, g.cfg.RetryJoin = []string{"a"}, []string{"b", "c"}
+	g.cfg.Join = []string{"a"}
+	g.cfg.RetryJoin = []string{"b", "c"}
 	for _, c := range []struct {
 		target string
 		err    error
 		want   string
 	}{
-		{"a", errSelf, "[]"}, {"b", errHungUp, "[b: " + errHungUp.Error() + "]"}, {"b", nil, "[]"}, {"b", errSelf, "[]"},
+		{"a", errSelf, "[]"},
+		{"b", errHungUp, "[b: " + errHungUp.Error() + "]"},
+		{"b", nil, "[]"},
+		{"b", errSelf, "[]"},
 		{"c", errSelf, fmt.Sprintf("[a: %[1]v b: %[1]v c: %[1]v]", errSelf)}, // no other address is configured
 	} {
-		if g.recordJoin(c.target, c.err); fmt.Sprint(g.Unanswered()) != c.want {
+		g.recordJoin(c.target, c.err)
+		if fmt.Sprint(g.Unanswered()) != c.want {
 			t.Errorf("after %s with %v: %v, want %s", c.target, c.err, g.Unanswered(), c.want)
 		}
 	}

@@ -81,8 +81,11 @@ type Config struct {
 // profiles are the timings by name, and how long two members may claim one name.
 var profiles = map[string]struct {
 	memberlist func() *memberlist.Config
-	reconnect  time.Duration // between tries to reach lost members: a healed network is complete again after about three
-	claim      time.Duration // well above the time until a dead member is considered failed
+
+	// Between tries to reach lost members: a healed network is complete again after about three.
+	reconnect time.Duration
+
+	claim time.Duration // well above the time until a dead member is considered failed
 }{
 	"lan":   {memberlist.DefaultLANConfig, 5 * time.Second, time.Minute},
 	"wan":   {memberlist.DefaultWANConfig, 10 * time.Second, 5 * time.Minute},
@@ -176,7 +179,8 @@ func Open(ctx context.Context, cfg Config) (*Gossip, error) {
 
 func (g *Gossip) open(ctx context.Context, host string, port int) error {
 	var err error
-	if g.wire.advertise, err = advertiseAddress(ctx, g.cfg.Advertise, host, port); err != nil {
+	g.wire.advertise, err = advertiseAddress(ctx, g.cfg.Advertise, host, port)
+	if err != nil {
 		return err
 	}
 	rpc, rpcPort, err := rpcAddress(g.cfg.RPC, g.wire.advertise.Addr())
@@ -193,7 +197,8 @@ func (g *Gossip) open(ctx context.Context, host string, port int) error {
 	}
 	g.wire.run()
 	g.loops.Go(g.drain)
-	if g.serf, err = serf.Create(config); err != nil {
+	g.serf, err = serf.Create(config)
+	if err != nil {
 		return fmt.Errorf("gossip: %w", err)
 	}
 	return nil
@@ -217,24 +222,32 @@ func rpcAddress(text string, host netip.Addr) (address, port string, err error) 
 func (g *Gossip) config() (*serf.Config, error) {
 	profile := profiles[g.cfg.Profile]
 	m := profile.memberlist()
-	m.Transport, m.Label, m.Logger, m.Alive, m.Merge = g.wire, label, g.logs.logger(), &g.claim, mergeGuard{g}
+	m.Logger = g.logs.logger()
+	m.Transport = g.wire
+	m.Label = label
+	m.Alive = &g.claim
+	m.Merge = mergeGuard{g}
 	m.DeadNodeReclaimTime = 1 // a failed member may return at another address immediately
 	if g.cfg.Key != nil {
 		key, err := hkdf.Key(sha256.New, g.cfg.Key, nil, "orrery gossip 1", 32)
 		if err != nil {
 			return nil, fmt.Errorf("encrypt: %w", err)
 		}
-		if m.Keyring, err = memberlist.NewKeyring(nil, key); err != nil {
+		m.Keyring, err = memberlist.NewKeyring(nil, key)
+		if err != nil {
 			return nil, fmt.Errorf("encrypt: %w", err)
 		}
 	}
 	g.claim.init(g.cfg.Name, g.wire.advertise, g.retryJoin)
 
 	c := serf.DefaultConfig()
-	c.NodeName, c.Tags, c.MemberlistConfig = g.cfg.Name, g.tags.all(), m
+	c.Tags = g.tags.all()
+	c.NodeName = g.cfg.Name
+	c.MemberlistConfig = m
 	c.EventCh = g.events
 	c.LogOutput, c.Logger = nil, g.logs.logger()
-	c.ReconnectInterval, c.ReconnectTimeout = profile.reconnect, g.cfg.Lost
+	c.ReconnectInterval = profile.reconnect
+	c.ReconnectTimeout = g.cfg.Lost
 	c.TombstoneTimeout = tombstone
 	c.BroadcastTimeout = 2 * time.Second // a broadcast takes a few gossip rounds; Leave waits for two
 	c.DisableCoordinates = true          // unused
@@ -307,7 +320,9 @@ func (g *Gossip) Leave() {
 		g.cfg.Log.Debug("gossip: the leave may not reach all members", "error", err)
 	}
 	if err := g.serf.Leave(); err != nil {
-		g.cfg.Log.Warn("gossip: cannot announce the leave; other members will consider this member failed", "error", err)
+		g.cfg.Log.Warn(
+			"gossip: cannot announce the leave; other members will consider this member failed", "error", err,
+		)
 	}
 }
 

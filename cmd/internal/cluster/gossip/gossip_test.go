@@ -107,13 +107,22 @@ func apart(t *testing.T, test func(*world)) {
 func (w *world) prepare(name string, incarnation uint64, edit func(*gossip.Config)) (*member, error) {
 	m := &member{t: w.T, latest: map[string]actors.Member{}}
 	cfg := gossip.Config{
-		Name: name, Incarnation: incarnation, Bind: "127.0.0.1:0", Profile: "lan", RetryInterval: 30 * time.Second, Lost: 24 * time.Hour,
-		Datacenter: "dc1", Region: "global", RPC: ":6868", Version: "1", Key: key(w.T),
-		Network: w.net,
-		Deliver: m.deliver,
-		Changed: func() { m.mu.Lock(); m.changed++; m.mu.Unlock() },
-		Failed:  func(err error) { m.mu.Lock(); m.failures = append(m.failures, err); m.mu.Unlock() },
-		Log:     slog.New(slog.NewTextHandler(&m.log, &slog.HandlerOptions{Level: slog.LevelInfo})),
+		Name:          name,
+		Incarnation:   incarnation,
+		Bind:          "127.0.0.1:0",
+		Profile:       "lan",
+		RetryInterval: 30 * time.Second,
+		Lost:          24 * time.Hour,
+		Datacenter:    "dc1",
+		Region:        "global",
+		RPC:           ":6868",
+		Version:       "1",
+		Key:           key(w.T),
+		Network:       w.net,
+		Deliver:       m.deliver,
+		Changed:       func() { m.mu.Lock(); m.changed++; m.mu.Unlock() },
+		Failed:        func(err error) { m.mu.Lock(); m.failures = append(m.failures, err); m.mu.Unlock() },
+		Log:           slog.New(slog.NewTextHandler(&m.log, &slog.HandlerOptions{Level: slog.LevelInfo})),
 	}
 	if edit != nil {
 		edit(&cfg)
@@ -179,7 +188,8 @@ func (m *member) sees(name string, incarnation uint64, status actors.MemberStatu
 		reported := m.latest[name]
 		m.mu.Unlock()
 		info, _ := m.Member(name)
-		return reported.Incarnation == incarnation && reported.Status == status && info.Incarnation == incarnation && info.Status == status
+		return reported.Incarnation == incarnation && reported.Status == status &&
+			info.Incarnation == incarnation && info.Status == status
 	})
 }
 
@@ -228,8 +238,10 @@ func TestMembersFindEachOther(t *testing.T) {
 		var all []*member
 		for i := range 5 {
 			all = append(all, t.start(fmt.Sprintf("m%d", 4-i), uint64(100+4-i), func(c *gossip.Config) {
-				c.RetryJoin, c.RetryInterval = []string{meeting}, time.Second
-				c.Server, c.Expect = i < 3, 3
+				c.RetryJoin = []string{meeting}
+				c.RetryInterval = time.Second
+				c.Server = i < 3
+				c.Expect = 3
 				c.Executors = []string{"shell", "http"}
 				c.Tags = map[string]string{"role": fmt.Sprint("r", 4-i)}
 				if i == 4 {
@@ -253,10 +265,12 @@ func TestMembersFindEachOther(t *testing.T) {
 		}
 		info, _ := all[0].Member("m2") // the third that was started, a server
 		if !info.Server || info.Expect != 3 || info.RPC != "127.0.0.1:6868" || info.Version != "1" ||
-			!slices.Equal(info.Executors, []string{"shell", "http"}) || info.Protocol[5] == 0 || info.Address != all[2].address() {
+			!slices.Equal(info.Executors, []string{"shell", "http"}) ||
+			info.Protocol[5] == 0 || info.Address != all[2].address() {
 			t.Errorf("%+v", info)
 		}
-		if want := "map[dc:dc1 expect:3 port:6868 region:global role:r2 rpc_addr:127.0.0.1:6868 server:true version:1]"; fmt.Sprint(info.Tags) != want {
+		want := "map[dc:dc1 expect:3 port:6868 region:global role:r2 rpc_addr:127.0.0.1:6868 server:true version:1]"
+		if fmt.Sprint(info.Tags) != want {
 			t.Errorf("tags: %v, want %v", info.Tags, want)
 		}
 		if agent, _ := all[0].Member("m0"); agent.Server || agent.Tags["server"] != "" {
@@ -301,7 +315,10 @@ func TestCrashLeaveAndReturn(t *testing.T) {
 		c = t.start("c", 2, joining(a)) // on another port
 		a.sees("c", 2, actors.MemberAlive)
 		b.sees("c", 2, actors.MemberAlive)
-		until(t, "b knows the new address of c", func() bool { info, _ := b.Member("c"); return info.Address == c.address() })
+		until(t, "b knows the new address of c", func() bool {
+			info, _ := b.Member("c")
+			return info.Address == c.address()
+		})
 
 		c.Leave()
 		c.Leave() // idempotent
@@ -406,7 +423,10 @@ func TestReturnElsewhereBeforeTheFailureIsNoticed(t *testing.T) {
 			c = t.start("c", life, joining(a))
 			for _, m := range []*member{a, b} {
 				m.sees("c", life, actors.MemberAlive)
-				until(t, "the new address of c", func() bool { info, _ := m.Member("c"); return info.Address == c.address() })
+				until(t, "the new address of c", func() bool {
+					info, _ := m.Member("c")
+					return info.Address == c.address()
+				})
 			}
 			c.sees("a", 1, actors.MemberAlive)
 			c.sees("b", 1, actors.MemberAlive)
@@ -450,10 +470,13 @@ func TestNameTakenTwice(t *testing.T) {
 				second.mu.Lock()
 				text := second.failures[0].Error()
 				second.mu.Unlock()
-				if !strings.Contains(text, `"a"`) || !strings.Contains(text, a.address()) || !strings.Contains(text, "node-name") {
+				if !strings.Contains(text, `"a"`) ||
+					!strings.Contains(text, a.address()) ||
+					!strings.Contains(text, "node-name") {
 					t.Errorf("error %q, want one that names the other and says what to do", text)
 				}
-				if err := second.AwaitName(ended(t)); err == nil || !strings.Contains(err.Error(), a.address()) || second.NameConflict() == nil {
+				err := second.AwaitName(ended(t))
+				if err == nil || !strings.Contains(err.Error(), a.address()) || second.NameConflict() == nil {
 					t.Errorf("the second a does not have the name because: %v", err)
 				}
 				// The first member that the second one contacts does not accept it either.
@@ -511,7 +534,8 @@ func TestTagsChange(t *testing.T) {
 		until(t, "a has the default role", reported(b, "map[dc:dc1 old:1 "+fmt.Sprintf(itself, "orrery")))
 		shown := maps.Clone(a.Self().Tags) // the Roster passes the reported tags back
 		delete(shown, "old")
-		shown["role"], shown["flag"] = "web", ""
+		shown["role"] = "web"
+		shown["flag"] = ""
 		a.SetTags(shown)
 		until(t, "b sees the new tags", reported(b, "map[dc:dc1 flag: "+fmt.Sprintf(itself, "web")))
 		until(t, "a's own Roster hears of them", reported(a, "map[dc:dc1 flag: "+fmt.Sprintf(itself, "web")))
@@ -519,8 +543,15 @@ func TestTagsChange(t *testing.T) {
 		before, changed := len(b.order), b.changed
 		b.mu.Unlock()
 		a.SetInternal("raft", "7")
-		until(t, "b sees the internal tag", func() bool { info, _ := b.Member("a"); return info.Internal["raft"] == "7" })
-		until(t, "b hears that something changed", func() bool { b.mu.Lock(); defer b.mu.Unlock(); return b.changed > changed })
+		until(t, "b sees the internal tag", func() bool {
+			info, _ := b.Member("a")
+			return info.Internal["raft"] == "7"
+		})
+		until(t, "b hears that something changed", func() bool {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			return b.changed > changed
+		})
 		b.mu.Lock()
 		known := map[string]actors.Member{}
 		for i, update := range b.order {
@@ -546,7 +577,8 @@ func TestTagsChange(t *testing.T) {
 
 		// Tags that cannot be transmitted are refused, and the old ones stay.
 		long := map[string]string{"role": strings.Repeat("x", 600)}
-		if a.CheckTags(long) == nil || a.CheckTags(map[string]string{"server": "no"}) == nil || a.CheckExecutors([]string{long["role"]}) == nil {
+		if a.CheckTags(long) == nil || a.CheckTags(map[string]string{"server": "no"}) == nil ||
+			a.CheckExecutors([]string{long["role"]}) == nil {
 			t.Error("tags without end, or with the names of others, are allowed")
 		}
 		if err := errors.Join(a.CheckTags(shown), a.CheckExecutors([]string{"http"})); err != nil {
@@ -558,7 +590,11 @@ func TestTagsChange(t *testing.T) {
 		a.SetTags(long)
 		a.SetTags(map[string]string{"server": "true"})
 		a.SetInternal("raft", "")
-		until(t, "b sees the internal tag go", func() bool { info, _ := b.Member("a"); _, is := info.Internal["raft"]; return !is })
+		until(t, "b sees the internal tag go", func() bool {
+			info, _ := b.Member("a")
+			_, is := info.Internal["raft"]
+			return !is
+		})
 		if info, _ := b.Member("a"); info.Tags["role"] != "web" || info.Server {
 			t.Errorf("%+v", info)
 		}
@@ -583,16 +619,26 @@ func TestRefused(t *testing.T) {
 		"tags too long": {func(c *gossip.Config) {
 			c.Tags = map[string]string{"blurb": strings.Repeat("x", 500), "small": "1"}
 		}, []string{"bytes too long", "blurb (505)", "512"}},
-		"a reserved tag":  {func(c *gossip.Config) { c.Tags = map[string]string{"rpc_addr": "x"} }, []string{`"rpc_addr"`, "dc, region"}},
+		"a reserved tag": {
+			func(c *gossip.Config) { c.Tags = map[string]string{"rpc_addr": "x"} },
+			[]string{`"rpc_addr"`, "dc, region"},
+		},
 		"no tag's name":   {func(c *gossip.Config) { c.Tags = map[string]string{"": "x"} }, []string{`tag ""`}},
 		"an internal tag": {func(c *gossip.Config) { c.Tags = map[string]string{"_x": "x"} }, []string{`"_x"`}},
 		"a profile":       {func(c *gossip.Config) { c.Profile = "moon" }, []string{"moon", "lan, wan or local"}},
-		"a port taken":    {func(c *gossip.Config) { c.Bind = taken.address() }, []string{"bind-addr", taken.address()}},
-		"a port":          {func(c *gossip.Config) { c.Bind = "127.0.0.1:99999" }, []string{"bind-addr", "65535"}},
-		"a template":      {func(c *gossip.Config) { c.Advertise = "{{ GetPrivate }}:1" }, []string{"advertise-addr", `"GetPrivate" not defined`}},
-		"an address":      {func(c *gossip.Config) { c.Advertise = "a:b:c" }, []string{"advertise-addr", "want host:port"}},
-		"advertise":       {func(c *gossip.Config) { c.Advertise = ":1" }, []string{"advertise-addr", "no host"}},
-		"RPC":             {func(c *gossip.Config) { c.RPC = "6868" }, []string{"RPC", "host:port"}},
+		"a port taken": {
+			func(c *gossip.Config) { c.Bind = taken.address() }, []string{"bind-addr", taken.address()},
+		},
+		"a port": {func(c *gossip.Config) { c.Bind = "127.0.0.1:99999" }, []string{"bind-addr", "65535"}},
+		"a template": {
+			func(c *gossip.Config) { c.Advertise = "{{ GetPrivate }}:1" },
+			[]string{"advertise-addr", `"GetPrivate" not defined`},
+		},
+		"an address": {
+			func(c *gossip.Config) { c.Advertise = "a:b:c" }, []string{"advertise-addr", "want host:port"},
+		},
+		"advertise": {func(c *gossip.Config) { c.Advertise = ":1" }, []string{"advertise-addr", "no host"}},
+		"RPC":       {func(c *gossip.Config) { c.RPC = "6868" }, []string{"RPC", "host:port"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			const port = "127.0.0.2:1"
@@ -645,7 +691,9 @@ func TestWrongKeyCannotJoin(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, text := range []string{"", "x", "\x0c\x06orrery", "\x0c\x06orrery\x01\x82", strings.Repeat("\xff", 60_000)} {
+		for _, text := range []string{
+			"", "x", "\x0c\x06orrery", "\x0c\x06orrery\x01\x82", strings.Repeat("\xff", 60_000),
+		} {
 			stream, err := t.net.Dial(t.Context(), a.address())
 			if err != nil {
 				t.Fatal(err)
@@ -757,7 +805,10 @@ func (c *counted) Dial(ctx context.Context, address string) (net.Conn, error) {
 func TestRetryJoinBacksOff(t *testing.T) {
 	apart(t, func(t *world) {
 		calls := &counted{Network: t.net}
-		a := t.start("a", 1, func(c *gossip.Config) { c.Network, c.RetryJoin = calls, []string{"127.0.0.2:1"} })
+		a := t.start("a", 1, func(c *gossip.Config) {
+			c.Network = calls
+			c.RetryJoin = []string{"127.0.0.2:1"}
+		})
 		for _, want := range []struct {
 			within      time.Duration
 			least, most int64
@@ -798,7 +849,10 @@ func TestAskedOnceFoundByOthers(t *testing.T) {
 		}
 		a.mu.Unlock()
 		b := t.start("b", 1, func(c *gossip.Config) {
-			c.Bind, c.Join, c.RetryJoin = "127.0.0.2:5", []string{"127.0.0.1"}, []string{"127.0.0.3"} // at its own port
+			// At its own port.
+			c.Bind = "127.0.0.2:5"
+			c.Join = []string{"127.0.0.1"}
+			c.RetryJoin = []string{"127.0.0.3"}
 		})
 		until(t, "b has asked all", b.Asked)
 		b.sees("a", 1, actors.MemberAlive)
@@ -832,7 +886,10 @@ func TestGivesUpAfterRetryMax(t *testing.T) {
 		other := t.start("other", 1, nil)
 		asks := func(name, address string) *member {
 			return t.start(name, 1, func(c *gossip.Config) {
-				c.RetryJoin, c.RetryInterval, c.RetryMax, c.Lost = []string{address}, time.Minute, 2, time.Minute
+				c.RetryJoin = []string{address}
+				c.RetryInterval = time.Minute
+				c.RetryMax = 2
+				c.Lost = time.Minute
 			})
 		}
 		m, joined := asks("a", "127.0.0.2:1"), asks("b", other.address())
@@ -867,12 +924,16 @@ func TestGivesUpAfterRetryMax(t *testing.T) {
 func TestJoiningAnotherClusterFails(t *testing.T) {
 	apart(t, func(t *world) {
 		of := func(cluster string) func(*gossip.Config) {
-			return func(c *gossip.Config) { c.Server, c.Cluster = true, cluster }
+			return func(c *gossip.Config) {
+				c.Server = true
+				c.Cluster = cluster
+			}
 		}
 		a := t.start("a", 1, of("one"))
 		b := t.start("b", 1, func(c *gossip.Config) { joining(a)(c); of("two")(c) })
 		time.Sleep(150 * time.Second)
-		if n := strings.Count(b.log.String(), "not joining another cluster"); n < 2 || n > 3 || len(a.Members())+len(b.Members()) != 2 {
+		n := strings.Count(b.log.String(), "not joining another cluster")
+		if n < 2 || n > 3 || len(a.Members())+len(b.Members()) != 2 {
 			t.Errorf("logged %d times in 150 seconds; a knows %v, b %v", n, a.Members(), b.Members())
 		}
 	})

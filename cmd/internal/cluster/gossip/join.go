@@ -31,7 +31,9 @@ const (
 func (g *Gossip) joinLoop() {
 	known := g.loadPeers()
 	g.join(g.cfg.Join, slog.LevelWarn)
-	started, joined, pause := time.Now(), false, firstRetry
+	started := time.Now()
+	joined := false
+	pause := firstRetry
 	for !g.leaving() {
 		if len(g.cfg.RetryJoin) == 0 || !g.alone() {
 			g.markAsked()

@@ -44,7 +44,11 @@ func (l *serfLog) logger() *log.Logger { return log.New(l, "", 0) }
 
 // levels are how lines from serf and memberlist begin, before "] ".
 var levels = map[string]slog.Level{
-	"[DEBUG": slog.LevelDebug, "[INFO": slog.LevelDebug, "[WARN": slog.LevelWarn, "[ERR": slog.LevelWarn, "[ERROR": slog.LevelWarn,
+	"[DEBUG": slog.LevelDebug,
+	"[INFO":  slog.LevelDebug,
+	"[WARN":  slog.LevelWarn,
+	"[ERR":   slog.LevelWarn,
+	"[ERROR": slog.LevelWarn,
 }
 
 const (

@@ -40,7 +40,8 @@ func TestSerfLogRewrites(t *testing.T) {
 func TestWarningsAreRateLimited(t *testing.T) {
 	l := newSerfLog(slog.New(slog.DiscardHandler))
 	for i := range 3 * maxRepeats {
-		if l.loggedRecently(fmt.Sprint(i)); len(l.logged) > maxRepeats {
+		l.loggedRecently(fmt.Sprint(i))
+		if len(l.logged) > maxRepeats {
 			t.Fatalf("%d complaints are remembered", len(l.logged))
 		}
 	}
@@ -59,7 +60,8 @@ func TestOmittedWarningsAreCounted(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		complain(-1)
-		if lines := strings.Split(strings.TrimSpace(out.String()), "\n"); len(lines) != warningBurst+1 || !strings.HasSuffix(lines[warningBurst], "left_out=7") {
+		lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+		if len(lines) != warningBurst+1 || !strings.HasSuffix(lines[warningBurst], "left_out=7") {
 			t.Errorf("%d lines, the last %s", len(lines), lines[len(lines)-1])
 		}
 	})

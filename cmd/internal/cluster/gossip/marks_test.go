@@ -36,5 +36,9 @@ func TestLongestTagsLeaveSpaceForMarks(t *testing.T) {
 	})
 	a.Leave()
 	b.sees("a", 1, actors.MemberLeft)
-	w.start("c", 2, func(c *gossip.Config) { c.Server, c.Tags, c.Cluster = true, tags, cluster })
+	w.start("c", 2, func(c *gossip.Config) {
+		c.Server = true
+		c.Tags = tags
+		c.Cluster = cluster
+	})
 }

@@ -43,7 +43,7 @@ func infoOf(m serf.Member) (info Info, ok bool) {
 	incarnation, err := strconv.ParseUint(m.Tags[tagIncarnation], 36, 64)
 	ip, isIP := netip.AddrFromSlice(m.Addr)
 	voluntary := m.Tags[tagLeft] != ""
-	if err != nil || !isIP || m.Status == serf.StatusLeft && !voluntary {
+	if err != nil || !isIP || (m.Status == serf.StatusLeft && !voluntary) {
 		return Info{}, false
 	}
 	expect, _ := strconv.Atoi(m.Tags[tagExpect])
@@ -75,7 +75,7 @@ func infoOf(m serf.Member) (info Info, ok bool) {
 // older reports whether an update of a member is older than what is known.
 func older(update, known Info) bool {
 	return update.Incarnation < known.Incarnation ||
-		update.Incarnation == known.Incarnation && known.Status == actors.MemberLeft
+		(update.Incarnation == known.Incarnation && known.Status == actors.MemberLeft)
 }
 
 // unconfirmed reports whether the others have not accepted the member's name yet.

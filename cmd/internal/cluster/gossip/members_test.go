@@ -93,7 +93,11 @@ func TestStaleUpdatesAreIgnored(t *testing.T) {
 			var reported []string
 			var lines bytes.Buffer
 			changed := 0
-			words := map[actors.MemberStatus]string{actors.MemberAlive: "alive", actors.MemberFailed: "failed", actors.MemberLeft: "left"}
+			words := map[actors.MemberStatus]string{
+				actors.MemberAlive:  "alive",
+				actors.MemberFailed: "failed",
+				actors.MemberLeft:   "left",
+			}
 			g := &Gossip{
 				ctx: context.Background(), members: map[string]Info{}, rejoin: make(chan struct{}, 1),
 				cfg: Config{
@@ -137,14 +141,20 @@ func TestTwoClustersStayApart(t *testing.T) {
 		member     memberlist.Node
 		apart      bool
 	}{
-		"two": {"one", "two", memberlist.Node{}, true}, "one": {"one", "one", memberlist.Node{}, false},
-		"a server that has none yet": {"", "two", memberlist.Node{}, false}, "an agent comes": {"one", "", memberlist.Node{}, false},
-		"it is suspected":         {"one", "two", memberlist.Node{State: memberlist.StateSuspect}, true},
-		"it has failed":           {"one", "two", memberlist.Node{State: memberlist.StateDead}, false},
-		"it has left":             {"one", "two", memberlist.Node{State: memberlist.StateLeft}, false},
-		"it was this member once": {"one", "two", memberlist.Node{Name: "self"}, false},
+		"two":                        {"one", "two", memberlist.Node{}, true},
+		"one":                        {"one", "one", memberlist.Node{}, false},
+		"a server that has none yet": {"", "two", memberlist.Node{}, false},
+		"an agent comes":             {"one", "", memberlist.Node{}, false},
+		"it is suspected":            {"one", "two", memberlist.Node{State: memberlist.StateSuspect}, true},
+		"it has failed":              {"one", "two", memberlist.Node{State: memberlist.StateDead}, false},
+		"it has left":                {"one", "two", memberlist.Node{State: memberlist.StateLeft}, false},
+		"it was this member once":    {"one", "two", memberlist.Node{Name: "self"}, false},
 	} {
-		g := &Gossip{cfg: Config{Name: "self"}, tags: newTagSet(map[string]string{}, nil), retag: make(chan struct{}, 1)}
+		g := &Gossip{
+			cfg:   Config{Name: "self"},
+			tags:  newTagSet(map[string]string{}, nil),
+			retag: make(chan struct{}, 1),
+		}
 		g.SetCluster(c.own)
 		tags := map[string]string{}
 		if c.other != "" {
@@ -152,7 +162,7 @@ func TestTwoClustersStayApart(t *testing.T) {
 		}
 		c.member.Meta = encodeTags(t, tags)
 		err := mergeGuard{g}.NotifyMerge([]*memberlist.Node{&c.member})
-		if (err != nil) != c.apart || err != nil && !isForeign(err) {
+		if (err != nil) != c.apart || (err != nil && !isForeign(err)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

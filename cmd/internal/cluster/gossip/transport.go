@@ -275,7 +275,7 @@ func advertiseAddress(ctx context.Context, text, boundHost string, boundPort int
 			return netip.AddrPort{}, fmt.Errorf("advertise-addr %q: %w", text, err)
 		}
 	}
-	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
+	if ip, err := netip.ParseAddr(host); host == "" || (err == nil && ip.IsUnspecified()) {
 		host = machineAddress()
 	}
 	ips, err := lookup(ctx, host)
@@ -323,7 +323,7 @@ func splitAddress(text string, port int) (string, int, error) {
 	}
 	host := strings.Trim(text[:colon], "[]")
 	n, err := strconv.ParseUint(text[colon+1:], 10, 16)
-	if _, notIP := netip.ParseAddr(host); err != nil || strings.Contains(host, ":") && notIP != nil {
+	if _, notIP := netip.ParseAddr(host); err != nil || (strings.Contains(host, ":") && notIP != nil) {
 		return "", 0, fmt.Errorf("%q is not an address: want host:port, with a port up to 65535", text)
 	}
 	return host, int(n), nil

@@ -32,7 +32,9 @@ type budget struct {
 }
 
 func newBudget(counts *counts) *budget {
-	return &budget{rate.NewLimiter(bytesPerSecond, bytesPerSecond), rate.NewLimiter(bookingsPerSecond, bookingBurst), counts}
+	return &budget{
+		rate.NewLimiter(bytesPerSecond, bytesPerSecond), rate.NewLimiter(bookingsPerSecond, bookingBurst), counts,
+	}
 }
 
 // spend waits until the worker can afford a cost of at most bytesPerSecond, or ctx ends.

@@ -69,11 +69,19 @@ type conn struct {
 
 // newConn returns a link that serves the other end's requests with a handler. A server gives it a budget.
 func newConn(ctx context.Context, ws *websocket.Conn, requests http.Handler, counts *counts, budget *budget) *conn {
-	c := &conn{ws: ws, counts: counts, budget: budget, pongs: make(chan struct{}, 1), heard: time.Now(), sent: time.Now()}
+	c := &conn{
+		ws:     ws,
+		counts: counts,
+		budget: budget,
+		pongs:  make(chan struct{}, 1),
+		heard:  time.Now(),
+		sent:   time.Now(),
+	}
 	c.ctx, c.close = context.WithCancelCause(ctx)
 	c.streams = newStreams(c, requests, budget != nil)
 	ws.SetReadLimit(maxChunk)
-	context.AfterFunc(c.ctx, func() { _ = ws.CloseNow() }) // ends read and write, for which a context would allocate each time
+	// Ends read and write, for which a context would allocate each time.
+	context.AfterFunc(c.ctx, func() { _ = ws.CloseNow() })
 	return c
 }
 
@@ -136,7 +144,8 @@ func (c *conn) send(e *orrerypb.Envelope, msg proto.Message) error {
 
 func laneOf(msg proto.Message) int {
 	switch msg.(type) {
-	case *orrerypb.Heartbeat, *orrerypb.HeartbeatGranted, *orrerypb.NotLeader, *orrerypb.AskLeader, *orrerypb.LeaderKnown:
+	case *orrerypb.Heartbeat, *orrerypb.HeartbeatGranted,
+		*orrerypb.NotLeader, *orrerypb.AskLeader, *orrerypb.LeaderKnown:
 		return laneUrgent
 	}
 	return laneMessages
@@ -206,11 +215,14 @@ func (c *conn) nextChunk(chunk []byte) []byte {
 	for _, lane := range order {
 		var late uint64
 		chunk, late = c.out[lane].fill(append(chunk[:0], byte(lane)), now)
-		if c.counts.dropped.Add(late); len(chunk) == 1 {
+		c.counts.dropped.Add(late)
+		if len(chunk) == 1 {
 			continue
 		}
-		if c.sent = now; lane != laneUrgent {
-			c.underWay, c.streamsNext = c.underWay+len(chunk), lane == laneMessages
+		c.sent = now
+		if lane != laneUrgent {
+			c.underWay = c.underWay + len(chunk)
+			c.streamsNext = lane == laneMessages
 			c.counts.bulk.Add(uint64(len(chunk)))
 		}
 		if lane == laneStreams && c.moved != nil {
@@ -249,7 +261,9 @@ func (c *conn) read(to receiver) error {
 		c.heard = time.Now()
 		c.mu.Unlock()
 		c.budget.spend(c.ctx, costFrame+len(chunk))
-		if err := in[chunk[0]].add(chunk[1:], func(k kind, content []byte) error { return c.receive(k, content, to) }); err != nil {
+		if err := in[chunk[0]].add(chunk[1:], func(k kind, content []byte) error {
+			return c.receive(k, content, to)
+		}); err != nil {
 			return err
 		}
 		if chunk[0] != laneUrgent {
@@ -264,7 +278,8 @@ func (c *conn) read(to receiver) error {
 
 // receive handles one frame.
 func (c *conn) receive(k kind, content []byte, to receiver) error {
-	if c.budget.spend(c.ctx, costFrame); c.ctx.Err() != nil {
+	c.budget.spend(c.ctx, costFrame)
+	if c.ctx.Err() != nil {
 		return c.ctx.Err()
 	}
 	switch k {
@@ -274,7 +289,8 @@ func (c *conn) receive(k kind, content []byte, to receiver) error {
 			c.counts.received.Add(1)
 			return to.receiveMessage(e.GetToActor(), msg)
 		}
-		if c.counts.dropped.Add(1); c.budget != nil { // a server may run a later release
+		c.counts.dropped.Add(1)
+		if c.budget != nil { // a server may run a later release
 			return violation{err}
 		}
 	case kindState:
@@ -319,7 +335,13 @@ type counts struct {
 
 func (c *counts) stats(up int) Stats {
 	return Stats{
-		Up: up, Opened: c.opened.Load(), Refused: c.refused.Load(), Violations: c.violations.Load(),
-		Sent: c.sent.Load(), Received: c.received.Load(), Dropped: c.dropped.Load(), Throttled: time.Duration(c.throttled.Load()),
+		Up:         up,
+		Opened:     c.opened.Load(),
+		Refused:    c.refused.Load(),
+		Violations: c.violations.Load(),
+		Sent:       c.sent.Load(),
+		Received:   c.received.Load(),
+		Dropped:    c.dropped.Load(),
+		Throttled:  time.Duration(c.throttled.Load()),
 	}
 }

@@ -93,14 +93,17 @@ func (h *Hub) SetWorkers(change actors.WorkersChanged) {
 	listed := map[string]bool{}
 	for _, record := range change.Workers {
 		s := h.seats[record.GetName()]
-		same := s != nil && s.record.GetAdmission() == record.GetAdmission() && slices.Equal(s.record.GetKeyHash(), record.GetKeyHash())
+		same := s != nil && s.record.GetAdmission() == record.GetAdmission() &&
+			slices.Equal(s.record.GetKeyHash(), record.GetKeyHash())
 		if s != nil && (!same || record.GetRemovedNs() != 0) {
 			h.drop(s, ErrRemoved)
 		}
 		if !same {
 			s = &seat{budget: newBudget(&h.counts), requests: rate.NewLimiter(requestsPerSecond, requestBurst)}
 		}
-		s.record, h.seats[record.GetName()], listed[record.GetName()] = record, s, true
+		h.seats[record.GetName()] = s
+		s.record = record
+		listed[record.GetName()] = true
 	}
 	for name, s := range h.seats {
 		if change.All && !listed[name] {
@@ -118,7 +121,8 @@ func (h *Hub) SetCluster(id string, servers map[string]bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	changed := id != h.cluster || !maps.Equal(servers, h.servers)
-	h.cluster, h.servers = id, servers
+	h.cluster = id
+	h.servers = servers
 	for name, s := range h.seats {
 		switch {
 		case s.link == nil:
@@ -132,7 +136,12 @@ func (h *Hub) SetCluster(id string, servers map[string]bool) {
 
 // viewFor returns the view for a worker as JSON. The lock must be held.
 func (h *Hub) viewFor(s *seat) []byte {
-	return marshal(view{Incarnation: h.cfg.Incarnation, Cluster: h.cluster, Servers: h.servers, Remote: wire.ToRemote(s.record)})
+	return marshal(view{
+		Incarnation: h.cfg.Incarnation,
+		Cluster:     h.cluster,
+		Servers:     h.servers,
+		Remote:      wire.ToRemote(s.record),
+	})
 }
 
 // drop closes a worker's link, if it has one. The lock must be held, which keeps the reports to the Roster in order.
@@ -140,10 +149,12 @@ func (h *Hub) drop(s *seat, why error) {
 	if s.link == nil {
 		return
 	}
-	if s.link.close(why); s.up {
+	s.link.close(why)
+	if s.up {
 		h.cfg.Post(actors.RosterName, actors.LinkChanged{Link: s.reported, Tags: s.profile.Tags})
 	}
-	s.link, s.up = nil, false
+	s.link = nil
+	s.up = false
 }
 
 // find returns the link of a worker, or nil if it is not up. known is false if no worker has, or had, the name.

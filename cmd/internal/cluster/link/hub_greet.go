@@ -36,7 +36,8 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // credentialsOf returns who a request claims to be from.
 func credentialsOf(r *http.Request) (who hello, key Key, refused *refusal) {
 	presented, hasKey := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !hasKey || json.Unmarshal([]byte(r.Header.Get(headerHello)), &who) != nil || who.Incarnation == 0 || who.Incarnation >= maxIncarnation {
+	if !hasKey || json.Unmarshal([]byte(r.Header.Get(headerHello)), &who) != nil ||
+		who.Incarnation == 0 || who.Incarnation >= maxIncarnation {
 		refused = refuse(ReasonDenied, "%s is for agents with the key connect: expected their headers Authorization and %s, which proxies must pass on", Path, headerHello)
 	}
 	return who, Key(presented), refused
@@ -78,10 +79,15 @@ func (h *Hub) greet(w http.ResponseWriter, r *http.Request) *refusal {
 	return nil
 }
 
-var errNoUpgrade = refuse(reasonNoUpgrade, "a proxy does not pass WebSockets on: make it forward the headers Upgrade and Connection for %s, over HTTP/1.1", Path)
+var errNoUpgrade = refuse(
+	reasonNoUpgrade,
+	"a proxy does not pass WebSockets on: make it forward the headers Upgrade and Connection for %s, over HTTP/1.1",
+	Path,
+)
 
 func asksForUpgrade(r *http.Request) bool {
-	return r.ProtoAtLeast(1, 1) && strings.EqualFold(r.Header.Get("Upgrade"), "websocket") && strings.Contains(strings.ToLower(r.Header.Get("Connection")), "upgrade")
+	return r.ProtoAtLeast(1, 1) && strings.EqualFold(r.Header.Get("Upgrade"), "websocket") &&
+		strings.Contains(strings.ToLower(r.Header.Get("Connection")), "upgrade")
 }
 
 // authenticate returns the seat of the worker that has a key, and its view. A stranger learns nothing of the cluster.
@@ -119,7 +125,8 @@ func (h *Hub) checkProcess(s *seat, who hello, wantsLink bool) *refusal {
 	}
 	if old != nil {
 		answers := old.answers(probeTimeout)
-		isOriginal := wantsLink && who.Incarnation < latest.Incarnation // another server has let it in, and will refuse the clone
+		// Another server has let it in, and will refuse the clone.
+		isOriginal := wantsLink && who.Incarnation < latest.Incarnation
 		switch unheard, _ := old.silence(); {
 		case answers && !isOriginal:
 			return refuse(reasonClone, "another agent is connected as %s with the same key: if this machine is a copy, empty its data-dir and give it another node-name", who.Name)
@@ -150,7 +157,8 @@ func (h *Hub) open(s *seat, who hello, key Key, ws *websocket.Conn) bool {
 		gate: actors.Link{Worker: who.Name, Admission: s.record.GetAdmission(), Incarnation: who.Incarnation},
 	}
 	link.conn = newConn(h.ctx, ws, link, &h.counts, s.budget)
-	s.link, s.latest = link, who
+	s.link = link
+	s.latest = who
 	link.push(laneUrgent, kindState, h.viewFor(s))
 	h.counts.opened.Add(1)
 	h.wg.Go(link.serve)

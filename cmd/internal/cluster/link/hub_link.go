@@ -55,9 +55,12 @@ func (a *accepted) receiveState(state []byte) error {
 		return violation{fmt.Errorf("its profile is malformed, or has more than %d bytes", maxProfile)}
 	}
 	a.budget.spend(a.ctx, costProfile)
-	if a.setProfile(p); !a.introduced {
+	a.setProfile(p)
+	if !a.introduced {
 		a.introduced = true
-		a.hub.cfg.Log.Info("the link of a remote worker is up", "member", a.gate.Worker, "incarnation", a.gate.Incarnation)
+		a.hub.cfg.Log.Info(
+			"the link of a remote worker is up", "member", a.gate.Worker, "incarnation", a.gate.Incarnation,
+		)
 	}
 	return nil
 }
@@ -67,7 +70,9 @@ func (a *accepted) setProfile(p Profile) {
 	a.hub.mu.Lock()
 	defer a.hub.mu.Unlock()
 	if s := a.seat; s.link == a {
-		s.up, s.reported, s.profile = true, a.gate, p
+		s.up = true
+		s.reported = a.gate
+		s.profile = p
 		a.hub.cfg.Post(actors.RosterName, actors.LinkChanged{Link: a.gate, Up: true, Tags: p.Tags})
 	}
 }
@@ -92,7 +97,8 @@ func (a *accepted) receiveMessage(_ string, msg proto.Message) error {
 		results := done.GetResult().GetHanded().GetSealed()
 		for path, sealed := range results {
 			a.budget.spend(a.ctx, costSealed)
-			if results[path] = a.vault.ResealResult(a.hub.cfg.Vault, sealed); results[path] == nil {
+			results[path] = a.vault.ResealResult(a.hub.cfg.Vault, sealed)
+			if results[path] == nil {
 				delete(results, path)
 			}
 		}
@@ -119,7 +125,13 @@ func (a *accepted) sendMessage(to actors.Address, msg proto.Message) {
 			run.Params.Sealed[name] = cfg.Vault.Reseal(a.vault, orrery.SealedName(name), sealed)
 		}
 	}
-	if err := a.send(&orrerypb.Envelope{FromMember: cfg.Self, FromIncarnation: cfg.Incarnation, ToMember: to.Member, ToActor: to.Actor}, msg); err != nil {
+	err := a.send(&orrerypb.Envelope{
+		FromMember:      cfg.Self,
+		FromIncarnation: cfg.Incarnation,
+		ToMember:        to.Member,
+		ToActor:         to.Actor,
+	}, msg)
+	if err != nil {
 		cfg.Log.Error("cannot send a message", "member", to.Member, "error", err)
 	}
 }

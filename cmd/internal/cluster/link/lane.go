@@ -65,7 +65,8 @@ func (o *outbox) push(f frame) bool {
 	if len(o.frames) >= maxQueued || o.bytes+len(f.content) > maxQueuedBytes {
 		return false
 	}
-	o.frames, o.bytes = append(o.frames, f), o.bytes+len(f.content)
+	o.frames = append(o.frames, f)
+	o.bytes = o.bytes + len(f.content)
 	return true
 }
 
@@ -73,7 +74,9 @@ func (o *outbox) push(f frame) bool {
 func (o *outbox) fill(chunk []byte, now time.Time) (filled []byte, late uint64) {
 	for {
 		n := min(len(o.rest), maxChunk-len(chunk))
-		if chunk, o.rest = append(chunk, o.rest[:n]...), o.rest[n:]; len(o.rest) == 0 {
+		chunk = append(chunk, o.rest[:n]...)
+		o.rest = o.rest[n:]
+		if len(o.rest) == 0 {
 			o.rest = nil // frees the frame
 		}
 		if len(o.frames) == 0 || len(chunk)+frameHeader > maxChunk {
@@ -81,12 +84,14 @@ func (o *outbox) fill(chunk []byte, now time.Time) (filled []byte, late uint64) 
 		}
 		f := o.frames[0]
 		o.frames[0] = frame{}
-		o.frames, o.bytes = o.frames[1:], o.bytes-len(f.content)
+		o.frames = o.frames[1:]
+		o.bytes = o.bytes - len(f.content)
 		if f.kind == kindEnvelope && now.Sub(f.at) > maxWait {
 			late++
 			continue
 		}
-		chunk, o.rest = binary.BigEndian.AppendUint32(append(chunk, byte(f.kind)), uint32(len(f.content))), f.content
+		chunk = binary.BigEndian.AppendUint32(append(chunk, byte(f.kind)), uint32(len(f.content)))
+		o.rest = f.content
 	}
 }
 
@@ -110,7 +115,8 @@ func (in *inbox) add(chunk []byte, each func(kind, []byte) error) error {
 		}
 		data = data[end:]
 	}
-	if *in = data; len(data) == 0 {
+	*in = data
+	if len(data) == 0 {
 		*in = nil // frees the frame
 	}
 	return nil

@@ -6,7 +6,8 @@
 //	GET  /v1/link?server=s2  with the key: the link to s2
 //
 // A link carries the messages of actors, which may be lost or reordered, and HTTP requests in both directions. A hub
-// trusts nothing that it receives: it bounds sizes and rates, and passes each message through the gate of [actors.Link].
+// trusts nothing that it receives: it bounds sizes and rates, and passes each message through the
+// gate of [actors.Link].
 package link
 
 import (

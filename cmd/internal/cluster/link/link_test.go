@@ -29,7 +29,8 @@ func TestIdleLinksSurviveABalancer(t *testing.T) {
 			a := w.connect(1, &path{idle: idle})
 			time.Sleep(learning)
 			before := a.Stats().Opened
-			if time.Sleep(5 * time.Minute); a.Stats().Opened != before || !a.linked() {
+			time.Sleep(5 * time.Minute)
+			if a.Stats().Opened != before || !a.linked() {
 				w.Errorf("with a timeout of %v: %+v", idle, a.Stats())
 			}
 		})
@@ -43,7 +44,9 @@ func TestForgottenConnectionsAreReplaced(t *testing.T) {
 		nat.flushes.Add(1)
 		w.within(deadAfter+time.Second, "new links", func() bool { return a.Stats().Opened == 4 && a.linked() })
 		a.Send(dispatcher, heartbeat)
-		w.within(time.Second, "a heartbeat", func() bool { return count[*orrerypb.Heartbeat](&w.posted) == 1 && w.relay.Open() == 1 })
+		w.within(time.Second, "a heartbeat", func() bool {
+			return count[*orrerypb.Heartbeat](&w.posted) == 1 && w.relay.Open() == 1
+		})
 	})
 }
 
@@ -52,7 +55,8 @@ func TestASlowRelayedLinkIsReplacedWithoutAGap(t *testing.T) {
 		a := w.connect(1, &path{})
 		w.between.limp.Store(int64(200 * time.Millisecond))
 		w.within(3*probeEvery, "another link", func() bool { return a.Stats().Opened == 3 })
-		if time.Sleep(10 * time.Minute); a.Stats().Opened > 10 || !a.linked() {
+		time.Sleep(10 * time.Minute)
+		if a.Stats().Opened > 10 || !a.linked() {
 			w.Errorf("while no link is faster: %+v", a.Stats())
 		}
 		w.posted.mu.Lock()
@@ -70,7 +74,8 @@ func TestALongLineIsNotSlow(t *testing.T) {
 		satellite := &path{}
 		satellite.limp.Store(int64(300 * time.Millisecond))
 		a := w.start(1, satellite)
-		if time.Sleep(time.Minute); a.Stats().Opened != 2 {
+		time.Sleep(time.Minute)
+		if a.Stats().Opened != 2 {
 			w.Errorf("%+v", a.Stats())
 		}
 	})
@@ -81,7 +86,8 @@ func TestACloneIsRefusedWhileTheOriginalAnswers(t *testing.T) {
 		power := &path{}
 		original := w.connect(5, power)
 		for incarnation := uint64(4); incarnation <= 6; incarnation++ {
-			if err := w.end(w.start(incarnation, &path{})); !errors.Is(err, ErrClone) || !strings.Contains(fmt.Sprint(err), "if this machine is a copy") {
+			err := w.end(w.start(incarnation, &path{}))
+			if !errors.Is(err, ErrClone) || !strings.Contains(fmt.Sprint(err), "if this machine is a copy") {
 				w.Errorf("incarnation %d: %v", incarnation, err)
 			}
 		}
@@ -110,7 +116,8 @@ func TestARemovedWorkerEndsWithinSeconds(t *testing.T) {
 			w.setWorkers(record)
 			w.s2.Send(actors.Address{Member: "w1", Actor: actors.RosterName}, &orrerypb.LeaderKnown{})
 			a.Send(dispatcher, heartbeat)
-			if err := w.end(a); !errors.Is(err, ErrRemoved) || a.Stats().Received > 0 || count[*orrerypb.Heartbeat](&w.posted) > 0 {
+			err := w.end(a)
+			if !errors.Is(err, ErrRemoved) || a.Stats().Received > 0 || count[*orrerypb.Heartbeat](&w.posted) > 0 {
 				w.Errorf("%s: %v, %+v", name, err, a.Stats())
 			}
 		})
@@ -122,14 +129,19 @@ func TestAWorkerOutwaitsWhatMayPass(t *testing.T) {
 		"catching up":                 func(w *world, on bool) { w.lags.Store(on) },
 		"another member has the name": func(w *world, on bool) { w.nameTaken.Store(on) },
 		"does not know the key": func(w *world, on bool) {
-			w.setWorkers(&orrerypb.WorkerRecord{Name: "w1", Admission: 7, KeyHash: map[bool]Key{false: testKey, true: "other"}[on].Hash()})
+			w.setWorkers(&orrerypb.WorkerRecord{
+				Name:      "w1",
+				Admission: 7,
+				KeyHash:   map[bool]Key{false: testKey, true: "other"}[on].Hash(),
+			})
 		},
 	} {
 		inWorld(t, func(w *world) {
 			set(w, true)
 			a := w.start(1, &path{})
 			time.Sleep(time.Minute)
-			if log := a.log.String(); strings.Count(log, "\n") != 1 || !strings.Contains(log, want) || w.applied.Load() > 0 {
+			log := a.log.String()
+			if strings.Count(log, "\n") != 1 || !strings.Contains(log, want) || w.applied.Load() > 0 {
 				w.Errorf("%d applications, want none and one line with %q:\n%s", w.applied.Load(), want, log)
 			}
 			set(w, false)
@@ -151,7 +163,8 @@ func TestLinksFollowTheGossip(t *testing.T) {
 		w.s1.SetCluster("c1", alone)
 		time.Sleep(time.Minute)
 		before := a.Stats()
-		if time.Sleep(time.Minute); a.Stats() != before {
+		time.Sleep(time.Minute)
+		if a.Stats() != before {
 			w.Errorf("it dials a server that has left: %+v", a.Stats())
 		}
 
@@ -181,13 +194,18 @@ func TestHeartbeatsOvertakeOutputOnASlowLine(t *testing.T) {
 		uploaded := make(chan error, 1)
 		go func() { uploaded <- request(a.RoundTripper("s2"), make([]byte, 512<<10)) }()
 		for range 1000 {
-			a.Send(dispatcher, &orrerypb.AttemptDone{Member: "w1", Incarnation: 1, Result: &orrerypb.Result{Output: make([]byte, 100)}})
+			a.Send(dispatcher, &orrerypb.AttemptDone{
+				Member:      "w1",
+				Incarnation: 1,
+				Result:      &orrerypb.Result{Output: make([]byte, 100)},
+			})
 		}
-		for n := 1; n < 10 || len(uploaded) == 0 && n < 100; n++ {
+		for n := 1; n < 10 || (len(uploaded) == 0 && n < 100); n++ {
 			a.Send(dispatcher, heartbeat)
 			w.within(3*time.Second, "a heartbeat", func() bool { return count[*orrerypb.Heartbeat](&w.posted) == n })
 		}
-		if results := count[*orrerypb.AttemptDone](&w.posted); len(uploaded) == 0 || <-uploaded != nil || results != 1000 || a.Stats().Opened != 2 {
+		results := count[*orrerypb.AttemptDone](&w.posted)
+		if len(uploaded) == 0 || <-uploaded != nil || results != 1000 || a.Stats().Opened != 2 {
 			w.Errorf("the upload has failed, or not all results have arrived: %d, %+v", results, a.Stats())
 		}
 	})
@@ -227,7 +245,8 @@ func TestAFloodIsSlowedAndBounded(t *testing.T) {
 		}
 		w.within(time.Second, "the heartbeat", func() bool { return count[*orrerypb.Heartbeat](&w.posted) == 1 })
 		time.Sleep(time.Minute)
-		if s := a.Stats(); s.Opened != 2 || s.Dropped == 0 || int(s.Dropped)+count[*orrerypb.AttemptStarted](&w.posted) != flood {
+		s := a.Stats()
+		if s.Opened != 2 || s.Dropped == 0 || int(s.Dropped)+count[*orrerypb.AttemptStarted](&w.posted) != flood {
 			w.Errorf("%+v\n%s", s, a.log.String())
 		}
 	})
@@ -236,11 +255,16 @@ func TestAFloodIsSlowedAndBounded(t *testing.T) {
 func TestBookingsOverTheLimitAreDroppedAndTheLinkStays(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a := w.connect(1, &path{})
-		book := &orrerypb.Request_Book{Book: &orrerypb.BookRequest{Name: "import", Member: "w1", Key: orrery.FileKey(nil)}}
+		book := &orrerypb.Request_Book{
+			Book: &orrerypb.BookRequest{Name: "import", Member: "w1", Key: orrery.FileKey(nil)},
+		}
 		passed := 0
 		for _, want := range []int{bookingBurst, bookingsPerSecond} {
 			for range 2 * bookingBurst {
-				a.Send(actors.Address{Member: "s2", Actor: actors.GatewayName}, &orrerypb.ClientRequest{Member: "w1", Incarnation: 1, Request: &orrerypb.Request{Body: book}})
+				a.Send(
+					actors.Address{Member: "s2", Actor: actors.GatewayName},
+					&orrerypb.ClientRequest{Member: "w1", Incarnation: 1, Request: &orrerypb.Request{Body: book}},
+				)
 			}
 			time.Sleep(time.Second)
 			if passed += want; count[*orrerypb.ClientRequest](&w.posted) != passed {
@@ -262,7 +286,10 @@ func TestAMalformedFrameClosesTheLink(t *testing.T) {
 			"too long":          {kind: kindPing, content: make([]byte, 5<<20)},
 			"a long profile":    {kind: kindState, content: marshal(Profile{Version: strings.Repeat("1", maxProfile)})},
 			"a part of yamux's": {kind: kindRequests, content: []byte{0: 1, sessionHeader: 0}},
-			"a ping of yamux":   {kind: kindRequests, content: []byte{0: 1, sessionHeader + 1: muxPing, sessionHeader + muxHeader - 1: 0}},
+			"a ping of yamux": {
+				kind:    kindRequests,
+				content: []byte{0: 1, sessionHeader + 1: muxPing, sessionHeader + muxHeader - 1: 0},
+			},
 		} {
 			c, _ := a.find("s2")
 			c.push(laneMessages, f.kind, f.content)

@@ -41,7 +41,11 @@ func (p *Relay) Pass(w http.ResponseWriter, r *http.Request, server http.RoundTr
 	case ServerOf(r) != "" && !asksForUpgrade(r):
 		errNoUpgrade.send(w)
 	case open > maxRelayed:
-		refuse(ReasonLater, "the member at this address passes on %d links, the maximum: spread the workers over more members", maxRelayed).send(w)
+		refuse(
+			ReasonLater,
+			"the member at this address passes on %d links, the maximum: spread the workers over more members",
+			maxRelayed,
+		).send(w)
 	case server == nil || !p.forward(w, r, server):
 		refuse(ReasonLater, "the member at this address cannot reach the server: see orrery status").send(w)
 	}
@@ -55,7 +59,10 @@ func (p *Relay) forward(w http.ResponseWriter, r *http.Request, server http.Roun
 	if err != nil {
 		return false
 	}
-	for _, name := range []string{"Authorization", headerHello, "Connection", "Upgrade", "Sec-Websocket-Key", "Sec-Websocket-Version", "Sec-Websocket-Protocol"} {
+	for _, name := range []string{
+		"Authorization", headerHello, "Connection", "Upgrade", "Sec-Websocket-Key",
+		"Sec-Websocket-Version", "Sec-Websocket-Protocol",
+	} {
 		out.Header[name] = r.Header[name] // and no others: members trust each other's headers
 	}
 	response, err := server.RoundTrip(out)
@@ -68,7 +75,8 @@ func (p *Relay) forward(w http.ResponseWriter, r *http.Request, server http.Roun
 	if back, upgraded := response.Body.(io.ReadWriteCloser); !upgraded {
 		_, _ = io.Copy(w, response.Body) // the worker asks again
 	} else if front, early, err := http.NewResponseController(w).Hijack(); err == nil {
-		_, _ = io.CopyN(back, early, int64(early.Reader.Buffered())) // read since the response was sent; splice notices an error
+		// Read since the response was sent; splice notices an error.
+		_, _ = io.CopyN(back, early, int64(early.Reader.Buffered()))
 		p.open.Add(1)
 		go func() { splice(front, back); p.open.Add(-1) }()
 		return true

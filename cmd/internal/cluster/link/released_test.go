@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Workers and servers of release 1.1.0 say this to each other. New fields may follow; another change needs a new protocol
-// beside this one.
+// Workers and servers of release 1.1.0 say this to each other. New fields may follow; another change needs a new
+// protocol beside this one.
 func TestTheReleasedProtocolIsSpoken(t *testing.T) {
 	if got := fmt.Sprint(protocol, " ", Path, " ", headerHello); got != "orrery.link.1 /v1/link Orrery-Worker" {
 		t.Errorf("the protocol, path and header are %s", got)

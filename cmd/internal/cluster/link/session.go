@@ -37,8 +37,12 @@ func newSession(c *conn, sends kind, number uint64) *session {
 		open = yamux.Server
 	}
 	cfg := yamux.DefaultConfig()
-	cfg.EnableKeepAlive, cfg.StreamOpenTimeout = false, 0 // the link has its own pings
-	cfg.AcceptBacklog, cfg.StreamCloseTimeout, cfg.LogOutput = 2*maxRequestsToServer, lingerFor, io.Discard
+	// The link has its own pings.
+	cfg.EnableKeepAlive = false
+	cfg.StreamOpenTimeout = 0
+	cfg.AcceptBacklog = 2 * maxRequestsToServer
+	cfg.StreamCloseTimeout = lingerFor
+	cfg.LogOutput = io.Discard
 	from, input := io.Pipe()
 	mux, err := open(&muxLane{PipeReader: from, link: c, kind: sends, number: number}, cfg)
 	if err != nil {
@@ -70,7 +74,7 @@ func splitSessionFrame(content []byte) (number uint64, frame []byte, err error) 
 	if len(content) >= sessionHeader {
 		number, frame = binary.BigEndian.Uint64(content), content[sessionHeader:]
 	}
-	if number == 0 || len(frame) > 0 && (!isMuxFrame(frame) || frame[1] == muxPing) {
+	if number == 0 || (len(frame) > 0 && (!isMuxFrame(frame) || frame[1] == muxPing)) {
 		return 0, nil, violation{errors.New("a frame of a stream is malformed")}
 	}
 	return number, frame, nil
@@ -89,7 +93,8 @@ func (l *muxLane) Write(p []byte) (int, error) {
 	if l.frame == nil {
 		l.frame = binary.BigEndian.AppendUint64(nil, l.number)
 	}
-	if l.frame = append(l.frame, p...); isMuxFrame(l.frame[sessionHeader:]) {
+	l.frame = append(l.frame, p...)
+	if isMuxFrame(l.frame[sessionHeader:]) {
 		l.link.push(laneStreams, l.kind, l.frame)
 		l.frame = nil
 	}
@@ -133,7 +138,8 @@ func (s *stream) Write(p []byte) (written int, err error) {
 			return written, net.ErrClosed
 		}
 		n, err := s.Conn.Write(piece)
-		if written += n; err != nil {
+		written += n
+		if err != nil {
 			return written, err
 		}
 	}

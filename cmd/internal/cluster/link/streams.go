@@ -49,14 +49,20 @@ type streams struct {
 func newStreams(c *conn, handler http.Handler, onServer bool) *streams {
 	s := &streams{link: c, handler: handler, accepts: maxRequestsToWorker, rate: rate.Inf}
 	s.client = &http.Transport{
-		DialContext: s.dial, MaxConnsPerHost: maxRequestsToServer, MaxIdleConnsPerHost: maxRequestsToServer, IdleConnTimeout: streamIdle,
-		MaxResponseHeaderBytes: maxHTTPHeaders, DisableCompression: true,
+		DialContext:            s.dial,
+		MaxConnsPerHost:        maxRequestsToServer,
+		MaxIdleConnsPerHost:    maxRequestsToServer,
+		IdleConnTimeout:        streamIdle,
+		MaxResponseHeaderBytes: maxHTTPHeaders,
+		DisableCompression:     true,
 	}
 	if onServer {
-		s.accepts, s.rate = maxRequestsToServer, streamsPerSecond
+		s.accepts = maxRequestsToServer
+		s.rate = streamsPerSecond
 		// It keeps no stream, as it may ask all workers in turn. With DisableKeepAlives, the worker would close first,
 		// and a slow reader lose the end after lingerFor.
-		s.client.MaxConnsPerHost, s.client.MaxIdleConnsPerHost = maxRequestsToWorker, -1
+		s.client.MaxConnsPerHost = maxRequestsToWorker
+		s.client.MaxIdleConnsPerHost = -1
 	}
 	return s
 }
@@ -64,7 +70,9 @@ func newStreams(c *conn, handler http.Handler, onServer bool) *streams {
 // RoundTrip sends a request over the link. It ignores the scheme and host of the URL.
 func (s *streams) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	r.URL.Scheme, r.URL.Host, r.Host = "http", "link", ""
+	r.URL.Scheme = "http"
+	r.URL.Host = "link"
+	r.Host = ""
 	return s.client.RoundTrip(r)
 }
 
@@ -84,7 +92,8 @@ func (s *streams) dial(context.Context, string, string) (net.Conn, error) {
 func (s *streams) acquire() *session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.open++; s.open == 1 {
+	s.open++
+	if s.open == 1 {
 		s.lastOutgoing++
 		s.outgoing = newSession(s.link, kindRequests, s.lastOutgoing)
 	}
@@ -94,7 +103,8 @@ func (s *streams) acquire() *session {
 func (s *streams) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.open--; s.open == 0 {
+	s.open--
+	if s.open == 0 {
 		s.outgoing.end()
 		s.outgoing = nil
 		s.link.push(laneStreams, kindRequests, binary.BigEndian.AppendUint64(nil, s.lastOutgoing))
@@ -127,7 +137,8 @@ func (s *streams) followIncoming(number uint64, ends bool) {
 		s.incoming.end()
 		s.incoming = nil
 	}
-	if s.lastIncoming = max(s.lastIncoming, number); isNew && !ends {
+	s.lastIncoming = max(s.lastIncoming, number)
+	if isNew && !ends {
 		s.link.budget.spend(s.link.ctx, costSession)
 		s.incoming = newSession(s.link, kindResponses, number)
 		go s.serve(s.incoming)
@@ -138,8 +149,12 @@ func (s *streams) followIncoming(number uint64, ends bool) {
 func (s *streams) serve(in *session) {
 	defer in.end()
 	server := &http.Server{
-		Handler: s.handler, MaxHeaderBytes: maxHTTPHeaders, ReadHeaderTimeout: requestTimeout, IdleTimeout: requestTimeout,
-		BaseContext: func(net.Listener) context.Context { return in.ctx }, ErrorLog: log.New(io.Discard, "", 0),
+		Handler:           s.handler,
+		MaxHeaderBytes:    maxHTTPHeaders,
+		ReadHeaderTimeout: requestTimeout,
+		IdleTimeout:       requestTimeout,
+		BaseContext:       func(net.Listener) context.Context { return in.ctx },
+		ErrorLog:          log.New(io.Discard, "", 0),
 	}
 	context.AfterFunc(in.ctx, func() { _ = server.Close() })
 	_ = server.Serve(netutil.LimitListener(listener{in, rate.NewLimiter(s.rate, 2*s.accepts)}, s.accepts))

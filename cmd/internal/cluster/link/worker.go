@@ -90,8 +90,15 @@ func NewWorker(cfg WorkerConfig) *Worker {
 		cfg.HTTP = http.NotFoundHandler()
 	}
 	w := &Worker{
-		cfg: cfg, client: newClient(cfg), process: rand.Text(), cutOff: make(chan struct{}, 1),
-		fastestDial: dialTimeout, profile: cfg.Profile, admission: cfg.Admission, servers: map[string]*server{}, reported: map[Reason]time.Time{},
+		cfg:         cfg,
+		client:      newClient(cfg),
+		process:     rand.Text(),
+		cutOff:      make(chan struct{}, 1),
+		fastestDial: dialTimeout,
+		profile:     cfg.Profile,
+		admission:   cfg.Admission,
+		servers:     map[string]*server{},
+		reported:    map[Reason]time.Time{},
 	}
 	w.ctx, w.stop = context.WithCancelCause(context.Background())
 	return w
@@ -137,7 +144,12 @@ func (w *Worker) SetTags(tags map[string]string) { w.Update(func(p *Profile) { p
 
 // postSelf reports the worker's tags to its Roster, as the servers see them. The lock must be held.
 func (w *Worker) postSelf() {
-	self := actors.Member{Name: w.cfg.Name, Incarnation: w.cfg.Incarnation, Status: actors.MemberAlive, Tags: w.remote.WithTags(w.profile.Tags)}
+	self := actors.Member{
+		Name:        w.cfg.Name,
+		Incarnation: w.cfg.Incarnation,
+		Status:      actors.MemberAlive,
+		Tags:        w.remote.WithTags(w.profile.Tags),
+	}
 	w.cfg.Post(actors.RosterName, actors.MemberChanged{Member: self})
 }
 
@@ -171,7 +183,12 @@ func (w *Worker) find(name string) (*conn, error) {
 
 // Send sends a message to an actor of a server, or drops it. It never blocks.
 func (w *Worker) Send(to actors.Address, msg proto.Message) {
-	e := &orrerypb.Envelope{FromMember: w.cfg.Name, FromIncarnation: w.cfg.Incarnation, ToMember: to.Member, ToActor: to.Actor}
+	e := &orrerypb.Envelope{
+		FromMember:      w.cfg.Name,
+		FromIncarnation: w.cfg.Incarnation,
+		ToMember:        to.Member,
+		ToActor:         to.Actor,
+	}
 	if c, err := w.find(to.Member); err != nil {
 		w.counts.dropped.Add(1)
 	} else if err := c.send(e, msg); err != nil {

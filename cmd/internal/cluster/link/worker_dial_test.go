@@ -25,7 +25,8 @@ func TestANewWorkerEndsWithTheCauseAndTheCure(t *testing.T) {
 			http.Error(w, "<html>\n</html>", status)
 		}))
 		t.Cleanup(s.Close)
-		if s.Config.ErrorLog = log.New(io.Discard, "", 0); scheme == "https" {
+		s.Config.ErrorLog = log.New(io.Discard, "", 0)
+		if scheme == "https" {
 			s.StartTLS()
 			roots.AddCert(s.Certificate())
 		} else {
@@ -34,7 +35,11 @@ func TestANewWorkerEndsWithTheCauseAndTheCure(t *testing.T) {
 		return &url.URL{Scheme: "https", Host: s.Listener.Addr().String()}
 	}
 	proxy := func(status int) func(*http.Request) (*url.URL, error) {
-		return http.ProxyURL(&url.URL{Scheme: "http", User: url.UserPassword("me", "hunter2"), Host: serve("http", status, "").Host})
+		return http.ProxyURL(&url.URL{
+			Scheme: "http",
+			User:   url.UserPassword("me", "hunter2"),
+			Host:   serve("http", status, "").Host,
+		})
 	}
 	older := serve("https", 404, "")
 	for want, cfg := range map[string]WorkerConfig{
@@ -50,7 +55,8 @@ func TestANewWorkerEndsWithTheCauseAndTheCure(t *testing.T) {
 		cfg.Network, cfg.Log = network.System(), slog.New(slog.DiscardHandler)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		text := fmt.Sprint(NewWorker(cfg).Run(ctx))
-		if cancel(); !strings.Contains(text, want) || strings.Contains(text, "\n") || strings.Contains(text, "hunter2") {
+		cancel()
+		if !strings.Contains(text, want) || strings.Contains(text, "\n") || strings.Contains(text, "hunter2") {
 			t.Errorf("%q, want one line with %q", text, want)
 		}
 	}
@@ -70,7 +76,8 @@ func TestAProxyWithoutWebSocketsIsReportedOnce(t *testing.T) {
 			})
 			a := w.start(1, &path{})
 			time.Sleep(time.Minute)
-			if log := a.log.String(); strings.Count(log, "\n") != 1 || !strings.Contains(log, "headers Upgrade and Connection") {
+			log := a.log.String()
+			if strings.Count(log, "\n") != 1 || !strings.Contains(log, "headers Upgrade and Connection") {
 				w.Errorf("want one line about WebSockets:\n%s", log)
 			}
 		})

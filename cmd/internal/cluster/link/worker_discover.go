@@ -68,13 +68,15 @@ type applicant struct {
 func (a *applicant) discover() *refusal {
 	answer, refused := a.request(http.MethodGet, a.credentials(), nil)
 	isNew := a.hello().Admission.ID == 0
-	if refused != nil && (refused.reason == reasonOtherCluster || refused.reason == reasonUnknown && isNew) {
+	if refused != nil && (refused.reason == reasonOtherCluster || (refused.reason == reasonUnknown && isNew)) {
 		if denied := a.apply(); denied != nil && isNew {
 			return denied
 		} else if denied != nil {
-			return refuse(refused.reason, "%v: restore its backup, or give this worker a new token (%v)", refused, denied)
+			return refuse(refused.reason, "%v: restore its backup, or give this worker a new token (%v)",
+				refused, denied)
 		}
-		if answer, refused = a.request(http.MethodGet, a.credentials(), nil); refused != nil && refused.reason == reasonOtherCluster {
+		answer, refused = a.request(http.MethodGet, a.credentials(), nil)
+		if refused != nil && refused.reason == reasonOtherCluster {
 			return nil // this server lags
 		}
 	}
@@ -83,7 +85,11 @@ func (a *applicant) discover() *refusal {
 	}
 	var v view
 	if json.Unmarshal(answer, &v) != nil || v.Remote.Admission == 0 {
-		return refuse(reasonNotServed, "the answer is not Orrery's: expected the URL of the cluster's API, without a login page before %s", Path)
+		return refuse(
+			reasonNotServed,
+			"the answer is not Orrery's: expected the URL of the cluster's API, without a login page before %s",
+			Path,
+		)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -103,7 +109,9 @@ func (a *applicant) apply() *refusal {
 	header := http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
 	_, refused := a.request(http.MethodPost, header, marshal(Application{Name: a.cfg.Name, KeyHash: a.cfg.Key.Hash()}))
 	if refused != nil && refused.reason == ReasonDenied {
-		a.token, a.denial, a.deniedAt = token, refused, time.Now()
+		a.token = token
+		a.denial = refused
+		a.deniedAt = time.Now()
 	}
 	return refused
 }
@@ -118,11 +126,19 @@ func (w *Worker) adopt(v view) {
 		}
 	}
 	before := w.named
-	w.admission, w.remote, w.named = admission, v.Remote, v.Servers
+	w.admission = admission
+	w.remote = v.Remote
+	w.named = v.Servers
 	w.postSelf()
 	for _, name := range slices.Sorted(maps.Keys(v.Servers)) {
 		if s := w.servers[name]; s == nil {
-			s = &server{worker: w, name: name, revived: make(chan struct{}, 1), ping: pingEvery, slowProbes: minSlowProbes}
+			s = &server{
+				worker:     w,
+				name:       name,
+				revived:    make(chan struct{}, 1),
+				ping:       pingEvery,
+				slowProbes: minSlowProbes,
+			}
 			w.servers[name] = s
 			w.wg.Go(s.dialLoop)
 		} else if v.Servers[name] && !before[name] {

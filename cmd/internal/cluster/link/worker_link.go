@@ -16,7 +16,8 @@ const (
 	// because it may be they who are cut off.
 	maxPauseIfFailed = 10 * time.Second
 
-	// quietTries is how often a server may be unreachable before that is logged: by then, gossip knows if it has failed.
+	// quietTries is how often a server may be unreachable before that is logged: by then, gossip knows if
+	// it has failed.
 	quietTries = 12
 
 	// minPing is the shortest interval of pings, for balancers that close idle connections within a second.
@@ -56,8 +57,11 @@ func (s *server) dialLoop() {
 			if time.Since(began) > maxPause {
 				tries = 0
 			}
-		} else if w.failed(refused, refused.reason == reasonNoUpgrade || alive && tries >= quietTries); !alive {
-			longest = maxPauseIfFailed
+		} else {
+			w.failed(refused, refused.reason == reasonNoUpgrade || (alive && tries >= quietTries))
+			if !alive {
+				longest = maxPauseIfFailed
+			}
 		}
 		pause(w.ctx, tries, longest, s.revived)
 	}
@@ -99,9 +103,11 @@ func (s *server) serve(link *dialled) (next *dialled) {
 	if s.view != nil {
 		s.post(actors.MemberFailed)
 	}
-	s.conn, s.view = nil, nil
+	s.conn = nil
+	s.view = nil
 	w.mu.Unlock()
-	if rerouting.Wait(); next == nil && w.ctx.Err() == nil {
+	rerouting.Wait()
+	if next == nil && w.ctx.Err() == nil {
 		w.cfg.Log.Info("a link is down", "server", s.name, "why", why)
 		s.adaptPing(c, why)
 		wake(w.cutOff)
@@ -116,13 +122,21 @@ func (s *server) adaptPing(c *conn, why error) {
 	s.idleCut = !c.ponged.Load() && unheard > minPing && !errors.Is(why, errSilent)
 	if before && s.idleCut && s.ping > minPing {
 		s.ping /= 2
-		s.worker.cfg.Log.Info("a proxy seems to close idle links: sending more pings", "server", s.name, "every", s.ping)
+		s.worker.cfg.Log.Info(
+			"a proxy seems to close idle links: sending more pings", "server", s.name, "every", s.ping,
+		)
 	}
 }
 
 // post reports the server to the Roster. The worker's lock must be held.
 func (s *server) post(status actors.MemberStatus) {
-	m := actors.Member{Name: s.name, Incarnation: s.view.Incarnation, Status: status, Server: true, Tags: map[string]string{}}
+	m := actors.Member{
+		Name:        s.name,
+		Incarnation: s.view.Incarnation,
+		Status:      status,
+		Server:      true,
+		Tags:        map[string]string{},
+	}
 	s.worker.cfg.Post(actors.RosterName, actors.MemberChanged{Member: m})
 }
 

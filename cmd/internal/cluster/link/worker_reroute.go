@@ -31,15 +31,19 @@ func (s *server) reroute(c *conn) *dialled {
 		limit := max(slowTrip, w.fastestDial)
 		w.mu.Unlock()
 		if c.answers(limit) {
-			slow, s.slowProbes = 0, max(minSlowProbes, s.slowProbes-1)
+			slow = 0
+			s.slowProbes = max(minSlowProbes, s.slowProbes-1)
 		} else if w.counts.bulk.Load()-before < maxChunk { // otherwise the worker may fill its own line
 			slow++
 		}
 		if slow < s.slowProbes || c.ctx.Err() != nil {
 			continue
 		}
-		slow, s.slowProbes = 0, min(2*s.slowProbes, maxSlowProbes)
-		w.cfg.Log.Info("a link through another member is slow: dialling again", "server", s.name, "round_trip_over", limit)
+		slow = 0
+		s.slowProbes = min(2*s.slowProbes, maxSlowProbes)
+		w.cfg.Log.Info(
+			"a link through another member is slow: dialling again", "server", s.name, "round_trip_over", limit,
+		)
 		if next, _ := w.dial(s.name); next != nil { // a slow link is better than none
 			time.AfterFunc(limit, func() { c.close(errReplaced) }) // the server should be first, or it sees a gap
 			return next

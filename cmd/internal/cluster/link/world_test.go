@@ -47,7 +47,11 @@ func inWorld(t *testing.T, test func(*world)) {
 		w.s1, w.s2 = w.hub("s1", func(string, any) {}), w.hub("s2", w.posted.post)
 		w.setWorkers(&orrerypb.WorkerRecord{Name: "w1", Admission: 7, KeyHash: testKey.Hash()})
 		w.between.Memory = w.net
-		toS2 := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.between.Dial(ctx, "127.0.0.1:2") }}
+		toS2 := &http.Transport{
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+				return w.between.Dial(ctx, "127.0.0.1:2")
+			},
+		}
 		w.listen("127.0.0.1:2", w.s2.ServeHTTP)
 		w.listen(w.address, func(out http.ResponseWriter, r *http.Request) {
 			switch {
@@ -196,7 +200,8 @@ func (p *path) Dial(ctx context.Context, address string) (net.Conn, error) {
 			}
 		}()
 		for packet := range packets {
-			if time.Sleep(time.Duration(len(packet))*p.perByte + time.Duration(p.limp.Load())); p.flushes.Load() == born {
+			time.Sleep(time.Duration(len(packet))*p.perByte + time.Duration(p.limp.Load()))
+			if p.flushes.Load() == born {
 				_, _ = to.Write(packet)
 			}
 		}

@@ -59,7 +59,7 @@ func (l *Lobby) Enter(c net.Conn) (leave func() (stayed bool)) {
 func (l *Lobby) victim() *entry {
 	var busiest string
 	for host, entries := range l.from {
-		if n := len(l.from[busiest]); len(entries) > n || len(entries) == n && host < busiest {
+		if n := len(l.from[busiest]); len(entries) > n || (len(entries) == n && host < busiest) {
 			busiest = host
 		}
 	}

@@ -98,13 +98,21 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 		return err
 	}
 	index := l.raft.LastIndex() + restoreGap
-	as.Index, as.Term, as.SkipMissed = index+1, term, !runMissed
+	as.Index = index + 1
+	as.Term = term
+	as.SkipMissed = !runMissed
 	backup.Adapt(as)
 	var raised bytes.Buffer
 	snapshot := backup.Snapshot()
 	_, _ = snapshot.WriteTo(&raised) // writes to a buffer cannot fail
 	snapshot.Close()
-	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, ID: "restore", Index: index, Term: term, Size: int64(raised.Len())}
+	meta := &raft.SnapshotMeta{
+		Version: raft.SnapshotVersionMax,
+		ID:      "restore",
+		Index:   index,
+		Term:    term,
+		Size:    int64(raised.Len()),
+	}
 	started = true
 	err = l.do(ctx, func() error { // the restore may end after ctx does
 		defer end()
@@ -212,7 +220,11 @@ func (l *Log) recover(config *raft.Config) error {
 	path := filepath.Join(l.cfg.Dir, peersFile)
 	peers, err := readPeers(path, l.cfg.Self, l.transport.LocalAddr())
 	if errors.Is(err, os.ErrNotExist) {
-		return l.updateIdentity(func(is *identity) error { is.Recovers, is.Before = false, ""; return nil })
+		return l.updateIdentity(func(is *identity) error {
+			is.Recovers = false
+			is.Before = ""
+			return nil
+		})
 	}
 	if err == nil {
 		err = l.updateIdentity(func(is *identity) error { is.recover(peers); return nil })
@@ -232,13 +244,16 @@ func (l *Log) recover(config *raft.Config) error {
 	if err != nil {
 		return fmt.Errorf("recover from %s: %w", path, err)
 	}
-	if l.initialSnapshot, err = l.snapshots.newest(); err != nil {
+	l.initialSnapshot, err = l.snapshots.newest()
+	if err != nil {
 		return err
 	}
 	if err := l.allowVoting(); err != nil {
 		return err
 	}
-	l.log.Warn("raft log recovered: all its entries count as committed", "file", path, "servers", fmt.Sprint(peers.Servers))
+	l.log.Warn(
+		"raft log recovered: all its entries count as committed", "file", path, "servers", fmt.Sprint(peers.Servers),
+	)
 	return os.Remove(path)
 }
 
@@ -269,7 +284,8 @@ func readPeers(path, self string, address raft.ServerAddress) (peers raft.Config
 	}
 	if err != nil {
 		own, _ := json.Marshal([]map[string]any{{"id": self, "address": address}})
-		return peers, orrery.Invalidf(`%s: %v: want [{"id": member, "address": "host:port"}, …], such as %s`, path, err, own)
+		return peers, orrery.Invalidf(`%s: %v: want [{"id": member, "address": "host:port"}, …], such as %s`,
+			path, err, own)
 	}
 	for _, s := range servers {
 		suffrage := raft.Voter

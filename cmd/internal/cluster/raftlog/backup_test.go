@@ -45,7 +45,9 @@ func TestARestoreOutlastsAHandover(t *testing.T) {
 	go func() {
 		var backup bytes.Buffer
 		err := log.Backup(ctx, &backup)
-		done <- errors.Join(err, log.Restore(ctx, &during{bytes.NewReader(backup.Bytes()), log.TransferLeadership}, false))
+		done <- errors.Join(
+			err, log.Restore(ctx, &during{bytes.NewReader(backup.Bytes()), log.TransferLeadership}, false),
+		)
 	}()
 	c.reaches("the end of the restore", func() bool { return len(done) == 1 })
 	if err := <-done; err != nil {
@@ -101,7 +103,9 @@ func TestNothingIsCommittedDuringARestore(t *testing.T) {
 	if _, err := empty.Snapshot().WriteTo(&backup); err != nil {
 		t.Fatal(err)
 	}
-	log, book, done := c.servers[0].log, b.all[0], make(chan error, 1)
+	log := c.servers[0].log
+	book := b.all[0]
+	done := make(chan error, 1)
 	book.pieces = func() ([]byte, bool) { // the restore reads the current state, which is invalid
 		log.Propose(7, book.term, []byte("too late"))
 		return []byte("state"), true
@@ -131,20 +135,30 @@ func TestPeersFile(t *testing.T) {
 		t.Errorf("saved by Windows: %v\n%s", err, diff)
 	}
 	for name, c := range map[string]struct{ data, want string }{
-		"another server's":            {`[{"id": "s2", "address": "10.0.0.2:6868"}]`, `this server, "s1", is missing`},
-		"nobody":                      {`[]`, `this server, "s1", is missing`},
-		"no port":                     {`[{"id": "s1", "address": "10.0.0.1"}]`, `"s1" has the invalid address "10.0.0.1"`},
-		"no id":                       {`[{"address": "10.0.0.1:6868"}]`, "server 1 has no id"},
-		"twice":                       {`[{"id": "s1", "address": "a:1"}, {"id": "s1", "address": "b:1"}]`, `"s1" is listed twice`},
-		"nothing":                     {"", `this server, "s1", is missing`},
-		"only addresses":              {`["10.0.0.1:6868"]`, `line 1, column 2: [0]: "10.0.0.1:6868": expected fields such as id: value`},
+		"another server's": {`[{"id": "s2", "address": "10.0.0.2:6868"}]`, `this server, "s1", is missing`},
+		"nobody":           {`[]`, `this server, "s1", is missing`},
+		"no port": {
+			`[{"id": "s1", "address": "10.0.0.1"}]`, `"s1" has the invalid address "10.0.0.1"`,
+		},
+		"no id": {`[{"address": "10.0.0.1:6868"}]`, "server 1 has no id"},
+		"twice": {
+			`[{"id": "s1", "address": "a:1"}, {"id": "s1", "address": "b:1"}]`, `"s1" is listed twice`,
+		},
+		"nothing": {"", `this server, "s1", is missing`},
+		"only addresses": {
+			`["10.0.0.1:6868"]`, `line 1, column 2: [0]: "10.0.0.1:6868": expected fields such as id: value`,
+		},
 		"a wrong text and a good one": {`["10.0.0.1:6868"] [{"id": "s1", "address": "a:1"}]`, "line 1, column"},
 		"no vote":                     {`[{"id": "s1", "address": "a:1", "non_voter": true}]`, "no server is a voter"},
-		"a misspelt field":            {`[{"id": "s1", "adress": "a:1"}]`, `line 1, column 15: unknown field "adress": did you mean address?`},
-		"cut short":                   {`[{"id": "s1"`, "unexpected end"},
+		"a misspelt field": {
+			`[{"id": "s1", "adress": "a:1"}]`, `line 1, column 15: unknown field "adress": did you mean address?`,
+		},
+		"cut short": {`[{"id": "s1"`, "unexpected end"},
 	} {
 		_, err := read(c.data)
-		if orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), c.want) || !strings.HasSuffix(err.Error(), `such as [{"address":"10.0.0.1:6868","id":"s1"}]`) {
+		if orrery.CodeOf(err) != orrery.Invalid ||
+			!strings.Contains(err.Error(), c.want) ||
+			!strings.HasSuffix(err.Error(), `such as [{"address":"10.0.0.1:6868","id":"s1"}]`) {
 			t.Errorf("%s: %v\nwant %s, and what to write", name, err, c.want)
 		}
 	}

@@ -74,7 +74,10 @@ func BenchmarkFailover(b *testing.B) {
 // 100 000 jobs is taken all the time.
 func BenchmarkSnapshotUnderEntries(b *testing.B) {
 	c := newCluster(b, 1, true, func(cfg *Config) {
-		cfg.tune = func(rc *raft.Config) { rc.SnapshotThreshold, rc.SnapshotInterval = 1, 5*time.Millisecond }
+		cfg.tune = func(rc *raft.Config) {
+			rc.SnapshotThreshold = 1
+			rc.SnapshotInterval = 5 * time.Millisecond
+		}
 	})
 	k := keepBooks(c)
 	piece, given := bytes.Repeat([]byte("job "), 64<<10), 0

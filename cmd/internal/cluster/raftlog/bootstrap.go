@@ -39,7 +39,9 @@ type bootstrapRequest struct {
 	Founder string            `json:"founder"`
 	Servers []bootstrapServer `json:"servers,omitempty"`
 	Agrees  bool              `json:"agrees,omitempty"` // the reply is binding; otherwise this is a dry run
-	Holds   bool              `json:"holds,omitempty"`  // instead, asks the founder whether it is still bootstrapping that cluster
+
+	// Instead, asks the founder whether it is still bootstrapping that cluster.
+	Holds bool `json:"holds,omitempty"`
 }
 
 // bootstrapServer is a server on a founder's list.
@@ -222,7 +224,10 @@ func (l *Log) mayAgree(q bootstrapRequest) error {
 			i = len(known)
 			known = append(known, Server{Name: s.Name})
 		}
-		known[i].Alive, known[i].Left, known[i].Expect, known[i].Address = true, false, l.cfg.Expect, s.Address
+		known[i].Alive = true
+		known[i].Left = false
+		known[i].Expect = l.cfg.Expect
+		known[i].Address = s.Address
 	}
 	if i := slices.IndexFunc(known, func(s Server) bool { return s.Bootstrapped && !s.Left }); i >= 0 {
 		return fmt.Errorf("%s already belongs to a cluster", known[i].Name)
@@ -253,7 +258,11 @@ func (l *Log) checkUnbound(q bootstrapRequest) error {
 	}
 	err := errors.New("that server is unknown")
 	if founder.Address != "" {
-		err = l.ask(raft.ServerID(is.Founder), raft.ServerAddress(founder.Address), bootstrapRequest{Cluster: is.Cluster, Founder: is.Founder, Holds: true})
+		err = l.ask(raft.ServerID(is.Founder), raft.ServerAddress(founder.Address), bootstrapRequest{
+			Cluster: is.Cluster,
+			Founder: is.Founder,
+			Holds:   true,
+		})
 	}
 	if errors.As(err, new(refusal)) {
 		return nil
@@ -282,7 +291,8 @@ func (l *Log) agree(q bootstrapRequest) error {
 // setBootstrapError records why bootstrapping is blocked, and logs each new reason.
 func (l *Log) setBootstrapError(err error) {
 	l.mu.Lock()
-	changed := err != nil && (l.bootstrapErr == nil || l.bootstrapErr.Error() != err.Error()) // it is retried repeatedly
+	// It is retried repeatedly.
+	changed := err != nil && (l.bootstrapErr == nil || l.bootstrapErr.Error() != err.Error())
 	l.bootstrapErr = err
 	l.mu.Unlock()
 	if changed {

@@ -12,7 +12,8 @@ import (
 func (c *cluster) views(expect int, views ...string) {
 	c.view = func(viewer int, known []Server) (list []Server) {
 		for i, s := range known {
-			if s.Expect = expect; views == nil || strings.Contains(views[viewer], fmt.Sprint(i+1)) {
+			s.Expect = expect
+			if views == nil || strings.Contains(views[viewer], fmt.Sprint(i+1)) {
 				list = append(list, s)
 			}
 		}
@@ -59,9 +60,11 @@ func TestOnlyOneClusterBootstraps(t *testing.T) {
 			}
 			settled := func(s *server) bool {
 				leader, _ := s.log.Leader()
-				return s.log.Bootstrapped() && leader != "" || s.log.BootstrapError() != nil
+				return (s.log.Bootstrapped() && leader != "") || s.log.BootstrapError() != nil
 			}
-			c.reaches("that both groups have tried", func() bool { return settled(c.servers[0]) && settled(c.servers[2]) })
+			c.reaches("that both groups have tried", func() bool {
+				return settled(c.servers[0]) && settled(c.servers[2])
+			})
 			written := map[int]bool{}
 			c.reaches("that the leaders have written", func() bool {
 				for i, k := range b.all {
@@ -75,7 +78,8 @@ func TestOnlyOneClusterBootstraps(t *testing.T) {
 						return false
 					}
 				}
-				return len(written) > 0 || !slices.ContainsFunc(c.servers, func(s *server) bool { return s.log.Bootstrapped() })
+				return len(written) > 0 ||
+					!slices.ContainsFunc(c.servers, func(s *server) bool { return s.log.Bootstrapped() })
 			})
 			c.views(3)
 			c.gossip()

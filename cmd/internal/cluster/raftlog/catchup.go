@@ -29,21 +29,24 @@ type catchUp struct {
 // leaderCommitted records a leader's commit index.
 func (a *catchUp) leaderCommitted(term, committed uint64) {
 	if term > a.term {
-		a.term, a.goal = term, committed
+		a.term = term
+		a.goal = committed
 	}
 }
 
 // delivered records a delivered entry.
 func (a *catchUp) delivered(term, index uint64) {
 	if term > a.deliveredTerm {
-		a.deliveredTerm, a.termStart = term, index
+		a.deliveredTerm = term
+		a.termStart = index
 	}
 }
 
 // update checks whether the Store has caught up, given its applied index.
 func (a *catchUp) update(applied uint64) {
 	if goal := max(a.goal, a.termStart); !a.done && a.term > 0 && a.deliveredTerm == a.term && applied >= goal {
-		a.done, a.at = true, goal
+		a.done = true
+		a.at = goal
 	}
 }
 
@@ -185,7 +188,9 @@ type ballot struct {
 func (l *Log) ballotTTL() time.Duration { return 10 * raftConfig(l.cfg).ElectionTimeout }
 
 // requestVote asks a server for its vote or pre-vote. ask makes the RPC with the given candidate address.
-func (l *Log) requestVote(id raft.ServerID, term uint64, address []byte, ask func(address []byte) (bool, error)) (granted bool, err error) {
+func (l *Log) requestVote(
+	id raft.ServerID, term uint64, address []byte, ask func(address []byte) (bool, error),
+) (granted bool, err error) {
 	if err := l.Unwritable(); err != nil {
 		return false, err
 	}

@@ -45,12 +45,23 @@ func TestCatchUp(t *testing.T) {
 		do   func(*catchUp)
 		want bool
 	}{
-		"nobody leads":                          {func(a *catchUp) { a.delivered(2, 9); a.update(9) }, false},
-		"a leader that does not know what was":  {func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.update(9) }, false},
-		"its first entry was applied":           {func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.delivered(3, 10); a.update(10) }, true},
-		"its first entry is not applied yet":    {func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.delivered(3, 10); a.update(9) }, false},
-		"a leader of long, and much is missing": {func(a *catchUp) { a.leaderCommitted(3, 90); a.delivered(3, 10); a.update(89) }, false},
-		"a leader of long, and nothing is":      {func(a *catchUp) { a.leaderCommitted(3, 90); a.leaderCommitted(3, 95); a.delivered(3, 10); a.update(90) }, true},
+		"nobody leads": {func(a *catchUp) { a.delivered(2, 9); a.update(9) }, false},
+		"a leader that does not know what was": {
+			func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.update(9) }, false,
+		},
+		"its first entry was applied": {
+			func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.delivered(3, 10); a.update(10) }, true,
+		},
+		"its first entry is not applied yet": {
+			func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.delivered(3, 10); a.update(9) }, false,
+		},
+		"a leader of long, and much is missing": {
+			func(a *catchUp) { a.leaderCommitted(3, 90); a.delivered(3, 10); a.update(89) }, false,
+		},
+		"a leader of long, and nothing is": {
+			func(a *catchUp) { a.leaderCommitted(3, 90); a.leaderCommitted(3, 95); a.delivered(3, 10); a.update(90) },
+			true,
+		},
 		"it stays so": {func(a *catchUp) {
 			a.leaderCommitted(3, 9)
 			a.delivered(3, 9)
@@ -60,7 +71,8 @@ func TestCatchUp(t *testing.T) {
 		}, true},
 	} {
 		var a catchUp
-		if test.do(&a); a.done != test.want {
+		test.do(&a)
+		if a.done != test.want {
 			t.Errorf("%s: %t", name, a.done)
 		}
 	}
@@ -94,7 +106,10 @@ func TestEntriesBeforeAStartArePast(t *testing.T) {
 			}
 			*b.all[servers-1] = book{}
 			last.start()
-			c.reaches("that it knows what is past", func() bool { _, known := last.log.StartIndex(); return known && b.all[servers-1].last() > 0 })
+			c.reaches("that it knows what is past", func() bool {
+				_, known := last.log.StartIndex()
+				return known && b.all[servers-1].last() > 0
+			})
 			past, _ := last.log.StartIndex()
 			b.write("news")
 			if now, _ := last.log.StartIndex(); now != past {
@@ -148,7 +163,8 @@ func TestAServerVotesOnceItHasCaughtUp(t *testing.T) {
 
 // wipe loses the disk of a server that is down.
 func (b *books) wipe(i int) {
-	b.c.servers[i].kept, b.all[i] = newMemory(), &book{}
+	b.c.servers[i].kept = newMemory()
+	b.all[i] = &book{}
 }
 
 // commits proposes data until these servers have it.
@@ -171,13 +187,16 @@ func TestAServerWithoutItsLogDoesNotVote(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, nil)
 	b.write("all have it")
-	stale, keeper, wiped := c.servers[0], c.servers[1], c.servers[2]
+	stale := c.servers[0]
+	keeper := c.servers[1]
+	wiped := c.servers[2]
 	stale.crash()
 	b.commits("acknowledged", 1, 2)
 	keeper.crash()
 	wiped.crash()
 	b.wipe(2)
-	b.all[0], b.all[1] = &book{}, &book{}
+	b.all[0] = &book{}
+	b.all[1] = &book{}
 	wiped.start()
 	wiped.stop() // a restart changes nothing
 	wiped.start()
@@ -204,7 +223,8 @@ func TestTheLastServerWithALogLeads(t *testing.T) {
 		b.write("kept")
 		for i, s := range c.servers {
 			s.crash()
-			if b.all[i] = (&book{}); i > 0 {
+			b.all[i] = &book{}
+			if i > 0 {
 				b.wipe(i)
 			}
 		}
@@ -251,7 +271,8 @@ func TestAnUnfitServerGetsNoVote(t *testing.T) {
 	members := []raft.Server{{ID: "new", Address: "new:1", Suffrage: raft.Nonvoter}}
 	for _, unfit := range []bool{true, false} {
 		for _, members := range [][]raft.Server{nil, members} {
-			if got := l.changeFor(Server{Name: "new", Address: "new:1", Alive: true, Unfit: unfit}, members); (got == nil) != unfit {
+			got := l.changeFor(Server{Name: "new", Address: "new:1", Alive: true, Unfit: unfit}, members)
+			if (got == nil) != unfit {
 				t.Errorf("unfit: %t; in the log: %v; the change is %+v", unfit, members, got)
 			}
 		}

@@ -19,7 +19,8 @@ func TestFormerEntriesAreNotTakenForDamaged(t *testing.T) {
 			t.Errorf("%s: %v, with the extensions %x", name, err, e.Extensions)
 		}
 		stored := withChecksums([]*raft.Log{{Index: 19, Extensions: extensions}})[0]
-		if stored.Data = []byte("damage"); verifyChecksum(stored) == nil {
+		stored.Data = []byte("damage")
+		if verifyChecksum(stored) == nil {
 			t.Errorf("%s: damage is not noticed once it has a checksum", name)
 		}
 	}

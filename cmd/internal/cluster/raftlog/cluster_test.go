@@ -99,7 +99,13 @@ func (s *server) listen(address string) net.Listener {
 func (c *cluster) known() (list []Server) {
 	for _, s := range c.servers {
 		alive := s.life > 0 || s == c.ghost
-		is := Server{Name: s.name, Incarnation: uint64(s.lives), Address: s.address, Expect: len(c.servers), Alive: alive}
+		is := Server{
+			Name:        s.name,
+			Incarnation: uint64(s.lives),
+			Address:     s.address,
+			Expect:      len(c.servers),
+			Alive:       alive,
+		}
 		if s.life > 0 {
 			is.Bootstrapped, is.Cluster = s.log.Bootstrapped(), s.log.Cluster()
 		}
@@ -189,7 +195,8 @@ func (c *cluster) isolate(i int, yes bool) {
 func (c *cluster) setCut(i, j int, yes bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cut[[2]int{i, j}], c.cut[[2]int{j, i}] = yes, yes
+	c.cut[[2]int{i, j}] = yes
+	c.cut[[2]int{j, i}] = yes
 	for k := range c.conns {
 		if k.between(i, j) {
 			if yes {
@@ -482,7 +489,9 @@ func (b *books) allHave(data string) bool {
 // steady prevents elections unless a server stalls for very long; see elect. It is for tests that need
 // a stable leader.
 func steady(rc *raft.Config) {
-	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = 10*time.Second, 10*time.Second, 10*time.Second
+	rc.HeartbeatTimeout = 10 * time.Second
+	rc.ElectionTimeout = 10 * time.Second
+	rc.LeaderLeaseTimeout = 10 * time.Second
 }
 
 // elect makes a server campaign once it belongs to a cluster.

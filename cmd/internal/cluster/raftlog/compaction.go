@@ -31,8 +31,8 @@ const (
 // logBytesAllowed returns by how much the log may grow after a snapshot of that size.
 func logBytesAllowed(snapshot int64) int64 { return max(minLogBytes, snapshot/2) }
 
-// logBytesKept returns how much of the log stays after a snapshot of that size. A server that is further behind gets the
-// snapshot, which then is the cheaper way. The disk frees no less than a segment anyway.
+// logBytesKept returns how much of the log stays after a snapshot of that size. A server that is further behind gets
+// the snapshot, which then is the cheaper way. The disk frees no less than a segment anyway.
 func logBytesKept(snapshot int64) int64 { return max(segmentBytes, snapshot/2) }
 
 // growth measures the entries that were delivered since the state was last restored. The zero value has seen none.
@@ -75,7 +75,8 @@ func (g *growth) forget(snapshot uint64, bytes int64) {
 // entriesIn returns how many of the newest entries have that many bytes, rounded up to a mark.
 func (g *growth) entriesIn(bytes int64) (n uint64) {
 	for _, m := range slices.Backward(g.marks) {
-		if n = g.last.index - m.index; g.last.bytes-m.bytes >= bytes {
+		n = g.last.index - m.index
+		if g.last.bytes-m.bytes >= bytes {
 			return n
 		}
 	}

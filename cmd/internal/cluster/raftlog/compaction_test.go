@@ -35,7 +35,8 @@ func TestGrowthIsMeasuredInBoundedMemory(t *testing.T) {
 	add(perMark)
 	g.forget(snapshot, 3*markEvery)
 	if g.after(snapshot) != markEvery || g.entriesIn(3*markEvery) != 3*perMark || len(g.marks) != 4 {
-		t.Errorf("%d bytes after the next snapshot, keeps %d entries, has %d marks", g.after(snapshot), g.entriesIn(3*markEvery), len(g.marks))
+		t.Errorf("%d bytes after the next snapshot, keeps %d entries, has %d marks",
+			g.after(snapshot), g.entriesIn(3*markEvery), len(g.marks))
 	}
 }
 

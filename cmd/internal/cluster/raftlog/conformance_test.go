@@ -23,7 +23,9 @@ func TestConformance(t *testing.T) {
 				t.Parallel()
 				return suiteCluster{newCluster(t, servers, files, func(cfg *Config) {
 					cfg.tune = func(c *raft.Config) {
-						c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval = 300, 100, 20*time.Millisecond
+						c.SnapshotThreshold = 300
+						c.TrailingLogs = 100
+						c.SnapshotInterval = 20 * time.Millisecond
 					}
 				})}
 			})

@@ -88,7 +88,10 @@ func TestReadErrorsAreReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(sink.Close(), s.kept.StoreLogs([]*raft.Log{{Index: 2, Term: 1}, {Index: 3, Term: 1, Type: raft.LogNoop}})); err != nil {
+	if err := errors.Join(sink.Close(), s.kept.StoreLogs([]*raft.Log{
+		{Index: 2, Term: 1},
+		{Index: 3, Term: 1, Type: raft.LogNoop},
+	})); err != nil {
 		t.Fatal(err)
 	}
 	disk := func(reads int) storage {
@@ -104,7 +107,8 @@ func TestReadErrorsAreReported(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer listener.Close()
-			cfg.Stream, cfg.disk = &layer{Listener: listener, c: c}, func() (storage, error) { return disk, nil }
+			cfg.Stream = &layer{Listener: listener, c: c}
+			cfg.disk = func() (storage, error) { return disk, nil }
 			l, err := Open(cfg)
 			if err == nil {
 				disk.logFile.(unreadLog).left = -1 // from here on it reads

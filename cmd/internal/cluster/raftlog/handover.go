@@ -35,7 +35,7 @@ func (l *Log) wrote(term uint64, took time.Duration, err error) {
 		return
 	}
 	r := l.transport.raft.Load()
-	if r == nil || r.State() != raft.Leader || err == nil && l.slowWrites.Add(1) < slowWrites {
+	if r == nil || r.State() != raft.Leader || (err == nil && l.slowWrites.Add(1) < slowWrites) {
 		return
 	}
 	select {
@@ -69,10 +69,11 @@ func (l *Log) quickest(limit time.Duration) (best raft.Server, ok bool) {
 	voters, quick := l.voters(), 0
 	for _, s := range voters {
 		took, known := l.appendTook[s.ID]
-		if since, waits := l.unanswered[s.ID]; !known || took >= limit || waits && time.Since(since) >= limit {
+		if since, waits := l.unanswered[s.ID]; !known || took >= limit || (waits && time.Since(since) >= limit) {
 			continue
 		}
-		if quick++; quick == 1 || took < l.appendTook[best.ID] {
+		quick++
+		if quick == 1 || took < l.appendTook[best.ID] {
 			best = s
 		}
 	}
@@ -87,7 +88,7 @@ func (l *Log) callSuccessor(term uint64) {
 	var best answer
 	for _, s := range l.voters() {
 		a := l.answers[s.ID]
-		if a.term == term && (a.last > best.last || a.last == best.last && a.sent.After(best.sent)) {
+		if a.term == term && (a.last > best.last || (a.last == best.last && a.sent.After(best.sent))) {
 			successor, best = s, a
 		}
 	}
@@ -97,5 +98,7 @@ func (l *Log) callSuccessor(term uint64) {
 	}
 	header := l.header()
 	header.Addr = l.transport.EncodePeer(raft.ServerID(l.cfg.Self), l.transport.LocalAddr())
-	_ = l.transport.TimeoutNow(successor.ID, successor.Address, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{})
+	_ = l.transport.TimeoutNow(
+		successor.ID, successor.Address, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{},
+	)
 }

@@ -36,7 +36,10 @@ func TestTransferToASilentServer(t *testing.T) {
 		entry := fmt.Sprint("in term ", term)
 		taken := func() bool { return b.all[lead].has(entry) }
 		c.setCut(lead, successor, true)
-		l.raft.LeadershipTransferToServer(raft.ServerID(c.servers[successor].name), raft.ServerAddress(c.servers[successor].address))
+		l.raft.LeadershipTransferToServer(
+			raft.ServerID(c.servers[successor].name),
+			raft.ServerAddress(c.servers[successor].address),
+		)
 		began := time.Now()
 		for seq := uint64(1); b.all[lead].term == term; seq++ {
 			if taken() {
@@ -72,7 +75,9 @@ func withDisks(t *testing.T, wrap func(logFile, *atomic.Bool) logFile) (*cluster
 	broken := map[string]*atomic.Bool{"s1": {}, "s2": {}, "s3": {}}
 	c, b := begin(t, 3, 3, false, func(cfg *Config) {
 		cfg.tune = func(rc *raft.Config) {
-			rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = time.Hour, time.Hour, time.Hour
+			rc.HeartbeatTimeout = time.Hour
+			rc.ElectionTimeout = time.Hour
+			rc.LeaderLeaseTimeout = time.Hour
 		}
 		disk := newStorage(wrap(memory{raft.NewInmemStore()}, broken[cfg.Self]), &memorySnapshots{})
 		cfg.disk = func() (storage, error) { return disk, nil }

@@ -24,22 +24,39 @@ func TestRoutineRaftErrorsAreNotWarnings(t *testing.T) {
 		arg   any
 		want  string
 	}{
-		{hclog.Error, "failed to decode incoming command", &net.OpError{Op: "read", Net: "tcp", Err: net.ErrClosed}, "level=DEBUG"},
-		{hclog.Error, "failed to decode incoming command", &net.OpError{Op: "read", Net: "tcp", Err: syscall.ECONNRESET}, "level=DEBUG"},
-		{hclog.Error, "failed to decode incoming command", errors.New("odd"), `level=WARN msg="failed to decode incoming command" arg=odd`},
+		{
+			hclog.Error,
+			"failed to decode incoming command",
+			&net.OpError{Op: "read", Net: "tcp", Err: net.ErrClosed},
+			"level=DEBUG",
+		},
+		{
+			hclog.Error,
+			"failed to decode incoming command",
+			&net.OpError{Op: "read", Net: "tcp", Err: syscall.ECONNRESET},
+			"level=DEBUG",
+		},
+		{
+			hclog.Error,
+			"failed to decode incoming command",
+			errors.New("odd"),
+			`level=WARN msg="failed to decode incoming command" arg=odd`,
+		},
 		{hclog.Error, "failed to heartbeat to", "s2", "level=DEBUG"},
 		{hclog.Warn, "odd", "s2", "level=DEBUG"},
 		{hclog.Error, "odd", raft.Voter, "arg=Voter"},
 		{hclog.Error, "odd", hclog.Fmt("%d of %d", 2, 3), `arg="2 of 3"`},
 	} {
 		var out bytes.Buffer
-		logTo(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))).Log(test.level, test.text, "arg", test.arg)
+		logTo(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))).
+			Log(test.level, test.text, "arg", test.arg)
 		if !strings.Contains(out.String(), test.want) {
 			t.Errorf("%s, %v: %s, want %s", test.text, test.arg, out.String(), test.want)
 		}
 	}
 	var out bytes.Buffer
-	if logTo(slog.New(slog.NewJSONHandler(&out, nil))).Error("odd", "arg", raft.Nonvoter); !strings.Contains(out.String(), `"arg":"Nonvoter"`) {
+	logTo(slog.New(slog.NewJSONHandler(&out, nil))).Error("odd", "arg", raft.Nonvoter)
+	if !strings.Contains(out.String(), `"arg":"Nonvoter"`) {
 		t.Errorf("in JSON: %s", &out)
 	}
 }
@@ -56,7 +73,8 @@ func TestWarningsAreRateLimited(t *testing.T) {
 			t.Errorf("said %d times at once", n)
 		}
 		time.Sleep(repeatEvery)
-		if log.Error("odd"); strings.Count(out.String(), "odd") != 2 {
+		log.Error("odd")
+		if strings.Count(out.String(), "odd") != 2 {
 			t.Errorf("not said again after %v: %s", repeatEvery, &out)
 		}
 	})
@@ -66,7 +84,11 @@ func TestWarningsAreRateLimited(t *testing.T) {
 func TestServersOfAShortLog(t *testing.T) {
 	disk := newMemory()
 	servers := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "a"}}})
-	if err := disk.StoreLogs([]*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: servers}, {Index: 2, Term: 1}}); err != nil {
+	err := disk.StoreLogs([]*raft.Log{
+		{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: servers},
+		{Index: 2, Term: 1},
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if got, err := lastConfiguration(disk); err != nil || len(got.Servers) != 1 || got.Servers[0].ID != "a" {

@@ -154,9 +154,9 @@ func (l *Log) admit(rpc raft.RPC) error {
 	cluster, committed := callerCluster(rpc)
 	is := l.id()
 	switch {
-	case cluster == "" || cluster == is.Cluster || is.Cluster == "" && is.Committed:
+	case cluster == "" || cluster == is.Cluster || (is.Cluster == "" && is.Committed):
 		return nil
-	case is.Committed || is.Cluster != "" && !committed || !l.isBlank():
+	case is.Committed || (is.Cluster != "" && !committed) || !l.isBlank():
 		return errForeign
 	case !appendsOrVotes(rpc):
 		return nil
@@ -220,7 +220,8 @@ func (l *Log) learn(e *raft.Log) {
 		if is.Cluster == "" {
 			is.Cluster = id
 		}
-		is.Founder, is.Committed = "", true
+		is.Founder = ""
+		is.Committed = true
 		return nil
 	})
 	if err != nil { // the log itself shows that something was committed

@@ -150,7 +150,9 @@ func TestARecoveredClusterGetsANewID(t *testing.T) {
 	states := b.withStates(t)
 	lead := b.leader()
 	c.servers[lead].log.Propose(1, b.all[lead].term, paused(t, b.all[lead].term, true))
-	c.reaches("a state", func() bool { return !slices.ContainsFunc(states, func(s *stateful) bool { return !s.state.Paused() }) })
+	c.reaches("a state", func() bool {
+		return !slices.ContainsFunc(states, func(s *stateful) bool { return !s.state.Paused() })
+	})
 	before := c.oneCluster(c.servers...)
 	for _, s := range c.servers {
 		s.stop()
@@ -222,7 +224,8 @@ func TestRecoveryOfTwoTails(t *testing.T) {
 	lead = b.leader()
 	c.servers[lead].log.Propose(1, b.all[lead].term, paused(t, b.all[lead].term, false))
 	c.reaches("one state", func() bool {
-		return b.all[lead].last() > 0 && states[0].state.Index() == states[1].state.Index() && states[0].state.Hash() == states[1].state.Hash()
+		return b.all[lead].last() > 0 && states[0].state.Index() == states[1].state.Index() &&
+			states[0].state.Hash() == states[1].state.Hash()
 	})
 }
 
@@ -237,8 +240,17 @@ func TestAServerThatBootstrappedAlone(t *testing.T) {
 		servers = append(servers, raft.Server{ID: raft.ServerID(s.name), Address: raft.ServerAddress(s.address)})
 	}
 	is, _ := json.Marshal(identity{Cluster: "ALONE", Founder: first.name})
-	entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{Servers: servers})}
-	for _, err := range []error{first.kept.StoreLog(entry), first.kept.SetUint64([]byte("CurrentTerm"), 1), first.kept.Set(identityKey, is)} {
+	entry := &raft.Log{
+		Index: 1,
+		Term:  1,
+		Type:  raft.LogConfiguration,
+		Data:  raft.EncodeConfiguration(raft.Configuration{Servers: servers}),
+	}
+	for _, err := range []error{
+		first.kept.StoreLog(entry),
+		first.kept.SetUint64([]byte("CurrentTerm"), 1),
+		first.kept.Set(identityKey, is),
+	} {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +276,11 @@ func TestAnAgreementHolds(t *testing.T) {
 	s2, s3 := c.servers[1], c.servers[2]
 	s2.start()
 	founder := Server{Name: "s1", Address: c.servers[0].address, Expect: 2, Alive: true} // it does not answer
-	q := bootstrapRequest{Cluster: "FIRST", Founder: "s1", Servers: []bootstrapServer{{"s1", founder.Address}, {"s2", s2.address}}}
+	q := bootstrapRequest{
+		Cluster: "FIRST",
+		Founder: "s1",
+		Servers: []bootstrapServer{{"s1", founder.Address}, {"s2", s2.address}},
+	}
 	if err := s2.log.handleBootstrap(q); err != nil {
 		t.Fatal(err)
 	}
@@ -281,13 +297,15 @@ func TestAnAgreementHolds(t *testing.T) {
 	s2.start()
 	s3.start()
 	c.reaches("a reason", func() bool {
-		return s2.log.BootstrapError() != nil && strings.Contains(s2.log.BootstrapError().Error(), "it has already agreed to bootstrap with s1")
+		return s2.log.BootstrapError() != nil &&
+			strings.Contains(s2.log.BootstrapError().Error(), "it has already agreed to bootstrap with s1")
 	})
 	if s2.log.Bootstrapped() || s3.log.Bootstrapped() {
 		t.Error("they begin another one")
 	}
 	c.view = func(_ int, known []Server) []Server {
-		founder.Left, founder.Alive = true, false
+		founder.Left = true
+		founder.Alive = false
 		known[1].Expect, known[2].Expect = 2, 2
 		return []Server{founder, known[1], known[2]}
 	}

@@ -36,7 +36,8 @@ func (l *Log) watchLeadership() {
 func (l *Log) leadershipChanged(yes bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.barrier, l.unanswered = nil, make(map[raft.ServerID]time.Time)
+	l.barrier = nil
+	l.unanswered = make(map[raft.ServerID]time.Time)
 	clear(l.appendTook)
 	if !yes || l.term != l.raft.CurrentTerm() {
 		l.loseLeadership()
@@ -94,7 +95,8 @@ func (l *Log) observeLeader(rpc raft.RPC) {
 	if heard.Term > l.observedLeader.Term {
 		l.observedLeader = heard
 	}
-	if m, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && m.LeaderCommitIndex > 0 { // heartbeats do not contain it
+	if m, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && m.LeaderCommitIndex > 0 {
+		// Heartbeats do not contain it.
 		l.catchUp.leaderCommitted(m.Term, m.LeaderCommitIndex)
 		l.checkCaughtUp()
 	}
@@ -121,7 +123,7 @@ func (l *Log) reportLeader() {
 	if now.Leader != l.cfg.Self && now != l.observedLeader {
 		now.Leader = ""
 	}
-	if now.Leader != l.reportedLeader.Leader || now.Leader != "" && now.Term != l.reportedLeader.Term {
+	if now.Leader != l.reportedLeader.Leader || (now.Leader != "" && now.Term != l.reportedLeader.Term) {
 		l.reportedLeader = now
 		l.deliver(actors.StoreName, now)
 	}
@@ -342,7 +344,11 @@ func (l *Log) stepDown() {
 }
 
 func (l *Log) header() raft.RPCHeader {
-	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(l.cfg.Self), Addr: []byte(l.transport.LocalAddr())}
+	return raft.RPCHeader{
+		ProtocolVersion: raft.ProtocolVersionMax,
+		ID:              []byte(l.cfg.Self),
+		Addr:            []byte(l.transport.LocalAddr()),
+	}
 }
 
 // lag returns how many entries a server lacks, or math.MaxUint64 unless it replied recently in

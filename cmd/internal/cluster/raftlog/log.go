@@ -210,7 +210,8 @@ func (l *Log) open() (err error) {
 	if open == nil {
 		open = func() (storage, error) { return openStorage(l.cfg.Dir, logger) }
 	}
-	if l.disk, err = open(); err != nil {
+	l.disk, err = open()
+	if err != nil {
 		return err
 	}
 	defer func() {
@@ -227,7 +228,8 @@ func (l *Log) open() (err error) {
 		l.disk = watched(l.disk, l.cfg.Watch)
 	}
 	l.disk = newStorage(guardedLog{l.disk.logFile, l}, l.disk.snapshots)
-	if l.initialSnapshot, err = l.snapshots.newest(); err != nil {
+	l.initialSnapshot, err = l.snapshots.newest()
+	if err != nil {
 		return err
 	}
 	if err := l.loadIdentity(); err != nil {
@@ -267,10 +269,13 @@ func (l *Log) open() (err error) {
 func (l *Log) openRaft(config *raft.Config) (err error) {
 	defer func() { // raft panics at an entry that it cannot read
 		if damage := recover(); damage != nil {
-			err = fmt.Errorf("the log cannot be read: %v; empty %s to get the state from the other servers", damage, l.cfg.Dir)
+			err = fmt.Errorf("the log cannot be read: %v; empty %s to get the state from the other servers",
+				damage, l.cfg.Dir)
 		}
 	}()
-	l.raft, err = raft.NewRaft(config, clusterIDLearner{machine{l}}, l.disk.cached, termStore{l.disk, l}, l.snapshots, l.transport)
+	l.raft, err = raft.NewRaft(
+		config, clusterIDLearner{machine{l}}, l.disk.cached, termStore{l.disk, l}, l.snapshots, l.transport,
+	)
 	return err
 }
 
@@ -295,11 +300,14 @@ func raftConfig(cfg Config) *raft.Config {
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false // a removed server may be admitted again
 	c.NoLegacyTelemetry = true
-	c.NoSnapshotRestoreOnStart = true                              // Start does that, when there is a receiver
-	c.SnapshotThreshold, c.TrailingLogs = byGrowth, unmeasuredKept // see compaction.go
+	c.NoSnapshotRestoreOnStart = true // Start does that, when there is a receiver
+	// See compaction.go.
+	c.SnapshotThreshold = byGrowth
+	c.TrailingLogs = unmeasuredKept
 	c.SnapshotInterval = 10 * time.Second
 	if n := cfg.SnapshotEvery; n > 0 {
-		c.SnapshotThreshold, c.TrailingLogs = n, n/4
+		c.SnapshotThreshold = n
+		c.TrailingLogs = n / 4
 		c.SnapshotInterval = time.Second
 	}
 	if cfg.tune != nil {
@@ -477,8 +485,12 @@ type sink struct {
 // unreachableErrors are raft's errors about unreachable servers, which the transport and gossip already
 // report.
 var unreachableErrors = []string{
-	"failed to make requestVote RPC", "failed to appendEntries to", "failed to heartbeat to", "failed to pipeline appendEntries",
-	"failed to start pipeline replication to", "peer has newer term, stopping replication",
+	"failed to make requestVote RPC",
+	"failed to appendEntries to",
+	"failed to heartbeat to",
+	"failed to pipeline appendEntries",
+	"failed to start pipeline replication to",
+	"peer has newer term, stopping replication",
 }
 
 // isClosedConn recognizes a closed connection, as when either server stops.
@@ -493,7 +505,7 @@ func (s *sink) Accept(_ string, level hclog.Level, text string, args ...any) {
 	if level >= hclog.Error && !slices.Contains(unreachableErrors, text) && !slices.ContainsFunc(args, isClosedConn) {
 		to = slog.LevelWarn
 	}
-	if !s.log.Enabled(context.Background(), to) || to == slog.LevelWarn && s.loggedRecently(text) {
+	if !s.log.Enabled(context.Background(), to) || (to == slog.LevelWarn && s.loggedRecently(text)) {
 		return
 	}
 	for i, a := range args {

@@ -50,21 +50,30 @@ func TestFounders(t *testing.T) {
 		return Server{Name: name, Address: "at " + name, Expect: expect, Alive: true}
 	}
 	with := func(s Server, change func(s *Server)) Server { change(&s); return s }
-	a, b, c, d := server("a", 3), server("b", 3), server("c", 3), server("d", 3)
+	a := server("a", 3)
+	b := server("b", 3)
+	c := server("c", 3)
+	d := server("d", 3)
 	tests := map[string]struct {
 		known []Server
 		want  string
 	}{
-		"as many as expected, by name":     {[]Server{c, a, b}, "a b c"},
-		"too few":                          {[]Server{a, b}, ""},
-		"one more than expected":           {[]Server{d, c, b, a}, "a b c"},
-		"one expects something else":       {[]Server{a, b, server("c", 5)}, ""},
-		"one is not alive":                 {[]Server{a, b, with(c, func(s *Server) { s.Alive = false })}, ""},
-		"one has left":                     {[]Server{a, b, with(c, func(s *Server) { s.Left = true })}, ""},
-		"one has no address yet":           {[]Server{a, b, with(c, func(s *Server) { s.Address = "" })}, ""},
-		"one is in a cluster":              {[]Server{a, b, c, with(d, func(s *Server) { s.Bootstrapped = true })}, ""},
-		"one in a cluster does not answer": {[]Server{a, b, c, with(d, func(s *Server) { s.Bootstrapped, s.Alive = true, false })}, ""},
-		"one was in a cluster and left":    {[]Server{a, b, c, with(d, func(s *Server) { s.Bootstrapped, s.Left = true, true })}, "a b c"},
+		"as many as expected, by name": {[]Server{c, a, b}, "a b c"},
+		"too few":                      {[]Server{a, b}, ""},
+		"one more than expected":       {[]Server{d, c, b, a}, "a b c"},
+		"one expects something else":   {[]Server{a, b, server("c", 5)}, ""},
+		"one is not alive":             {[]Server{a, b, with(c, func(s *Server) { s.Alive = false })}, ""},
+		"one has left":                 {[]Server{a, b, with(c, func(s *Server) { s.Left = true })}, ""},
+		"one has no address yet":       {[]Server{a, b, with(c, func(s *Server) { s.Address = "" })}, ""},
+		"one is in a cluster":          {[]Server{a, b, c, with(d, func(s *Server) { s.Bootstrapped = true })}, ""},
+		"one in a cluster does not answer": {[]Server{a, b, c, with(d, func(s *Server) {
+			s.Bootstrapped = true
+			s.Alive = false
+		})}, ""},
+		"one was in a cluster and left": {[]Server{a, b, c, with(d, func(s *Server) {
+			s.Bootstrapped = true
+			s.Left = true
+		})}, "a b c"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -151,7 +160,8 @@ func TestServersComeAndGo(t *testing.T) {
 	})
 	c.reaches("that no server lags", func() bool {
 		lags := c.servers[b.leader()].log.Lags()
-		return len(lags) == 2 && !slices.ContainsFunc(slices.Collect(maps.Values(lags)), func(n uint64) bool { return n > 0 })
+		return len(lags) == 2 &&
+			!slices.ContainsFunc(slices.Collect(maps.Values(lags)), func(n uint64) bool { return n > 0 })
 	})
 
 	was := b.leader()
@@ -163,7 +173,7 @@ func TestServersComeAndGo(t *testing.T) {
 	handed := false // leadership may come back, as long as it is here
 	c.reaches("that another one leads", func() bool {
 		for i, k := range b.all {
-			handed = handed || i != was && k.term > term
+			handed = handed || (i != was && k.term > term)
 		}
 		return handed && len(left) == 1
 	})
@@ -179,7 +189,9 @@ func TestServersComeAndGo(t *testing.T) {
 			s.log.Reconcile(known)
 		}
 	}
-	others := slices.DeleteFunc([]string{"s1", "s2", "s3"}, func(name string) bool { return name == c.servers[was].name })
+	others := slices.DeleteFunc([]string{"s1", "s2", "s3"}, func(name string) bool {
+		return name == c.servers[was].name
+	})
 	c.reaches("that the server that left is removed", func() bool {
 		for i, k := range b.all {
 			if i != was && k.term != 0 {
@@ -245,7 +257,8 @@ func TestMajorityIsKept(t *testing.T) {
 	if got := removed("a", "b"); !strings.HasPrefix(got, "remove c: ") {
 		t.Errorf("two of three that vote are alive: %q", got)
 	}
-	if l.cfg.DeadAfter = 0; removed("a", "b", "c", "d") != "" {
+	l.cfg.DeadAfter = 0
+	if removed("a", "b", "c", "d") != "" {
 		t.Error("a server is removed although removal is off")
 	}
 }
@@ -271,10 +284,14 @@ func TestAddressesChange(t *testing.T) {
 			s.start()
 		}
 		c.reaches("that the log knows the addresses", func() bool {
-			return !slices.ContainsFunc(c.servers[b.leader()].log.configuration().Servers, func(m raft.Server) bool { return m.Address != want[m.ID] })
+			return !slices.ContainsFunc(c.servers[b.leader()].log.configuration().Servers, func(m raft.Server) bool {
+				return m.Address != want[m.ID]
+			})
 		})
 	}
-	x, y, z := networktest.Address(t), networktest.Address(t), networktest.Address(t)
+	x := networktest.Address(t)
+	y := networktest.Address(t)
+	z := networktest.Address(t)
 	restartAt(x, y, z)
 	restartAt(y, z, x) // as containers do that start in another order
 	restartAt(z, y, x)
@@ -292,7 +309,8 @@ func TestPeersHaveTheirCurrentAddresses(t *testing.T) {
 	known := c.known()
 	c.servers[lead].stop()
 	known[lead].Address = networktest.Address(t)
-	if other.Reconcile(known); other.Peers()[lead].Address != known[lead].Address {
+	other.Reconcile(known)
+	if other.Peers()[lead].Address != known[lead].Address {
 		t.Errorf("%+v, want %s", other.Peers(), known[lead].Address)
 	}
 }
@@ -337,7 +355,9 @@ func TestARemovedDeadServerIsNotAddedAgain(t *testing.T) {
 	b.votersReach("s1", "s2", "s3", "s4")
 	lead := b.leader()
 	dead, successor := c.servers[(lead+1)%4], c.servers[(lead+2)%4]
-	c.reaches("that both have caught up", func() bool { return successor.log.CaughtUp() && c.servers[lead].log.CaughtUp() })
+	c.reaches("that both have caught up", func() bool {
+		return successor.log.CaughtUp() && c.servers[lead].log.CaughtUp()
+	})
 	dead.crash()
 	c.ghost = dead
 	announce := func() {
@@ -360,14 +380,17 @@ func TestARemovedDeadServerIsNotAddedAgain(t *testing.T) {
 		c.reaches("that "+s.name+" votes", func() bool { announce(); return slices.Contains(s.log.Servers(), s.name) })
 	}
 	votes(c.servers[4]) // the leader has looked at the dead one before
-	c.reaches("that "+successor.name+" has all", func() bool { return successor.log.raft.LastIndex() == c.servers[lead].log.raft.LastIndex() })
+	c.reaches("that "+successor.name+" has all", func() bool {
+		return successor.log.raft.LastIndex() == c.servers[lead].log.raft.LastIndex()
+	})
 	successor.elect()
 	c.reaches("that "+successor.name+" leads", func() bool { return b.all[successor.index].term != 0 })
 	votes(c.servers[5])
 	if was, want := successor.log.roles(dead.name), "votes, is not there"; was != want {
 		t.Errorf("in the log %s %s; want: %s", dead.name, was, want)
 	}
-	c.ghost, dead.kept = nil, newMemory()
+	c.ghost = nil
+	dead.kept = newMemory()
 	votes(dead)
 	c.reaches("that it has caught up", dead.log.CaughtUp)
 	if was, want := successor.log.roles(dead.name), "votes, is not there, listens, votes"; was != want {
@@ -419,7 +442,10 @@ func TestRetiredAndForeignServers(t *testing.T) {
 	for i := range known {
 		known[i].Cluster = "one"
 	}
-	known[3].Cluster, known[3].Alive, known[3].Bootstrapped, known[3].Incarnation = "other", true, true, 1
+	known[3].Cluster = "other"
+	known[3].Alive = true
+	known[3].Bootstrapped = true
+	known[3].Incarnation = 1
 	known[agent.index] = Server{Name: agent.name, Incarnation: 2, Alive: true, Retired: true}
 	slices.Reverse(known) // the leader would let the stranger in first
 	var stay []string
@@ -483,7 +509,8 @@ func TestQuorumIsRecovered(t *testing.T) {
 	cfg := s.config()
 	s.life = 0
 	cfg.Stream = &layer{Listener: s.listen(s.address), c: c}
-	if _, err := Open(cfg); err == nil || !strings.Contains(err.Error(), `want [{"id": member, "address": "host:port"}, …]`) {
+	if _, err := Open(cfg); err == nil ||
+		!strings.Contains(err.Error(), `want [{"id": member, "address": "host:port"}, …]`) {
 		t.Errorf("a peers file cut short: %v", err)
 	}
 	content, _ := json.Marshal([]map[string]string{{"id": "s1", "address": s.address}})
@@ -571,7 +598,11 @@ func (s *stateful) give(log *Log, id uint64) {
 func paused(t *testing.T, term uint64, yes bool) []byte {
 	entry, err := wire.EncodeEntry(&orrerypb.Entry{Term: term, Commands: []*orrerypb.Command{
 		{AtNs: 1, Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}},
-		{AtNs: 1, Author: &orrerypb.Author{Who: "ann"}, Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: yes}}},
+		{
+			AtNs:   1,
+			Author: &orrerypb.Author{Who: "ann"},
+			Body:   &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: yes}},
+		},
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -617,15 +648,19 @@ func TestBackupIsRestored(t *testing.T) {
 				t.Fatal(err)
 			}
 			var again bytes.Buffer // of a state that has not changed
-			if err := do("a second backup", func(l *Log) error { return l.Backup(ctx, &again) }); err != nil || again.Len() == 0 {
+			if err := do("a second backup", func(l *Log) error { return l.Backup(ctx, &again) }); err != nil ||
+				again.Len() == 0 {
 				t.Errorf("a second backup has %d bytes, %v", again.Len(), err)
 			}
 			setPaused(false)
 			before := states[0].state.Meta()
 
 			damaged := append(bytes.Clone(backup.Bytes()), "more"...)
-			err := do("the restore of a damaged backup", func(l *Log) error { return l.Restore(ctx, bytes.NewReader(damaged), false) })
-			if orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), "unexpected data after the trailer") {
+			err := do("the restore of a damaged backup", func(l *Log) error {
+				return l.Restore(ctx, bytes.NewReader(damaged), false)
+			})
+			if orrery.CodeOf(err) != orrery.Invalid ||
+				!strings.Contains(err.Error(), "unexpected data after the trailer") {
 				t.Errorf("a damaged backup: %v", err)
 			}
 			if diff := cmp.Diff(before, states[0].state.Meta(), protocmp.Transform()); diff != "" {
@@ -634,7 +669,9 @@ func TestBackupIsRestored(t *testing.T) {
 
 			lead := b.leader()
 			term := b.all[lead].term
-			if err := do("the restore", func(l *Log) error { return l.Restore(ctx, bytes.NewReader(backup.Bytes()), false) }); err != nil {
+			if err := do("the restore", func(l *Log) error {
+				return l.Restore(ctx, bytes.NewReader(backup.Bytes()), false)
+			}); err != nil {
 				t.Fatal(err)
 			}
 			c.servers[lead].elect() // it leads no longer, and the others wait
@@ -643,10 +680,13 @@ func TestBackupIsRestored(t *testing.T) {
 				return !slices.ContainsFunc(states, func(s *stateful) bool { return !s.state.Paused() })
 			})
 			for i, s := range states {
-				if m := s.state.Meta(); m.LastFence < 1<<36 || m.LastUid < 1<<36 || m.LastExecution < 1<<36 || m.RequestFloorNs == 0 {
+				m := s.state.Meta()
+				if m.LastFence < 1<<36 || m.LastUid < 1<<36 || m.LastExecution < 1<<36 || m.RequestFloorNs == 0 {
 					t.Errorf("server %d: counters are not raised: %v", i, m)
 				}
-				did := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true}}}).Audit
+				did := s.state.Answer(&orrerypb.Request{
+					Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true}},
+				}).Audit
 				if len(did) != 2 || did[1].Action != store.ActionResumeSchedule {
 					t.Errorf("server %d: what was done since the backup is forgotten: %v", i, did)
 				}
@@ -663,7 +703,8 @@ func TestOnlyTheLeaderRestores(t *testing.T) {
 	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.tune = steady })
 	c.servers[0].elect()
 	lead := b.leader()
-	if err := c.servers[(lead+1)%3].log.Restore(t.Context(), strings.NewReader(""), false); orrery.CodeOf(err) != orrery.Unavailable {
+	err := c.servers[(lead+1)%3].log.Restore(t.Context(), strings.NewReader(""), false)
+	if orrery.CodeOf(err) != orrery.Unavailable {
 		t.Errorf("a follower restores: %v", err)
 	}
 }
@@ -704,7 +745,10 @@ func TestFullDisks(t *testing.T) {
 			c.until(100*time.Millisecond, func() bool { return false })
 			have := 0
 			for i, k := range b.all {
-				if i != but && slices.ContainsFunc(k.entries, func(e store.Committed) bool { return strings.HasPrefix(string(e.Entry), data) }) {
+				if i != but &&
+					slices.ContainsFunc(k.entries, func(e store.Committed) bool {
+						return strings.HasPrefix(string(e.Entry), data)
+					}) {
 					have++
 				}
 			}
@@ -722,7 +766,9 @@ func TestFullDisks(t *testing.T) {
 		}
 		full[name].Store(false)
 		c.reaches("that "+name+" has what it missed", func() bool {
-			return slices.ContainsFunc(b.all[i].entries, func(e store.Committed) bool { return strings.HasPrefix(string(e.Entry), "while "+name) })
+			return slices.ContainsFunc(b.all[i].entries, func(e store.Committed) bool {
+				return strings.HasPrefix(string(e.Entry), "while "+name)
+			})
 		})
 	}
 	for _, s := range c.servers {
@@ -743,7 +789,10 @@ func TestBootstrapAfterAFullDisk(t *testing.T) {
 			c := newCluster(t, 1, false, func(cfg *Config) { cfg.disk = func() (storage, error) { return disk, nil } })
 			b := keepBooks(c)
 			c.servers[0].start()
-			c.reaches("half a beginning", func() bool { term, _ := disk.GetUint64([]byte("CurrentTerm")); return term == 1 })
+			c.reaches("half a beginning", func() bool {
+				term, _ := disk.GetUint64([]byte("CurrentTerm"))
+				return term == 1
+			})
 			c.reaches("a reason", func() bool { return c.servers[0].log.BootstrapError() != nil })
 			if again {
 				c.servers[0].stop()
@@ -768,7 +817,10 @@ func (s *server) snapshotReaches() {
 func TestDamagedFolders(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, true, func(cfg *Config) {
-		cfg.tune = func(rc *raft.Config) { rc.SnapshotThreshold, rc.SnapshotInterval = 1, 10*time.Millisecond }
+		cfg.tune = func(rc *raft.Config) {
+			rc.SnapshotThreshold = 1
+			rc.SnapshotInterval = 10 * time.Millisecond
+		}
 	})
 	b.leader()
 	s := c.servers[0]
@@ -790,12 +842,14 @@ func TestDamagedFolders(t *testing.T) {
 			was := map[string][]byte{}
 			for _, file := range files {
 				was[file], _ = os.ReadFile(file)
-				if err := os.WriteFile(file, bytes.Repeat([]byte("damage "), max(1, len(was[file])/7)), 0o600); err != nil {
+				err := os.WriteFile(file, bytes.Repeat([]byte("damage "), max(1, len(was[file])/7)), 0o600)
+				if err != nil {
 					t.Fatal(err)
 				}
 			}
 			err := s.openFails(t)
-			if !strings.Contains(err.Error(), test.want) || !strings.HasPrefix(err.Error(), "open the raft log of s1: ") {
+			if !strings.Contains(err.Error(), test.want) ||
+				!strings.HasPrefix(err.Error(), "open the raft log of s1: ") {
 				t.Errorf("says %q, want %q", err, test.want)
 			}
 			for file, data := range was {
@@ -813,7 +867,10 @@ func TestDamagedFolders(t *testing.T) {
 func TestSnapshotThatTheStoreRefuses(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, true, func(cfg *Config) {
-		cfg.tune = func(rc *raft.Config) { rc.SnapshotThreshold, rc.SnapshotInterval = 1, 10*time.Millisecond }
+		cfg.tune = func(rc *raft.Config) {
+			rc.SnapshotThreshold = 1
+			rc.SnapshotInterval = 10 * time.Millisecond
+		}
 	})
 	s := c.servers[0]
 	b.leader()
@@ -895,7 +952,11 @@ func TestTheOldLeaderIsNotNamedForANewTerm(t *testing.T) {
 
 	term := b.all[0].term
 	disk.hold.Store(true)
-	l.transport.inject(&raft.RequestVoteRequest{RPCHeader: c.servers[2].log.header(), Term: term + 1, LeadershipTransfer: true})
+	l.transport.inject(&raft.RequestVoteRequest{
+		RPCHeader:          c.servers[2].log.header(),
+		Term:               term + 1,
+		LeadershipTransfer: true,
+	})
 	<-disk.held
 	c.reaches("a heartbeat of s1", func() bool { _, id := l.raft.LeaderWithID(); return id == "s1" })
 	close(disk.let)
@@ -953,7 +1014,9 @@ func TestSnapshotInstalledTwice(t *testing.T) {
 	given, last := len(k.entries), k.entries[len(k.entries)-1]
 	done := make(chan error, 1)
 	go func() {
-		again := &snapshotReader{io.NopCloser(strings.NewReader("state")), &raft.SnapshotMeta{Index: last.Index - 1, Term: last.Term}}
+		again := &snapshotReader{
+			io.NopCloser(strings.NewReader("state")), &raft.SnapshotMeta{Index: last.Index - 1, Term: last.Term},
+		}
 		err := machine{l}.Restore(again)
 		machine{l}.Apply(&raft.Log{Index: last.Index, Term: last.Term, Data: last.Entry})
 		done <- err
@@ -964,7 +1027,8 @@ func TestSnapshotInstalledTwice(t *testing.T) {
 	}
 	b.write("three")
 	if len(k.restore) != 0 || len(k.entries) != given+1 || k.gains != 1 {
-		t.Errorf("%d snapshots, %d entries, %d leaderships after %d entries; want one entry more", len(k.restore), len(k.entries), k.gains, given)
+		t.Errorf("%d snapshots, %d entries, %d leaderships after %d entries; want one entry more",
+			len(k.restore), len(k.entries), k.gains, given)
 	}
 }
 
@@ -972,7 +1036,10 @@ func TestSnapshotInstalledTwice(t *testing.T) {
 func TestSingleServerLeadsImmediately(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, true, func(cfg *Config) {
-		cfg.tune = func(rc *raft.Config) { rc.HeartbeatTimeout, rc.ElectionTimeout = time.Hour, time.Hour }
+		cfg.tune = func(rc *raft.Config) {
+			rc.HeartbeatTimeout = time.Hour
+			rc.ElectionTimeout = time.Hour
+		}
 	})
 	b.leader()
 	c.servers[0].stop()

@@ -130,7 +130,8 @@ func (l *Log) commit(e *raft.Log) {
 	l.catchUp.delivered(e.Term, e.Index)
 	l.deliver(actors.StoreName, store.Committed{Index: e.Index, Term: e.Term, Entry: content(e)})
 	if l.barrier != nil && bytes.Equal(l.barrier, e.Extensions) {
-		l.barrier, l.term = nil, e.Term
+		l.barrier = nil
+		l.term = e.Term
 		l.catchUp.leaderCommitted(e.Term, e.Index)
 		l.deliver(actors.StoreName, store.LeadershipGained{Term: e.Term})
 	}
@@ -228,7 +229,14 @@ func (l *Log) takeSnapshot() (raft.FSMSnapshot, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lastID++
-	t := &pendingSnapshot{l: l, id: l.lastID, index: l.delivered, chunks: make(chan snapshotChunk, 1), gone: make(chan struct{}), requested: true}
+	t := &pendingSnapshot{
+		l:         l,
+		id:        l.lastID,
+		index:     l.delivered,
+		chunks:    make(chan snapshotChunk, 1),
+		gone:      make(chan struct{}),
+		requested: true,
+	}
 	l.taking = t
 	l.openSnapshots++
 	l.notifyWatch(SnapshotBegun, l.raft.CurrentTerm(), t.index)
@@ -338,7 +346,10 @@ func (s snapshotStore) newest() (*snapshotReader, error) {
 	}
 	_, from, err := s.Open(all[0].ID)
 	if err != nil {
-		return nil, fmt.Errorf("snapshot %s cannot be read: %w; empty the directory to get the state from the other servers", all[0].ID, err)
+		return nil, fmt.Errorf(
+			"snapshot %s cannot be read: %w; empty the directory to get the state from the other servers",
+			all[0].ID, err,
+		)
 	}
 	return from.(*snapshotReader), nil
 }

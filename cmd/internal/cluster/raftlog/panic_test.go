@@ -35,7 +35,8 @@ func TestALogWithACommandThatPanics(t *testing.T) {
 
 	again := (lead + 1) % 3
 	c.servers[again].stop()
-	if states[again].state, err = store.Open(); err != nil {
+	states[again].state, err = store.Open()
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = states[again].state.Close() })

@@ -89,7 +89,10 @@ func (l *Log) receiveState(r io.Reader) (meta raft.SnapshotMeta, sink raft.Snaps
 	if err != nil {
 		return meta, nil, fmt.Errorf("read the description of the snapshot: %w", err)
 	}
-	if sink, err = l.snapshots.Create(meta.Version, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, l.transport); err != nil {
+	sink, err = l.snapshots.Create(
+		meta.Version, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, l.transport,
+	)
+	if err != nil {
 		return meta, nil, err
 	}
 	if err := store.Rewrite(sink, from, func([]byte, protoreflect.MessageDescriptor) {}); err != nil {
@@ -166,12 +169,14 @@ func (l *Log) checkContinues(meta raft.SnapshotMeta) error {
 	}
 	var at raft.Log
 	if len(all) > 0 && all[0].Index >= meta.Index {
-		at.Index, at.Term = all[0].Index, all[0].Term
+		at.Index = all[0].Index
+		at.Term = all[0].Term
 	} else if err := l.disk.cached.GetLog(meta.Index, &at); err != nil {
 		return fmt.Errorf("read entry %d of the log: %w", meta.Index, err)
 	}
 	if at.Index != meta.Index || at.Term != meta.Term {
-		return fmt.Errorf("the snapshot is at entry %d of term %d, this server at entry %d of term %d", meta.Index, meta.Term, at.Index, at.Term)
+		return fmt.Errorf("the snapshot is at entry %d of term %d, this server at entry %d of term %d",
+			meta.Index, meta.Term, at.Index, at.Term)
 	}
 	return nil
 }

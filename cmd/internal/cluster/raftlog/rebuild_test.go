@@ -27,7 +27,9 @@ func TestRebuildReplacesTheStateAndKeepsTheLog(t *testing.T) {
 	c, b := begin(t, 3, 3, true, func(cfg *Config) { cfg.tune = steady })
 	states := b.withStates(t)
 	c.servers[0].elect()
-	leader, follower, term := c.servers[0], c.servers[1], b.all[b.leader()].term
+	term := b.all[b.leader()].term
+	leader := c.servers[0]
+	follower := c.servers[1]
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	commit := func(yes bool) {
@@ -41,7 +43,9 @@ func TestRebuildReplacesTheStateAndKeepsTheLog(t *testing.T) {
 	}
 	rebuild := func(state []byte) error {
 		return c.await("the rebuild", func() error {
-			return follower.log.Rebuild(ctx, func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(state)), nil })
+			return follower.log.Rebuild(ctx, func() (io.ReadCloser, error) {
+				return io.NopCloser(bytes.NewReader(state)), nil
+			})
 		})
 	}
 	send := func() []byte {
@@ -58,9 +62,11 @@ func TestRebuildReplacesTheStateAndKeepsTheLog(t *testing.T) {
 	c.deliver = skipOnce(1, deliver)
 	leader.log.Propose(1, term, paused(t, term, false))
 	c.reaches("the difference", func() bool {
-		return !states[0].state.Paused() && !states[2].state.Paused() && states[1].state.Index() == states[0].state.Index()
+		return !states[0].state.Paused() && !states[2].state.Paused() &&
+			states[1].state.Index() == states[0].state.Index()
 	})
-	if err := c.await("a snapshot of it", func() error { return follower.log.Backup(ctx, io.Discard) }); err != nil || agrees() {
+	err := c.await("a snapshot of it", func() error { return follower.log.Backup(ctx, io.Discard) })
+	if err != nil || agrees() {
 		t.Fatalf("%v; agrees: %v", err, agrees())
 	}
 	state := send()
@@ -70,7 +76,12 @@ func TestRebuildReplacesTheStateAndKeepsTheLog(t *testing.T) {
 
 	damaged := slices.Clone(state)
 	damaged[len(damaged)-40] ^= 1
-	for name, bad := range map[string][]byte{"outdated": outdated, "truncated": state[:len(state)-1], "damaged": damaged, "empty": nil} {
+	for name, bad := range map[string][]byte{
+		"outdated":  outdated,
+		"truncated": state[:len(state)-1],
+		"damaged":   damaged,
+		"empty":     nil,
+	} {
 		if err := rebuild(bad); err == nil || agrees() {
 			t.Errorf("%s: %v; agrees: %v", name, err, agrees())
 		}
@@ -94,7 +105,8 @@ func TestRebuildReplacesTheStateAndKeepsTheLog(t *testing.T) {
 func skipOnce(server int, deliver func(int, any)) func(int, any) {
 	return func(i int, msg any) {
 		if m, ok := msg.(store.Committed); ok && i == server && len(m.Entry) > 0 {
-			m.Entry, server = nil, -1
+			m.Entry = nil
+			server = -1
 			msg = m
 		}
 		deliver(i, msg)
@@ -106,10 +118,14 @@ func TestAWithheldStateIsNotSent(t *testing.T) {
 	c, _ := begin(t, 1, 1, false, nil)
 	log := c.servers[0].log
 	log.WithholdState(true)
-	if err := c.await("the refusal", func() error { return log.SendState(t.Context(), io.Discard) }); !errors.Is(err, errWithheld) {
+	if err := c.await("the refusal", func() error {
+		return log.SendState(t.Context(), io.Discard)
+	}); !errors.Is(err, errWithheld) {
 		t.Errorf("SendState: %v", err)
 	}
-	err := log.transport.InstallSnapshot("other", "", &raft.InstallSnapshotRequest{}, &raft.InstallSnapshotResponse{}, nil)
+	err := log.transport.InstallSnapshot(
+		"other", "", &raft.InstallSnapshotRequest{}, &raft.InstallSnapshotResponse{}, nil,
+	)
 	if !errors.Is(err, errWithheld) {
 		t.Errorf("InstallSnapshot: %v", err)
 	}

@@ -84,7 +84,8 @@ func (l *Log) reconcileLoop() {
 		}
 		l.noteCaughtUp()
 		l.checkSpace()
-		if again = nil; !l.bootstrap() {
+		again = nil
+		if !l.bootstrap() {
 			again = time.After(bootstrapRetry)
 		}
 		for l.ctx.Err() == nil {
@@ -153,13 +154,20 @@ func (l *Log) changeFor(s Server, members []raft.Server) *configChange {
 		return l.remove(l.formerAt(address, members), s.Name+" has its address")
 	case (i < 0 || members[i].Address != address) && l.movedFrom(address, members) >= 0:
 		former := members[l.movedFrom(address, members)]
-		return l.move(former, raft.ServerAddress(former.ID+".invalid:0")) // its own may be taken too; raft dials that of gossip meanwhile
+		// Its own may be taken too; raft dials that of gossip meanwhile.
+		return l.move(former, raft.ServerAddress(former.ID+".invalid:0"))
 	case i < 0:
-		return &configChange{"add " + s.Name + " as a non-voter", func() raft.IndexFuture { return l.raft.AddNonvoter(id, address, 0, configTimeout) }}
+		return &configChange{
+			"add " + s.Name + " as a non-voter",
+			func() raft.IndexFuture { return l.raft.AddNonvoter(id, address, 0, configTimeout) },
+		}
 	case members[i].Address != address:
 		return l.move(members[i], address)
 	case members[i].Suffrage != raft.Voter && !s.Unfit && l.lag(id) <= window && !l.stalled(id):
-		return &configChange{"promote " + s.Name + " to voter", func() raft.IndexFuture { return l.raft.AddVoter(id, address, 0, configTimeout) }}
+		return &configChange{
+			"promote " + s.Name + " to voter",
+			func() raft.IndexFuture { return l.raft.AddVoter(id, address, 0, configTimeout) },
+		}
 	}
 	return nil
 }
@@ -189,7 +197,9 @@ func (l *Log) move(m raft.Server, to raft.ServerAddress) *configChange {
 	if m.Suffrage != raft.Voter {
 		text, add = "move non-voter ", l.raft.AddNonvoter
 	}
-	return &configChange{text + string(m.ID) + " to " + string(to), func() raft.IndexFuture { return add(m.ID, to, 0, configTimeout) }}
+	return &configChange{
+		text + string(m.ID) + " to " + string(to), func() raft.IndexFuture { return add(m.ID, to, 0, configTimeout) },
+	}
 }
 
 // foreign reports whether a server belongs to another cluster.
@@ -199,7 +209,10 @@ func (l *Log) foreign(s Server) bool {
 }
 
 func (l *Log) remove(id raft.ServerID, why string) *configChange {
-	return &configChange{fmt.Sprintf("remove %s: %s", id, why), func() raft.IndexFuture { return l.raft.RemoveServer(id, 0, configTimeout) }}
+	return &configChange{
+		fmt.Sprintf("remove %s: %s", id, why),
+		func() raft.IndexFuture { return l.raft.RemoveServer(id, 0, configTimeout) },
+	}
 }
 
 // deadServerChange removes or demotes a server that was absent for too long, or returns nil.
@@ -211,7 +224,7 @@ func (l *Log) deadServerChange(now time.Time, members []raft.Server) *configChan
 	voters, alive := 0, 0
 	var longest *raft.Server
 	for i, m := range members {
-		here := string(m.ID) == l.cfg.Self || l.alive(m.ID) && (m.Suffrage != raft.Voter || !l.stalled(m.ID))
+		here := string(m.ID) == l.cfg.Self || (l.alive(m.ID) && (m.Suffrage != raft.Voter || !l.stalled(m.ID)))
 		if m.Suffrage == raft.Voter {
 			voters++
 			if here {
@@ -291,7 +304,8 @@ func withCode(what string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrAbortedByRestore), errors.Is(err, raft.ErrRaftShutdown),
+	case errors.Is(err, raft.ErrLeadershipLost),
+		errors.Is(err, raft.ErrAbortedByRestore), errors.Is(err, raft.ErrRaftShutdown),
 		errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		code = orrery.Unknown
 	}
@@ -308,7 +322,9 @@ func (l *Log) Servers() []string {
 }
 
 func (l *Log) voters() []raft.Server {
-	return slices.DeleteFunc(slices.Clone(l.configuration().Servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+	return slices.DeleteFunc(slices.Clone(l.configuration().Servers), func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter
+	})
 }
 
 // configuration returns the latest one, committed or not.

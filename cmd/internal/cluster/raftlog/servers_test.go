@@ -26,29 +26,54 @@ func TestConfigChanges(t *testing.T) {
 		members []raft.Server
 		want    string // how the change begins; "": there is none
 	}{
-		"all is well":                         {is(func(*Server) {}), here, ""},
-		"it comes":                            {is(func(*Server) {}), there, "add b"},
-		"it comes without an address":         {is(func(s *Server) { s.Address = "" }), there, ""},
-		"it does not answer":                  {is(func(s *Server) { s.Alive = false }), there, ""},
-		"it does not answer any more":         {is(func(s *Server) { s.Alive, s.Address = false, "b:2" }), here, ""},
-		"it is of another cluster":            {is(func(s *Server) { s.Cluster = "c2" }), there, ""},
-		"it is of none yet":                   {is(func(s *Server) { s.Cluster = "" }), there, "add b"},
-		"it says that it was removed":         {is(func(s *Server) { s.Removed = true }), there, ""},
-		"it was removed":                      {is(func(s *Server) { s.Incarnation = 7 }), there, ""},
-		"it has moved":                        {is(func(s *Server) { s.Address = "b:2" }), here, "move b to b:2"},
-		"it has moved and has no vote":        {is(func(s *Server) { s.Address = "b:2" }), listens, "move non-voter b to b:2"},
-		"it has a dead server's address":      {is(func(s *Server) { s.Name = "d" }), here, "remove b: d has its address"},
-		"it moves to a dead server's address": {is(func(s *Server) { s.Address = "d:1" }), append(here[:2:2], raft.Server{ID: "d", Address: "d:1"}), "remove d: b has its address"},
-		"it claims a live server's address":   {is(func(s *Server) { s.Name, s.Address = "d", "a:1" }), there, "add d"},
-		"it has not caught up":                {is(func(*Server) {}), listens, ""},
-		"it has left":                         {is(func(s *Server) { s.Alive, s.Left = false, true }), here, "remove b: it left"},
-		"it had left before":                  {is(func(s *Server) { s.Alive, s.Left = false, true }), there, ""},
-		"it became an agent":                  {is(func(s *Server) { s.Retired = true }), here, "remove b: it is no longer"},
-		"it was none before":                  {is(func(s *Server) { s.Retired = true }), there, ""},
-		"the leader itself leaves":            {Server{Name: "a", Left: true}, here, ""},
-		"the leader is to be an agent":        {Server{Name: "a", Alive: true, Retired: true}, here, ""},
+		"all is well":                 {is(func(*Server) {}), here, ""},
+		"it comes":                    {is(func(*Server) {}), there, "add b"},
+		"it comes without an address": {is(func(s *Server) { s.Address = "" }), there, ""},
+		"it does not answer":          {is(func(s *Server) { s.Alive = false }), there, ""},
+		"it does not answer any more": {is(func(s *Server) {
+			s.Alive = false
+			s.Address = "b:2"
+		}), here, ""},
+		"it is of another cluster":    {is(func(s *Server) { s.Cluster = "c2" }), there, ""},
+		"it is of none yet":           {is(func(s *Server) { s.Cluster = "" }), there, "add b"},
+		"it says that it was removed": {is(func(s *Server) { s.Removed = true }), there, ""},
+		"it was removed":              {is(func(s *Server) { s.Incarnation = 7 }), there, ""},
+		"it has moved":                {is(func(s *Server) { s.Address = "b:2" }), here, "move b to b:2"},
+		"it has moved and has no vote": {
+			is(func(s *Server) { s.Address = "b:2" }), listens, "move non-voter b to b:2",
+		},
+		"it has a dead server's address": {
+			is(func(s *Server) { s.Name = "d" }), here, "remove b: d has its address",
+		},
+		"it moves to a dead server's address": {
+			is(func(s *Server) { s.Address = "d:1" }),
+			append(here[:2:2], raft.Server{ID: "d", Address: "d:1"}),
+			"remove d: b has its address",
+		},
+		"it claims a live server's address": {is(func(s *Server) {
+			s.Name = "d"
+			s.Address = "a:1"
+		}), there, "add d"},
+		"it has not caught up": {is(func(*Server) {}), listens, ""},
+		"it has left": {is(func(s *Server) {
+			s.Alive = false
+			s.Left = true
+		}), here, "remove b: it left"},
+		"it had left before": {is(func(s *Server) {
+			s.Alive = false
+			s.Left = true
+		}), there, ""},
+		"it became an agent":           {is(func(s *Server) { s.Retired = true }), here, "remove b: it is no longer"},
+		"it was none before":           {is(func(s *Server) { s.Retired = true }), there, ""},
+		"the leader itself leaves":     {Server{Name: "a", Left: true}, here, ""},
+		"the leader is to be an agent": {Server{Name: "a", Alive: true, Retired: true}, here, ""},
 	} {
-		l := &Log{cfg: Config{Self: "a"}, term: 1, servers: []Server{{Name: "a", Cluster: "c1"}, c.server}, removed: removals{barred: map[string]uint64{"b": 7}}}
+		l := &Log{
+			cfg:     Config{Self: "a"},
+			term:    1,
+			servers: []Server{{Name: "a", Cluster: "c1"}, c.server},
+			removed: removals{barred: map[string]uint64{"b": 7}},
+		}
 		got := ""
 		if change := l.changeFor(c.server, c.members); change != nil {
 			got = change.text
@@ -59,7 +84,8 @@ func TestConfigChanges(t *testing.T) {
 	}
 }
 
-// TestLeaderLeaseEndsBeforeElection: a leader that is cut off gives up before another is elected, however slow the network.
+// TestLeaderLeaseEndsBeforeElection: a leader that is cut off gives up before another is elected, however
+// slow the network.
 func TestLeaderLeaseEndsBeforeElection(t *testing.T) {
 	one := raftConfig(Config{Self: "a"})
 	for _, m := range []int{1, 10} {
@@ -68,13 +94,17 @@ func TestLeaderLeaseEndsBeforeElection(t *testing.T) {
 			t.Error(err)
 		}
 		slower := time.Duration(m)
-		if c.HeartbeatTimeout != slower*one.HeartbeatTimeout || c.ElectionTimeout != slower*one.ElectionTimeout || c.LeaderLeaseTimeout != slower*one.LeaderLeaseTimeout ||
-			c.CommitTimeout != slower*one.CommitTimeout || c.LeaderLeaseTimeout > c.ElectionTimeout || c.ElectionTimeout > slower*time.Second/2 || c.CommitTimeout > slower*time.Second/20 {
+		if c.HeartbeatTimeout != slower*one.HeartbeatTimeout || c.ElectionTimeout != slower*one.ElectionTimeout ||
+			c.LeaderLeaseTimeout != slower*one.LeaderLeaseTimeout ||
+			c.CommitTimeout != slower*one.CommitTimeout || c.LeaderLeaseTimeout > c.ElectionTimeout ||
+			c.ElectionTimeout > slower*time.Second/2 || c.CommitTimeout > slower*time.Second/20 {
 			t.Errorf("with multiplier %d: %+v", m, c)
 		}
 	}
-	if c := raftConfig(Config{Self: "a", SnapshotEvery: 100}); c.SnapshotThreshold != 100 || c.TrailingLogs != 25 || c.SnapshotInterval != time.Second {
-		t.Errorf("a simulation has snapshots after %d entries, keeps %d and looks each %v", c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval)
+	c := raftConfig(Config{Self: "a", SnapshotEvery: 100})
+	if c.SnapshotThreshold != 100 || c.TrailingLogs != 25 || c.SnapshotInterval != time.Second {
+		t.Errorf("a simulation has snapshots after %d entries, keeps %d and looks each %v",
+			c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval)
 	}
 }
 
@@ -102,9 +132,14 @@ func TestObserveLeader(t *testing.T) {
 		{&raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("b")}, Term: 3}, "a", 0},
 		{&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("a")}, Term: 2, LeaderCommitIndex: 9}, "a", 9},
 		{&raft.InstallSnapshotRequest{RPCHeader: raft.RPCHeader{ID: []byte("c")}, Term: 4}, "c", 9},
-		{&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("a")}, Term: 2, LeaderCommitIndex: 12}, "c", 9},
+		{
+			&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("a")}, Term: 2, LeaderCommitIndex: 12},
+			"c",
+			9,
+		},
 	} {
-		if l.observeLeader(raft.RPC{Command: c.rpc}); l.observedLeader.Leader != c.leader || l.catchUp.goal != c.goal {
+		l.observeLeader(raft.RPC{Command: c.rpc})
+		if l.observedLeader.Leader != c.leader || l.catchUp.goal != c.goal {
 			t.Errorf("after %+v %s leads, and %d are committed", c.rpc, l.observedLeader.Leader, l.catchUp.goal)
 		}
 	}

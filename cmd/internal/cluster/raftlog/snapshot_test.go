@@ -29,7 +29,13 @@ func TestASnapshotIsWrittenWholeOrNotAtAll(t *testing.T) {
 	defer l.stop()
 	begin := func() *pendingSnapshot {
 		l.lastID++
-		l.taking = &pendingSnapshot{l: l, id: l.lastID, chunks: make(chan snapshotChunk, 1), gone: make(chan struct{}), requested: true}
+		l.taking = &pendingSnapshot{
+			l:         l,
+			id:        l.lastID,
+			chunks:    make(chan snapshotChunk, 1),
+			gone:      make(chan struct{}),
+			requested: true,
+		}
 		return l.taking
 	}
 
@@ -39,7 +45,8 @@ func TestASnapshotIsWrittenWholeOrNotAtAll(t *testing.T) {
 	if err := dropped.Persist(&sunk{}); err == nil || !strings.Contains(err.Error(), "replaced") {
 		t.Errorf("a dropped snapshot is written: %v", err)
 	}
-	if dropped.Release(); len(asked) > 0 {
+	dropped.Release()
+	if len(asked) > 0 {
 		t.Errorf("more of a dropped snapshot is asked for: %v", asked)
 	}
 
@@ -51,7 +58,8 @@ func TestASnapshotIsWrittenWholeOrNotAtAll(t *testing.T) {
 		t.Error("a snapshot that was given is dropped")
 	default:
 	}
-	if given.Release(); len(asked) > 0 {
+	given.Release()
+	if len(asked) > 0 {
 		t.Errorf("more is asked for than there is: %v", asked)
 	}
 

@@ -60,7 +60,10 @@ func openStorage(dir string, logger hclog.Logger) (s storage, err error) {
 		return storage{}, fmt.Errorf("log directory %s: %w: free some space", filepath.Join(dir, "log"), err)
 	}
 	if err != nil {
-		return storage{}, fmt.Errorf("log directory %s: %w; if it is damaged, empty %s to get the state from the other servers", filepath.Join(dir, "log"), err, dir)
+		return storage{}, fmt.Errorf(
+			"log directory %s: %w; if it is damaged, empty %s to get the state from the other servers",
+			filepath.Join(dir, "log"), err, dir,
+		)
 	}
 	return newStorage(file, fileStore), nil
 }
@@ -112,7 +115,13 @@ type memorySink struct {
 }
 
 // Create implements [raft.SnapshotStore].
-func (s *memorySnapshots) Create(version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+func (s *memorySnapshots) Create(
+	version raft.SnapshotVersion,
+	index, term uint64,
+	servers raft.Configuration,
+	serversIndex uint64,
+	trans raft.Transport,
+) (raft.SnapshotSink, error) {
 	made := memorySnapshot{raft.NewInmemSnapshotStore(), index, term}
 	sink, err := made.InmemSnapshotStore.Create(version, index, term, servers, serversIndex, trans)
 	if err != nil {
@@ -262,7 +271,8 @@ func (g guardedLog) IsMonotonic() bool {
 	return ok && m.IsMonotonic()
 }
 
-// termStore is raft's stable store. Raft panics if it cannot store a new term, so that write is retried until it succeeds.
+// termStore is raft's stable store. Raft panics if it cannot store a new term, so that write is retried
+// until it succeeds.
 type termStore struct {
 	raft.StableStore
 	l *Log

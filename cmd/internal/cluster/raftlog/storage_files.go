@@ -53,7 +53,8 @@ func (f *segmentFile) Sync() error {
 		return err
 	}
 	dir := f.unsyncedDir
-	if f.unsyncedDir = ""; dir == "" {
+	f.unsyncedDir = ""
+	if dir == "" {
 		return nil
 	}
 	return durable.SyncFolder(dir)

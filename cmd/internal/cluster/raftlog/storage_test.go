@@ -50,7 +50,12 @@ func TestLogFile(t *testing.T) {
 	}
 	var entries []*raft.Log
 	for i := range uint64(20) {
-		entries = append(entries, &raft.Log{Index: i + 1, Term: 1 + i/10, Data: fmt.Appendf(nil, "entry %d", i+1), Extensions: []byte{0, byte(i)}})
+		entries = append(entries, &raft.Log{
+			Index:      i + 1,
+			Term:       1 + i/10,
+			Data:       fmt.Appendf(nil, "entry %d", i+1),
+			Extensions: []byte{0, byte(i)},
+		})
 	}
 	if err := f.StoreLogs(entries); err != nil {
 		t.Fatal(err)
@@ -61,7 +66,8 @@ func TestLogFile(t *testing.T) {
 	again()
 	span(1, 20)
 	var e raft.Log
-	if err := f.GetLog(11, &e); err != nil || e.Index != 11 || e.Term != 2 || string(e.Data) != "entry 11" || !bytes.Equal(e.Extensions, []byte{0, 10}) {
+	if err := f.GetLog(11, &e); err != nil || e.Index != 11 || e.Term != 2 ||
+		string(e.Data) != "entry 11" || !bytes.Equal(e.Extensions, []byte{0, 10}) {
 		t.Fatalf("entry 11 is %+v, %v", e, err)
 	}
 	if v, err := f.GetUint64([]byte("CurrentTerm")); v != 7 || err != nil {
@@ -204,7 +210,8 @@ func TestUnfinishedSnapshotsAreDropped(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if left, _ := filepath.Glob(filepath.Join(dir, "snapshots/*")); len(left) != 1 || filepath.Base(left[0]) != "2-1-1" {
+	left, _ := filepath.Glob(filepath.Join(dir, "snapshots/*"))
+	if len(left) != 1 || filepath.Base(left[0]) != "2-1-1" {
 		t.Errorf("left are %q", left)
 	}
 }
@@ -239,7 +246,10 @@ func TestAServerThatCannotWriteForLongLosesItsVote(t *testing.T) {
 
 func losesItsVote(t *testing.T, idle bool) {
 	t.Parallel()
-	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.DeadAfter, cfg.tune = time.Hour, steady })
+	c, b := begin(t, 3, 3, false, func(cfg *Config) {
+		cfg.DeadAfter = time.Hour
+		cfg.tune = steady
+	})
 	c.servers[0].elect()
 	b.write("before")
 	l, full := c.servers[b.leader()].log, c.servers[(b.leader()+1)%3]
@@ -273,13 +283,18 @@ func losesItsVote(t *testing.T, idle bool) {
 
 func TestDeletedFilesAreNoticed(t *testing.T) {
 	t.Parallel()
-	for name, pattern := range map[string]string{"everything": "*", "the entries": "log/*.wal", "term and vote": "log/*.db"} {
+	for name, pattern := range map[string]string{
+		"everything":    "*",
+		"the entries":   "log/*.wal",
+		"term and vote": "log/*.db",
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, b := begin(t, 1, 1, true, nil)
 			b.write("kept")
 			s := c.servers[0]
-			if s.log.CheckFiles(); s.log.Unwritable() != nil {
+			s.log.CheckFiles()
+			if s.log.Unwritable() != nil {
 				t.Fatal(s.log.Unwritable())
 			}
 			files, _ := filepath.Glob(filepath.Join(s.dir, pattern))
@@ -288,7 +303,8 @@ func TestDeletedFilesAreNoticed(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if s.log.CheckFiles(); !errors.Is(s.log.Unwritable(), errDeleted) {
+			s.log.CheckFiles()
+			if !errors.Is(s.log.Unwritable(), errDeleted) {
 				t.Fatalf("after the deletion of %v: %v", files, s.log.Unwritable())
 			}
 			s.log.Propose(9, b.all[0].term, []byte("never stored"))
@@ -329,8 +345,8 @@ func TestATermThatCannotBeStoredWaits(t *testing.T) {
 	b.write("after")
 }
 
-// TestAFlippedBitIsDetected: a bit flips in an entry that is not the last one. The server must not start with a command that no
-// other has, and says what to do.
+// TestAFlippedBitIsDetected: a bit flips in an entry that is not the last one. The server must not start with a command
+// that no other has, and says what to do.
 func TestAFlippedBitIsDetected(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, true, nil)
@@ -359,7 +375,8 @@ func TestAFlippedBitIsDetected(t *testing.T) {
 	}
 	flip()
 	err := s.openFails(t)
-	if !strings.Contains(err.Error(), "of the log is damaged on disk") || !strings.Contains(err.Error(), "empty "+s.dir) {
+	if !strings.Contains(err.Error(), "of the log is damaged on disk") ||
+		!strings.Contains(err.Error(), "empty "+s.dir) {
 		t.Errorf("says %q", err)
 	}
 	flip() // back
@@ -392,7 +409,8 @@ func TestAFullDiskWhileTheLogIsCorrected(t *testing.T) {
 	room := func(dir string) (was string) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		was, r.dir = r.dir, dir
+		was = r.dir
+		r.dir = dir
 		return was
 	}
 	dir := room(filepath.Join(t.TempDir(), "none")) // as on a disk that has room for one file more

@@ -150,7 +150,8 @@ func (r *reserve) ensure() error {
 		r.refused = fmt.Errorf("no space for the next %d MiB of the log: %w", segmentBytes>>20, err)
 		return r.refused
 	}
-	r.held, r.refused = true, nil
+	r.held = true
+	r.refused = nil
 	return nil
 }
 
@@ -229,7 +230,8 @@ func verifyChecksum(e *raft.Log) error {
 		return nil
 	}
 	sum := binary.LittleEndian.Uint32(e.Extensions[own:])
-	if e.Extensions = e.Extensions[:own:own]; own == 0 {
+	e.Extensions = e.Extensions[:own:own]
+	if own == 0 {
 		e.Extensions = nil
 	}
 	if got := checksum(e, e.Extensions); got != sum {

@@ -26,7 +26,8 @@ func TestTheLogIsSynced(t *testing.T) {
 		if err := s.SetUint64([]byte("CurrentTerm"), 7); err == nil {
 			t.Error("a term is stored on a disk that syncs nothing")
 		}
-		if sink, err := s.snapshots.Create(raft.SnapshotVersionMax, 1, 1, raft.Configuration{}, 1, nil); err == nil && sink.Close() == nil {
+		if sink, err := s.snapshots.Create(raft.SnapshotVersionMax, 1, 1, raft.Configuration{}, 1, nil); err == nil &&
+			sink.Close() == nil {
 			t.Error("a snapshot is stored on a disk that syncs nothing")
 		}
 	})

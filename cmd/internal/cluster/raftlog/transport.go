@@ -115,7 +115,9 @@ func (w *transport) DecodePeer(text []byte) raft.ServerAddress {
 }
 
 // AppendEntries implements [raft.Transport]. Without heartbeats, a leader that is stuck steps down.
-func (w *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (w *transport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	sent := time.Now()
 	if len(args.Entries) > 0 {
 		w.l.entriesSent(id, sent)
@@ -126,7 +128,8 @@ func (w *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err != nil && !isHeartbeat(args) {
 		w.awaitReturn(id, args)
 	}
-	if err == nil && len(args.Entries) > 0 && (resp.Success || resp.NoRetryBackoff) { // the follower accepted them, or lacks earlier entries
+	if err == nil && len(args.Entries) > 0 && (resp.Success || resp.NoRetryBackoff) {
+		// The follower accepted them, or lacks earlier entries.
 		w.l.entriesAcked(id)
 	}
 	if err == nil && resp.Term == args.Term {
@@ -136,7 +139,9 @@ func (w *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 }
 
 // RequestPreVote implements [raft.WithPreVote].
-func (w *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) (err error) {
+func (w *transport) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) (err error) {
 	if w.l.wasStuck() {
 		return errStuck
 	}
@@ -150,7 +155,9 @@ func (w *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 }
 
 // RequestVote implements [raft.Transport].
-func (w *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
+func (w *transport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) (err error) {
 	resp.Granted, err = w.l.requestVote(id, args.Term, args.Addr, func(address []byte) (bool, error) {
 		own := *args
 		own.Addr = address
@@ -161,7 +168,13 @@ func (w *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 }
 
 // InstallSnapshot implements [raft.Transport].
-func (w *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (w *transport) InstallSnapshot(
+	id raft.ServerID,
+	target raft.ServerAddress,
+	args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse,
+	data io.Reader,
+) error {
 	if w.l.withholdsState.Load() {
 		return errWithheld
 	}
@@ -174,7 +187,9 @@ func (w *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 
 // TimeoutNow implements [raft.Transport]. The leader accepts no entries until it returns, so it
 // waits at most one election timeout.
-func (w *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (w *transport) TimeoutNow(
+	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	type result struct {
 		resp raft.TimeoutNowResponse
 		err  error
@@ -204,7 +219,9 @@ func (w *transport) Close() error {
 var (
 	errNoAddress = errors.New("its address is unknown")
 	errSilent    = errors.New("it does not answer")
-	errStuck     = errors.New("a majority answers heartbeats but accepts no entries: does the network drop large packets?")
+	errStuck     = errors.New(
+		"a majority answers heartbeats but accepts no entries: does the network drop large packets?",
+	)
 )
 
 // ServerAddr implements [raft.ServerAddressProvider]. It finds a server whose address has
@@ -270,7 +287,9 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 func (w *transport) awaitReturn(id raft.ServerID, call *raft.AppendEntriesRequest) {
 	failed, r := time.Now(), w.raft.Load()
 	for r != nil && r.State() == raft.Leader && r.CurrentTerm() == call.Term && !w.l.answeredSince(id, failed) &&
-		slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id }) {
+		slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
+			return s.ID == id
+		}) {
 		if r.LastIndex() > call.PrevLogEntry {
 			w.l.entriesSent(id, time.Now())
 		}
@@ -329,7 +348,8 @@ func (c *accepted) Read(b []byte) (int, error) {
 	if c.known || n == 0 {
 		return n, err
 	}
-	if c.known = true; b[0] != '{' {
+	c.known = true
+	if b[0] != '{' {
 		return n, err
 	}
 	c.of.answer(io.MultiReader(bytes.NewReader(bytes.Clone(b[:n])), c.Conn), c.Conn)

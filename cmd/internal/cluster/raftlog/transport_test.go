@@ -24,13 +24,17 @@ func TestAFailedCallWaitsForItsServer(t *testing.T) {
 	c.servers[0].elect()
 	b.write("before")
 	lead := b.leader()
-	l, term, absent := c.servers[lead].log, b.all[lead].term, c.servers[(lead+1)%3]
+	l := c.servers[lead].log
+	term := b.all[lead].term
+	absent := c.servers[(lead+1)%3]
 	absent.stop()
 
 	failed := make(chan error, 1)
 	go func() {
 		call := &raft.AppendEntriesRequest{RPCHeader: l.header(), Term: term, PrevLogEntry: 1}
-		failed <- l.transport.AppendEntries(raft.ServerID(absent.name), raft.ServerAddress(absent.address), call, &raft.AppendEntriesResponse{})
+		failed <- l.transport.AppendEntries(
+			raft.ServerID(absent.name), raft.ServerAddress(absent.address), call, &raft.AppendEntriesResponse{},
+		)
 	}()
 	missed := make(chan raft.Observation, 1)
 	l.raft.RegisterObserver(raft.NewObserver(missed, false, func(o *raft.Observation) bool {
@@ -119,7 +123,8 @@ func TestServerAddr(t *testing.T) {
 			t.Errorf("%s is at %q, %v, want %q", c.id, got, err, c.want)
 		}
 	}
-	if self, other := string(w.EncodePeer("a", "old:1")), string(w.EncodePeer("b", "b:1")); self != "a:1" || other != "b:1" {
+	self, other := string(w.EncodePeer("a", "old:1")), string(w.EncodePeer("b", "b:1"))
+	if self != "a:1" || other != "b:1" {
 		t.Errorf("its own address is encoded as %s, another's as %s", self, other)
 	}
 }

@@ -45,7 +45,8 @@ func (l *Log) stateChanged(r *raft.Raft, state raft.RaftState) {
 		return
 	}
 	last := r.LastIndex()
-	switch term := r.CurrentTerm(); state {
+	term := r.CurrentTerm()
+	switch state {
 	case raft.Candidate:
 		l.notifyWatch(BecameCandidate, term+1, last)
 	case raft.Leader:

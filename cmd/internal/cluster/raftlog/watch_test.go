@@ -85,7 +85,9 @@ func TestWatchEvents(t *testing.T) {
 	c, b := begin(t, 3, 3, true, func(cfg *Config) {
 		cfg.Watch = eye{w, cfg.Self}
 		cfg.tune = func(rc *raft.Config) {
-			rc.SnapshotThreshold, rc.SnapshotInterval, rc.TrailingLogs = 1, 10*time.Millisecond, 1
+			rc.SnapshotThreshold = 1
+			rc.SnapshotInterval = 10 * time.Millisecond
+			rc.TrailingLogs = 1
 		}
 	})
 	first := b.leader()
@@ -156,7 +158,9 @@ func TestEntriesAfterASnapshot(t *testing.T) {
 	}
 	void := make([]byte, 8) // proposed in term 0
 	entries := []*raft.Log{
-		{Index: 8, Term: 4, Data: []byte("a")}, {Index: 9, Term: 4, Data: []byte("void"), Extensions: void}, {Index: 10, Term: 5, Type: raft.LogNoop},
+		{Index: 8, Term: 4, Data: []byte("a")},
+		{Index: 9, Term: 4, Data: []byte("void"), Extensions: void},
+		{Index: 10, Term: 5, Type: raft.LogNoop},
 	}
 	if err := s.cached.StoreLogs(entries); err != nil {
 		t.Fatal(err)

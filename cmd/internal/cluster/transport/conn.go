@@ -121,7 +121,9 @@ func (t *Transport) dial(ctx context.Context, address, member, protocol string) 
 }
 
 // clientHandshake identifies both sides and the purpose of the connection.
-func (t *Transport) clientHandshake(ctx context.Context, raw net.Conn, member, protocol string) (net.Conn, string, error) {
+func (t *Transport) clientHandshake(
+	ctx context.Context, raw net.Conn, member, protocol string,
+) (net.Conn, string, error) {
 	if !t.cfg.Trust.Secure() {
 		defer within(ctx, raw)()
 		peer, err := sendGreeting(raw, greeting{protocol: protocol, from: t.cfg.Self, to: member})
@@ -185,11 +187,17 @@ func (t *Transport) serveConn(raw net.Conn, leave func() (stayed bool)) {
 	}
 	if !t.listeners[protocol].offer(c) {
 		c.Close()
-		t.refused("connection rejected", raw.RemoteAddr().String(), fmt.Errorf("member %q requests %q, which is not offered or is overloaded", peer, protocol))
+		t.refused(
+			"connection rejected",
+			raw.RemoteAddr().String(),
+			fmt.Errorf("member %q requests %q, which is not offered or is overloaded", peer, protocol),
+		)
 	}
 }
 
-func (t *Transport) serverHandshake(ctx context.Context, raw net.Conn) (greeted net.Conn, peer, protocol string, err error) {
+func (t *Transport) serverHandshake(
+	ctx context.Context, raw net.Conn,
+) (greeted net.Conn, peer, protocol string, err error) {
 	if !t.cfg.Trust.Secure() {
 		defer within(ctx, raw)()
 		g, err := readGreeting(raw, t.cfg.Self)
@@ -303,7 +311,9 @@ func readStrings(r io.Reader, n int) ([]string, error) {
 	}
 	switch b := first[0]; {
 	case b == 0x16:
-		return nil, errors.New("it uses TLS, which is off here: set the same `encrypt` key on both sides, or on neither")
+		return nil, errors.New(
+			"it uses TLS, which is off here: set the same `encrypt` key on both sides, or on neither",
+		)
 	case bytes.IndexByte([]byte("CDGHOPT"), b) >= 0: // CONNECT, DELETE, GET …
 		return nil, errors.New("it uses HTTP, but this port is for members")
 	case b != magic:

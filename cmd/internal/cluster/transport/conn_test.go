@@ -25,7 +25,11 @@ func TestMembersOfTwoClusters(t *testing.T) {
 		other.Store("")
 		handler := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") })
 		m := join(t, b, "m", options{insecure: insecure, cluster: func() string { return of.Load().(string) }})
-		n := join(t, b, "n", options{insecure: insecure, http: handler, cluster: func() string { return other.Load().(string) }})
+		n := join(t, b, "n", options{
+			insecure: insecure,
+			http:     handler,
+			cluster:  func() string { return other.Load().(string) },
+		})
 		former := join(t, b, "former", options{insecure: insecure, http: handler}) // knows of no ids
 		ask := func(member string) (int, string) {
 			t.Helper()
@@ -41,7 +45,10 @@ func TestMembersOfTwoClusters(t *testing.T) {
 		for _, c := range []struct {
 			of, other string
 			hears     bool
-		}{{"", "", true}, {"one", "", true}, {"one", "one", true}, {"one", "two", false}, {"two", "two", true}, {"two", "three", false}, {"", "three", true}} {
+		}{
+			{"", "", true}, {"one", "", true}, {"one", "one", true}, {"one", "two", false},
+			{"two", "two", true}, {"two", "three", false}, {"", "three", true},
+		} {
 			of.Store(c.of)
 			other.Store(c.other)
 			seq++
@@ -110,7 +117,10 @@ func TestNoTrafficUntilTheNameIsConfirmed(t *testing.T) {
 		if _, err := raft.Write([]byte("x")); err == nil {
 			t.Error("raft writes under a name that was lost")
 		}
-		eventually(t, func() bool { m.beat("n", 3); return m.Stats().Connected == 0 }, "frames continue under a name that was lost")
+		eventually(t,
+			func() bool { m.beat("n", 3); return m.Stats().Connected == 0 },
+			"frames continue under a name that was lost",
+		)
 		if n.heard(3) {
 			t.Error("n received a frame from a member that lost its name")
 		}

@@ -61,10 +61,17 @@ func (t *Transport) frameServer() *grpc.Server {
 		grpc.MaxHeaderListSize(8<<10),
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveEvery, Timeout: keepaliveTimeout}),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveEvery / 2, PermitWithoutStream: true}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
+			MinTime:             keepaliveEvery / 2,
+			PermitWithoutStream: true,
+		}),
 		grpc.WaitForHandlers(true),
 	)
-	s.RegisterService(&grpc.ServiceDesc{ServiceName: serviceName, HandlerType: (*any)(nil), Streams: []grpc.StreamDesc{frameStream}}, t)
+	s.RegisterService(&grpc.ServiceDesc{
+		ServiceName: serviceName,
+		HandlerType: (*any)(nil),
+		Streams:     []grpc.StreamDesc{frameStream},
+	}, t)
 	return s
 }
 
@@ -143,7 +150,8 @@ func (t *Transport) senderOf(ctx context.Context) (sender, error) {
 func incarnationOf(header metadata.MD) (uint64, error) {
 	values := header.Get(incarnationHeader)
 	if len(values) != 1 {
-		return 0, fmt.Errorf("the stream begins with %d incarnations, want one in header %s", len(values), incarnationHeader)
+		return 0, fmt.Errorf("the stream begins with %d incarnations, want one in header %s",
+			len(values), incarnationHeader)
 	}
 	n, err := strconv.ParseUint(values[0], 10, 64)
 	if err != nil || n == 0 {
@@ -212,7 +220,12 @@ func (l incarnations) await(ctx context.Context, from sender) error {
 			if !ok {
 				return unknownError{fmt.Errorf("member %q is not known here", from.member)}
 			}
-			return unknownError{fmt.Errorf("incarnation %d of member %q is not known here, only %d: does another member have the same name?", from.incarnation, from.member, latest)}
+			return unknownError{
+				fmt.Errorf(
+					"incarnation %d of member %q is not known here, only %d: does another member have the same name?",
+					from.incarnation, from.member, latest,
+				),
+			}
 		}
 	}
 }
@@ -220,7 +233,9 @@ func (l incarnations) await(ctx context.Context, from sender) error {
 // check rejects an incarnation that is over.
 func (l incarnations) check(from sender) error {
 	if _, latest, ok := l.known(from.member); ok && from.incarnation < latest {
-		return overError{fmt.Errorf("incarnation %d of member %q is over, %d is known", from.incarnation, from.member, latest)}
+		return overError{
+			fmt.Errorf("incarnation %d of member %q is over, %d is known", from.incarnation, from.member, latest),
+		}
 	}
 	return nil
 }
@@ -254,7 +269,9 @@ func (connCredentials) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthIn
 	return c, authInfo{c.(*conn).peer}, nil
 }
 
-func (connCredentials) ClientHandshake(_ context.Context, _ string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (connCredentials) ClientHandshake(
+	_ context.Context, _ string, c net.Conn,
+) (net.Conn, credentials.AuthInfo, error) {
 	return c, authInfo{c.(*conn).peer}, nil
 }
 

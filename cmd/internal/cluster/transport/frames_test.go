@@ -44,7 +44,10 @@ func (s *script) RecvMsg(v any) error {
 // from is a stream of member m, whose connection is known, that begins with incarnation.
 func from(incarnation string, frames ...[]byte) *script {
 	ctx := grpcpeer.NewContext(context.Background(), &grpcpeer.Peer{AuthInfo: authInfo{"m"}})
-	return &script{ctx: metadata.NewIncomingContext(ctx, metadata.Pairs(incarnationHeader, incarnation)), frames: frames}
+	return &script{
+		ctx:    metadata.NewIncomingContext(ctx, metadata.Pairs(incarnationHeader, incarnation)),
+		frames: frames,
+	}
 }
 
 // receiver returns member n, whose gossip knows incarnation 5 of m.
@@ -54,7 +57,12 @@ func receiver(t testing.TB, deliver func(*orrerypb.Envelope)) *Transport {
 		t.Fatal(err)
 	}
 	n := New(Config{
-		Self: "n", Incarnation: 1, Network: network.System(), Trust: trust.Insecure(), Listener: l, Log: slog.New(slog.DiscardHandler),
+		Self:        "n",
+		Incarnation: 1,
+		Network:     network.System(),
+		Trust:       trust.Insecure(),
+		Listener:    l,
+		Log:         slog.New(slog.DiscardHandler),
 		Address: func(member string) (string, uint64, bool) {
 			incarnation, ok := map[string]uint64{"m": 5, "n": 1}[member]
 			return l.Addr().String(), incarnation, ok
@@ -67,7 +75,10 @@ func receiver(t testing.TB, deliver func(*orrerypb.Envelope)) *Transport {
 
 func frameOf(t testing.TB, from string, incarnation uint64, to string) []byte {
 	t.Helper()
-	b, err := wire.EncodeEnvelope(&orrerypb.Envelope{FromMember: from, FromIncarnation: incarnation, ToMember: to, ToActor: "dispatcher"}, &orrerypb.Heartbeat{Seq: 1})
+	b, err := wire.EncodeEnvelope(
+		&orrerypb.Envelope{FromMember: from, FromIncarnation: incarnation, ToMember: to, ToActor: "dispatcher"},
+		&orrerypb.Heartbeat{Seq: 1},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,20 +87,27 @@ func frameOf(t testing.TB, from string, incarnation uint64, to string) []byte {
 
 func TestRulesOfAStream(t *testing.T) {
 	good := frameOf(t, "m", 5, "n")
-	nobody := metadata.NewIncomingContext(grpcpeer.NewContext(context.Background(), &grpcpeer.Peer{AuthInfo: authInfo{"x"}}), metadata.Pairs(incarnationHeader, "5"))
+	nobody := metadata.NewIncomingContext(
+		grpcpeer.NewContext(context.Background(), &grpcpeer.Peer{AuthInfo: authInfo{"x"}}),
+		metadata.Pairs(incarnationHeader, "5"),
+	)
 	for name, c := range map[string]struct {
 		stream    *script
 		delivered int
 		want      string // of the error; "" for none
 	}{
-		"nothing":                       {from("5"), 0, ""},
-		"good frames":                   {from("5", good, good), 2, ""},
-		"no peer":                       {&script{ctx: context.Background()}, 0, "unidentified peer"},
-		"no incarnation":                {&script{ctx: metadata.NewIncomingContext(from("5").ctx, nil)}, 0, "0 incarnations"},
-		"incarnation no number":         {from("-5", good), 0, `incarnation "-5"`},
-		"incarnation 0":                 {from("0", good), 0, `incarnation "0"`},
-		"incarnation that is over":      {from("4", frameOf(t, "m", 4, "n")), 0, "is over, 5 is known"},
-		"newer than gossip knows":       {from("6", frameOf(t, "m", 6, "n")), 0, "does another member have the same name?"},
+		"nothing":     {from("5"), 0, ""},
+		"good frames": {from("5", good, good), 2, ""},
+		"no peer":     {&script{ctx: context.Background()}, 0, "unidentified peer"},
+		"no incarnation": {
+			&script{ctx: metadata.NewIncomingContext(from("5").ctx, nil)}, 0, "0 incarnations",
+		},
+		"incarnation no number":    {from("-5", good), 0, `incarnation "-5"`},
+		"incarnation 0":            {from("0", good), 0, `incarnation "0"`},
+		"incarnation that is over": {from("4", frameOf(t, "m", 4, "n")), 0, "is over, 5 is known"},
+		"newer than gossip knows": {
+			from("6", frameOf(t, "m", 6, "n")), 0, "does another member have the same name?",
+		},
 		"an unknown name":               {&script{ctx: nobody}, 0, "member \"x\" is not known"},
 		"frame of another member":       {from("5", good, frameOf(t, "x", 5, "n"), good), 1, `from member "x"`},
 		"frame of an older incarnation": {from("5", good, frameOf(t, "m", 4, "n"), good), 1, "from incarnation 4"},
@@ -103,7 +121,8 @@ func TestRulesOfAStream(t *testing.T) {
 			n := receiver(t, func(*orrerypb.Envelope) { delivered++ })
 			n.incarnations.timeout = 0
 			err := n.receive(c.stream)
-			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
+			if (c.want == "" && err != nil) ||
+				(c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want))) {
 				t.Errorf("error is %v, want %q", err, c.want)
 			}
 			if delivered != c.delivered {
@@ -136,7 +155,7 @@ func TestIncomingStreamEndsBackoff(t *testing.T) {
 				if next := p.backOff(maxBackoff / 2); next != c.next {
 					t.Errorf("the next pause is %v, want %v", next, c.next)
 				}
-				if waited := time.Since(began); waited < c.waited || c.waited == 0 && waited > 0 {
+				if waited := time.Since(began); waited < c.waited || (c.waited == 0 && waited > 0) {
 					t.Errorf("rested for %v, want %v at least", waited, c.waited)
 				}
 			})
@@ -202,7 +221,7 @@ func FuzzGreeting(f *testing.F) {
 			return
 		}
 		again, err := appendStrings([]byte{magic}, g.protocol, g.from, g.to)
-		if err != nil || string(again) != string(b[:len(b)-in.Len()]) || g.from == "" || g.to != "" && g.to != "n" {
+		if err != nil || string(again) != string(b[:len(b)-in.Len()]) || g.from == "" || (g.to != "" && g.to != "n") {
 			t.Errorf("%q was heard as %+v, %v", b, g, err)
 		}
 	})
@@ -263,10 +282,14 @@ func TestTruncatedGreeting(t *testing.T) {
 	}
 	_, deaf := io.Pipe()
 	deaf.CloseWithError(io.ErrClosedPipe)
-	if _, err := sendGreeting(monologue{strings.NewReader(string(answer)), deaf}, g); !errors.Is(err, io.ErrClosedPipe) {
+	if _, err := sendGreeting(monologue{
+		strings.NewReader(string(answer)), deaf,
+	}, g); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("greeting a closed connection: %v", err)
 	}
-	if _, err := readGreeting(monologue{strings.NewReader(string(said)), deaf}, "n"); !errors.Is(err, io.ErrClosedPipe) {
+	if _, err := readGreeting(monologue{
+		strings.NewReader(string(said)), deaf,
+	}, "n"); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("answering a closed connection: %v", err)
 	}
 }
@@ -332,8 +355,13 @@ func TestClosedSubListener(t *testing.T) {
 
 // Only a superseded incarnation is refused permanently.
 func TestPermanentRefusal(t *testing.T) {
-	for code, permanent := range map[codes.Code]bool{codeSuperseded: true, codeUnknown: false, codes.PermissionDenied: false} {
-		if err := (refusal{"m", status.Error(code, "why")}); errors.Is(err, ErrOver) != permanent || errors.Is(err, io.EOF) {
+	for code, permanent := range map[codes.Code]bool{
+		codeSuperseded:         true,
+		codeUnknown:            false,
+		codes.PermissionDenied: false,
+	} {
+		err := refusal{"m", status.Error(code, "why")}
+		if errors.Is(err, ErrOver) != permanent || errors.Is(err, io.EOF) {
 			t.Errorf("%v: want permanent = %t", code, permanent)
 		}
 	}

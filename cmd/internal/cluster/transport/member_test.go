@@ -123,9 +123,19 @@ func join(t testing.TB, b *book, name string, o options) *member {
 		deliver = m.note
 	}
 	m.Transport = transport.New(transport.Config{
-		Self: name, Incarnation: o.incarnation, Network: network.System(), Trust: o.trust(t, name), Listener: l,
-		Address: b.address, AwaitName: o.own, Cluster: o.cluster, Unknown: o.unknown, HTTP: o.http, Fault: m.faults, Log: slog.New(slog.NewTextHandler(m.log, nil)),
-		Deliver: func(to string, msg proto.Message, from *orrerypb.Envelope) { deliver(got{to, msg, from}) },
+		Self:        name,
+		Incarnation: o.incarnation,
+		Network:     network.System(),
+		Trust:       o.trust(t, name),
+		Listener:    l,
+		Address:     b.address,
+		AwaitName:   o.own,
+		Cluster:     o.cluster,
+		Unknown:     o.unknown,
+		HTTP:        o.http,
+		Fault:       m.faults,
+		Log:         slog.New(slog.NewTextHandler(m.log, nil)),
+		Deliver:     func(to string, msg proto.Message, from *orrerypb.Envelope) { deliver(got{to, msg, from}) },
 	})
 	m.Start()
 	t.Cleanup(func() { m.Close() })

@@ -378,7 +378,8 @@ func (p *peer) connect() (*stream, error) {
 	}
 	s.watchdog.Stop()
 	p.mu.Lock()
-	p.incarnation, p.refusal = max(p.incarnation, s.incarnation), nil
+	p.incarnation = max(p.incarnation, s.incarnation)
+	p.refusal = nil
 	p.mu.Unlock()
 	p.t.counts.connected.Add(1)
 	p.t.wg.Go(s.listen)
@@ -387,14 +388,16 @@ func (p *peer) connect() (*stream, error) {
 
 // open exchanges incarnations.
 func (s *stream) open(ctx context.Context, newest uint64) (err error) {
-	if s.frames, err = s.client.NewStream(ctx, &frameStream, methodName); err != nil {
+	s.frames, err = s.client.NewStream(ctx, &frameStream, methodName)
+	if err != nil {
 		return err
 	}
 	header, err := s.frames.Header()
 	if header == nil || err != nil {
 		return errors.Join(err, s.frames.RecvMsg(new([]byte)))
 	}
-	if s.incarnation, err = incarnationOf(header); err != nil {
+	s.incarnation, err = incarnationOf(header)
+	if err != nil {
 		return err
 	}
 	if s.incarnation < newest {

@@ -36,14 +36,16 @@ func TestPeerQueues(t *testing.T) {
 			rt.Repeat(map[string]func(*rapid.T){
 				"push": func(rt *rapid.T) {
 					last = (last + 1) % 100
-					size, isBulk := rapid.SampledFrom([]int{1, 2, 3, 100, 200, long}).Draw(rt, "size"), rapid.Bool().Draw(rt, "bulk")
+					size := rapid.SampledFrom([]int{1, 2, 3, 100, 200, long}).Draw(rt, "size")
+					isBulk := rapid.Bool().Draw(rt, "bulk")
 					q := &control
 					if isBulk {
 						q = &bulk
 					}
 					b := memory[last : last+size]
 					before := transport.counts.dropped[dropFull].Load()
-					if p.push(b, isBulk); transport.counts.dropped[dropFull].Load() == before {
+					p.push(b, isBulk)
+					if transport.counts.dropped[dropFull].Load() == before {
 						*q = append(*q, given{&b[0], time.Now()})
 					}
 				},
@@ -58,8 +60,9 @@ func TestPeerQueues(t *testing.T) {
 					if len(control) == 0 {
 						q = &bulk
 					}
-					if ok != (len(*q) > 0) || ok && (&f.bytes[0] != (*q)[0].frame || f.incarnation != 3) {
-						rt.Fatalf("there is a next frame: %t, for incarnation %d; want the first of %v and %v", ok, f.incarnation, control, bulk)
+					if ok != (len(*q) > 0) || (ok && (&f.bytes[0] != (*q)[0].frame || f.incarnation != 3)) {
+						rt.Fatalf("there is a next frame: %t, for incarnation %d; want the first of %v and %v",
+							ok, f.incarnation, control, bulk)
 					}
 					if !ok {
 						if frames, bytes := p.queued(); frames != 0 || bytes != 0 {
@@ -125,7 +128,8 @@ func TestQueueLimits(t *testing.T) {
 	}
 	q := queue{frames: []frame{{bytes: []byte("x")}}}
 	memory := q.frames
-	if q.take(); memory[0].bytes != nil {
+	q.take()
+	if memory[0].bytes != nil {
 		t.Error("the bytes of a frame that was taken stay in memory")
 	}
 	for size, bulk := range map[int]bool{64 << 10: false, 64<<10 + 1: true} {

@@ -99,7 +99,8 @@ func (t *Transport) RoundTripper(member string) http.RoundTripper {
 		if out.Host == "" {
 			out.Host = r.URL.Host
 		}
-		out.URL.Scheme, out.URL.Host = "http", host
+		out.URL.Scheme = "http"
+		out.URL.Host = host
 		if cluster := t.cluster(); cluster != "" {
 			out.Header.Set(clusterHeader, cluster)
 		}

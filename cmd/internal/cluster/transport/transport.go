@@ -105,7 +105,9 @@ func New(cfg Config) *Transport {
 	for _, protocol := range protocols {
 		t.listeners[protocol] = newSubListener(cfg.Listener.Addr())
 	}
-	t.grpc, t.web, t.client = t.frameServer(), t.httpServer(), t.httpClient()
+	t.grpc = t.frameServer()
+	t.web = t.httpServer()
+	t.client = t.httpClient()
 	return t
 }
 
@@ -119,7 +121,12 @@ func (t *Transport) Start() {
 // Send sends a message to an actor of another member, or drops it if too many are waiting. It
 // never blocks. The message may be modified afterwards.
 func (t *Transport) Send(to actors.Address, msg proto.Message) {
-	e := &orrerypb.Envelope{FromMember: t.cfg.Self, FromIncarnation: t.cfg.Incarnation, ToMember: to.Member, ToActor: to.Actor}
+	e := &orrerypb.Envelope{
+		FromMember:      t.cfg.Self,
+		FromIncarnation: t.cfg.Incarnation,
+		ToMember:        to.Member,
+		ToActor:         to.Actor,
+	}
 	b, err := wire.EncodeEnvelope(e, msg)
 	if err != nil {
 		t.counts.drop(dropInvalid)

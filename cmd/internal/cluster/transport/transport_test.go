@@ -25,7 +25,8 @@ func TestMessagesArriveInTheOrderOfSending(t *testing.T) {
 	t.Parallel()
 	both(t, func(t *testing.T, insecure bool) {
 		b := newBook()
-		m, n := join(t, b, "m", options{insecure: insecure, incarnation: 7}), join(t, b, "n", options{insecure: insecure})
+		m := join(t, b, "m", options{insecure: insecure, incarnation: 7})
+		n := join(t, b, "n", options{insecure: insecure})
 		const count = 1000
 		for seq := range uint64(count) {
 			m.beat("n", seq)
@@ -41,7 +42,7 @@ func TestMessagesArriveInTheOrderOfSending(t *testing.T) {
 		next := uint64(0)
 		for i, g := range n.received() {
 			seq := g.msg.(*orrerypb.Heartbeat).Seq
-			if seq < next || late == 0 && seq != next || g.to != actors.DispatcherName {
+			if seq < next || (late == 0 && seq != next) || g.to != actors.DispatcherName {
 				t.Fatalf("message %d is number %d, to %s", i, seq, g.to)
 			}
 			next = seq + 1
@@ -68,7 +69,11 @@ func TestControlGoesBeforeBulk(t *testing.T) {
 	m.beat("n", 1)
 	b.write("n", n.address, 1) // now it can be reached
 	// The heartbeat is the last to be late on a machine that stood still.
-	eventually(t, func() bool { return len(n.received())+int(m.Stats().Dropped["late"]) == 11 }, "not all arrived: %+v", m.Stats())
+	eventually(t,
+		func() bool { return len(n.received())+int(m.Stats().Dropped["late"]) == 11 },
+		"not all arrived: %+v",
+		m.Stats(),
+	)
 	if all := n.received(); len(all) == 0 || !isHeartbeat(all[0].msg) {
 		t.Errorf("arrived is %v, want the heartbeat first", all)
 	}
@@ -265,7 +270,10 @@ func TestInvalidMessagesAreDropped(t *testing.T) {
 		t.Errorf("%d invalid ones were dropped, want 2", got)
 	}
 	m.beat("unknown", 1)
-	eventually(t, func() bool { return m.Stats().Dropped["late"] == 1 }, "what is for an unknown member still waits: %+v", m.Stats())
+	eventually(
+		t, func() bool { return m.Stats().Dropped["late"] == 1 }, "what is for an unknown member still waits: %+v",
+		m.Stats(),
+	)
 	m.Close()
 	m.beat("n", 1)
 	if got := m.Stats().Dropped["closed"]; got != 1 {
@@ -296,7 +304,8 @@ func TestHTTPBetweenMembers(t *testing.T) {
 				t.Errorf("answer %q, %v, want %q", body, err, want)
 			}
 		}
-		if _, err := (&http.Client{Transport: m.RoundTripper("nobody"), Timeout: patience}).Get("http://x/"); err == nil || !strings.Contains(err.Error(), "not known") {
+		_, err := (&http.Client{Transport: m.RoundTripper("nobody"), Timeout: patience}).Get("http://x/")
+		if err == nil || !strings.Contains(err.Error(), "not known") {
 			t.Errorf("request to nobody: %v", err)
 		}
 	})
@@ -340,7 +349,9 @@ func TestRaftElectsALeader(t *testing.T) {
 		}
 		// commit commits an entry through the current leader, ignoring one server.
 		commit := func(but int) (leader int, index uint64, ok bool) {
-			leader = slices.IndexFunc(nodes, func(r *raft.Raft) bool { return r.State() == raft.Leader && (but < 0 || r != nodes[but]) })
+			leader = slices.IndexFunc(nodes, func(r *raft.Raft) bool {
+				return r.State() == raft.Leader && (but < 0 || r != nodes[but])
+			})
 			if leader < 0 {
 				return
 			}
@@ -355,7 +366,10 @@ func TestRaftElectsALeader(t *testing.T) {
 			m.faults.set(members[old].name, i != old)
 		}
 		var index uint64
-		eventually(t, func() (ok bool) { _, index, ok = commit(old); return ok }, "the leader was cut off, and no other commits")
+		eventually(t,
+			func() (ok bool) { _, index, ok = commit(old); return ok },
+			"the leader was cut off, and no other commits",
+		)
 		if nodes[old].AppliedIndex() >= index {
 			t.Errorf("entry %d came to a member that was cut off", index)
 		}
@@ -370,13 +384,16 @@ func startRaft(t *testing.T, m *member, servers []raft.Server) *raft.Raft {
 	t.Helper()
 	quiet := hclog.NewNullLogger()
 	config := raft.DefaultConfig()
-	config.LocalID, config.Logger = raft.ServerID(m.name), quiet
+	config.LocalID = raft.ServerID(m.name)
+	config.Logger = quiet
 	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: m.Raft(), MaxPool: 3, Timeout: 10 * time.Second, Logger: quiet, ServerAddressProvider: byName{},
 	})
 	store, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
 	// Before the bootstrap: the others may elect a leader and contact it immediately.
-	if err := raft.BootstrapCluster(config, store, store, snapshots, trans, raft.Configuration{Servers: servers}); err != nil {
+	if err := raft.BootstrapCluster(
+		config, store, store, snapshots, trans, raft.Configuration{Servers: servers},
+	); err != nil {
 		t.Fatal(err)
 	}
 	r, err := raft.NewRaft(config, new(raft.MockFSM), store, store, snapshots, trans)
@@ -451,7 +468,8 @@ func TestADelayIsOnlySlow(t *testing.T) {
 	t.Parallel()
 	b := newBook()
 	m, n := join(t, b, "m", options{}), join(t, b, "n", options{})
-	m.faults.delay, n.faults.delay = 20*time.Millisecond, 20*time.Millisecond
+	m.faults.delay = 20 * time.Millisecond
+	n.faults.delay = 20 * time.Millisecond
 	m.reaches(t, n, 1)
 }
 
@@ -471,7 +489,13 @@ func BenchmarkFrames(b *testing.B) {
 				m.beat("n", uint64(sent))
 				sent++
 			}
-			eventually(b, func() bool { return received.Load() == int64(b.N) }, "%d of %d arrived: %+v", received.Load(), b.N, m.Stats())
+			eventually(b,
+				func() bool { return received.Load() == int64(b.N) },
+				"%d of %d arrived: %+v",
+				received.Load(),
+				b.N,
+				m.Stats(),
+			)
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "frames/s")
 		})
 	}

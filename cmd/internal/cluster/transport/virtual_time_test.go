@@ -113,7 +113,9 @@ func (p *pipes) member(t *testing.T, b *book, name string, deliver func()) *tran
 
 var (
 	shortMessage = &orrerypb.Heartbeat{Seq: 1}
-	longMessage  = &orrerypb.ClientRequest{Request: &orrerypb.Request{RequestId: strings.Repeat("x", wire.MaxMessage/2)}}
+	longMessage  = &orrerypb.ClientRequest{
+		Request: &orrerypb.Request{RequestId: strings.Repeat("x", wire.MaxMessage/2)},
+	}
 )
 
 func sendShort(m *transport.Transport) {

@@ -46,7 +46,8 @@ func (id *identity) check() error {
 	chain := make([]*x509.Certificate, len(id.cert.Certificate))
 	for i, der := range id.cert.Certificate {
 		var err error
-		if chain[i], err = x509.ParseCertificate(der); err != nil {
+		chain[i], err = x509.ParseCertificate(der)
+		if err != nil {
 			return err
 		}
 	}
@@ -108,7 +109,10 @@ type Certificate struct {
 // key to dir without overwriting files. It returns their paths.
 func WriteCert(caDir, dir string, c Certificate) (cert, key string, err error) {
 	if c.Member == "" || c.Member == "ca" || strings.ContainsAny(c.Member, `/\`) {
-		return "", "", fmt.Errorf("member %q: expected the node-name of a member, without slashes and other than \"ca\"", c.Member)
+		return "", "", fmt.Errorf(
+			"member %q: expected the node-name of a member, without slashes and other than \"ca\"",
+			c.Member,
+		)
 	}
 	ca, err := readCA(caDir)
 	if err != nil {

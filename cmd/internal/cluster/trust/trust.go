@@ -126,7 +126,9 @@ func (t *Trust) Server(protocols ...string) *tls.Config {
 		ClientAuth:             tls.RequireAnyClientCert, // verified below, against the current CAs
 		SessionTicketsDisabled: true,                     // every connection must present a certificate
 		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return t.identity().cert, nil },
-		VerifyConnection:       func(s tls.ConnectionState) error { return t.verify(s, x509.ExtKeyUsageClientAuth, "") },
+		VerifyConnection: func(s tls.ConnectionState) error {
+			return t.verify(s, x509.ExtKeyUsageClientAuth, "")
+		},
 	}
 }
 
@@ -137,11 +139,15 @@ func (t *Trust) Client(member string, protocols ...string) *tls.Config {
 		return nil
 	}
 	return &tls.Config{
-		MinVersion:           tls.VersionTLS13,
-		NextProtos:           protocols,
-		InsecureSkipVerify:   true, // member names are not host names; verified below
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return t.identity().cert, nil },
-		VerifyConnection:     func(s tls.ConnectionState) error { return t.verify(s, x509.ExtKeyUsageServerAuth, member) },
+		MinVersion:         tls.VersionTLS13,
+		NextProtos:         protocols,
+		InsecureSkipVerify: true, // member names are not host names; verified below
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return t.identity().cert, nil
+		},
+		VerifyConnection: func(s tls.ConnectionState) error {
+			return t.verify(s, x509.ExtKeyUsageServerAuth, member)
+		},
 	}
 }
 
@@ -149,7 +155,10 @@ func (t *Trust) Client(member string, protocols ...string) *tls.Config {
 func (t *Trust) verify(s tls.ConnectionState, usage x509.ExtKeyUsage, member string) error {
 	name := MemberOf(s.PeerCertificates[0]) // TLS requires one
 	if err := t.identity().verify(s.PeerCertificates, usage); err != nil {
-		return fmt.Errorf("the certificate of %q is not from this cluster (different `encrypt` key or CA, or a wrong clock?): %w", name, err)
+		return fmt.Errorf(
+			"the certificate of %q is not from this cluster (different `encrypt` key or CA, or a wrong clock?): %w",
+			name, err,
+		)
 	}
 	switch {
 	case name == "":
@@ -172,7 +181,11 @@ func (id *identity) chains(chain []*x509.Certificate, usage x509.ExtKeyUsage) ([
 	for _, c := range chain[1:] {
 		intermediates.AddCert(c)
 	}
-	return chain[0].Verify(x509.VerifyOptions{Roots: id.roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage}})
+	return chain[0].Verify(x509.VerifyOptions{
+		Roots:         id.roots,
+		Intermediates: intermediates,
+		KeyUsages:     []x509.ExtKeyUsage{usage},
+	})
 }
 
 // MemberOf returns the name of the member that a certificate belongs to: from its URI orrery://member/NAME,
@@ -207,7 +220,8 @@ const keySize = 32
 // certificate in memory.
 func FromKey(key []byte, member string) (*Trust, error) {
 	if len(key) != keySize {
-		return nil, fmt.Errorf("the `encrypt` key has %d bytes: expected %d, as created by `orrery keygen`", len(key), keySize)
+		return nil, fmt.Errorf("the `encrypt` key has %d bytes: expected %d, as created by `orrery keygen`",
+			len(key), keySize)
 	}
 	if member == "" {
 		return nil, fmt.Errorf("a member's certificate needs the member's name")

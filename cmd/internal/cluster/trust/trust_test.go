@@ -74,21 +74,25 @@ func handshake(t *testing.T, client, server *tls.Config) (seen tls.ConnectionSta
 }
 
 func TestMembersOfOneKeyTrustEachOther(t *testing.T) {
-	for _, name := range []string{"a", "Node_7", "b.example.com", "ünïcode", "with space/slash", strings.Repeat("x", 128)} {
+	for _, name := range []string{
+		"a", "Node_7", "b.example.com", "ünïcode", "with space/slash", strings.Repeat("x", 128),
+	} {
 		a, b := fromKey(t, 1, name), fromKey(t, 1, "b")
 		seen, err1, err2 := handshake(t, a.Client("b", "h2"), b.Server("http/1.1", "h2"))
 		if err1 != nil || err2 != nil {
 			t.Fatalf("%s: client %v, server %v", name, err1, err2)
 		}
 		cert := seen.PeerCertificates[0]
-		if got := trust.MemberOf(cert); got != name || a.Member() != name || cert.Subject.CommonName != name || cert.URIs[0].Path != "/"+name {
+		got := trust.MemberOf(cert)
+		if got != name || a.Member() != name || cert.Subject.CommonName != name || cert.URIs[0].Path != "/"+name {
 			t.Errorf("the server met %q, who calls itself %q, want %q", got, a.Member(), name)
 		}
 		if seen.NegotiatedProtocol != "h2" || seen.Version != tls.VersionTLS13 {
 			t.Errorf("they speak %q by version %x", seen.NegotiatedProtocol, seen.Version)
 		}
 	}
-	if _, err1, err2 := handshake(t, fromKey(t, 1, "a").Client(""), fromKey(t, 1, "b").Server()); err1 != nil || err2 != nil {
+	_, err1, err2 := handshake(t, fromKey(t, 1, "a").Client(""), fromKey(t, 1, "b").Server())
+	if err1 != nil || err2 != nil {
 		t.Errorf("a client of any member: %v, %v", err1, err2)
 	}
 }
@@ -96,7 +100,8 @@ func TestMembersOfOneKeyTrustEachOther(t *testing.T) {
 // Sessions are not resumed without a certificate, which may have been withdrawn.
 func TestNoSessionResumption(t *testing.T) {
 	client, server := fromKey(t, 1, "a").Client("b"), fromKey(t, 1, "b").Server()
-	client.ServerName, client.ClientSessionCache = "b", tls.NewLRUClientSessionCache(1)
+	client.ServerName = "b"
+	client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 	for range 2 {
 		if seen, err1, err2 := handshake(t, client, server); err1 != nil || err2 != nil || seen.DidResume {
 			t.Errorf("client %v, server %v, resumed: %t", err1, err2, seen.DidResume)
@@ -105,11 +110,14 @@ func TestNoSessionResumption(t *testing.T) {
 }
 
 func TestRefusedPeers(t *testing.T) {
-	a, b, stranger := fromKey(t, 1, "a"), fromKey(t, 1, "b"), fromKey(t, 2, "a")
+	a := fromKey(t, 1, "a")
+	b := fromKey(t, 1, "b")
+	stranger := fromKey(t, 2, "a")
 	bare := b.Client("b")
 	bare.GetClientCertificate = nil
 	old := a.Client("b")
-	old.MinVersion, old.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
+	old.MinVersion = tls.VersionTLS12
+	old.MaxVersion = tls.VersionTLS12
 
 	for name, c := range map[string]struct {
 		client, server *tls.Config
@@ -119,8 +127,10 @@ func TestRefusedPeers(t *testing.T) {
 		"another key, by the server": {stranger.Client(""), lenient(b.Server()), "client", "not from this cluster"},
 		"another key, by the client": {lenient(stranger.Client("b")), b.Server(), "server", "not from this cluster"},
 		"no certificate":             {bare, b.Server(), "server", "certificate"},
-		"another member than wanted": {a.Client("c"), b.Server(), "client", `belongs to member "b", expected member "c"`},
-		"an older TLS":               {old, b.Server(), "server", "version"},
+		"another member than wanted": {
+			a.Client("c"), b.Server(), "client", `belongs to member "b", expected member "c"`,
+		},
+		"an older TLS": {old, b.Server(), "server", "version"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, clientErr, serverErr := handshake(t, c.client, c.server)
@@ -205,7 +215,12 @@ func authority(t *testing.T, members ...string) string {
 		t.Fatal(err)
 	}
 	for _, m := range members {
-		if _, _, err := trust.WriteCert(dir, dir, trust.Certificate{Member: m, Hosts: []string{"localhost", "127.0.0.1"}, Valid: time.Hour}); err != nil {
+		_, _, err := trust.WriteCert(dir, dir, trust.Certificate{
+			Member: m,
+			Hosts:  []string{"localhost", "127.0.0.1"},
+			Valid:  time.Hour,
+		})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -279,14 +294,21 @@ func TestFilesArePrivateAndNeverOverwritten(t *testing.T) {
 		}
 	}
 	for _, member := range []string{"", "ca", "../a", `a\b`} {
-		if _, _, err := trust.WriteCert(dir, t.TempDir(), trust.Certificate{Member: member, Valid: time.Hour}); err == nil {
+		_, _, err := trust.WriteCert(dir, t.TempDir(), trust.Certificate{Member: member, Valid: time.Hour})
+		if err == nil {
 			t.Errorf("member %q got files", member)
 		}
 	}
-	if _, _, err := trust.WriteCert(t.TempDir(), dir, trust.Certificate{Member: "b", Valid: time.Hour}); err == nil || !strings.Contains(err.Error(), "create one with `orrery tls ca`") {
+	_, _, err := trust.WriteCert(t.TempDir(), dir, trust.Certificate{Member: "b", Valid: time.Hour})
+	if err == nil || !strings.Contains(err.Error(), "create one with `orrery tls ca`") {
 		t.Errorf("without a CA: %v", err)
 	}
-	if _, _, err := trust.WriteCert(dir, dir, trust.Certificate{Member: "b", Hosts: []string{"ü"}, Valid: time.Hour}); err == nil || !strings.Contains(err.Error(), `member "b"`) {
+	if _, _, err := trust.WriteCert(dir, dir, trust.Certificate{
+		Member: "b",
+		Hosts:  []string{"ü"},
+		Valid:  time.Hour,
+	}); err == nil ||
+		!strings.Contains(err.Error(), `member "b"`) {
 		t.Errorf("for a host that cannot be in a certificate: %v", err)
 	}
 }
@@ -389,7 +411,9 @@ func TestWindowsFiles(t *testing.T) {
 	for _, name := range []string{"ca.pem", "a.pem", "a-key.pem"} {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, name), []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")), 0o600)
+			err = os.WriteFile(
+				filepath.Join(dir, name), []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")), 0o600,
+			)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -413,7 +437,8 @@ func TestBadFiles(t *testing.T) {
 		"no certificate": {in("ca.pem"), in("none.pem"), in("a-key.pem"), "none.pem"},
 		"key of another": {in("ca.pem"), in("a.pem"), in("ca-key.pem"), "ca-key.pem"},
 	} {
-		if _, err := trust.FromFiles(files[0], files[1], files[2]); err == nil || !strings.Contains(err.Error(), files[3]) {
+		_, err := trust.FromFiles(files[0], files[1], files[2])
+		if err == nil || !strings.Contains(err.Error(), files[3]) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -444,7 +469,9 @@ func TestNamesOfForeignCertificates(t *testing.T) {
 
 // Existing connections need to be authenticated again only if a file has changed.
 func TestReplaceReportsChanges(t *testing.T) {
-	dir, moved, other := authority(t, "a"), t.TempDir(), authority(t, "a")
+	dir := authority(t, "a")
+	moved := t.TempDir()
+	other := authority(t, "a")
 	if _, _, err := trust.WriteCert(dir, moved, trust.Certificate{Member: "a", Valid: time.Hour}); err != nil {
 		t.Fatal(err)
 	}
@@ -520,7 +547,10 @@ type foreign struct {
 // sign makes a certificate for a key.
 func (f foreign) sign(t *testing.T, key crypto.Signer, c x509.Certificate) foreign {
 	t.Helper()
-	c.SerialNumber, c.NotBefore, c.NotAfter, c.BasicConstraintsValid = big.NewInt(1), time.Now().Add(-time.Hour), time.Now().Add(time.Hour), true
+	c.SerialNumber = big.NewInt(1)
+	c.NotBefore = time.Now().Add(-time.Hour)
+	c.NotAfter = time.Now().Add(time.Hour)
+	c.BasicConstraintsValid = true
 	if f.cert == nil { // by itself
 		f = foreign{&c, key}
 	}
@@ -543,7 +573,10 @@ func (f foreign) save(t *testing.T, cert, key string, others ...[]byte) {
 	for _, other := range others {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other})...)
 	}
-	if err := errors.Join(err, os.WriteFile(cert, text, 0o600), os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)); err != nil {
+	if err := errors.Join(err,
+		os.WriteFile(cert, text, 0o600),
+		os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600),
+	); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -570,11 +603,23 @@ func TestCertificatesOfOtherPrograms(t *testing.T) {
 		others [][]byte
 		want   string // "": it is taken
 	}{
-		"with all between":   {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, [][]byte{intermediates.cert.Raw}, ""},
-		"without":            {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, nil, "unknown authority"},
-		"with a damaged one": {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, [][]byte{[]byte("damaged")}, "does not work with the CA"},
-		"of nobody":          {x509.Certificate{ExtKeyUsage: both}, [][]byte{intermediates.cert.Raw}, "it names no member"},
-		"for servers alone":  {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both[:1]}, [][]byte{intermediates.cert.Raw}, "incompatible key usage"},
+		"with all between": {
+			x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, [][]byte{intermediates.cert.Raw}, "",
+		},
+		"without": {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, nil, "unknown authority"},
+		"with a damaged one": {
+			x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both},
+			[][]byte{[]byte("damaged")},
+			"does not work with the CA",
+		},
+		"of nobody": {
+			x509.Certificate{ExtKeyUsage: both}, [][]byte{intermediates.cert.Raw}, "it names no member",
+		},
+		"for servers alone": {
+			x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both[:1]},
+			[][]byte{intermediates.cert.Raw},
+			"incompatible key usage",
+		},
 	} {
 		intermediates.sign(t, key(), c.cert).save(t, in("a.pem"), in("a-key.pem"), c.others...)
 		a, err := fromFiles(dir, "a")
@@ -592,7 +637,8 @@ func TestCertificatesOfOtherPrograms(t *testing.T) {
 		t.Fatal(err)
 	}
 	foreign{}.sign(t, private, ca).save(t, in("ca.pem"), in("ca-key.pem"))
-	if _, _, err := trust.WriteCert(dir, dir, trust.Certificate{Member: "b", Valid: time.Hour}); err == nil || !strings.Contains(err.Error(), "expected a CA with an ECDSA key") {
+	if _, _, err := trust.WriteCert(dir, dir, trust.Certificate{Member: "b", Valid: time.Hour}); err == nil ||
+		!strings.Contains(err.Error(), "expected a CA with an ECDSA key") {
 		t.Errorf("a CA with another kind of key: %v", err)
 	}
 }

@@ -123,7 +123,9 @@ func dialServer(ctx context.Context, network, address string) (net.Conn, error) 
 
 // connectFirst connects to the first server that accepts. The error contains the host, port and
 // reason for each.
-func connectFirst[C any](ctx context.Context, servers []server, connect func(server) (C, error)) (conn C, at server, err error) {
+func connectFirst[C any](
+	ctx context.Context, servers []server, connect func(server) (C, error),
+) (conn C, at server, err error) {
 	var tried []string
 	for _, at = range servers {
 		if conn, err = connect(at); err == nil {
@@ -152,7 +154,8 @@ func parseServers(addresses []string, port string) (all []server) {
 		}
 		host := ""
 		if u, err := url.Parse(text); err == nil {
-			if host = u.Host; u.Port() == "" {
+			host = u.Host
+			if u.Port() == "" {
 				host = net.JoinHostPort(u.Hostname(), port)
 			}
 		}

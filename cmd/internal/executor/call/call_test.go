@@ -14,7 +14,11 @@ import (
 // Every cluster counts from 1, and a receiver may serve several clusters.
 func TestKeysAreUniqueAmongClusters(t *testing.T) {
 	run := func(cluster string, n int) *orrerypb.RunAttempt {
-		return &orrerypb.RunAttempt{Cluster: cluster, Job: "a", Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1, N: n}, 7)}
+		return &orrerypb.RunAttempt{
+			Cluster: cluster,
+			Job:     "a",
+			Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1, N: n}, 7),
+		}
 	}
 	for _, c := range []struct {
 		run                  *orrerypb.RunAttempt
@@ -26,11 +30,17 @@ func TestKeysAreUniqueAmongClusters(t *testing.T) {
 		{run("", 1), "1.0.1", "a//1.0", "1.0.1"}, // of an older leader
 	} {
 		i := task.IdentityOf(c.run)
-		if got := i.Key(orrery.KeyOfAttempt); got != c.attempt || task.MessageID(c.run) != c.all || maps.Collect(i.Headers())["Idempotency-Key"] != c.header {
+		got := i.Key(orrery.KeyOfAttempt)
+		if got != c.attempt || task.MessageID(c.run) != c.all ||
+			maps.Collect(i.Headers())["Idempotency-Key"] != c.header {
 			t.Errorf("%v: %s, %s, %s", c.run, got, task.MessageID(c.run), maps.Collect(i.Headers())["Idempotency-Key"])
 		}
-		call, err := newRequest(c.run, httpOptions.Read(map[string]string{"url": "http://127.0.0.1/", "idempotencyKey": "execution"}))
-		if err != nil || call.Header.Get("Idempotency-Key") != i.Key(orrery.KeyOfExecution) || "a//"+i.Key(orrery.KeyOfExecution) != c.all {
+		call, err := newRequest(c.run, httpOptions.Read(map[string]string{
+			"url":            "http://127.0.0.1/",
+			"idempotencyKey": "execution",
+		}))
+		if err != nil || call.Header.Get("Idempotency-Key") != i.Key(orrery.KeyOfExecution) ||
+			"a//"+i.Key(orrery.KeyOfExecution) != c.all {
 			t.Errorf("%v: for all attempts %s, %v", c.run, call.Header.Get("Idempotency-Key"), err)
 		}
 	}

@@ -62,8 +62,14 @@ var grpcOptions, _ = orrery.ExecutorOptions(orrery.ExecutorGRPC)
 // planGRPC parses the options of a call.
 func planGRPC(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
 	o := grpcOptions.Read(run.GetExecutorConfig())
-	c := &grpcCall{body: cmp.Or(o.Text("body"), "{}"), expect: o.Statuses("expectCode"), expectText: o.Text("expectCode")}
-	timeout, headers, target := timeoutOf(run, o), o.Headers("headers"), o.Text("url")
+	c := &grpcCall{
+		body:       cmp.Or(o.Text("body"), "{}"),
+		expect:     o.Statuses("expectCode"),
+		expectText: o.Text("expectCode"),
+	}
+	timeout := timeoutOf(run, o)
+	headers := o.Headers("headers")
+	target := o.Text("url")
 	files := task.ReadTLS(o, "tlsNoVerifyPeer", s)
 	secure := o.Switch("tlsEnable") || files.IsSet()
 	err := o.Err()
@@ -160,7 +166,8 @@ func (c *grpcCall) do(ctx context.Context, out *task.Output) error {
 
 	// This works for all kinds of methods: one request, then responses until the end.
 	var server peer.Peer
-	stream, err := conn.NewStream(metadata.NewOutgoingContext(ctx, c.allMetadata), &grpc.StreamDesc{ServerStreams: true},
+	stream, err := conn.NewStream(metadata.NewOutgoingContext(ctx, c.allMetadata),
+		&grpc.StreamDesc{ServerStreams: true},
 		"/"+c.Service+"/"+c.Method, grpc.Peer(&server), grpc.MaxCallRecvMsgSize(maxMessage))
 	if err == nil {
 		err = stream.SendMsg(request)
@@ -273,7 +280,10 @@ func readProtoset(path, runAs string) (*descriptorpb.FileDescriptorSet, error) {
 	}
 	set := &descriptorpb.FileDescriptorSet{}
 	if len(text) > maxDescriptors || proto.Unmarshal(text, set) != nil || len(set.GetFile()) == 0 {
-		return nil, fmt.Errorf("%s: expected the output of protoc --include_imports --descriptor_set_out=%s, at most %d MiB", path, path, maxDescriptors>>20)
+		return nil, fmt.Errorf(
+			"%s: expected the output of protoc --include_imports --descriptor_set_out=%s, at most %d MiB",
+			path, path, maxDescriptors>>20,
+		)
 	}
 	return set, nil
 }
@@ -302,11 +312,18 @@ func (c *grpcCall) descriptors(ctx context.Context, conn *grpc.ClientConn) (*pro
 }
 
 // fetchDescriptors requests the descriptors for the service from the server.
-func (c *grpcCall) fetchDescriptors(ctx context.Context, conn *grpc.ClientConn, method string) (*descriptorpb.FileDescriptorSet, error) {
+func (c *grpcCall) fetchDescriptors(
+	ctx context.Context, conn *grpc.ClientConn, method string,
+) (*descriptorpb.FileDescriptorSet, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var server peer.Peer
-	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, method, grpc.Peer(&server), grpc.MaxCallRecvMsgSize(maxMessage))
+	stream, err := conn.NewStream(ctx,
+		&grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
+		method,
+		grpc.Peer(&server),
+		grpc.MaxCallRecvMsgSize(maxMessage),
+	)
 	r := &reflection{stream: stream}
 	var set *descriptorpb.FileDescriptorSet
 	if err == nil {
@@ -328,8 +345,11 @@ type reflection struct {
 	size   int
 }
 
-func (r *reflection) roundTrip(request *reflectpb.ServerReflectionRequest) (*reflectpb.ServerReflectionResponse, error) {
-	if err := r.stream.SendMsg(request); err != nil && !errors.Is(err, io.EOF) { // for io.EOF, the response has the reason
+func (r *reflection) roundTrip(
+	request *reflectpb.ServerReflectionRequest,
+) (*reflectpb.ServerReflectionResponse, error) {
+	if err := r.stream.SendMsg(request); err != nil && !errors.Is(err, io.EOF) {
+		// For io.EOF, the response has the reason.
 		return nil, err
 	}
 	response := &reflectpb.ServerReflectionResponse{}
@@ -344,7 +364,9 @@ func (r *reflection) roundTrip(request *reflectpb.ServerReflectionRequest) (*ref
 // files collects the file of a service and all its imports. Most servers send them together.
 // Missing imports are skipped: they only define unused options.
 func (r *reflection) files(service string) (*descriptorpb.FileDescriptorSet, error) {
-	response, err := r.roundTrip(&reflectpb.ServerReflectionRequest{MessageRequest: &reflectpb.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: service}})
+	response, err := r.roundTrip(&reflectpb.ServerReflectionRequest{
+		MessageRequest: &reflectpb.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: service},
+	})
 	if err == nil && response.GetErrorResponse() != nil {
 		err = r.unknownService(service)
 	}
@@ -358,22 +380,29 @@ func (r *reflection) files(service string) (*descriptorpb.FileDescriptorSet, err
 			return set, nil
 		}
 		known[missing] = true
-		response, err = r.roundTrip(&reflectpb.ServerReflectionRequest{MessageRequest: &reflectpb.ServerReflectionRequest_FileByFilename{FileByFilename: missing}})
+		response, err = r.roundTrip(&reflectpb.ServerReflectionRequest{
+			MessageRequest: &reflectpb.ServerReflectionRequest_FileByFilename{FileByFilename: missing},
+		})
 	}
 	return nil, err
 }
 
 // add adds the new files in a response.
-func (r *reflection) add(set *descriptorpb.FileDescriptorSet, response *reflectpb.ServerReflectionResponse, known map[string]bool) error {
+func (r *reflection) add(
+	set *descriptorpb.FileDescriptorSet, response *reflectpb.ServerReflectionResponse, known map[string]bool,
+) error {
 	for _, text := range response.GetFileDescriptorResponse().GetFileDescriptorProto() {
 		f := &descriptorpb.FileDescriptorProto{}
 		if err := proto.Unmarshal(text, f); err != nil {
 			return fmt.Errorf("the server sent an invalid descriptor: %s", protoErrorText(err))
 		}
-		if r.size += len(text); r.size > maxDescriptors {
+		r.size += len(text)
+		if r.size > maxDescriptors {
 			return fmt.Errorf("the server's descriptors exceed %d MiB: set protoset", maxDescriptors>>20)
 		}
-		if !slices.ContainsFunc(set.GetFile(), func(has *descriptorpb.FileDescriptorProto) bool { return has.GetName() == f.GetName() }) {
+		if !slices.ContainsFunc(set.GetFile(), func(has *descriptorpb.FileDescriptorProto) bool {
+			return has.GetName() == f.GetName()
+		}) {
 			set.File = append(set.File, f)
 		}
 		known[f.GetName()] = true
@@ -396,7 +425,10 @@ func missingImport(set *descriptorpb.FileDescriptorSet, known map[string]bool) s
 // unknownService suggests a similar service for one that the server does not have.
 func (r *reflection) unknownService(service string) error {
 	var known []string
-	if response, err := r.roundTrip(&reflectpb.ServerReflectionRequest{MessageRequest: &reflectpb.ServerReflectionRequest_ListServices{}}); err == nil {
+	response, err := r.roundTrip(&reflectpb.ServerReflectionRequest{
+		MessageRequest: &reflectpb.ServerReflectionRequest_ListServices{},
+	})
+	if err == nil {
 		for _, s := range response.GetListServicesResponse().GetService() {
 			if !strings.HasPrefix(s.GetName(), "grpc.reflection.") {
 				known = append(known, s.GetName())

@@ -74,7 +74,8 @@ func (c *httpExecutor) plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) 
 	}
 	timeout := timeoutOf(run, o)
 	var err error
-	if h.request, err = newRequest(run, o); err != nil {
+	h.request, err = newRequest(run, o)
+	if err != nil {
 		return task.Plan{}, err
 	}
 	h.setHeaders(o.Headers("headers"))
@@ -82,7 +83,8 @@ func (c *httpExecutor) plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) 
 	if err := o.Err(); err != nil {
 		return task.Plan{}, err
 	}
-	if h.transport, err = c.transport(key); err != nil {
+	h.transport, err = c.transport(key)
+	if err != nil {
 		return task.Plan{}, err
 	}
 	return task.Plan{Timeout: timeout, Start: callFunc(h.do).start, Connect: h.connect}, nil
@@ -91,7 +93,7 @@ func (c *httpExecutor) plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) 
 func newRequest(run *orrerypb.RunAttempt, o *orrery.OptionValues) (*http.Request, error) {
 	text := strings.TrimSpace(o.Text("url"))
 	where, err := url.Parse(text)
-	if err != nil || where.Scheme != "http" && where.Scheme != "https" || where.Host == "" {
+	if err != nil || (where.Scheme != "http" && where.Scheme != "https") || where.Host == "" {
 		return nil, orrery.Invalidf("url %q: expected a URL such as https://host/path", orrery.RedactURL(text))
 	}
 	r, err := http.NewRequest(o.Method("method"), text, strings.NewReader(o.Text("body")))
@@ -127,7 +129,10 @@ func (c *httpCall) setHeaders(all []orrery.Pair) {
 }
 
 // singleHeaders are headers that may only occur once: some servers reject repetitions.
-var singleHeaders = []string{"Authorization", "Content-Length", "Content-Type", "From", "If-Modified-Since", "If-Unmodified-Since", "Range", "Referer", "User-Agent"}
+var singleHeaders = []string{
+	"Authorization", "Content-Length", "Content-Type", "From", "If-Modified-Since",
+	"If-Unmodified-Since", "Range", "Referer", "User-Agent",
+}
 
 // isSafe reports whether a method only reads.
 func isSafe(method string) bool {
@@ -158,8 +163,11 @@ func (c *httpExecutor) transport(key transportKey) (*preparedTransport, error) {
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.TLSClientConfig = config
-	t.MaxIdleConns, t.MaxIdleConnsPerHost = 1024, 1024 // for bursts of jobs that call the same host
-	t.IdleConnTimeout, t.DisableKeepAlives = idleConnTimeout, key.noReuse
+	// For bursts of jobs that call the same host.
+	t.MaxIdleConns = 1024
+	t.MaxIdleConnsPerHost = 1024
+	t.IdleConnTimeout = idleConnTimeout
+	t.DisableKeepAlives = key.noReuse
 	c.transports[key] = &preparedTransport{shared: t, prepared: map[origin]*connections{}}
 	return c.transports[key], nil
 }
@@ -170,7 +178,8 @@ func (c *httpCall) connect(n int, due time.Time) {
 
 func (c *httpCall) do(ctx context.Context, out *task.Output) error {
 	if c.debug {
-		out.Note(fmt.Sprintf("request: %s %s, options %v", c.request.Method, orrery.RedactURL(c.config["url"]), redactOptions(c.config)))
+		out.Note(fmt.Sprintf("request: %s %s, options %v",
+			c.request.Method, orrery.RedactURL(c.config["url"]), redactOptions(c.config)))
 	}
 	policy := redirectPolicy{jobHeaders: c.jobHeaders, redirectPost: c.redirectPost, body: c.config["body"], out: out}
 	client := &http.Client{Transport: c.transport, CheckRedirect: policy.check}
@@ -180,14 +189,16 @@ func (c *httpCall) do(ctx context.Context, out *task.Output) error {
 	}
 	defer response.Body.Close()
 	if c.debug {
-		out.Note(fmt.Sprintf("response: %s %s, headers %v", response.Proto, response.Status, headerNames(response.Header)))
+		out.Note(fmt.Sprintf("response: %s %s, headers %v",
+			response.Proto, response.Status, headerNames(response.Header)))
 	}
 	matches, err := c.read(response.Body, out)
 	switch {
 	case err != nil:
 		return fmt.Errorf("answered %s, but the body was cut short: %w", response.Status, withoutURL(err))
 	case !c.expectCode.Has(response.StatusCode):
-		return fmt.Errorf("answered %s%s: expected %s", response.Status, policy.explain(response), cmp.Or(c.config["expectCode"], "200 to 299"))
+		return fmt.Errorf("answered %s%s: expected %s",
+			response.Status, policy.explain(response), cmp.Or(c.config["expectCode"], "200 to 299"))
 	case !matches:
 		return fmt.Errorf("response does not match %q", c.config["expectBody"])
 	}
@@ -219,7 +230,8 @@ func (a *responseWriter) Write(p []byte) (int, error) {
 	if len(a.buffered) > 0 {
 		a.out.Write(spool.Stdout, a.buffered)
 	}
-	a.buffered, a.spilled = nil, true
+	a.buffered = nil
+	a.spilled = true
 	a.out.Write(spool.Stdout, p)
 	return len(p), nil
 }
@@ -266,7 +278,8 @@ func (p *redirectPolicy) check(next *http.Request, via []*http.Request) error {
 	case changed && next.Response.StatusCode != http.StatusSeeOther && !p.redirectPost:
 		return http.ErrUseLastResponse
 	case changed:
-		p.out.Note(fmt.Sprintf("answered %s; the output is the response to %s %s", next.Response.Status, next.Method, orrery.RedactURL(next.URL.String())))
+		p.out.Note(fmt.Sprintf("answered %s; the output is the response to %s %s",
+			next.Response.Status, next.Method, orrery.RedactURL(next.URL.String())))
 	}
 	next.Header.Del("Referer") // would reveal the query
 	if p.foreignHost == "" && !sameHost(before.URL, next.URL) {
@@ -293,7 +306,8 @@ func (p *redirectPolicy) check(next *http.Request, via []*http.Request) error {
 // has the same host, and is no less encrypted.
 func sameHost(from, to *url.URL) bool {
 	upgraded := from.Scheme == "http" && to.Scheme == "https" && portOf(from) == "80" && portOf(to) == "443"
-	return strings.EqualFold(from.Hostname(), to.Hostname()) && (upgraded || from.Scheme == to.Scheme && portOf(from) == portOf(to))
+	return strings.EqualFold(from.Hostname(), to.Hostname()) &&
+		(upgraded || (from.Scheme == to.Scheme && portOf(from) == portOf(to)))
 }
 
 func portOf(u *url.URL) string {
@@ -309,10 +323,13 @@ func portOf(u *url.URL) string {
 // explain says how redirects led to an unsuccessful response, or returns "".
 func (p *redirectPolicy) explain(response *http.Response) string {
 	method := response.Request.Method
-	if where, err := response.Location(); err == nil && response.StatusCode/100 == 3 && (p.withheld != "" || !isSafe(method)) {
-		return fmt.Sprintf(" to %s, %s", orrery.RedactURL(where.String()), cmp.Or(p.withheld, "where a "+method+" is not repeated"))
+	where, err := response.Location()
+	if err == nil && response.StatusCode/100 == 3 && (p.withheld != "" || !isSafe(method)) {
+		return fmt.Sprintf(" to %s, %s",
+			orrery.RedactURL(where.String()), cmp.Or(p.withheld, "where a "+method+" is not repeated"))
 	}
-	if p.foreignHost != "" && slices.ContainsFunc(p.jobHeaders, func(name string) bool { return !slices.Contains(publicHeaders, name) }) {
+	if p.foreignHost != "" &&
+		slices.ContainsFunc(p.jobHeaders, func(name string) bool { return !slices.Contains(publicHeaders, name) }) {
 		return fmt.Sprintf(" by %s, a redirect target that did not get the job's headers", p.foreignHost)
 	}
 	return ""

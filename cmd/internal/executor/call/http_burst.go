@@ -50,8 +50,8 @@ type preparedConn struct {
 	released atomic.Bool
 }
 
-// closeIfDone closes a released connection after its last call. InFlight alone does not tell: it drops before a response
-// without a body is handed over, and closing then would fail a call that has succeeded.
+// closeIfDone closes a released connection after its last call. InFlight alone does not tell: it drops before a
+// response without a body is handed over, and closing then would fail a call that has succeeded.
 func (c *preparedConn) closeIfDone() {
 	if c.released.Load() && c.waiting.Load() == 0 && c.InFlight() == 0 {
 		c.Close()
@@ -93,8 +93,8 @@ func rewound(r *http.Request) *http.Request {
 	return &again
 }
 
-// closedAsIdle reports whether [http.Transport] has lost a response without a body: it counts the connection as idle before
-// it hands that over, and its timer can close it in between.
+// closedAsIdle reports whether [http.Transport] has lost a response without a body: it counts the connection as idle
+// before it hands that over, and its timer can close it in between.
 func closedAsIdle(err error) bool {
 	const idlePhrase = "http: idle connection timeout" // net/http does not export this error
 	return err != nil && strings.HasSuffix(err.Error(), idlePhrase)
@@ -149,7 +149,8 @@ func (t *preparedTransport) keep(to origin, until time.Time) *connections {
 		t.prepared[to] = c
 	}
 	c.all = slices.DeleteFunc(c.all, func(conn *preparedConn) bool { return conn.Err() != nil })
-	c.next, c.until = 0, until
+	c.next = 0
+	c.until = until
 	time.AfterFunc(time.Until(until), func() { t.release(to, until) })
 	return c
 }

@@ -21,14 +21,17 @@ func TestAReleasedConnectionStaysOpenUntilAnEmptyResponseIsHandedOver(t *testing
 	conn, until := transport.prepared[to].all[0], transport.prepared[to].until
 
 	whenIdle := make(chan error, 2)
-	response, err := transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{
-		GotFirstResponseByte: func() { transport.release(to, until) },
-		PutIdleConn: func(refused error) { // just before the response is handed over
-			if refused == nil {
-				whenIdle <- conn.Err()
-			}
+	response, err := transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(
+		t.Context(),
+		&httptrace.ClientTrace{
+			GotFirstResponseByte: func() { transport.release(to, until) },
+			PutIdleConn: func(refused error) { // just before the response is handed over
+				if refused == nil {
+					whenIdle <- conn.Err()
+				}
+			},
 		},
-	})))
+	)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,10 @@ func planKafka(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, e
 		brokers: parseServers(o.Servers("brokerAddress"), "9092"), debug: o.Switch("debug"),
 		record: kgo.Record{Topic: o.Text("topic"), Value: []byte(o.Text("message"))},
 		options: []kgo.Opt{
-			kgo.ClientID("orrery"), kgo.DialTimeout(connectTimeout), kgo.AllowAutoTopicCreation(), kgo.RecordRetries(kafkaRetries),
+			kgo.ClientID("orrery"),
+			kgo.DialTimeout(connectTimeout),
+			kgo.AllowAutoTopicCreation(),
+			kgo.RecordRetries(kafkaRetries),
 			kgo.RecordPartitioner(kgo.StickyKeyPartitioner(kgo.SaramaCompatHasher(fnv32a))),
 		},
 	}
@@ -43,13 +46,17 @@ func planKafka(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, e
 		m.record.Key = []byte(o.Text("key"))
 	}
 	if o.Has("saslUsername") {
-		m.options = append(m.options, kgo.SASL(saslMechanism(o.Word("saslMechanism"), o.Text("saslUsername"), o.Text("saslPassword"))))
+		m.options = append(m.options,
+			kgo.SASL(saslMechanism(o.Word("saslMechanism"), o.Text("saslUsername"), o.Text("saslPassword"))))
 	}
-	timeout, secure, files := timeoutOf(run, o), o.Switch("tlsEnable"), task.ReadTLS(o, "tlsInsecureSkipVerify", s)
+	timeout := timeoutOf(run, o)
+	secure := o.Switch("tlsEnable")
+	files := task.ReadTLS(o, "tlsInsecureSkipVerify", s)
 	err := o.Err()
 	if err == nil && secure {
 		config, failed := files.Load()
-		m.options, err = append(m.options, kgo.DialTLSConfig(config)), failed
+		m.options = append(m.options, kgo.DialTLSConfig(config))
+		err = failed
 	}
 	return task.Plan{Timeout: timeout, Start: callFunc(m.send).start}, err
 }
@@ -89,7 +96,9 @@ func (m *kafkaMessage) send(ctx context.Context, out *task.Output) error {
 
 // produce returns when all in-sync replicas have the message.
 func (m *kafkaMessage) produce(ctx context.Context, out *task.Output) error {
-	client, at, err := connectFirst(ctx, m.brokers, func(s server) (*kgo.Client, error) { return m.connect(ctx, s, out) })
+	client, at, err := connectFirst(ctx, m.brokers, func(s server) (*kgo.Client, error) {
+		return m.connect(ctx, s, out)
+	})
 	if err != nil {
 		return err
 	}
@@ -110,7 +119,8 @@ func (m *kafkaMessage) produce(ctx context.Context, out *task.Output) error {
 	if e.err != nil {
 		return stepFailed(e.err, "send to topic %s via %s", m.record.Topic, at.host)
 	}
-	out.Summarize("sent %d bytes to topic %s, partition %d, offset %d", len(m.record.Value), m.record.Topic, e.record.Partition, e.record.Offset)
+	out.Summarize("sent %d bytes to topic %s, partition %d, offset %d",
+		len(m.record.Value), m.record.Topic, e.record.Partition, e.record.Offset)
 	return nil
 }
 

@@ -58,7 +58,8 @@ func (m *natsMessage) send(ctx context.Context, out *task.Output) error {
 	ctx, cancel := context.WithTimeout(ctx, 24*time.Hour) // required by the library; the attempt ends earlier
 	defer cancel()
 	if m.debug {
-		out.Note(fmt.Sprintf("connected to %s: version %s, cluster %q", at.host, conn.ConnectedServerVersion(), conn.ConnectedClusterName()))
+		out.Note(fmt.Sprintf("connected to %s: version %s, cluster %q",
+			at.host, conn.ConnectedServerVersion(), conn.ConnectedClusterName()))
 	}
 	if m.jetStream {
 		return m.store(ctx, conn, at, out)
@@ -95,7 +96,8 @@ func (m *natsMessage) store(ctx context.Context, conn *nats.Conn, at server, out
 	if err != nil {
 		return stepFailed(trimNATSPrefix(err), "store to %s at %s", m.subject, at.host)
 	}
-	out.Summarize("stored %d bytes to %s in stream %s at %s, sequence %d", len(m.body), m.subject, ack.Stream, at.host, ack.Sequence)
+	out.Summarize("stored %d bytes to %s in stream %s at %s, sequence %d",
+		len(m.body), m.subject, ack.Stream, at.host, ack.Sequence)
 	return nil
 }
 

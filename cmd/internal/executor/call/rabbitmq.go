@@ -43,8 +43,11 @@ func planRabbitMQ(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan
 	m := &rabbitMQMessage{
 		exchange: o.Text("exchange"), mandatory: o.Switch("mandatory"), debug: o.Switch("debug"),
 		queue: queue{
-			name: o.Text("queue.name"), create: o.Switch("queue.create"),
-			durable: o.Switch("queue.durable"), autoDelete: o.Switch("queue.auto_delete"), exclusive: o.Switch("queue.exclusive"),
+			name:         o.Text("queue.name"),
+			create:       o.Switch("queue.create"),
+			durable:      o.Switch("queue.durable"),
+			autoDelete:   o.Switch("queue.auto_delete"),
+			exclusive:    o.Switch("queue.exclusive"),
 			durableUnset: !o.Has("queue.durable"),
 		},
 		message: amqp.Publishing{
@@ -90,7 +93,8 @@ func (m *rabbitMQMessage) send(ctx context.Context, out *task.Output) error {
 	}
 	if m.queue.create {
 		err := m.queue.declare(channel)
-		if refused := (*amqp.Error)(nil); m.queue.durableUnset && errors.As(err, &refused) && m.queue.mayBeDurable(refused) {
+		refused := (*amqp.Error)(nil)
+		if m.queue.durableUnset && errors.As(err, &refused) && m.queue.mayBeDurable(refused) {
 			closeSoon(conn) // unless the server already has
 			if conn, channel, err = m.open(out); err != nil {
 				return err
@@ -120,7 +124,8 @@ func (m *rabbitMQMessage) open(out *task.Output) (*amqp.Connection, *amqp.Channe
 		return nil, nil, stepFailed(amqpError(err), "connect to %s", m.at.host)
 	}
 	if m.debug {
-		out.Note(fmt.Sprintf("connected to %s: %v %v, virtual host %s", m.at.host, conn.Properties["product"], conn.Properties["version"], conn.Config.Vhost))
+		out.Note(fmt.Sprintf("connected to %s: %v %v, virtual host %s",
+			m.at.host, conn.Properties["product"], conn.Properties["version"], conn.Config.Vhost))
 	}
 	channel, err := conn.Channel()
 	if err == nil {
@@ -145,7 +150,7 @@ func (q queue) declare(channel *amqp.Channel) error {
 // either the queue exists and is durable, or the server allows no other kind. From 4.3 on, RabbitMQ
 // refuses queues that are neither durable nor exclusive, and closes the connection.
 func (q queue) mayBeDurable(refused *amqp.Error) bool {
-	return refused.Code == amqp.PreconditionFailed || refused.Code == amqp.InternalError && !q.exclusive
+	return refused.Code == amqp.PreconditionFailed || (refused.Code == amqp.InternalError && !q.exclusive)
 }
 
 // transientPhrase is the deprecated feature that RabbitMQ names when it refuses a queue that is not durable.
@@ -175,7 +180,8 @@ func (m *rabbitMQMessage) publish(ctx context.Context, conn *amqp.Connection, ch
 		case <-confirmed.Done():
 			waiting = false
 		case b := <-blocked:
-			if step = "send to " + m.destination(); b.Active {
+			step = "send to " + m.destination()
+			if b.Active {
 				step += ", which is blocking publishers: " + b.Reason
 			}
 		case <-ctx.Done():

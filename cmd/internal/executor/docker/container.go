@@ -33,7 +33,13 @@ type container struct {
 }
 
 func newContainer(e engine, name string, run *orrerypb.RunAttempt) *container {
-	c := &container{engine: e, name: name, path: "/containers/" + name, grace: time.Duration(run.GetKillGraceNs()), resultsLimit: task.ResultsLimit(run)}
+	c := &container{
+		engine:       e,
+		name:         name,
+		path:         "/containers/" + name,
+		grace:        time.Duration(run.GetKillGraceNs()),
+		resultsLimit: task.ResultsLimit(run),
+	}
 	c.killed, c.kill = context.WithCancel(context.Background())
 	c.termed, c.term = context.WithCancel(c.killed)
 	return c
@@ -66,8 +72,10 @@ func (c *container) run(j job) task.Exit {
 		return notStarted("inspect the image "+j.Image, err)
 	}
 	j.Labels[secretsLabel] = locateSecrets(c.out.Secrets, j)
-	err := c.call(c.killed, "POST", "/containers/create?name="+c.name, j.spec, nil) // if Term interrupted it, it could take effect after the removal
-	if c.absent = statusOf(err) != 0; err != nil {
+	// If Term interrupted it, it could take effect after the removal.
+	err := c.call(c.killed, "POST", "/containers/create?name="+c.name, j.spec, nil)
+	c.absent = statusOf(err) != 0
+	if err != nil {
 		return notStarted("create the container", err)
 	}
 	c.prepareResults()
@@ -83,7 +91,12 @@ func (c *container) run(j job) task.Exit {
 }
 
 func notStarted(step string, err error) task.Exit {
-	return task.Exit{Reason: orrery.ReasonStartFailed, Code: task.ExitNotStarted, Step: step, Message: step + ": " + err.Error()}
+	return task.Exit{
+		Reason:  orrery.ReasonStartFailed,
+		Code:    task.ExitNotStarted,
+		Step:    step,
+		Message: step + ": " + err.Error(),
+	}
 }
 
 // takeOver returns how the container of an earlier supervisor ended.
@@ -91,7 +104,8 @@ func (c *container) takeOver() task.Exit {
 	if found, err := c.inspect(); err == nil {
 		secrets, complete := recoverSecrets(found.Config.Labels[secretsLabel], found.Config.Env)
 		c.out.SetSecrets(secrets)
-		if c.unmasked = !complete; c.unmasked {
+		c.unmasked = !complete
+		if c.unmasked {
 			c.out.Note("no further output: " + errUnmasked.Error())
 		}
 	}
@@ -103,7 +117,8 @@ func (c *container) takeOver() task.Exit {
 func (c *container) follow(attached io.ReadCloser) task.Exit {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go c.send(ctx, c.termed, fmt.Sprintf("/stop?t=%.0f", math.Ceil(c.grace.Seconds()))) // the engine completes it without us
+	// The engine completes it without us.
+	go c.send(ctx, c.termed, fmt.Sprintf("/stop?t=%.0f", math.Ceil(c.grace.Seconds())))
 	go c.send(ctx, c.killed, "/kill")
 	for ; ; attached = nil {
 		watched := c.wait(attached)
@@ -111,7 +126,10 @@ func (c *container) follow(attached io.ReadCloser) task.Exit {
 		c.exited.Store(err != nil || found.ended())
 		switch {
 		case err != nil:
-			return task.Exit{Reason: orrery.ReasonRestarted, Message: "its container " + c.name + " is gone, or was never created"}
+			return task.Exit{
+				Reason:  orrery.ReasonRestarted,
+				Message: "its container " + c.name + " is gone, or was never created",
+			}
 		case !found.ended():
 			time.Sleep(retryInterval)
 		case found.State.StartedAt.IsZero():
@@ -174,7 +192,8 @@ func (d description) ended() bool {
 // inspect waits for the engine to describe the container. The only error is that it does not exist.
 func (c *container) inspect() (found description, err error) {
 	for {
-		if err = c.call(context.Background(), "GET", c.path+"/json", nil, &found); err == nil || statusOf(err) == http.StatusNotFound {
+		err = c.call(context.Background(), "GET", c.path+"/json", nil, &found)
+		if err == nil || statusOf(err) == http.StatusNotFound {
 			return found, err
 		}
 		time.Sleep(retryInterval)
@@ -184,7 +203,8 @@ func (c *container) inspect() (found description, err error) {
 // get opens a resource of the container. It waits for an engine that is away, so errors are refusals.
 func (c *container) get(resource string) (io.ReadCloser, error) {
 	for {
-		if answer, err := c.open(context.Background(), "GET", c.path+resource, nil, nil); err == nil || statusOf(err) != 0 {
+		answer, err := c.open(context.Background(), "GET", c.path+resource, nil, nil)
+		if err == nil || statusOf(err) != 0 {
 			return answer, err
 		}
 		time.Sleep(retryInterval)
@@ -215,7 +235,8 @@ func (c *container) remove() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), removeTimeout)
 	defer cancel()
-	if err := c.call(ctx, "DELETE", c.path+"?force=true&v=true", nil, nil); err != nil && statusOf(err) != http.StatusNotFound {
+	err := c.call(ctx, "DELETE", c.path+"?force=true&v=true", nil, nil)
+	if err != nil && statusOf(err) != http.StatusNotFound {
 		return fmt.Errorf("remove the container %s: %w", c.name, err)
 	}
 	return nil

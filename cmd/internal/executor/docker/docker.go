@@ -65,7 +65,11 @@ func Plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error)
 		return task.Plan{}, err
 	}
 	j.Labels = map[string]string{"orrery.job": run.GetJob(), "orrery.member": s.GetMember()}
-	return task.Plan{Timeout: o.Duration("timeout"), CleanUp: c.remove, Start: c.starter(func() task.Exit { return c.run(j) })}, nil
+	return task.Plan{
+		Timeout: o.Duration("timeout"),
+		CleanUp: c.remove,
+		Start:   c.starter(func() task.Exit { return c.run(j) }),
+	}, nil
 }
 
 // Resume is the [task.Planner] of attempts that an earlier supervisor has started.
@@ -90,20 +94,32 @@ func containerOf(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*container
 }
 
 func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
-	if err := options.Check(map[string]string{"image": o.Text("image"), "login": o.Text("login")}); err != nil { // now with their values filled in
+	if err := options.Check(map[string]string{"image": o.Text("image"), "login": o.Text("login")}); err != nil {
+		// Now with their values filled in.
 		return job{}, err
 	}
-	j := job{spec: spec{Image: o.Text("image"), WorkingDir: o.Text("cwd"), User: o.Text("user")}, pull: o.Word("pull"), login: o.Text("login"), payload: o.Bytes("payload")}
-	j.OpenStdin, j.StdinOnce = j.payload != nil, j.payload != nil
+	j := job{
+		spec:    spec{Image: o.Text("image"), WorkingDir: o.Text("cwd"), User: o.Text("user")},
+		pull:    o.Word("pull"),
+		login:   o.Text("login"),
+		payload: o.Bytes("payload"),
+	}
+	j.OpenStdin = j.payload != nil
+	j.StdinOnce = j.payload != nil
 	host := &j.HostConfig
-	host.Binds, host.NetworkMode, host.Init = o.Mounts("volumes"), o.Text("network"), o.Switch("init")
-	host.Memory, host.MemorySwap, host.NanoCpus = o.Size("mem_limit"), o.Size("mem_limit"), int64(o.Decimal("cpus")*1e9)
+	host.Binds = o.Mounts("volumes")
+	host.NetworkMode = o.Text("network")
+	host.Init = o.Switch("init")
+	host.Memory = o.Size("mem_limit")
+	host.MemorySwap = o.Size("mem_limit")
+	host.NanoCpus = int64(o.Decimal("cpus") * 1e9)
 	var env task.Variables
 	for _, v := range task.Environment(run) {
 		env.Set(v.Name, v.Value)
 	}
 	env.Set(orrery.ResultsVariable, resultsFile)
-	j.Entrypoint, j.Cmd = o.Arguments("entrypoint", env.Get), o.Arguments("args", env.Get) // before env, which may have secrets
+	// Before env, which may have secrets.
+	j.Entrypoint, j.Cmd = o.Arguments("entrypoint", env.Get), o.Arguments("args", env.Get)
 	for _, v := range o.Variables("env") {
 		env.Set(v.Name, v.Value)
 	}
@@ -113,15 +129,18 @@ func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
 		return j, o.Err()
 	}
 	if words, script := o.Words("command"); len(words) > 0 && !o.Has("shell") {
-		j.Cmd, j.script = words, script
+		j.Cmd = words
+		j.script = script
 		return j, o.Err()
 	}
 	command, err := task.ReadCommand(run, o)
 	if err != nil {
 		return j, err
 	}
-	if j.Cmd = command.Args; command.Shell {
-		j.Entrypoint, j.Cmd = command.Args[:1], command.Args[1:]
+	j.Cmd = command.Args
+	if command.Shell {
+		j.Entrypoint = command.Args[:1]
+		j.Cmd = command.Args[1:]
 	}
 	return j, o.Err()
 }
@@ -134,7 +153,8 @@ func (e engine) chooseProgram(ctx context.Context, j *job) error {
 	var image struct{ Config struct{ Entrypoint []string } }
 	err := e.call(ctx, "GET", "/images/"+j.Image+"/json", nil, &image)
 	if strings.Join(image.Config.Entrypoint, "") == "" {
-		j.Entrypoint, j.Cmd = []string{orrery.DefaultShell}, []string{"-c", j.script}
+		j.Entrypoint = []string{orrery.DefaultShell}
+		j.Cmd = []string{"-c", j.script}
 	}
 	return err
 }
@@ -143,7 +163,8 @@ func (e engine) chooseProgram(ctx context.Context, j *job) error {
 func (e engine) ensureImage(ctx context.Context, j job) error {
 	if j.pull != "always" {
 		err := e.call(ctx, "GET", "/images/"+j.Image+"/json", nil, nil)
-		beingPulled := statusOf(err) == http.StatusInternalServerError && j.pull != "never" // Podman cannot describe it yet
+		// Podman cannot describe it yet.
+		beingPulled := statusOf(err) == http.StatusInternalServerError && j.pull != "never"
 		if statusOf(err) != http.StatusNotFound && !beingPulled {
 			return err
 		}

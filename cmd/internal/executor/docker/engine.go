@@ -21,7 +21,10 @@ import (
 func Socket(address string) (string, error) {
 	path := strings.TrimPrefix(address, "unix://")
 	if !strings.HasPrefix(path, "/") {
-		return "", orrery.Invalidf("docker %q: expected the socket of Docker or Podman on this machine, such as unix:///run/docker.sock", address)
+		return "", orrery.Invalidf(
+			"docker %q: expected the socket of Docker or Podman on this machine, such as unix:///run/docker.sock",
+			address,
+		)
 	}
 	return path, nil
 }

@@ -23,7 +23,10 @@ import (
 // log, it is exact, and works with every logging driver.
 func (c *container) attach(payload []byte) (io.ReadCloser, error) {
 	query := fmt.Sprintf("/attach?stream=true&stdout=true&stderr=true&stdin=%t", payload != nil)
-	stream, err := c.open(c.termed, "POST", c.path+query, http.Header{"Connection": {"Upgrade"}, "Upgrade": {"tcp"}}, nil)
+	stream, err := c.open(c.termed, "POST", c.path+query, http.Header{
+		"Connection": {"Upgrade"},
+		"Upgrade":    {"tcp"},
+	}, nil)
 	if err != nil || payload == nil {
 		return stream, err
 	}

@@ -42,7 +42,10 @@ func readNotes(dir string) (notes []note, err error) {
 	}
 	for _, f := range files {
 		var n note
-		if _, err := fmt.Sscanf(f.Name(), noteFormat, &n.id.Execution, &n.id.Slot, &n.id.N, &n.sending.from, &n.sending.to, &n.since); err == nil && n.name() == f.Name() {
+		_, err := fmt.Sscanf(
+			f.Name(), noteFormat, &n.id.Execution, &n.id.Slot, &n.id.N, &n.sending.from, &n.sending.to, &n.since,
+		)
+		if err == nil && n.name() == f.Name() {
 			notes = append(notes, n)
 		}
 	}

@@ -64,12 +64,14 @@ func (o *object) add(r spool.Record) {
 	o.table = append(o.table, byte(r.Stream))
 	o.table = binary.AppendVarint(o.table, r.At.UnixNano()-o.at)
 	o.table = binary.AppendUvarint(o.table, uint64(len(r.Data)))
-	if o.ends = r.Ends(); o.ends {
+	o.ends = r.Ends()
+	if o.ends {
 		o.table = append(o.table, r.Data...)
 	} else {
 		o.text = append(o.text, r.Data...)
 	}
-	o.to, o.at = r.Next, r.At.UnixNano()
+	o.to = r.Next
+	o.at = r.At.UnixNano()
 }
 
 func (o *object) full() bool { return len(o.text) >= maxText || len(o.table) >= maxTable }
@@ -118,7 +120,8 @@ func decode(s span, data []byte) (records []spool.Record, err error) {
 		if err1 != nil || err2 != nil || n > uint64(source.Len()) {
 			return nil, errTable
 		}
-		if rec.Data = source.Next(int(n)); !rec.Valid() {
+		rec.Data = source.Next(int(n))
+		if !rec.Valid() {
 			return nil, errTable
 		}
 		rec = rec.From(offset)

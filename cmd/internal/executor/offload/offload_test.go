@@ -40,7 +40,8 @@ type memory struct {
 func (m *memory) fail(err error, writes bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.err, m.writes = err, writes
+	m.err = err
+	m.writes = writes
 }
 
 func (m *memory) Put(_ context.Context, name string, body io.ReadSeeker) error {
@@ -118,9 +119,17 @@ func (w *world) must(err error) {
 // restart replaces the sender, as a restart of the agent does.
 func (w *world) restart(stillRuns bool) {
 	w.stop()
-	s, err := NewSender(SenderConfig{Member: "w1", Dir: filepath.Join(w.dir, "unsent"), Spool: w.spool.Reader(), Archive: w.archive, Every: time.Minute, Log: slog.New(slog.DiscardHandler)})
+	s, err := NewSender(SenderConfig{
+		Member:  "w1",
+		Dir:     filepath.Join(w.dir, "unsent"),
+		Spool:   w.spool.Reader(),
+		Archive: w.archive,
+		Every:   time.Minute,
+		Log:     slog.New(slog.DiscardHandler),
+	})
 	w.must(err)
-	if w.Sender = s; stillRuns {
+	w.Sender = s
+	if stillRuns {
 		s.Started(id, time.Time{})
 	}
 	ctx, cancel := context.WithCancel(w.Context())
@@ -200,18 +209,22 @@ func (w *world) equalsSpool() {
 
 func TestOutputIsSentEveryMinuteAndAtTheEnd(t *testing.T) {
 	inWorld(t, func(w *world) {
-		if w.write("one\n", 59*time.Second); w.zcat() != "" {
+		w.write("one\n", 59*time.Second)
+		if w.zcat() != "" {
 			w.Error("sent before a minute has passed")
 		}
-		if w.write("two\n", time.Second); w.zcat() != "one\ntwo\n" {
+		w.write("two\n", time.Second)
+		if w.zcat() != "one\ntwo\n" {
 			w.Errorf("after a minute: %q", w.zcat())
 		}
-		if w.write("", time.Hour); len(w.names()) != 1 || w.Backlog().Waiting > 0 {
+		w.write("", time.Hour)
+		if len(w.names()) != 1 || w.Backlog().Waiting > 0 {
 			w.Errorf("after an hour of silence: %v, %+v", w.names(), w.Backlog())
 		}
 		w.writer.Write(spool.Stderr, []byte("three\xff"))
 		w.writer.Failed("exit status 1")
-		if w.end(orrery.Result{}); w.zcat() != "one\ntwo\nthree\xff" {
+		w.end(orrery.Result{})
+		if w.zcat() != "one\ntwo\nthree\xff" {
 			w.Errorf("at the end: %q", w.zcat())
 		}
 		w.equalsSpool()
@@ -231,7 +244,8 @@ func TestOnlyWhatTheRecordLacksIsSent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.write("text", 0)
-				if w.end(c.result); (w.zcat() == "text") != c.sent || w.Backlog().Open > 0 {
+				w.end(c.result)
+				if (w.zcat() == "text") != c.sent || w.Backlog().Open > 0 {
 					w.Errorf("sent %v, left %+v", w.names(), w.Backlog())
 				}
 			})
@@ -240,13 +254,17 @@ func TestOnlyWhatTheRecordLacksIsSent(t *testing.T) {
 }
 
 func TestLongOutputIsSentInRanges(t *testing.T) {
-	for name, c := range map[string]struct{ size, writes int }{"large records": {1 << 20, 9}, "many records": {1, 50_000}} {
+	for name, c := range map[string]struct{ size, writes int }{
+		"large records": {1 << 20, 9},
+		"many records":  {1, 50_000},
+	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				for i := range c.writes {
 					w.writer.Write(spool.Stdout+spool.Stream(i%2), bytes.Repeat([]byte{byte(i)}, c.size))
 				}
-				if w.write("", time.Minute); len(w.names()) < 3 || len(w.zcat()) != c.size*c.writes {
+				w.write("", time.Minute)
+				if len(w.names()) < 3 || len(w.zcat()) != c.size*c.writes {
 					w.Errorf("%d bytes in %v", len(w.zcat()), w.names())
 				}
 				w.end(cut)
@@ -273,7 +291,8 @@ func TestOutputWaitsThroughFailuresAndRestarts(t *testing.T) {
 		}
 		w.write("", 2*time.Hour)
 		w.archive.fail(nil, false)
-		if w.write("", longestPause); w.zcat() != "one\ntwo\nthree\nfour\n" {
+		w.write("", longestPause)
+		if w.zcat() != "one\ntwo\nthree\nfour\n" {
 			w.Errorf("%q in %v", w.zcat(), w.names())
 		}
 		w.equalsSpool()
@@ -298,13 +317,16 @@ func TestDroppedOutputIsCountedAndReadersAreTold(t *testing.T) {
 		w.write("two", 0)
 		w.end(cut)
 		w.must(w.spool.Reader().Remove(id))
-		if w.write("", 5*time.Minute); w.Backlog().Dropped != 1 {
+		w.write("", 5*time.Minute)
+		if w.Backlog().Dropped != 1 {
 			w.Errorf("while the archive is away: %+v", w.Backlog())
 		}
 		w.archive.fail(nil, false)
 		w.write("", longestPause)
 		const why = "w1 dropped the rest before it reached the archive"
-		if text, missing := w.read("wo"); missing != why || text != "one\norrery: "+why+"\norrery: the end of the output, as stored by the cluster:\nwo" {
+		text, missing := w.read("wo")
+		if missing != why ||
+			text != "one\norrery: "+why+"\norrery: the end of the output, as stored by the cluster:\nwo" {
 			w.Errorf("%q, missing %q", text, missing)
 		}
 		if b := w.Backlog(); b.Dropped != 1 || b.Open != 0 {
@@ -318,7 +340,8 @@ func TestOutputDoesNotWaitForAnArchiveThatWasTurnedOff(t *testing.T) {
 		w.archive.fail(archive.ErrNoArchive, false)
 		w.write("one", 0)
 		w.end(cut)
-		if w.restart(false); w.Backlog() != (Backlog{}) {
+		w.restart(false)
+		if w.Backlog() != (Backlog{}) {
 			w.Errorf("%+v", w.Backlog())
 		}
 	})
@@ -350,7 +373,10 @@ func TestBadObjectsAreNamedAndTheRestIsRead(t *testing.T) {
 				} else {
 					w.archive.objects[second] = c.spoil(w.archive.objects[second])
 				}
-				if text, missing := w.read("unused"); !strings.HasPrefix(missing, second) || !strings.Contains(missing, c.want) || text != "one\norrery: "+missing+"\nthree\n" {
+				text, missing := w.read("unused")
+				if !strings.HasPrefix(missing, second) ||
+					!strings.Contains(missing, c.want) ||
+					text != "one\norrery: "+missing+"\nthree\n" {
 					w.Errorf("%q, missing %q", text, missing)
 				}
 			})
@@ -386,7 +412,8 @@ func TestCopiesAreReusedAndBounded(t *testing.T) {
 			return o
 		}
 		inUse := open("w1")
-		if open("w1").Close(); w.archive.gets != 1 {
+		open("w1").Close()
+		if w.archive.gets != 1 {
 			w.Errorf("read %d times", w.archive.gets)
 		}
 		for i := range 2 * maxCopies {

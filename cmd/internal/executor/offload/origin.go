@@ -55,8 +55,9 @@ func (o Origin) accept(name string, data []byte) (string, error) {
 	}
 	attempt, file, _ := strings.Cut(rest, "/")
 	s, isRange := parseSpan(file)
-	if isMark := file == droppedName && len(data) == 0; !isAttempt(attempt) || !isRange && !isMark {
-		return "", orrery.Invalidf("write %s: expected ATTEMPT/FROM-TO.gz, or an empty ATTEMPT/%s", check.Quote(name), droppedName)
+	if isMark := file == droppedName && len(data) == 0; !isAttempt(attempt) || (!isRange && !isMark) {
+		return "", orrery.Invalidf("write %s: expected ATTEMPT/FROM-TO.gz, or an empty ATTEMPT/%s",
+			check.Quote(name), droppedName)
 	}
 	if isRange && o.Admission != 0 {
 		if _, err := decode(s, data); err != nil {

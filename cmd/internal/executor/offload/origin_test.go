@@ -72,7 +72,9 @@ func TestWhatMembersMayNotRead(t *testing.T) {
 	} {
 		for _, name := range names {
 			w := httptest.NewRecorder()
-			archive.NewRelayServer(nil).Serve(w, httptest.NewRequest("GET", archive.RelayPath+"?name="+name, nil), caller.Policy())
+			archive.NewRelayServer(nil).Serve(
+				w, httptest.NewRequest("GET", archive.RelayPath+"?name="+name, nil), caller.Policy(),
+			)
 			if w.Code != http.StatusForbidden {
 				t.Errorf("%v reads %q: %d", caller, name, w.Code)
 			}

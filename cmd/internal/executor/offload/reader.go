@@ -22,7 +22,8 @@ const (
 	maxCopies      = 32
 	maxCopiedBytes = 256 << 20
 
-	// maxCopy bounds the bytes that are read for one copy, whatever the archive holds. It is twice what a spool keeps of an attempt.
+	// maxCopy bounds the bytes that are read for one copy, whatever the archive holds. It is twice what a spool keeps
+	// of an attempt.
 	maxCopy = 128 << 20
 
 	// maxNamed is how many of the problems of one output are named in a sentence.
@@ -78,7 +79,8 @@ func (o *Output) Close() {
 }
 
 func (o *Output) release() {
-	if o.users--; o.users == 0 {
+	o.users--
+	if o.users == 0 {
 		_ = os.RemoveAll(o.dir) // the next reader tries again
 	}
 }
@@ -106,7 +108,8 @@ func (r *Reader) Open(ctx context.Context, on Origin, a orrery.AttemptID, tail [
 	case dropped:
 		rest = on.Member + " dropped the rest before it reached the archive"
 	case len(spans) == 0:
-		return nil, orrery.Errorf(orrery.NotFound, "the archive has nothing in %s: it was not sent, or has expired", folder)
+		return nil, orrery.Errorf(orrery.NotFound, "the archive has nothing in %s: it was not sent, or has expired",
+			folder)
 	}
 	if o := r.kept(folder); o != nil {
 		return o, nil
@@ -139,7 +142,8 @@ func (o *Output) create(a orrery.AttemptID, fill func(*joiner) error) (err error
 	if err := os.MkdirAll(o.reader.dir, 0o700); err != nil {
 		return err
 	}
-	if o.dir, err = os.MkdirTemp(o.reader.dir, ""); err != nil {
+	o.dir, err = os.MkdirTemp(o.reader.dir, "")
+	if err != nil {
 		return err
 	}
 	f, err := os.Create(filepath.Join(o.dir, a.String()))
@@ -204,7 +208,10 @@ func (j *joiner) join(ctx context.Context, spans []span) error {
 		}
 		name := j.folder + s.name()
 		if read > maxCopy {
-			j.unread = append(j.unread, fmt.Sprintf("%s and later objects were not read: the output is longer than %d MiB", name, maxCopy>>20))
+			j.unread = append(j.unread, fmt.Sprintf(
+				"%s and later objects were not read: the output is longer than %d MiB",
+				name, maxCopy>>20,
+			))
 			break
 		}
 		data, err := archive.Read(ctx, j.reader.archive, name, maxObject)
@@ -232,11 +239,14 @@ func (j *joiner) add(r spool.Record) {
 	if r.Begin < j.offset || j.ended {
 		return
 	}
-	if j.at = r.At; r.Begin > j.offset {
+	j.at = r.At
+	if r.Begin > j.offset {
 		j.gap(j.folder + span{j.offset, r.Begin}.name() + " is missing in the archive")
 	}
 	j.write(r)
-	j.offset, j.ended, j.unread = r.Next, r.Ends(), nil
+	j.ended = r.Ends()
+	j.offset = r.Next
+	j.unread = nil
 	if len(j.problems) == 0 {
 		j.Intact = j.offset
 	}
@@ -249,7 +259,11 @@ func (j *joiner) finish(why string, tail []byte) {
 	}
 	j.gap(why)
 	if len(tail) > 0 {
-		j.write(spool.Record{Stream: spool.Stderr, At: j.at, Data: spool.Own("the end of the output, as stored by the cluster:")})
+		j.write(spool.Record{
+			Stream: spool.Stderr,
+			At:     j.at,
+			Data:   spool.Own("the end of the output, as stored by the cluster:"),
+		})
 		j.write(spool.Record{Stream: spool.Stdout, At: j.at, Data: tail[max(0, len(tail)-orrery.MaxOutputTail):]})
 	}
 }

@@ -64,7 +64,8 @@ type attempt struct {
 func (a *attempt) runs() bool { return !a.due.IsZero() }
 
 // NewSender returns a sender that continues where an earlier one has stopped. The attempts of that one count as ended,
-// except those that are passed to Started before Run. An error says that its notes cannot be read; the sender works anyway.
+// except those that are passed to Started before Run. An error says that its notes cannot be read; the
+// sender works anyway.
 func NewSender(cfg SenderConfig) (*Sender, error) {
 	notes, err := readNotes(cfg.Dir)
 	s := &Sender{cfg: cfg, wake: make(chan struct{}, 1), attempts: map[orrery.AttemptID]*attempt{}}
@@ -93,7 +94,7 @@ func (s *Sender) Started(id orrery.AttemptID, since time.Time) {
 // Ended announces the end of an attempt. Call it before the result is passed on: from then on, nothing else
 // remembers the attempt.
 func (s *Sender) Ended(id orrery.AttemptID, r orrery.Result) {
-	cut := r.Truncated || len(r.Output) > orrery.MaxOutputTail || MayLackOutput(r.Reason) && s.cfg.Spool.Has(id)
+	cut := r.Truncated || len(r.Output) > orrery.MaxOutputTail || (MayLackOutput(r.Reason) && s.cfg.Spool.Has(id))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a := cmp.Or(s.attempts[id], &attempt{note: note{id: id}})
@@ -104,7 +105,8 @@ func (s *Sender) Ended(id orrery.AttemptID, r orrery.Result) {
 		s.drop(a, errors.New("too many attempts wait"))
 		s.forget(a)
 	default:
-		s.attempts[id], a.due = a, time.Time{}
+		s.attempts[id] = a
+		a.due = time.Time{}
 		a.waitFrom(time.Now())
 		s.save(a)
 		s.notify()
@@ -132,7 +134,8 @@ func (s *Sender) Backlog() Backlog {
 		if a.since == 0 {
 			continue
 		}
-		if b.Waiting++; b.Since.IsZero() || a.since < b.Since.Unix() {
+		b.Waiting++
+		if b.Since.IsZero() || a.since < b.Since.Unix() {
 			b.Since = time.Unix(a.since, 0)
 		}
 	}
@@ -209,7 +212,9 @@ func (s *Sender) due(now time.Time) (due []*attempt, next time.Time) {
 			next = a.due
 		}
 	}
-	slices.SortFunc(due, func(a, b *attempt) int { return cmp.Or(a.failures-b.failures, cmp.Compare(a.since, b.since)) })
+	slices.SortFunc(due, func(a, b *attempt) int {
+		return cmp.Or(a.failures-b.failures, cmp.Compare(a.since, b.since))
+	})
 	return due, next
 }
 
@@ -255,7 +260,8 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 		data, err = o.encode()
 	case code == orrery.NotFound || code == orrery.Invalid:
 		s.update(a, func() { s.drop(a, err) })
-		err, o.ends = nil, true
+		err = nil
+		o.ends = true
 	}
 	if err == nil {
 		err = s.cfg.Archive.Put(ctx, Origin{Member: s.cfg.Member}.folderOf(was.id)+name, bytes.NewReader(data))
@@ -288,7 +294,7 @@ type batch struct {
 // takes it over writes that again. A file that has no end gets one.
 func (s *Sender) collect(a attempt) (b batch, err error) {
 	b.span = span{a.sending.from, a.sending.from}
-	complete := func() bool { return b.full() || b.to > b.from && b.to == a.sending.to }
+	complete := func() bool { return b.full() || (b.to > b.from && b.to == a.sending.to) }
 	err = s.cfg.Spool.Stored(a.id, b.from, func(r spool.Record) bool {
 		if !r.Ends() || !a.runs() {
 			b.add(r)
@@ -329,9 +335,11 @@ func (s *Sender) countDropped(due []*attempt) {
 
 // advance notes that the archive has everything up to the end of a range that was read at a time.
 func (s *Sender) advance(a *attempt, b batch, read time.Time) {
-	a.sending, a.failures = span{b.to, b.to}, 0
+	a.sending = span{b.to, b.to}
+	a.failures = 0
 	if a.runs() && !b.more {
-		a.due, a.since = read.Add(s.cfg.Every), 0
+		a.due = read.Add(s.cfg.Every)
+		a.since = 0
 	}
 	if b.to > 0 {
 		s.save(a)
@@ -345,7 +353,9 @@ func (s *Sender) drop(a *attempt, why error) {
 	if time.Since(s.droppedAt) > time.Minute { // there may be thousands
 		s.cfg.Log.Warn("output was dropped before it reached the archive", "attempt", a.id, "why", why)
 	}
-	a.gone, s.dropped, s.droppedAt = true, s.dropped+1, time.Now()
+	a.gone = true
+	s.dropped = s.dropped + 1
+	s.droppedAt = time.Now()
 }
 
 func (s *Sender) save(a *attempt) {
@@ -353,7 +363,9 @@ func (s *Sender) save(a *attempt) {
 		return
 	}
 	if err := a.write(s.cfg.Dir, a.file); err != nil {
-		s.cfg.Log.Warn("cannot note unsent output: after a restart it will not reach the archive", "attempt", a.id, "error", err)
+		s.cfg.Log.Warn(
+			"cannot note unsent output: after a restart it will not reach the archive", "attempt", a.id, "error", err,
+		)
 		return
 	}
 	a.file = a.name()

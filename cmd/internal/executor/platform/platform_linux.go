@@ -28,7 +28,10 @@ func (linux) AdoptOrphans() error {
 
 func (linux) DieWithParent(a *syscall.SysProcAttr) { a.Pdeathsig = syscall.SIGKILL }
 
-func (linux) StartInCgroup(a *syscall.SysProcAttr, fd int) { a.UseCgroupFD, a.CgroupFD = true, fd }
+func (linux) StartInCgroup(a *syscall.SysProcAttr, fd int) {
+	a.UseCgroupFD = true
+	a.CgroupFD = fd
+}
 
 // DropCapabilities drops the inheritable capabilities: an agent that is not root needs them to run
 // jobs as other users, and its jobs must not have them.
@@ -165,7 +168,8 @@ func parseRunAs(runAs string) ([]User, error) {
 		if err == nil && (u.Credential.Uid == 0 || int(u.Credential.Uid) == os.Geteuid()) {
 			err = orrery.Invalidf("run-as %q: jobs could do everything the agent can: expected a user other than root and the agent's own", text)
 		}
-		if all = append(all, u); err != nil {
+		all = append(all, u)
+		if err != nil {
 			return all, err
 		}
 	}

@@ -34,7 +34,10 @@ func (User) Do(f func() error) error { return f() }
 // CheckRunAs rejects any run-as setting: it needs Linux.
 func CheckRunAs(runAs string) error {
 	if runAs != "" {
-		return orrery.Invalidf("run-as %q: only supported on Linux: remove it, and start the agent as the user for its jobs", runAs)
+		return orrery.Invalidf(
+			"run-as %q: only supported on Linux: remove it, and start the agent as the user for its jobs",
+			runAs,
+		)
 	}
 	return nil
 }

@@ -28,16 +28,27 @@ esac`,
 		}
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	for text, gid := range map[string]uint32{"alice@corp": 710000, "710001": 710000, "alice@corp:backup@corp": 710007, "alice@corp:12": 12} {
+	for text, gid := range map[string]uint32{
+		"alice@corp":             710000,
+		"710001":                 710000,
+		"alice@corp:backup@corp": 710007,
+		"alice@corp:12":          12,
+	} {
 		u, err := findUser("run_as", text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c := u.Credential; u.Name != "alice@corp" || u.Home != "/home/corp/alice" || c.Uid != 710001 || c.Gid != gid || !slices.Equal(c.Groups, []uint32{710000, 710007}) {
+		c := u.Credential
+		if u.Name != "alice@corp" || u.Home != "/home/corp/alice" || c.Uid != 710001 ||
+			c.Gid != gid || !slices.Equal(c.Groups, []uint32{710000, 710007}) {
 			t.Errorf("%s: %+v, %+v", text, u, c)
 		}
 	}
-	for text, want := range map[string]string{"bob@corp": "unknown user", "--help": "unknown user", "alice@corp:wheel@corp": "unknown group"} {
+	for text, want := range map[string]string{
+		"bob@corp":              "unknown user",
+		"--help":                "unknown user",
+		"alice@corp:wheel@corp": "unknown group",
+	} {
 		if _, err := findUser("run_as", text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}

@@ -72,7 +72,10 @@ func (Portable) Each(run Runner, f func(Process)) {
 	if err != nil {
 		return
 	}
-	text, _ := run(&exec.Cmd{Path: path, Args: []string{"ps", "-A", "-o", "pid=", "-o", "pgid=", "-o", "rss=", "-o", "stat=", "-o", "comm="}})
+	text, _ := run(&exec.Cmd{
+		Path: path,
+		Args: []string{"ps", "-A", "-o", "pid=", "-o", "pgid=", "-o", "rss=", "-o", "stat=", "-o", "comm="},
+	})
 	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
 		if m, ok := parsePS(lines.Text()); ok {
 			m.Session, _ = unix.Getsid(m.PID)
@@ -91,7 +94,12 @@ func parsePS(line string) (m Process, ok bool) {
 	pgid, err2 := strconv.Atoi(fields[1])
 	kilobytes, err3 := strconv.ParseInt(fields[2], 10, 64)
 	name := strings.Join(fields[4:], " ")
-	return Process{PID: pid, PGID: pgid, RSS: kilobytes << 10, Name: name[strings.LastIndexByte(name, '/')+1:]}, err == nil && err2 == nil && err3 == nil
+	return Process{
+		PID:  pid,
+		PGID: pgid,
+		RSS:  kilobytes << 10,
+		Name: name[strings.LastIndexByte(name, '/')+1:],
+	}, err == nil && err2 == nil && err3 == nil
 }
 
 // closeOnExec prevents child processes from inheriting open files, except for the first three.

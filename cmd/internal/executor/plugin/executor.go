@@ -69,7 +69,8 @@ func execute(path string, call Call, stdout, stderr io.Writer) error {
 func (e *executor) execute(call Call, out *updates) (*pluginpb.ExecuteResponse, error) {
 	request := &pluginpb.ExecuteRequest{JobName: call.Job, Config: call.Config}
 	id := e.broker.NextId()
-	if listener, err := e.broker.Accept(id); err == nil { // otherwise it has no broker, and sends nothing before its answer
+	if listener, err := e.broker.Accept(id); err == nil {
+		// A plugin without a broker does not get here, and sends nothing before its answer.
 		request.StatusServer = id
 		server := grpc.NewServer()
 		for _, s := range services {
@@ -105,11 +106,16 @@ func (e *executor) execute(call Call, out *updates) (*pluginpb.ExecuteResponse, 
 func (e *executor) shutdown() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	return status.Code(e.conn.Invoke(ctx, "/plugin.GRPCController/Shutdown", &emptypb.Empty{}, &emptypb.Empty{})) != codes.Unimplemented
+	return status.Code(e.conn.Invoke(
+		ctx, "/plugin.GRPCController/Shutdown", &emptypb.Empty{}, &emptypb.Empty{},
+	)) != codes.Unimplemented
 }
 
 // services are the names of the same interface: the current ones, and those of Dkron up to 4.0.8.
-var services = []serviceNames{{"types.v1.ExecutorService", "types.v1.StatusHelperService"}, {"types.Executor", "types.StatusHelper"}}
+var services = []serviceNames{
+	{"types.v1.ExecutorService", "types.v1.StatusHelperService"},
+	{"types.Executor", "types.StatusHelper"},
+}
 
 type serviceNames struct{ executor, helper string }
 

@@ -12,7 +12,9 @@ import (
 func TestOnlyDebugLinesAreLeftOut(t *testing.T) {
 	var got strings.Builder
 	w := &debugFilter{to: &got}
-	for _, part := range []string{`{"@level":"debug","a":1}`, "\n", "a", "\n", `{"@level":"trace"}`, "\n", "\n", `{"@level":"info"}`, "\n"} {
+	for _, part := range []string{
+		`{"@level":"debug","a":1}`, "\n", "a", "\n", `{"@level":"trace"}`, "\n", "\n", `{"@level":"info"}`, "\n",
+	} {
 		if n, err := io.WriteString(w, part); n != len(part) || err != nil {
 			t.Errorf("%q: %d, %v", part, n, err)
 		}

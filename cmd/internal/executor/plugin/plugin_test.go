@@ -12,9 +12,14 @@ import (
 func TestPluginsAreFoundByTheirNames(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	for path, mode := range map[string]os.FileMode{
-		first + "/dkron-executor-nats": 0o755, first + "/orrery-executor-nats": 0o755, first + "/orrery-executor-notes": 0o644,
-		second + "/orrery-executor-nats": 0o755, second + "/orrery-executor-a": 0o755, second + "/orrery-executor-old.bak": 0o755,
-		second + "/orrery-processor-slack": 0o755, second + "/orrery": 0o755,
+		first + "/dkron-executor-nats":      0o755,
+		first + "/orrery-executor-nats":     0o755,
+		first + "/orrery-executor-notes":    0o644,
+		second + "/orrery-executor-nats":    0o755,
+		second + "/orrery-executor-a":       0o755,
+		second + "/orrery-executor-old.bak": 0o755,
+		second + "/orrery-processor-slack":  0o755,
+		second + "/orrery":                  0o755,
 	} {
 		if err := os.WriteFile(path, nil, mode); err != nil {
 			t.Fatal(err)
@@ -28,8 +33,14 @@ func TestPluginsAreFoundByTheirNames(t *testing.T) {
 		kind       Kind
 		name, want string
 	}{
-		{Executor, "nats", first + "/orrery-executor-nats"}, {Executor, "a", second + "/orrery-executor-a"}, {Processor, "slack", second + "/orrery-processor-slack"},
-		{Executor, "slack", ""}, {Executor, "notes", ""}, {Executor, "folder", ""}, {Executor, "old.bak", ""}, {Executor, "none", ""},
+		{Executor, "nats", first + "/orrery-executor-nats"},
+		{Executor, "a", second + "/orrery-executor-a"},
+		{Processor, "slack", second + "/orrery-processor-slack"},
+		{Executor, "slack", ""},
+		{Executor, "notes", ""},
+		{Executor, "folder", ""},
+		{Executor, "old.bak", ""},
+		{Executor, "none", ""},
 	} {
 		if got := Find(dirs, c.kind, c.name); got != c.want {
 			t.Errorf("%s %s is %q, want %q", c.kind, c.name, got, c.want)

@@ -47,22 +47,68 @@ func TestCalls(t *testing.T) {
 		"it is of a former Dkron":   {plugin.Executor, "executor former", self, "work", nil, "one\n", "two\n", ""},
 		"it is in another language": {plugin.Executor, "executor foreign", self, "", nil, "of morning\n", "", ""},
 		"it is traced":              {plugin.Executor, "executor", self, "trace", nil, " [00-1-2-01]\n", "", ""},
-		"it fails":                  {plugin.Executor, "executor", self, "fail", nil, "tried", "\n", "the queue is full"},
-		"it crashes":                {plugin.Executor, "executor", self, "crash", nil, "begun\n", "a bug of the plugin", name + " exited without answering: exit status 2"},
-		"it processes":              {plugin.Processor, "processor", self, "shout", ended, "DONE\nmorning true 3\n", "", ""},
-		"it crashes on an output":   {plugin.Processor, "processor", self, "crash", ended, "", "a bug of the processor", name + " exited without answering: exit status 2"},
-		"it refuses an output":      {plugin.Processor, "processor", self, "refuse", ended, "", "", "there is no such channel"},
-		"there is no output":        {plugin.Processor, "processor", self, "shout", nil, "", "", "read the plugin request: a processor needs an execution"},
-		"it is of another kind":     {plugin.Executor, "processor", self, "work", nil, "", "", name + ": unknown plugin type: executor"},
-		"not a plugin":              {plugin.Executor, "", "/usr/bin/yes", "", nil, "", "", "yes failed the plugin handshake (signal: "},
-		"it is not there":           {plugin.Processor, "", "/none", "", ended, "", "", "start none: fork/exec /none: no such file or directory"},
-		"there is no such kind":     {"tailor", "", self, "", nil, "", "", `plugin of kind "tailor": expected executor or processor`},
+		"it fails": {
+			plugin.Executor, "executor", self, "fail", nil, "tried", "\n", "the queue is full",
+		},
+		"it crashes": {
+			plugin.Executor,
+			"executor",
+			self,
+			"crash",
+			nil,
+			"begun\n",
+			"a bug of the plugin",
+			name + " exited without answering: exit status 2",
+		},
+		"it processes": {
+			plugin.Processor, "processor", self, "shout", ended, "DONE\nmorning true 3\n", "", "",
+		},
+		"it crashes on an output": {
+			plugin.Processor,
+			"processor",
+			self,
+			"crash",
+			ended,
+			"",
+			"a bug of the processor",
+			name + " exited without answering: exit status 2",
+		},
+		"it refuses an output": {
+			plugin.Processor, "processor", self, "refuse", ended, "", "", "there is no such channel",
+		},
+		"there is no output": {
+			plugin.Processor,
+			"processor",
+			self,
+			"shout",
+			nil,
+			"",
+			"",
+			"read the plugin request: a processor needs an execution",
+		},
+		"it is of another kind": {
+			plugin.Executor, "processor", self, "work", nil, "", "", name + ": unknown plugin type: executor",
+		},
+		"not a plugin": {
+			plugin.Executor, "", "/usr/bin/yes", "", nil, "", "", "yes failed the plugin handshake (signal: ",
+		},
+		"it is not there": {
+			plugin.Processor, "", "/none", "", ended, "", "", "start none: fork/exec /none: no such file or directory",
+		},
+		"there is no such kind": {
+			"tailor", "", self, "", nil, "", "", `plugin of kind "tailor": expected executor or processor`,
+		},
 	} {
 		t.Run(title, func(t *testing.T) {
 			t.Setenv("TEST_PLUGIN", c.is)
 			t.Setenv("TMPDIR", t.TempDir())
 			loud := ownStderr(t)
-			call := plugin.Call{Job: "morning", Config: map[string]string{"do": c.do}, Trace: "00-1-2-01", Execution: c.execution}
+			call := plugin.Call{
+				Job:       "morning",
+				Config:    map[string]string{"do": c.do},
+				Trace:     "00-1-2-01",
+				Execution: c.execution,
+			}
 			for _, call.Sockets = range []string{"", filepath.Join(t.TempDir(), "s")} {
 				if call.Sockets != "" {
 					t.Setenv("TMPDIR", "/none") // which is not needed then
@@ -78,8 +124,10 @@ func TestCalls(t *testing.T) {
 				if err != nil {
 					said = err.Error()
 				}
-				if stdout.String() != c.stdout || !strings.Contains(stderr.String(), c.stderr) || !strings.HasPrefix(said, c.err) || c.err == "" && said != "" {
-					t.Errorf("%q, %q, error %q; want %q, %q, error %q", &stdout, &stderr, said, c.stdout, c.stderr, c.err)
+				if stdout.String() != c.stdout || !strings.Contains(stderr.String(), c.stderr) ||
+					!strings.HasPrefix(said, c.err) || (c.err == "" && said != "") {
+					t.Errorf("%q, %q, error %q; want %q, %q, error %q",
+						&stdout, &stderr, said, c.stdout, c.stderr, c.err)
 				}
 				if os.Stderr != wasStderr || os.Getenv("TMPDIR") != wasTemporary {
 					t.Error("this process has another standard error or folder for temporary files")
@@ -90,7 +138,8 @@ func TestCalls(t *testing.T) {
 				if _, err := os.Stat(call.Sockets); call.Sockets != "" && err == nil {
 					t.Error("its sockets stay")
 				}
-				if children, _ := filepath.Glob("/proc/self/task/*/children"); strings.TrimSpace(readAll(t, children)) != "" {
+				children, _ := filepath.Glob("/proc/self/task/*/children")
+				if strings.TrimSpace(readAll(t, children)) != "" {
 					t.Errorf("it still runs: %s", readAll(t, children))
 				}
 			}
@@ -99,8 +148,12 @@ func TestCalls(t *testing.T) {
 			}
 		})
 	}
-	for call, want := range map[string]string{"{": "read the plugin request: ", `{"sockets":"/none/s"}`: "mkdir /none/s: "} {
-		if err := plugin.Run(plugin.Executor, self, strings.NewReader(call), nil, nil); err == nil || !strings.HasPrefix(err.Error(), want) {
+	for call, want := range map[string]string{
+		"{":                     "read the plugin request: ",
+		`{"sockets":"/none/s"}`: "mkdir /none/s: ",
+	} {
+		err := plugin.Run(plugin.Executor, self, strings.NewReader(call), nil, nil)
+		if err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("error %v for %s, want %s", err, call, want)
 		}
 	}
@@ -151,11 +204,14 @@ func TestPluginPrints(t *testing.T) {
 	t.Setenv("TEST_PLUGIN", "executor")
 	t.Setenv("TMPDIR", dir)
 	stdout, stderr := noting{file: filepath.Join(dir, "out")}, noting{file: filepath.Join(dir, "err")}
-	call, err := json.Marshal(plugin.Call{Config: map[string]string{"do": "print", "files": stdout.file + " " + stderr.file}})
+	call, err := json.Marshal(plugin.Call{
+		Config: map[string]string{"do": "print", "files": stdout.file + " " + stderr.file},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := plugin.Run(plugin.Executor, self, bytes.NewReader(call), &stdout, &stderr); err != nil || stdout.String() != "printed\n" || stderr.String() != "warned "+dir+"\n" {
+	if err := plugin.Run(plugin.Executor, self, bytes.NewReader(call), &stdout, &stderr); err != nil ||
+		stdout.String() != "printed\n" || stderr.String() != "warned "+dir+"\n" {
 		t.Errorf("%q and %q, %v", stdout.String(), stderr.String(), err)
 	}
 }
@@ -180,7 +236,10 @@ func TestForeignPluginIsSignalled(t *testing.T) {
 	var took []time.Duration
 	for range 5 { // a busy machine may be slow once
 		began := time.Now()
-		if err := plugin.Run(plugin.Executor, self, strings.NewReader(`{"job":"a"}`), &strings.Builder{}, &strings.Builder{}); err != nil {
+		err := plugin.Run(
+			plugin.Executor, self, strings.NewReader(`{"job":"a"}`), &strings.Builder{}, &strings.Builder{},
+		)
+		if err != nil {
 			t.Error(err)
 		}
 		took = append(took, time.Since(began))

@@ -67,7 +67,8 @@ func Parse(all map[string]*orrerypb.Processor, s *supervisorpb.Settings) (read [
 			p.Dir = o.Text("log_dir")
 		}
 		var err error
-		if p.Receiver, err = newReceiver(name, all[name].GetConfig(), s.GetRunAs()); err == nil {
+		p.Receiver, err = newReceiver(name, all[name].GetConfig(), s.GetRunAs())
+		if err == nil {
 			err = o.Err()
 		}
 		if err != nil {
@@ -99,7 +100,8 @@ func Log(log *slog.Logger, from *spool.Spool, run *orrerypb.RunAttempt, r orrery
 		}
 		for line := range bytes.Lines(tail.Bytes()) {
 			log.Log(context.Background(), level, strings.TrimRight(string(line), "\r\n"),
-				"job", run.GetJob(), "execution", uint64(id.Execution), "attempt", id.String(), "stream", stream.String())
+				"job", run.GetJob(), "execution", uint64(id.Execution),
+				"attempt", id.String(), "stream", stream.String())
 		}
 	}
 }
@@ -264,7 +266,9 @@ func (f *Forwarder) deliver(d delivery) {
 			return
 		}
 		if pause == time.Second {
-			f.log.Warn("cannot deliver output; retrying", "receiver", d.to.String(), "job", d.run.GetJob(), "error", err)
+			f.log.Warn(
+				"cannot deliver output; retrying", "receiver", d.to.String(), "job", d.run.GetJob(), "error", err,
+			)
 		}
 		select {
 		case <-time.After(pause):
@@ -277,7 +281,10 @@ func (f *Forwarder) deliver(d delivery) {
 
 func (f *Forwarder) logLost(d delivery, err error) {
 	id, _ := wire.ToAttempt(d.run.GetAttempt())
-	f.log.Error("output was not delivered", "receiver", d.to.String(), "job", d.run.GetJob(), "attempt", id.String(), "error", err)
+	f.log.Error(
+		"output was not delivered", "receiver", d.to.String(), "job",
+		d.run.GetJob(), "attempt", id.String(), "error", err,
+	)
 }
 
 func (f *Forwarder) try(d delivery) error {
@@ -371,7 +378,7 @@ func closeAndConfirm(conn net.Conn, last io.Writer) error {
 	}
 	_, err := io.Copy(last, conn)
 	_, secure := conn.(*tls.Conn)
-	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ECONNRESET) && !secure {
+	if errors.Is(err, os.ErrDeadlineExceeded) || (errors.Is(err, syscall.ECONNRESET) && !secure) {
 		return nil
 	}
 	return err

@@ -31,7 +31,11 @@ func TestSlowReceiver(t *testing.T) {
 	var log bytes.Buffer
 	f := NewForwarder(slog.New(slog.NewTextHandler(&log, nil)), spool.Open(t.TempDir(), nil), "")
 	for range maxUndelivered + 2 {
-		f.queue("nobody", delivery{run: &orrerypb.RunAttempt{Job: "a"}, result: orrery.Result{Succeeded: true}, to: mute{}})
+		f.queue("nobody", delivery{
+			run:    &orrerypb.RunAttempt{Job: "a"},
+			result: orrery.Result{Succeeded: true},
+			to:     mute{},
+		})
 	}
 	if n := strings.Count(log.String(), "the queue is full: 1000 attempts"); n != 2 {
 		t.Errorf("%d were refused: %s", n, log.String())
@@ -49,8 +53,14 @@ func TestSlowReceiver(t *testing.T) {
 // The default framing follows the port and scheme; a job can override it.
 func TestSyslogFraming(t *testing.T) {
 	for _, c := range []struct{ address, framing, want string }{
-		{"tcp://logs", "", "hello\n"}, {"tcp://logs:514", "", "hello\n"}, {"tcp://logs:601", "", "5 hello"}, {"tls://logs", "", "5 hello"}, {"tls://logs:514", "", "5 hello"},
-		{"tcp://logs", "octets", "5 hello"}, {"tls://logs", "lines", "hello\n"}, {"tcp://logs:5140", "lines", "hello\n"},
+		{"tcp://logs", "", "hello\n"},
+		{"tcp://logs:514", "", "hello\n"},
+		{"tcp://logs:601", "", "5 hello"},
+		{"tls://logs", "", "5 hello"},
+		{"tls://logs:514", "", "5 hello"},
+		{"tcp://logs", "octets", "5 hello"},
+		{"tls://logs", "lines", "hello\n"},
+		{"tcp://logs:5140", "lines", "hello\n"},
 	} {
 		config := map[string]string{"address": c.address}
 		if c.framing != "" {

@@ -43,7 +43,13 @@ type syslogReceiver struct {
 
 func newSyslog(o *orrery.OptionValues, files task.TLS) Receiver {
 	facility := slices.Index(orrery.SyslogFacilities, o.Word("facility"))
-	return &syslogReceiver{address: addressOf(o), files: files, facility: max(0, facility), tag: o.Text("tag"), framing: o.Word("framing")}
+	return &syslogReceiver{
+		address:  addressOf(o),
+		files:    files,
+		facility: max(0, facility),
+		tag:      o.Text("tag"),
+		framing:  o.Word("framing"),
+	}
 }
 
 // framed frames a message for a stream.
@@ -106,12 +112,19 @@ func (r *syslogReceiver) send(conn net.Conn, o attemptOutput) error {
 }
 
 func (r *syslogReceiver) message(o attemptOutput, at time.Time, text []byte) []byte {
-	h := syslog.Header{Facility: r.facility, Severity: syslog.Info, At: at, App: cmp.Or(r.tag, o.job), Process: o.attempt.String()}
+	h := syslog.Header{
+		Facility: r.facility,
+		Severity: syslog.Info,
+		At:       at,
+		App:      cmp.Or(r.tag, o.job),
+		Process:  o.attempt.String(),
+	}
 	if !o.result.Succeeded {
 		h.Severity = syslog.Error
 	}
 	if r.address == nil {
-		return fmt.Appendf(nil, "<%d>%s %s[%s]: %s", h.Priority(), at.Local().Format(time.Stamp), syslog.Field(h.App, 48), h.Process, text)
+		return fmt.Appendf(nil, "<%d>%s %s[%s]: %s",
+			h.Priority(), at.Local().Format(time.Stamp), syslog.Field(h.App, 48), h.Process, text)
 	}
 	return h.Message(text)
 }
@@ -145,9 +158,21 @@ type fluentReceiver struct {
 }
 
 func newFluent(o *orrery.OptionValues, files task.TLS) Receiver {
-	r := &fluentReceiver{address: addressOf(o), files: files, tag: cmp.Or(o.Text("tag"), os.Getenv("FLUENTBIT_TAG")), ack: o.Switch("requestAck"), keyFile: o.Text("sharedKeyFile")}
+	r := &fluentReceiver{
+		address: addressOf(o),
+		files:   files,
+		tag:     cmp.Or(o.Text("tag"), os.Getenv("FLUENTBIT_TAG")),
+		ack:     o.Switch("requestAck"),
+		keyFile: o.Text("sharedKeyFile"),
+	}
 	if r.address == nil {
-		r.address = &url.URL{Scheme: "tcp", Host: net.JoinHostPort(cmp.Or(os.Getenv("FLUENTBIT_HOST"), "127.0.0.1"), cmp.Or(os.Getenv("FLUENTBIT_PORT"), fluentPort))}
+		r.address = &url.URL{
+			Scheme: "tcp",
+			Host: net.JoinHostPort(
+				cmp.Or(os.Getenv("FLUENTBIT_HOST"), "127.0.0.1"),
+				cmp.Or(os.Getenv("FLUENTBIT_PORT"), fluentPort),
+			),
+		}
 	}
 	return r
 }
@@ -176,10 +201,15 @@ func (r *fluentReceiver) send(conn net.Conn, o attemptOutput) error {
 			return err
 		}
 	}
-	m := fluent.MessageExt{Tag: cmp.Or(r.tag, "orrery."+o.job), Time: fluent.EventTime(o.result.Finished), Option: map[string]string{}, Record: map[string]any{
-		"host": host, "job_name": o.job, "message": strings.ToValidUTF8(text.String(), "\uFFFD"),
-		"execution": uint64(o.attempt.Execution), "attempt": o.attempt.String(), "success": o.result.Succeeded,
-	}}
+	m := fluent.MessageExt{
+		Tag:    cmp.Or(r.tag, "orrery."+o.job),
+		Time:   fluent.EventTime(o.result.Finished),
+		Option: map[string]string{},
+		Record: map[string]any{
+			"host": host, "job_name": o.job, "message": strings.ToValidUTF8(text.String(), "\uFFFD"),
+			"execution": uint64(o.attempt.Execution), "attempt": o.attempt.String(), "success": o.result.Succeeded,
+		},
+	}
 	if r.ack {
 		m.Option["chunk"] = rand.Text()
 	}
@@ -192,7 +222,8 @@ func (r *fluentReceiver) send(conn net.Conn, o attemptOutput) error {
 	}
 	if !r.ack {
 		var last bytes.Buffer
-		if err := closeAndConfirm(conn, &last); last.Len() == 0 {
+		err := closeAndConfirm(conn, &last)
+		if last.Len() == 0 {
 			return err
 		}
 		return errKeyRequired

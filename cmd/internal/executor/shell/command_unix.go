@@ -52,7 +52,8 @@ func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command
 		env: o.Variables("env"), cwd: o.Text("cwd"), su: o.Text("su"), payload: o.Bytes("payload"),
 		timeout: o.Duration("timeout"), memLimit: o.Size("mem_limit"), keep: o.Switch("keep_children"),
 	}
-	if c.Command, err = task.ReadCommand(run, o); err != nil {
+	c.Command, err = task.ReadCommand(run, o)
+	if err != nil {
 		return c, err
 	}
 	return c, o.Err()
@@ -85,7 +86,11 @@ func newProgram(c command, u platform.User, run *orrerypb.RunAttempt, s *supervi
 	if err != nil {
 		return nil, err
 	}
-	return &program{path, c.Args, syscall.ProcAttr{Env: env.Lines, Dir: dir, Sys: &syscall.SysProcAttr{Setpgid: true, Credential: u.Credential}}}, nil
+	return &program{
+		path,
+		c.Args,
+		syscall.ProcAttr{Env: env.Lines, Dir: dir, Sys: &syscall.SysProcAttr{Setpgid: true, Credential: u.Credential}},
+	}, nil
 }
 
 // defaultPath is the default search path for programs.
@@ -100,7 +105,12 @@ func baseEnvironment(u platform.User, more []string) *task.Variables {
 			env.Set(name, value)
 		}
 	}
-	for _, v := range []orrery.Pair{{Name: "HOME", Value: u.Home}, {Name: "LOGNAME", Value: u.Name}, {Name: "USER", Value: u.Name}, {Name: "SHELL", Value: orrery.DefaultShell}} {
+	for _, v := range []orrery.Pair{
+		{Name: "HOME", Value: u.Home},
+		{Name: "LOGNAME", Value: u.Name},
+		{Name: "USER", Value: u.Name},
+		{Name: "SHELL", Value: orrery.DefaultShell},
+	} {
 		if u.Credential != nil || env.Get(v.Name) == "" {
 			env.Set(v.Name, v.Value)
 		}
@@ -197,7 +207,8 @@ func startError(cmd *program, u platform.User, c command, err error) error {
 	}
 	if c.Shell && errors.Is(err, fs.ErrNotExist) {
 		if c.Operator != "" {
-			return orrery.Invalidf("command: needs a shell for %s, and %s does not exist on this member", c.Operator, cmd.Path)
+			return orrery.Invalidf("command: needs a shell for %s, and %s does not exist on this member",
+				c.Operator, cmd.Path)
 		}
 		return orrery.Invalidf("shell %q does not exist on this member", cmd.Path)
 	}
@@ -225,7 +236,8 @@ func startHint(cmd *program, u platform.User, err error) string {
 	case errors.Is(err, syscall.ENOEXEC):
 		return ": it was built for another architecture"
 	case errors.Is(err, syscall.ENOENT) && isScript && bytes.HasSuffix(first, []byte("\r")):
-		return fmt.Sprintf(": it has Windows line endings, so it asks for the interpreter %q", bytes.TrimLeft(interpreter, " \t"))
+		return fmt.Sprintf(": it has Windows line endings, so it asks for the interpreter %q",
+			bytes.TrimLeft(interpreter, " \t"))
 	case errors.Is(err, syscall.ENOENT) && isScript:
 		return fmt.Sprintf(": its interpreter %s does not exist on this member", bytes.TrimSpace(interpreter))
 	case errors.Is(err, syscall.ENOENT):

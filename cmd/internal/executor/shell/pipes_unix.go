@@ -28,7 +28,8 @@ type pipes struct {
 func (p *pipes) open(stdin bool, null uintptr) (files []uintptr, err error) {
 	const read, write = 0, 1 // ends of a pipe
 	files = []uintptr{null, 0, 0}
-	if files[1], err = p.add(read); err == nil {
+	files[1], err = p.add(read)
+	if err == nil {
 		files[2], err = p.add(read)
 	}
 	if err == nil && stdin {
@@ -44,7 +45,8 @@ func (p *pipes) add(ours int) (theirs uintptr, err error) {
 		return 0, fmt.Errorf("open pipe: %w", err)
 	}
 	_, _ = unix.FcntlInt(uintptr(ends[ours]), unix.F_SETFL, unix.O_NONBLOCK) // cannot fail for a new pipe
-	p.parent, p.child = append(p.parent, os.NewFile(uintptr(ends[ours]), "pipe")), append(p.child, ends[1-ours])
+	p.parent = append(p.parent, os.NewFile(uintptr(ends[ours]), "pipe"))
+	p.child = append(p.child, ends[1-ours])
 	return uintptr(ends[1-ours]), nil
 }
 
@@ -127,7 +129,7 @@ func (p *pipes) drain(drained <-chan struct{}, r *reaper, alive bool) {
 			return
 		case <-time.After(pollInterval):
 		}
-		if time.Now().After(deadline) || alive && p.empty() {
+		if time.Now().After(deadline) || (alive && p.empty()) {
 			break
 		}
 	}
@@ -164,7 +166,15 @@ func (r *reaper) discard(f *os.File) {
 	}
 	input := f.Fd()
 	_ = unix.SetNonblock(int(input), false)
-	cat := &program{path, []string{"cat"}, syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{input, r.null, r.null}, Sys: &syscall.SysProcAttr{Setsid: true}}}
+	cat := &program{
+		path,
+		[]string{"cat"},
+		syscall.ProcAttr{
+			Env:   os.Environ(),
+			Files: []uintptr{input, r.null, r.null},
+			Sys:   &syscall.SysProcAttr{Setsid: true},
+		},
+	}
 	if g, err := r.start(cat); err == nil {
 		r.forget(g)
 	}

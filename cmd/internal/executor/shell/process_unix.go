@@ -67,7 +67,13 @@ func startReaper(ctx context.Context, system platform.System) (*reaper, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", os.DevNull, err)
 	}
-	r := &reaper{system: system, null: uintptr(null), groups: map[int]*group{}, starts: make(chan *startRequest), others: make(chan *startRequest)}
+	r := &reaper{
+		system: system,
+		null:   uintptr(null),
+		groups: map[int]*group{},
+		starts: make(chan *startRequest),
+		others: make(chan *startRequest),
+	}
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, unix.SIGCHLD)
 	go func() {

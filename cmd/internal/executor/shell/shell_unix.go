@@ -151,7 +151,9 @@ func (j *job) Kill() {
 	}
 }
 
-func (sh *Executor) run(fence orrery.Fence, cmd *program, u platform.User, c command, out *task.Output, ended func(task.Exit)) (_ task.Task, err error) {
+func (sh *Executor) run(
+	fence orrery.Fence, cmd *program, u platform.User, c command, out *task.Output, ended func(task.Exit),
+) (_ task.Task, err error) {
 	var pipes pipes
 	defer pipes.closeChild()
 	defer func() {
@@ -159,7 +161,8 @@ func (sh *Executor) run(fence orrery.Fence, cmd *program, u platform.User, c com
 			pipes.closeParent()
 		}
 	}()
-	if cmd.Files, err = pipes.open(c.payload != nil, sh.reaper.null); err != nil {
+	cmd.Files, err = pipes.open(c.payload != nil, sh.reaper.null)
+	if err != nil {
 		return nil, err
 	}
 	if u.Credential != nil {
@@ -225,7 +228,8 @@ func (sh *Executor) start(j *job, cmd *program) (err error) {
 			return nil
 		}
 	}
-	if j.group, err = sh.reaper.start(cmd); err != nil || j.cgroup == nil {
+	j.group, err = sh.reaper.start(cmd)
+	if err != nil || j.cgroup == nil {
 		return err
 	}
 	if err := j.cgroup.add(j.group.pgid); err != nil {
@@ -285,7 +289,8 @@ type leftovers struct {
 // cleanUp ends the remaining processes, or lists those that may stay. They get the same grace as
 // the first process.
 func (j *job) cleanUp() (r leftovers) {
-	for deadline := time.Now().Add(leftoverGrace); j.reaper.hasOthers(j.group) && !j.killed.Load(); time.Sleep(pollInterval) {
+	for deadline := time.Now().Add(leftoverGrace); j.reaper.hasOthers(j.group) &&
+		!j.killed.Load(); time.Sleep(pollInterval) {
 		if !j.group.signalled.Load() && time.Now().After(deadline) {
 			break
 		}
@@ -312,7 +317,7 @@ func (j *job) others() (all []platform.Process) {
 	pids, left := j.cgroup.processes(), j.reaper.hasOthers(j.group)
 	if len(pids) > 0 || left {
 		j.reaper.each(func(m platform.Process) {
-			if left && m.PGID == j.group.pgid || slices.Contains(pids, m.PID) {
+			if (left && m.PGID == j.group.pgid) || slices.Contains(pids, m.PID) {
 				all = append(all, m)
 			}
 		})
@@ -326,9 +331,12 @@ func (j *job) others() (all []platform.Process) {
 // strays finds processes that have left the job's process group when there is no cgroup, by the
 // attempt's fence in their environment. Those in known are skipped.
 func (j *job) strays(known []platform.Process) []platform.Process {
-	return slices.DeleteFunc(j.reaper.system.Adopted(fmt.Sprintf("%s=%d", task.FenceVariable, j.fence)), func(m platform.Process) bool {
-		return slices.ContainsFunc(known, func(k platform.Process) bool { return k.PID == m.PID })
-	})
+	return slices.DeleteFunc(
+		j.reaper.system.Adopted(fmt.Sprintf("%s=%d", task.FenceVariable, j.fence)),
+		func(m platform.Process) bool {
+			return slices.ContainsFunc(known, func(k platform.Process) bool { return k.PID == m.PID })
+		},
+	)
 }
 
 // report lists the remaining processes in the output.
@@ -396,7 +404,9 @@ func watchMemory(j *job, limit int64, done <-chan struct{}) {
 
 // PlanPlugin returns a command with which this program calls a plugin. The request is passed on
 // standard input, where no one else can read the secrets.
-func (sh *Executor) PlanPlugin(kind plugin.Kind, path string, call plugin.Call, run *orrerypb.RunAttempt, settings *supervisorpb.Settings) (task.Plan, error) {
+func (sh *Executor) PlanPlugin(
+	kind plugin.Kind, path string, call plugin.Call, run *orrerypb.RunAttempt, settings *supervisorpb.Settings,
+) (task.Plan, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return task.Plan{}, fmt.Errorf("find the program that calls plugins: %w", err)
@@ -406,7 +416,11 @@ func (sh *Executor) PlanPlugin(kind plugin.Kind, path string, call plugin.Call, 
 	if err != nil {
 		return task.Plan{}, err
 	}
-	p, err := sh.planCommand(command{Command: task.Command{Args: []string{self, "plugin", string(kind), path}}, payload: request, detached: kind == plugin.Processor}, run, settings)
+	p, err := sh.planCommand(command{
+		Command:  task.Command{Args: []string{self, "plugin", string(kind), path}},
+		payload:  request,
+		detached: kind == plugin.Processor,
+	}, run, settings)
 	if err != nil {
 		return task.Plan{}, err
 	}
@@ -450,7 +464,10 @@ func removeAsOwner(folder string) {
 	if err != nil {
 		return
 	}
-	if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 0 { // attempts that this process may not end never run as root
-		_ = platform.User{Credential: &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid}}.Do(func() error { return os.RemoveAll(folder) })
+	if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 0 {
+		// Attempts that this process may not end never run as root.
+		_ = platform.User{Credential: &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid}}.Do(func() error {
+			return os.RemoveAll(folder)
+		})
 	}
 }

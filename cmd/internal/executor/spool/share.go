@@ -25,7 +25,9 @@ func (d *Dir) keep(scope string, c closed) {
 		d.old[scope] = new(holding)
 	}
 	h := d.old[scope]
-	h.cost, h.files, d.total = h.cost+c.cost, append(h.files, c), d.total+c.cost
+	h.files = append(h.files, c)
+	d.total = d.total + c.cost
+	h.cost = h.cost + c.cost
 }
 
 // forget stops counting a file.
@@ -33,7 +35,8 @@ func (d *Dir) forget(scope string, i int) {
 	h := d.old[scope]
 	h.cost, d.total = h.cost-h.files[i].cost, d.total-h.files[i].cost
 	copy(h.files[1:], h.files[:i]) // cheap for the oldest
-	if h.files = h.files[1:]; len(h.files) == 0 {
+	h.files = h.files[1:]
+	if len(h.files) == 0 {
 		delete(d.old, scope)
 	}
 }

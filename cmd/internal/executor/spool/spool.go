@@ -137,7 +137,9 @@ func (s *Spool) open(a orrery.AttemptID) (*os.File, error) {
 }
 
 // read reads the attempt's own output; why is a record with the reason of a failure.
-func (s *Spool) read(a orrery.AttemptID, stream Stream, offset int64, each func(Record) error) (end End, why Record, err error) {
+func (s *Spool) read(
+	a orrery.AttemptID, stream Stream, offset int64, each func(Record) error,
+) (end End, why Record, err error) {
 	end.Next = offset
 	f, err := s.open(a)
 	if err != nil {
@@ -145,7 +147,10 @@ func (s *Spool) read(a orrery.AttemptID, stream Stream, offset int64, each func(
 	}
 	defer f.Close()
 	if _, err := f.Seek(offset, io.SeekStart); err != nil {
-		return end, why, orrery.Invalidf("output of attempt %v: offset %d: expected 0 or an offset from an earlier response", a, offset)
+		return end, why, orrery.Invalidf(
+			"output of attempt %v: offset %d: expected 0 or an offset from an earlier response",
+			a, offset,
+		)
 	}
 	r := bufio.NewReaderSize(f, maxRecord)
 	for {
@@ -161,7 +166,8 @@ func (s *Spool) read(a orrery.AttemptID, stream Stream, offset int64, each func(
 		rec.Next = end.Next
 		if rec.Stream == ended {
 			if len(rec.Data) > 0 {
-				end.Truncated, rec.Data = rec.Data[0] != 0, rec.Data[1:]
+				end.Truncated = rec.Data[0] != 0
+				rec.Data = rec.Data[1:]
 			}
 			end.Ended = true
 			return end, rec, nil
@@ -192,7 +198,8 @@ func nextHeader(r io.Reader) (stream Stream, at time.Time, n int, err error) {
 	}
 	stream, length := Stream(h[0]), binary.BigEndian.Uint32(h[9:])
 	if stream > Stderr || length > maxRecord {
-		return 0, at, 0, fmt.Errorf("damaged: stream %d, length %d; expected up to %d and %d", stream, length, Stderr, maxRecord)
+		return 0, at, 0, fmt.Errorf("damaged: stream %d, length %d; expected up to %d and %d",
+			stream, length, Stderr, maxRecord)
 	}
 	return stream, time.Unix(0, int64(binary.BigEndian.Uint64(h[1:]))), int(length), nil
 }
@@ -203,7 +210,9 @@ const pollEvery = 100 * time.Millisecond
 // Follow is like Read, but waits for more output, even for the first, until the attempt has
 // ended. If ctx ends first, it returns ctx's error. If the attempt ends without output, the
 // error is orrery.NotFound.
-func (s *Spool) Follow(ctx context.Context, a orrery.AttemptID, stream Stream, offset int64, each func(Record) error) (End, error) {
+func (s *Spool) Follow(
+	ctx context.Context, a orrery.AttemptID, stream Stream, offset int64, each func(Record) error,
+) (End, error) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {

@@ -79,7 +79,11 @@ func TestStreamsAreSeparate(t *testing.T) {
 	}
 	w.Write(spool.Stdout, []byte("late"))
 	s := d.Reader()
-	for stream, want := range map[spool.Stream]string{spool.Any: "out1 err out2", spool.Stdout: "out1 out2", spool.Stderr: "err "} {
+	for stream, want := range map[spool.Stream]string{
+		spool.Any:    "out1 err out2",
+		spool.Stdout: "out1 out2",
+		spool.Stderr: "err ",
+	} {
 		if got := text(t, s, attempt(1), stream); got != want {
 			t.Errorf("%v: %q, want %q", stream, got, want)
 		}
@@ -107,11 +111,16 @@ func TestStreamsAreSeparate(t *testing.T) {
 		return errors.New("enough")
 	})
 	var rest []byte
-	end, err := s.Read(attempt(1), spool.Stdout, next, func(r spool.Record) error { rest = append(rest, r.Data...); return nil })
+	end, err := s.Read(attempt(1), spool.Stdout, next, func(r spool.Record) error {
+		rest = append(rest, r.Data...)
+		return nil
+	})
 	if string(rest) != "out2" || !end.Ended || end.Truncated || end != whole || err != nil {
 		t.Errorf("%q, %+v, %v, want the end %+v", rest, end, err, whole)
 	}
-	if end, err := s.Read(attempt(1), spool.Any, next, func(spool.Record) error { return errors.New("enough") }); end.Next <= next || err == nil {
+	if end, err := s.Read(attempt(1), spool.Any, next, func(spool.Record) error {
+		return errors.New("enough")
+	}); end.Next <= next || err == nil {
 		t.Errorf("from %d it was read to %d, %v", next, end.Next, err)
 	}
 }
@@ -273,18 +282,24 @@ func TestFollow(t *testing.T) {
 
 func TestDamage(t *testing.T) {
 	d, path := create(t, spool.Limits{})
-	for _, content := range []string{"this was never written by a spool", "\x00.at.at.a\xff\xff\xff\xff a long record", "\x07.at.at.a\x00\x00\x00\x01?"} {
+	for _, content := range []string{
+		"this was never written by a spool",
+		"\x00.at.at.a\xff\xff\xff\xff a long record",
+		"\x07.at.at.a\x00\x00\x00\x01?",
+	} {
 		if err := os.WriteFile(filepath.Join(path, attempt(1).String()), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := d.Reader().Tail(attempt(1), spool.Any, 1); err == nil || !strings.Contains(err.Error(), "output of attempt 1.0.1 at 0: damaged") {
+		_, err := d.Reader().Tail(attempt(1), spool.Any, 1)
+		if err == nil || !strings.Contains(err.Error(), "output of attempt 1.0.1 at 0: damaged") {
 			t.Errorf("%q: %v", content, err)
 		}
 	}
 	if _, err := d.Reader().Read(attempt(1), spool.Any, -1, nil); orrery.CodeOf(err) != orrery.Invalid {
 		t.Error(err)
 	}
-	if _, err := spool.Open("/dev/null", nil).Text(attempt(1), spool.Any); err == nil || orrery.CodeOf(err) == orrery.NotFound {
+	_, err := spool.Open("/dev/null", nil).Text(attempt(1), spool.Any)
+	if err == nil || orrery.CodeOf(err) == orrery.NotFound {
 		t.Errorf("error %v for a folder that is none", err)
 	}
 }
@@ -334,7 +349,13 @@ func TestTail(t *testing.T) {
 }
 
 func TestTruncationIsReported(t *testing.T) {
-	for wrote, want := range map[string]bool{"": false, "123": false, "12345": false, "123456": true, "12345678901234567890": true} {
+	for wrote, want := range map[string]bool{
+		"":                     false,
+		"123":                  false,
+		"12345":                false,
+		"123456":               true,
+		"12345678901234567890": true,
+	} {
 		tail := spool.NewTail(10)
 		_, _ = tail.Write([]byte(wrote))
 		if _, truncated := tail.Show("", 5); truncated != want {
@@ -388,7 +409,11 @@ func TestWrittenByAll(t *testing.T) {
 			t.Errorf("%q of %q, want %q", got, c.shown, c.want)
 		}
 	}
-	for shown, want := range map[string]string{"exit": "exit", "exit status 1; output:\na\n": "a\n", "a\nb; output:\nc\n": "a\nb; output:\nc\n"} {
+	for shown, want := range map[string]string{
+		"exit":                        "exit",
+		"exit status 1; output:\na\n": "a\n",
+		"a\nb; output:\nc\n":          "a\nb; output:\nc\n",
+	} {
 		if got := string(spool.Written([]byte(shown))); got != want {
 			t.Errorf("%q of a single one with %q, want %q", got, shown, want)
 		}

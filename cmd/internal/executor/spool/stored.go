@@ -40,7 +40,8 @@ func (s *Spool) Stored(a orrery.AttemptID, offset int64, each func(Record) bool)
 			return orrery.Invalidf("output of attempt %v at %d: %v", a, offset, err)
 		}
 		rec = rec.From(offset)
-		if offset = rec.Next; !each(rec) || rec.Ends() {
+		offset = rec.Next
+		if !each(rec) || rec.Ends() {
 			return nil
 		}
 	}
@@ -57,7 +58,8 @@ func (r Record) Valid() bool { return r.Stream <= Stderr && len(r.Data) <= maxRe
 
 // From returns r with the offsets that it has if it begins at offset.
 func (r Record) From(offset int64) Record {
-	r.Begin, r.Next = offset, offset+int64(header+len(r.Data))
+	r.Begin = offset
+	r.Next = offset + int64(header+len(r.Data))
 	return r
 }
 

@@ -38,7 +38,8 @@ func (s *Spool) Text(a orrery.AttemptID, stream Stream) (*Text, error) {
 		return nil, err
 	}
 	t := &Text{file: f, stream: stream}
-	if t.marks, t.end, t.reason, err = s.indexOf(a).extend(f); err == nil && t.reason != "" && stream != Stdout {
+	t.marks, t.end, t.reason, err = s.indexOf(a).extend(f)
+	if err == nil && t.reason != "" && stream != Stdout {
 		t.why, err = t.explain()
 	}
 	if err != nil {
@@ -56,7 +57,8 @@ func (t *Text) explain() ([]byte, error) {
 		if _, err := io.ReadFull(t, last); err != nil {
 			return nil, err
 		}
-		t.at, t.from = 0, nil
+		t.at = 0
+		t.from = nil
 	}
 	return ownLine(t.reason, last), nil
 }
@@ -104,7 +106,8 @@ func (t *Text) Seek(offset int64, whence int) (int64, error) {
 		return 0, errors.New("seek: negative position")
 	}
 	if offset != t.at {
-		t.at, t.from = offset, nil
+		t.at = offset
+		t.from = nil
 	}
 	return offset, nil
 }
@@ -119,12 +122,15 @@ func (t *Text) Read(p []byte) (int, error) {
 			return 0, io.EOF
 		}
 		n := copy(p, t.why[behind:])
-		t.at, t.of.Stream = t.at+int64(n), Stderr
+		t.at = t.at + int64(n)
+		t.of.Stream = Stderr
 		return n, nil
 	}
 	if t.from == nil {
 		m := t.before(t.at)
-		t.from, t.skip, t.left = bufio.NewReaderSize(io.NewSectionReader(t.file, m.offset, t.end.offset-m.offset), maxRecord), t.at-m.text[t.stream], 0
+		t.from = bufio.NewReaderSize(io.NewSectionReader(t.file, m.offset, t.end.offset-m.offset), maxRecord)
+		t.skip = t.at - m.text[t.stream]
+		t.left = 0
 	}
 	for t.left == 0 {
 		if err := t.nextRecord(); err != nil {
@@ -132,7 +138,8 @@ func (t *Text) Read(p []byte) (int, error) {
 		}
 	}
 	n, err := t.from.Read(p[:min(int64(len(p)), t.left)])
-	t.at, t.left = t.at+int64(n), t.left-int64(n)
+	t.at = t.at + int64(n)
+	t.left = t.left - int64(n)
 	return n, unexpected(err)
 }
 
@@ -217,13 +224,18 @@ func (x *index) extend(f *os.File) (marks []mark, end mark, reason string, err e
 		return nil, end, "", err
 	}
 	if first != x.first { // it was rewritten
-		x.first, x.marks, x.end, x.ended, x.reason = first, nil, mark{}, false, ""
+		x.first = first
+		x.marks = nil
+		x.end = mark{}
+		x.ended = false
+		x.reason = ""
 	}
 	r := bufio.NewReaderSize(io.NewSectionReader(f, x.end.offset, size-x.end.offset), headersAtOnce)
 	for !x.ended && err == nil {
 		err = x.record(f, r, size)
 	}
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) { // otherwise the rest is not written yet
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		// An early end is no error: the rest is not written yet.
 		return nil, x.end, "", err
 	}
 	return x.marks[:len(x.marks):len(x.marks)], x.end, x.reason, nil
@@ -244,7 +256,9 @@ func (x *index) record(f *os.File, r *bufio.Reader, size int64) error {
 		if _, err := io.ReadFull(r, text); err != nil {
 			return err
 		}
-		x.ended, x.reason, x.end.truncated = true, string(text[min(1, n):]), n > 0 && text[0] != 0
+		x.ended = true
+		x.reason = string(text[min(1, n):])
+		x.end.truncated = n > 0 && text[0] != 0
 		return nil
 	}
 	if n <= r.Buffered() {

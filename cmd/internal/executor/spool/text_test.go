@@ -27,7 +27,12 @@ func TestPartAndFollowGiveWholeText(t *testing.T) {
 		stream := rapid.SampledFrom([]spool.Stream{spool.Any, spool.Stdout, spool.Stderr}).Draw(t, "stream")
 		write := func() {
 			for range rapid.IntRange(1, 8).Draw(t, "writes") {
-				size := rapid.OneOf(rapid.IntRange(1, 50), rapid.IntRange(1, 50), rapid.IntRange(1, 50), rapid.IntRange(300_000, 600_000)).Draw(t, "bytes")
+				size := rapid.OneOf(
+					rapid.IntRange(1, 50),
+					rapid.IntRange(1, 50),
+					rapid.IntRange(1, 50),
+					rapid.IntRange(300_000, 600_000),
+				).Draw(t, "bytes")
 				text := bytes.Repeat([]byte{byte(rapid.IntRange('a', 'z').Draw(t, "letter"))}, size)
 				if rapid.Bool().Draw(t, "line") {
 					text[size-1] = '\n'
@@ -72,7 +77,10 @@ func TestPartAndFollowGiveWholeText(t *testing.T) {
 
 // rest returns what Read gives from a position on.
 func rest(t *rapid.T, s *spool.Spool, n int, stream spool.Stream, offset, skip int64) (text []byte) {
-	_, err := s.Read(attempt(n), stream, offset, func(r spool.Record) error { text = append(text, r.Data...); return nil })
+	_, err := s.Read(attempt(n), stream, offset, func(r spool.Record) error {
+		text = append(text, r.Data...)
+		return nil
+	})
 	if err != nil || int64(len(text)) < skip {
 		t.Fatalf("%v: %d bytes behind %d, of which %d are to be known", err, len(text), offset, skip)
 	}

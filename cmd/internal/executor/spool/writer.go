@@ -106,7 +106,8 @@ func (d *Dir) Sweep() {
 			continue
 		}
 		d.forget(scope, busy[scope])
-		if _ = os.Remove(path); scope != "" { // if this fails, the next start finds the file again
+		_ = os.Remove(path)
+		if scope != "" { // if this fails, the next start finds the file again
 			_ = os.Remove(path + scopeSuffix)
 		}
 	}
@@ -172,7 +173,9 @@ func (d *Dir) Resume(a orrery.AttemptID, each func(Record)) *Writer {
 		w.size = r.Next
 		return nil
 	})
-	w.file, w.err = f, f.Truncate(w.size) // without a torn record, or the last one
+	// Without a torn record, or the last one.
+	w.file = f
+	w.err = f.Truncate(w.size)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for scope, h := range d.old {

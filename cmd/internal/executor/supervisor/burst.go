@@ -30,7 +30,11 @@ func (s *Supervisor) expect(o *orrerypb.ExpectCalls) {
 	due, total := time.Now().Add(time.Duration(o.GetInNs())), 0
 	for _, calls := range o.GetCalls() {
 		total += int(calls.GetCount())
-		run := &orrerypb.RunAttempt{Executor: calls.GetExecutor(), ExecutorConfig: calls.GetOptions(), Confinement: calls.GetConfinement()}
+		run := &orrerypb.RunAttempt{
+			Executor:       calls.GetExecutor(),
+			ExecutorConfig: calls.GetOptions(),
+			Confinement:    calls.GetConfinement(),
+		}
 		like := &process{run: run, settings: confined(s.settings, run)}
 		go func() {
 			if plan, err := s.plan(like); err == nil && plan.Connect != nil { // the attempts will report an error

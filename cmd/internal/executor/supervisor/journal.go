@@ -147,7 +147,10 @@ func (j *journal) apply(record *supervisorpb.Note) {
 	case *supervisorpb.Note_Group:
 		j.change(orrery.Fence(body.Group.GetFence()), func(r *fenceRecords) { r.group = record })
 	case *supervisorpb.Note_Ended:
-		j.change(FenceOf(body.Ended), func(r *fenceRecords) { r.ended, r.group = record, nil })
+		j.change(FenceOf(body.Ended), func(r *fenceRecords) {
+			r.ended = record
+			r.group = nil
+		})
 	case *supervisorpb.Note_Detached:
 		j.change(orrery.Fence(body.Detached.GetFence()), func(r *fenceRecords) { r.detached = record })
 	case *supervisorpb.Note_Forget:
@@ -252,7 +255,9 @@ func (j *journal) rewrite() error {
 	if j.file != nil {
 		j.file.Close()
 	}
-	j.file, j.size, j.rewrittenSize = f, int64(len(b)), int64(len(b))
+	j.file = f
+	j.size = int64(len(b))
+	j.rewrittenSize = int64(len(b))
 	return nil
 }
 
@@ -276,7 +281,9 @@ func (j *journal) add(record *supervisorpb.Note) error {
 func (j *journal) recordGroup(fence orrery.Fence, pgid int) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Group{Group: &supervisorpb.Group{Fence: uint64(fence), Pgid: int64(pgid)}}})
+	return j.add(&supervisorpb.Note{
+		Body: &supervisorpb.Note_Group{Group: &supervisorpb.Group{Fence: uint64(fence), Pgid: int64(pgid)}},
+	})
 }
 
 // recordStart records an attempt that is about to start as lost. That result stands if the
@@ -309,7 +316,9 @@ func Lost(run *orrerypb.RunAttempt) *supervisorpb.Held {
 func (j *journal) forget(fence orrery.Fence) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Forget{Forget: &supervisorpb.Forget{Fence: uint64(fence)}}})
+	return j.add(&supervisorpb.Note{
+		Body: &supervisorpb.Note_Forget{Forget: &supervisorpb.Forget{Fence: uint64(fence)}},
+	})
 }
 
 // recordEnd durably records a result. It replaces an earlier one.
@@ -321,7 +330,8 @@ func (j *journal) recordEnd(h *supervisorpb.Held) error {
 	}
 	done := j.syncSoon()
 	if !orrery.IsCall(h.GetRun().GetExecutor()) {
-		if j.processesWaiting++; j.processesWaiting == syncBatch {
+		j.processesWaiting++
+		if j.processesWaiting == syncBatch {
 			j.hurry <- struct{}{}
 		}
 	}
@@ -368,9 +378,11 @@ func (j *journal) sync() {
 		}
 		j.synced = time.Now()
 		waiting := j.waiting
-		j.waiting, j.processesWaiting = nil, 0
+		j.waiting = nil
+		j.processesWaiting = 0
 		var err error
-		if j.size <= rewriteAt || j.size <= 4*j.rewrittenSize || j.rewrite() != nil { // if the disk is full, keep using the old file
+		if j.size <= rewriteAt || j.size <= 4*j.rewrittenSize || j.rewrite() != nil {
+			// If the disk is full, keep using the old file.
 			file := j.file
 			j.mu.Unlock()
 			err = file.Sync()

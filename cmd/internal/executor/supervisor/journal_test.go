@@ -48,9 +48,12 @@ func TestJournal(t *testing.T) {
 			var err error
 			switch rapid.SampledFrom([]string{"group", "end", "forget", "reopen"}).Draw(t, "what") {
 			case "group":
-				err, groups[fence] = j.recordGroup(orrery.Fence(fence), int(fence)), true // after an end: the group of its processors
+				// After an end: the group of its processors.
+				err = j.recordGroup(orrery.Fence(fence), int(fence))
+				groups[fence] = true
 			case "end":
-				err, ends[fence] = j.recordEnd(held(fence, nil)), true
+				err = j.recordEnd(held(fence, nil))
+				ends[fence] = true
 				delete(groups, fence)
 			case "forget":
 				err = j.forget(orrery.Fence(fence))
@@ -67,8 +70,10 @@ func TestJournal(t *testing.T) {
 		}
 		j.close()
 		found, err := openJournal(path, &supervisorpb.Life{})
-		if err != nil || len(found.found) != len(ends) || len(found.groups) != len(groups) || found.previous.GetSession() != 7 {
-			t.Fatalf("%d ends, %d groups, life %v, %v; want %d, %d", len(found.found), len(found.groups), found.previous, err, len(ends), len(groups))
+		if err != nil || len(found.found) != len(ends) ||
+			len(found.groups) != len(groups) || found.previous.GetSession() != 7 {
+			t.Fatalf("%d ends, %d groups, life %v, %v; want %d, %d",
+				len(found.found), len(found.groups), found.previous, err, len(ends), len(groups))
 		}
 		for _, h := range found.found {
 			if !ends[uint64(FenceOf(h))] {
@@ -122,7 +127,8 @@ func TestJournalStaysSmall(t *testing.T) {
 		writers.Go(func() {
 			for i := range uint64(500) {
 				fence := 1 + w*500 + i
-				if err := errors.Join(j.recordEnd(held(fence, make([]byte, 4<<10))), j.forget(orrery.Fence(fence))); err != nil {
+				err := errors.Join(j.recordEnd(held(fence, make([]byte, 4<<10))), j.forget(orrery.Fence(fence)))
+				if err != nil {
 					errs <- err
 					return
 				}
@@ -169,7 +175,10 @@ func TestAgentsOfOneBoot(t *testing.T) {
 
 // A batch of processes does not wait for the next regular sync. Calls do: they hold hardly any slots.
 func TestBatchIsSyncedAtOnce(t *testing.T) {
-	for executor, want := range map[string]time.Duration{orrery.ExecutorShell: 0, orrery.ExecutorHTTP: 3 * syncInterval} {
+	for executor, want := range map[string]time.Duration{
+		orrery.ExecutorShell: 0,
+		orrery.ExecutorHTTP:  3 * syncInterval,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			j := reopen(t, filepath.Join(t.TempDir(), "journal"))
 			defer j.close()

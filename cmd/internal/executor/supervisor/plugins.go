@@ -75,7 +75,9 @@ func (s *Supervisor) recordUnprocessed(p *process, all []processor.Config, trunc
 	}
 	without := spool.NewTail(orrery.MaxChainOutput)
 	without.Write(p.out.Tail.Bytes())
-	without.Write(task.NoteLine(fmt.Sprintf("processor %s: interrupted: the supervisor exited", strings.Join(slow, ", ")), without))
+	without.Write(task.NoteLine(
+		fmt.Sprintf("processor %s: interrupted: the supervisor exited", strings.Join(slow, ", ")), without,
+	))
 	p.setOutput(without, truncated)
 	s.recordEnd(p)
 	p.setOutput(p.out.Tail, truncated)
@@ -142,7 +144,9 @@ func (s *Supervisor) planPlugin(run *orrerypb.RunAttempt, settings *supervisorpb
 	name := run.GetExecutor()
 	path := plugin.Find(settings.GetPluginDirs(), plugin.Executor, name)
 	if path == "" && name == orrery.ExecutorDocker {
-		return task.Plan{}, orrery.Invalidf("executor docker is not enabled on this member: set docker to the socket of Docker or Podman")
+		return task.Plan{}, orrery.Invalidf(
+			"executor docker is not enabled on this member: set docker to the socket of Docker or Podman",
+		)
 	}
 	if path == "" || s.planPluginCall == nil {
 		text := "expected one of " + strings.Join(slices.Sorted(maps.Keys(s.executors)), ", ")
@@ -151,7 +155,11 @@ func (s *Supervisor) planPlugin(run *orrerypb.RunAttempt, settings *supervisorpb
 		}
 		return task.Plan{}, orrery.Invalidf("executor %q: %s", name, text)
 	}
-	return s.planPluginCall(plugin.Executor, path, plugin.Call{Job: run.GetJob(), Config: run.GetExecutorConfig(), Trace: run.GetTraceparent()}, run, settings)
+	return s.planPluginCall(plugin.Executor, path, plugin.Call{
+		Job:    run.GetJob(),
+		Config: run.GetExecutorConfig(),
+		Trace:  run.GetTraceparent(),
+	}, run, settings)
 }
 
 // defaultProcessorTimeout bounds a plugin processor, which delays the report of the attempt's end.

@@ -17,7 +17,8 @@ func (s *Supervisor) setResults(p *process, results map[string]string) {
 		secret = handOver.GetSecret()
 	}
 	shown, hidden := orrery.HideResults(results, secret, p.out.Masks.ApplyWith)
-	if p.result.Results = shown; handOver == nil {
+	p.result.Results = shown
+	if handOver == nil {
 		return
 	}
 	sealed, err := vault.SealResults(key, hidden)
@@ -45,7 +46,12 @@ func (p *process) setOutput(t *spool.Tail, truncated bool) {
 	}
 	output, _ := t.Show(p.failure, orrery.MaxChainOutput)
 	stdout, cut := stream.Show("", orrery.MaxChainOutput)
-	p.result.Handed = &orrery.Handed{Output: unlessSame(output, p.result.Output), Stdout: unlessSame(stdout, output), Cut: cut, Sealed: p.result.Handed.Sealed}
+	p.result.Handed = &orrery.Handed{
+		Output: unlessSame(output, p.result.Output),
+		Stdout: unlessSame(stdout, output),
+		Cut:    cut,
+		Sealed: p.result.Handed.Sealed,
+	}
 }
 
 func unlessSame(text, as []byte) []byte {

@@ -19,8 +19,15 @@ func (s *Supervisor) recordChange(p *process) {
 		return
 	}
 	err := s.journal.recordDetached(&supervisorpb.Detached{
-		Fence: uint64(p.fence), Settings: p.settings, Leased: p.leased, LeaseBootNs: int64(s.leaseEnd), TimeoutNs: int64(p.timeout), GraceNs: int64(p.grace),
-		StartedNs: wire.Nanos(p.result.Started), Reason: string(p.reason), StoppedNs: wire.Nanos(p.stopped),
+		Fence:       uint64(p.fence),
+		Settings:    p.settings,
+		Leased:      p.leased,
+		LeaseBootNs: int64(s.leaseEnd),
+		TimeoutNs:   int64(p.timeout),
+		GraceNs:     int64(p.grace),
+		StartedNs:   wire.Nanos(p.result.Started),
+		Reason:      string(p.reason),
+		StoppedNs:   wire.Nanos(p.stopped),
 	})
 	if err != nil {
 		s.log.Error("cannot record the state of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
@@ -51,15 +58,23 @@ func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
 			go s.cleanUp(p, plan.CleanUp)
 			continue
 		}
-		p.settings, p.leased, p.timeout, p.grace = d.GetSettings(), d.GetLeased(), time.Duration(d.GetTimeoutNs()), time.Duration(d.GetGraceNs())
-		p.result, p.reason, p.stopped = orrery.Result{Started: wire.Time(d.GetStartedNs())}, orrery.Reason(d.GetReason()), wire.Time(d.GetStoppedNs())
+		p.settings = d.GetSettings()
+		p.leased = d.GetLeased()
+		p.timeout = time.Duration(d.GetTimeoutNs())
+		p.grace = time.Duration(d.GetGraceNs())
+		p.result = orrery.Result{Started: wire.Time(d.GetStartedNs())}
+		p.reason = orrery.Reason(d.GetReason())
+		p.stopped = wire.Time(d.GetStoppedNs())
 		if rebooted {
-			p.reason, p.stopped = orrery.ReasonRestarted, p.result.Started
+			p.reason = orrery.ReasonRestarted
+			p.stopped = p.result.Started
 		} else {
 			s.leaseEnd = time.Duration(d.GetLeaseBootNs())
 		}
 		s.spool.Limit(spoolLimits(p.settings))
-		p.out, p.cleanUp, p.started = task.ResumeOutput(s.spool, p.id), plan.CleanUp, make(chan struct{})
+		p.out = task.ResumeOutput(s.spool, p.id)
+		p.cleanUp = plan.CleanUp
+		p.started = make(chan struct{})
 		t, err := plan.Start(p.out, func(e task.Exit) { s.exited(p, e) })
 		s.started(p, t, err, time.Since(p.result.Started))
 	}

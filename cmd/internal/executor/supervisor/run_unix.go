@@ -83,7 +83,8 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer sh.Close()
 	defer s.Close()
-	if e.listener, err = listen(dir); err != nil {
+	e.listener, err = listen(dir)
+	if err != nil {
 		return fmt.Errorf("supervise: %w", err)
 	}
 	log.Info("supervisor started", "pid", os.Getpid(), "release", o.Release, "found", len(s.processes))
@@ -100,14 +101,24 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 		return nil, nil, err
 	}
 	dir, sockets := Dir(o.Dir, o.Number), shell.NewSockets()
-	j, err := openJournal(filepath.Join(dir, journalFile), &supervisorpb.Life{Machine: bootID(), Session: int64(session), Sockets: string(sockets)})
+	j, err := openJournal(filepath.Join(dir, journalFile), &supervisorpb.Life{
+		Machine: bootID(),
+		Session: int64(session),
+		Sockets: string(sockets),
+	})
 	if err != nil {
 		return nil, nil, err
 	}
 	if o.Number <= 1 {
 		dir = o.Dir // all releases name the first supervisor's cgroup after the data directory
 	}
-	sh, err := shell.New(ctx, shell.Config{Dir: dir, System: o.System, Sockets: sockets, Log: log, RecordGroup: j.recordGroup})
+	sh, err := shell.New(ctx, shell.Config{
+		Dir:         dir,
+		System:      o.System,
+		Sockets:     sockets,
+		Log:         log,
+		RecordGroup: j.recordGroup,
+	})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -128,10 +139,12 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	executors[orrery.ExecutorShell] = sh.Plan
 	executors[orrery.ExecutorDocker] = docker.Plan
 	s := newSupervisor(o.Release, log, executors, j, output, cmp.Or(o.Idle, defaultIdle))
-	s.survivors, s.planPluginCall = survivors, sh.PlanPlugin
+	s.survivors = survivors
+	s.planPluginCall = sh.PlanPlugin
 	s.processorTimeout = cmp.Or(o.ProcessorTimeout, s.processorTimeout)
 	s.onUnrecorded = func() { ForgetAgents(o.Dir) }
-	kernel, _, _ := strings.Cut(j.current.GetMachine(), "/") // the rest changes if the supervisor's own container restarts
+	// The rest changes if the supervisor's own container restarts.
+	kernel, _, _ := strings.Cut(j.current.GetMachine(), "/")
 	s.resume(docker.Resume, !sameBoot(kernel, j.previous.GetMachine()))
 	return s, sh, nil
 }
@@ -270,7 +283,8 @@ func lockDir(dir string) (*os.File, error) {
 	}
 	if f == nil {
 		pid, _ := os.ReadFile(filepath.Join(dir, lockFile))
-		return nil, fmt.Errorf("supervise: %s already has a supervisor: pid %s", filepath.Dir(dir), strings.TrimSpace(string(pid)))
+		return nil, fmt.Errorf("supervise: %s already has a supervisor: pid %s",
+			filepath.Dir(dir), strings.TrimSpace(string(pid)))
 	}
 	err = f.Truncate(0)
 	if err == nil {

@@ -133,7 +133,7 @@ func (s *Supervisor) attach(a *session, hello *supervisorpb.Hello) []proto.Messa
 	answers := []proto.Message{&supervisorpb.Answer{Body: &supervisorpb.Answer_Welcome{Welcome: welcome}}}
 	// A supervisor that has served no agent yet does not retire. Otherwise an agent whose program was
 	// replaced would never get a supervisor.
-	if len(s.processes) == 0 && (s.stopping || s.served && hello.GetRelease() != s.release) {
+	if len(s.processes) == 0 && (s.stopping || (s.served && hello.GetRelease() != s.release)) {
 		welcome.Retires = true
 		s.stopping = true
 		s.checkIdle()
@@ -143,11 +143,15 @@ func (s *Supervisor) attach(a *session, hello *supervisorpb.Hello) []proto.Messa
 		_ = before.conn.SetWriteDeadline(time.Now().Add(time.Second)) // a suspended one does not read
 		before.notify()
 	}
-	s.agent, s.incarnation, s.served = a, hello.GetIncarnation(), true
+	s.agent = a
+	s.incarnation = hello.GetIncarnation()
+	s.served = true
 	s.applySettings(hello.GetSettings())
 	s.checkIdle()
 	for _, fence := range s.fences() {
-		answers = append(answers, &supervisorpb.Answer{Body: &supervisorpb.Answer_Held{Held: s.processes[fence].held()}})
+		answers = append(answers, &supervisorpb.Answer{
+			Body: &supervisorpb.Answer_Held{Held: s.processes[fence].held()},
+		})
 	}
 	return append(answers, &supervisorpb.Answer{Body: &supervisorpb.Answer_Ready{Ready: &supervisorpb.Ready{}}})
 }
@@ -250,13 +254,16 @@ func (s *Supervisor) answers(a *session) (all []proto.Message, more bool) {
 		case p.step == ended:
 			all = append(all, &supervisorpb.Answer{Body: &supervisorpb.Answer_Ended{Ended: p.held()}})
 		case p.step == running:
-			all = append(all, &supervisorpb.Answer{Body: &supervisorpb.Answer_Started{Started: &supervisorpb.Started{Fence: uint64(fence)}}})
+			all = append(all, &supervisorpb.Answer{
+				Body: &supervisorpb.Answer_Started{Started: &supervisorpb.Started{Fence: uint64(fence)}},
+			})
 		}
 	}
 	if a.pinged {
 		all = append(all, &supervisorpb.Answer{Body: &supervisorpb.Answer_Pong{Pong: &supervisorpb.Pong{}}})
 	}
-	a.queue, a.pinged = nil, false
+	a.queue = nil
+	a.pinged = false
 	clear(a.queued)
 	return all, true
 }
@@ -267,5 +274,9 @@ func FenceOf(h *supervisorpb.Held) orrery.Fence {
 }
 
 func spoolLimits(s *supervisorpb.Settings) spool.Limits {
-	return spool.Limits{Attempt: s.GetSpoolAttemptBytes(), Total: s.GetSpoolMaxBytes(), Age: time.Duration(s.GetSpoolMaxAgeNs())}
+	return spool.Limits{
+		Attempt: s.GetSpoolAttemptBytes(),
+		Total:   s.GetSpoolMaxBytes(),
+		Age:     time.Duration(s.GetSpoolMaxAgeNs()),
+	}
 }

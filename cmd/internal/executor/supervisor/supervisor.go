@@ -112,7 +112,9 @@ type Supervisor struct {
 	processorTimeout time.Duration
 
 	// planPluginCall plans the call of a plugin; nil: there are no processes here.
-	planPluginCall func(plugin.Kind, string, plugin.Call, *orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error)
+	planPluginCall func(
+		plugin.Kind, string, plugin.Call, *orrerypb.RunAttempt, *supervisorpb.Settings,
+	) (task.Plan, error)
 
 	mu          sync.Mutex
 	processes   map[orrery.Fence]*process
@@ -175,16 +177,34 @@ func (s *Supervisor) Stop() {
 func (s *Supervisor) Close() { s.journal.close() }
 
 // newSupervisor returns a supervisor with the content of a journal. It does not listen yet.
-func newSupervisor(release string, log *slog.Logger, kinds map[string]task.Planner, j *journal, dir *spool.Dir, idle time.Duration) *Supervisor {
+func newSupervisor(
+	release string, log *slog.Logger, kinds map[string]task.Planner, j *journal, dir *spool.Dir, idle time.Duration,
+) *Supervisor {
 	s := &Supervisor{
-		release: release, log: log, executors: kinds, journal: j, spool: dir, idle: idle, now: time.Now, boot: host.Boot, onUnrecorded: func() {},
+		release:          release,
+		log:              log,
+		executors:        kinds,
+		journal:          j,
+		spool:            dir,
+		idle:             idle,
+		now:              time.Now,
+		boot:             host.Boot,
+		onUnrecorded:     func() {},
 		processorTimeout: defaultProcessorTimeout,
 		done:             make(chan struct{}),
-		processes:        map[orrery.Fence]*process{}, settings: &supervisorpb.Settings{}, conns: map[net.Conn]bool{},
+		processes:        map[orrery.Fence]*process{},
+		settings:         &supervisorpb.Settings{},
+		conns:            map[net.Conn]bool{},
 	}
 	for _, held := range j.found {
 		id, fence := wire.ToAttempt(held.GetRun().GetAttempt())
-		s.processes[fence] = &process{run: held.GetRun(), id: id, fence: fence, step: ended, result: wire.ToResult(held.GetEnded())}
+		s.processes[fence] = &process{
+			run:    held.GetRun(),
+			id:     id,
+			fence:  fence,
+			step:   ended,
+			result: wire.ToResult(held.GetEnded()),
+		}
 	}
 	s.mu.Lock()
 	s.checkIdle()
@@ -200,9 +220,16 @@ func (s *Supervisor) start(o *supervisorpb.Start) {
 		return
 	}
 	p := &process{
-		run: o.GetRun(), id: id, fence: fence, leased: o.GetLeased(),
-		timeout: time.Duration(o.GetTimeoutNs()), grace: time.Duration(o.GetGraceNs()),
-		settings: confined(s.settings, o.GetRun()), secrets: o.GetSecrets(), out: task.NewOutput(s.spool, id, o.GetRun(), o.GetSecrets()), started: make(chan struct{}),
+		run:      o.GetRun(),
+		id:       id,
+		fence:    fence,
+		leased:   o.GetLeased(),
+		timeout:  time.Duration(o.GetTimeoutNs()),
+		grace:    time.Duration(o.GetGraceNs()),
+		settings: confined(s.settings, o.GetRun()),
+		secrets:  o.GetSecrets(),
+		out:      task.NewOutput(s.spool, id, o.GetRun(), o.GetSecrets()),
+		started:  make(chan struct{}),
 	}
 	s.processes[fence] = p
 	s.checkIdle()
@@ -212,7 +239,8 @@ func (s *Supervisor) start(o *supervisorpb.Start) {
 	case s.leaseExpired(p):
 		s.end(p, orrery.ReasonCutOff, task.Exit{})
 	default:
-		if s.toLaunch = append(s.toLaunch, p); s.launchers < maxStarting {
+		s.toLaunch = append(s.toLaunch, p)
+		if s.launchers < maxStarting {
 			s.launchers++
 			go s.launchAll()
 		}
@@ -236,7 +264,8 @@ func (s *Supervisor) launchAll() {
 // confined returns the settings for an attempt: run-as has only the user that its scope allows, so files,
 // certificates, plugins and su follow. If the member lacks that user, plan refuses the attempt.
 func confined(settings *supervisorpb.Settings, run *orrerypb.RunAttempt) *supervisorpb.Settings {
-	if user, err := wire.ToConfinement(run.GetConfinement()).RunAs(settings.GetRunAs()); err == nil && user != settings.GetRunAs() {
+	user, err := wire.ToConfinement(run.GetConfinement()).RunAs(settings.GetRunAs())
+	if err == nil && user != settings.GetRunAs() {
 		settings = proto.CloneOf(settings)
 		settings.RunAs = user
 	}
@@ -268,7 +297,9 @@ func (s *Supervisor) launch(p *process) {
 	case err != nil:
 		s.end(p, orrery.ReasonStartFailed, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
 	default:
-		p.step, p.timeout, p.cleanUp = starting, shorter(p.timeout, plan.Timeout), plan.CleanUp
+		p.timeout = shorter(p.timeout, plan.Timeout)
+		p.step = starting
+		p.cleanUp = plan.CleanUp
 		p.result.Started, p.startedAt = s.now().Round(0), s.boot()
 		s.recordChange(p)
 	}
@@ -294,7 +325,8 @@ func (s *Supervisor) started(p *process, t task.Task, err error, elapsed time.Du
 		s.end(p, orrery.ReasonStartFailed, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
 		return
 	}
-	p.step, p.task = running, t
+	p.step = running
+	p.task = t
 	close(p.started)
 	if s.agent != nil {
 		s.agent.enqueue(p.fence) // not urgent: reported with the next answer
@@ -312,7 +344,8 @@ func (s *Supervisor) started(p *process, t task.Task, err error, elapsed time.Du
 // parameters: run is reported and recorded without them.
 func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	kind := s.executors[p.run.GetExecutor()]
-	if kind == nil || p.run.GetExecutor() == orrery.ExecutorDocker && p.settings.GetDocker() == "" { // a plugin may have that name
+	if kind == nil || (p.run.GetExecutor() == orrery.ExecutorDocker && p.settings.GetDocker() == "") {
+		// A plugin may have that name.
 		kind = s.planPlugin
 	}
 	if _, err := wire.ToConfinement(p.run.GetConfinement()).RunAs(p.settings.GetRunAs()); err != nil {
@@ -331,18 +364,21 @@ func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	if p.run.GetLegacy() {
 		withDate = nil
 	}
-	config, err := option.FillAllowing(p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets, withDate, p.run.GetSlashParams())
+	config, err := option.FillAllowing(
+		p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets, withDate, p.run.GetSlashParams(),
+	)
 	if err != nil {
 		return task.Plan{}, err
 	}
 	run := proto.CloneOf(p.run)
-	run.ExecutorConfig, run.Params = config, &orrerypb.Values{Plain: params}
+	run.ExecutorConfig = config
+	run.Params = &orrerypb.Values{Plain: params}
 	return kind(run, p.settings)
 }
 
 // shorter returns the shorter of two durations, where 0 means none.
 func shorter(a, b time.Duration) time.Duration {
-	if a == 0 || b != 0 && b < a {
+	if a == 0 || (b != 0 && b < a) {
 		return b
 	}
 	return a
@@ -375,7 +411,8 @@ func (s *Supervisor) stop(p *process, reason orrery.Reason) {
 func (s *Supervisor) term(p *process, reason orrery.Reason) {
 	p.reason = ""
 	if p.task.Term() {
-		p.reason, p.stopped = reason, cmp.Or(p.stopped, time.Now().Round(0))
+		p.reason = reason
+		p.stopped = cmp.Or(p.stopped, time.Now().Round(0))
 		p.timers = append(p.timers, time.AfterFunc(p.grace, p.task.Kill))
 		s.recordChange(p)
 	}
@@ -462,7 +499,8 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 		t.Stop()
 	}
 	p.step = recording
-	p.result.Reason, p.result.ExitCode = reason, e.Code
+	p.result.Reason = reason
+	p.result.ExitCode = e.Code
 	p.result.Succeeded = reason == orrery.ReasonNone
 	switch {
 	case p.startedAt != 0: // the wall clock may have jumped since
@@ -502,7 +540,11 @@ func (s *Supervisor) finalize(p *process, results map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p.step = ended
-	p.out, p.task, p.timers, p.secrets, p.cleanUp = nil, nil, nil, nil, nil
+	p.out = nil
+	p.task = nil
+	p.timers = nil
+	p.secrets = nil
+	p.cleanUp = nil
 	s.report(p.fence)
 	s.checkIdle()
 }
@@ -522,7 +564,8 @@ func (s *Supervisor) forget(fence orrery.Fence) {
 	}
 	delete(s.processes, fence)
 	if err := s.journal.forget(fence); err != nil {
-		s.log.Error("cannot remove a result from the journal", "attempt", p.id, "error", err) // reported again to the next agent, which forgets it
+		// Reported again to the next agent, which forgets it.
+		s.log.Error("cannot remove a result from the journal", "attempt", p.id, "error", err)
 	}
 	s.checkIdle()
 }

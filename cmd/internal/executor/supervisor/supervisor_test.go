@@ -61,7 +61,16 @@ func newBubble(t *testing.T) *bubble {
 	}
 	j := reopen(t, filepath.Join(dir, "journal"))
 	t.Cleanup(j.close)
-	b := &bubble{Supervisor: newSupervisor("r1", slog.New(slog.DiscardHandler), map[string]task.Planner{"heeds": attempt(true), "ignores": attempt(false)}, j, kept, time.Hour)}
+	b := &bubble{
+		Supervisor: newSupervisor(
+			"r1",
+			slog.New(slog.DiscardHandler),
+			map[string]task.Planner{"heeds": attempt(true), "ignores": attempt(false)},
+			j,
+			kept,
+			time.Hour,
+		),
+	}
 	began := time.Now()
 	b.boot = func() time.Duration { return time.Since(began) + time.Duration(b.slept.Load()) }
 	return b
@@ -78,7 +87,11 @@ func (b *bubble) order(f func()) {
 func (b *bubble) run(fence uint64, executor string, timeout, grace time.Duration) {
 	b.order(func() {
 		b.start(&supervisorpb.Start{
-			Run:    &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Execution: fence, N: 1, Fence: fence}, Job: "job", Executor: executor},
+			Run: &orrerypb.RunAttempt{
+				Attempt:  &orrerypb.AttemptRef{Execution: fence, N: 1, Fence: fence},
+				Job:      "job",
+				Executor: executor,
+			},
 			Leased: true, TimeoutNs: int64(timeout), GraceNs: int64(grace),
 		})
 	})
@@ -225,9 +238,16 @@ func TestForgottenAttemptsAreFreed(t *testing.T) {
 func TestFailureLine(t *testing.T) {
 	started := orrery.Result{Started: time.Unix(1, 0)}
 	attempt := func(executor string) *process {
-		return &process{run: &orrerypb.RunAttempt{Executor: executor}, timeout: 90 * time.Minute, result: started, out: &task.Output{Masks: task.Masks{[]byte("hunter2")}}}
+		return &process{
+			run:     &orrerypb.RunAttempt{Executor: executor},
+			timeout: 90 * time.Minute,
+			result:  started,
+			out:     &task.Output{Masks: task.Masks{[]byte("hunter2")}},
+		}
 	}
-	shell, call, waits := attempt(orrery.ExecutorShell), attempt(orrery.ExecutorHTTP), attempt(orrery.ExecutorShell)
+	shell := attempt(orrery.ExecutorShell)
+	call := attempt(orrery.ExecutorHTTP)
+	waits := attempt(orrery.ExecutorShell)
 	waits.result = orrery.Result{}
 	for want, c := range map[string]struct {
 		p      *process
@@ -236,19 +256,26 @@ func TestFailureLine(t *testing.T) {
 	}{
 		"":              {shell, orrery.ReasonNone, task.Exit{Code: 1}},
 		"exit status 7": {shell, orrery.ReasonExit, task.Exit{Code: 7}},
-		"exit status 127 (a command was not found)":             {shell, orrery.ReasonExit, task.Exit{Code: 127, Message: "exit status 127 (a command was not found)"}},
-		"no program [redacted] here":                            {shell, orrery.ReasonStartFailed, task.Exit{Message: " no program hunter2\nhere "}},
-		"killed after its timeout of 1h30m":                     {shell, orrery.ReasonTimeout, task.Exit{}},
-		"aborted after its timeout of 1h30m: could not connect": {call, orrery.ReasonTimeout, task.Exit{Step: "connect"}},
-		"killed: it was cancelled":                              {shell, orrery.ReasonUser, task.Exit{}},
-		"not started: it was cancelled":                         {waits, orrery.ReasonUser, task.Exit{}},
+		"exit status 127 (a command was not found)": {
+			shell, orrery.ReasonExit, task.Exit{Code: 127, Message: "exit status 127 (a command was not found)"},
+		},
+		"no program [redacted] here": {
+			shell, orrery.ReasonStartFailed, task.Exit{Message: " no program hunter2\nhere "},
+		},
+		"killed after its timeout of 1h30m": {shell, orrery.ReasonTimeout, task.Exit{}},
+		"aborted after its timeout of 1h30m: could not connect": {
+			call, orrery.ReasonTimeout, task.Exit{Step: "connect"},
+		},
+		"killed: it was cancelled":      {shell, orrery.ReasonUser, task.Exit{}},
+		"not started: it was cancelled": {waits, orrery.ReasonUser, task.Exit{}},
 		"asked to stop: a newer execution replaced it; it is still running as another user, whose processes this member cannot kill": {shell, orrery.ReasonReplaced, task.Exit{Survived: true}},
 	} {
 		if got := c.p.failureLine(c.reason, c.e); got != want {
 			t.Errorf("%s: %q\nwant %q", c.reason, got, want)
 		}
 	}
-	if got := shell.failureLine(orrery.ReasonExit, task.Exit{Message: strings.Repeat("ä", task.MaxLine)}); len(got) > task.MaxLine || !strings.HasSuffix(got, "ä…") {
+	got := shell.failureLine(orrery.ReasonExit, task.Exit{Message: strings.Repeat("ä", task.MaxLine)})
+	if len(got) > task.MaxLine || !strings.HasSuffix(got, "ä…") {
 		t.Errorf("a long reason has %d bytes and ends in %q", len(got), got[len(got)-5:])
 	}
 	var seen []string
@@ -263,13 +290,19 @@ func TestFailureLine(t *testing.T) {
 
 // The next supervisor continues a detached attempt with the rest of its timeout, unless the machine has rebooted.
 func TestDetachedAttemptIsResumed(t *testing.T) {
-	for rebooted, want := range map[bool][2]orrery.Reason{false: {"runs", orrery.ReasonTimeout}, true: {orrery.ReasonRestarted, orrery.ReasonRestarted}} {
+	for rebooted, want := range map[bool][2]orrery.Reason{
+		false: {"runs", orrery.ReasonTimeout},
+		true:  {orrery.ReasonRestarted, orrery.ReasonRestarted},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			var cleanUps atomic.Int32
 			detached := func(*orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error) {
-				return task.Plan{CleanUp: func() error { cleanUps.Add(1); return nil }, Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
-					return &fakeProcess{exitsOnTerm: true, ended: ended}, nil
-				}}, nil
+				return task.Plan{
+					CleanUp: func() error { cleanUps.Add(1); return nil },
+					Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
+						return &fakeProcess{exitsOnTerm: true, ended: ended}, nil
+					},
+				}, nil
 			}
 			b := newBubble(t)
 			b.executors["detached"] = detached

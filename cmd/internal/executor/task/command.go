@@ -29,14 +29,17 @@ func ReadCommand(run *orrerypb.RunAttempt, o *orrery.OptionValues) (c Command, e
 	}
 	if !o.Has("shell") {
 		if operator, ok := orrery.NeedsShellWith(text, slices.Collect(maps.Keys(run.GetParams().GetPlain()))); ok {
-			shell, c.Operator = orrery.DefaultShell, operator
+			shell = orrery.DefaultShell
+			c.Operator = operator
 		}
 	}
-	if c.Shell = shell != ""; c.Shell {
+	c.Shell = shell != ""
+	if c.Shell {
 		c.Args = []string{shell, "-c", text}
 		return c, nil
 	}
-	if c.Args, err = shellquote.Split(text); err != nil {
+	c.Args, err = shellquote.Split(text)
+	if err != nil {
 		return c, orrery.Invalidf("command: %v: check its quotes and escapes", err)
 	}
 	if len(c.Args) == 0 || c.Args[0] == "" {
@@ -68,7 +71,8 @@ func (v *Variables) Set(name, value string) {
 	i, ok := v.index[name]
 	if !ok {
 		i = len(v.Lines)
-		v.index[name], v.Lines = i, append(v.Lines, "")
+		v.index[name] = i
+		v.Lines = append(v.Lines, "")
 	}
 	v.Lines[i] = name + "=" + value
 }

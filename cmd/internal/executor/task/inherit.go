@@ -19,10 +19,10 @@ var proxyVariables = []string{"http_proxy", "https_proxy", "all_proxy", "no_prox
 func IsInherited(name, value string, more []string) bool {
 	named := func(pattern string) bool {
 		begin, all := strings.CutSuffix(pattern, "*")
-		return name == pattern || all && strings.HasPrefix(name, begin)
+		return name == pattern || (all && strings.HasPrefix(name, begin))
 	}
 	return slices.ContainsFunc(inheritedVariables, named) || slices.ContainsFunc(more, named) ||
-		slices.Contains(proxyVariables, strings.ToLower(name)) && !strings.Contains(value, "@")
+		(slices.Contains(proxyVariables, strings.ToLower(name)) && !strings.Contains(value, "@"))
 }
 
 // Withheld returns the sorted names of the variables in an agent's environment that jobs do not inherit, but
@@ -41,8 +41,10 @@ func Withheld(env, more []string) (names []string) {
 // directories from a service manager.
 var agentVariables = []string{
 	"ORRERY_", "DKRON_",
-	"CREDENTIALS_DIRECTORY", "STATE_DIRECTORY", "LOGS_DIRECTORY", "CACHE_DIRECTORY", "RUNTIME_DIRECTORY", "CONFIGURATION_DIRECTORY",
-	"NOTIFY_SOCKET", "LISTEN_", "WATCHDOG_", "INVOCATION_ID", "JOURNAL_STREAM", "SYSTEMD_EXEC_PID", "MEMORY_PRESSURE_", "MAINPID",
+	"CREDENTIALS_DIRECTORY", "STATE_DIRECTORY", "LOGS_DIRECTORY",
+	"CACHE_DIRECTORY", "RUNTIME_DIRECTORY", "CONFIGURATION_DIRECTORY",
+	"NOTIFY_SOCKET", "LISTEN_", "WATCHDOG_", "INVOCATION_ID",
+	"JOURNAL_STREAM", "SYSTEMD_EXEC_PID", "MEMORY_PRESSURE_", "MAINPID",
 }
 
 // WithoutAgentVariables removes the agent's own configuration, including keys and tokens, from the

@@ -53,7 +53,8 @@ func (at position) after(p []byte) position {
 			at.begun = (at.begun + 1) % len(replacement)
 			continue
 		}
-		at = position{offset: at.offset + int64(max(1, at.begun))} // the second byte of another character counts after all
+		// The second byte of another character counts after all.
+		at = position{offset: at.offset + int64(max(1, at.begun))}
 		if b == replacement[0] {
 			at.begun = 1
 		}
@@ -64,7 +65,8 @@ func (at position) after(p []byte) position {
 // NewOutput returns the output of an attempt, in which secrets are masked.
 func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
 	o := TailOnly(secrets)
-	o.Spool, o.canSkipSpool = dir.Writer(id).InScope(run.GetConfinement().GetScope()), len(run.GetProcessors()) == 0
+	o.Spool = dir.Writer(id).InScope(run.GetConfinement().GetScope())
+	o.canSkipSpool = len(run.GetProcessors()) == 0
 	return o
 }
 
@@ -95,7 +97,8 @@ func (o *Output) Rewind() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for stream := range o.maskers {
-		o.maskers[stream], o.replays[stream] = masker{Masks: o.Masks}, &position{}
+		o.maskers[stream] = masker{Masks: o.Masks}
+		o.replays[stream] = &position{}
 	}
 }
 
@@ -137,7 +140,8 @@ func (o *Output) Bytes() []byte {
 
 func (o *Output) store(stream spool.Stream, p []byte) {
 	for replay := o.replays[stream]; replay != nil && len(p) > 0; p = p[1:] {
-		if *replay = replay.after(p[:1]); replay.offset > o.stored[stream].offset {
+		*replay = replay.after(p[:1])
+		if replay.offset > o.stored[stream].offset {
 			o.replays[stream] = nil
 			break
 		}
@@ -348,6 +352,7 @@ func (s *masker) release(to int) (shown []byte) {
 	if from < to {
 		shown = append(shown, s.held[from:to]...)
 	}
-	s.held, s.hidden = slices.Clone(s.held[to:]), max(0, from-to)
+	s.held = slices.Clone(s.held[to:])
+	s.hidden = max(0, from-to)
 	return shown
 }

@@ -12,7 +12,8 @@ func TestAReplayContinuesWhereTheOutputEnds(t *testing.T) {
 		{"caf\xe9", "caf\ufffd\ufffd", "caf\xe9\ufffd"},
 		{"na\xefve \xef\xbf!", "na\ufffdve \ufffd\ufffd!more", "na\xefve \xef\xbf!more"},
 		{"\xe9\ufffd\uffe5", "\xe9\ufffd\uffe5\xe9", "\xe9\ufffd\uffe5\xe9"}, // Podman keeps the bytes
-		{"€a", "\ufffd\ufffd\ufffdab", "€ab"},                                // Docker has split a long line within a character
+		// Docker has split a long line within a character.
+		{"€a", "\ufffd\ufffd\ufffdab", "€ab"},
 		{"\xe2\x82", "€b", "€b"},
 		{"\xef\xbf", "\uffe5b", "\uffe5b"},
 	} {

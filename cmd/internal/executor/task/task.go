@@ -102,7 +102,8 @@ func IdentityOf(run *orrerypb.RunAttempt) Identity {
 		trace:     run.GetTraceparent(),
 	}
 	if IsTest(fence) { // a resource that keeps the highest fence must not lock out later runs
-		i.cause, i.fence = "test", "0"
+		i.cause = "test"
+		i.fence = "0"
 	}
 	if due := wire.Time(run.GetDueNs()); !due.IsZero() {
 		i.due = due.UTC().Format(time.RFC3339Nano)
@@ -124,8 +125,15 @@ func (i Identity) Key(of string) string {
 func (i Identity) Headers() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for _, h := range [...][2]string{
-			{"Idempotency-Key", i.Key(orrery.KeyOfAttempt)}, {"X-Orrery-Job", i.job}, {"X-Orrery-Execution", i.execution}, {"X-Orrery-Due", i.due},
-			{"X-Orrery-Attempt", i.attempt}, {"X-Orrery-Fence", i.fence}, {"X-Orrery-Cause", i.cause}, {"X-Orrery-Date", i.date}, {"traceparent", i.trace},
+			{"Idempotency-Key", i.Key(orrery.KeyOfAttempt)},
+			{"X-Orrery-Job", i.job},
+			{"X-Orrery-Execution", i.execution},
+			{"X-Orrery-Due", i.due},
+			{"X-Orrery-Attempt", i.attempt},
+			{"X-Orrery-Fence", i.fence},
+			{"X-Orrery-Cause", i.cause},
+			{"X-Orrery-Date", i.date},
+			{"traceparent", i.trace},
 		} {
 			if h[1] != "" && !yield(h[0], h[1]) {
 				return
@@ -205,8 +213,10 @@ type TLS struct {
 func ReadTLS(o *orrery.OptionValues, noVerify string, s *supervisorpb.Settings) TLS {
 	return TLS{
 		noVerify: o.Switch(noVerify),
-		CertFile: o.Text("tlsCertificateFile"), KeyFile: o.Text("tlsCertificateKeyFile"), CAFile: o.Text("tlsRootCAsFile"),
-		runAs: s.GetRunAs(),
+		CertFile: o.Text("tlsCertificateFile"),
+		KeyFile:  o.Text("tlsCertificateKeyFile"),
+		CAFile:   o.Text("tlsRootCAsFile"),
+		runAs:    s.GetRunAs(),
 	}
 }
 

@@ -12,7 +12,10 @@ import (
 
 func TestMasks(t *testing.T) {
 	m := MasksOf(map[string]string{
-		"password": `p"ss wörd`, "short": "abcde", "key": "-----BEGIN KEY-----\nMIIEvQIBADAN\n  x\n-----END KEY-----\n", "empty": "",
+		"password": `p"ss wörd`,
+		"short":    "abcde",
+		"key":      "-----BEGIN KEY-----\nMIIEvQIBADAN\n  x\n-----END KEY-----\n",
+		"empty":    "",
 	})
 	for text, want := range map[string]string{
 		`login with p"ss wörd!`:     "login with [redacted]!",
@@ -38,7 +41,9 @@ func TestMaskAcrossWrites(t *testing.T) {
 		letters := rapid.StringOfN(rapid.SampledFrom([]rune("ab")), MinMasked, 9, -1)
 		secrets := rapid.MapOfN(rapid.StringN(1, 3, -1), letters, 0, 3).Draw(rt, "secrets")
 		var text strings.Builder
-		for _, piece := range rapid.SliceOfN(rapid.OneOf(letters, rapid.SampledFrom([]string{"a", "b", "c"})), 0, 8).Draw(rt, "text") {
+		for _, piece := range rapid.SliceOfN(
+			rapid.OneOf(letters, rapid.SampledFrom([]string{"a", "b", "c"})), 0, 8,
+		).Draw(rt, "text") {
 			text.WriteString(piece)
 		}
 		m := MasksOf(secrets)
@@ -75,7 +80,8 @@ func TestMaskAcrossWrites(t *testing.T) {
 }
 
 func TestUnreadableCA(t *testing.T) {
-	if _, err := (TLS{CAFile: "/no/such.pem"}).config(); err == nil || !strings.Contains(err.Error(), "tlsRootCAsFile: open /no/such.pem") {
+	_, err := (TLS{CAFile: "/no/such.pem"}).config()
+	if err == nil || !strings.Contains(err.Error(), "tlsRootCAsFile: open /no/such.pem") {
 		t.Errorf("error %v, want one that says why", err)
 	}
 }

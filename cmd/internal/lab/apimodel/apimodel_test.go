@@ -34,13 +34,15 @@ func (r *run) check() error {
 	}
 	var got, want []string
 	for _, j := range jobs {
-		got = append(got, fmt.Sprintf("%s: version %d, disabled %t, %d succeeded, %d failed, %d skipped, last %q, before %q",
-			j.Name, j.Version, j.Disabled, j.SuccessCount, j.ErrorCount, j.SkipCount, j.Status, j.DependentJobs))
+		got = append(got,
+			fmt.Sprintf("%s: version %d, disabled %t, %d succeeded, %d failed, %d skipped, last %q, before %q",
+				j.Name, j.Version, j.Disabled, j.SuccessCount, j.ErrorCount, j.SkipCount, j.Status, j.DependentJobs))
 	}
 	for _, name := range r.model.names() {
 		j := r.model.jobs[name]
-		want = append(want, fmt.Sprintf("%s: version %d, disabled %t, %d succeeded, %d failed, %d skipped, last %q, before %q",
-			name, j.version, j.def.Disabled, j.success, j.failed, j.skips, j.status, r.model.dependents(name)))
+		want = append(want,
+			fmt.Sprintf("%s: version %d, disabled %t, %d succeeded, %d failed, %d skipped, last %q, before %q",
+				name, j.version, j.def.Disabled, j.success, j.failed, j.skips, j.status, r.model.dependents(name)))
 	}
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("got the jobs\n\t%s\nwant\n\t%s", strings.Join(got, "\n\t"), strings.Join(want, "\n\t"))
@@ -68,7 +70,9 @@ func (r *run) check() error {
 		if err := r.read("/v1/jobs/"+name+"/bookings", &bookings); err != nil {
 			return err
 		}
-		if want := r.model.jobs[name].booked; len(bookings) != len(want) || slices.ContainsFunc(bookings, func(b struct{ Key string }) bool { return !want[b.Key] }) {
+		want := r.model.jobs[name].booked
+		if len(bookings) != len(want) ||
+			slices.ContainsFunc(bookings, func(b struct{ Key string }) bool { return !want[b.Key] }) {
 			return fmt.Errorf("the bookings of %s are %v, want %v", name, bookings, want)
 		}
 		var versions []struct{ Version int }
@@ -98,7 +102,8 @@ func (r *run) checkNamed() error {
 		}
 		for _, n := range all {
 			path := list + "/" + n.Name
-			if got[path] = n.Version; !slices.Equal(slices.Sorted(slices.Values(n.Users)), r.model.users(path)) {
+			got[path] = n.Version
+			if !slices.Equal(slices.Sorted(slices.Values(n.Users)), r.model.users(path)) {
 				return fmt.Errorf("%s is used by %q, want %q", path, n.Users, r.model.users(path))
 			}
 		}
@@ -118,7 +123,10 @@ func (r *run) read(path string, into any) error {
 	return json.Unmarshal([]byte(plain.Replace(answer.Body.String())), into)
 }
 
-var plain = strings.NewReplacer(`"success_count"`, `"SuccessCount"`, `"error_count"`, `"ErrorCount"`, `"skip_count"`, `"SkipCount"`, `"dependent_jobs"`, `"DependentJobs"`)
+var plain = strings.NewReplacer(
+	`"success_count"`, `"SuccessCount"`, `"error_count"`, `"ErrorCount"`,
+	`"skip_count"`, `"SkipCount"`, `"dependent_jobs"`, `"DependentJobs"`,
+)
 
 // calls counts all calls made.
 var calls int
@@ -195,7 +203,10 @@ func TestAPIMatchesModel(t *testing.T) {
 
 // The model notices rules that are broken on purpose.
 func TestModelDetectsBrokenRules(t *testing.T) {
-	for _, knob := range []string{"no-overlap-check", "forget-requests", "ephemeral-goes-on", "successes-push-failure", "ignore-writes-paused", "forget-outbox"} {
+	for _, knob := range []string{
+		"no-overlap-check", "forget-requests", "ephemeral-goes-on",
+		"successes-push-failure", "ignore-writes-paused", "forget-outbox",
+	} {
 		t.Run(knob, func(t *testing.T) {
 			for seed := range 200 {
 				if _, err := compare(steps.Example(seed), knob); err != nil {
@@ -207,7 +218,8 @@ func TestModelDetectsBrokenRules(t *testing.T) {
 	}
 }
 
-// TestCampaign tries one seed after another for the duration of -for, and at least one. `sim campaign` reads its last line.
+// TestCampaign tries one seed after another for the duration of -for, and at least one. `sim campaign` reads
+// its last line.
 func TestCampaign(t *testing.T) {
 	seed := *from
 	defer func() { t.Logf("%d calls, seeds %d to %d", calls, *from, seed) }()

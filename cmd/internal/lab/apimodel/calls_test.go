@@ -23,7 +23,9 @@ type step struct {
 	Def  definition
 	List map[string]definition // of apply and restore
 	Yes  bool                  // prune; force; the process succeeds
-	Nth  int                   // an execution, counted from the latest open one; a variant of a calendar or pause, 0 for none
+
+	// An execution, counted from the latest open one; a variant of a calendar or pause, 0 for none.
+	Nth int
 }
 
 // names are few, so that steps often hit the same job.
@@ -37,13 +39,18 @@ var definitions = rapid.Custom(func(t *rapid.T) definition {
 		Secret:  rapid.SampledFrom([]string{"", "", "", "s"}).Draw(t, "secret"),
 	}
 	parents := rapid.SampledFrom([]int{0, 0, 0, 0, 1, 1, 2}).Draw(t, "number of parents")
-	for _, parent := range rapid.SliceOfNDistinct(rapid.SampledFrom(names), parents, parents, rapid.ID).Draw(t, "parents") {
-		def.Needs = append(def.Needs, need{parent, rapid.SampledFrom([]string{"success", "failure", "always"}).Draw(t, "on")})
+	for _, parent := range rapid.SliceOfNDistinct(
+		rapid.SampledFrom(names), parents, parents, rapid.ID,
+	).Draw(t, "parents") {
+		def.Needs = append(def.Needs, need{
+			parent, rapid.SampledFrom([]string{"success", "failure", "always"}).Draw(t, "on"),
+		})
 	}
 	def.Any = len(def.Needs) > 1 && rapid.Bool().Draw(t, "any")
 	def.Ephemeral = rapid.IntRange(0, 3).Draw(t, "ephemeral") == 3
 	if len(def.Needs) == 0 && !def.Ephemeral && rapid.IntRange(0, 2).Draw(t, "due") == 2 {
-		def.Every, def.Overlap = 10*time.Minute, "allow"
+		def.Every = 10 * time.Minute
+		def.Overlap = "allow"
 	}
 	if len(def.Needs) == 0 && !def.Ephemeral && def.Every == 0 {
 		def.Calendar = rapid.IntRange(0, 3).Draw(t, "calendar") == 3
@@ -59,9 +66,12 @@ var definitions = rapid.Custom(func(t *rapid.T) definition {
 var steps = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 	s := step{
 		Do: rapid.SampledFrom([]string{
-			"", "put", "put", "put", "run", "run", "run", "run", "delete", "cancel", "end", "end", "end", "end", "apply", "apply",
-			"enable", "disable", "toggle", "clear", "again", "restart", "pause", "unpause", "set secret", "remove secret", "wait", "wait", "restore", "pause schedule", "resume schedule",
-			"put calendar", "delete calendar", "put pause", "delete pause", "put resource", "delete resource", "book", "cancel booking", "run with a wrong value",
+			"", "put", "put", "put", "run", "run", "run", "run", "delete",
+			"cancel", "end", "end", "end", "end", "apply", "apply",
+			"enable", "disable", "toggle", "clear", "again", "restart", "pause", "unpause", "set secret",
+			"remove secret", "wait", "wait", "restore", "pause schedule", "resume schedule",
+			"put calendar", "delete calendar", "put pause", "delete pause", "put resource",
+			"delete resource", "book", "cancel booking", "run with a wrong value",
 		}).Draw(t, "do"),
 		Name: rapid.SampledFrom(names).Draw(t, "name"),
 	}
@@ -119,8 +129,18 @@ func (r *run) pass(d time.Duration) {
 func (r *run) write(method, path, body string, want int) (*httptest.ResponseRecorder, error) {
 	key := strconv.Itoa(len(r.made))
 	answer := r.ask(method, path, body, key)
-	r.made = append(r.made, written{method, path, body, key, answer.Code, answer.Header().Get("X-Orrery-Version"), answer.Header().Get("X-Orrery-Execution"),
-		strings.Contains(body, `"days"`) && (answer.Code/100 == 4 || strings.Contains(answer.Body.String(), "fail create")), r.world.now})
+	r.made = append(r.made, written{
+		method,
+		path,
+		body,
+		key,
+		answer.Code,
+		answer.Header().Get("X-Orrery-Version"),
+		answer.Header().Get("X-Orrery-Execution"),
+		strings.Contains(body, `"days"`) &&
+			(answer.Code/100 == 4 || strings.Contains(answer.Body.String(), "fail create")),
+		r.world.now,
+	})
 	r.pass(time.Second)
 	if answer.Code != want {
 		return answer, fmt.Errorf("answered %d %s, want %d", answer.Code, strings.TrimSpace(answer.Body.String()), want)
@@ -165,8 +185,14 @@ func status(done bool, yes, no int) int {
 // body is the definition as JSON.
 func (d definition) body(name string) map[string]any {
 	job := map[string]any{
-		"name": name, "schedule": "@manually", "executor": "shell", "executor_config": map[string]any{"command": d.Command},
-		"overlap": d.Overlap, "history": d.History, "ephemeral": d.Ephemeral, "disabled": d.Disabled,
+		"name":            name,
+		"schedule":        "@manually",
+		"executor":        "shell",
+		"executor_config": map[string]any{"command": d.Command},
+		"overlap":         d.Overlap,
+		"history":         d.History,
+		"ephemeral":       d.Ephemeral,
+		"disabled":        d.Disabled,
 	}
 	if d.History == defaultHistory {
 		delete(job, "history")
@@ -178,7 +204,9 @@ func (d definition) body(name string) map[string]any {
 		job["schedule"] = "@every " + d.Every.String()
 	}
 	if d.Calendar || d.WaitFor != nil {
-		job["schedule"], job["for_date"], job["finish_by"] = "0 0 0 1 6 * 2150", "previous", "07:00"
+		job["schedule"] = "0 0 0 1 6 * 2150"
+		job["for_date"] = "previous"
+		job["finish_by"] = "07:00"
 	}
 	if d.Param {
 		job["params"] = map[string]any{"n": map[string]any{"type": "number", "default": 1}}
@@ -229,7 +257,8 @@ func (r *run) do(s step) error {
 		return nil // a step that shrinking removed
 	case "put":
 		defs, want := m.defs(), 0
-		s.Def.Uses = m.named[resourcePath] > 0 && s.Def.Command == "true" // it ends at once, so none holds a resource that is deleted
+		// It ends at once, so none holds a resource that is deleted.
+		s.Def.Uses = m.named[resourcePath] > 0 && s.Def.Command == "true"
 		switch {
 		case slices.ContainsFunc(s.Def.edges(), func(n need) bool { return n.Job == s.Name }), m.lacksCalendar(s.Def):
 			want = 400
@@ -262,7 +291,7 @@ func (r *run) do(s step) error {
 		return err
 	case "enable", "disable", "toggle":
 		if j != nil {
-			if to := s.Do == "disable" || s.Do == "toggle" && !j.def.Disabled; to != j.def.Disabled {
+			if to := s.Do == "disable" || (s.Do == "toggle" && !j.def.Disabled); to != j.def.Disabled {
 				def := j.def
 				def.Disabled = to
 				m.write(s.Name, def)
@@ -373,11 +402,15 @@ func (r *run) book(j *job, s step) error {
 		return nil
 	}
 	key, path := strconv.Itoa(s.Nth), "/v1/jobs/"+s.Name+"/bookings"
-	method, query, want := "POST", "?at=2150-01-01&key="+key, 200
+	method := "POST"
+	query := "?at=2150-01-01&key=" + key
+	want := 200
 	if s.Do == "book" {
 		j.booked[key] = true
 	} else {
-		method, query, want = "DELETE", "/"+key, status(j.booked[key], 200, 404)
+		method = "DELETE"
+		want = status(j.booked[key], 200, 404)
+		query = "/" + key
 		delete(j.booked, key)
 	}
 	_, err := r.write(method, path+query, "", want)
@@ -430,7 +463,7 @@ func missing(defs map[string]definition, def definition) bool {
 func (r *run) finish(s step) error {
 	var open []*execution
 	for x := range r.ids {
-		if x.state == "running" || x.unstarted() && s.Do == "cancel" {
+		if x.state == "running" || (x.unstarted() && s.Do == "cancel") {
 			open = append(open, x)
 		}
 	}
@@ -475,11 +508,17 @@ func (r *run) apply(s step) error {
 			changes = append(changes, "delete "+name)
 		}
 	}
-	want := status(fits(defs) && (s.Nth > 0 || !slices.ContainsFunc(slices.Collect(maps.Values(s.List)), m.lacksCalendar)), 200, 400)
-	if calendar := calendarBody(s.Nth); s.Nth > 0 {
+	want := status(
+		fits(defs) && (s.Nth > 0 || !slices.ContainsFunc(slices.Collect(maps.Values(s.List)), m.lacksCalendar)),
+		200,
+		400,
+	)
+	calendar := calendarBody(s.Nth)
+	if s.Nth > 0 {
 		list = append(list, calendar) // after the jobs that use it
 		if m.texts[calendarPath] != text(calendar) {
-			changes = append(changes, map[bool]string{true: "create", false: "update"}[m.named[calendarPath] == 0]+" holidays")
+			changes = append(changes,
+				map[bool]string{true: "create", false: "update"}[m.named[calendarPath] == 0]+" holidays")
 		}
 	}
 	body := text(map[string]any{"jobs": list, "prune": s.Yes})
@@ -544,7 +583,7 @@ func (r *run) again(nth int) error {
 		return nil
 	}
 	w := r.made[len(r.made)-1-nth]
-	if w.status == 503 || w.noCalendar || w.status != 200 && strings.HasSuffix(w.path, ":apply") {
+	if w.status == 503 || w.noCalendar || (w.status != 200 && strings.HasSuffix(w.path, ":apply")) {
 		return nil // it had no effect, and may have one now
 	}
 	if r.world.now-w.at >= time.Hour {
@@ -555,9 +594,11 @@ func (r *run) again(nth int) error {
 	if w.path == "/v1/restore" && r.model.paused && answer.Code == 503 {
 		return nil // it may be sent again later
 	}
-	if h := answer.Header(); answer.Code != w.status || h.Get("X-Orrery-Version") != w.version || h.Get("X-Orrery-Execution") != w.execution {
+	h := answer.Header()
+	if answer.Code != w.status || h.Get("X-Orrery-Version") != w.version || h.Get("X-Orrery-Execution") != w.execution {
 		return fmt.Errorf("repeated, it is answered %d %s, version %q, execution %q; the first time %d, %q, %q",
-			answer.Code, strings.TrimSpace(answer.Body.String()), h.Get("X-Orrery-Version"), h.Get("X-Orrery-Execution"), w.status, w.version, w.execution)
+			answer.Code, strings.TrimSpace(answer.Body.String()), h.Get("X-Orrery-Version"),
+			h.Get("X-Orrery-Execution"), w.status, w.version, w.execution)
 	}
 	return nil
 }

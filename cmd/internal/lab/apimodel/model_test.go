@@ -18,9 +18,12 @@ type model struct {
 	stopped bool              // no due time is fired
 	latest  time.Duration     // due time that was missed
 	begun   map[*job]bool     // chained jobs that were to run in this step
-	unsure  bool              // a job was to run twice at once, which is a race, or to catch up twice: the sequence ends there
-	last    int               // execution
-	now     time.Duration
+
+	// A job was to run twice at once, which is a race, or to catch up twice: the sequence ends there.
+	unsure bool
+
+	last int // execution
+	now  time.Duration
 }
 
 // definition is a test's description of a job.
@@ -79,7 +82,12 @@ type tree struct {
 }
 
 func newModel() *model {
-	return &model{jobs: map[string]*job{}, secrets: map[string]bool{}, named: map[string]int{}, texts: map[string]string{}}
+	return &model{
+		jobs:    map[string]*job{},
+		secrets: map[string]bool{},
+		named:   map[string]int{},
+		texts:   map[string]string{},
+	}
 }
 
 func (m *model) names() []string { return slices.Sorted(maps.Keys(m.jobs)) }
@@ -111,7 +119,8 @@ func pausePath(job string) string { return "/v1/pauses/of-" + job }
 // putNamed writes a calendar or pause, unless it is unchanged.
 func (m *model) putNamed(path, text string) {
 	if m.texts[path] != text {
-		m.named[path], m.texts[path] = m.named[path]+1, text
+		m.named[path] = m.named[path] + 1
+		m.texts[path] = text
 	}
 }
 
@@ -206,7 +215,8 @@ func (m *model) define(name string, def definition) *job {
 	for _, x := range j.unstarted() {
 		x.def = def
 	}
-	j.over = j.over && def.Ephemeral && def.Command == was.Command && def.Secret == was.Secret && slices.Equal(def.Needs, was.Needs) && def.Any == was.Any && def.Every == was.Every
+	j.over = j.over && def.Ephemeral && def.Command == was.Command && def.Secret == was.Secret &&
+		slices.Equal(def.Needs, was.Needs) && def.Any == was.Any && def.Every == was.Every
 	return j
 }
 
@@ -233,7 +243,8 @@ func (m *model) pass(until time.Duration) {
 			switch j := m.jobs[name]; {
 			case j == nil:
 			case m.holds(name):
-				j.missed, m.latest = j.missed+1, m.now
+				j.missed = j.missed + 1
+				m.latest = m.now
 			default:
 				m.run(j, "scheduled", nil)
 			}
@@ -251,7 +262,9 @@ func (m *model) catchUp() {
 		}
 		if j.missed > 0 {
 			j.missed = 0
-			m.unsure = m.unsure || slices.ContainsFunc(j.open("running"), func(x *execution) bool { return x.cause == "catch_up" }) // they take turns
+			// They take turns.
+			m.unsure = m.unsure ||
+				slices.ContainsFunc(j.open("running"), func(x *execution) bool { return x.cause == "catch_up" })
 			m.run(j, "catch_up", nil)
 		}
 	}
@@ -260,7 +273,14 @@ func (m *model) catchUp() {
 // skip records that missed due times are skipped.
 func (m *model) skip(j *job) {
 	m.last++
-	j.runs = append(j.runs, &execution{id: m.last, job: j, def: j.def, cause: "scheduled", state: "skipped", tree: &tree{}})
+	j.runs = append(j.runs, &execution{
+		id:    m.last,
+		job:   j,
+		def:   j.def,
+		cause: "scheduled",
+		state: "skipped",
+		tree:  &tree{},
+	})
 	j.skips++
 }
 
@@ -303,7 +323,8 @@ func (j *job) unstarted() []*execution {
 
 // mustHold reports whether a pause or disabled holds an execution that has not started.
 func (m *model) mustHold(x *execution) bool {
-	return x.cause != "manual" && (x.job.def.Disabled || m.named[pausePath(x.job.name)] > 0 || m.stopped && x.cause != "chain")
+	return x.cause != "manual" &&
+		(x.job.def.Disabled || m.named[pausePath(x.job.name)] > 0 || (m.stopped && x.cause != "chain"))
 }
 
 // review holds and frees the executions of a job, and starts those that need no longer wait.
@@ -344,7 +365,7 @@ func (m *model) run(j *job, cause string, t *tree) *execution {
 		t = &tree{decided: map[*job]bool{}}
 	}
 	if cause == "chain" {
-		m.unsure = m.unsure || m.begun[j] && (j.def.Overlap != "allow" || j.def.Ephemeral)
+		m.unsure = m.unsure || (m.begun[j] && (j.def.Overlap != "allow" || j.def.Ephemeral))
 		m.begun[j] = true
 	}
 	m.last++
@@ -404,16 +425,20 @@ func (m *model) end(x *execution, outcome string) {
 	x.state = outcome
 	switch outcome {
 	case "succeeded":
-		j.success, j.status = j.success+1, "success"
+		j.success = j.success + 1
+		j.status = "success"
 	case "failed":
-		j.failed, j.status, j.lastFail = j.failed+1, "failed", x
+		j.failed = j.failed + 1
+		j.status = "failed"
+		j.lastFail = x
 	case "cancelled":
 		j.status = "cancelled"
 	case "skipped":
 		j.skips++
 	}
 	m.follow(x)
-	if outcome == "succeeded" && j.def.Ephemeral && !j.deleted && x.def.Command == j.def.Command && x.def.Secret == j.def.Secret {
+	if outcome == "succeeded" && j.def.Ephemeral && !j.deleted &&
+		x.def.Command == j.def.Command && x.def.Secret == j.def.Secret {
 		m.retire(j)
 	}
 	m.release(j)
@@ -435,7 +460,7 @@ func (m *model) retire(j *job) {
 func (m *model) release(j *job) {
 	for !j.deleted {
 		waiting := j.open("waiting")
-		if len(waiting) == 0 || len(j.open("running")) > 0 && (j.def.Overlap != "allow" || j.def.Ephemeral) {
+		if len(waiting) == 0 || (len(j.open("running")) > 0 && (j.def.Overlap != "allow" || j.def.Ephemeral)) {
 			return
 		}
 		m.begin(waiting[0])
@@ -457,7 +482,8 @@ func (m *model) follow(x *execution) {
 			m.run(child, "chain", t)
 		}
 	}
-	if t.open--; t.open > 0 {
+	t.open--
+	if t.open > 0 {
 		return
 	}
 	var joins []*job
@@ -484,11 +510,12 @@ func joined(def definition, ended []*execution) bool {
 			met++
 		}
 	}
-	return met == len(def.Needs) || def.Any && met > 0
+	return met == len(def.Needs) || (def.Any && met > 0)
 }
 
 func matches(n need, x *execution) bool {
-	return n.On == "always" || n.On == "success" && x.state == "succeeded" || n.On == "failure" && x.state == "failed"
+	return n.On == "always" || (n.On == "success" && x.state == "succeeded") ||
+		(n.On == "failure" && x.state == "failed")
 }
 
 // defaultHistory stands for a job that sets none. No sequence has that many runs, so none is kept by age.
@@ -504,13 +531,15 @@ func (j *job) kept() (all []*execution) {
 		case x.state == "running" || x.unstarted():
 			all = append(all, x)
 		case x.state == "skipped":
-			if skipped++; skipped <= min(j.def.History, 20) {
+			skipped++
+			if skipped <= min(j.def.History, 20) {
 				all = append(all, x)
 			} else {
 				x.dropped = true
 			}
 		default:
-			if ended++; ended <= j.def.History || x == j.lastFail {
+			ended++
+			if ended <= j.def.History || x == j.lastFail {
 				all = append(all, x)
 			} else {
 				x.dropped = true
@@ -526,7 +555,11 @@ func (j *job) clear() {
 			x.dropped = true
 		}
 	}
-	j.success, j.failed, j.skips, j.status, j.lastFail = 0, 0, 0, "", nil
+	j.success = 0
+	j.failed = 0
+	j.skips = 0
+	j.status = ""
+	j.lastFail = nil
 }
 
 func (x *execution) String() string {

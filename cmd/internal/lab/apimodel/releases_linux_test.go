@@ -51,29 +51,46 @@ var laterTexts = []laterText{
 	{name: "nothing", write: func(map[string]any, string) {}},
 	{name: "template", write: func(job map[string]any, url string) {
 		job["params"] = map[string]any{"n": map[string]any{"default": "Ada"}}
-		job["executor"], job["executor_config"] = "http", map[string]any{"url": url, "method": "POST", "body": `Dear {{param "n"}}`}
+		job["executor"] = "http"
+		job["executor_config"] = map[string]any{"url": url, "method": "POST", "body": `Dear {{param "n"}}`}
 	}},
 	{name: "start deadline", write: func(job map[string]any, _ string) {
-		job["start_deadline"], job["misfire"], job["tags"] = "1s", "once", map[string]any{"on": "nobody"}
+		job["start_deadline"] = "1s"
+		job["misfire"] = "once"
+		job["tags"] = map[string]any{"on": "nobody"}
 	}},
 	{name: "template in a command", write: func(job map[string]any, _ string) {
 		job["executor_config"] = map[string]any{"command": `echo '{{param "date"}}' '{{result "rows"}}'`}
 	}, fresh: true},
 	{name: "working day", write: func(job map[string]any, _ string) { job["schedule"] = "0 0 6 W#3 * *" }, fresh: true},
-	{name: "last working day", write: func(job map[string]any, _ string) { job["schedule"] = "0 0 6 LW-1 * *" }, fresh: true},
-	{name: "nearest weekday", write: func(job map[string]any, _ string) { job["schedule"] = "0 0 6 15W * *" }, fresh: true},
+	{
+		name:  "last working day",
+		write: func(job map[string]any, _ string) { job["schedule"] = "0 0 6 LW-1 * *" },
+		fresh: true,
+	},
+	{
+		name:  "nearest weekday",
+		write: func(job map[string]any, _ string) { job["schedule"] = "0 0 6 15W * *" },
+		fresh: true,
+	},
 	{name: "executor elsewhere", write: func(job map[string]any, _ string) {
 		for _, key := range []string{"overlap", "needs", "join", "params", "wait_for"} {
 			delete(job, key)
 		}
 		job["schedule"] = "@every 2s"
-		job["executor"], job["executor_config"] = "elsewhere", map[string]any{"uuid": fmt.Sprintf("5bf66975-d4c7-4bf5-bcc8-%012x", job["name"].(string)[0])} // some are equal
+		// Some are equal.
+		job["executor"], job["executor_config"] = "elsewhere", map[string]any{
+			"uuid": fmt.Sprintf("5bf66975-d4c7-4bf5-bcc8-%012x", job["name"].(string)[0]),
+		}
 	}, fresh: true},
 	{name: "executor docker", write: func(job map[string]any, _ string) { // no member has the tag, so nothing is pulled
-		job["executor"], job["executor_config"], job["tags"] = "docker", map[string]any{"image": "localhost/none"}, map[string]any{"on": "nobody"}
+		job["executor"] = "docker"
+		job["executor_config"] = map[string]any{"image": "localhost/none"}
+		job["tags"] = map[string]any{"on": "nobody"}
 	}, fresh: true},
 	{name: "option keys", write: func(job map[string]any, _ string) {
-		job["executor"], job["executor_config"] = "greet", map[string]any{"name": "Ada", "uuid": "x", "results": "json", "env": `A="x"`}
+		job["executor"] = "greet"
+		job["executor_config"] = map[string]any{"name": "Ada", "uuid": "x", "results": "json", "env": `A="x"`}
 	}, fresh: true},
 	{name: "labels", write: func(job map[string]any, _ string) {
 		job["labels"] = map[string]any{"scope": "billing", "team": "billing"}
@@ -112,7 +129,8 @@ func TestLogsOfAReleaseReplay_upgrade(t *testing.T) {
 
 	raft := filepath.Join(r.member.DataDir(), "raft")
 	var log []store.Committed
-	if err := raftlog.ReadLog(raft, func(e store.Committed) { log = append(log, e) }); err != nil || len(log) == 0 || log[0].Index != 1 {
+	err := raftlog.ReadLog(raft, func(e store.Committed) { log = append(log, e) })
+	if err != nil || len(log) == 0 || log[0].Index != 1 {
 		t.Fatalf("%d entries, %v; want the whole log", len(log), err)
 	}
 	t.Logf("%d entries, %d snapshots; accepted jobs: %v", len(log), len(snapshots), r.accepted)
@@ -122,7 +140,10 @@ func TestLogsOfAReleaseReplay_upgrade(t *testing.T) {
 	}
 
 	want := restored(t, last)
-	raise := &orrerypb.Command{AtNs: time.Now().UnixNano(), Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}}
+	raise := &orrerypb.Command{
+		AtNs: time.Now().UnixNano(),
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	}
 	want.Apply(want.Index()+1, want.Term(), &orrerypb.Entry{Term: want.Term(), Commands: []*orrerypb.Command{raise}})
 	r.member.Upgrade(present)
 	for _, from := range []string{"its snapshot", "the log alone"} {
@@ -160,7 +181,8 @@ func replay(t *testing.T, from string, s *store.State, log []store.Committed, la
 			s.Apply(e.Index, e.Term, entry)
 		}
 		if s.Hash() != want.Hash() {
-			t.Errorf("from %s, the state differs at entry %d (-want +got):\n%.2000s", from, want.Index(), cmp.Diff(contents(t, want), contents(t, s)))
+			t.Errorf("from %s, the state differs at entry %d (-want +got):\n%.2000s",
+				from, want.Index(), cmp.Diff(contents(t, want), contents(t, s)))
 			return
 		}
 	}
@@ -190,21 +212,30 @@ func jobsOf(t *testing.T, s *store.State) []*orrerypb.JobView {
 
 func executionsOf(s *store.State) (all []*orrerypb.ExecutionRecord) {
 	for id := range s.Meta().GetLastExecution() {
-		all = append(all, s.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id + 1}}}).GetExecutions()...)
+		all = append(all,
+			s.Answer(&orrerypb.Request{
+				Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id + 1}},
+			}).GetExecutions()...)
 	}
 	return all
 }
 
 // contents describes the jobs, executions and counters of a state.
 func contents(t *testing.T, s *store.State) []string {
-	lines := []string{fmt.Sprintf("last uid %d, execution %d, fence %d", s.Meta().GetLastUid(), s.Meta().GetLastExecution(), s.Meta().GetLastFence())}
+	lines := []string{
+		fmt.Sprintf("last uid %d, execution %d, fence %d",
+			s.Meta().GetLastUid(), s.Meta().GetLastExecution(), s.Meta().GetLastFence()),
+	}
 	for _, v := range jobsOf(t, s) {
 		j, def := v.GetState(), v.GetRecord().GetJob()
-		lines = append(lines, fmt.Sprintf("job %s: uid %d, version %d, disabled %t, %d succeeded, %d failed, %d skipped; %q %s %v",
-			j.Name, j.Uid, j.Version, j.Disabled, j.SuccessCount, j.ErrorCount, j.SkipCount, def.Schedule, def.Executor, def.ExecutorConfig))
+		lines = append(lines,
+			fmt.Sprintf("job %s: uid %d, version %d, disabled %t, %d succeeded, %d failed, %d skipped; %q %s %v",
+				j.Name, j.Uid, j.Version, j.Disabled, j.SuccessCount, j.ErrorCount,
+				j.SkipCount, def.Schedule, def.Executor, def.ExecutorConfig))
 	}
 	for _, x := range executionsOf(s) {
-		lines = append(lines, fmt.Sprintf("execution %d of %s: %v %s", x.Id, x.JobName, orrery.Outcome(x.Outcome), x.Reason))
+		lines = append(lines, fmt.Sprintf("execution %d of %s: %v %s",
+			x.Id, x.JobName, orrery.Outcome(x.Outcome), x.Reason))
 	}
 	return lines
 }
@@ -242,7 +273,13 @@ func startRelease(t *testing.T, program string) (r *release, present string) {
 		}
 		receiver.Close()
 	})
-	r = &release{t: t, cluster: cluster, member: cluster.Members()[0], receiver: receiver.URL, accepted: map[string]int{}}
+	r = &release{
+		t:        t,
+		cluster:  cluster,
+		member:   cluster.Members()[0],
+		receiver: receiver.URL,
+		accepted: map[string]int{},
+	}
 	installPlugins(t, filepath.Join(r.member.Dir, "plugins"), "elsewhere", "docker", "greet")
 	r.member.Upgrade(program)
 	r.start()
@@ -253,7 +290,10 @@ func startRelease(t *testing.T, program string) (r *release, present string) {
 // it knows, or that a member offers.
 func installPlugins(t *testing.T, folder string, names ...string) {
 	program := filepath.Join(folder, "example")
-	if said, err := exec.Command("go", "build", "-o", program, "github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin/example").CombinedOutput(); err != nil {
+	said, err := exec.Command(
+		"go", "build", "-o", program, "github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin/example",
+	).CombinedOutput()
+	if err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}
 	for _, name := range names {
@@ -306,7 +346,9 @@ func (r *release) snapshot() (snapshot []byte) {
 // send makes a call, and reports whether it was accepted.
 func (r *release) send(method, path, body string) bool {
 	r.t.Helper()
-	status, header, _, err := r.member.Exchange(r.t.Context(), method, path, http.Header{"Content-Type": {"application/json"}}, []byte(body))
+	status, header, _, err := r.member.Exchange(
+		r.t.Context(), method, path, http.Header{"Content-Type": {"application/json"}}, []byte(body),
+	)
 	if err != nil {
 		r.t.Fatalf("%s %s: %v", method, path, err)
 	}
@@ -360,7 +402,8 @@ func (r *release) do(s step) {
 			job, _ := r.body(name, s.List[name])
 			list, older = append(list, job), append(older, withoutNewKeys(job))
 		}
-		_ = r.send("POST", "/v1/jobs:apply", text(map[string]any{"jobs": list})) || r.send("POST", "/v1/jobs:apply", text(map[string]any{"jobs": older}))
+		_ = r.send("POST", "/v1/jobs:apply", text(map[string]any{"jobs": list})) ||
+			r.send("POST", "/v1/jobs:apply", text(map[string]any{"jobs": older}))
 	case "delete":
 		r.send("DELETE", path, "")
 	case "run", "enable", "disable", "toggle":

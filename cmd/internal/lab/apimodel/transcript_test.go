@@ -14,9 +14,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var transcriptFile = flag.String("transcript", "", "write the requests and answers of 200 seeds to this file, to compare two commits")
+var transcriptFile = flag.String(
+	"transcript", "", "write the requests and answers of 200 seeds to this file, to compare two commits",
+)
 
-// The API's answers depend only on the calls and their times. So two commits that write the same transcript behave alike.
+// The API's answers depend only on the calls and their times. So two commits that write the same
+// transcript behave alike.
 func TestSameCallsSameAnswers(t *testing.T) {
 	for seed := range 2 {
 		if diff := cmp.Diff(transcript(t, seed), transcript(t, seed)); diff != "" {
@@ -77,14 +80,35 @@ func transcript(t *testing.T, seed int) string {
 func (r *run) survey(job string) {
 	time.Sleep(time.Until(r.world.start.Add(r.world.now))) // the API's clock catches up with that of the actors
 	for _, path := range []string{
-		"/v1/jobs", "/v1/jobs?_sort=next&_order=DESC&q=a", "/v1/jobs?status=failed", "/v1/status", "/v1/overview", "/v1/upcoming", "/v1/busy", "/v1/stats", "/v1/audit",
-		"/v1/executions", "/v1/executions/1/why", "/v1/executions/3/why", "/v1/executions/2", "/v1/schedule/held", "/v1/pauses", "/v1/resources", "/v1/calendars",
-		"/v1/secrets", "/v1/cluster/config", "/v1/schedules:crowd?schedule=0+*/10+*+*+*+*", "/v1/schedules:check?schedule=0+0+1+*+*",
+		"/v1/jobs",
+		"/v1/jobs?_sort=next&_order=DESC&q=a",
+		"/v1/jobs?status=failed",
+		"/v1/status",
+		"/v1/overview",
+		"/v1/upcoming",
+		"/v1/busy",
+		"/v1/stats",
+		"/v1/audit",
+		"/v1/executions",
+		"/v1/executions/1/why",
+		"/v1/executions/3/why",
+		"/v1/executions/2",
+		"/v1/schedule/held",
+		"/v1/pauses",
+		"/v1/resources",
+		"/v1/calendars",
+		"/v1/secrets",
+		"/v1/cluster/config",
+		"/v1/schedules:crowd?schedule=0+*/10+*+*+*+*",
+		"/v1/schedules:check?schedule=0+0+1+*+*",
 		"/v1/pauses/of-" + job + "/held",
 	} {
 		r.ask("GET", path, "", "")
 	}
-	for _, path := range []string{"", "/next", "/why", "/outlook", "/chain", "/chain/runs", "/definition", "/versions", "/executions", "/bookings", "/backfill"} {
+	for _, path := range []string{
+		"", "/next", "/why", "/outlook", "/chain", "/chain/runs", "/definition",
+		"/versions", "/executions", "/bookings", "/backfill",
+	} {
 		r.ask("GET", "/v1/jobs/"+job+path, "", "")
 	}
 }

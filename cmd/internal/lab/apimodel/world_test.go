@@ -77,9 +77,15 @@ func newWorld(knobs ...string) *world {
 
 // boot starts an agent, which inherits the previous one's processes.
 func (w *world) boot() {
-	w.actors, w.mail, w.timers = map[string]*box{}, nil, nil
+	w.actors = map[string]*box{}
+	w.mail = nil
+	w.timers = nil
 	var ports actors.Ports
-	ports, w.incarnation = w.machine.Boot(w.state, actors.ExecutorBoot{ApplyVersion: store.Version, Executors: []string{"shell"}, Start: "once"})
+	ports, w.incarnation = w.machine.Boot(w.state, actors.ExecutorBoot{
+		ApplyVersion: store.Version,
+		Executors:    []string{"shell"},
+		Start:        "once",
+	})
 	for _, a := range ports.Actors() {
 		b := &box{world: w}
 		b.actor = a.New(b)
@@ -163,7 +169,8 @@ func (w *world) pass(d time.Duration) {
 // ask sends a request to the API.
 func (w *world) ask(method, path, body string, headers map[string]string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
-	r.Host, r.RemoteAddr = "localhost", "127.0.0.1:1"
+	r.Host = "localhost"
+	r.RemoteAddr = "127.0.0.1:1"
 	for name, value := range headers {
 		r.Header.Set(name, value)
 	}
@@ -202,7 +209,8 @@ func (b *box) After(d time.Duration, msg any) (stop func()) {
 func (w *world) finish(execution uint64, succeeded bool) {
 	r := orrery.Result{Succeeded: succeeded}
 	if !succeeded {
-		r.ExitCode, r.Reason = 1, orrery.ReasonExit
+		r.ExitCode = 1
+		r.Reason = orrery.ReasonExit
 	}
 	w.machine.Finish(execution, r)
 }

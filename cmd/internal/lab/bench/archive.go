@@ -21,7 +21,12 @@ func (b *Bench) environment() []string {
 	if !b.opts.Archive {
 		return nil
 	}
-	return []string{"AWS_ACCESS_KEY_ID=bench", "AWS_SECRET_ACCESS_KEY=bench-secret", "AWS_SESSION_TOKEN=", "AWS_EC2_METADATA_DISABLED=true"}
+	return []string{
+		"AWS_ACCESS_KEY_ID=bench",
+		"AWS_SECRET_ACCESS_KEY=bench-secret",
+		"AWS_SESSION_TOKEN=",
+		"AWS_EC2_METADATA_DISABLED=true",
+	}
 }
 
 // loadArchived measures a load on a new cluster with an archive, which may stop answering once it is set. The row also
@@ -37,12 +42,20 @@ func (b *Bench) loadArchived(ctx context.Context, r *Result, t periodicLoad, han
 	defer server.Close()
 
 	without := r.Rows[len(r.Rows)-1]
-	if t.label = "the same with an archive"; hangs {
-		t.label, without = "with one that hangs", r.Rows[len(r.Rows)-2]
+	t.label = "the same with an archive"
+	if hangs {
+		t.label = "with one that hangs"
+		without = r.Rows[len(r.Rows)-2]
 	}
 	t.prepare = func(c *cluster, ctx context.Context) error {
-		to := api.ArchiveLocation{URL: "s3://" + bucketName, Endpoint: "http://" + listener.Addr().String(), Region: "us-east-1"}
-		err := poll(ctx, func(ctx context.Context) error { return c.call(ctx, c.url(0), "PUT", "/v1/archive", to, nil) })
+		to := api.ArchiveLocation{
+			URL:      "s3://" + bucketName,
+			Endpoint: "http://" + listener.Addr().String(),
+			Region:   "us-east-1",
+		}
+		err := poll(ctx, func(ctx context.Context) error {
+			return c.call(ctx, c.url(0), "PUT", "/v1/archive", to, nil)
+		})
 		s.hangs.Store(hangs)
 		return err
 	}
@@ -57,7 +70,10 @@ func (b *Bench) loadArchived(ctx context.Context, r *Result, t periodicLoad, han
 			if plain := without.Figures[0].Value; plain > 0 {
 				row.Figures = append(row.Figures, Figure{"of those without", 100 * row.Figures[0].Value / plain, "%"})
 			}
-			row.Figures = append(row.Figures, count("files", int(s.files.Load())), count("rows waiting", int(a.Waiting)))
+			row.Figures = append(row.Figures,
+				count("files", int(s.files.Load())),
+				count("rows waiting", int(a.Waiting)),
+			)
 			r.Rows = append(r.Rows, row)
 			return err
 		})
@@ -80,7 +96,8 @@ const maxObjectKept = 4 << 20
 
 func (s *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxObjectKept+1))
-	if _, _ = io.Copy(io.Discard, r.Body); err != nil || s.hangs.Load() {
+	_, _ = io.Copy(io.Discard, r.Body)
+	if err != nil || s.hangs.Load() {
 		<-r.Context().Done()
 		return
 	}

@@ -34,8 +34,11 @@ type Options struct {
 	Addr  string      // URL of a running cluster; "" starts one for each measurement
 	Token string      // API token for Addr; optional
 	TLS   *tls.Config // for Addr; nil means the system's defaults
-	Sink  string      // host:port that jobs call, reachable by the members; Chaos defaults to the address from which Addr is reached
-	Links bool        // make the links between started members breakable, which costs some speed
+
+	// host:port that jobs call, reachable by the members; Chaos defaults to the address from which Addr is reached.
+	Sink string
+
+	Links bool // make the links between started members breakable, which costs some speed
 
 	Clients  int           // concurrent clients
 	Duration time.Duration // of a throughput measurement
@@ -44,7 +47,9 @@ type Options struct {
 	Idle     int           // jobs that never run, present while leaders are killed
 	Jobs     []int         // job counts for the scale measurement
 	Bookings int           // that wait during the measurement of bookings
-	Archive  bool          // measure each rate of executions again with an archive, and with one that hangs; not with Addr
+
+	// Measure each rate of executions again with an archive, and with one that hangs; not with Addr.
+	Archive bool
 
 	Say func(format string, args ...any) // reports progress
 }
@@ -59,18 +64,58 @@ type Measurement struct {
 // Measurements lists all kinds of measurements.
 var Measurements = []Measurement{
 	{"writes", "job writes per second over the API, as the number of jobs grows", true, (*Bench).writes},
-	{"executions", "executions of the http executor at several rates: lateness and leader memory", true, (*Bench).executions},
+	{
+		"executions",
+		"executions of the http executor at several rates: lateness and leader memory",
+		true,
+		(*Bench).executions,
+	},
 	{"lateness", "the same, at 100 per second only", true, (*Bench).lateness},
-	{"burst", "400, 800 and 1200 calls due at the same time, or as many as --rate, every five seconds, beside a bare loop", false, (*Bench).burst},
-	{"calendar", "executions of cron jobs that are due every second, without and with a calendar", false, (*Bench).calendar},
-	{"bookings", "scheduled executions, then booked ones beside many bookings that wait: lateness and leader memory", false, (*Bench).bookings},
+	{
+		"burst",
+		"400, 800 and 1200 calls due at the same time, or as many as --rate, every five seconds, beside a bare loop",
+		false,
+		(*Bench).burst,
+	},
+	{
+		"calendar",
+		"executions of cron jobs that are due every second, without and with a calendar",
+		false,
+		(*Bench).calendar,
+	},
+	{
+		"bookings",
+		"scheduled executions, then booked ones beside many bookings that wait: lateness and leader memory",
+		false,
+		(*Bench).bookings,
+	},
 	{"lock", "executions without and with 1000 others that wait for one resource", false, (*Bench).lock},
 	{"recording", "CPU time of the agents with and without recording, alternating", false, (*Bench).recording},
-	{"failover", "leaders killed under load: time without executions, and executions lost or duplicated", false, (*Bench).failover},
+	{
+		"failover",
+		"leaders killed under load: time without executions, and executions lost or duplicated",
+		false,
+		(*Bench).failover,
+	},
 	{"graceful", "the same, with leaders that shut down", false, (*Bench).graceful},
-	{"scale", "many daily jobs: memory, disk, reads and how they delay a start, takeover, cold start, restore", false, (*Bench).scale},
-	{"shell", "executions of the command true by the shell executor, at increasing rates, beside a bare loop", false, (*Bench).shell},
-	{"midnight", "100 such commands due at the same time, or as many as --rate, every five seconds", false, (*Bench).midnight},
+	{
+		"scale",
+		"many daily jobs: memory, disk, reads and how they delay a start, takeover, cold start, restore",
+		false,
+		(*Bench).scale,
+	},
+	{
+		"shell",
+		"executions of the command true by the shell executor, at increasing rates, beside a bare loop",
+		false,
+		(*Bench).shell,
+	},
+	{
+		"midnight",
+		"100 such commands due at the same time, or as many as --rate, every five seconds",
+		false,
+		(*Bench).midnight,
+	},
 	{"items", "one run of 1024 items of true, or as many as --rate, beside separate runs; and how late other jobs start meanwhile", false, (*Bench).items},
 	{"remote", "start delay on a remote worker beside that on a member, near and far; and what 500 idle ones, or as many as --rate, cost each server", false, (*Bench).remote},
 }
@@ -86,7 +131,8 @@ type Bench struct {
 // New returns a Bench. It does not start anything.
 func New(opts Options) *Bench {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, opts.Clients
+	transport.MaxIdleConns = 0
+	transport.MaxIdleConnsPerHost = opts.Clients
 	transport.TLSClientConfig = opts.TLS
 	return &Bench{opts: opts, http: &http.Client{Transport: transport, Timeout: time.Minute}}
 }
@@ -94,7 +140,14 @@ func New(opts Options) *Bench {
 // Run runs a measurement. If it fails or ctx is cancelled, the result holds what was measured so far. Cancellation is
 // not an error.
 func (b *Bench) Run(ctx context.Context, m Measurement) (Result, error) {
-	r := Result{Measurement: m.Name, About: m.About, Cluster: b.describeCluster(), Began: time.Now(), Cores: runtime.NumCPU(), LoadBefore: loadAverage()}
+	r := Result{
+		Measurement: m.Name,
+		About:       m.About,
+		Cluster:     b.describeCluster(),
+		Began:       time.Now(),
+		Cores:       runtime.NumCPU(),
+		LoadBefore:  loadAverage(),
+	}
 	err := m.run(b, ctx, &r)
 	r.Took = Seconds(time.Since(r.Began))
 	r.LoadAfter = loadAverage()
@@ -227,7 +280,8 @@ func (r *Result) note(format string, args ...any) {
 func (r Result) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "%s: %s\n", r.Measurement, r.About)
 	fmt.Fprintf(w, "%s; %d cores, load %.1f before, %.1f after; %s, took %.0f s\n",
-		r.Cluster, r.Cores, r.LoadBefore, r.LoadAfter, r.Began.UTC().Format("2006-01-02 15:04:05Z"), time.Duration(r.Took).Seconds())
+		r.Cluster, r.Cores, r.LoadBefore, r.LoadAfter,
+		r.Began.UTC().Format("2006-01-02 15:04:05Z"), time.Duration(r.Took).Seconds())
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	cells := cellsOf(r.compared())
 	if r.tall {
@@ -253,7 +307,8 @@ func cellsOf(rows []Row) [][]string {
 	for _, row := range rows {
 		for _, f := range row.Figures {
 			if !slices.Contains(names, f.Name) {
-				names, cells[0] = append(names, f.Name), append(cells[0], strings.TrimSpace(f.Name+" "+f.Unit))
+				names = append(names, f.Name)
+				cells[0] = append(cells[0], strings.TrimSpace(f.Name+" "+f.Unit))
 			}
 		}
 	}

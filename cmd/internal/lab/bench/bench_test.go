@@ -30,9 +30,19 @@ func TestRemoteWorkersAreMeasured_long(t *testing.T) {
 	}
 	defer func(usual time.Duration) { warmup = usual }(warmup)
 	warmup = 0
-	b := New(Options{Program: programs.Agent, Servers: 3, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: time.Second, Rates: []int{5}, Say: t.Logf})
+	b := New(Options{
+		Program:  programs.Agent,
+		Servers:  3,
+		Dir:      t.TempDir(),
+		Sink:     "127.0.0.1:0",
+		Clients:  4,
+		Duration: time.Second,
+		Rates:    []int{5},
+		Say:      t.Logf,
+	})
 	r, err := b.Run(t.Context(), measurement(t, "remote"))
-	if err != nil || len(r.Rows) != 9 || slices.ContainsFunc(r.Rows[:4], func(row Row) bool { return row.Figures[0].Value <= 0 }) {
+	if err != nil || len(r.Rows) != 9 ||
+		slices.ContainsFunc(r.Rows[:4], func(row Row) bool { return row.Figures[0].Value <= 0 }) {
 		t.Errorf("%v: %v", err, r)
 	}
 }
@@ -49,13 +59,24 @@ func TestARealClusterIsMeasured_alone(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patient)
 	defer cancel()
 	b := New(Options{
-		Program: programs.Agent, Servers: 1, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: 2 * time.Second, Rates: []int{20}, Bookings: 10,
-		Archive: true,
-		Say:     t.Logf,
+		Program:  programs.Agent,
+		Servers:  1,
+		Dir:      t.TempDir(),
+		Sink:     "127.0.0.1:0",
+		Clients:  4,
+		Duration: 2 * time.Second,
+		Rates:    []int{20},
+		Bookings: 10,
+		Archive:  true,
+		Say:      t.Logf,
 	})
 	var all sync.WaitGroup // they mostly wait
 	defer all.Wait()
-	for name, want := range map[string][]string{"shell": {"succeeded", "× bare", "in agents", "entries each"}, "midnight": {"p99", "started"}, "burst": {"for"}} {
+	for name, want := range map[string][]string{
+		"shell":    {"succeeded", "× bare", "in agents", "entries each"},
+		"midnight": {"p99", "started"},
+		"burst":    {"for"},
+	} {
 		m := measurement(t, name)
 		all.Go(func() {
 			r, err := b.Run(ctx, m)
@@ -64,7 +85,9 @@ func TestARealClusterIsMeasured_alone(t *testing.T) {
 				return
 			}
 			for _, figure := range want {
-				if !slices.ContainsFunc(r.Rows[1].Figures, func(f Figure) bool { return f.Name == figure && f.Value > 0 }) {
+				if !slices.ContainsFunc(r.Rows[1].Figures, func(f Figure) bool {
+					return f.Name == figure && f.Value > 0
+				}) {
 					t.Errorf("%s: no %s in %v", name, figure, r.Rows[1])
 				}
 			}
@@ -72,7 +95,8 @@ func TestARealClusterIsMeasured_alone(t *testing.T) {
 	}
 	all.Go(func() {
 		r, err := b.Run(ctx, measurement(t, "items"))
-		if err != nil || len(r.Rows) != 6 || slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Figures[0].Value <= 0 }) {
+		if err != nil || len(r.Rows) != 6 ||
+			slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Figures[0].Value <= 0 }) {
 			t.Errorf("items: %v: %v", err, r)
 		}
 	})
@@ -89,7 +113,9 @@ func TestARealClusterIsMeasured_alone(t *testing.T) {
 				for _, f := range row.Figures {
 					figures[f.Name] = f.Value
 				}
-				if due := figures["due"]; due < 30 || figures["missed"] != 0 || figures["doubled"] != 0 || figures["executed"] <= 0 || figures["at last"] <= 0 {
+				due := figures["due"]
+				if due < 30 || figures["missed"] != 0 || figures["doubled"] != 0 ||
+					figures["executed"] <= 0 || figures["at last"] <= 0 {
 					t.Errorf("%s: found %v", row.At, figures)
 				}
 			}
@@ -141,10 +167,12 @@ func TestSinkTalliesCalls(t *testing.T) {
 	s.ServeHTTP(nil, httptest.NewRequest("GET", "/", nil)) // not from a job
 	v := load.evaluate(from, from.Add(2*time.Second))
 	if v.due != 8 || v.missed != 3 || len(v.lateness) != 5 || s.doubled() != 1 {
-		t.Errorf("judged %d due, %d missed, %d late, %d doubled; want 8, 3, 5, 1", v.due, v.missed, len(v.lateness), s.doubled())
+		t.Errorf("judged %d due, %d missed, %d late, %d doubled; want 8, 3, 5, 1",
+			v.due, v.missed, len(v.lateness), s.doubled())
 	}
 	var r Result
-	if s.noteDoubled(&r); len(r.Notes) != 1 || !strings.HasSuffix(r.Notes[0], jobName(3)+", by attempt 4.0.1 and then by 5.0.1") {
+	s.noteDoubled(&r)
+	if len(r.Notes) != 1 || !strings.HasSuffix(r.Notes[0], jobName(3)+", by attempt 4.0.1 and then by 5.0.1") {
 		t.Errorf("the notes are %q", r.Notes)
 	}
 	if !slices.IsSorted(v.lateness) || v.lateness[0] < 40*time.Second {
@@ -174,7 +202,10 @@ func TestQuantiles(t *testing.T) {
 		of   []time.Duration
 		part float64
 		want time.Duration
-	}{{none, .5, 0}, {hundred, 0, 1}, {hundred, .5, 51}, {hundred, .99, 100}, {hundred, 1, 100}, {hundred[:1], .99, 1}} {
+	}{
+		{none, .5, 0}, {hundred, 0, 1}, {hundred, .5, 51},
+		{hundred, .99, 100}, {hundred, 1, 100}, {hundred[:1], .99, 1},
+	} {
 		if got := quantile(c.of, c.part); got != c.want {
 			t.Errorf("quantile %v of %d = %d, want %d", c.part, len(c.of), got, c.want)
 		}
@@ -190,7 +221,14 @@ func TestAResultIsATable(t *testing.T) {
 	if err := r.WriteText(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"m: what\n", "3 servers; 2 cores", "due  p50 ms  rate 1/s\n", "first        7     1.5         -\n", "second  1234567       -     0.123\n", "a note\n"} {
+	for _, want := range []string{
+		"m: what\n",
+		"3 servers; 2 cores",
+		"due  p50 ms  rate 1/s\n",
+		"first        7     1.5         -\n",
+		"second  1234567       -     0.123\n",
+		"a note\n",
+	} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("it lacks %q:\n%s", want, b.String())
 		}

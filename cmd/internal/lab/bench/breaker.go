@@ -62,7 +62,8 @@ var lag = live.Span{Lo: 50 * time.Millisecond, Hi: 250 * time.Millisecond}
 func (b loopbackBreaker) Break(_ context.Context, fault, member string) error {
 	others := slices.DeleteFunc(b.cluster.Names(), func(name string) bool { return name == member })
 	pairs := slices.Concat(live.Pairs([]string{member}, others), live.Pairs(others, []string{member}))
-	switch m := b.cluster.Member(member); fault {
+	m := b.cluster.Member(member)
+	switch fault {
 	case Kill:
 		m.Kill()
 	case Pause:
@@ -101,7 +102,9 @@ type templateData struct{ Member, Fault string }
 func Commands(broken map[string]string, heal string) (Breaker, error) {
 	c := commands{broken: map[string]*template.Template{}}
 	if strings.TrimSpace(heal) == "" {
-		return nil, orrery.Invalidf("heal: missing: expected a command that undoes the faults, such as 'docker start {{.Member}}'")
+		return nil, orrery.Invalidf(
+			"heal: missing: expected a command that undoes the faults, such as 'docker start {{.Member}}'",
+		)
 	}
 	for name, text := range broken {
 		t, err := parseCommand(name, text)
@@ -121,7 +124,8 @@ func parseCommand(name, text string) (*template.Template, error) {
 		var one, other strings.Builder
 		err = errors.Join(t.Execute(&one, templateData{"m1", Kill}), t.Execute(&other, templateData{"m2", Kill}))
 		if err == nil && one.String() == other.String() {
-			return nil, orrery.Invalidf("%s %q: expected {{.Member}} in it, because it must depend on the member", name, text)
+			return nil, orrery.Invalidf("%s %q: expected {{.Member}} in it, because it must depend on the member",
+				name, text)
 		}
 	}
 	if err != nil {
@@ -156,7 +160,8 @@ func run(ctx context.Context, name string, args ...string) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.WaitDelay = time.Second // in case a child keeps its output open
 	var output bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &output, &output
+	cmd.Stdout = &output
+	cmd.Stderr = &output
 	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(output.String()))
 	}
@@ -202,7 +207,9 @@ func (c *containers) Break(ctx context.Context, fault, member string) error {
 		return run(ctx, "sh", "-c", how)
 	}
 	name := render(c.name, fault, member)
-	text, err := exec.CommandContext(ctx, "docker", "inspect", "--format", "{{json .NetworkSettings.Networks}}", name).Output()
+	text, err := exec.CommandContext(
+		ctx, "docker", "inspect", "--format", "{{json .NetworkSettings.Networks}}", name,
+	).Output()
 	if err != nil {
 		return fmt.Errorf("docker inspect %s: %w", name, err)
 	}
@@ -236,7 +243,8 @@ func (c *containers) Heal(ctx context.Context, fault, member string) error {
 		if was.IPAMConfig != nil && was.IPAMConfig.IPv4Address != "" {
 			args = append(args, "--ip", was.IPAMConfig.IPv4Address)
 		}
-		if err := run(ctx, "docker", append(args, net, name)...); err != nil && !strings.Contains(err.Error(), connectedPhrase) {
+		err := run(ctx, "docker", append(args, net, name)...)
+		if err != nil && !strings.Contains(err.Error(), connectedPhrase) {
 			return err
 		}
 		delete(c.networks[name], net)
@@ -316,7 +324,8 @@ func (s clusterStatus) check() error {
 	case s.leader == "":
 		return errors.New("the cluster has no leader: expected a healthy cluster")
 	case 2*s.up() <= s.servers:
-		return fmt.Errorf("%d of %d servers are up, which is not a majority: expected a healthy cluster", s.up(), s.servers)
+		return fmt.Errorf("%d of %d servers are up, which is not a majority: expected a healthy cluster",
+			s.up(), s.servers)
 	}
 	return nil
 }
@@ -331,13 +340,15 @@ func (s clusterStatus) canSpare(name string) bool {
 func (s clusterStatus) victims(only []string) (names []string, err error) {
 	for _, name := range only {
 		if _, alive := s.alive[name]; !alive {
-			return nil, fmt.Errorf("member %q is not up: expected one of %s", name, strings.Join(slices.Sorted(maps.Keys(s.alive)), ", "))
+			return nil, fmt.Errorf("member %q is not up: expected one of %s",
+				name, strings.Join(slices.Sorted(maps.Keys(s.alive)), ", "))
 		}
 		if !validMemberName.MatchString(name) {
 			return nil, fmt.Errorf("member %q: its name cannot be used in a command", name)
 		}
 		if !s.canSpare(name) {
-			return nil, fmt.Errorf("without %s the %d servers have no majority: expected members that can be spared", name, s.servers)
+			return nil, fmt.Errorf("without %s the %d servers have no majority: expected members that can be spared",
+				name, s.servers)
 		}
 	}
 	if len(only) > 0 {
@@ -349,7 +360,8 @@ func (s clusterStatus) victims(only []string) (names []string, err error) {
 		}
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("the cluster needs all of its %d servers for a majority: expected three or more", s.servers)
+		return nil, fmt.Errorf("the cluster needs all of its %d servers for a majority: expected three or more",
+			s.servers)
 	}
 	slices.Sort(names)
 	return names, nil

@@ -31,7 +31,11 @@ func (b *Bench) burst(ctx context.Context, r *Result) error {
 			lateness = append(lateness, late...)
 		}
 		slices.Sort(lateness)
-		r.add(fmt.Sprintf("%d in a bare loop", jobs), millis("p50", quantile(lateness, .5)), millis("p99", quantile(lateness, .99)))
+		r.add(
+			fmt.Sprintf("%d in a bare loop", jobs),
+			millis("p50", quantile(lateness, .5)),
+			millis("p99", quantile(lateness, .99)),
+		)
 		return b.load(ctx, r, periodicLoad{jobs: jobs, period: 5 * time.Second})
 	})
 }
@@ -59,7 +63,8 @@ func bareBurst(ctx context.Context, s *sink, calls int) ([]time.Duration, error)
 			request.Header.Set("X-Orrery-Job", jobName(i))
 			request.Header.Set("X-Orrery-Due", t.anchor.Format(time.RFC3339Nano))
 			var response *http.Response
-			if response, errs[i] = conn.RoundTrip(request); errs[i] == nil {
+			response, errs[i] = conn.RoundTrip(request)
+			if errs[i] == nil {
 				response.Body.Close()
 			}
 		})

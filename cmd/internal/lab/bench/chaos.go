@@ -84,19 +84,22 @@ func (x *chaos) run(ctx context.Context, r *Result) (err error) {
 	if x.c.live != nil {
 		x.Breaker = loopbackBreaker{x.c.live}
 	}
-	if x.initial, err = x.c.clusterStatus(ctx, x.url); err != nil {
+	x.initial, err = x.c.clusterStatus(ctx, x.url)
+	if err != nil {
 		return err
 	}
 	if err := x.initial.check(); err != nil {
 		return err
 	}
-	if x.victims, err = x.initial.victims(x.Members); err != nil {
+	x.victims, err = x.initial.victims(x.Members)
+	if err != nil {
 		return err
 	}
 	if x.initial.kind == "Dkron" && x.initial.tag == "" {
 		return errors.New("the members have no common value of region, dc or role; without such a tag, each job would run on all of them")
 	}
-	r.Cluster = fmt.Sprintf("%s, %d members, %d of them servers: %s", x.initial.kind, len(x.initial.alive), x.initial.up(), r.Cluster)
+	r.Cluster = fmt.Sprintf("%s, %d members, %d of them servers: %s",
+		x.initial.kind, len(x.initial.alive), x.initial.up(), r.Cluster)
 	if err := x.Agree(x.plan()); err != nil {
 		return err
 	}
@@ -125,7 +128,8 @@ func (x *chaos) cleanupFailed(err error) {
 // plan describes what will happen.
 func (x *chaos) plan() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s at %s, leader %s. For %v, one of %s at a time is broken for %v, the next one %v after its recovery:\n",
+	fmt.Fprintf(&b,
+		"%s at %s, leader %s. For %v, one of %s at a time is broken for %v, the next one %v after its recovery:\n",
 		x.initial.kind, x.url, x.initial.leader, x.For, strings.Join(x.victims, ", "), x.Down, x.Every)
 	for _, fault := range x.Breaker.Faults() {
 		broken, healed := x.Breaker.How(fault, x.victims[0])
@@ -177,7 +181,8 @@ func (x *chaos) inject(ctx context.Context, fault, member string, leads bool) er
 			return cmp.Or(x.checkRecovered(ctx), x.load.checkCalls(healed))
 		})
 		if err == nil {
-			x.c.bench.opts.Say("%s was healed after %v; all members are back, and all calls arrive", member, healed.Sub(s.from).Round(time.Millisecond))
+			x.c.bench.opts.Say("%s was healed after %v; all members are back, and all calls arrive",
+				member, healed.Sub(s.from).Round(time.Millisecond))
 		}
 	}
 	s.to = time.Now()
@@ -191,7 +196,8 @@ func (x *chaos) breakAndHeal(ctx context.Context, fault, member string) error {
 		return context.Cause(ctx)
 	}
 	defer func() { x.cleanupFailed(x.heal(fault, member)) }()
-	breakCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout) // a half-injected fault is hard to heal
+	// A half-injected fault is hard to heal.
+	breakCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
 	defer cancel()
 	if err := x.Breaker.Break(breakCtx, fault, member); err != nil {
 		return fmt.Errorf("%s %s: %w", fault, member, err)
@@ -248,7 +254,8 @@ func (x *chaos) report(ctx context.Context, r *Result, from, to time.Time) {
 		quiet = s.to
 	}
 	slices.Sort(kinds)
-	spans[between], spans[all] = append(spans[between], span{quiet, to}), []span{{from, to}}
+	spans[between] = append(spans[between], span{quiet, to})
+	spans[all] = []span{{from, to}}
 	for _, kind := range append(kinds, between, all) {
 		r.add(kind, append([]Figure{count("times", len(spans[kind]))}, x.load.figures(spans[kind])...)...)
 	}

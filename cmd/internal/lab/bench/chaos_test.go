@@ -21,8 +21,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestChaosHealsWhenItIsInterrupted_long interrupts a run while a command has stopped one of the real servers. Afterwards
-// all servers are back and the jobs are gone.
+// TestChaosHealsWhenItIsInterrupted_long interrupts a run while a command has stopped one of the real servers.
+// Afterwards all servers are back and the jobs are gone.
 func TestChaosHealsWhenItIsInterrupted_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
@@ -49,7 +49,9 @@ func TestChaosHealsWhenItIsInterrupted_long(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	breaker, err := Commands(map[string]string{Pause: "cd " + dir + " && kill -STOP $(cat {{.Member}}) && touch stopped"},
+	breaker, err := Commands(map[string]string{
+		Pause: "cd " + dir + " && kill -STOP $(cat {{.Member}}) && touch stopped",
+	},
 		"cd "+dir+" && kill -CONT $(cat {{.Member}}) && touch {{.Fault}}-healed")
 	if err != nil {
 		t.Fatal(err)
@@ -65,8 +67,13 @@ func TestChaosHealsWhenItIsInterrupted_long(t *testing.T) {
 	var r Result
 	err = poll(ctx, func(context.Context) error { // retry, because a busy machine may hold an election at any time
 		r, err = b.Chaos(interrupted, Chaos{
-			Breaker: breaker, Members: []string{"m2", "m3"}, For: 2 * time.Hour, Every: time.Second, Down: time.Hour, Rate: 5,
-			Agree: func(text string) error { plan = text; return nil },
+			Breaker: breaker,
+			Members: []string{"m2", "m3"},
+			For:     2 * time.Hour,
+			Every:   time.Second,
+			Down:    time.Hour,
+			Rate:    5,
+			Agree:   func(text string) error { plan = text; return nil },
 		})
 		if plan != "" && err != nil {
 			return live.Final{Err: err}
@@ -76,7 +83,9 @@ func TestChaosHealsWhenItIsInterrupted_long(t *testing.T) {
 	if err != nil || !slices.Contains(r.Notes, "interrupted") || len(r.Rows) != 3 {
 		t.Errorf("Chaos = %+v, %v", r, err)
 	}
-	if !strings.Contains(plan, "m2, m3") || !strings.Contains(plan, "kill -STOP $(cat m2)") || !strings.Contains(plan, "kill -CONT $(cat m2)") {
+	if !strings.Contains(plan, "m2, m3") ||
+		!strings.Contains(plan, "kill -STOP $(cat m2)") ||
+		!strings.Contains(plan, "kill -CONT $(cat m2)") {
 		t.Errorf("the plan is %s", plan)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "pause-healed")); err != nil {
@@ -104,7 +113,10 @@ func (d *dkron) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	member := func(n, status int) string {
-		return fmt.Sprintf(`{"Name":"d%d","Addr":"10.0.0.%d","Port":8946,"Tags":{"server":"true","role":"dkron"},"Status":%d}`, n, n, status)
+		return fmt.Sprintf(
+			`{"Name":"d%d","Addr":"10.0.0.%d","Port":8946,"Tags":{"server":"true","role":"dkron"},"Status":%d}`,
+			n, n, status,
+		)
 	}
 	switch {
 	case r.URL.Path == "/v1/leader":
@@ -117,7 +129,8 @@ func (d *dkron) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			Tags           map[string]string
 			Config         map[string]string `json:"executor_config"`
 		}
-		if json.NewDecoder(r.Body).Decode(&job) != nil || job.Tags["role"] != "dkron:1" { // otherwise it would run on all members
+		if json.NewDecoder(r.Body).Decode(&job) != nil || job.Tags["role"] != "dkron:1" {
+			// Without this tag it would run on all members.
 			w.WriteHeader(http.StatusBadRequest)
 		}
 		second, _, _ := strings.Cut(job.Schedule, "/")
@@ -160,15 +173,16 @@ func (d *dkron) Break(context.Context, string, string) error {
 	return errors.New("half done")
 }
 func (d *dkron) Heal(context.Context, string, string) error {
-	if d.healed++; d.healed == 1 {
+	d.healed++
+	if d.healed == 1 {
 		return errors.New("not at the first try")
 	}
 	d.set(false)
 	return nil
 }
 
-// TestChaosAgainstDkron checks that only Dkron's API is used. A fault that fails halfway is still healed, and no further
-// fault is injected.
+// TestChaosAgainstDkron checks that only Dkron's API is used. A fault that fails halfway is still healed, and no
+// further fault is injected.
 func TestChaosAgainstDkron(t *testing.T) {
 	t.Parallel()
 	d := &dkron{jobs: map[string]string{}}
@@ -183,7 +197,8 @@ func TestChaosAgainstDkron(t *testing.T) {
 		Agree: func(string) error { return nil },
 	})
 	if err == nil || !strings.Contains(err.Error(), "half done") || d.healed != 2 || d.broken || len(d.jobs) != 0 {
-		t.Errorf("Chaos returns %v after %d tries to heal; broken: %t; %d jobs are left", err, d.healed, d.broken, len(d.jobs))
+		t.Errorf("Chaos returns %v after %d tries to heal; broken: %t; %d jobs are left",
+			err, d.healed, d.broken, len(d.jobs))
 	}
 	if !strings.HasPrefix(r.Cluster, "Dkron, 3 members, 3 of them servers") || len(r.Rows) != 3 {
 		t.Fatalf("found %+v", r)
@@ -211,17 +226,21 @@ func TestVictims(t *testing.T) {
 		want  string // victims
 		wrong string // in the error
 	}{
-		"three servers":               {with(3, "s1", "s2", "s3"), nil, "s1 s2 s3", ""},
-		"one alone":                   {with(1, "s1"), nil, "", "three or more"},
-		"one that is down already":    {with(3, "s1", "s2", "a1"), nil, "a1", ""},
-		"an agent of one server":      {with(1, "s1", "a1"), []string{"a1"}, "a1", ""},
-		"the only server, asked for":  {with(1, "s1", "a1"), []string{"s1"}, "", "no majority"},
-		"somebody else":               {with(3, "s1", "s2", "s3"), []string{"x"}, "", "s1, s2, s3"},
-		"a name that runs a command":  {with(3, "s1", "s2", "s3", "a;reboot"), nil, "s1 s2 s3", ""},
-		"such a name, when asked for": {with(3, "s1", "s2", "s3", "a;reboot"), []string{"a;reboot"}, "", "cannot be used in a command"},
+		"three servers":              {with(3, "s1", "s2", "s3"), nil, "s1 s2 s3", ""},
+		"one alone":                  {with(1, "s1"), nil, "", "three or more"},
+		"one that is down already":   {with(3, "s1", "s2", "a1"), nil, "a1", ""},
+		"an agent of one server":     {with(1, "s1", "a1"), []string{"a1"}, "a1", ""},
+		"the only server, asked for": {with(1, "s1", "a1"), []string{"s1"}, "", "no majority"},
+		"somebody else":              {with(3, "s1", "s2", "s3"), []string{"x"}, "", "s1, s2, s3"},
+		"a name that runs a command": {with(3, "s1", "s2", "s3", "a;reboot"), nil, "s1 s2 s3", ""},
+		"such a name, when asked for": {
+			with(3, "s1", "s2", "s3", "a;reboot"), []string{"a;reboot"}, "", "cannot be used in a command",
+		},
 	} {
 		got, err := c.is.victims(c.only)
-		if strings.Join(got, " ") != c.want || (err == nil) != (c.wrong == "") || err != nil && !strings.Contains(err.Error(), c.wrong) {
+		if strings.Join(got, " ") != c.want ||
+			(err == nil) != (c.wrong == "") ||
+			(err != nil && !strings.Contains(err.Error(), c.wrong)) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}
@@ -238,7 +257,7 @@ func TestFaultCommands(t *testing.T) {
 		"both right": {"kill {{.Member}}", "start {{.Member}}", ""},
 	} {
 		_, err := Commands(map[string]string{Kill: c.kill}, c.heal)
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -255,7 +274,8 @@ func TestGuessDueTime(t *testing.T) {
 			t.Fatalf("job %d is not known", job)
 		}
 		a, again := s.calls[key]
-		if a.at = from.Add(at); again {
+		a.at = from.Add(at)
+		if again {
 			a.again++
 		}
 		s.calls[key] = a
@@ -293,7 +313,12 @@ func TestResultComparedWithEarlierOne(t *testing.T) {
 	if err := now.WriteText(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"kill     0\n", "before    17\n", "cut, before     4\n", "before: 0001-01-01 00:00:00Z, Dkron"} {
+	for _, want := range []string{
+		"kill     0\n",
+		"before    17\n",
+		"cut, before     4\n",
+		"before: 0001-01-01 00:00:00Z, Dkron",
+	} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("it lacks %q:\n%s", want, b.String())
 		}

@@ -47,13 +47,19 @@ func (b *Bench) start(ctx context.Context) (*cluster, error) {
 	settings := map[string]any{"log-level": "info"}
 	maps.Copy(settings, b.opts.Settings)
 	c.live, err = live.New(live.Options{
-		Programs: live.Programs{Agent: b.opts.Program}, Servers: b.opts.Servers, Dir: dir, Settings: settings, Direct: !b.opts.Links,
-		Env: b.environment(), Token: b.adminToken,
+		Programs: live.Programs{Agent: b.opts.Program},
+		Servers:  b.opts.Servers,
+		Dir:      dir,
+		Settings: settings,
+		Direct:   !b.opts.Links,
+		Env:      b.environment(),
+		Token:    b.adminToken,
 	})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	if c.startup, err = c.up(ctx); err != nil {
+	c.startup, err = c.up(ctx)
+	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
 	return c, nil
@@ -153,7 +159,10 @@ func (c *cluster) call(ctx context.Context, url, method, path string, body, answ
 	case err != nil:
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	case response.StatusCode/100 != 2:
-		return statusError{fmt.Errorf("%s %s: %s: %s", method, path, response.Status, strings.TrimSpace(string(text))), response.StatusCode}
+		return statusError{
+			fmt.Errorf("%s %s: %s: %s", method, path, response.Status, strings.TrimSpace(string(text))),
+			response.StatusCode,
+		}
 	case answer != nil:
 		return json.Unmarshal(text, answer)
 	}
@@ -212,7 +221,9 @@ type job map[string]any
 func jobName(i int) string { return fmt.Sprintf("bench-%06d", i) }
 
 // put writes the jobs from..to-1 concurrently. It returns how long each took, and how long all took.
-func (c *cluster) put(ctx context.Context, from, to int, job func(i int) job) (took []time.Duration, all time.Duration, err error) {
+func (c *cluster) put(
+	ctx context.Context, from, to int, job func(i int) job,
+) (took []time.Duration, all time.Duration, err error) {
 	took = make([]time.Duration, to-from)
 	began := time.Now()
 	err = c.clients(ctx, to-from, func(ctx context.Context, i int) error {

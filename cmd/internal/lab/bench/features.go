@@ -12,7 +12,8 @@ import (
 func (b *Bench) sideBySide(ctx context.Context, r *Result, plain periodicLoad, vary func(*periodicLoad)) error {
 	return b.eachRate([]int{plain.jobs}, func(rate int) error {
 		t := plain
-		t.jobs, t.period = rate, time.Second
+		t.jobs = rate
+		t.period = time.Second
 		if err := b.load(ctx, r, t); err != nil {
 			return err
 		}
@@ -35,7 +36,8 @@ func (b *Bench) calendar(ctx context.Context, r *Result) error {
 		dates[i] = time.Now().AddDate(0, i, 7).Format(time.DateOnly)
 	}
 	return b.sideBySide(ctx, r, periodicLoad{jobs: 1_000, cron: true}, func(t *periodicLoad) {
-		t.label, t.except = "the same with a calendar", []string{"bench"}
+		t.label = "the same with a calendar"
+		t.except = []string{"bench"}
 		t.prepare = func(c *cluster, ctx context.Context) error { return c.putNamed(ctx, "calendar", "dates", dates) }
 	})
 }
@@ -52,7 +54,12 @@ func (b *Bench) lock(ctx context.Context, r *Result) error {
 				return err
 			}
 			return c.clients(ctx, 1+lockWaiters, func(ctx context.Context, i int) error {
-				j := job{"name": fmt.Sprintf("locked-%d", i), "schedule": "@manually", "uses": job{"bench": 1}, "command": "sleep 86400"}
+				j := job{
+					"name":     fmt.Sprintf("locked-%d", i),
+					"schedule": "@manually",
+					"uses":     job{"bench": 1},
+					"command":  "sleep 86400",
+				}
 				if err := c.call(ctx, c.url(i), "POST", "/v1/jobs", j, nil); err != nil {
 					return err
 				}
@@ -68,10 +75,13 @@ const bookedBeyond = 10 * time.Second
 // bookings books the runs of a load, while those of another job wait for next year.
 func (b *Bench) bookings(ctx context.Context, r *Result) error {
 	return b.sideBySide(ctx, r, periodicLoad{jobs: 200, spread: true}, func(t *periodicLoad) {
-		t.label, t.booked = fmt.Sprintf("the same booked, beside %d bookings", b.opts.Bookings), true
+		t.label = fmt.Sprintf("the same booked, beside %d bookings", b.opts.Bookings)
+		t.booked = true
 		t.prepare = func(c *cluster, ctx context.Context) error {
 			remind := job{"name": "remind", "params": job{"customer": job{"type": "number"}}, "command": "true"}
-			if err := poll(ctx, func(ctx context.Context) error { return c.call(ctx, c.url(0), "POST", "/v1/jobs", remind, nil) }); err != nil {
+			if err := poll(ctx, func(ctx context.Context) error {
+				return c.call(ctx, c.url(0), "POST", "/v1/jobs", remind, nil)
+			}); err != nil {
 				return err
 			}
 			b.opts.Say("writing %d bookings", b.opts.Bookings)
@@ -93,5 +103,11 @@ func (c *cluster) book(ctx context.Context, name string, i int, at time.Time) er
 	if name == "remind" {
 		values = job{"customer": i}
 	}
-	return c.call(ctx, c.url(i), "POST", fmt.Sprintf("/v1/jobs/%s/bookings?key=customer-%d&at=%s", name, i, at.UTC().Format(time.RFC3339Nano)), values, nil)
+	return c.call(ctx,
+		c.url(i),
+		"POST",
+		fmt.Sprintf("/v1/jobs/%s/bookings?key=customer-%d&at=%s", name, i, at.UTC().Format(time.RFC3339Nano)),
+		values,
+		nil,
+	)
 }

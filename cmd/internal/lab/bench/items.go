@@ -36,7 +36,8 @@ func (t batch) runs() int {
 	return 1
 }
 
-// batchRounds is how often each batch is timed. The batches take turns, so that other load on this machine affects all alike.
+// batchRounds is how often each batch is timed. The batches take turns, so that other load on this machine
+// affects all alike.
 const batchRounds = 5
 
 // items compares one run of many items with as many separate runs, and with a tenth of the items. Then it measures how
@@ -48,7 +49,8 @@ func (b *Bench) items(ctx context.Context, r *Result) error {
 		batches := []batch{{size: size, separate: true}, {size: size}, {size: max(1, size/10)}}
 		return b.withCluster(ctx, func(c *cluster) error {
 			for _, t := range batches {
-				err := poll(ctx, func(ctx context.Context) error { // a new cluster refuses each until it has raised its version
+				// A new cluster refuses each until it has raised its version.
+				err := poll(ctx, func(ctx context.Context) error {
 					return c.call(ctx, c.url(0), "POST", "/v1/jobs", t.job(), nil)
 				})
 				if err != nil {
@@ -66,7 +68,9 @@ func (b *Bench) items(ctx context.Context, r *Result) error {
 
 // compareBatches times separate runs, as many items, and fewer items.
 func (c *cluster) compareBatches(ctx context.Context, r *Result, batches []batch) error {
-	took, cpu, entries := make([][]time.Duration, len(batches)), make([][]time.Duration, len(batches)), make([][]float64, len(batches))
+	took := make([][]time.Duration, len(batches))
+	cpu := make([][]time.Duration, len(batches))
+	entries := make([][]float64, len(batches))
 	for round := range batchRounds {
 		for i, t := range batches {
 			first, err := c.attemptCounts(ctx)
@@ -87,11 +91,13 @@ func (c *cluster) compareBatches(ctx context.Context, r *Result, batches []batch
 			}
 			took[i], cpu[i] = append(took[i], after.at.Sub(before.at)), append(cpu[i], after.cluster-before.cluster)
 			entries[i] = append(entries[i], last.entries-first.entries)
-			c.bench.opts.Say("round %d of %d: %v took %v", round+1, batchRounds, t, took[i][round].Round(time.Millisecond))
+			c.bench.opts.Say("round %d of %d: %v took %v",
+				round+1, batchRounds, t, took[i][round].Round(time.Millisecond))
 		}
 	}
 	for i, t := range batches {
-		r.add(t.String(), millis("took", median(took[i])), millis("CPU", median(cpu[i])), millis("CPU each", median(cpu[i])/time.Duration(t.size)),
+		r.add(t.String(), millis("took", median(took[i])), millis("CPU", median(cpu[i])),
+			millis("CPU each", median(cpu[i])/time.Duration(t.size)),
 			Figure{"entries", median(entries[i]), ""})
 	}
 	ratio := func(of [][]time.Duration, i, j int) float64 {
@@ -124,7 +130,8 @@ func (c *cluster) measureBeside(ctx context.Context, r *Result, others periodicL
 		return err
 	}
 	for _, t := range batches {
-		if err := measure(fmt.Sprintf("the same beside %v", t), func() error { return c.runBatch(ctx, t) }); err != nil {
+		err := measure(fmt.Sprintf("the same beside %v", t), func() error { return c.runBatch(ctx, t) })
+		if err != nil {
 			return err
 		}
 	}
@@ -141,7 +148,9 @@ func (c *cluster) runBatch(ctx context.Context, t batch) error {
 	if err := c.call(ctx, leader, "GET", path, nil, &before); err != nil {
 		return err
 	}
-	err := c.clients(ctx, t.runs(), func(ctx context.Context, _ int) error { return c.call(ctx, leader, "POST", path+"/run", nil, nil) })
+	err := c.clients(ctx, t.runs(), func(ctx context.Context, _ int) error {
+		return c.call(ctx, leader, "POST", path+"/run", nil, nil)
+	})
 	if err != nil {
 		return err
 	}

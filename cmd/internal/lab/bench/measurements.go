@@ -67,7 +67,8 @@ func (c *cluster) underLoad(ctx context.Context, r *Result, t *periodicLoad, do 
 	if t.booked {
 		bookings = t.jobs * int((warmup+c.bench.opts.Duration+bookedBeyond)/t.period)
 	}
-	t.sink, t.anchor = s, firstDue(t.jobs+bookings)
+	t.sink = s
+	t.anchor = firstDue(t.jobs + bookings)
 	c.bench.opts.Say("writing %d jobs that are due every %v", t.jobs, t.period)
 	if _, _, err := c.put(ctx, 0, t.jobs, t.job); err != nil {
 		return err
@@ -113,7 +114,8 @@ func (c *cluster) measureLoad(ctx context.Context, t periodicLoad) (Row, error) 
 		rss = append(rss, m["process_resident_memory_bytes"])
 		soFar := t.evaluate(from, time.Now().Add(-time.Second))
 		c.bench.opts.Say("%v: %.0f s, p50 %v, p99 %v, %d missing after a second", row.At, time.Since(from).Seconds(),
-			quantile(soFar.lateness, .5).Round(time.Millisecond), quantile(soFar.lateness, .99).Round(time.Millisecond), soFar.missed)
+			quantile(soFar.lateness, .5).Round(time.Millisecond),
+			quantile(soFar.lateness, .99).Round(time.Millisecond), soFar.missed)
 		if sleep(ctx, min(5*time.Second, time.Until(end))) != nil {
 			break
 		}
@@ -123,9 +125,15 @@ func (c *cluster) measureLoad(ctx context.Context, t periodicLoad) (Row, error) 
 	seconds := to.Sub(from).Seconds()
 	row.Figures = []Figure{
 		perSecond("executed", float64(t.sink.arrivals(from, to))/seconds),
-		millis("p50", quantile(v.lateness, .5)), millis("p99", quantile(v.lateness, .99)), millis("worst", quantile(v.lateness, 1)),
-		count("due", v.due), count("missed", v.missed), count("doubled", t.sink.doubled()),
-		mebibytes("leader at first", rss[0]), mebibytes("in the middle", rss[len(rss)/2]), mebibytes("at last", rss[len(rss)-1]),
+		millis("p50", quantile(v.lateness, .5)),
+		millis("p99", quantile(v.lateness, .99)),
+		millis("worst", quantile(v.lateness, 1)),
+		count("due", v.due),
+		count("missed", v.missed),
+		count("doubled", t.sink.doubled()),
+		mebibytes("leader at first", rss[0]),
+		mebibytes("in the middle", rss[len(rss)/2]),
+		mebibytes("at last", rss[len(rss)-1]),
 	}
 	row.Figures = append(row.Figures, after.since(before)...)
 	return row, nil
@@ -145,11 +153,15 @@ func (b *Bench) failover(ctx context.Context, r *Result) error {
 }
 
 func (b *Bench) graceful(ctx context.Context, r *Result) error {
-	return b.stopLeaders(ctx, r, "SIGTERM", func(ctx context.Context, leader *live.Member) error { return leader.Stop(ctx) })
+	return b.stopLeaders(ctx, r, "SIGTERM", func(ctx context.Context, leader *live.Member) error {
+		return leader.Stop(ctx)
+	})
 }
 
 // stopLeaders stops one leader after another, and restarts each.
-func (b *Bench) stopLeaders(ctx context.Context, r *Result, how string, end func(context.Context, *live.Member) error) error {
+func (b *Bench) stopLeaders(
+	ctx context.Context, r *Result, how string, end func(context.Context, *live.Member) error,
+) error {
 	return b.withCluster(ctx, func(c *cluster) error {
 		t := periodicLoad{jobs: failoverRate, period: time.Second, spread: true}
 		return c.underLoad(ctx, r, &t, func() error {
@@ -172,10 +184,12 @@ func (b *Bench) stopLeaders(ctx context.Context, r *Result, how string, end func
 			v := t.settle(ctx, from, to, lostAfter+gracePeriod)
 			slices.Sort(gaps)
 			slices.Sort(waits)
-			r.add(fmt.Sprintf("%s of %d leaders, %d due a second, %d idle jobs", how, len(gaps), failoverRate, b.opts.Idle),
+			r.add(fmt.Sprintf("%s of %d leaders, %d due a second, %d idle jobs",
+				how, len(gaps), failoverRate, b.opts.Idle),
 				millis("gap p50", quantile(gaps, .5)), millis("gap worst", quantile(gaps, 1)),
 				millis("latest p50", quantile(waits, .5)), millis("latest worst", quantile(waits, 1)),
-				count("due", v.due), count("lost", v.missed), count("doubled", t.sink.doubled()), Figure{"for", to.Sub(from).Seconds(), "s"})
+				count("due", v.due), count("lost", v.missed), count("doubled", t.sink.doubled()),
+				Figure{"for", to.Sub(from).Seconds(), "s"})
 			r.note("gap: from the signal to the first call that was due after it; latest: the worst lateness of calls due in the %v after the signal", aftermath)
 			if v.missed > 0 || t.sink.doubled() > 0 {
 				failed = errors.Join(failed, c.keepRecordings(r))
@@ -191,7 +205,9 @@ const lostAfter = 30 * time.Second
 // aftermath is how long after a leader stops lateness is attributed to that.
 const aftermath = 5 * time.Second
 
-func (c *cluster) stopLeader(ctx context.Context, t periodicLoad, end func(context.Context, *live.Member) error) (gap, wait time.Duration, err error) {
+func (c *cluster) stopLeader(
+	ctx context.Context, t periodicLoad, end func(context.Context, *live.Member) error,
+) (gap, wait time.Duration, err error) {
 	leader, err := c.live.Ready(ctx)
 	if err != nil {
 		return 0, 0, err
@@ -263,10 +279,13 @@ func (b *Bench) recording(ctx context.Context, r *Result) error {
 						}
 					}
 					slices.Reverse(pair) // so that neither always follows the other
-					b.opts.Say("%v, turn %d of %d: %.0f µs per execution, %.0f with recording", load, n+1, turns, off.perExecution(), on.perExecution())
+					b.opts.Say("%v, turn %d of %d: %.0f µs per execution, %.0f with recording",
+						load, n+1, turns, off.perExecution(), on.perExecution())
 				}
-				r.add(load.String(), Figure{"an execution", off.perExecution(), "µs"}, Figure{"recorded", on.perExecution(), "µs"},
-					Figure{"more", 100 * (on.perExecution()/off.perExecution() - 1), "%"}, Figure{"recording", on.bytes / on.calls, "B/execution"},
+				r.add(load.String(), Figure{"an execution", off.perExecution(), "µs"},
+					Figure{"recorded", on.perExecution(), "µs"},
+					Figure{"more", 100 * (on.perExecution()/off.perExecution() - 1), "%"},
+					Figure{"recording", on.bytes / on.calls, "B/execution"},
 					Figure{"64 MB last", 64 << 20 / on.bytes * on.elapsed.Minutes(), "min"})
 				return nil
 			})
@@ -303,7 +322,8 @@ func (w *worker) perExecution() float64 {
 // because catching up after a pause would take half the CPU time.
 func (b *Bench) withWorker(ctx context.Context, r *Result, load periodicLoad, do func(*worker) error) error {
 	return b.withCluster(ctx, func(c *cluster) error {
-		if err := c.call(ctx, c.leaderURL(ctx), "PUT", "/v1/cluster/config", map[string]string{"misfire_after": "1s"}, nil); err != nil {
+		err := c.call(ctx, c.leaderURL(ctx), "PUT", "/v1/cluster/config", map[string]string{"misfire_after": "1s"}, nil)
+		if err != nil {
 			return err
 		}
 		return c.underLoad(ctx, r, &load, func() error {

@@ -28,7 +28,8 @@ func (b *Bench) remote(ctx context.Context, r *Result) error {
 		return fmt.Errorf("--servers %d: expected at least 3, so that some pass on the links to others", b.opts.Servers)
 	}
 	own := *b
-	own.adminToken, own.opts.Links = rand.Text(), true
+	own.adminToken = rand.Text()
+	own.opts.Links = true
 	for _, trip := range []time.Duration{0, farTrip} {
 		if err := own.withCluster(ctx, func(c *cluster) error { return c.compareStarts(ctx, r, trip) }); err != nil {
 			return err
@@ -46,7 +47,12 @@ func (b *Bench) remote(ctx context.Context, r *Result) error {
 func (c *cluster) workerToken(ctx context.Context) (string, error) {
 	var created struct{ Token string }
 	err := poll(ctx, func(ctx context.Context) error { // a new cluster refuses it until it has raised its version
-		return c.call(ctx, c.url(0), "POST", "/v1/tokens", map[string]any{"name": "far", "role": "worker", "scope": "*", "tags": farSite}, &created)
+		return c.call(ctx, c.url(0), "POST", "/v1/tokens", map[string]any{
+			"name":  "far",
+			"role":  "worker",
+			"scope": "*",
+			"tags":  farSite,
+		}, &created)
 	})
 	return created.Token, err
 }
@@ -63,20 +69,35 @@ func (c *cluster) compareStarts(ctx context.Context, r *Result, trip time.Durati
 	}
 	servers := c.live.Servers()
 	far := servers[(slices.Index(servers, leader)+1)%len(servers)]
-	c.live.Links.Disturb("distance", live.Noise{Delay: live.Span{Lo: trip / 2, Hi: trip / 2}}, live.Pair{From: leader.Name, To: far.Name}, live.Pair{From: far.Name, To: leader.Name})
+	c.live.Links.Disturb(
+		"distance",
+		live.Noise{Delay: live.Span{Lo: trip / 2, Hi: trip / 2}},
+		live.Pair{From: leader.Name, To: far.Name},
+		live.Pair{From: far.Name, To: leader.Name},
+	)
 	machine, err := c.live.Namesake(far)
 	if err != nil {
 		return err
 	}
-	if err := machine.Start("agent", "--node-name", "remote", "--data-dir", machine.DataDir(), "--connect", far.URL(), "--connect-token", token); err != nil {
+	if err := machine.Start(
+		"agent", "--node-name", "remote", "--data-dir", machine.DataDir(),
+		"--connect", far.URL(), "--connect-token", token,
+	); err != nil {
 		return err
 	}
 	members, err := c.awaitWorkers(ctx, 1)
 	if err != nil {
 		return err
 	}
-	onMember := map[string]string{"rpc_addr": members[slices.IndexFunc(members, func(m api.Member) bool { return m.Name == far.Name })].Tags["rpc_addr"]}
-	for _, t := range []periodicLoad{{label: "member", jobs: fewCalls, tags: onMember}, {label: "remote worker", jobs: fewCalls, tags: farSite}} {
+	onMember := map[string]string{
+		"rpc_addr": members[slices.IndexFunc(members, func(m api.Member) bool {
+			return m.Name == far.Name
+		})].Tags["rpc_addr"],
+	}
+	for _, t := range []periodicLoad{
+		{label: "member", jobs: fewCalls, tags: onMember},
+		{label: "remote worker", jobs: fewCalls, tags: farSite},
+	} {
 		t.label += fmt.Sprintf(", %v there and back", trip)
 		if err := c.measureStarts(ctx, r, t); err != nil {
 			return err
@@ -87,7 +108,8 @@ func (c *cluster) compareStarts(ctx context.Context, r *Result, trip time.Durati
 
 // measureStarts adds the start delays of jobs that are each due once a second.
 func (c *cluster) measureStarts(ctx context.Context, r *Result, t periodicLoad) error {
-	t.period, t.spread = time.Second, true
+	t.period = time.Second
+	t.spread = true
 	return c.underLoad(ctx, r, &t, func() error {
 		c.bench.opts.Say("%v, for %v", t, c.bench.opts.Duration)
 		from := time.Now()
@@ -104,7 +126,10 @@ func (c *cluster) awaitWorkers(ctx context.Context, n int) (members []api.Member
 		if err := c.call(ctx, c.leaderURL(ctx), "GET", "/v1/members", nil, &members); err != nil {
 			return err
 		}
-		if alive := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Remote == nil || m.Status != api.MemberAlive }); len(alive) < n {
+		alive := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool {
+			return m.Remote == nil || m.Status != api.MemberAlive
+		})
+		if len(alive) < n {
 			return fmt.Errorf("%d of %d remote workers are alive", len(alive), n)
 		}
 		return nil
@@ -131,12 +156,15 @@ func (c *cluster) costs(ctx context.Context) ([]serverCost, error) {
 		if err != nil {
 			return nil, err
 		}
-		costs[i] = serverCost{(after - before[i]).Seconds() / time.Since(from).Seconds(), metrics["process_resident_memory_bytes"]}
+		costs[i] = serverCost{
+			(after - before[i]).Seconds() / time.Since(from).Seconds(), metrics["process_resident_memory_bytes"],
+		}
 	}
 	return costs, nil
 }
 
-// measureIdleWorkers adds what n idle workers add to the cost of each server, and how late other jobs start beside them.
+// measureIdleWorkers adds what n idle workers add to the cost of each server, and how late other jobs
+// start beside them.
 func (c *cluster) measureIdleWorkers(ctx context.Context, r *Result, n int) error {
 	token, err := c.workerToken(ctx)
 	if err != nil {
@@ -168,10 +196,14 @@ func (c *cluster) measureIdleWorkers(ctx context.Context, r *Result, n int) erro
 			role = "leader"
 		}
 		r.add(fmt.Sprintf("%d idle workers, %s %s", n, role, s.Name),
-			Figure{"added cores", with[i].cores - without[i].cores, ""}, mebibytes("added memory", with[i].resident-without[i].resident))
+			Figure{"added cores", with[i].cores - without[i].cores, ""},
+			mebibytes("added memory", with[i].resident-without[i].resident))
 	}
 	calls := min(manyCalls, 2*n)
-	if err := c.measureStarts(ctx, r, periodicLoad{jobs: calls, label: fmt.Sprintf("%d other calls a second beside them", calls)}); err != nil {
+	if err := c.measureStarts(ctx, r, periodicLoad{
+		jobs:  calls,
+		label: fmt.Sprintf("%d other calls a second beside them", calls),
+	}); err != nil {
 		return err
 	}
 	stop()

@@ -49,13 +49,23 @@ func runIdleWorker(ctx context.Context, name, address, token string, fail func(e
 		Send: func(to actors.Address, msg proto.Message) { links.Send(to, msg) },
 	})
 	links = link.NewWorker(link.WorkerConfig{
-		URL: to, Network: sockets.System(), Log: slog.New(slog.DiscardHandler), Name: name, Incarnation: 1, Key: link.NewKey(),
-		Profile: link.Profile{Executors: executors, Slots: slots}, Token: func() (string, error) { return token, nil }, Post: h.Post,
+		URL:         to,
+		Network:     sockets.System(),
+		Log:         slog.New(slog.DiscardHandler),
+		Name:        name,
+		Incarnation: 1,
+		Key:         link.NewKey(),
+		Profile:     link.Profile{Executors: executors, Slots: slots},
+		Token:       func() (string, error) { return token, nil },
+		Post:        h.Post,
 	})
 	err = h.Start(actors.Ports{
 		Supervisor: idleSupervisor{fail}, Membership: links,
 		Executor: actors.ExecutorBoot{
-			Slots: slots, Executors: executors, Start: host.BootID(), Resources: map[string]int64{orrery.ResourceCPU: 2, orrery.ResourceMemory: 1 << 30},
+			Slots:     slots,
+			Executors: executors,
+			Start:     host.BootID(),
+			Resources: map[string]int64{orrery.ResourceCPU: 2, orrery.ResourceMemory: 1 << 30},
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{Name: name, Incarnation: 1}},
 	})

@@ -24,7 +24,9 @@ func (b *Bench) scale(ctx context.Context, r *Result) error {
 	patient.http = &client
 	for _, jobs := range b.opts.Jobs {
 		r.add(fmt.Sprintf("%d jobs", jobs))
-		err := patient.withCluster(ctx, func(c *cluster) error { return (&scaleRun{cluster: c, size: jobs, result: r}).measure(ctx) })
+		err := patient.withCluster(ctx, func(c *cluster) error {
+			return (&scaleRun{cluster: c, size: jobs, result: r}).measure(ctx)
+		})
 		if err != nil {
 			return err
 		}
@@ -62,10 +64,13 @@ func (s *scaleRun) measure(ctx context.Context) error {
 	defer sink.close()
 	s.tick = periodicLoad{jobs: 1, period: time.Second, anchor: firstDue(1), sink: sink}
 	s.add(millis("first leader", s.startup))
-	for _, step := range []func(context.Context) error{s.write, s.timeReads, s.takeOver, s.coldStart, s.backUpAndRestore} {
+	for _, step := range []func(context.Context) error{
+		s.write, s.timeReads, s.takeOver, s.coldStart, s.backUpAndRestore,
+	} {
 		ctx, cancel := context.WithTimeout(ctx, slowStepTimeout)
 		err := step(ctx)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 	}
@@ -75,7 +80,8 @@ func (s *scaleRun) measure(ctx context.Context) error {
 // daily returns the i-th job, which is due once a day: at one of 720 minutes, from six hours after the start.
 func (s *scaleRun) daily(i int) job {
 	j, due := idle(i), s.tick.anchor.UTC().Add(6*time.Hour+time.Duration(i%720)*time.Minute)
-	j["schedule"], j["timezone"] = fmt.Sprintf("0 %d %d * * *", due.Minute(), due.Hour()), "UTC"
+	j["schedule"] = fmt.Sprintf("0 %d %d * * *", due.Minute(), due.Hour())
+	j["timezone"] = "UTC"
 	return j
 }
 
@@ -171,7 +177,10 @@ func (s *scaleRun) coldStart(ctx context.Context) error {
 		return err
 	}
 	m, err := s.metrics(ctx, leader)
-	s.add(mebibytes("leader after it", m["process_resident_memory_bytes"]), mebibytes("its live heap", m["go_memstats_heap_alloc_bytes"]))
+	s.add(
+		mebibytes("leader after it", m["process_resident_memory_bytes"]),
+		mebibytes("its live heap", m["go_memstats_heap_alloc_bytes"]),
+	)
 	return err
 }
 
@@ -186,7 +195,14 @@ func (s *scaleRun) backUpAndRestore(ctx context.Context) error {
 	s.add(millis("backup", time.Since(began)), mebibytes("its size", float64(snapshot.Len())))
 	s.bench.opts.Say("restoring it")
 	began = time.Now()
-	if err := s.transfer(ctx, "POST", s.leaderURL(ctx)+"/v1/snapshot", header("Content-Type", "application/octet-stream"), &snapshot, io.Discard); err != nil {
+	err := s.transfer(ctx,
+		"POST",
+		s.leaderURL(ctx)+"/v1/snapshot",
+		header("Content-Type", "application/octet-stream"),
+		&snapshot,
+		io.Discard,
+	)
+	if err != nil {
 		return err
 	}
 	if _, err := s.upWithin(ctx, slowStepTimeout); err != nil {

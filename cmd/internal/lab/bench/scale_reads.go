@@ -59,9 +59,10 @@ func (s *scaleRun) repeat(ctx context.Context, member string, read timedRead) (t
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var took []time.Duration
-	for first := time.Now(); len(took) == 0 || !read.once && time.Since(first) < readFor; {
+	for first := time.Now(); len(took) == 0 || (!read.once && time.Since(first) < readFor); {
 		began := time.Now()
-		if err := s.transfer(ctx, "GET", member+read.path, header("Accept-Encoding", read.encoding), nil, io.Discard); err != nil {
+		err := s.transfer(ctx, "GET", member+read.path, header("Accept-Encoding", read.encoding), nil, io.Discard)
+		if err != nil {
 			return time.Since(began), err
 		}
 		took = append(took, time.Since(began))

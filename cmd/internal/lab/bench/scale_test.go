@@ -24,13 +24,22 @@ func TestScaleIsMeasured_long(t *testing.T) {
 	t.Cleanup(func() { writtenSingly, readFor = usualSingly, usualFor })
 	ctx, cancel := context.WithTimeout(t.Context(), patient)
 	defer cancel()
-	b := New(Options{Program: programs.Agent, Servers: 3, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Jobs: []int{100}, Say: t.Logf})
+	b := New(Options{
+		Program: programs.Agent,
+		Servers: 3,
+		Dir:     t.TempDir(),
+		Sink:    "127.0.0.1:0",
+		Clients: 4,
+		Jobs:    []int{100},
+		Say:     t.Logf,
+	})
 	r, err := b.Run(ctx, measurement(t, "scale"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{
-		"leader as written", "first search", "first search: delay", "first upcoming hour", "upcoming day", "page by last run", "list all",
+		"leader as written", "first search", "first search: delay",
+		"first upcoming hour", "upcoming day", "page by last run", "list all",
 		"killed leader: delay", "cold start", "its size", "restore",
 	} {
 		if !slices.ContainsFunc(r.Rows[0].Figures, func(f Figure) bool { return f.Name == name && f.Value > 0 }) {
@@ -61,7 +70,9 @@ func TestManyFiguresAreListedDownward(t *testing.T) {
 	r.add("10 jobs", count("a", 1), millis("b", time.Second))
 	r.add("20 jobs", count("a", 2))
 	var text strings.Builder
-	if err := r.WriteText(&text); err != nil || !strings.Contains(text.String(), "10 jobs  20 jobs\n     a        1        2\n  b ms     1000        -\n") {
+	err := r.WriteText(&text)
+	if err != nil ||
+		!strings.Contains(text.String(), "10 jobs  20 jobs\n     a        1        2\n  b ms     1000        -\n") {
 		t.Errorf("%v:\n%s", err, &text)
 	}
 }

@@ -25,7 +25,9 @@ func (b *Bench) shell(ctx context.Context, r *Result) error {
 		return err
 	}
 	bare := (ownCPU() - before) / time.Duration(max(1, len(starts)))
-	r.add("bare loop", perSecond("succeeded", float64(len(starts))/time.Since(began).Seconds()), millis("CPU each", bare))
+	r.add(
+		"bare loop", perSecond("succeeded", float64(len(starts))/time.Since(began).Seconds()), millis("CPU each", bare),
+	)
 	r.note("bare loop: fork, exec, a pipe and wait, without a cluster; CPU each: of one execution, in agents, supervisors and the command; entries: of the log")
 	return b.eachRate([]int{100, 200, 400, 800}, func(rate int) error {
 		return b.withCluster(ctx, func(c *cluster) error {
@@ -73,8 +75,10 @@ func (c *cluster) startShell(ctx context.Context, t periodicLoad) error {
 	t.anchor = firstDue(t.jobs)
 	_, _, err := c.put(ctx, 0, t.jobs, func(i int) job {
 		return job{
-			"schedule": "@every " + t.period.String(), "starts_at": t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano),
-			"executor": "shell", "executor_config": map[string]string{"command": "true"},
+			"schedule":        "@every " + t.period.String(),
+			"starts_at":       t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano),
+			"executor":        "shell",
+			"executor_config": map[string]string{"command": "true"},
 		}
 	})
 	if err != nil {
@@ -123,7 +127,11 @@ func (c *cluster) measureShell(ctx context.Context, rate int, bare time.Duration
 func (b *Bench) midnight(ctx context.Context, r *Result) error {
 	add := func(at string, lateness []time.Duration, more ...Figure) {
 		slices.Sort(lateness)
-		r.add(at, append([]Figure{millis("p50", quantile(lateness, .5)), millis("p99", quantile(lateness, .99)), count("started", len(lateness))}, more...)...)
+		r.add(at, append([]Figure{
+			millis("p50", quantile(lateness, .5)),
+			millis("p99", quantile(lateness, .99)),
+			count("started", len(lateness)),
+		}, more...)...)
 	}
 	return b.eachRate([]int{100}, func(jobs int) error {
 		var lateness []time.Duration
@@ -160,7 +168,9 @@ const bareBursts = 5
 
 // startDelays returns how late the successful executions started that were due in a span, by their
 // supervisors, and the number of other executions.
-func (c *cluster) startDelays(ctx context.Context, jobs int, due span) (lateness []time.Duration, others int, err error) {
+func (c *cluster) startDelays(
+	ctx context.Context, jobs int, due span,
+) (lateness []time.Duration, others int, err error) {
 	for i := range jobs {
 		var history []struct {
 			Due     time.Time

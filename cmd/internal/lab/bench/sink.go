@@ -22,7 +22,9 @@ import (
 type sink struct {
 	url    string
 	server *http.Server
-	guess  func(r *http.Request, now time.Time) (dueTime, bool) // infers the due time of a call that does not carry one; may be nil
+
+	// Infers the due time of a call that does not carry one; may be nil.
+	guess func(r *http.Request, now time.Time) (dueTime, bool)
 
 	mu         sync.Mutex
 	calls      map[dueTime]arrival
@@ -73,7 +75,8 @@ func (s *sink) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a, again := s.calls[key]; again {
-		if s.duplicates++; s.duplicates == 1 {
+		s.duplicates++
+		if s.duplicates == 1 {
 			s.example = fmt.Sprintf("%s, by attempt %s and then by %s", key.job, a.attempt, attempt)
 		}
 		a.again++
@@ -94,8 +97,11 @@ type tally struct {
 // delays returns how late the calls were, and how many were due and missed.
 func (v tally) delays() []Figure {
 	return []Figure{
-		millis("p50", quantile(v.lateness, .5)), millis("p99", quantile(v.lateness, .99)), millis("worst", quantile(v.lateness, 1)),
-		count("due", v.due), count("missed", v.missed),
+		millis("p50", quantile(v.lateness, .5)),
+		millis("p99", quantile(v.lateness, .99)),
+		millis("worst", quantile(v.lateness, 1)),
+		count("due", v.due),
+		count("missed", v.missed),
 	}
 }
 
@@ -137,8 +143,8 @@ func (s *sink) doubled() int {
 	return s.duplicates
 }
 
-// noteDoubled names the attempts of the first duplicate call, if there is one. They tell a repeated request from a retry,
-// and both from a due time that was fired twice.
+// noteDoubled names the attempts of the first duplicate call, if there is one. They tell a repeated request from a
+// retry, and both from a due time that was fired twice.
 func (s *sink) noteDoubled(r *Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,8 +180,11 @@ func (t periodicLoad) offset(i int) time.Duration {
 // job returns the i-th job. It has one retry, in case its member loses the attempt.
 func (t periodicLoad) job(i int) job {
 	j := job{
-		"schedule": "@every " + t.period.String(), "starts_at": t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano), "retries": 1,
-		"executor": "http", "executor_config": map[string]string{"method": "GET", "url": t.sink.url},
+		"schedule":        "@every " + t.period.String(),
+		"starts_at":       t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano),
+		"retries":         1,
+		"executor":        "http",
+		"executor_config": map[string]string{"method": "GET", "url": t.sink.url},
 	}
 	if t.cron {
 		j["schedule"] = "* * * * * *"
@@ -216,7 +225,8 @@ func (t periodicLoad) settle(ctx context.Context, from, to time.Time, timeout ti
 	for end := time.Now().Add(timeout); ; {
 		began := time.Now()
 		v := t.evaluate(from, to)
-		if v.missed == 0 || time.Now().After(end) || sleep(ctx, max(100*time.Millisecond, 50*time.Since(began))) != nil {
+		if v.missed == 0 || time.Now().After(end) ||
+			sleep(ctx, max(100*time.Millisecond, 50*time.Since(began))) != nil {
 			return v
 		}
 	}
@@ -265,16 +275,23 @@ func (w *portableLoad) begin(ctx context.Context, c *cluster, url, tag string, l
 	w.expires = time.Now().Add(lasts + 15*time.Minute)
 	err := c.clients(ctx, w.jobs, func(ctx context.Context, i int) error {
 		return c.call(ctx, url, "POST", "/v1/jobs", job{
-			"name": w.job(i), "schedule": fmt.Sprintf("%d/%d * * * * *", i%period, period), "retries": 1, "expires_at": w.expires.UTC().Format(time.RFC3339),
-			"metadata": map[string]string{api.ScopeKey: w.name}, "tags": tags,
-			"executor": "http", "executor_config": map[string]string{"method": "GET", "url": w.sink.url + w.job(i)},
+			"name":            w.job(i),
+			"schedule":        fmt.Sprintf("%d/%d * * * * *", i%period, period),
+			"retries":         1,
+			"expires_at":      w.expires.UTC().Format(time.RFC3339),
+			"metadata":        map[string]string{api.ScopeKey: w.name},
+			"tags":            tags,
+			"executor":        "http",
+			"executor_config": map[string]string{"method": "GET", "url": w.sink.url + w.job(i)},
 		}, nil)
 	})
 	if err != nil {
 		return err
 	}
 	written := time.Now()
-	if err := pollEvery(ctx, pollInterval, stepTimeout, func(context.Context) error { return w.checkCalls(written) }); err != nil {
+	if err := pollEvery(ctx, pollInterval, stepTimeout, func(context.Context) error {
+		return w.checkCalls(written)
+	}); err != nil {
 		return fmt.Errorf("the calls of jobs do not reach %s, although nothing is broken yet: expected a healthy cluster whose members reach it, or --sink with another address of this machine: %w", w.sink.url, err)
 	}
 	return nil
@@ -345,8 +362,13 @@ func (w *portableLoad) settle(ctx context.Context, from, to time.Time, late time
 func (w *portableLoad) figures(spans []span) []Figure {
 	v := w.evaluate(spans)
 	return []Figure{
-		count("due", v.due), count("lost", v.missed), count("doubled", v.doubled), millis("gap", w.gap(spans)),
-		millis("late p50", quantile(v.lateness, .5)), millis("late p99", quantile(v.lateness, .99)), millis("latest", quantile(v.lateness, 1)),
+		count("due", v.due),
+		count("lost", v.missed),
+		count("doubled", v.doubled),
+		millis("gap", w.gap(spans)),
+		millis("late p50", quantile(v.lateness, .5)),
+		millis("late p99", quantile(v.lateness, .99)),
+		millis("latest", quantile(v.lateness, 1)),
 	}
 }
 

@@ -23,8 +23,8 @@ const (
 	filesPerMember = 2
 )
 
-// upload writes the jobs from..to-1 to a started cluster that has the earlier ones. It sends as many files at once as the
-// servers accept, because each upload begins by reading the existing jobs.
+// upload writes the jobs from..to-1 to a started cluster that has the earlier ones. It sends as many files at once as
+// the servers accept, because each upload begins by reading the existing jobs.
 func (c *cluster) upload(ctx context.Context, from, to int, job func(i int) job) error {
 	if from == to {
 		return nil
@@ -63,7 +63,10 @@ func (c *cluster) uploadFile(ctx context.Context, member string, from, to int, j
 		fmt.Fprintf(file, "%s%s", before, text)
 	}
 	fmt.Fprint(file, "]")
-	if err := errors.Join(form.Close(), c.transfer(ctx, "POST", member+"/v1/restore", header("Content-Type", form.FormDataContentType()), &body, &report)); err != nil {
+	err := errors.Join(form.Close(), c.transfer(
+		ctx, "POST", member+"/v1/restore", header("Content-Type", form.FormDataContentType()), &body, &report,
+	))
+	if err != nil {
 		return err
 	}
 	if _, failure, found := strings.Cut(report.String(), failedPhrase); found {
@@ -98,7 +101,9 @@ func (c *cluster) expectJobs(ctx context.Context, want int) error {
 func header(key, value string) http.Header { return http.Header{key: {value}} }
 
 // transfer sends a request whose body and answer need not be JSON. extra and body may be nil.
-func (c *cluster) transfer(ctx context.Context, method, url string, extra http.Header, body io.Reader, answer io.Writer) error {
+func (c *cluster) transfer(
+	ctx context.Context, method, url string, extra http.Header, body io.Reader, answer io.Writer,
+) error {
 	request, err := c.request(ctx, method, url, body)
 	if err != nil {
 		return err

@@ -90,13 +90,16 @@ func (b *Tab) watch(event any, own string) {
 	defer b.mu.Unlock()
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:
-		b.troubles = append(b.troubles, fmt.Sprintf("exception: %s %v", e.ExceptionDetails.Text, e.ExceptionDetails.Exception))
+		b.troubles = append(b.troubles, fmt.Sprintf("exception: %s %v",
+			e.ExceptionDetails.Text, e.ExceptionDetails.Exception))
 	case *runtime.EventConsoleAPICalled:
 		b.troubles = append(b.troubles, fmt.Sprintf("console: %v %v", e.Type, e.Args))
 	case *browserlog.EventEntryAdded:
 		b.troubles = append(b.troubles, "console: "+e.Entry.Text+" "+e.Entry.URL)
 	case *network.EventRequestWillBeSent:
-		if !strings.HasPrefix(e.Request.URL, own) && !strings.HasPrefix(e.Request.URL, "data:") && !strings.HasPrefix(e.Request.URL, "blob:") {
+		if !strings.HasPrefix(e.Request.URL, own) &&
+			!strings.HasPrefix(e.Request.URL, "data:") &&
+			!strings.HasPrefix(e.Request.URL, "blob:") {
 			b.troubles = append(b.troubles, "request: "+e.Request.URL)
 		}
 	}
@@ -123,9 +126,11 @@ func JS[T any](b *Tab, expression string) T {
 // Wait waits until a JavaScript condition is true.
 func (b *Tab) Wait(condition string) {
 	b.T.Helper()
-	if err := chromedp.Do(b.Ctx, chromedp.Poll[chromedp.Void](condition, chromedp.WithPollingTimeout(*waitTimeout))); err != nil {
+	err := chromedp.Do(b.Ctx, chromedp.Poll[chromedp.Void](condition, chromedp.WithPollingTimeout(*waitTimeout)))
+	if err != nil {
 		text, _ := chromedp.Run(b.Ctx, chromedp.Evaluate[string](`document.body.innerText.slice(0, 3000)`))
-		b.T.Fatalf("%s did not become true: %v\npage text:\n%s\n%s", condition, err, text, strings.Join(b.Troubles(), "\n"))
+		b.T.Fatalf("%s did not become true: %v\npage text:\n%s\n%s",
+			condition, err, text, strings.Join(b.Troubles(), "\n"))
 	}
 }
 
@@ -160,7 +165,8 @@ func (b *Tab) Look(width, height int64, dark bool) {
 		scheme = "dark"
 	}
 	features := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}
-	if _, err := chromedp.Call(b.Ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features}); err != nil {
+	_, err := chromedp.Call(b.Ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features})
+	if err != nil {
 		b.T.Fatal(err)
 	}
 	b.Settle()

@@ -20,7 +20,8 @@ const launcher = "browsertest-launcher"
 func hideNetworkChanges(cmd *exec.Cmd) {
 	cmd.Args = append([]string{launcher, cmd.Path}, cmd.Args[1:]...)
 	cmd.Path = "/proc/self/exe"
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // chromedp's default, which this function replaces
+	// Chromedp's default, which this function replaces.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 
 // init is the launcher. It runs on the main thread, so the thread that has the filter becomes the program.
@@ -57,7 +58,8 @@ func forbidNetlink() error {
 		return fmt.Errorf("set no_new_privs: %w", err)
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	if _, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, 0, uintptr(unsafe.Pointer(&program))); errno != 0 {
+	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, 0, uintptr(unsafe.Pointer(&program)))
+	if errno != 0 {
 		return fmt.Errorf("set a seccomp filter: %w", errno)
 	}
 	return nil

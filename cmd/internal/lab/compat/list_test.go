@@ -81,7 +81,8 @@ func review(list []excuse, release string, findings []finding) (complaints []str
 	}
 	for _, e := range list {
 		if used[e.line] == nil {
-			complaints = append(complaints, fmt.Sprintf("differences.txt:%d no longer matches: %s", e.line, e.difference))
+			complaints = append(complaints, fmt.Sprintf("differences.txt:%d no longer matches: %s",
+				e.line, e.difference))
 		}
 	}
 	return complaints
@@ -93,7 +94,9 @@ const storedStep = "stored "
 func TestListNamesStepsOfTheScript(t *testing.T) {
 	steps := readScript(t)
 	for _, e := range readList(t) {
-		compared := slices.ContainsFunc(steps, func(s *step) bool { return s.name == e.step && s.since <= rank(e.release) })
+		compared := slices.ContainsFunc(steps, func(s *step) bool {
+			return s.name == e.step && s.since <= rank(e.release)
+		})
 		if !compared && e.step != anyStep && !strings.HasPrefix(e.step, storedStep) {
 			t.Errorf("differences.txt:%d: the script has no step %q for %s", e.line, e.step, e.release)
 		}

@@ -49,7 +49,8 @@ func newResult(fields map[string]any, output string) result {
 	case 1:
 		fields["body"] = documents[0]
 	default:
-		fields["format"], fields["body"] = format+" documents", documents
+		fields["format"] = format + " documents"
+		fields["body"] = documents
 	}
 	return result{fields: fields}
 }
@@ -98,10 +99,13 @@ func decodeEvents(output string) (events []any) {
 	return events
 }
 
-// decodeMetrics returns the type of each of Orrery's metrics, and the labels of its series. The values are measurements.
+// decodeMetrics returns the type of each of Orrery's metrics, and the labels of its series. The
+// values are measurements.
 func decodeMetrics(output string) map[string]any {
 	metrics := map[string]any{}
-	for _, m := range regexp.MustCompile(`(?m)^# TYPE (orrery_\w+) (\w+)$|^(orrery_\w+\{.*\}) `).FindAllStringSubmatch(output, -1) {
+	for _, m := range regexp.MustCompile(
+		`(?m)^# TYPE (orrery_\w+) (\w+)$|^(orrery_\w+\{.*\}) `,
+	).FindAllStringSubmatch(output, -1) {
 		metrics[m[1]+m[3]] = m[2]
 	}
 	return metrics
@@ -144,7 +148,8 @@ func (r result) find(path string) (found string) {
 
 // compare returns one line for each thing that a program written against old would find changed in now.
 func compare(old, now result) []string {
-	return append(compareValues("", old.fields, now.fields), compareLines(old.lines, withoutNewColumns(old.lines, now.lines))...)
+	return append(compareValues("", old.fields, now.fields),
+		compareLines(old.lines, withoutNewColumns(old.lines, now.lines))...)
 }
 
 // gap separates the cells of a table, once it is masked.
@@ -229,7 +234,7 @@ func compareLines(old, now []string) (differences []string) {
 		switch {
 		case i < len(old) && j < len(now) && old[i] == now[j]:
 			i, j = i+1, j+1
-		case j == len(now) || i < len(old) && common[i+1][j] >= common[i][j+1]:
+		case j == len(now) || (i < len(old) && common[i+1][j] >= common[i][j+1]):
 			differences = append(differences, strings.TrimSpace("- "+old[i]))
 			i++
 		default:

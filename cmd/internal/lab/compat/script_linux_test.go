@@ -64,7 +64,8 @@ func (s *side) play(t *testing.T, name string, steps []*step, strict bool) (resu
 		if *transcripts == "" {
 			return
 		}
-		if err := os.WriteFile(filepath.Join(*transcripts, name+".txt"), []byte(transcript.String()), 0o644); err != nil {
+		err := os.WriteFile(filepath.Join(*transcripts, name+".txt"), []byte(transcript.String()), 0o644)
+		if err != nil {
 			t.Error(err)
 		}
 	}()

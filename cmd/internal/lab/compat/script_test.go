@@ -61,7 +61,14 @@ func parseScript(text string) (steps []*step, err error) {
 			err = shared.add(strings.TrimPrefix(line, "volatile "))
 		case line[0] != '\t' && line[0] != ' ':
 			m := stepLine.FindStringSubmatch(line)
-			s := &step{line: i + 1, name: m[3], text: m[3], fails: m[2] != "", header: http.Header{}, masks: shared.clone()}
+			s := &step{
+				line:   i + 1,
+				name:   m[3],
+				text:   m[3],
+				fails:  m[2] != "",
+				header: http.Header{},
+				masks:  shared.clone(),
+			}
 			if m[1] != "" {
 				s.since = rank(m[1])
 			}
@@ -103,7 +110,10 @@ func (s *step) setOption(line string) (err error) {
 	case "volatile":
 		err = s.masks.add(value)
 	default:
-		err = fmt.Errorf("unknown option %q: want header, until, save, only or volatile, or a tab before a line of the body", option)
+		err = fmt.Errorf(
+			"unknown option %q: want header, until, save, only or volatile, or a tab before a line of the body",
+			option,
+		)
 	}
 	return err
 }

@@ -31,7 +31,9 @@ const (
 )
 
 // comparedHeaders are the headers of a response that programs read.
-var comparedHeaders = []string{"Content-Type", "Etag", "Location", "X-Total-Count", "X-Orrery-Execution", "X-Orrery-Outcome"}
+var comparedHeaders = []string{
+	"Content-Type", "Etag", "Location", "X-Total-Count", "X-Orrery-Execution", "X-Orrery-Outcome",
+}
 
 // programs returns the release that the test is about, its executable, and today's.
 func programs(t *testing.T) (r release, former, today string) {
@@ -87,7 +89,10 @@ func newSide(t *testing.T, server, client string) *side {
 		"ORRERY_ADDR": m1.URL(), "ORRERY_TOKEN": adminToken, "HOME": s.dir, "PATH": s.dir + ":" + os.Getenv("PATH"),
 		"m2": m2.URL(), "data": m1.DataDir(), "receiver": receiver.URL,
 	}
-	s.names = []string{receiver.URL, "$receiver", s.dir, "$HOME", s.cluster.Dir, "<cluster>", m1.Address(), "<m1>", m2.Address(), "<m2>"}
+	s.names = []string{
+		receiver.URL, "$receiver", s.dir, "$HOME", s.cluster.Dir, "<cluster>",
+		m1.Address(), "<m1>", m2.Address(), "<m2>",
+	}
 	return s
 }
 
@@ -162,7 +167,8 @@ func (s *side) request(ctx context.Context, st *step) (outcome, error) {
 	method, target, body := st.call()
 	body = s.expand(body)
 	if file, ok := strings.CutPrefix(body, "@"); ok {
-		content, _ := os.ReadFile(filepath.Join(s.dir, file)) // if a step has not written it, that step shows a difference
+		// If a step has not written it, that step shows a difference.
+		content, _ := os.ReadFile(filepath.Join(s.dir, file))
 		body = string(content)
 	}
 	request, err := http.NewRequestWithContext(ctx, method, s.expand("$ORRERY_ADDR"+target), strings.NewReader(body))
@@ -207,8 +213,12 @@ func readBody(response *http.Response, until *regexp.Regexp) (string, error) {
 func (s *side) command(ctx context.Context, st *step) (outcome, error) {
 	cmd := exec.CommandContext(ctx, "sh", "-c", st.text)
 	var stdout, stderr strings.Builder
-	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = s.dir, strings.NewReader(s.expand(st.body)), &stdout, &stderr
-	cmd.Env, cmd.WaitDelay = []string{"TZ=UTC", "LC_ALL=C.UTF-8"}, patience
+	cmd.Stdin = strings.NewReader(s.expand(st.body))
+	cmd.Dir = s.dir
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	cmd.Env = []string{"TZ=UTC", "LC_ALL=C.UTF-8"}
+	cmd.WaitDelay = patience
 	for name, value := range s.variables {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
@@ -217,5 +227,7 @@ func (s *side) command(ctx context.Context, st *step) (outcome, error) {
 		err = ctx.Err()
 	}
 	code := cmd.ProcessState.ExitCode()
-	return outcome{newResult(map[string]any{"exit": code}, stdout.String()), code != 0, stdout.String() + stderr.String()}, err
+	return outcome{
+		newResult(map[string]any{"exit": code}, stdout.String()), code != 0, stdout.String() + stderr.String(),
+	}, err
 }

@@ -52,7 +52,8 @@ func TestStoredDefinitionsKeepTheirMeaning_upgrade(t *testing.T) {
 		now := s.agenda(t, from)
 		for _, name := range slices.Sorted(maps.Keys(before)) {
 			old := result{maps.Clone(before[name].fields), before[name].lines}
-			maps.DeleteFunc(old.fields, func(due string, _ any) bool { return now[name].fields[due] == nil }) // the lines show it
+			// The lines show it.
+			maps.DeleteFunc(old.fields, func(due string, _ any) bool { return now[name].fields[due] == nil })
 			for _, difference := range compare(old, now[name]) {
 				findings = append(findings, finding{when, storedStep + name, difference})
 			}
@@ -89,8 +90,8 @@ func (s *side) get(t *testing.T, target string, answer any) {
 	}
 }
 
-// agenda returns a year of each job's due times, from its first one after from. The lines are the due times. The fields have
-// the date and the notes of each.
+// agenda returns a year of each job's due times, from its first one after from. The lines are the due times. The fields
+// have the date and the notes of each.
 func (s *side) agenda(t *testing.T, from time.Time) map[string]result {
 	var jobs []struct{ Name string }
 	s.get(t, "/v1/jobs", &jobs)
@@ -113,11 +114,13 @@ func (s *side) agenda(t *testing.T, from time.Time) map[string]result {
 				end = due.AddDate(1, 0, 0)
 			}
 			if due.Before(end) {
-				r.fields[text], r.lines = run, append(r.lines, text)
+				r.fields[text] = run
+				r.lines = append(r.lines, text)
 			}
 		}
 		if len(r.lines) == 0 || len(r.lines) > 900 {
-			t.Fatalf("job %s has %d due times in a year: want 1 to 900, so that one answer has them all", job.Name, len(r.lines))
+			t.Fatalf("job %s has %d due times in a year: want 1 to 900, so that one answer has them all",
+				job.Name, len(r.lines))
 		}
 		agenda[job.Name] = r
 	}

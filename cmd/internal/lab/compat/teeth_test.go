@@ -29,21 +29,31 @@ func TestComparisonNoticesBreaks(t *testing.T) {
 		"a number as a string": {old: `{"a": 1}`, now: `{"a": "1"}`, want: []string{`.body.a: 1 → "1"`}},
 		"null for a list":      {old: `{"a": []}`, now: `{"a": null}`, want: []string{".body.a: [] → null"}},
 		"a new element":        {old: `[1]`, now: `[1, 2]`, want: []string{".body[1]: nothing → 2"}},
-		"a lost event":         {old: "id: 1\n\nid: 2\n\nid: 3\n\n", now: "id: 1\n\nid: 2\n\n", want: []string{`.body[2]: {"id":3} → nothing`}},
+		"a lost event": {
+			old:  "id: 1\n\nid: 2\n\nid: 3\n\n",
+			now:  "id: 1\n\nid: 2\n\n",
+			want: []string{`.body[2]: {"id":3} → nothing`},
+		},
 		"a masked field's type": {
 			old: `{"took": 0.5}`, now: `{"took": "500ms"}`, want: []string{`.body.took: "<float64>" → "<string>"`},
 		},
 		"a shifted due time": {
-			old: "2096-01-01 02:00:00Z\n", now: "2096-01-01 03:00:00Z\n", want: []string{"- 2096-01-01 02:00:00Z", "+ 2096-01-01 03:00:00Z"},
+			old:  "2096-01-01 02:00:00Z\n",
+			now:  "2096-01-01 03:00:00Z\n",
+			want: []string{"- 2096-01-01 02:00:00Z", "+ 2096-01-01 03:00:00Z"},
 		},
 		"a time outside the run": {
-			old: "2027-03-01T12:00:01Z\n", now: "2027-03-01T13:00:01Z\n", want: []string{"- <now>", "+ 2027-03-01T13:00:01Z"},
+			old:  "2027-03-01T12:00:01Z\n",
+			now:  "2027-03-01T13:00:01Z\n",
+			want: []string{"- <now>", "+ 2027-03-01T13:00:01Z"},
 		},
 		"the format of a time": {
 			old: "2027-03-01T12:00:01Z\n", now: "2027-03-01 12:00:01Z\n", want: []string{"- <now>", "+ <today now>"},
 		},
 		"a cell beside a masked one": {
-			old: table, now: strings.Replace(table, "failed", "error", 1), want: []string{"- sync  …  failed", "+ sync  …  error"},
+			old:  table,
+			now:  strings.Replace(table, "failed", "error", 1),
+			want: []string{"- sync  …  failed", "+ sync  …  error"},
 		},
 		"an inserted column": {
 			old: "NAME  STATE\n", now: "NAME  BY  STATE\n", want: []string{"- NAME  STATE", "+ NAME  BY  STATE"},
@@ -58,11 +68,14 @@ func TestComparisonNoticesBreaks(t *testing.T) {
 }
 
 func TestALineExcusesOnlyItsDifference(t *testing.T) {
-	list, err := parseList("wrong: a reason\n\t1.0.0: GET /a\n\t\t.status: 500 → 404\n\t1.0.0: *\n\t\t.limit: 20 → 100\n")
+	list, err := parseList(
+		"wrong: a reason\n\t1.0.0: GET /a\n\t\t.status: 500 → 404\n\t1.0.0: *\n\t\t.limit: 20 → 100\n",
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	status, limit := finding{"today", "GET /a", ".status: 500 → 404"}, finding{"today", "GET /b", ".body[3].limit: 20 → 100"}
+	status := finding{"today", "GET /a", ".status: 500 → 404"}
+	limit := finding{"today", "GET /b", ".body[3].limit: 20 → 100"}
 	for name, c := range map[string]struct {
 		release    string
 		findings   []finding

@@ -20,19 +20,35 @@ func TestTheCallerLeavesNoTrace(t *testing.T) {
 		return
 	}
 	home := t.TempDir()
-	caller := exec.Command("sh", "-c", `umask 077; trap "" HUP INT; exec "$@"`, "sh", os.Args[0], "-test.paniconexit0", "-test.run=^"+t.Name()+"$")
-	caller.Env = append(os.Environ(), restarted+"=", "LIVE_LOGS=surroundings", "HOME="+home, "XDG_CONFIG_HOME="+os.Getenv("HOME"),
-		"TZ=Asia/Tokyo", "LC_ALL=tr_TR", "CI=true", "TERM=dumb", "ORRERY_TOKEN=mine", "https_proxy=http://127.0.0.1:1", "RAPID_SEED=7")
+	caller := exec.Command(
+		"sh",
+		"-c",
+		`umask 077; trap "" HUP INT; exec "$@"`,
+		"sh",
+		os.Args[0],
+		"-test.paniconexit0",
+		"-test.run=^"+t.Name()+"$",
+	)
+	caller.Env = append(os.Environ(), restarted+"=", "LIVE_LOGS=surroundings",
+		"HOME="+home, "XDG_CONFIG_HOME="+os.Getenv("HOME"),
+		"TZ=Asia/Tokyo", "LC_ALL=tr_TR", "CI=true", "TERM=dumb",
+		"ORRERY_TOKEN=mine", "https_proxy=http://127.0.0.1:1", "RAPID_SEED=7")
 	out, err := caller.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, want := range []string{"umask 0022, ignored 0, zone UTC\n", "\nRAPID_SEED=7\n", "\nGOCACHE=" + os.Getenv("GOCACHE") + "\n"} {
+	for _, want := range []string{
+		"umask 0022, ignored 0, zone UTC\n",
+		"\nRAPID_SEED=7\n",
+		"\nGOCACHE=" + os.Getenv("GOCACHE") + "\n",
+	} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("no %q in:\n%s", want, out)
 		}
 	}
-	for _, trace := range []string{"HOME=" + home, "XDG_CONFIG_HOME=", "LC_ALL=", "CI=", "TERM=", "ORRERY_TOKEN=", "https_proxy="} {
+	for _, trace := range []string{
+		"HOME=" + home, "XDG_CONFIG_HOME=", "LC_ALL=", "CI=", "TERM=", "ORRERY_TOKEN=", "https_proxy=",
+	} {
 		if strings.Contains(string(out), "\n"+trace) {
 			t.Errorf("the child inherits %s", trace)
 		}

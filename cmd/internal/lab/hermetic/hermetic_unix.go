@@ -74,7 +74,13 @@ func environment() ([]string, error) {
 		return nil, err
 	}
 	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool { return !kept.MatchString(variable) })
-	given := []string{fmt.Sprint(restarted, "=", os.Getpid()), "TZ=UTC", "LANG=C.UTF-8", "HOME=" + home, "XDG_CACHE_HOME=" + cache}
+	given := []string{
+		fmt.Sprint(restarted, "=", os.Getpid()),
+		"TZ=UTC",
+		"LANG=C.UTF-8",
+		"HOME=" + home,
+		"XDG_CACHE_HOME=" + cache,
+	}
 	return slices.Concat(inherited, folders, given), nil
 }
 

@@ -40,7 +40,9 @@ type Options struct {
 	Token    string                       // of an admin: members require it, and their methods send it; "": none
 	Seed     uint64                       // for random events on the links
 	Direct   bool                         // no relays: faster, but links cannot fail
-	Disk     int64                        // size of a separate disk for each member in bytes, which needs root; 0 uses this machine's disk
+
+	// Size of a separate disk for each member in bytes, which needs root; 0 uses this machine's disk.
+	Disk int64
 }
 
 // Cluster is a cluster on this machine. Its methods are safe for concurrent use; those of a Member are
@@ -76,13 +78,19 @@ func New(opts Options) (*Cluster, error) {
 	if entries, err := os.ReadDir(opts.Dir); opts.Dir != "" && err == nil && len(entries) > 0 {
 		return nil, fmt.Errorf("live cluster: %s is not empty", opts.Dir)
 	}
-	c := &Cluster{opts: opts, Dir: opts.Dir, Links: newLinks(opts.Seed), marker: "orrery-live-" + hex.EncodeToString(randomBytes(6))}
+	c := &Cluster{
+		opts:   opts,
+		Dir:    opts.Dir,
+		Links:  newLinks(opts.Seed),
+		marker: "orrery-live-" + hex.EncodeToString(randomBytes(6)),
+	}
 	if c.Dir == "" {
 		dir, err := os.MkdirTemp("", "orrery-live-")
 		if err != nil {
 			return nil, fmt.Errorf("live cluster: %w", err)
 		}
-		c.Dir, c.temp = dir, true
+		c.Dir = dir
+		c.temp = true
 	}
 	c.Ledger = filepath.Join(c.Dir, "ledger")
 	c.client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
@@ -122,7 +130,13 @@ func (c *Cluster) open() error {
 		return err
 	}
 	for i := range c.opts.Servers + c.opts.Agents {
-		m := &Member{Name: fmt.Sprintf("m%d", i+1), Server: i < c.opts.Servers, cluster: c, number: i + 1, program: c.opts.Programs.Agent}
+		m := &Member{
+			Name:    fmt.Sprintf("m%d", i+1),
+			Server:  i < c.opts.Servers,
+			cluster: c,
+			number:  i + 1,
+			program: c.opts.Programs.Agent,
+		}
 		m.Dir = filepath.Join(c.Dir, m.Name)
 		m.Tags = c.opts.Tags[m.Name]
 		c.members = append(c.members, m)
@@ -143,7 +157,8 @@ func (c *Cluster) claimSubnet() error {
 		if c.subnet[0] == 0 {
 			continue
 		}
-		if c.claim, err = net.Listen("tcp", c.address(254)+":"+gossipPort); err == nil {
+		c.claim, err = net.Listen("tcp", c.address(254)+":"+gossipPort)
+		if err == nil {
 			return nil
 		}
 	}
@@ -324,7 +339,8 @@ func (c *Cluster) Tail(lines int) string {
 			continue
 		}
 		all := strings.Split(strings.TrimSpace(string(text)), "\n")
-		fmt.Fprintf(&b, "%s (%d lines):\n\t%s\n", filepath.Base(m.Dir), len(all), strings.Join(all[max(0, len(all)-lines):], "\n\t"))
+		fmt.Fprintf(&b, "%s (%d lines):\n\t%s\n",
+			filepath.Base(m.Dir), len(all), strings.Join(all[max(0, len(all)-lines):], "\n\t"))
 	}
 	return b.String()
 }
@@ -467,7 +483,8 @@ func (c *Cluster) Namesake(m *Member) (*Member, error) {
 	c.mu.Lock()
 	c.clones = append(c.clones, other)
 	number := len(c.clones)
-	other.number, other.Dir = MaxMembers+number, filepath.Join(c.Dir, fmt.Sprint("clone", number))
+	other.number = MaxMembers + number
+	other.Dir = filepath.Join(c.Dir, fmt.Sprint("clone", number))
 	c.mu.Unlock()
 	if number > maxClones {
 		return nil, fmt.Errorf("another machine named %s: there are already %d clones", m.Name, maxClones)

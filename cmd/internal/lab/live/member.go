@@ -121,8 +121,16 @@ func (m *Member) openRelay() error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &relay{
-		to: m.Name, front: m.front(), back: m.back(), links: m.cluster.Links, ctx: ctx, cancel: cancel, conns: map[net.Conn]bool{},
-		dialer: m.cluster.memberOfConn, source: m.cluster.memberAt, sender: m.cluster.socket,
+		to:     m.Name,
+		front:  m.front(),
+		back:   m.back(),
+		links:  m.cluster.Links,
+		ctx:    ctx,
+		cancel: cancel,
+		conns:  map[net.Conn]bool{},
+		dialer: m.cluster.memberOfConn,
+		source: m.cluster.memberAt,
+		sender: m.cluster.socket,
 	}
 	if err := r.listen(); err != nil {
 		return err
@@ -259,8 +267,11 @@ func (m *Member) Start(args ...string) error {
 		args = []string{"agent", "--config", config}
 	}
 	cmd := exec.Command(m.program, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = m.Dir, log, log
-	cmd.Env = append(environ(), "LIVE_MEMBER="+m.marker(), "ORRERY_JOB_ENV=LIVE_MEMBER", "GOTRACEBACK=crash") // otherwise only root could read the environment
+	cmd.Dir = m.Dir
+	cmd.Stdout = log
+	cmd.Stderr = log
+	// Otherwise only root could read the environment.
+	cmd.Env = append(environ(), "LIVE_MEMBER="+m.marker(), "ORRERY_JOB_ENV=LIVE_MEMBER", "GOTRACEBACK=crash")
 	cmd.Env = append(cmd.Env, m.cluster.opts.Env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := forker().start(cmd); err != nil {
@@ -272,7 +283,8 @@ func (m *Member) Start(args ...string) error {
 		l.exitErr = cmd.Wait()
 	}()
 	m.mu.Lock()
-	m.life, m.paused = l, false
+	m.life = l
+	m.paused = false
 	m.mu.Unlock()
 	m.cluster.Links.EndFault(m.powerCut())
 	return nil
@@ -386,7 +398,8 @@ func (m *Member) Move() error {
 		return fmt.Errorf("move %s: it is running", m.Name)
 	}
 	if len(m.cluster.members) > moveOffset || m.moves == 5 {
-		return fmt.Errorf("move %s (moved %d times, %d members): out of addresses", m.Name, m.moves, len(m.cluster.members))
+		return fmt.Errorf("move %s (moved %d times, %d members): out of addresses",
+			m.Name, m.moves, len(m.cluster.members))
 	}
 	if m.relay != nil {
 		m.relay.close()
@@ -447,7 +460,9 @@ func (m *Member) Call(ctx context.Context, method, path string, body, answer any
 }
 
 // CallWith is like Call with request headers, and returns those of the response.
-func (m *Member) CallWith(ctx context.Context, method, path string, header http.Header, body, answer any) (http.Header, error) {
+func (m *Member) CallWith(
+	ctx context.Context, method, path string, header http.Header, body, answer any,
+) (http.Header, error) {
 	var sent []byte
 	if body != nil {
 		text, err := json.Marshal(body)
@@ -478,7 +493,9 @@ func (m *Member) CallWith(ctx context.Context, method, path string, header http.
 
 // Exchange sends a raw request to the member's API and returns the response. After an
 // error, the result is unknown.
-func (m *Member) Exchange(ctx context.Context, method, path string, header http.Header, body []byte) (status int, respHeader http.Header, text []byte, err error) {
+func (m *Member) Exchange(
+	ctx context.Context, method, path string, header http.Header, body []byte,
+) (status int, respHeader http.Header, text []byte, err error) {
 	r, err := http.NewRequestWithContext(ctx, method, m.URL()+path, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, nil, err

@@ -32,7 +32,8 @@ const retransmitDelay = 200 * time.Millisecond
 // Links is the network between the members, with its faults. All traffic between members passes through relays, which
 // ask Links what happens to each chunk.
 //
-// It works above TCP: lost stream data arrives late, and during a cut existing connections hang and new ones cannot be made.
+// It works above TCP: lost stream data arrives late, and during a cut existing connections hang and new ones
+// cannot be made.
 type Links struct {
 	mu      sync.Mutex
 	faults  map[string]*linkFault
@@ -127,8 +128,11 @@ func (l *Links) draw(p Pair) fate {
 	var n Noise
 	for _, f := range l.faults {
 		if !f.cut && slices.Contains(f.pairs, p) {
-			n.Drop, n.Duplicate, n.Corrupt = n.Drop+f.noise.Drop, n.Duplicate+f.noise.Duplicate, n.Corrupt+f.noise.Corrupt
-			n.Delay.Lo, n.Delay.Hi = n.Delay.Lo+f.noise.Delay.Lo, n.Delay.Hi+f.noise.Delay.Hi
+			n.Drop = n.Drop + f.noise.Drop
+			n.Duplicate = n.Duplicate + f.noise.Duplicate
+			n.Corrupt = n.Corrupt + f.noise.Corrupt
+			n.Delay.Lo = n.Delay.Lo + f.noise.Delay.Lo
+			n.Delay.Hi = n.Delay.Hi + f.noise.Delay.Hi
 		}
 	}
 	return fate{

@@ -41,7 +41,13 @@ func newStreet(t *testing.T) *twoMembers {
 	relayOf := func(name string, i int) *relay {
 		ctx, cancel := context.WithCancel(context.Background())
 		r := &relay{
-			to: name, front: subnet.address(100 + i), back: subnet.address(i), links: s.links, ctx: ctx, cancel: cancel, conns: map[net.Conn]bool{},
+			to:     name,
+			front:  subnet.address(100 + i),
+			back:   subnet.address(i),
+			links:  s.links,
+			ctx:    ctx,
+			cancel: cancel,
+			conns:  map[net.Conn]bool{},
 			dialer: func(net.Addr, net.Addr) (string, bool) { return "a", true },
 			source: member,
 			sender: func(name string) net.PacketConn { // called once a packet's fate is known
@@ -161,7 +167,12 @@ func TestNoConnectionAcrossACut(t *testing.T) {
 
 func TestAStreamLosesNothingToNoise(t *testing.T) {
 	s := newStreet(t)
-	s.links.Disturb("noise", Noise{Drop: 200_000, Duplicate: 200_000, Delay: Span{Hi: 5 * time.Millisecond}}, Pair{"a", "b"}, Pair{"b", "a"})
+	s.links.Disturb(
+		"noise",
+		Noise{Drop: 200_000, Duplicate: 200_000, Delay: Span{Hi: 5 * time.Millisecond}},
+		Pair{"a", "b"},
+		Pair{"b", "a"},
+	)
 	c := s.dial(t)
 	sent := bytes.Repeat([]byte("orrery "), 20_000)
 	go c.Write(sent)

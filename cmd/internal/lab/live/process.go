@@ -187,7 +187,7 @@ func Gone(pid int) <-chan struct{} {
 		defer unix.Close(fd)
 		for {
 			n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, -1)
-			if n > 0 || err != nil && !errors.Is(err, unix.EINTR) {
+			if n > 0 || (err != nil && !errors.Is(err, unix.EINTR)) {
 				return
 			}
 		}

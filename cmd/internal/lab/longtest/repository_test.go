@@ -27,7 +27,11 @@ const onlyDraws = "cmd/internal/web/pictures_test.go"
 func TestEveryTestRunsInCI(t *testing.T) {
 	commands := testCommands(t)
 	ci := build.Default
-	ci.GOOS, ci.GOARCH, ci.CgoEnabled, ci.BuildTags, ci.ToolTags = "linux", "amd64", false, nil, nil
+	ci.GOOS = "linux"
+	ci.GOARCH = "amd64"
+	ci.CgoEnabled = false
+	ci.BuildTags = nil
+	ci.ToolTags = nil
 	isTest := regexp.MustCompile(`^(Test|Fuzz|Example)`)
 	tests := 0
 	for name, file := range goFiles(t, token.NewFileSet()) {
@@ -46,7 +50,9 @@ func TestEveryTestRunsInCI(t *testing.T) {
 			tests++
 			if !built {
 				t.Errorf("%s: %s does not run in CI: the build constraints exclude it", name, f.Name)
-			} else if !slices.ContainsFunc(commands, func(c command) bool { return c.runs(path.Dir(name), f.Name.Name) }) {
+			} else if !slices.ContainsFunc(commands, func(c command) bool {
+				return c.runs(path.Dir(name), f.Name.Name)
+			}) {
 				t.Errorf("%s: %s does not run in CI: no make target selects it", name, f.Name)
 			}
 		}
@@ -66,7 +72,9 @@ type command struct {
 func testCommands(t *testing.T) (commands []command) {
 	needCheckout(t)
 	args := []string{"-n", "-C", root}
-	for _, m := range regexp.MustCompile(`(?m)(?:^\t|then )make ([a-z-]+)`).FindAllStringSubmatch(read(t, ".ci/run"), -1) {
+	for _, m := range regexp.MustCompile(
+		`(?m)(?:^\t|then )make ([a-z-]+)`,
+	).FindAllStringSubmatch(read(t, ".ci/run"), -1) {
 		args = append(args, m[1])
 	}
 	cmd := exec.Command("make", args...)
@@ -75,7 +83,9 @@ func testCommands(t *testing.T) (commands []command) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, line := range regexp.MustCompile(`&&|\n`).Split(strings.NewReplacer("'", "", "\\\n", "").Replace(string(out)), -1) {
+	for _, line := range regexp.MustCompile(`&&|\n`).Split(
+		strings.NewReplacer("'", "", "\\\n", "").Replace(string(out)), -1,
+	) {
 		words := strings.Fields(line)
 		value := func(flag string) string {
 			if i := slices.Index(words, flag); i >= 0 {
@@ -133,7 +143,8 @@ func TestNoTestSkipsItself(t *testing.T) {
 					t.Errorf("%s: .ci/tools does not list %s", fset.Position(call.Pos()), tool)
 				}
 			} else if skip.MatchString(callee) && imports(file, "testing") && !slices.ContainsFunc(stack, maySkip) {
-				t.Errorf("%s: CI would not notice this skip; wait for a condition, or call longtest.Missing", fset.Position(call.Pos()))
+				t.Errorf("%s: CI would not notice this skip; wait for a condition, or call longtest.Missing",
+					fset.Position(call.Pos()))
 			}
 			return true
 		})

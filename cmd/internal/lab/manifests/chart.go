@@ -82,7 +82,8 @@ func renderChart(release, valuesYAML string) (resmap.ResMap, error) {
 	if err != nil {
 		return nil, err
 	}
-	if values, err = util.ToRenderValues(chart, values, common.ReleaseOptions{Name: release, Namespace: "default"}, nil); err != nil {
+	values, err = util.ToRenderValues(chart, values, common.ReleaseOptions{Name: release, Namespace: "default"}, nil)
+	if err != nil {
 		return nil, err
 	}
 	files, err := engine.Engine{Strict: true}.RenderWithContext(context.Background(), chart, values)
@@ -95,7 +96,8 @@ func renderChart(release, valuesYAML string) (resmap.ResMap, error) {
 			fmt.Fprintf(&all, "\n---\n%s", files[name])
 		}
 	}
-	return resmap.NewFactory(provider.NewDefaultDepProvider().GetResourceFactory()).NewResMapFromBytes([]byte(all.String()))
+	return resmap.NewFactory(provider.NewDefaultDepProvider().GetResourceFactory()).
+		NewResMapFromBytes([]byte(all.String()))
 }
 
 // byName returns the objects as normalized YAML, by kind and name.

@@ -76,7 +76,8 @@ func checkObjects(rendered resmap.ResMap) error {
 		return err
 	}
 	if len(all.sets) == 0 || len(all.budgets) != 1 {
-		return fmt.Errorf("%d stateful sets and %d budgets, want a budget for the first set", len(all.sets), len(all.budgets))
+		return fmt.Errorf("%d stateful sets and %d budgets, want a budget for the first set",
+			len(all.sets), len(all.budgets))
 	}
 	var errs []error
 	if !selects(all.budgets[0].Spec.Selector, all.sets[0]) {
@@ -144,7 +145,8 @@ func (o *objects) checkReferences(members apps.StatefulSet) error {
 	}
 	agent := pod.Spec.Containers[0]
 	if agent.ImagePullPolicy != core.PullIfNotPresent {
-		fail("imagePullPolicy is %q: an image that was loaded onto the nodes would be pulled from a registry", agent.ImagePullPolicy)
+		fail("imagePullPolicy is %q: an image that was loaded onto the nodes would be pulled from a registry",
+			agent.ImagePullPolicy)
 	}
 	var ports []intstr.IntOrString
 	for _, p := range agent.Ports {
@@ -160,9 +162,12 @@ func (o *objects) checkReferences(members apps.StatefulSet) error {
 		if !serves(s, members) {
 			continue
 		}
-		headless = headless || s.Name == set.ServiceName && s.Spec.ClusterIP == core.ClusterIPNone && s.Spec.PublishNotReadyAddresses
+		headless = headless ||
+			(s.Name == set.ServiceName && s.Spec.ClusterIP == core.ClusterIPNone && s.Spec.PublishNotReadyAddresses)
 		for _, p := range s.Spec.Ports {
-			if target := p.TargetPort; !slices.Contains(ports, target) && (target != intstr.IntOrString{} || !slices.Contains(ports, intstr.FromInt32(p.Port))) {
+			target := p.TargetPort
+			if !slices.Contains(ports, target) &&
+				(target != intstr.IntOrString{} || !slices.Contains(ports, intstr.FromInt32(p.Port))) {
 				fail("service %s targets port %v, which the container does not expose", s.Name, target)
 			}
 		}

@@ -22,14 +22,22 @@ type workers struct {
 var remoteReleases = map[string]workers{
 	"remote: {connect: 'https://lb'}": {
 		Replicas: 1,
-		Env:      map[string]string{"ORRERY_CONNECT": "https://lb", "ORRERY_CONNECT_TOKEN_FILE": "/etc/orrery/connect-token", "ORRERY_STOP_TIMEOUT": "110s"},
-		Files:    []string{"connect-token"},
+		Env: map[string]string{
+			"ORRERY_CONNECT":            "https://lb",
+			"ORRERY_CONNECT_TOKEN_FILE": "/etc/orrery/connect-token",
+			"ORRERY_STOP_TIMEOUT":       "110s",
+		},
+		Files: []string{"connect-token"},
 	},
 	"{remote: {connect: 'https://lb', workers: 2, privateCA: true, proxy: 'http://proxy:3128', noProxy: .local}, config: {stop-timeout: 1m}}": {
 		Replicas: 2,
 		Env: map[string]string{
-			"ORRERY_CONNECT": "https://lb", "ORRERY_CONNECT_TOKEN_FILE": "/etc/orrery/connect-token", "ORRERY_STOP_TIMEOUT": "1m",
-			"ORRERY_CONNECT_CA_FILE": "/etc/orrery/ca.crt", "HTTPS_PROXY": "http://proxy:3128", "NO_PROXY": ".local",
+			"ORRERY_CONNECT":            "https://lb",
+			"ORRERY_CONNECT_TOKEN_FILE": "/etc/orrery/connect-token",
+			"ORRERY_STOP_TIMEOUT":       "1m",
+			"ORRERY_CONNECT_CA_FILE":    "/etc/orrery/ca.crt",
+			"HTTPS_PROXY":               "http://proxy:3128",
+			"NO_PROXY":                  ".local",
 		},
 		Files: []string{"connect-token", "ca.crt", "orrery.yml"},
 	},

@@ -1,6 +1,6 @@
-// Package memserver is the machine of one server in memory, for tests of the API. Its log commits each proposal at once,
-// its disk and its notifications never fail, and its processes do what their commands say. The test brings the host that
-// runs the actors, and with it the clock.
+// Package memserver is the machine of one server in memory, for tests of the API. Its log commits each proposal at
+// once, its disk and its notifications never fail, and its processes do what their commands say. The test brings the
+// host that runs the actors, and with it the clock.
 package memserver
 
 import (
@@ -92,7 +92,10 @@ func (m *Machine) Commit(command *orrerypb.Command) {
 
 // RaiseVersion raises the state's version at once, as the leader would within a second.
 func (m *Machine) RaiseVersion(version uint32, at time.Time) {
-	m.Commit(&orrerypb.Command{AtNs: at.UnixNano(), Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}}})
+	m.Commit(&orrerypb.Command{
+		AtNs: at.UnixNano(),
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}},
+	})
 }
 
 // Running returns the attempts whose processes have not ended, oldest first.
@@ -120,7 +123,8 @@ func (m *Machine) end(fence orrery.Fence, r orrery.Result) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if p := m.processes[fence]; p != nil && p.Ended == nil {
-		r.Started, r.Finished = m.host.Now(), m.host.Now()
+		r.Started = m.host.Now()
+		r.Finished = m.host.Now()
 		p.Ended = &r
 		m.host.Post(actors.ExecutorName, actors.ProcessEnded{Fence: fence, Result: r})
 	}
@@ -143,7 +147,11 @@ func (s supervisor) Start(p actors.StartProcess) {
 		tail := text[max(0, len(text)-orrery.MaxOutputTail):]
 		s.end(fence, orrery.Result{Succeeded: true, Output: []byte(tail), Truncated: len(tail) < len(text)})
 	case "fail":
-		s.end(fence, orrery.Result{ExitCode: 127, Reason: orrery.ReasonExit, Output: []byte("exit status 127; output:\n" + text)})
+		s.end(fence, orrery.Result{
+			ExitCode: 127,
+			Reason:   orrery.ReasonExit,
+			Output:   []byte("exit status 127; output:\n" + text),
+		})
 	case "false":
 		s.end(fence, orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
 	default:

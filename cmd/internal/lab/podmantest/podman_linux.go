@@ -33,9 +33,12 @@ func Start(t *testing.T) (socket string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("podman", "--root", dir+"/root", "--runroot", dir+"/run", "--tmpdir", dir+"/tmp", "--storage-driver", "vfs",
-		"--cgroup-manager", "cgroupfs", "--events-backend", "file", "system", "service", "--time", "0", "unix://"+dir+"/socket")
-	cmd.Dir, cmd.Env = dir, os.Environ()
+	cmd := exec.Command("podman", "--root", dir+"/root", "--runroot",
+		dir+"/run", "--tmpdir", dir+"/tmp", "--storage-driver", "vfs",
+		"--cgroup-manager", "cgroupfs", "--events-backend", "file",
+		"system", "service", "--time", "0", "unix://"+dir+"/socket")
+	cmd.Dir = dir
+	cmd.Env = os.Environ()
 	for variable, content := range map[string]string{
 		// By default, Podman raises these limits, which needs CAP_SYS_RESOURCE.
 		"CONTAINERS_CONF":            "[containers]\ndefault_ulimits = ['nofile=1024:1024', 'nproc=1024:1024']\nlog_driver = 'k8s-file'\n",
@@ -66,7 +69,9 @@ func Start(t *testing.T) (socket string) {
 	socket = dir + "/socket"
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := live.Poll(ctx, 20*time.Millisecond, func() error { return ask(ctx, socket, "GET", "/_ping", nil) }); err != nil {
+	if err := live.Poll(ctx, 20*time.Millisecond, func() error {
+		return ask(ctx, socket, "GET", "/_ping", nil)
+	}); err != nil {
 		t.Fatalf("waiting for Podman's service: %v", err)
 	}
 	return socket
@@ -75,7 +80,8 @@ func Start(t *testing.T) (socket string) {
 // Import stores an image of one layer under a name with a tag, so that it needs no registry.
 func Import(t *testing.T, socket, image string, layer []byte) {
 	t.Helper()
-	if err := ask(t.Context(), socket, "POST", "/images/create?fromSrc=-&repo="+url.QueryEscape(image), layer); err != nil {
+	err := ask(t.Context(), socket, "POST", "/images/create?fromSrc=-&repo="+url.QueryEscape(image), layer)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := ask(t.Context(), socket, "GET", "/images/"+image+"/json", nil); err != nil {
@@ -84,7 +90,10 @@ func Import(t *testing.T, socket, image string, layer []byte) {
 }
 
 func ask(ctx context.Context, socket, method, path string, body []byte) error {
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", socket) }}
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", socket) },
+	}
 	request, err := http.NewRequestWithContext(ctx, method, "http://engine"+path, bytes.NewReader(body))
 	if err != nil {
 		return err

@@ -49,8 +49,8 @@ func AdminRequestID(key string) string { return admin + key }
 // newest is how many executions are searched for open ones. By default, a job keeps 20 that have ended.
 const newest = 1000
 
-// Of returns the API request for r. The request id of a write must come from [RequestID] or [AdminRequestID], or be empty. job is needed
-// only for a cancel, whose request does not name the job of the execution or backfill.
+// Of returns the API request for r. The request id of a write must come from [RequestID] or [AdminRequestID], or be
+// empty. job is needed only for a cancel, whose request does not name the job of the execution or backfill.
 //
 // The error has code Invalid if the API has no equivalent of r.
 func Of(r *orrerypb.Request, job string) (Question, error) {
@@ -93,20 +93,37 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 	case *orrerypb.Request_PutJob:
 		return put(b.PutJob)
 	case *orrerypb.Request_DeleteJob:
-		return Question{Method: "DELETE", Path: pathOf(b.DeleteJob.GetName()), Header: ifMatch(b.DeleteJob.GetCheckVersion()), read: parseEmpty}, nil
+		return Question{
+			Method: "DELETE",
+			Path:   pathOf(b.DeleteJob.GetName()),
+			Header: ifMatch(b.DeleteJob.GetCheckVersion()),
+			read:   parseEmpty,
+		}, nil
 	case *orrerypb.Request_Toggle:
 		if !b.Toggle.GetFlip() {
 			return Question{}, unsupported("a toggle that sets")
 		}
-		return Question{Method: "POST", Path: pathOf(b.Toggle.GetName()) + "/toggle", Header: ifMatch(b.Toggle.GetCheckVersion()), read: parseWritten}, nil
+		return Question{
+			Method: "POST",
+			Path:   pathOf(b.Toggle.GetName()) + "/toggle",
+			Header: ifMatch(b.Toggle.GetCheckVersion()),
+			read:   parseWritten,
+		}, nil
 	case *orrerypb.Request_Run:
 		return Question{Method: "POST", Path: pathOf(b.Run.GetName()) + "/run", read: parseEmpty}, nil
 	case *orrerypb.Request_RunForDate:
-		return post(pathOf(b.RunForDate.GetName())+"/run?strict&date="+orrery.Date(b.RunForDate.GetDate()).String(), b.RunForDate.GetValues().GetPlain())
+		return post(
+			pathOf(b.RunForDate.GetName())+"/run?strict&date="+orrery.Date(b.RunForDate.GetDate()).String(),
+			b.RunForDate.GetValues().GetPlain(),
+		)
 	case *orrerypb.Request_Book:
 		return book(b.Book)
 	case *orrerypb.Request_CancelBooking:
-		return Question{Method: "DELETE", Path: pathOf(b.CancelBooking.GetJob()) + "/bookings/" + url.PathEscape(b.CancelBooking.GetKey()), read: parseEmpty}, nil
+		return Question{
+			Method: "DELETE",
+			Path:   pathOf(b.CancelBooking.GetJob()) + "/bookings/" + url.PathEscape(b.CancelBooking.GetKey()),
+			read:   parseEmpty,
+		}, nil
 	case *orrerypb.Request_Repair:
 		verb := map[bool]string{false: "retry", true: "done"}[b.Repair.GetDone()]
 		return post(fmt.Sprintf("/v1/executions/%d/%s", b.Repair.GetExecution(), verb), b.Repair.GetResults())
@@ -116,7 +133,13 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		return writeNamed(b.WriteNamed)
 	case *orrerypb.Request_WriteToken:
 		if t := b.WriteToken.GetCreate(); t.GetWorker() { // it gets the default expiry
-			body, err := encodeJSON(api.TokenRequest{Name: t.Name, Role: api.RoleWorker, Scope: t.Scope, Tags: t.Tags, Hash: hex.EncodeToString(t.Hash)})
+			body, err := encodeJSON(api.TokenRequest{
+				Name:  t.Name,
+				Role:  api.RoleWorker,
+				Scope: t.Scope,
+				Tags:  t.Tags,
+				Hash:  hex.EncodeToString(t.Hash),
+			})
 			return Question{Method: "POST", Path: "/v1/tokens", Body: body, read: parseReadBack}, err
 		}
 	case *orrerypb.Request_WriteWorker:
@@ -127,11 +150,19 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		return startBackfill(b.StartBackfill)
 	case *orrerypb.Request_ListBackfills:
 		if l := b.ListBackfills; l.GetJob() != "" && l.GetId() == 0 {
-			return Question{Method: "GET", Path: pathOf(l.GetJob()) + "/backfill" + query(url.Values{}, l.GetConsistent()), read: parseBackfill}, nil
+			return Question{
+				Method: "GET",
+				Path:   pathOf(l.GetJob()) + "/backfill" + query(url.Values{}, l.GetConsistent()),
+				read:   parseBackfill,
+			}, nil
 		}
 	case *orrerypb.Request_CancelBackfill:
 		if job != "" { // the API cancels the job's latest backfill
-			return Question{Method: "DELETE", Path: pathOf(job) + "/backfill?running=" + strconv.FormatBool(b.CancelBackfill.GetRunning()), read: parseReadBack}, nil
+			return Question{
+				Method: "DELETE",
+				Path:   pathOf(job) + "/backfill?running=" + strconv.FormatBool(b.CancelBackfill.GetRunning()),
+				read:   parseReadBack,
+			}, nil
 		}
 	case *orrerypb.Request_ClearHistory:
 		return Question{Method: "DELETE", Path: pathOf(b.ClearHistory.GetName()) + "/executions", read: parseEmpty}, nil
@@ -139,14 +170,22 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		if job == "" {
 			return Question{}, unsupported("a cancel of the execution of an unknown job")
 		}
-		return Question{Method: "POST", Path: fmt.Sprintf("%s/executions/%d/cancel", pathOf(job), b.Cancel.GetExecution()), read: parseEmpty}, nil
+		return Question{
+			Method: "POST",
+			Path:   fmt.Sprintf("%s/executions/%d/cancel", pathOf(job), b.Cancel.GetExecution()),
+			read:   parseEmpty,
+		}, nil
 	case *orrerypb.Request_Pause:
 		return Question{Method: "POST", Path: pathOfPause(b.Pause), read: parseEmpty}, nil
 	case *orrerypb.Request_Config:
 		body, err := encodeJSON(api.FromConfig(wire.ToConfig(b.Config.GetConfig())))
 		return Question{Method: "PUT", Path: "/v1/cluster/config", Body: body, read: parseEmpty}, err
 	case *orrerypb.Request_GetJob:
-		return Question{Method: "GET", Path: pathOf(b.GetJob.GetName()) + query(url.Values{}, b.GetJob.GetConsistent()), read: parseJob}, nil
+		return Question{
+			Method: "GET",
+			Path:   pathOf(b.GetJob.GetName()) + query(url.Values{}, b.GetJob.GetConsistent()),
+			read:   parseJob,
+		}, nil
 	case *orrerypb.Request_ListJobs:
 		return listJobs(b.ListJobs)
 	case *orrerypb.Request_ListExecutions:
@@ -196,11 +235,21 @@ func put(r *orrerypb.PutJobRequest) (Question, error) {
 		return Question{}, unsupported("a job that is run only if it is new") // the API also runs existing jobs
 	}
 	body, err := encodeJSON(api.FromDomain(wire.ToJob(r.GetJob())))
-	return Question{Method: "POST", Path: "/v1/jobs", Header: ifMatch(r.GetCheckVersion()), Body: body, read: parseWritten}, err
+	return Question{
+		Method: "POST",
+		Path:   "/v1/jobs",
+		Header: ifMatch(r.GetCheckVersion()),
+		Body:   body,
+		read:   parseWritten,
+	}, err
 }
 
 func listJobs(r *orrerypb.ListJobsRequest) (Question, error) {
-	if !proto.Equal(r, &orrerypb.ListJobsRequest{Consistent: r.GetConsistent(), Start: r.GetStart(), Limit: r.GetLimit()}) {
+	if !proto.Equal(r, &orrerypb.ListJobsRequest{
+		Consistent: r.GetConsistent(),
+		Start:      r.GetStart(),
+		Limit:      r.GetLimit(),
+	}) {
 		return Question{}, unsupported("a filtered or reordered job list")
 	}
 	values := page(r.GetStart(), r.GetLimit())
@@ -211,7 +260,12 @@ func listJobs(r *orrerypb.ListJobsRequest) (Question, error) {
 // listExecutions asks for executions, newest first. The API cannot list all open ones, so they are looked for among
 // the newest.
 func listExecutions(r *orrerypb.ListExecutionsRequest) (Question, error) {
-	if !proto.Equal(r, &orrerypb.ListExecutionsRequest{Consistent: r.GetConsistent(), Job: r.GetJob(), Open: r.GetOpen(), Limit: r.GetLimit()}) {
+	if !proto.Equal(r, &orrerypb.ListExecutionsRequest{
+		Consistent: r.GetConsistent(),
+		Job:        r.GetJob(),
+		Open:       r.GetOpen(),
+		Limit:      r.GetLimit(),
+	}) {
 		return Question{}, unsupported("a filtered or reordered execution list")
 	}
 	path, values := "/v1/executions", page(0, r.GetLimit())
@@ -257,7 +311,9 @@ func (q Question) Answer(status int, header http.Header, body []byte) (*orrerypb
 		return n
 	}
 	response.Index = number("X-Orrery-Index")
-	response.Answer.Index, response.Answer.Version, response.Answer.Execution = response.Index, number("X-Orrery-Version"), number("X-Orrery-Execution")
+	response.Answer.Index = response.Index
+	response.Answer.Version = number("X-Orrery-Version")
+	response.Answer.Execution = number("X-Orrery-Execution")
 	response.Total = number("X-Total-Count")
 	if err := q.read(response, body); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", q.Method, q.Path, err)
@@ -270,7 +326,8 @@ func (q Question) Answer(status int, header http.Header, body []byte) (*orrerypb
 func parseError(status int, header http.Header, body []byte) *orrerypb.Response {
 	code, text := codeOf(status), strings.TrimSpace(string(body))
 	var problem api.Problem
-	if strings.HasPrefix(header.Get("Content-Type"), problemType) && json.Unmarshal(body, &problem) == nil && problem.Code != "" {
+	if strings.HasPrefix(header.Get("Content-Type"), problemType) &&
+		json.Unmarshal(body, &problem) == nil && problem.Code != "" {
 		code, text = problem.Code, problem.Detail
 	}
 	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code), Text: text}}
@@ -362,12 +419,16 @@ func parseExecutions(r *orrerypb.Response, body []byte, asked *orrerypb.ListExec
 			last++
 		}
 		var state orrery.State
-		if record := r.Executions[last]; record.State == uint32(orrery.StateClosed) && !slot.Closed() && state.UnmarshalText([]byte(slot.State)) == nil {
+		record := r.Executions[last]
+		if record.State == uint32(orrery.StateClosed) && !slot.Closed() &&
+			state.UnmarshalText([]byte(slot.State)) == nil {
 			record.State = uint32(state)
 		}
 	}
 	if asked.GetOpen() {
-		r.Executions = slices.DeleteFunc(r.Executions, func(x *orrerypb.ExecutionRecord) bool { return x.State == uint32(orrery.StateClosed) })
+		r.Executions = slices.DeleteFunc(r.Executions, func(x *orrerypb.ExecutionRecord) bool {
+			return x.State == uint32(orrery.StateClosed)
+		})
 		r.Total = uint64(len(r.Executions))
 	}
 	if limit := asked.GetLimit(); limit > 0 && uint64(len(r.Executions)) > limit {

@@ -30,7 +30,9 @@ func of(t *testing.T, r *orrerypb.Request, job string) question.Question {
 	return q
 }
 
-var get = &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "x", Consistent: true}}}
+var get = &orrerypb.Request{
+	Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "x", Consistent: true}},
+}
 
 // Each job of each scenario survives a round trip through the API's JSON.
 func TestJobsAreReadAsTheyWerePut(t *testing.T) {
@@ -62,13 +64,17 @@ func TestJobsAreReadAsTheyWerePut(t *testing.T) {
 				t.Fatalf("%s: put\n%v\nthe API reads\n%v, %v", path, put, wire.FromJob(words), err)
 			}
 			shown, err := json.Marshal(api.FromView(&orrerypb.JobView{
-				Record: &orrerypb.JobRecord{Job: put}, State: &orrerypb.JobState{Name: j.Name, Version: 3, Disabled: j.Disabled},
+				Record: &orrerypb.JobRecord{Job: put},
+				State:  &orrerypb.JobState{Name: j.Name, Version: 3, Disabled: j.Disabled},
 			}))
 			if err != nil {
 				return err
 			}
 			response, err := of(t, get, "").Answer(http.StatusOK, http.Header{}, shown)
-			if err != nil || len(response.GetJobs()) != 1 || !proto.Equal(response.GetJobs()[0].GetRecord().GetJob(), put) || response.GetJobs()[0].GetRecord().GetVersion() != 3 {
+			if err != nil ||
+				len(response.GetJobs()) != 1 ||
+				!proto.Equal(response.GetJobs()[0].GetRecord().GetJob(), put) ||
+				response.GetJobs()[0].GetRecord().GetVersion() != 3 {
 				t.Fatalf("%s: put\n%v\na client reads\n%v, %v", path, put, response, err)
 			}
 			jobs++
@@ -86,14 +92,23 @@ func TestJobsAreReadAsTheyWerePut(t *testing.T) {
 func TestUnsupportedRequests(t *testing.T) {
 	job := &orrerypb.Job{Name: "x"}
 	for name, r := range map[string]*orrerypb.Request{
-		"nothing":              {},
-		"a status":             {Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
-		"a run if new":         {Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: job, RunOnCreate: true}}},
-		"a toggle that set":    {Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "x", Enabled: true}}},
-		"a nameless cancel":    {Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 1}}},
-		"a sorted list":        {Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Sort: "next"}}},
-		"ended executions":     {Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Outcome: 2}}},
-		"a foreign request id": {RequestId: "c1-7", Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "x"}}},
+		"nothing":  {},
+		"a status": {Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
+		"a run if new": {
+			Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: job, RunOnCreate: true}},
+		},
+		"a toggle that set": {
+			Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "x", Enabled: true}},
+		},
+		"a nameless cancel": {Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 1}}},
+		"a sorted list":     {Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Sort: "next"}}},
+		"ended executions": {
+			Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Outcome: 2}},
+		},
+		"a foreign request id": {
+			RequestId: "c1-7",
+			Body:      &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "x"}},
+		},
 	} {
 		if q, err := question.Of(r, ""); orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%s: asked as %+v, %v", name, q, err)
@@ -110,7 +125,11 @@ func TestHeaders(t *testing.T) {
 	if q.Method != "DELETE" || q.Path != "/v1/jobs/a%2F..%2Fb%3Fc" || q.Body != nil {
 		t.Errorf("asked as %s %s, %s", q.Method, q.Path, q.Body)
 	}
-	for name, want := range map[string]string{"Idempotency-Key": "c1-7", "X-Orrery-Issued": "1970-01-01T00:00:01.500000001Z", "If-Match": `"4"`} {
+	for name, want := range map[string]string{
+		"Idempotency-Key": "c1-7",
+		"X-Orrery-Issued": "1970-01-01T00:00:01.500000001Z",
+		"If-Match":        `"4"`,
+	} {
 		if got := q.Header.Get(name); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
@@ -171,7 +190,8 @@ func TestSlotsMergeIntoOneExecution(t *testing.T) {
 	if err != nil || response.GetTotal() != 2 || len(response.GetExecutions()) != 1 {
 		t.Fatalf("got %v, %v", response, err)
 	}
-	if x := response.GetExecutions()[0]; x.GetId() != 8 || x.GetJobName() != "x" || orrery.State(x.GetState()) != orrery.StateBackoff {
+	x := response.GetExecutions()[0]
+	if x.GetId() != 8 || x.GetJobName() != "x" || orrery.State(x.GetState()) != orrery.StateBackoff {
 		t.Errorf("the newest open execution is %v", x)
 	}
 }
@@ -213,7 +233,9 @@ func TestCancelTheLatestBackfill(t *testing.T) {
 		t.Fatalf("got %v, %v; want backfill 7", cancel, err)
 	}
 	cancel.RequestId = question.RequestID(script.Key("user", 1, cancel))
-	if q := of(t, cancel, "a"); q.Method != "DELETE" || q.Header.Get("Idempotency-Key") != "user-1" || q.Path != "/v1/jobs/a/backfill?running=true" {
+	q := of(t, cancel, "a")
+	if q.Method != "DELETE" || q.Header.Get("Idempotency-Key") != "user-1" ||
+		q.Path != "/v1/jobs/a/backfill?running=true" {
 		t.Errorf("asked as %s %s", q.Method, q.Path)
 	}
 }

@@ -15,12 +15,17 @@ import (
 // writeNamed writes, deletes or resumes a calendar, pause or resource.
 func writeNamed(w *orrerypb.WriteNamed) (q Question, err error) {
 	named := api.FromNamed(w.GetNamed())
-	q = Question{Path: "/v1/" + named.Kind() + "s/" + url.PathEscape(named.Name()), Header: ifMatch(w.GetCheckVersion()), read: parseReadBack}
+	q = Question{
+		Path:   "/v1/" + named.Kind() + "s/" + url.PathEscape(named.Name()),
+		Header: ifMatch(w.GetCheckVersion()),
+		read:   parseReadBack,
+	}
 	switch {
 	case w.GetDelete():
 		q.Method = "DELETE"
 	case w.GetResume():
-		q.Method, q.Path = "POST", q.Path+"/end?missed="+named.Missed
+		q.Method = "POST"
+		q.Path = q.Path + "/end?missed=" + named.Missed
 	default:
 		q.Method = "PUT"
 		q.Body, err = encodeJSON(named)
@@ -34,8 +39,13 @@ func startBackfill(b *orrerypb.StartBackfillRequest) (Question, error) {
 		params[name] = api.Scalar(value)
 	}
 	body, err := encodeJSON(api.Backfill{
-		Jobs: b.GetNames(), From: orrery.Date(b.GetFromDate()).String(), To: orrery.Date(b.GetToDate()).String(),
-		Parallel: int(b.GetParallel()), LatestFirst: b.GetLatestFirst(), StopOnFailure: b.GetStopOnFailure(), Params: params,
+		Jobs:          b.GetNames(),
+		From:          orrery.Date(b.GetFromDate()).String(),
+		To:            orrery.Date(b.GetToDate()).String(),
+		Parallel:      int(b.GetParallel()),
+		LatestFirst:   b.GetLatestFirst(),
+		StopOnFailure: b.GetStopOnFailure(),
+		Params:        params,
 	})
 	return Question{Method: "POST", Path: "/v1/backfills", Body: body, read: parseReadBack}, err
 }
@@ -68,9 +78,10 @@ func parseBackfill(r *orrerypb.Response, body []byte) error {
 	return err
 }
 
-// parseReadBack parses the response to a write after which the API may read the result. Its index is then that of the read, so it
-// is left for the log to supply.
+// parseReadBack parses the response to a write after which the API may read the result. Its index is then that of the
+// read, so it is left for the log to supply.
 func parseReadBack(r *orrerypb.Response, _ []byte) error {
-	r.Answer.Changed, r.Answer.Index = true, 0
+	r.Answer.Changed = true
+	r.Answer.Index = 0
 	return nil
 }

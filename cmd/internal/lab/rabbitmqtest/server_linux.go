@@ -19,15 +19,22 @@ func Start(t *testing.T) (url string, restart func()) {
 	if _, err := os.Stat(program); err != nil {
 		longtest.Missing(t, "rabbitmq", "apt-get install rabbitmq-server")
 	}
-	dir, port, names := t.TempDir(), networktest.Port(t), networktest.Port(t)
+	dir := t.TempDir()
+	port := networktest.Port(t)
+	names := networktest.Port(t)
 	env := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+names,
-		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", "RABBITMQ_NODE_PORT="+port, "RABBITMQ_DIST_PORT="+networktest.Port(t),
+		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1",
+		"RABBITMQ_NODE_PORT="+port, "RABBITMQ_DIST_PORT="+networktest.Port(t),
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none", // no busy waiting
-		"RABBITMQ_MNESIA_BASE="+dir+"/data", "RABBITMQ_LOGS=-", "RABBITMQ_LOG_BASE="+dir+"/log", "RABBITMQ_PID_FILE="+dir+"/pid",
-		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins", "RABBITMQ_CONFIG_FILE="+dir+"/none", "RABBITMQ_CONF_ENV_FILE=/dev/null")
+		"RABBITMQ_MNESIA_BASE="+dir+"/data", "RABBITMQ_LOGS=-",
+		"RABBITMQ_LOG_BASE="+dir+"/log", "RABBITMQ_PID_FILE="+dir+"/pid",
+		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins",
+		"RABBITMQ_CONFIG_FILE="+dir+"/none", "RABBITMQ_CONF_ENV_FILE=/dev/null")
 	start := func(port string, args ...string) (stop func()) {
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
-		cmd.Env, cmd.Dir, cmd.SysProcAttr = env, dir, &syscall.SysProcAttr{Setpgid: true}
+		cmd.Env = env
+		cmd.Dir = dir
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)

@@ -39,7 +39,7 @@ func Commands(t *testing.T, root *cobra.Command) {
 		}
 		checked++
 		cmd, rest, err := root.Find(words[1:])
-		if err != nil || len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
+		if err != nil || (len(rest) > 0 && !strings.HasPrefix(rest[0], "-")) {
 			t.Errorf("gone: %s", line)
 			continue
 		}

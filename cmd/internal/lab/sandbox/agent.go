@@ -254,11 +254,13 @@ func (a *agent) Run(f func()) { a.process.Run(f) }
 // Exited implements [kernel.Host]. An agent that gives up, because its disk is full or its log
 // cannot be read, is restarted. Other failures are reported as bugs.
 func (a *agent) Exited(code uint32, err error) {
-	a.guest, a.leads = nil, false
+	a.guest = nil
+	a.leads = false
 	switch text := strings.Join(a.output, "\n"); {
 	case err != nil:
 		a.machine.at.Panicked("agent", fmt.Sprintf("%v\n%s", err, text))
-	case (code == exitCrashed || strings.Contains(text, actorPanicked) || strings.Contains(text, tooOld)) && !a.diskFailed():
+	case (code == exitCrashed || strings.Contains(text, actorPanicked) || strings.Contains(text, tooOld)) &&
+		!a.diskFailed():
 		a.machine.at.Panicked("agent", bugLine(a.output)+"\n"+text)
 	case a.gone != nil:
 		a.gone()
@@ -269,10 +271,12 @@ func (a *agent) Exited(code uint32, err error) {
 	}
 }
 
-// diskFailed reports whether the agent died because of its disk. Raft panics if it cannot write its term or read its log.
+// diskFailed reports whether the agent died because of its disk. Raft panics if it cannot write its term or
+// read its log.
 func (a *agent) diskFailed() bool {
 	i := slices.IndexFunc(a.output, func(line string) bool { return strings.HasPrefix(line, "panic: ") })
-	return i >= 0 && (strings.HasSuffix(a.output[i], "I/O error") || strings.HasSuffix(a.output[i], "No space left on device"))
+	return i >= 0 &&
+		(strings.HasSuffix(a.output[i], "I/O error") || strings.HasSuffix(a.output[i], "No space left on device"))
 }
 
 // actorPanicked is part of the agent's output if one of its actors panics.
@@ -285,7 +289,9 @@ const tooOld = "of apply, this server offers"
 // bugLine returns the first line of output that names a bug, or else the last line.
 func bugLine(output []string) string {
 	for _, line := range output {
-		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") || strings.Contains(line, actorPanicked) {
+		if strings.HasPrefix(line, "panic: ") ||
+			strings.HasPrefix(line, "fatal error: ") ||
+			strings.Contains(line, actorPanicked) {
 			return line
 		}
 	}
@@ -305,7 +311,16 @@ const manySlots = 10_000
 // args returns the command line of the agent.
 func (a *agent) args() []string {
 	m := a.machine.at
-	args := []string{"orrery", "agent", "--node-name", m.Identity(), "--data-dir", "/data", "--slots", fmt.Sprint(cmp.Or(m.Slots(), manySlots))}
+	args := []string{
+		"orrery",
+		"agent",
+		"--node-name",
+		m.Identity(),
+		"--data-dir",
+		"/data",
+		"--slots",
+		fmt.Sprint(cmp.Or(m.Slots(), manySlots)),
+	}
 	for _, name := range slices.Sorted(maps.Keys(m.Resources())) {
 		args = append(args, "--resources", fmt.Sprintf("%s=%d", name, m.Resources()[name]))
 	}
@@ -323,9 +338,20 @@ func (a *agent) gossipArgs() []string {
 	m, s := a.machine.at, a.machine.cluster.site.Scenario()
 	ip, _ := a.machine.cluster.resolve(m.Name())
 	args := []string{
-		"--bind-addr", fmt.Sprintf("%s:%d", ip, gossipPort), "--rpc-port", fmt.Sprint(rpcPort), "--http-addr", fmt.Sprintf("%s:%d", ip, apiPort),
-		"--timezone", s.Zone, "--retry-interval", (3 * time.Second).String(),
-		"--pre-webhook-endpoint", "http://" + receiverName + outside.MembersBefore, "--webhook-endpoint", "http://" + receiverName + outside.MembersAfter,
+		"--bind-addr",
+		fmt.Sprintf("%s:%d", ip, gossipPort),
+		"--rpc-port",
+		fmt.Sprint(rpcPort),
+		"--http-addr",
+		fmt.Sprintf("%s:%d", ip, apiPort),
+		"--timezone",
+		s.Zone,
+		"--retry-interval",
+		(3 * time.Second).String(),
+		"--pre-webhook-endpoint",
+		"http://" + receiverName + outside.MembersBefore,
+		"--webhook-endpoint",
+		"http://" + receiverName + outside.MembersAfter,
 	}
 	if secret := a.machine.cluster.secret(m.Secret()); secret != "" {
 		args = append(args, "--encrypt", secret, "--allow-anonymous")
@@ -342,7 +368,11 @@ func (a *agent) gossipArgs() []string {
 		}
 	}
 	if m.Server() {
-		args = append(args, "--server", "--bootstrap-expect", fmt.Sprint(cmp.Or(a.machine.cluster.engine.expect, s.Members.Servers)))
+		args = append(args,
+			"--server",
+			"--bootstrap-expect",
+			fmt.Sprint(cmp.Or(a.machine.cluster.engine.expect, s.Members.Servers)),
+		)
 	}
 	return args
 }

@@ -56,12 +56,18 @@ func TestSameSeedSameRun_long(t *testing.T) {
 	}
 	same("again, kept and watched", func(t *testing.T) finished {
 		seen := 0
-		r := run(t, e, eventful, 1, sim.Options{Keep: true, Cover: true, Watch: func(sim.Record) { seen++ }, Stop: soon()})
+		r := run(t, e, eventful, 1, sim.Options{
+			Keep:  true,
+			Cover: true,
+			Watch: func(sim.Record) { seen++ },
+			Stop:  soon(),
+		})
 		if seen == 0 || seen != len(r.Records) {
 			t.Errorf("%d records were seen, %d kept", seen, len(r.Records))
 		}
 		spoken := r.sent()
-		if len(spoken) != 4 || spoken["raft segment"] < spoken["rpc segment"] || spoken["rpc segment"] == 0 || spoken["gossip segment"] == 0 || spoken["http segment"] == 0 {
+		if len(spoken) != 4 || spoken["raft segment"] < spoken["rpc segment"] ||
+			spoken["rpc segment"] == 0 || spoken["gossip segment"] == 0 || spoken["http segment"] == 0 {
 			t.Errorf("network traffic: %v", spoken)
 		}
 		return r
@@ -114,13 +120,15 @@ func TestSameRunByNewMachineCode_long(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	if code, err := filepath.Glob(filepath.Join(home, "orrery-sandbox", "compiled", "*", "*", "*")); err != nil || len(code) != 1 {
+	if code, err := filepath.Glob(filepath.Join(home, "orrery-sandbox", "compiled", "*", "*", "*")); err != nil ||
+		len(code) != 1 {
 		t.Errorf("cached machine code: %q, %v", code, err)
 	}
 	if took := time.Since(began); messages.Load() == 0 && took > 10*time.Second {
 		t.Errorf("it took %v without a progress message", took)
 	}
-	want, got := run(t, engine(t), eventful, 3, sim.Options{Stop: soon()}), run(t, &Engine{guest: p}, eventful, 3, sim.Options{Stop: soon()})
+	want := run(t, engine(t), eventful, 3, sim.Options{Stop: soon()})
+	got := run(t, &Engine{guest: p}, eventful, 3, sim.Options{Stop: soon()})
 	if got.Hash != want.Hash {
 		t.Errorf("trace %s, by the code that was compiled before %s", got.Hash, want.Hash)
 	}

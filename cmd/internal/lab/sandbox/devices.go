@@ -32,7 +32,8 @@ func (a *agent) Device(name string) (kernel.Device, error) {
 	d := &device{}
 	switch name {
 	case deviceControl:
-		d.opened, d.receive = a.flushOrders, func([]byte) {}
+		d.opened = a.flushOrders
+		d.receive = func([]byte) {}
 	case deviceTap:
 		d.receive = a.tapped
 	case deviceSupervisor:
@@ -122,7 +123,8 @@ func (a *agent) raft(r *tap.Raft) {
 	led, kind := a.leads, raftlog.RaftEvent(r.Kind)
 	switch kind {
 	case raftlog.BecameLeader:
-		a.leads, a.term = true, r.Term
+		a.leads = true
+		a.term = r.Term
 	case raftlog.BecameFollower, raftlog.BecameCandidate:
 		a.leads = false
 	}

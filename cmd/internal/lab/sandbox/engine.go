@@ -56,8 +56,10 @@ type Engine struct {
 	guest, old *kernel.Program // old may be nil
 
 	// For bootstrap tests:
-	expect int                                         // bootstrap-expect; 0 means the number of servers
-	late   func(now time.Duration, to, of string) bool // whether gossip about one server has not reached another yet; nil means random
+	expect int // bootstrap-expect; 0 means the number of servers
+
+	// Whether gossip about one server has not reached another yet; nil means random.
+	late func(now time.Duration, to, of string) bool
 }
 
 var _ sim.Engine = (*Engine)(nil)
@@ -73,11 +75,13 @@ func Open(ctx context.Context, o Options) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{}
-	if e.guest, err = load(ctx, path, o.Progress); err != nil {
+	e.guest, err = load(ctx, path, o.Progress)
+	if err != nil {
 		return nil, err
 	}
 	if o.OldGuest != "" {
-		if e.old, err = load(ctx, o.OldGuest, o.Progress); err != nil {
+		e.old, err = load(ctx, o.OldGuest, o.Progress)
+		if err != nil {
 			return nil, fmt.Errorf("guest of the previous release: %w", err)
 		}
 	}
@@ -110,7 +114,8 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot set compat or notify-when: only the model can", s.Name))
 	}
 	if s.UsesPings() || s.UsesScopes() {
-		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have pings, scopes or users: only the model can", s.Name))
+		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have pings, scopes or users: only the model can",
+			s.Name))
 	}
 	if s.UsesArchive() {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have an archive: only the model can", s.Name))
@@ -125,10 +130,14 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 	}
 	for _, f := range s.Faults {
 		if f.Verb == scenario.Lie {
-			errs = append(errs, fmt.Errorf("%s:%d: the sandbox cannot %s: it runs the agents of production; only the model can", s.Name, f.Line, f.Verb))
+			errs = append(errs, fmt.Errorf(
+				"%s:%d: the sandbox cannot %s: it runs the agents of production; only the model can",
+				s.Name, f.Line, f.Verb,
+			))
 		}
 		if f.Verb == scenario.DiskRot { // a disk-rot that a swarm draws has no effect here
-			errs = append(errs, fmt.Errorf("%s:%d: the sandbox cannot %s: its files keep what was written", s.Name, f.Line, f.Verb))
+			errs = append(errs, fmt.Errorf("%s:%d: the sandbox cannot %s: its files keep what was written",
+				s.Name, f.Line, f.Verb))
 		}
 	}
 	return errors.Join(errs...)
@@ -169,7 +178,14 @@ type host struct{ name, ip string }
 
 // Open implements [sim.Engine].
 func (e *Engine) Open(site *sim.Site) (sim.Cluster, error) {
-	c := &cluster{engine: e, site: site, machines: map[string]*machine{}, clients: map[string]*client{}, named: map[string]int{}, protocols: map[connID]string{}}
+	c := &cluster{
+		engine:    e,
+		site:      site,
+		machines:  map[string]*machine{},
+		clients:   map[string]*client{},
+		named:     map[string]int{},
+		protocols: map[connID]string{},
+	}
 	for i, name := range site.Scenario().Members.Names() {
 		c.join(name, fmt.Sprintf("10.0.0.%d", i+1))
 	}
@@ -179,7 +195,8 @@ func (e *Engine) Open(site *sim.Site) (sim.Cluster, error) {
 	return c, nil
 }
 
-// firstSecret returns a secret if one is needed and for one seed in four, and "" otherwise, because encryption halves the speed here.
+// firstSecret returns a secret if one is needed and for one seed in four, and "" otherwise, because encryption halves
+// the speed here.
 func firstSecret(chance *rand.Rand, needed bool) string {
 	if chance.Uint32()%4 > 0 && !needed {
 		return ""
@@ -257,7 +274,8 @@ type connID struct {
 	to   string
 }
 
-// label names a segment for the trace: by the service's port, and for connections between members by the first data sent.
+// label names a segment for the trace: by the service's port, and for connections between members by the
+// first data sent.
 func (c *cluster) label(from, to string, segment []byte) string {
 	seen, _ := socket.Inspect(segment)
 	switch min(seen.From, seen.To) { // the other port is a random high one
@@ -298,8 +316,12 @@ func (c *cluster) Machine(at *sim.Place) (sim.Machine, error) {
 		c.join(at.Name(), fmt.Sprintf("10.0.3.%d", len(c.hosts)))
 	}
 	m := newMachine(c, at)
-	if former := c.machines[at.Name()]; former != nil { // it replaces one that has lost its power, and must draw other keys and ports
-		m.on, m.outages, m.chance, m.sockets = false, former.outages, former.chance, former.sockets
+	if former := c.machines[at.Name()]; former != nil {
+		// It replaces one that has lost its power, and must draw other keys and ports.
+		m.on = false
+		m.outages = former.outages
+		m.chance = former.chance
+		m.sockets = former.sockets
 	}
 	if at.Remote() {
 		m.nat = nat{}

@@ -56,7 +56,8 @@ func TestFaults_long(t *testing.T) {
 			if by := r.led(faultStart, faultEnd); len(by) != 1 {
 				t.Errorf("in the place of the leader leads %v", by)
 			}
-			if starts := r.moments(r.hit(), sim.Noted, "started", 0, r.Virtual); len(starts) < 1 || len(r.moments(r.hit(), sim.Said, "agent started", faultStart, r.Virtual)) > 0 {
+			starts := r.moments(r.hit(), sim.Noted, "started", 0, r.Virtual)
+			if len(starts) < 1 || len(r.moments(r.hit(), sim.Said, "agent started", faultStart, r.Virtual)) > 0 {
 				t.Errorf("the paused agent restarted")
 			}
 			if len(r.moments(r.hit(), sim.Noted, "stepped down", faultEnd, faultEnd+time.Second)) != 1 {
@@ -86,7 +87,8 @@ func TestFaults_long(t *testing.T) {
 			again(t, r, "m2", off[0]+3*time.Second)
 		},
 		"at 0s disk-full m4 for 3s": func(t *testing.T, r finished) {
-			if len(r.moments("m4", sim.Said, "No space left on device", 0, 3*time.Second)) == 0 || len(r.moments("m4", sim.Noted, "ended: exit code 1", 0, 3*time.Second)) < 2 {
+			if len(r.moments("m4", sim.Said, "No space left on device", 0, 3*time.Second)) == 0 ||
+				len(r.moments("m4", sim.Noted, "ended: exit code 1", 0, 3*time.Second)) < 2 {
 				t.Error("a full disk had no effect")
 			}
 			again(t, r, "m4", 3*time.Second)
@@ -105,15 +107,20 @@ func TestFaults_long(t *testing.T) {
 			}
 			before, meanwhile := r.commits(3*time.Second, faultStart), r.commits(faultStart, faultEnd)
 			if before < 8 || meanwhile < 1 || meanwhile > 4 {
-				t.Errorf("entries were committed at %d moments in three seconds, and at %d of a slow disk", before, meanwhile)
+				t.Errorf("entries were committed at %d moments in three seconds, and at %d of a slow disk",
+					before, meanwhile)
 			}
 		},
 		"at 6s skew m2 ahead 5s for 3s": func(t *testing.T, r finished) {
 			ahead, right := offsets(t, r, "m2", faultStart, faultEnd), offsets(t, r, "m2", faultEnd, r.Virtual)
-			if slices.ContainsFunc(ahead, func(d time.Duration) bool { return d < 4*time.Second || d > 6*time.Second }) || len(ahead) == 0 {
+			if slices.ContainsFunc(ahead, func(d time.Duration) bool {
+				return d < 4*time.Second || d > 6*time.Second
+			}) ||
+				len(ahead) == 0 {
 				t.Errorf("its lines are ahead by %v", ahead)
 			}
-			if slices.ContainsFunc(right, func(d time.Duration) bool { return d.Abs() > time.Second }) || len(right) == 0 {
+			if slices.ContainsFunc(right, func(d time.Duration) bool { return d.Abs() > time.Second }) ||
+				len(right) == 0 {
 				t.Errorf("its lines are ahead by %v, after the skew", right)
 			}
 		},
@@ -140,7 +147,8 @@ func TestFaults_long(t *testing.T) {
 			}
 			onTheWay := 100 * time.Millisecond
 			for _, other := range r.Schedule[0].Others {
-				if n := len(r.moments(alone, sim.Arrived, " "+string(other)+" ", faultStart+onTheWay, faultEnd)); n > 0 {
+				n := len(r.moments(alone, sim.Arrived, " "+string(other)+" ", faultStart+onTheWay, faultEnd))
+				if n > 0 {
 					t.Errorf("%d segments came from %s", n, other)
 				}
 			}
@@ -159,7 +167,8 @@ func TestFaults_long(t *testing.T) {
 		},
 		"at 3s upgrade m1, m2, m3, m4 for 1s": func(t *testing.T, r finished) {
 			raised := slices.IndexFunc(r.History.Commits, func(c promise.Commit) bool {
-				return len(c.Events) > 0 && c.Events[0].GetKind() == store.EventVersionRaised && c.Events[0].GetVersion() == store.Version
+				return len(c.Events) > 0 && c.Events[0].GetKind() == store.EventVersionRaised &&
+					c.Events[0].GetVersion() == store.Version
 			})
 			if raised < 0 || r.History.Commits[raised].At < 3*time.Second {
 				t.Error("the version was not raised after all were upgraded")
@@ -208,7 +217,8 @@ func again(t *testing.T, r finished, member string, at time.Duration) {
 // spanning returns the process of the job long that runs on a member at an instant, or nil.
 func spanning(r finished, member string, at time.Duration) *promise.Process {
 	for i := range r.History.Processes {
-		if p := &r.History.Processes[i]; p.Job == "long" && p.Member == member && p.Started < at && (p.Ended < 0 || p.Ended > at) {
+		p := &r.History.Processes[i]
+		if p.Job == "long" && p.Member == member && p.Started < at && (p.Ended < 0 || p.Ended > at) {
 			return p
 		}
 	}

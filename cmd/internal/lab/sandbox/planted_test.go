@@ -58,9 +58,13 @@ func (r finished) evidence() string {
 func TestAgentBugsAreReported(t *testing.T) {
 	e := &Engine{guest: planted(t)}
 	for do, want := range map[string][]string{
-		"panic":          {"the agent of m1 panicked", ": panic: a bug that was planted"},
-		"trap":           {"the agent of m1 panicked", "it loops"},
-		"babble":         {"the outside of world panicked", "m1: tap: unknown record kind 255", "m1: the agent's orders to its supervisor: read an order: "},
+		"panic": {"the agent of m1 panicked", ": panic: a bug that was planted"},
+		"trap":  {"the agent of m1 panicked", "it loops"},
+		"babble": {
+			"the outside of world panicked",
+			"m1: tap: unknown record kind 255",
+			"m1: the agent's orders to its supervisor: read an order: ",
+		},
 		"give-up":        nil,
 		"no-such-device": nil,
 		"obey":           nil,
@@ -79,7 +83,8 @@ func TestAgentBugsAreReported(t *testing.T) {
 			}
 			switch do {
 			case "give-up":
-				if n := len(r.moments("m1", sim.Noted, "ended: exit code 1: cannot continue", 0, 5*time.Second)); n != 5 || r.Probes["agent-ended-itself"] < 5 {
+				n := len(r.moments("m1", sim.Noted, "ended: exit code 1: cannot continue", 0, 5*time.Second))
+				if n != 5 || r.Probes["agent-ended-itself"] < 5 {
 					t.Errorf("it gave up and was started again %d times in five seconds, want five", n)
 				}
 			case "no-such-device":
@@ -100,7 +105,12 @@ func TestAgentBugsAreReported(t *testing.T) {
 func TestAnAgentThatDoesNotStop(t *testing.T) {
 	for do, stops := range map[string]bool{"obey": true, "ignore": false} {
 		t.Run(do, func(t *testing.T) {
-			r := run(t, &Engine{guest: planted(t)}, "members 1 server\ntag m1 do="+do+"\nlasts 70s\nat 2s leave m1\n", 1, sim.Options{Keep: true})
+			r := run(t,
+				&Engine{guest: planted(t)},
+				"members 1 server\ntag m1 do="+do+"\nlasts 70s\nat 2s leave m1\n",
+				1,
+				sim.Options{Keep: true},
+			)
 			if n := len(r.moments("m1", sim.Said, "asked to leave", 0, 3*time.Second)); (n == 1) != stops {
 				t.Errorf("it got the command %d times", n)
 			}
@@ -116,8 +126,14 @@ func TestAnAgentThatDoesNotStop(t *testing.T) {
 
 // TestUpgradeFromAnotherGuest_long starts with the guest that was given as the previous release.
 func TestUpgradeFromAnotherGuest_long(t *testing.T) {
-	r := run(t, &Engine{guest: engine(t).guest, old: planted(t)}, "members 1 server\ntag m1 do=obey\nlasts 10s\nat 3s upgrade m1 for 1s\n", 1, sim.Options{Keep: true})
-	if len(r.moments("m1", sim.Said, "planted", 0, time.Second)) != 1 || len(r.moments("m1", sim.Said, "agent started", 0, 3*time.Second)) != 0 {
+	r := run(t,
+		&Engine{guest: engine(t).guest, old: planted(t)},
+		"members 1 server\ntag m1 do=obey\nlasts 10s\nat 3s upgrade m1 for 1s\n",
+		1,
+		sim.Options{Keep: true},
+	)
+	if len(r.moments("m1", sim.Said, "planted", 0, time.Second)) != 1 ||
+		len(r.moments("m1", sim.Said, "agent started", 0, 3*time.Second)) != 0 {
 		t.Error("the cluster does not start with the previous release")
 	}
 	if len(r.moments("m1", sim.Said, "asked to stop", 3*time.Second, 4*time.Second)) != 1 {
@@ -137,7 +153,9 @@ func TestInvalidGuestFile_long(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{junk, filepath.Join(t.TempDir(), "none.wasm")} {
-		if _, err := Open(context.Background(), Options{OldGuest: path}); err == nil || !strings.Contains(err.Error(), "guest of the previous release: ") || !strings.Contains(err.Error(), path) {
+		_, err := Open(context.Background(), Options{OldGuest: path})
+		if err == nil || !strings.Contains(err.Error(), "guest of the previous release: ") ||
+			!strings.Contains(err.Error(), path) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
@@ -146,15 +164,25 @@ func TestInvalidGuestFile_long(t *testing.T) {
 func TestCheck(t *testing.T) {
 	const small = "members 3 servers, 2 agents\nlasts 1m\n"
 	for name, c := range map[string]struct{ text, want string }{
-		"a small cluster":           {small, ""},
-		"as many as there may be":   {"members 3 servers, 29 agents\nlasts 1m\n", ""},
-		"a liar":                    {small + "remote m4 tags a=b\nat 5s lie m4\n", "test.scenario:4: the sandbox cannot lie"},
-		"too many":                  {"members 3 servers, 30 agents\nlasts 1m\n", "test.scenario: the sandbox cannot have 33 members: at most 32"},
-		"a knob of the actors":      {small + "knob ignore-lease\nmust-break no-overlap\n", ""},
-		"a knob of the state":       {small + "knob fence-reuse\nmust-break no-overlap\n", ""},
-		"a knob of the world":       {small + "knob canary\nmust-break every-due-decided-once\n", ""},
-		"a knob of the raft model":  {small + "knob vote-twice\nmust-break one-leader-per-term\n", "test.scenario:3: the sandbox cannot break vote-twice"},
-		"a knob, and too many":      {"members 3 servers, 30 agents\nlasts 1m\nknob vote-twice\nmust-break calm\n", "at most 32\ntest.scenario:3: "},
+		"a small cluster":         {small, ""},
+		"as many as there may be": {"members 3 servers, 29 agents\nlasts 1m\n", ""},
+		"a liar": {
+			small + "remote m4 tags a=b\nat 5s lie m4\n", "test.scenario:4: the sandbox cannot lie",
+		},
+		"too many": {
+			"members 3 servers, 30 agents\nlasts 1m\n", "test.scenario: the sandbox cannot have 33 members: at most 32",
+		},
+		"a knob of the actors": {small + "knob ignore-lease\nmust-break no-overlap\n", ""},
+		"a knob of the state":  {small + "knob fence-reuse\nmust-break no-overlap\n", ""},
+		"a knob of the world":  {small + "knob canary\nmust-break every-due-decided-once\n", ""},
+		"a knob of the raft model": {
+			small + "knob vote-twice\nmust-break one-leader-per-term\n",
+			"test.scenario:3: the sandbox cannot break vote-twice",
+		},
+		"a knob, and too many": {
+			"members 3 servers, 30 agents\nlasts 1m\nknob vote-twice\nmust-break calm\n",
+			"at most 32\ntest.scenario:3: ",
+		},
 		"a knob of the disk's lies": {small + "knob forget-sync\nmust-break acked-is-durable\n", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

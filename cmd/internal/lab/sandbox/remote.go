@@ -10,7 +10,8 @@ import (
 )
 
 // A remote worker sits behind a NAT, and knows one address. Each connection to that address reaches a random server, as
-// through a load balancer without health checks. The address is localhost, the only one for which it accepts plain HTTP.
+// through a load balancer without health checks. The address is localhost, the only one for which it
+// accepts plain HTTP.
 
 // needsToken reports whether the API must ask for a token. Otherwise it would create none for remote workers.
 // A cluster with tokens also needs a secret.
@@ -18,7 +19,12 @@ func (c *cluster) needsToken() bool { return len(c.site.Scenario().Remotes) > 0 
 
 // connectArgs returns the flags that make an agent a remote worker.
 func (a *agent) connectArgs() []string {
-	return []string{"--connect", fmt.Sprintf("http://localhost:%d", apiPort), "--connect-token", script.Token(a.machine.at.Identity())}
+	return []string{
+		"--connect",
+		fmt.Sprintf("http://localhost:%d", apiPort),
+		"--connect-token",
+		script.Token(a.machine.at.Identity()),
+	}
 }
 
 // balance returns the server for the next connection of a remote worker.

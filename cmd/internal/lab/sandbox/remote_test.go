@@ -24,7 +24,8 @@ promise beat succeeds every 20s
 `, 1, sim.Options{Keep: true})
 	kept(t, r)
 	for _, server := range []string{"m1", "m2", "m3"} {
-		if up := r.moments(server, sim.Said, "the link of a remote worker is up", 20*time.Second, 30*time.Second); len(up) != 1 {
+		up := r.moments(server, sim.Said, "the link of a remote worker is up", 20*time.Second, 30*time.Second)
+		if len(up) != 1 {
 			t.Errorf("the dropped link to %s was replaced at %v, want once within 10 s", server, up)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// TestEncryptedSegmentsAreNamed_long checks that the trace distinguishes raft's segments from other member traffic, even
-// with encryption.
+// TestEncryptedSegmentsAreNamed_long checks that the trace distinguishes raft's segments from other member traffic,
+// even with encryption.
 func TestEncryptedSegmentsAreNamed_long(t *testing.T) {
 	for _, ciphered := range []bool{false, true} {
 		seed := uint64(1)

@@ -61,7 +61,8 @@ type finished struct{ *sim.Result }
 // moments returns the times of a member's records in [from, to) that have the kind and contain part.
 func (r finished) moments(member string, kind sim.Kind, part string, from, to time.Duration) (all []time.Duration) {
 	for _, rec := range r.Records {
-		if rec.Member == member && rec.Kind == kind && rec.At >= from && rec.At < to && strings.Contains(rec.String(), part) {
+		if rec.Member == member && rec.Kind == kind && rec.At >= from &&
+			rec.At < to && strings.Contains(rec.String(), part) {
 			all = append(all, rec.At)
 		}
 	}

@@ -55,12 +55,15 @@ func fetch(ctx context.Context, version string) (Tree, error) {
 	return Tree{Root: module.Dir, Release: version}, nil
 }
 
-// Go runs the go command in dir with extra environment variables, and returns its output. Errors include the output too.
+// Go runs the go command in dir with extra environment variables, and returns its output. Errors include
+// the output too.
 func Go(ctx context.Context, dir string, env []string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), env...)
 	var out, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &stderr
+	cmd.Stdout = &out
+	cmd.Stderr = &stderr
 	switch err := cmd.Run(); {
 	case errors.Is(err, exec.ErrNotFound):
 		return "", fmt.Errorf("building from source needs Go: %w", err)

@@ -20,7 +20,8 @@ func TestFind(t *testing.T) {
 	}
 
 	t.Chdir(t.TempDir())
-	if _, err := Find(t.Context()); err == nil || !strings.Contains(err.Error(), "run this in a checkout of "+Module+", or install a release with go install") {
+	if _, err := Find(t.Context()); err == nil ||
+		!strings.Contains(err.Error(), "run this in a checkout of "+Module+", or install a release with go install") {
 		t.Errorf("elsewhere: %v", err)
 	}
 	if err := os.WriteFile("go.mod", []byte("module example.org/other\n"), 0o644); err != nil {

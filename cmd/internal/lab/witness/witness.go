@@ -48,7 +48,8 @@ type gracefulM struct {
 
 func (s gracefulM) Run() int {
 	code := s.M.Run()
-	for end := time.Now().Add(10 * time.Second); code == 0 && goleak.Find(s.ignored...) != nil && time.Now().Before(end); {
+	for end := time.Now().Add(10 * time.Second); code == 0 &&
+		goleak.Find(s.ignored...) != nil && time.Now().Before(end); {
 	}
 	return code
 }

@@ -122,7 +122,7 @@ var errDeleted = errors.New("its data-dir was deleted or replaced while it ran: 
 // open can still be written then, and would be gone after a restart.
 func (d *Dir) Intact() error {
 	now, err := os.Stat(d.db.Path())
-	if errors.Is(err, os.ErrNotExist) || err == nil && d.file != nil && !os.SameFile(now, d.file) {
+	if errors.Is(err, os.ErrNotExist) || (err == nil && d.file != nil && !os.SameFile(now, d.file)) {
 		return errDeleted
 	}
 	return nil
@@ -148,7 +148,9 @@ func openFile(path string) (db *bbolt.DB, lineage []uint64, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if what := recover(); what != nil {
-			db, lineage, err = nil, nil, fmt.Errorf("it is damaged: %v", what)
+			db = nil
+			lineage = nil
+			err = fmt.Errorf("it is damaged: %v", what)
 		}
 	}()
 	if err = makeFile(path); err == nil {
@@ -159,7 +161,9 @@ func openFile(path string) (db *bbolt.DB, lineage []uint64, err error) {
 	}
 	err = db.View(func(tx *bbolt.Tx) error {
 		if b := tx.Bucket([]byte(memberBucket)); b != nil {
-			for value := slices.Concat(b.Get([]byte(lineageKey)), b.Get([]byte(incarnationKey))); len(value) >= 8; value = value[8:] {
+			for value := slices.Concat(
+				b.Get([]byte(lineageKey)), b.Get([]byte(incarnationKey)),
+			); len(value) >= 8; value = value[8:] {
 				lineage = append(lineage, binary.BigEndian.Uint64(value))
 			}
 		}

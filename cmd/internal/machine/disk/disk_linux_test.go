@@ -96,7 +96,8 @@ func TestADirectoryOfAnotherUser(t *testing.T) {
 			dir := filepath.Join(parent, c.dir)
 			var err error
 			asNobody(func() { _, err = disk.Open(dir) })
-			if want := "data-dir " + dir + ": permission denied: expected a directory writable by this user"; err == nil || err.Error() != want {
+			want := "data-dir " + dir + ": permission denied: expected a directory writable by this user"
+			if err == nil || err.Error() != want {
 				t.Errorf("error %v, want %s", err, want)
 			}
 		})

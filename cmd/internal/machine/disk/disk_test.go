@@ -101,14 +101,16 @@ func TestADisownedIncarnationLeavesTheLineage(t *testing.T) {
 
 func TestDirectoryInUse(t *testing.T) {
 	dir := t.TempDir()
-	for name, left := range map[string]string{"lock": "98765432109876\n", "member.db.next": "half", "member.db": ""} { // by an agent that was killed
+	// By an agent that was killed.
+	for name, left := range map[string]string{"lock": "98765432109876\n", "member.db.next": "half", "member.db": ""} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(left), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	r := open(t, dir)
 	_, err := disk.Open(dir)
-	if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("in use by the agent with process ID %d: ", os.Getpid())) {
+	if err == nil ||
+		!strings.Contains(err.Error(), fmt.Sprintf("in use by the agent with process ID %d: ", os.Getpid())) {
 		t.Fatalf("error %v, want one that names process %d", err, os.Getpid())
 	}
 	if err := r.Close(); err != nil {
@@ -123,7 +125,9 @@ func TestNoDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dir := range []string{path, filepath.Join(path, "below")} {
-		if _, err := disk.Open(dir); err == nil || err.Error() != "data-dir "+dir+": not a directory: expected a directory writable by this user" {
+		_, err := disk.Open(dir)
+		if err == nil ||
+			err.Error() != "data-dir "+dir+": not a directory: expected a directory writable by this user" {
 			t.Errorf("error %v, want one that names %s", err, dir)
 		}
 	}
@@ -151,7 +155,9 @@ func TestDamagedFile(t *testing.T) {
 		"zeros at its end": func(b []byte) []byte {
 			return append(b[:2*os.Getpagesize()], make([]byte, len(b)-2*os.Getpagesize())...)
 		},
-		"both heads gone": func(b []byte) []byte { return append(make([]byte, 2*os.Getpagesize()), b[2*os.Getpagesize():]...) },
+		"both heads gone": func(b []byte) []byte {
+			return append(make([]byte, 2*os.Getpagesize()), b[2*os.Getpagesize():]...)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -192,7 +198,8 @@ func TestIncarnationsGrowAcrossKills(t *testing.T) {
 			if err != nil || got <= last {
 				t.Fatalf("incarnation %q follows %d", lines.Text(), last)
 			}
-			if last = got; n == 40 {
+			last = got
+			if n == 40 {
 				_ = writer.Process.Kill() // what it printed until it died is read as well
 			}
 		}
@@ -229,7 +236,10 @@ func TestAFileOfTheFirstReleaseOpens(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		return errors.Join(records.Put([]byte("attempt/7"), []byte("a note")), member.Put([]byte("incarnation"), []byte{0, 0, 0, 0, 0, 0, 0, 9}))
+		return errors.Join(
+			records.Put([]byte("attempt/7"), []byte("a note")),
+			member.Put([]byte("incarnation"), []byte{0, 0, 0, 0, 0, 0, 0, 9}),
+		)
 	}); err != nil {
 		t.Fatal(err)
 	}

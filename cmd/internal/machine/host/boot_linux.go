@@ -45,7 +45,8 @@ func (a *bootOffset) remeasure(jumped time.Duration) *bootOffset {
 		before := time.Since(started)
 		boot := bootTime()
 		if took := time.Since(started) - before; took < quickest {
-			quickest, fresh.by = took, boot-before-took/2
+			quickest = took
+			fresh.by = boot - before - took/2
 		}
 	}
 	if a != nil && fresh.by-a.by < clockNoise {

@@ -52,7 +52,8 @@ func TestBootIsTheClockOfTheKernel(t *testing.T) {
 	}
 	near("at first")
 	a := cachedOffset.Load()
-	cachedOffset.Store(&bootOffset{by: a.by - time.Hour, jumped: a.jumped - time.Hour}) // as it was before a sleep of an hour
+	// As it was before a sleep of an hour.
+	cachedOffset.Store(&bootOffset{by: a.by - time.Hour, jumped: a.jumped - time.Hour})
 	near("after a sleep")
 	measured := bootOffset{by: cachedOffset.Load().by + clockNoise/2, jumped: a.jumped} // as well as it can be
 	cachedOffset.Store(&measured)
@@ -66,7 +67,8 @@ func TestBootIsTheClockOfTheKernel(t *testing.T) {
 	kept := 0
 	for range 10 { // the clock may be set meanwhile
 		a := cachedOffset.Load()
-		if Boot(); cachedOffset.Load() == a {
+		Boot()
+		if cachedOffset.Load() == a {
 			kept++
 		}
 	}

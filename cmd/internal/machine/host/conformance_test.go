@@ -60,7 +60,10 @@ func (m *suiteMember) Start(all ...actors.Named) {
 	}
 	guarded := make([]actors.Named, len(all))
 	for i, a := range all {
-		guarded[i] = actors.Named{Name: a.Name, New: func(env actors.Env) actors.Actor { return inTurn{a.New(env), &m.turns} }}
+		guarded[i] = actors.Named{
+			Name: a.Name,
+			New:  func(env actors.Env) actors.Actor { return inTurn{a.New(env), &m.turns} },
+		}
 	}
 	m.host = host.New(host.Config{
 		Self: "a", Incarnation: incarnation,
@@ -89,7 +92,8 @@ func (m *suiteMember) Until(within time.Duration, cond func() bool) bool {
 		return cond()
 	}
 	for end := time.Now().Add(within); ; time.Sleep(time.Millisecond) {
-		if synctest.Wait(); inTurn() {
+		synctest.Wait()
+		if inTurn() {
 			return true
 		}
 		if !time.Now().Before(end) {

@@ -54,7 +54,8 @@ func TestEnvCallbacks(t *testing.T) {
 		(&env{host: h, actor: name}).After(time.Duration(i+1)*time.Hour, nil)()
 	}
 	e := &env{host: h, actor: "a"}
-	if e.Emit("b"); !e.Chance("c") || !e.Knob("d") || e.Chance("") || e.Knob("") {
+	e.Emit("b")
+	if !e.Chance("c") || !e.Knob("d") || e.Chance("") || e.Knob("") {
 		t.Error("a simulation is not asked")
 	}
 	func() {
@@ -70,7 +71,8 @@ func TestEnvCallbacks(t *testing.T) {
 		t.Errorf("heard %q, want %q", heard, want)
 	}
 	e = &env{host: new(Host), actor: actors.SchedulerName}
-	if e.After(time.Hour, nil)(); e.Chance("c") || e.Knob("d") {
+	e.After(time.Hour, nil)()
+	if e.Chance("c") || e.Knob("d") {
 		t.Error("in production rare things happen on purpose")
 	}
 }
@@ -96,7 +98,9 @@ func TestAnswersReachTheirCallers(t *testing.T) {
 func TestAHostIsSmall(t *testing.T) {
 	h := New(Config{})
 	defer h.Stop()
-	if _, known := h.system.ProcessRegistry.GetLocal("eventstream"); !known || len(h.system.ProcessRegistry.LocalPIDs.LocalPIDs) != 1 {
-		t.Errorf("%d maps of actors, want 1 with all that there are: %t", len(h.system.ProcessRegistry.LocalPIDs.LocalPIDs), known)
+	_, known := h.system.ProcessRegistry.GetLocal("eventstream")
+	if !known || len(h.system.ProcessRegistry.LocalPIDs.LocalPIDs) != 1 {
+		t.Errorf("%d maps of actors, want 1 with all that there are: %t",
+			len(h.system.ProcessRegistry.LocalPIDs.LocalPIDs), known)
 	}
 }

@@ -72,7 +72,12 @@ func New(cfg Config) *Host {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	h := &Host{cfg: cfg, pool: newPool(), pids: map[string]*actor.PID{}, callers: callers{waiting: map[uint64]chan *orrerypb.Response{}}}
+	h := &Host{
+		cfg:     cfg,
+		pool:    newPool(),
+		pids:    map[string]*actor.PID{},
+		callers: callers{waiting: map[uint64]chan *orrerypb.Response{}},
+	}
 	h.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(io.Discard, nil)) // Failed reports the errors
 	}))
@@ -99,7 +104,10 @@ func (h *Host) Start(ports actors.Ports) error {
 	}
 	for _, a := range all(ports) {
 		e := &env{host: h, actor: a.Name}
-		pid, err := h.root.SpawnNamed(actors.Props(func() actors.Actor { return guarded{h, a.Name, a.New(e)} }, actor.WithDispatcher(h.pool)), a.Name)
+		pid, err := h.root.SpawnNamed(
+			actors.Props(func() actors.Actor { return guarded{h, a.Name, a.New(e)} }, actor.WithDispatcher(h.pool)),
+			a.Name,
+		)
 		if err != nil {
 			return fmt.Errorf("start actor %s: %w", a.Name, err)
 		}
@@ -156,7 +164,8 @@ func (h *Host) AskInTurn(ctx context.Context, r *orrerypb.Request, sent func()) 
 func (h *Host) Stop() {
 	h.mu.Lock()
 	pids := h.pids
-	h.stopped, h.pids = true, nil
+	h.stopped = true
+	h.pids = nil
 	h.mu.Unlock()
 	for _, pid := range pids {
 		_ = h.root.StopFuture(pid).Wait() // the error is a timeout: the actor hangs
@@ -205,7 +214,9 @@ func (g guarded) Receive(msg any) {
 // guardian leaves a failed actor suspended: a restart with fresh state would hide the bug.
 type guardian struct{ host *Host }
 
-func (g guardian) HandleFailure(_ *actor.ActorSystem, _ actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
+func (g guardian) HandleFailure(
+	_ *actor.ActorSystem, _ actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason, _ any,
+) {
 	g.host.failed(fmt.Errorf("actor %s failed: %v", child.GetId(), reason))
 }
 

@@ -49,7 +49,9 @@ func ports() actors.Ports {
 // serverPorts are those of a server without a log.
 func serverPorts(t *testing.T) actors.Ports {
 	p := ports()
-	p.Server, p.Log, p.Notify = true, &noLog{}, noNotify{}
+	p.Server = true
+	p.Log = &noLog{}
+	p.Notify = noNotify{}
 	state, err := store.Open()
 	if err != nil {
 		t.Fatal(err)
@@ -87,7 +89,9 @@ func TestARequestIsAnsweredOrGivenUp(t *testing.T) {
 	}
 	over, cancel := context.WithCancel(ctx)
 	cancel()
-	if _, err := h.Ask(over, &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "x"}}}); err != context.Canceled {
+	if _, err := h.Ask(over, &orrerypb.Request{
+		Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "x"}},
+	}); err != context.Canceled {
 		t.Errorf("a request whose asker went away ends with %v, want %v", err, context.Canceled)
 	}
 }
@@ -149,7 +153,9 @@ func TestAServerThatIsTooOldSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.Post(actors.StoreName, store.Committed{Index: 1, Term: 1, Entry: entry})
-	if err := within(t, o.failed, "failure"); !errors.As(err, new(store.TooOld)) || strings.Contains(err.Error(), "bug") || !strings.Contains(err.Error(), "this server offers") {
+	if err := within(t, o.failed, "failure"); !errors.As(err, new(store.TooOld)) ||
+		strings.Contains(err.Error(), "bug") ||
+		!strings.Contains(err.Error(), "this server offers") {
 		t.Errorf("it failed with %q, want what the entry needs and what the server offers", err)
 	}
 }

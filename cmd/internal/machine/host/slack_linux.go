@@ -19,7 +19,8 @@ const (
 // RelaxTimers lets the timers of this process and its future children be up to 1 ms late; an [Alarm] stays exact.
 // It does nothing in a program that was built with cgo and does not run as root.
 func RelaxTimers() {
-	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(relaxedSlack), 0); errno == 0 {
+	_, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(relaxedSlack), 0)
+	if errno == 0 {
 		return
 	}
 	threads, _ := os.ReadDir("/proc/self/task")

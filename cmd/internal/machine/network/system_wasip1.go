@@ -245,7 +245,9 @@ func hostSendTo(fd int32, address string, b *byte, size uint32) syscall.Errno
 
 //go:wasmimport orrery receive_from
 //go:noescape
-func hostReceiveFrom(fd int32, to *byte, size uint32, from *byte, fromSize uint32, length, fromLength *uint32) syscall.Errno
+func hostReceiveFrom(
+	fd int32, to *byte, size uint32, from *byte, fromSize uint32, length, fromLength *uint32,
+) syscall.Errno
 
 // longestAddress is the maximum length of an IP address and port as text.
 const longestAddress = 64

@@ -81,7 +81,9 @@ func (f *Forwarder) Send(h Header, text []byte) {
 	case f.queue <- Frame(h.Message(text), f.to.Address, ""):
 	default:
 		if f.dropped.Add(1) == 1 {
-			f.log.Error("too many messages are waiting for the syslog receiver: dropping new ones", "waiting", maxQueued)
+			f.log.Error(
+				"too many messages are waiting for the syslog receiver: dropping new ones", "waiting", maxQueued,
+			)
 		}
 	}
 }
@@ -101,7 +103,11 @@ func (f *Forwarder) run(ctx context.Context) {
 	for message := f.next(); message != nil; message = f.next() {
 		var err error
 		if conn, err = f.deliver(ctx, conn, message); err != nil {
-			f.log.Error("messages were not sent to the syslog receiver", "count", 1+int64(len(f.queue))+f.dropped.Load())
+			f.log.Error(
+				"messages were not sent to the syslog receiver",
+				"count",
+				1+int64(len(f.queue))+f.dropped.Load(),
+			)
 			return
 		}
 		if len(f.queue) == 0 && f.dropped.Load() > 0 {

@@ -57,7 +57,10 @@ func receiver(t *testing.T) (f *Forwarder, log logLines, accept func(tls.ClientA
 		t.Fatal(err)
 	}
 	log = make(logLines, 100)
-	f = Forward(Receiver{address, network.System(), func() (*tls.Config, error) { return &tls.Config{RootCAs: roots}, nil }}, slog.New(slog.NewTextHandler(log, nil)))
+	f = Forward(
+		Receiver{address, network.System(), func() (*tls.Config, error) { return &tls.Config{RootCAs: roots}, nil }},
+		slog.New(slog.NewTextHandler(log, nil)),
+	)
 	return f, log, func(auth tls.ClientAuthType) *tls.Conn {
 		_ = l.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute))
 		conn, err := l.Accept()
@@ -86,7 +89,8 @@ func expect(t *testing.T, from *bufio.Reader, text string) {
 	if err != nil {
 		t.Fatalf("%q: %v", raw, err)
 	}
-	if m := parsed.(*rfc5424.SyslogMessage); *m.Message != text || *m.Priority != 110 || *m.Appname != "an_app" || *m.MsgID != "audit" {
+	m := parsed.(*rfc5424.SyslogMessage)
+	if *m.Message != text || *m.Priority != 110 || *m.Appname != "an_app" || *m.MsgID != "audit" {
 		t.Fatalf("got %q, want the text %q", raw, text)
 	}
 }
@@ -130,10 +134,17 @@ func TestWhatIsDroppedIsCounted(t *testing.T) {
 
 func TestAddresses(t *testing.T) {
 	for text, port := range map[string]string{
-		"tls://siem": "6514", "tcp://siem": "514", "tcp://[::1]:601": "601",
-		"siem:514": "", "udp://siem": "", "tls://": "", "tls://siem/path": "", "tls://user@siem": "", "tls://siem:70000": "",
+		"tls://siem":       "6514",
+		"tcp://siem":       "514",
+		"tcp://[::1]:601":  "601",
+		"siem:514":         "",
+		"udp://siem":       "",
+		"tls://":           "",
+		"tls://siem/path":  "",
+		"tls://user@siem":  "",
+		"tls://siem:70000": "",
 	} {
-		if u, err := ParseAddress(text); (err == nil) != (port != "") || err == nil && Port(u) != port {
+		if u, err := ParseAddress(text); (err == nil) != (port != "") || (err == nil && Port(u) != port) {
 			t.Errorf("%s: got %v, %v, want port %q", text, u, err, port)
 		}
 	}

@@ -59,7 +59,7 @@ func Port(address *url.URL) string {
 // requires octet counting with TLS, but receivers of plain TCP on port 514 usually read lines, and would merge all
 // messages.
 func Frame(message []byte, address *url.URL, framing string) []byte {
-	if framing == "lines" || framing == "" && address.Scheme == "tcp" && Port(address) == plainPort {
+	if framing == "lines" || (framing == "" && address.Scheme == "tcp" && Port(address) == plainPort) {
 		return append(message, '\n')
 	}
 	return fmt.Appendf(nil, "%d %s", len(message), message)

@@ -44,7 +44,14 @@ func TestFilesOfAFolder(t *testing.T) {
 	root := tree(t, []string{
 		"a.yml", "B.YML", "c.Yaml", "d.json", "e.yml.txt", "sub/f.yml", "sub.yml", ".g.yml", // read
 		"readme.md", "notes.txt", "a.yml.bak", "a.yml~", "._a.yml", ".#a.yml", ".git/config.yml", "yml", // skipped
-	}, map[string]string{"z.yml": filepath.Join(alone, "file"), "x": other, "y.yml": filepath.Join(other, "linked.yml"), "loop": ".", "sub/up": "..", "gone": "nowhere"})
+	}, map[string]string{
+		"z.yml":  filepath.Join(alone, "file"),
+		"x":      other,
+		"y.yml":  filepath.Join(other, "linked.yml"),
+		"loop":   ".",
+		"sub/up": "..",
+		"gone":   "nowhere",
+	})
 	got, err := text.Files(root, ".yml", ".yaml", ".json")
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +59,10 @@ func TestFilesOfAFolder(t *testing.T) {
 	for i := range got {
 		got[i], _ = filepath.Rel(root, got[i])
 	}
-	want := []string{".g.yml", "B.YML", "a.yml", "c.Yaml", "d.json", "e.yml.txt", "sub.yml", "sub/f.yml", "x/deep/er.yaml", "x/linked.yml", "z.yml"}
+	want := []string{
+		".g.yml", "B.YML", "a.yml", "c.Yaml", "d.json", "e.yml.txt", "sub.yml",
+		"sub/f.yml", "x/deep/er.yaml", "x/linked.yml", "z.yml",
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

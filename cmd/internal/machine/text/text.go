@@ -92,7 +92,12 @@ func Decode(data []byte) ([]byte, error) {
 
 // nonTextFormats maps the signatures of formats that users mistake for plain text to their names.
 var nonTextFormats = map[string]string{
-	`{\rtf`: "rich text", "PK\x03\x04": "an office document or an archive", "\x1f\x8b": "compressed", "%PDF": "a PDF", "<!DOCTYPE": "an HTML page", "<html": "an HTML page",
+	`{\rtf`:      "rich text",
+	"PK\x03\x04": "an office document or an archive",
+	"\x1f\x8b":   "compressed",
+	"%PDF":       "a PDF",
+	"<!DOCTYPE":  "an HTML page",
+	"<html":      "an HTML page",
 }
 
 // ReadFile reads and decodes a text file of at most limit bytes. Errors contain its name.
@@ -140,7 +145,8 @@ func ReadRaw(from io.Reader, name string, limit int64) ([]byte, error) {
 // Unquoted strips what environment files leave around a value: spaces, Windows line ends and enclosing quotes.
 func Unquoted(value string) string {
 	value = strings.TrimSpace(value)
-	if n := len(value); n >= 2 && (value[0] == '"' || value[0] == '\'') && strings.IndexByte(value[1:], value[0]) == n-2 {
+	n := len(value)
+	if n >= 2 && (value[0] == '"' || value[0] == '\'') && strings.IndexByte(value[1:], value[0]) == n-2 {
 		return value[1 : n-1]
 	}
 	return value
@@ -176,7 +182,10 @@ func utf16Order(data []byte) binary.ByteOrder {
 func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 	decoded := make([]byte, 0, len(data)/2+len(data)/16)
 	invalid := func(what string) error {
-		return &Error{Position: At(decoded, len(decoded)), Text: what + ": expected UTF-16, according to the start of the text; save it as UTF-8"}
+		return &Error{
+			Position: At(decoded, len(decoded)),
+			Text:     what + ": expected UTF-16, according to the start of the text; save it as UTF-8",
+		}
 	}
 	for i := 0; i < len(data); i += 2 {
 		if i+1 == len(data) {
@@ -225,7 +234,8 @@ func normalizeLineEnds(data []byte) []byte {
 	for ; next >= 0; next = bytes.IndexByte(data, '\r') {
 		lines = append(lines, data[:next]...)
 		rest := bytes.TrimLeft(data[next:], "\r")
-		if ends := len(data) - next - len(rest); !bytes.HasPrefix(rest, []byte("\n")) {
+		ends := len(data) - next - len(rest)
+		if !bytes.HasPrefix(rest, []byte("\n")) {
 			lines = append(lines, bytes.Repeat([]byte("\n"), ends)...)
 		}
 		data = rest
@@ -258,7 +268,7 @@ func Shorten(text string, limit int) string {
 
 // IsBidiControl reports whether r is a bidirectional control character. These can disguise a command: text that is
 // displayed as `true # never` may run something else.
-func IsBidiControl(r rune) bool { return 0x202a <= r && r <= 0x202e || 0x2066 <= r && r <= 0x2069 }
+func IsBidiControl(r rune) bool { return (0x202a <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069) }
 
 // FormatDuration formats a duration without trailing zero units: 1h30m, not 1h30m0s.
 func FormatDuration(d time.Duration) string {

@@ -68,34 +68,62 @@ func TestEncodings(t *testing.T) {
 
 func TestInvalidTextHasAPosition(t *testing.T) {
 	for name, c := range map[string]struct{ data, err string }{
-		"Latin-1":                {"a: b\r\nname: Ü, M\xfcller", `line 2, column 11: byte 0xfc is not UTF-8 ('ü' in Latin-1): save the text as UTF-8`},
-		"old Macs and Latin-1":   {"a\rb\xfc", `line 2, column 2: byte 0xfc is not UTF-8 ('ü' in Latin-1): save the text as UTF-8`},
-		"Cyrillic of Windows":    {"a: \xcc\xe8\xf0", "line 1, column 4: byte 0xcc is not UTF-8: save the text as UTF-8"},
-		"a quote of Windows":     {"\x93a\x94", "line 1, column 1: byte 0x93 is not UTF-8: save the text as UTF-8"},
-		"rich text":              {`{\rtf1\ansi name: a}`, "line 1, column 1: this is rich text: expected plain text"},
-		"Latin-1 as in marks":    {"\xffa\xfe", `line 1, column 1: byte 0xff is not UTF-8 ('ÿ' in Latin-1): save the text as UTF-8`},
-		"half a mark":            {"a\xfe", `line 1, column 2: byte 0xfe is not UTF-8 ('þ' in Latin-1): save the text as UTF-8`},
-		"half the other mark":    {"a\xff", `line 1, column 2: byte 0xff is not UTF-8 ('ÿ' in Latin-1): save the text as UTF-8`},
-		"the other way":          {"\xfea", `line 1, column 1: byte 0xfe is not UTF-8 ('þ' in Latin-1): save the text as UTF-8`},
-		"Latin-1 put behind it":  {"a\ufffdĀ\xfc", "line 1, column 4: byte 0xfc is not UTF-8: save the text as UTF-8"},
-		"half a character":       {"a\xfc\x80", "line 1, column 2: byte 0xfc is not UTF-8: save the text as UTF-8"},
-		"a space of Latin-1":     {"a\xa0b", "line 1, column 2: byte 0xa0 is not UTF-8: save the text as UTF-8"},
-		"a page":                 {"<!DOCTYPE html>", "line 1, column 1: this is an HTML page: expected plain text"},
-		"no text":                {"ab\n\x00\x01\x02", "line 2, column 1: a zero byte: expected text"},
-		"zeros":                  {"\x00\x00a", "line 1, column 1: a zero byte: expected text"},
-		"a zero behind Latin-1":  {"\x80\x00", "line 1, column 1: byte 0x80 is not UTF-8: save the text as UTF-8"},
-		"a zero before it":       {"\x00\x80", "line 1, column 2: byte 0x80 is not UTF-8: save the text as UTF-8"},
-		"UTF-16 that ends early": {inUTF16("\ufeffa", binary.LittleEndian) + "\x3d\xd8", "line 1, column 3: an incomplete character: expected UTF-16, according to the start of the text; save it as UTF-8"},
-		"and a byte later":       {inUTF16("\ufeffa", binary.LittleEndian) + "\x3d\xd8a", "line 1, column 3: an incomplete character: expected UTF-16, according to the start of the text; save it as UTF-8"},
-		"ASCII put behind it":    {inUTF16("\ufeffa\r\nb", binary.LittleEndian) + "\n", "line 2, column 2: an incomplete character: expected UTF-16, according to the start of the text; save it as UTF-8"},
-		"half a pair in UTF-16":  {inUTF16("\ufeffa", binary.LittleEndian) + "\x3d\xd8a\x00", "line 1, column 3: an incomplete character: expected UTF-16, according to the start of the text; save it as UTF-8"},
+		"Latin-1": {
+			"a: b\r\nname: Ü, M\xfcller",
+			`line 2, column 11: byte 0xfc is not UTF-8 ('ü' in Latin-1): save the text as UTF-8`,
+		},
+		"old Macs and Latin-1": {
+			"a\rb\xfc", `line 2, column 2: byte 0xfc is not UTF-8 ('ü' in Latin-1): save the text as UTF-8`,
+		},
+		"Cyrillic of Windows": {
+			"a: \xcc\xe8\xf0", "line 1, column 4: byte 0xcc is not UTF-8: save the text as UTF-8",
+		},
+		"a quote of Windows": {"\x93a\x94", "line 1, column 1: byte 0x93 is not UTF-8: save the text as UTF-8"},
+		"rich text":          {`{\rtf1\ansi name: a}`, "line 1, column 1: this is rich text: expected plain text"},
+		"Latin-1 as in marks": {
+			"\xffa\xfe", `line 1, column 1: byte 0xff is not UTF-8 ('ÿ' in Latin-1): save the text as UTF-8`,
+		},
+		"half a mark": {
+			"a\xfe", `line 1, column 2: byte 0xfe is not UTF-8 ('þ' in Latin-1): save the text as UTF-8`,
+		},
+		"half the other mark": {
+			"a\xff", `line 1, column 2: byte 0xff is not UTF-8 ('ÿ' in Latin-1): save the text as UTF-8`,
+		},
+		"the other way": {
+			"\xfea", `line 1, column 1: byte 0xfe is not UTF-8 ('þ' in Latin-1): save the text as UTF-8`,
+		},
+		"Latin-1 put behind it": {"a\ufffdĀ\xfc", "line 1, column 4: byte 0xfc is not UTF-8: save the text as UTF-8"},
+		"half a character":      {"a\xfc\x80", "line 1, column 2: byte 0xfc is not UTF-8: save the text as UTF-8"},
+		"a space of Latin-1":    {"a\xa0b", "line 1, column 2: byte 0xa0 is not UTF-8: save the text as UTF-8"},
+		"a page":                {"<!DOCTYPE html>", "line 1, column 1: this is an HTML page: expected plain text"},
+		"no text":               {"ab\n\x00\x01\x02", "line 2, column 1: a zero byte: expected text"},
+		"zeros":                 {"\x00\x00a", "line 1, column 1: a zero byte: expected text"},
+		"a zero behind Latin-1": {"\x80\x00", "line 1, column 1: byte 0x80 is not UTF-8: save the text as UTF-8"},
+		"a zero before it":      {"\x00\x80", "line 1, column 2: byte 0x80 is not UTF-8: save the text as UTF-8"},
+		"UTF-16 that ends early": {
+			inUTF16("\ufeffa", binary.LittleEndian) + "\x3d\xd8",
+			"line 1, column 3: an incomplete character: expected UTF-16, according to the start of the text; save it as UTF-8",
+		},
+		"and a byte later": {
+			inUTF16("\ufeffa", binary.LittleEndian) + "\x3d\xd8a",
+			"line 1, column 3: an incomplete character: expected UTF-16, according to the start of the text; save it as UTF-8",
+		},
+		"ASCII put behind it": {
+			inUTF16("\ufeffa\r\nb", binary.LittleEndian) + "\n",
+			"line 2, column 2: an incomplete character: expected UTF-16, according to the start of the text; save it as UTF-8",
+		},
+		"half a pair in UTF-16": {
+			inUTF16("\ufeffa", binary.LittleEndian) + "\x3d\xd8a\x00",
+			"line 1, column 3: an incomplete character: expected UTF-16, according to the start of the text; save it as UTF-8",
+		},
 	} {
 		_, err := text.Decode([]byte(c.data))
 		if err == nil || err.Error() != c.err {
 			t.Errorf("%s: %v\nwant %s", name, err, c.err)
 		}
 		var invalid *orrery.Error
-		if _, what, _ := strings.Cut(c.err, ": "); !errors.As(err, &invalid) || invalid.Code != orrery.Invalid || invalid.Text != what {
+		_, what, _ := strings.Cut(c.err, ": ")
+		if !errors.As(err, &invalid) || invalid.Code != orrery.Invalid || invalid.Text != what {
 			t.Errorf("%s: clients get %v", name, invalid)
 		}
 	}
@@ -115,17 +143,20 @@ func TestFilesAreNamedInErrors(t *testing.T) {
 		if err := os.WriteFile(path, []byte(data), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := text.ReadFile(path, 10); err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
+		_, err := text.ReadFile(path, 10)
+		if err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%q: %v\nwant %s", data, err, want)
 		}
 		if _, err := text.Read(strings.NewReader(data), path, 10); err == nil || err.Error() != want {
 			t.Errorf("%q from a stream: %v\nwant %s", data, err, want)
 		}
 	}
-	if _, err := text.Read(iotest.ErrReader(io.ErrClosedPipe), "stdin", 10); !errors.Is(err, io.ErrClosedPipe) || !strings.Contains(err.Error(), "stdin") {
+	_, err := text.Read(iotest.ErrReader(io.ErrClosedPipe), "stdin", 10)
+	if !errors.Is(err, io.ErrClosedPipe) || !strings.Contains(err.Error(), "stdin") {
 		t.Errorf("a stream that breaks off: %v", err)
 	}
-	if got, err := text.Read(strings.NewReader("\ufeff12345\r\n"), "stdin", 10); err != nil || string(got) != "12345\n" {
+	if got, err := text.Read(strings.NewReader("\ufeff12345\r\n"), "stdin", 10); err != nil ||
+		string(got) != "12345\n" {
 		t.Errorf("as long as it may be: %q, %v", got, err)
 	}
 }
@@ -143,7 +174,11 @@ func TestValuesOfEnvironmentFiles(t *testing.T) {
 }
 
 func TestPositionsInFiles(t *testing.T) {
-	for want, position := range map[string]text.Position{"a.yml": {}, "a.yml:3": {Line: 3}, "a.yml:3:7": {Line: 3, Column: 7}} {
+	for want, position := range map[string]text.Position{
+		"a.yml":     {},
+		"a.yml:3":   {Line: 3},
+		"a.yml:3:7": {Line: 3, Column: 7},
+	} {
 		if got := position.In("a.yml"); got != want {
 			t.Errorf("%v is %s, want %s", position, got, want)
 		}
@@ -156,7 +191,9 @@ func TestPositionsInFiles(t *testing.T) {
 // Decode is idempotent and does not modify its input.
 func TestDecodeIsIdempotent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		data := []byte(rapid.OneOf(rapid.StringOf(rapid.SampledFrom([]rune("a\r\n\ufeff\x1aÜ"))), rapid.String()).Draw(t, "text"))
+		data := []byte(
+			rapid.OneOf(rapid.StringOf(rapid.SampledFrom([]rune("a\r\n\ufeff\x1aÜ"))), rapid.String()).Draw(t, "text"),
+		)
 		before := bytes.Clone(data)
 		once, err := text.Decode(data)
 		if !bytes.Equal(data, before) {
@@ -175,7 +212,14 @@ func TestDecodeIsIdempotent(t *testing.T) {
 }
 
 func TestFormatDuration(t *testing.T) {
-	for want, d := range map[string]time.Duration{"10s": 10 * time.Second, "1m": time.Minute, "1m30s": 90 * time.Second, "2h": 2 * time.Hour, "1h0m5s": time.Hour + 5*time.Second, "1h10m": 70 * time.Minute} {
+	for want, d := range map[string]time.Duration{
+		"10s":    10 * time.Second,
+		"1m":     time.Minute,
+		"1m30s":  90 * time.Second,
+		"2h":     2 * time.Hour,
+		"1h0m5s": time.Hour + 5*time.Second,
+		"1h10m":  70 * time.Minute,
+	} {
 		if got := text.FormatDuration(d); got != want {
 			t.Errorf("%v is %s, want %s", d, got, want)
 		}

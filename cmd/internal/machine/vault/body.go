@@ -29,7 +29,8 @@ func (v *Vault) OpenBody(b *orrerypb.Body) ([]byte, error) {
 	case b == nil:
 		return nil, orrery.Invalidf("its body is not kept")
 	case b.GetDroppedBytes() > 0:
-		return nil, orrery.Invalidf("its body had %d bytes, and only up to %d are kept", b.GetDroppedBytes(), orrery.MaxKeptBody)
+		return nil, orrery.Invalidf("its body had %d bytes, and only up to %d are kept",
+			b.GetDroppedBytes(), orrery.MaxKeptBody)
 	case !b.GetSealed():
 		return b.GetContent(), nil
 	}

@@ -13,7 +13,8 @@ func TestResealKeepsTheValueOrTheError(t *testing.T) {
 		t.Errorf("%q, %v", value, err)
 	}
 	_, want := cluster.Open("other", sealed)
-	if _, err := worker.Open("other", cluster.Reseal(worker, "other", sealed)); err == nil || err.Error() != want.Error() {
+	_, err := worker.Open("other", cluster.Reseal(worker, "other", sealed))
+	if err == nil || err.Error() != want.Error() {
 		t.Errorf("%v, want %v", err, want)
 	}
 	if withheld := cluster.Reseal(worker, "db", []byte{}); len(withheld) > 0 {
@@ -22,7 +23,9 @@ func TestResealKeepsTheValueOrTheError(t *testing.T) {
 }
 
 func TestAWorkerHandsOverOnlyWhatItCanOpen(t *testing.T) {
-	cluster, worker, name := New([]byte("cluster")), New([]byte("worker")), orrery.SealedName("pin")
+	cluster := New([]byte("cluster"))
+	worker := New([]byte("worker"))
+	name := orrery.SealedName("pin")
 	own, _ := SealResults(worker.ResultsKey(), map[string]string{"pin": "1"})
 	if value, err := cluster.Open(name, worker.ResealResult(cluster, own["pin"])); value != "1" {
 		t.Errorf("%q, %v", value, err)

@@ -10,7 +10,8 @@ import (
 )
 
 // A supervisor does not have the cluster's key, but writes results to its journal. So it seals the secret ones for a
-// public key, by HPKE (RFC 9180). Such a value has the same header as others, and opens as any parameter, but as no secret.
+// public key, by HPKE (RFC 9180). Such a value has the same header as others, and opens as any parameter, but
+// as no secret.
 const (
 	formatResult = 2
 	resultInfo   = "orrery result, 1"
@@ -50,7 +51,10 @@ func SealResults(key []byte, values map[string]string) (map[string][]byte, error
 func (v *Vault) openResult(param string, sealed []byte) (string, error) {
 	value, err := hpke.Open(v.results, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(resultInfo), sealed[header:])
 	if err != nil {
-		return "", orrery.Invalidf("parameter %s: its result is damaged, or was encrypted with another `encrypt` key: retry with the value", param)
+		return "", orrery.Invalidf(
+			"parameter %s: its result is damaged, or was encrypted with another `encrypt` key: retry with the value",
+			param,
+		)
 	}
 	return string(value), nil
 }

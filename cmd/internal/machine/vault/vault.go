@@ -74,7 +74,8 @@ func (v *Vault) Seal(name, value string) ([]byte, error) {
 func (v *Vault) Open(name string, sealed []byte) (string, error) {
 	switch param, isParam := strings.CutPrefix(name, orrery.SealedName("")); {
 	case v.aead == nil:
-		return "", orrery.Invalidf("secret %q: this member has no encryption key: configure the cluster's `encrypt`", name)
+		return "", orrery.Invalidf("secret %q: this member has no encryption key: configure the cluster's `encrypt`",
+			name)
 	case len(sealed) > 0 && sealed[0] == formatFailure:
 		return "", orrery.Invalidf("%s", sealed[1:])
 	case len(sealed) >= header && sealed[0] == formatResult && isParam:
@@ -82,7 +83,10 @@ func (v *Vault) Open(name string, sealed []byte) (string, error) {
 	case len(sealed) < header || sealed[0] != formatVersion:
 		return "", orrery.Invalidf("secret %q: this release does not know its format: upgrade this member or set it again with `orrery secret set %s`", name, name)
 	case !bytes.Equal(sealed[1:header], v.keyID):
-		return "", orrery.Invalidf("secret %q: it was encrypted with another `encrypt` key: set it again with `orrery secret set %s`", name, name)
+		return "", orrery.Invalidf(
+			"secret %q: it was encrypted with another `encrypt` key: set it again with `orrery secret set %s`",
+			name, name,
+		)
 	}
 	value, err := v.aead.Open(nil, nil, sealed[header:], []byte(name))
 	if err != nil {

@@ -49,16 +49,21 @@ func TestOpenErrors(t *testing.T) {
 		sealed []byte
 		want   string
 	}{
-		"another cluster secret": {vault.New([]byte("other")), "db", sealed, "another `encrypt` key: set it again with `orrery secret set db`"},
-		"another name":           {v, "api", sealed, "belongs to another secret: set it again with `orrery secret set api`"},
-		"a damaged one":          {v, "db", damaged, "damaged"},
-		"a later form":           {v, "db", newer, "upgrade this member"},
-		"nothing":                {v, "db", nil, "set it again"},
-		"cut off":                {v, "db", sealed[:12], "damaged"},
-		"no cluster secret":      {vault.New(nil), "db", sealed, "configure the cluster's `encrypt`"},
+		"another cluster secret": {
+			vault.New([]byte("other")), "db", sealed, "another `encrypt` key: set it again with `orrery secret set db`",
+		},
+		"another name": {
+			v, "api", sealed, "belongs to another secret: set it again with `orrery secret set api`",
+		},
+		"a damaged one":     {v, "db", damaged, "damaged"},
+		"a later form":      {v, "db", newer, "upgrade this member"},
+		"nothing":           {v, "db", nil, "set it again"},
+		"cut off":           {v, "db", sealed[:12], "damaged"},
+		"no cluster secret": {vault.New(nil), "db", sealed, "configure the cluster's `encrypt`"},
 	} {
 		got, err := test.vault.Open(test.name, test.sealed)
-		if err == nil || !strings.Contains(err.Error(), test.want) || orrery.CodeOf(err) != orrery.Invalid || got != "" {
+		if err == nil || !strings.Contains(err.Error(), test.want) ||
+			orrery.CodeOf(err) != orrery.Invalid || got != "" {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, test.want)
 		}
 	}

@@ -96,5 +96,6 @@ func pack(dir string, method uint16) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// skipped lists files that are not part of the database: copies with or without leap seconds, and files created by the host.
+// skipped lists files that are not part of the database: copies with or without leap seconds, and files created
+// by the host.
 var skipped = map[string]bool{"posix": true, "right": true, "posixrules": true, "localtime": true}

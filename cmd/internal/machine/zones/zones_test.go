@@ -37,21 +37,32 @@ func TestNewerZonesOfTheHostAreUsed(t *testing.T) {
 	}{
 		"no folder":            {dir: filepath.Join(t.TempDir(), "none")},
 		"no word of a release": {dir: host(map[string]string{"Europe/Berlin": string(berlin)})},
-		"a build without one":  {dir: host(map[string]string{"tzdata.zi": "# version unknown\n", "Europe/Berlin": string(berlin)})},
-		"older ones":           {dir: host(map[string]string{"tzdata.zi": "# version 2024a\n", "Europe/Berlin": string(berlin)})},
-		"damaged ones":         {dir: host(map[string]string{"tzdata.zi": "# version 2999a\n", "Europe/Berlin": "TZif2"}), failed: true},
+		"a build without one": {
+			dir: host(map[string]string{"tzdata.zi": "# version unknown\n", "Europe/Berlin": string(berlin)}),
+		},
+		"older ones": {
+			dir: host(map[string]string{"tzdata.zi": "# version 2024a\n", "Europe/Berlin": string(berlin)}),
+		},
+		"damaged ones": {
+			dir:    host(map[string]string{"tzdata.zi": "# version 2999a\n", "Europe/Berlin": "TZif2"}),
+			failed: true,
+		},
 	} {
 		if taken, err := UseNewer(c.dir); taken != c.taken || (err != nil) != c.failed || orrery.ZoneRelease() != own {
 			t.Errorf("%s: taken %v, error %v, release %s", name, taken, err, orrery.ZoneRelease())
 		}
 	}
 	newer := host(map[string]string{
-		"+VERSION": "2999b\n", "Europe/Berlin": string(berlin), "right/Europe/Berlin": string(berlin), "zone.tab": "no zone",
+		"+VERSION":            "2999b\n",
+		"Europe/Berlin":       string(berlin),
+		"right/Europe/Berlin": string(berlin),
+		"zone.tab":            "no zone",
 	})
 	if taken, err := UseNewer(newer); !taken || err != nil || orrery.ZoneRelease() != "2999b" {
 		t.Fatalf("taken %v, error %v, release %s", taken, err, orrery.ZoneRelease())
 	}
-	for name, want := range map[string]int{"Europe/Berlin": 7, "Asia/Tokyo": 9} { // zones that the host lacks come from the embedded data
+	// Zones that the host lacks come from the embedded data.
+	for name, want := range map[string]int{"Europe/Berlin": 7, "Asia/Tokyo": 9} {
 		zone, err := orrery.LoadZone(name)
 		if err != nil {
 			t.Fatal(err)

@@ -31,11 +31,14 @@ type Letter struct {
 
 // Options configure a server.
 type Options struct {
-	StartTLS bool              // offer it
-	TLS      bool              // from the start
-	Password string            // required password; "": any, or none
-	Answers  map[string]string // replace the answer to a command, such as RCPT, RCPT a@example.org or DATA; "-": never answer
-	Accept   chan bool         // mail is only accepted once this is closed; nil: immediately
+	StartTLS bool   // offer it
+	TLS      bool   // from the start
+	Password string // required password; "": any, or none
+
+	// Replace the answer to a command, such as RCPT, RCPT a@example.org or DATA; "-": never answer.
+	Answers map[string]string
+
+	Accept chan bool // mail is only accepted once this is closed; nil: immediately
 }
 
 // Server is a mail server.
@@ -64,7 +67,8 @@ func New(t *testing.T, o Options) *Server {
 	s.Roots.AddCert(web.Certificate())
 	web.Close()
 	var err error
-	if s.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+	s.listener, err = net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
 		t.Fatal(err)
 	}
 	s.Port = s.listener.Addr().(*net.TCPAddr).Port
@@ -164,12 +168,14 @@ func (s *session) obey(command, rest string) bool {
 			return false
 		}
 		s.conn = tls.Server(s.conn, s.config)
-		s.text, s.letter.Secure = textproto.NewConn(s.conn), true
+		s.text = textproto.NewConn(s.conn)
+		s.letter.Secure = true
 		return true
 	case "AUTH":
 		login, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(rest, "PLAIN "))
 		s.letter.Login = strings.ReplaceAll(strings.TrimPrefix(string(login), "\x00"), "\x00", ":")
-		if _, password, _ := strings.Cut(s.letter.Login, ":"); s.options.Password != "" && password != s.options.Password {
+		_, password, _ := strings.Cut(s.letter.Login, ":")
+		if s.options.Password != "" && password != s.options.Password {
 			return s.say(command, "535 5.7.8 wrong password")
 		}
 		return s.say(command, "235 welcome")
@@ -210,7 +216,8 @@ func (s *session) data() bool {
 		<-s.options.Accept
 	}
 	letter := s.letter
-	letter.Header, letter.Text = message.Header, strings.ReplaceAll(string(text), "\r\n", "\n")
+	letter.Header = message.Header
+	letter.Text = strings.ReplaceAll(string(text), "\r\n", "\n")
 	letter.Subject, _ = new(mime.WordDecoder).DecodeHeader(message.Header.Get("Subject"))
 	s.letter.To = nil
 	s.mu.Lock()

@@ -17,7 +17,12 @@ import (
 // playBack reads recordings as a later release does, and returns the trace.
 func playBack(t *testing.T, parts []*recording.Part) (r *Run, trace []sim.Record) {
 	t.Helper()
-	r = Read(recording.Lives(parts), recording.Options{Release: "a later one", AllowPlayback: true}, func(r sim.Record) { trace = append(trace, r) }, func() bool { return true })
+	r = Read(
+		recording.Lives(parts),
+		recording.Options{Release: "a later one", AllowPlayback: true},
+		func(r sim.Record) { trace = append(trace, r) },
+		func() bool { return true },
+	)
 	for _, l := range r.Lives {
 		if l.Err != nil || l.Outcome.Playback == nil || l.Outcome.Cut > 0 {
 			t.Fatalf("%s: %v, %+v", l.Member, l.Err, l.Outcome)
@@ -79,7 +84,8 @@ func TestRecordingsWithALayoutAreRead(t *testing.T) {
 			for _, p := range judged.History.Processes {
 				ran[fmt.Sprintf("%s: exit %d", p.Job, p.Result.ExitCode)]++
 			}
-			if want := map[string]int{"backup: exit 0": 4, "report: exit 3": 4}; !judged.Kept || !maps.Equal(ran, want) {
+			want := map[string]int{"backup: exit 0": 4, "report: exit 3": 4}
+			if !judged.Kept || !maps.Equal(ran, want) {
 				t.Errorf("it ran %v, want %v; verdicts: %+v", ran, want, judged.Verdicts)
 			}
 		})
@@ -100,7 +106,13 @@ func TestScenarioUsesValidNames(t *testing.T) {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	for _, want := range []string{
-		"rpc_addr=127.0.0.1_27203\n", " on rpc_addr=127.0.0.1_27203", " on Role=worker:1", "role=worker\n", "job a-crash ", "job _bung ", "crash is a-crash, übung is _bung",
+		"rpc_addr=127.0.0.1_27203\n",
+		" on rpc_addr=127.0.0.1_27203",
+		" on Role=worker:1",
+		"role=worker\n",
+		"job a-crash ",
+		"job _bung ",
+		"crash is a-crash, übung is _bung",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
@@ -111,7 +123,7 @@ func TestScenarioUsesValidNames(t *testing.T) {
 		t.Fatalf("it runs with %v, %+v\n%s", err, run.Verdicts, text)
 	}
 	for _, p := range run.History.Processes {
-		if p.Job == "a-crash" && p.Member != "m3" || p.Job == "_bung" && p.Member != "m4" {
+		if (p.Job == "a-crash" && p.Member != "m3") || (p.Job == "_bung" && p.Member != "m4") {
 			t.Errorf("%s runs on %s", p.Job, p.Member)
 		}
 	}
@@ -128,7 +140,8 @@ func TestMissingEntriesAreReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, trace := playBack(t, parts)
-	if got := r.Lives[0].Outcome.Missing; !strings.Contains(got, "use the sim of that release") || r.Steps < 700 || len(trace) < r.Steps {
+	got := r.Lives[0].Outcome.Missing
+	if !strings.Contains(got, "use the sim of that release") || r.Steps < 700 || len(trace) < r.Steps {
 		t.Errorf("%d steps, %d records; missing: %q", r.Steps, len(trace), got)
 	}
 	if judged := r.Judge(); !judged.Kept {
@@ -159,7 +172,12 @@ func TestPlaybackMatchesReplay(t *testing.T) {
 		return n
 	}
 	var repeated []sim.Record
-	Read(recording.Lives(parts), recording.Options{}, func(r sim.Record) { repeated = append(repeated, r) }, func() bool { return true })
+	Read(
+		recording.Lives(parts),
+		recording.Options{},
+		func(r sim.Record) { repeated = append(repeated, r) },
+		func() bool { return true },
+	)
 	_, trace := playBack(t, parts)
 	got, want := count(trace), count(repeated)
 	for _, what := range slices.Sorted(maps.Keys(want)) {

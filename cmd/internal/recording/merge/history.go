@@ -36,7 +36,12 @@ func (r *Run) build() (h *promise.History, missing string) {
 	for _, l := range r.Lives {
 		if l.Outcome != nil && l.Outcome.Panic != nil {
 			p := l.Outcome.Panic
-			h.Panics = append(h.Panics, promise.Panic{At: r.since(p.At), Member: l.Member, Actor: p.Actor, Reason: p.Panic})
+			h.Panics = append(h.Panics, promise.Panic{
+				At:     r.since(p.At),
+				Member: l.Member,
+				Actor:  p.Actor,
+				Reason: p.Panic,
+			})
 		}
 	}
 	for _, l := range h.Leaders {
@@ -199,7 +204,9 @@ func (r *Run) stamp(commits []promise.Commit) {
 			late = 0
 		}
 		for _, command := range c.Entry.GetCommands() {
-			if stamped := r.since(time.Unix(0, command.GetAtNs())) - stepped; command.GetAtNs() != 0 && c.At-stamped > late { // the first raise has no stamp
+			stamped := r.since(time.Unix(0, command.GetAtNs())) - stepped
+			if command.GetAtNs() != 0 && c.At-stamped > late {
+				// The first raise has no stamp.
 				c.At = stamped
 			}
 		}
@@ -221,11 +228,14 @@ func stepOf(c *promise.Commit) (by time.Duration) {
 
 // ledBy reports whether an entry was first seen on the leader of its term.
 func (r *Run) ledBy(e *entry) bool {
-	return slices.ContainsFunc(r.leaders, func(l promise.Leadership) bool { return l.Term == e.Term && l.Member == e.Member })
+	return slices.ContainsFunc(r.leaders, func(l promise.Leadership) bool {
+		return l.Term == e.Term && l.Member == e.Member
+	})
 }
 
 func jobs(state *store.State) []*orrerypb.JobView {
-	return state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}).GetJobs()
+	return state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}).
+		GetJobs()
 }
 
 // clock formats a time of the run as `sim trace` does.
@@ -243,7 +253,8 @@ type assigned struct {
 
 // reportedBy reports whether a result is from the attempt's member. Earlier releases did not name the sender.
 func (a *assigned) reportedBy(item *orrerypb.FinishItem) bool {
-	return item.GetMember() == "" || item.GetMember() == a.event.GetMember() && item.GetAdmission() == a.event.GetAdmission()
+	return item.GetMember() == "" ||
+		(item.GetMember() == a.event.GetMember() && item.GetAdmission() == a.event.GetAdmission())
 }
 
 // allProcesses returns the processes of the executions that started in the known part of the log. Processes that ran
@@ -266,7 +277,9 @@ func (r *Run) allProcesses(h *promise.History) (all []promise.Process) {
 			p.end(r, wire.ToResult(a.result))
 		}
 		if p.Ended < 0 && r.unwatched(p) {
-			p.Ended, p.PowerLost = max(p.Started, p.life.to), true // the real end is unknown
+			// The real end is unknown.
+			p.Ended = max(p.Started, p.life.to)
+			p.PowerLost = true
 		}
 		if a != nil && a.to < 0 {
 			p.Abandoned = removed[a.event.GetAdmission()] // its result is no longer accepted
@@ -310,13 +323,19 @@ func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
 				dates[e.GetExecution()] = e.GetDate()
 			}
 			if e.GetKind() == store.EventAttemptAssigned && e.GetExecution() > h.Opening.Meta.GetLastExecution() {
-				log[orrery.Fence(e.GetAttempt().GetFence())] = &assigned{date: dates[e.GetExecution()], event: e, from: c.At, to: -1}
+				log[orrery.Fence(e.GetAttempt().GetFence())] = &assigned{
+					date:  dates[e.GetExecution()],
+					event: e,
+					from:  c.At,
+					to:    -1,
+				}
 			}
 		}
 		for _, command := range c.Entry.GetCommands() {
 			for _, item := range command.GetFinish().GetItems() {
 				if a := log[orrery.Fence(item.GetAttempt().GetFence())]; a != nil && a.to < 0 && a.reportedBy(item) {
-					a.to, a.result = c.At, item.GetResult()
+					a.to = c.At
+					a.result = item.GetResult()
 				}
 			}
 		}
@@ -404,7 +423,14 @@ var uncheckable = map[string]string{
 // Judge checks the run against the promises. A promise that recordings cannot check gets a note instead of a verdict.
 func (r *Run) Judge() *sim.Result {
 	h, missing := r.History()
-	result := &sim.Result{History: h, Virtual: r.end(), Steps: uint64(r.Steps), Messages: uint64(r.Steps), Faults: len(h.Faults), Probes: map[string]uint64{}}
+	result := &sim.Result{
+		History:  h,
+		Virtual:  r.end(),
+		Steps:    uint64(r.Steps),
+		Messages: uint64(r.Steps),
+		Faults:   len(h.Faults),
+		Probes:   map[string]uint64{},
+	}
 	unknown := maps.Clone(uncheckable)
 	if why := r.retagged(); why != "" {
 		unknown["targets-respected"] = why

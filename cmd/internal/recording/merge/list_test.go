@@ -11,9 +11,17 @@ import (
 
 // Jobs from a bulk write appear in the scenario like any others.
 func TestBulkWritesBecomeSteps(t *testing.T) {
-	w := &writer{history: &promise.History{Opening: &promise.Opening{}}, s: &scenario.Scenario{}, jobs: map[string]bool{"old": true}, seen: map[string]*behavior{}}
+	w := &writer{
+		history: &promise.History{Opening: &promise.Opening{}},
+		s:       &scenario.Scenario{},
+		jobs:    map[string]bool{"old": true},
+		seen:    map[string]*behavior{},
+	}
 	list := &orrerypb.WriteJobs{
-		Puts:    []*orrerypb.PutJob{{Job: &orrerypb.Job{Name: "a", Schedule: "@hourly"}}, {Job: &orrerypb.Job{Name: "b", Schedule: "@hourly"}}},
+		Puts: []*orrerypb.PutJob{
+			{Job: &orrerypb.Job{Name: "a", Schedule: "@hourly"}},
+			{Job: &orrerypb.Job{Name: "b", Schedule: "@hourly"}},
+		},
 		Deletes: []*orrerypb.DeleteJob{{Name: "old"}},
 	}
 	w.commit(&promise.Commit{

@@ -65,13 +65,18 @@ func TestRecordingsAreJudgedLikeTheRun_long(t *testing.T) {
 	for _, name := range []string{"leader-failover", "retry", "chain", "partition", "holidays", "maintenance"} {
 		t.Run(name, func(t *testing.T) {
 			s := load(t, name)
-			s.Faults = slices.DeleteFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Skew || f.Verb == scenario.Jump }) // recordings only have the members' clocks
+			// Recordings only have the members' clocks.
+			s.Faults = slices.DeleteFunc(s.Faults, func(f scenario.Fault) bool {
+				return f.Verb == scenario.Skew || f.Verb == scenario.Jump
+			})
 			parts, run := record(t, s)
 			whole := read(t, parts).Judge()
 			if whole.History == nil {
 				t.Fatal("the result has no history")
 			}
-			late := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool { return p.Header.At.Sub(run.History.Start) < run.Virtual/3 })
+			late := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool {
+				return p.Header.At.Sub(run.History.Start) < run.Virtual/3
+			})
 			cut := read(t, late).Judge()
 			torn := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool {
 				return p.Header.Server && p.Header.At.Sub(run.History.Start) > run.Virtual/2
@@ -83,7 +88,8 @@ func TestRecordingsAreJudgedLikeTheRun_long(t *testing.T) {
 			}
 			for _, v := range whole.Verdicts {
 				inRun, inPart := verdict(run, v.Promise), verdict(cut, v.Promise)
-				t.Logf("%-24s run %5d, recording %5d, its end %5d %s", v.Promise, inRun.Judged, v.Judged, inPart.Judged, strings.Join(v.Notes, "; "))
+				t.Logf("%-24s run %5d, recording %5d, its end %5d %s",
+					v.Promise, inRun.Judged, v.Judged, inPart.Judged, strings.Join(v.Notes, "; "))
 				if !v.Kept() || !inPart.Kept() {
 					t.Errorf("%s: %v, and from its end %v", v.Promise, v.Evidence, inPart.Evidence)
 				}
@@ -112,7 +118,10 @@ func TestLiesAndRemovalsDoNotMakeARecordingLookBroken(t *testing.T) {
 }
 
 func TestScenarioHasRemoteWorkers(t *testing.T) {
-	s, err := scenario.Parse("remote", []byte("members 1 server, 1 agent\nlasts 30s\nremote m2 tags site=berlin\njob a every 5s on site=berlin\n"))
+	s, err := scenario.Parse(
+		"remote",
+		[]byte("members 1 server, 1 agent\nlasts 30s\nremote m2 tags site=berlin\njob a every 5s on site=berlin\n"),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +139,13 @@ func TestScenarioHasRemoteWorkers(t *testing.T) {
 func TestRecordingsWithAJumpAreJudgedLikeTheRun(t *testing.T) {
 	for _, jump := range []string{"m2 ahead 1m", "m2 behind 1m", "m1 ahead 1m", "m1 behind 1m"} {
 		t.Run(jump, func(t *testing.T) {
-			s, err := scenario.Parse("jump", []byte("members 1 server, 1 agent\nlasts 90s\njob a every 5s takes 2s overlap skip\nat 31s jump "+jump+"\n"))
+			s, err := scenario.Parse(
+				"jump",
+				[]byte(
+					"members 1 server, 1 agent\nlasts 90s\njob a every 5s takes 2s overlap skip\nat 31s jump "+
+						jump+"\n",
+				),
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -162,7 +177,8 @@ func TestScenarioHasCalendarsAndPauses(t *testing.T) {
 	}
 }
 
-// TestScenarioReproducesFailure checks that a recorded failure recurs in the derived scenario, and disappears without the knob.
+// TestScenarioReproducesFailure checks that a recorded failure recurs in the derived scenario, and disappears without
+// the knob.
 func TestScenarioReproducesFailure(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")

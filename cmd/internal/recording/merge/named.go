@@ -18,7 +18,8 @@ func (w *writer) define(named *orrerypb.Named) {
 	w.s.Definitions = append(slices.DeleteFunc(w.s.Definitions, d.same), d.Definition)
 }
 
-// writeNamed adds a write of a definition. The first version of a calendar or resource exists from the start, as jobs may.
+// writeNamed adds a write of a definition. The first version of a calendar or resource exists from the start,
+// as jobs may.
 func (w *writer) writeNamed(step scenario.Step, write *orrerypb.WriteNamed) {
 	d := w.definition(write.GetNamed())
 	verbs := map[scenario.DefinitionKind][2]scenario.StepVerb{
@@ -26,9 +27,12 @@ func (w *writer) writeNamed(step scenario.Step, write *orrerypb.WriteNamed) {
 		scenario.KindResource: {scenario.StepPutResource, scenario.StepDeleteResource},
 		scenario.KindPause:    {scenario.StepPutPause, scenario.StepDeletePause},
 	}[d.Kind]
-	switch step.Verb, step.Definition = verbs[0], d.Definition; {
+	step.Verb = verbs[0]
+	step.Definition = d.Definition
+	switch {
 	case write.GetDelete():
-		step.Verb, step.Definition = verbs[1], scenario.Definition{Kind: d.Kind, Name: d.Name}
+		step.Verb = verbs[1]
+		step.Definition = scenario.Definition{Kind: d.Kind, Name: d.Name}
 	case write.GetResume():
 		step.Verb = scenario.StepResumePause
 	case d.Kind != scenario.KindPause && !slices.ContainsFunc(w.s.Definitions, d.same):
@@ -45,14 +49,25 @@ func (d definition) same(other scenario.Definition) bool {
 }
 
 func (w *writer) definition(named *orrerypb.Named) definition {
-	d := scenario.Definition{Kind: scenario.DefinitionKind(named.GetKind()), Name: named.GetName(), Dates: named.GetDates(), Capacity: int(named.GetCapacity())}
+	d := scenario.Definition{
+		Kind:     scenario.DefinitionKind(named.GetKind()),
+		Name:     named.GetName(),
+		Dates:    named.GetDates(),
+		Capacity: int(named.GetCapacity()),
+	}
 	if d.Kind == scenario.KindCalendar && len(d.Dates) == 0 {
 		d.Dates = []string{"1970-01-01"} // a scenario has no empty calendars
 	}
-	if p := wire.ToPause(named); d.Kind == scenario.KindPause {
+	p := wire.ToPause(named)
+	if d.Kind == scenario.KindPause {
 		like := orrery.Job{Days: p.Days, Tags: p.Members}
-		d.Cron, d.For, d.Zone, d.Days = p.Schedule, p.For, p.Timezone, script.JobLike(like, w.history.Config, w.s.Starts).Days
-		d.Jobs, d.Scope, d.Members = slices.Clone(p.Jobs), p.Scope, places(like)
+		d.Days = script.JobLike(like, w.history.Config, w.s.Starts).Days
+		d.Cron = p.Schedule
+		d.For = p.For
+		d.Zone = p.Timezone
+		d.Jobs = slices.Clone(p.Jobs)
+		d.Scope = p.Scope
+		d.Members = places(like)
 		if p.Missed != orrery.MissedDefault {
 			d.Missed = scenario.Misfire(p.Missed.String())
 		}

@@ -1,7 +1,8 @@
 // Package merge combines the recordings of several members into one run of a cluster: commits, processes, leaders and
 // faults. The run can be checked against the promises, or turned into a scenario for the model.
 //
-// Times come from the members' clocks, without their jumps. Facts that the recordings lack are reported as missing, never guessed.
+// Times come from the members' clocks, without their jumps. Facts that the recordings lack are reported as missing,
+// never guessed.
 package merge
 
 import (
@@ -88,7 +89,8 @@ func Read(lives []*recording.Life, o recording.Options, watch func(sim.Record), 
 		s := &source{life: life, next: next}
 		if s.advance() {
 			life.from = r.since(s.head.At)
-			life.to, life.heard = life.from, life.from
+			life.to = life.from
+			life.heard = life.from
 			sources = append(sources, s)
 		}
 	}
@@ -157,7 +159,8 @@ func (r *Run) addStep(l *Life, s *recording.Step) (isNew bool) {
 			r.gained(l, l.from, m.Term)
 		}
 		if l.leads > 0 {
-			r.leaders[l.leads-1].To, l.leads = at, 0
+			r.leaders[l.leads-1].To = at
+			l.leads = 0
 		}
 	case *orrerypb.RunAttempt:
 		r.orders[m.GetAttempt().GetFence()] = m
@@ -180,7 +183,13 @@ func (r *Run) addStep(l *Life, s *recording.Step) (isNew bool) {
 	for _, event := range s.Events {
 		switch e := event.(type) {
 		case actors.StateHash:
-			r.hashes = append(r.hashes, promise.StateHash{At: at, Member: l.Member, Index: e.Index, Hash: e.Hash, Restored: e.Restored})
+			r.hashes = append(r.hashes, promise.StateHash{
+				At:       at,
+				Member:   l.Member,
+				Index:    e.Index,
+				Hash:     e.Hash,
+				Restored: e.Restored,
+			})
 		case actors.AttemptBegun:
 			r.attemptBegun(l, at, s.Jumped, e)
 		case actors.AttemptEnded:
@@ -196,7 +205,8 @@ func grants(act string) bool { return strings.HasPrefix(act, "HeartbeatGranted")
 // gained starts a leadership, which may predate the recording.
 func (r *Run) gained(l *Life, from time.Duration, term uint64) {
 	r.leaders = append(r.leaders, promise.Leadership{Member: l.Member, Term: term, From: from, To: -1})
-	l.leads, l.hasLed = len(r.leaders), true
+	l.leads = len(r.leaders)
+	l.hasLed = true
 }
 
 // isFrame reports whether a step handles a message of another member.
@@ -209,7 +219,8 @@ func isFrame(s *recording.Step) bool {
 func (r *Run) member(name string) *member {
 	m := r.members[name]
 	if m == nil {
-		m = &member{Member: promise.Member{Name: name, Slots: 1}} // assume a limit until a heartbeat reports the real one
+		// Assume a limit until a heartbeat reports the real one.
+		m = &member{Member: promise.Member{Name: name, Slots: 1}}
 		r.members[name] = m
 	}
 	return m
@@ -220,8 +231,9 @@ func (r *Run) changed(update actors.Member) {
 	if update.Tags == nil || m.awaitsLink(update) {
 		return
 	}
-	m.retagged = m.retagged || m.Tags != nil && !maps.Equal(m.Tags, update.Tags)
-	m.Tags, m.Server = update.Tags, update.Server
+	m.retagged = m.retagged || (m.Tags != nil && !maps.Equal(m.Tags, update.Tags))
+	m.Tags = update.Tags
+	m.Server = update.Server
 }
 
 // awaitsLink notes what a remote worker was admitted for. It reports whether the Roster knows no more than that, and so
@@ -241,14 +253,22 @@ func (r *Run) addInitial(known actors.Member) {
 		return
 	}
 	if m.Tags == nil {
-		m.Tags, m.Server = known.Tags, known.Server
+		m.Tags = known.Tags
+		m.Server = known.Server
 	}
 	m.retagged = m.retagged || !maps.Equal(m.Tags, known.Tags)
 }
 
 // committed records an entry that a server applies.
 func (r *Run) committed(l *Life, at time.Duration, c store.Committed) (isNew bool) {
-	one := promise.Logged{At: at, Member: l.Member, Index: c.Index, Term: c.Term, PrevTerm: c.Term, EntryHash: promise.EntryHash(c.Entry)}
+	one := promise.Logged{
+		At:        at,
+		Member:    l.Member,
+		Index:     c.Index,
+		Term:      c.Term,
+		PrevTerm:  c.Term,
+		EntryHash: promise.EntryHash(c.Entry),
+	}
 	if before := r.entries[c.Index-1]; before != nil {
 		one.PrevTerm = before.Term
 	}
@@ -281,13 +301,15 @@ func (r *Run) attemptBegun(l *Life, at, jumped time.Duration, e actors.AttemptBe
 		UID: orrery.UID(order.GetUid()), Started: at, Ended: -1,
 	}}
 	p.ordered(order)
-	r.processes[processKey{l.Member, e.Fence}], r.started = p, append(r.started, p)
+	r.processes[processKey{l.Member, e.Fence}] = p
+	r.started = append(r.started, p)
 }
 
 // ordered adds the details of a process from its RunAttempt, which is nil if no recording has it.
 func (p *process) ordered(order *orrerypb.RunAttempt) {
 	p.Exclusive, p.Date = order.GetExclusive(), orrery.Date(order.GetDate())
-	p.Cause, p.Params = orrery.CauseKind(order.GetCause()), order.GetParams().GetPlain()
+	p.Cause = orrery.CauseKind(order.GetCause())
+	p.Params = order.GetParams().GetPlain()
 }
 
 func (r *Run) attemptEnded(l *Life, at time.Duration, e actors.AttemptEnded) {
@@ -297,7 +319,8 @@ func (r *Run) attemptEnded(l *Life, at time.Duration, e actors.AttemptEnded) {
 	}
 	begun, sameLife := p.Started, p.life == l
 	p.life = l
-	if p.end(r, e.Result); sameLife {
+	p.end(r, e.Result)
+	if sameLife {
 		p.within(begun, at)
 	}
 }

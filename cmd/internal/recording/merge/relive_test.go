@@ -66,9 +66,12 @@ func relive(t *testing.T) ([]*recording.Part, *sim.Result) {
 }
 
 var (
-	precise  = regexp.MustCompile(`\d[\dm.]*m?s\b`)
-	fraction = regexp.MustCompile(`(:\d\d)\.\d+`) // of a second: where a recording is cut depends on the number of steps
-	columns  = regexp.MustCompile(` +`)
+	precise = regexp.MustCompile(`\d[\dm.]*m?s\b`)
+
+	// The fraction of a second: where a recording is cut depends on the number of steps.
+	fraction = regexp.MustCompile(`(:\d\d)\.\d+`)
+
+	columns = regexp.MustCompile(` +`)
 )
 
 // rounded returns a scenario's text in whole seconds, without its description.
@@ -118,7 +121,9 @@ func TestTheScenarioOfARecording(t *testing.T) {
 	if got := rounded(read(t, parts).Scenario()); got != want {
 		t.Errorf("%s\nwant%s", got, want)
 	}
-	late := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool { return p.Header.At.Sub(run.History.Start) < 52*time.Second })
+	late := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool {
+		return p.Header.At.Sub(run.History.Start) < 52*time.Second
+	})
 	r := read(t, late)
 	if got := fraction.ReplaceAllString(rounded(r.Scenario()), "$1"); got != later {
 		t.Errorf("later: %s", got)
@@ -146,7 +151,10 @@ func TestTheHistoryOfARecording(t *testing.T) {
 			text += fmt.Sprintln(l.Member, "leads in", l.Term, "from", about(l.From))
 		}
 		for _, p := range h.Processes {
-			text += fmt.Sprintln(p.Member, p.Incarnation, p.Attempt, p.Fence, p.Job, p.UID, p.Exclusive, about(p.Started), about(p.Ended), p.PowerLost, p.Result.Reason, p.Result.Succeeded)
+			text += fmt.Sprintln(
+				p.Member, p.Incarnation, p.Attempt, p.Fence, p.Job, p.UID, p.Exclusive, about(p.Started),
+				about(p.Ended), p.PowerLost, p.Result.Reason, p.Result.Succeeded,
+			)
 		}
 		return text
 	}
@@ -178,7 +186,9 @@ func TestTheHistoryOfARecording(t *testing.T) {
 		t.Error("a state has a hash before or after the run")
 	}
 	judged := all.Judge()
-	if steps := uint64(all.Steps); !judged.Kept || judged.Virtual < h.End || judged.Steps != steps || judged.Messages != steps || judged.Faults != len(judged.History.Faults) {
+	steps := uint64(all.Steps)
+	if !judged.Kept || judged.Virtual < h.End || judged.Steps != steps ||
+		judged.Messages != steps || judged.Faults != len(judged.History.Faults) {
 		t.Errorf("%+v", judged)
 	}
 	broke := func(h *promise.History) (all []string) {
@@ -214,7 +224,12 @@ func TestTheTraceOfARecording(t *testing.T) {
 		return n
 	}
 	var trace []sim.Record
-	Read(recording.Lives(parts), recording.Options{}, func(r sim.Record) { trace = append(trace, r) }, func() bool { return true })
+	Read(
+		recording.Lives(parts),
+		recording.Options{},
+		func(r sim.Record) { trace = append(trace, r) },
+		func() bool { return true },
+	)
 	got, want := count(trace), count(run.Records)
 	for _, what := range slices.Sorted(maps.Keys(want)) {
 		if got[what] != want[what] {
@@ -229,7 +244,7 @@ func TestTheTraceOfARecording(t *testing.T) {
 	}
 	connected, loose := 0, 0
 	for i, r := range trace {
-		if r.Step != uint64(i+1) || r.Cause >= r.Step || i > 0 && r.At < trace[i-1].At {
+		if r.Step != uint64(i+1) || r.Cause >= r.Step || (i > 0 && r.At < trace[i-1].At) {
 			t.Fatalf("record %d is %v", i+1, r)
 		}
 		if r.Kind == sim.Delivered && r.Data == nil {
@@ -240,9 +255,11 @@ func TestTheTraceOfARecording(t *testing.T) {
 			continue
 		}
 		switch by := trace[r.Cause-1]; {
-		case r.Kind == sim.Arrived && by.Kind == sim.Sent && by.Member == r.Actor && by.Actor == r.Member && by.What == r.What:
+		case r.Kind == sim.Arrived && by.Kind == sim.Sent &&
+			by.Member == r.Actor && by.Actor == r.Member && by.What == r.What:
 			connected++
-		case r.Kind == sim.Arrived || by.Member != r.Member || r.Kind != sim.Delivered && by.Kind != sim.Delivered || by.Kind == sim.Arrived && by.What != r.What:
+		case r.Kind == sim.Arrived || by.Member != r.Member ||
+			(r.Kind != sim.Delivered && by.Kind != sim.Delivered) || (by.Kind == sim.Arrived && by.What != r.What):
 			t.Fatalf("%v\nwas caused by\n%v", r, by)
 		}
 	}

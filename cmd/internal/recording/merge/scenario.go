@@ -30,7 +30,13 @@ var network = scenario.Network{Latency: scenario.Range{Lo: time.Millisecond, Hi:
 // faults, at the same times.
 func (r *Run) Scenario() *scenario.Scenario {
 	h, _ := r.History()
-	w := &writer{history: h, start: h.Opening.At, members: map[string]scenario.Target{}, jobs: map[string]bool{}, seen: map[string]*behavior{}}
+	w := &writer{
+		history: h,
+		start:   h.Opening.At,
+		members: map[string]scenario.Target{},
+		jobs:    map[string]bool{},
+		seen:    map[string]*behavior{},
+	}
 	if len(h.Opening.Jobs) > 0 {
 		w.start -= leadTime
 	}
@@ -218,7 +224,8 @@ func (w *writer) commit(c *promise.Commit) {
 			for _, d := range body.WriteJobs.GetDeletes() {
 				if w.jobs[d.GetName()] {
 					gone := step
-					gone.Verb, gone.Job = scenario.StepDelete, d.GetName()
+					gone.Verb = scenario.StepDelete
+					gone.Job = d.GetName()
 					w.s.Steps = append(w.s.Steps, gone)
 				}
 			}
@@ -227,13 +234,17 @@ func (w *writer) commit(c *promise.Commit) {
 			w.writeNamed(step, body.WriteNamed)
 			continue
 		case *orrerypb.Command_DeleteJob:
-			step.Verb, step.Job = scenario.StepDelete, body.DeleteJob.GetName()
+			step.Verb = scenario.StepDelete
+			step.Job = body.DeleteJob.GetName()
 		case *orrerypb.Command_SetEnabled:
-			step.Verb, step.Job = scenario.StepToggle, body.SetEnabled.GetName()
+			step.Verb = scenario.StepToggle
+			step.Job = body.SetEnabled.GetName()
 		case *orrerypb.Command_Trigger:
-			step.Verb, step.Job = scenario.StepRun, body.Trigger.GetManual().GetJob()
+			step.Verb = scenario.StepRun
+			step.Job = body.Trigger.GetManual().GetJob()
 		case *orrerypb.Command_SetPaused:
-			if step.Verb = scenario.StepResumeScheduler; body.SetPaused.GetPaused() {
+			step.Verb = scenario.StepResumeScheduler
+			if body.SetPaused.GetPaused() {
 				step.Verb = scenario.StepPauseScheduler
 			}
 			if body.SetPaused.GetWrites() {
@@ -253,7 +264,9 @@ func (w *writer) put(c *promise.Commit, step scenario.Step, def orrery.Job) {
 	if !w.jobs[def.Name] && len(w.history.Opening.Jobs) == 0 && c.At < w.history.Opening.At+setUp {
 		w.s.Jobs = append(w.s.Jobs, w.job(def))
 	} else {
-		step.Verb, step.Job, step.Put = scenario.StepPut, def.Name, w.job(def)
+		step.Put = w.job(def)
+		step.Verb = scenario.StepPut
+		step.Job = def.Name
 		w.s.Steps = append(w.s.Steps, step)
 	}
 	w.jobs[def.Name] = true
@@ -279,7 +292,8 @@ func (w *writer) faults() {
 			}
 		}
 		if line.Verb == scenario.Partition {
-			line.Cut, line.Others = scenario.CutBoth, []scenario.Target{scenario.Rest}
+			line.Cut = scenario.CutBoth
+			line.Others = []scenario.Target{scenario.Rest}
 		}
 		w.s.Faults = append(w.s.Faults, line)
 	}
@@ -328,7 +342,7 @@ func (r *Run) faults() (faults []promise.Fault, crashes []promise.Crash) {
 		if i+1 < len(r.Lives) && r.Lives[i+1].Member == l.Member {
 			again = max(l.to, r.Lives[i+1].from)
 		}
-		if again < 0 && l.to > end-2*minPause || l.Outcome == nil {
+		if (again < 0 && l.to > end-2*minPause) || l.Outcome == nil {
 			continue // still running, or unknown
 		}
 		crashes = append(crashes, promise.Crash{Member: l.Member, At: l.to})
@@ -370,10 +384,17 @@ func (r *Run) handovers(others []promise.Fault) (lost []promise.Fault) {
 	end := r.end()
 	for _, l := range r.leaderships() {
 		explained := func(f promise.Fault) bool {
-			return slices.Contains(f.Members, l.Member) && f.From <= l.To+minPause && (f.To < 0 || f.To >= l.To-minPause)
+			return slices.Contains(f.Members, l.Member) &&
+				f.From <= l.To+minPause && (f.To < 0 || f.To >= l.To-minPause)
 		}
 		if l.To < end-minPause && !slices.ContainsFunc(others, explained) {
-			lost = append(lost, promise.Fault{Verb: "transfer-leader", Text: "transfer-leader", Members: []string{l.Member}, From: l.To, To: l.To})
+			lost = append(lost, promise.Fault{
+				Verb:    "transfer-leader",
+				Text:    "transfer-leader",
+				Members: []string{l.Member},
+				From:    l.To,
+				To:      l.To,
+			})
 		}
 	}
 	return lost
@@ -420,7 +441,8 @@ func (s aliases) of(name string) string {
 	base := name
 	if strings.ContainsAny(name, " \t\n#") || !s.fits(name) {
 		base = strings.Map(func(r rune) rune {
-			if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_' {
+			if (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') ||
+				(r >= '0' && r <= '9') || r == '.' || r == '-' || r == '_' {
 				return r
 			}
 			return '_'
@@ -434,7 +456,8 @@ func (s aliases) of(name string) string {
 	for n := 2; s.taken[alias]; n++ {
 		alias = fmt.Sprintf("%s.%d", base, n)
 	}
-	s.names[name], s.taken[alias] = alias, true
+	s.names[name] = alias
+	s.taken[alias] = true
 	return alias
 }
 
@@ -465,7 +488,9 @@ func places(def orrery.Job) (on []scenario.Place) {
 
 // applyAliases replaces all names that a scenario does not allow.
 func (w *writer) applyAliases() {
-	jobs, keys, values := jobNames(), tagNames(), tagNames()
+	jobs := jobNames()
+	keys := tagNames()
+	values := tagNames()
 	var names []string
 	defined := jobNames()
 	tags := func(places []scenario.Place) {

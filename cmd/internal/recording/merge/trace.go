@@ -77,7 +77,7 @@ func (t *trace) add(l *Life, s *recording.Step, isNew bool) {
 	}
 	for _, sent := range s.Sent {
 		m, known := sent.Message.(proto.Message)
-		if !known && sent.Size == 0 || sent.To.Member == "" {
+		if (!known && sent.Size == 0) || sent.To.Member == "" {
 			continue
 		}
 		if len(t.sent) == maxSent {
@@ -87,7 +87,9 @@ func (t *trace) add(l *Life, s *recording.Step, isNew bool) {
 		if known {
 			id = frameOf(sent.To.Member, sent.To.Actor, m)
 		}
-		t.sent[id] = sending{t.record(l, sim.Record{Cause: cause, Kind: sim.Sent, Actor: sent.To.Member, What: sent.Name}), l.Member}
+		t.sent[id] = sending{
+			t.record(l, sim.Record{Cause: cause, Kind: sim.Sent, Actor: sent.To.Member, What: sent.Name}), l.Member,
+		}
 	}
 }
 
@@ -112,7 +114,9 @@ func (t *trace) addEvent(l *Life, s *recording.Step, cause uint64, event any, is
 func (t *trace) record(l *Life, r sim.Record) uint64 {
 	t.step++
 	t.at = max(t.at, l.to)
-	r.Step, r.At, r.Member = t.step, t.at, l.Member
+	r.Step = t.step
+	r.At = t.at
+	r.Member = l.Member
 	t.watch(r)
 	return r.Step
 }

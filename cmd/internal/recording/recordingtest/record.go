@@ -43,7 +43,13 @@ func (c *Cluster) Run(s *scenario.Scenario) (recording []byte, r *sim.Result) {
 // Watch is the hook for [sim.Watched].
 func (c *Cluster) Watch(member string, incarnation uint64, ports actors.Ports) []actors.Named {
 	l := &life{cluster: c}
-	l.recorder = recording.New(recording.Config{Member: member, Incarnation: incarnation, Release: c.Release, Knobs: c.Knobs, Sink: l})
+	l.recorder = recording.New(recording.Config{
+		Member:      member,
+		Incarnation: incarnation,
+		Release:     c.Release,
+		Knobs:       c.Knobs,
+		Sink:        l,
+	})
 	c.lives = append(c.lives, l)
 	all := l.recorder.Actors(ports)
 	for i, a := range all {
@@ -83,7 +89,8 @@ type checkpointing struct {
 
 func (c checkpointing) Receive(msg any) {
 	l := c.life
-	if l.messages++; l.cluster.Every > 0 && l.messages%l.cluster.Every == 0 {
+	l.messages++
+	if l.cluster.Every > 0 && l.messages%l.cluster.Every == 0 {
 		if err := l.recorder.Checkpoint(); err != nil && !errors.Is(err, recording.ErrBusy) {
 			l.cluster.T.Error(err)
 		}

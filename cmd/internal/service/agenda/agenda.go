@@ -43,7 +43,8 @@ func New() *Agenda {
 }
 
 func (a *Agenda) forgetSchedules() {
-	a.schedules, a.draws = map[orrery.ScheduleSpec]*sharedSchedule{}, map[orrery.ScheduleSpec]schedule.Draws{}
+	a.schedules = map[orrery.ScheduleSpec]*sharedSchedule{}
+	a.draws = map[orrery.ScheduleSpec]schedule.Draws{}
 }
 
 // acquire locks the agenda. Unless it fails, the caller must release a.lock.
@@ -52,7 +53,8 @@ func (a *Agenda) acquire(c *gateway.Client, k gateway.Catalog) error {
 		return gateway.ErrClientGone
 	}
 	if k.WholeConfig != a.cfg { // it has the default time zone and the calendars
-		a.cfg, a.answers = k.WholeConfig, nil
+		a.cfg = k.WholeConfig
+		a.answers = nil
 		a.forgetSchedules()
 	}
 	return nil
@@ -65,7 +67,8 @@ func (a *Agenda) scheduleOf(job orrery.Job, record *orrerypb.JobRecord) *sharedS
 	}
 	spec, _ := schedule.Shared(job.ScheduleSpec(a.cfg, wire.Time(record.GetCreatedNs())))
 	key := spec
-	if key.Name = ""; spec.Name != "" {
+	key.Name = ""
+	if spec.Name != "" {
 		if a.draws[key] == nil {
 			a.draws[key] = schedule.DrawsOf(spec)
 		}

@@ -20,13 +20,24 @@ import (
 
 // Compares with a naive count of each due time.
 func TestUpcomingMatchesNaiveCount(t *testing.T) {
-	schedules := []string{"* * * * *", "*/5 * * * *", "*/7 * * * *", "3 * * * *", "59 * * * *", "0 * * * *", "30 1 * * *", "*/20 * 1 * * *", "@every 90s", "@every 11m"}
+	schedules := []string{
+		"* * * * *", "*/5 * * * *", "*/7 * * * *", "3 * * * *", "59 * * * *", "0 * * * *",
+		"30 1 * * *", "*/20 * 1 * * *", "@every 90s", "@every 11m",
+	}
 	rapid.Check(t, func(t *rapid.T) {
 		begin := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
-		p := period{from: begin, to: begin.Add(time.Duration(rapid.IntRange(1, 180).Draw(t, "minutes")) * time.Minute), step: time.Duration(rapid.IntRange(1, 70).Draw(t, "step")) * time.Minute}
+		p := period{
+			from: begin,
+			to:   begin.Add(time.Duration(rapid.IntRange(1, 180).Draw(t, "minutes")) * time.Minute),
+			step: time.Duration(rapid.IntRange(1, 70).Draw(t, "step")) * time.Minute,
+		}
 		var all []jobGroup
 		for i, text := range rapid.SliceOfN(rapid.SampledFrom(schedules), 0, 12).Draw(t, "schedules") {
-			schedule, err := orrery.ParseSchedule(orrery.ScheduleSpec{Text: text, Zone: "UTC", Anchor: begin.UnixNano()})
+			schedule, err := orrery.ParseSchedule(orrery.ScheduleSpec{
+				Text:   text,
+				Zone:   "UTC",
+				Anchor: begin.UnixNano(),
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -49,7 +60,8 @@ func TestUpcomingMatchesNaiveCount(t *testing.T) {
 
 func byHand(p period, all []jobGroup) api.Upcoming {
 	in := func(from, to time.Time) (d api.Due) {
-		d.At, d.Jobs = from, []string{}
+		d.At = from
+		d.Jobs = []string{}
 		times := make([]int, len(all))
 		order := make([]int, len(all))
 		for i, a := range all {
@@ -70,7 +82,14 @@ func byHand(p period, all []jobGroup) api.Upcoming {
 		d.Jobs = d.Jobs[:min(len(d.Jobs), defaultBucketNames)]
 		return d
 	}
-	u := api.Upcoming{From: p.from, To: p.to, Step: int(p.step.Seconds()), Buckets: []api.Due{}, Busiest: []api.Due{}, Free: []api.Span{}}
+	u := api.Upcoming{
+		From:    p.from,
+		To:      p.to,
+		Step:    int(p.step.Seconds()),
+		Buckets: []api.Due{},
+		Busiest: []api.Due{},
+		Free:    []api.Span{},
+	}
 	for at := p.from; at.Before(p.to); at = at.Add(p.step) {
 		end := at.Add(p.step)
 		if end.After(p.to) {
@@ -96,7 +115,8 @@ func byHand(p period, all []jobGroup) api.Upcoming {
 	}
 	slices.SortStableFunc(u.Busiest, func(x, y api.Due) int { return cmp.Compare(y.Count, x.Count) })
 	slices.SortStableFunc(u.Free, func(x, y api.Span) int { return cmp.Compare(y.To.Sub(y.From), x.To.Sub(x.From)) })
-	u.Busiest, u.Free = u.Busiest[:min(len(u.Busiest), maxBusiest)], u.Free[:min(len(u.Free), maxFree)]
+	u.Busiest = u.Busiest[:min(len(u.Busiest), maxBusiest)]
+	u.Free = u.Free[:min(len(u.Free), maxFree)]
 	return u
 }
 
@@ -113,7 +133,12 @@ func TestCacheOfSchedulesIsBounded(t *testing.T) {
 // Schedules with different anchors are grouped if their due times coincide.
 func TestEqualSchedulesAreCountedOnce(t *testing.T) {
 	at := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
-	for schedule, want := range map[string]int{"@every 10m": 2, "@every 10m; 3 5 * * *": 3, "3 5 * * *": 1, "@manually": 0} {
+	for schedule, want := range map[string]int{
+		"@every 10m":            2,
+		"@every 10m; 3 5 * * *": 3,
+		"3 5 * * *":             1,
+		"@manually":             0,
+	} {
 		g := New().newGrouping(at, nil, 1)
 		for i, age := range []time.Duration{time.Hour, 2 * time.Hour, 63 * time.Minute} {
 			record := &orrerypb.JobRecord{CreatedNs: at.Add(-age).UnixNano(), Job: &orrerypb.Job{Schedule: schedule}}

@@ -30,15 +30,23 @@ func Chain(c *gateway.Client, name string) (api.Chain, error) {
 		j := api.FromViewRedacted(v)
 		node := api.ChainNode{Name: j.Name, Disabled: j.Disabled, Status: j.Status, ScheduleText: j.ScheduleText}
 		for _, run := range api.FromRuns(latest[v.GetState().GetUid()].GetRuns()) {
-			node.State, node.Execution, node.At = run.State, run.ID, run.At
+			node.State = run.State
+			node.Execution = run.ID
+			node.At = run.At
 		}
-		chain.Nodes, shown[j.Name] = append(chain.Nodes, node), true
+		chain.Nodes = append(chain.Nodes, node)
+		shown[j.Name] = true
 	}
 	for _, v := range jobs {
 		job := v.GetRecord().GetJob()
 		for i, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
 			if shown[need.GetJob()] {
-				chain.Edges = append(chain.Edges, api.ChainEdge{From: need.GetJob(), To: job.GetName(), On: orrery.NeedOn(need.GetOn()).String(), Waits: i >= len(job.GetNeeds())})
+				chain.Edges = append(chain.Edges, api.ChainEdge{
+					From:  need.GetJob(),
+					To:    job.GetName(),
+					On:    orrery.NeedOn(need.GetOn()).String(),
+					Waits: i >= len(job.GetNeeds()),
+				})
 			}
 		}
 		if join := orrery.Join(job.GetJoin()); join == orrery.JoinAny && len(job.GetNeeds()) > 1 {
@@ -63,13 +71,21 @@ func moreUrgent(x, y *orrerypb.Forecast) int {
 
 // addForecast adds the latest starts and the critical path.
 func addForecast(chain *api.Chain, f *orrerypb.Forecast) {
-	chain.Finish = &api.Finish{Job: f.GetJob(), By: wire.Time(f.GetByNs()), Expected: wire.Time(f.GetExpectedNs()), Late: f.GetLate(), Path: api.NotNull(f.GetPath()), Unknown: f.GetUnmeasured()}
+	chain.Finish = &api.Finish{
+		Job:      f.GetJob(),
+		By:       wire.Time(f.GetByNs()),
+		Expected: wire.Time(f.GetExpectedNs()),
+		Late:     f.GetLate(),
+		Path:     api.NotNull(f.GetPath()),
+		Unknown:  f.GetUnmeasured(),
+	}
 	if f.GetLate() {
 		chain.Finish.Culprit = cmp.Or(f.GetPath()...)
 	}
 	for _, step := range f.GetSteps() {
 		if i := slices.IndexFunc(chain.Nodes, func(n api.ChainNode) bool { return n.Name == step.GetJob() }); i >= 0 {
-			chain.Nodes[i].LatestStart, chain.Nodes[i].Critical = wire.Time(step.GetLatestStartNs()), slices.Contains(f.GetPath(), step.GetJob())
+			chain.Nodes[i].LatestStart, chain.Nodes[i].Critical = wire.Time(step.GetLatestStartNs()),
+				slices.Contains(f.GetPath(), step.GetJob())
 		}
 	}
 }

@@ -64,12 +64,17 @@ func countDue(ctx context.Context, p period, all []jobGroup) (api.Upcoming, erro
 		if ctx.Err() != nil {
 			return answer, gateway.ErrClientGone
 		}
-		if answer.Cut = counted > maxCounted; answer.Cut {
+		answer.Cut = counted > maxCounted
+		if answer.Cut {
 			break
 		}
 		due = group.minutes(due, p.from, p.to)
 		counted += len(due)
-		in, end, times, size := 0, 0, 0, group.size // current bucket, its end, and due times in it
+		// Current bucket, its end, and due times in it.
+		in := 0
+		end := 0
+		times := 0
+		size := group.size
 		for _, m := range due {
 			at, n := int(m.Minute-first), m.Times()
 			if at >= end {
@@ -100,7 +105,7 @@ func countDue(ctx context.Context, p period, all []jobGroup) (api.Upcoming, erro
 func busiest(p period, minutes []int, total int, all []jobGroup) []api.Due {
 	var top []int
 	for at, count := range minutes {
-		if count < 2 || count*len(minutes) <= total || len(top) == maxBusiest && minutes[top[maxBusiest-1]] >= count {
+		if count < 2 || count*len(minutes) <= total || (len(top) == maxBusiest && minutes[top[maxBusiest-1]] >= count) {
 			continue
 		}
 		i, _ := slices.BinarySearchFunc(top, count, func(at, count int) int { // after those with equal counts
@@ -136,7 +141,10 @@ func freeSpans(p period, minutes []int) []api.Span {
 			continue
 		}
 		if at-begin >= minFreeMinutes {
-			all = append(all, api.Span{From: p.from.Add(time.Duration(begin) * time.Minute), To: p.from.Add(time.Duration(at) * time.Minute)})
+			all = append(all, api.Span{
+				From: p.from.Add(time.Duration(begin) * time.Minute),
+				To:   p.from.Add(time.Duration(at) * time.Minute),
+			})
 		}
 		begin = at + 1
 	}

@@ -67,7 +67,8 @@ func crowdOf(schedule string, from time.Time, jobs, hourly []int) *api.Crowd {
 	for later := 1; later < crowdRadius; later++ {
 		shifted, ok := rehearse.Shift(schedule, later)
 		if l := load(crowdRadius + later); ok && l < least {
-			least, crowd.Quiet = l, &api.QuietMinute{CrowdedMinute: minute(crowdRadius + later), Schedule: shifted}
+			least = l
+			crowd.Quiet = &api.QuietMinute{CrowdedMinute: minute(crowdRadius + later), Schedule: shifted}
 		}
 	}
 	return crowd

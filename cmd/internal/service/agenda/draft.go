@@ -21,23 +21,28 @@ type Draft struct {
 // ParseDraft parses the schedule of a job. Its name may be that of a stored one, or empty. If the schedule is invalid,
 // the error is a [gateway.Refusal] with the position of the mistake.
 func ParseDraft(c *gateway.Client, job orrery.Job) (d Draft, err error) {
-	if d.catalog, err = c.Catalog(); err != nil {
+	d.catalog, err = c.Catalog()
+	if err != nil {
 		return d, err
 	}
 	if job.Schedule == "" {
 		return d, orrery.Invalidf(`schedule: missing: expected one such as "0 30 2 * * *", @every 90s or @manually`)
 	}
-	d.job, d.created = job, time.Now()
+	d.job = job
+	d.created = time.Now()
 	if job.Name != "" {
 		if view, err := c.PeekJob(job.Name); err == nil {
-			d.created, d.job.Metadata = wire.Time(view.GetRecord().GetCreatedNs()), view.GetRecord().GetJob().GetMetadata()
+			d.created = wire.Time(view.GetRecord().GetCreatedNs())
+			d.job.Metadata = view.GetRecord().GetJob().GetMetadata()
 			stored := gateway.DefinitionOf(view)
-			d.job.Rules, d.job.Former = stored.Rules, stored.Former
+			d.job.Rules = stored.Rules
+			d.job.Former = stored.Former
 		}
 	}
 	spec := d.job.ScheduleSpec(d.catalog.Config, d.created)
 	spec.Stored = false
-	if d.schedule, err = orrery.ParseSchedule(spec); err != nil {
+	d.schedule, err = orrery.ParseSchedule(spec)
+	if err != nil {
 		return d, &gateway.Refusal{Cause: orrery.Invalidf("%s", err), At: mistakeAt(spec)}
 	}
 	return d, nil
@@ -57,7 +62,9 @@ func mistakeAt(spec orrery.ScheduleSpec) *int {
 func (d Draft) Check(count int) api.ScheduleCheck {
 	now, cfg := time.Now(), d.catalog.Config
 	return api.ScheduleCheck{
-		ScheduleText: api.DescribeSchedule(d.job, cfg, d.created), Timezone: d.schedule.Zone().String(),
-		Next: OccurrencesOf(d.job, d.schedule, d.catalog.Pauses, now, count), Warnings: api.NotNull(d.job.Warnings(cfg, now)),
+		ScheduleText: api.DescribeSchedule(d.job, cfg, d.created),
+		Timezone:     d.schedule.Zone().String(),
+		Next:         OccurrencesOf(d.job, d.schedule, d.catalog.Pauses, now, count),
+		Warnings:     api.NotNull(d.job.Warnings(cfg, now)),
 	}
 }

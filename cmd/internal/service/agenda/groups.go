@@ -45,14 +45,19 @@ type groupKey struct {
 
 func (a *Agenda) newGrouping(from time.Time, pauses orrery.Pauses, names int) *grouping {
 	g := &grouping{agenda: a, from: from, names: names, at: map[groupKey]int{}}
-	g.pauses = slices.DeleteFunc(slices.Clone(pauses), func(p *orrery.PausePlan) bool { _, left := p.Window(from); return !left })
+	g.pauses = slices.DeleteFunc(slices.Clone(pauses), func(p *orrery.PausePlan) bool {
+		_, left := p.Window(from)
+		return !left
+	})
 	g.hash.SetSeed(a.seed)
 	return g
 }
 
 // groupJobs groups the jobs that a request selects, by their first names. A server does most of that; if it cannot,
 // all jobs are read.
-func (a *Agenda) groupJobs(c *gateway.Client, req *orrerypb.SchedulesRequest, from time.Time, pauses orrery.Pauses) (*grouping, error) {
+func (a *Agenda) groupJobs(
+	c *gateway.Client, req *orrerypb.SchedulesRequest, from time.Time, pauses orrery.Pauses,
+) (*grouping, error) {
 	g := a.newGrouping(from, pauses, int(req.Names))
 	groups, ok, err := c.Schedules(req)
 	for _, group := range groups {
@@ -61,13 +66,21 @@ func (a *Agenda) groupJobs(c *gateway.Client, req *orrerypb.SchedulesRequest, fr
 	if ok || err != nil {
 		return g, err
 	}
-	return g, c.EachJob(&orrerypb.ListJobsRequest{Search: req.Search, Masked: req.Masked}, func(v *orrerypb.JobView) bool {
-		name := v.GetState().GetName()
-		if named, _ := path.Match(req.Job, name); isEnabled(v) && name != req.Except && (req.Job == "" || named) {
-			g.add(&orrerypb.ScheduleGroup{Example: v.GetRecord(), Scope: gateway.ScopeOf(v), Jobs: 1, Names: []string{name}})
-		}
-		return true
-	})
+	return g, c.EachJob(
+		&orrerypb.ListJobsRequest{Search: req.Search, Masked: req.Masked},
+		func(v *orrerypb.JobView) bool {
+			name := v.GetState().GetName()
+			if named, _ := path.Match(req.Job, name); isEnabled(v) && name != req.Except && (req.Job == "" || named) {
+				g.add(&orrerypb.ScheduleGroup{
+					Example: v.GetRecord(),
+					Scope:   gateway.ScopeOf(v),
+					Jobs:    1,
+					Names:   []string{name},
+				})
+			}
+			return true
+		},
+	)
 }
 
 func (g *grouping) add(jobs *orrerypb.ScheduleGroup) {
@@ -76,9 +89,11 @@ func (g *grouping) add(jobs *orrerypb.ScheduleGroup) {
 	if schedule == nil || schedule.Manual() {
 		return
 	}
-	if strings.HasPrefix(spec.Text, "@every") && !strings.ContainsAny(spec.Text, ";\n") { // other schedules depend only on the first due time
+	if strings.HasPrefix(spec.Text, "@every") && !strings.ContainsAny(spec.Text, ";\n") {
+		// Other schedules depend only on the first due time.
 		if first := schedule.Preview(g.from.Add(-1), 1); len(first) == 1 && first[0].Touched == orrery.Untouched {
-			spec.Anchor, spec.StartsAt = first[0].Due.UnixNano(), 0
+			spec.Anchor = first[0].Due.UnixNano()
+			spec.StartsAt = 0
 		}
 	}
 	pauses := g.pauses.OfJob(jobs.Names[0], jobs.Scope)
@@ -86,7 +101,8 @@ func (g *grouping) add(jobs *orrerypb.ScheduleGroup) {
 	i, known := g.at[key]
 	if !known {
 		i = len(g.groups)
-		g.at[key], g.groups = i, append(g.groups, jobGroup{schedule: schedule, pauses: pauses})
+		g.at[key] = i
+		g.groups = append(g.groups, jobGroup{schedule: schedule, pauses: pauses})
 		maphash.WriteComparable(&g.hash, key)
 	}
 	maphash.WriteComparable(&g.hash, [2]uint64{uint64(i), jobs.Jobs})

@@ -14,22 +14,25 @@ import (
 // maxAffected limits the jobs that a response lists as moved or held.
 const maxAffected = 200
 
-// Held counts what a pause has held so far, or will hold in its next window. Without a name it is the pause of the whole
-// schedule. Unless missed is zero, it replaces that of the pause.
+// Held counts what a pause has held so far, or will hold in its next window. Without a name it is the pause of the
+// whole schedule. Unless missed is zero, it replaces that of the pause.
 func (a *Agenda) Held(c *gateway.Client, name string, missed orrery.Missed) (*api.Held, error) {
 	k, err := c.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	now := time.Now()
-	p, w, holds := orrery.Pause{}, orrery.PauseWindow{}, k.SchedulePaused
+	p := orrery.Pause{}
+	w := orrery.PauseWindow{}
+	holds := k.SchedulePaused
 	if stored := k.Pause(name); stored != nil {
 		p = stored.Pause
 		w, holds = stored.Window(now)
 	} else if name != "" {
 		return nil, orrery.Errorf(orrery.NotFound, "no pause %q", name)
 	}
-	if p.Missed = cmp.Or(missed, p.Missed); w.Contains(now) {
+	p.Missed = cmp.Or(missed, p.Missed)
+	if w.Contains(now) {
 		w.Until = now
 	}
 	c.ReportIndex()
@@ -57,7 +60,8 @@ func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, 
 		return other.Name == p.Name || !left || w.From.After(end)
 	})
 	ending := endingAt(p, from, end)
-	all, known := &api.Held{Jobs: []api.HeldJob{}, SchedulePaused: k.SchedulePaused && p.Name != ""}, map[alike]api.HeldJob{}
+	all := &api.Held{Jobs: []api.HeldJob{}, SchedulePaused: k.SchedulePaused && p.Name != ""}
+	known := map[alike]api.HeldJob{}
 	for _, j := range jobs {
 		if j.head.IsZero() || !p.CoversJob(j.name, j.scope) || ctx.Err() != nil {
 			continue
@@ -73,16 +77,25 @@ func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, 
 			run, skipped, lost := pauses.Owed(j.schedule, j.policy, first, end)
 			still, _ := pauses.At(end)
 			h = api.HeldJob{
-				Due: len(run) + skipped + lost, Runs: len(run), Lost: lost, First: first, Last: j.schedule.Prev(end.Add(-1)),
-				Missed: cmp.Or(api.FromPause(p).Missed, j.policy.Policy.String()), PausedBy: still.Pause,
+				Due:      len(run) + skipped + lost,
+				Runs:     len(run),
+				Lost:     lost,
+				First:    first,
+				Last:     j.schedule.Prev(end.Add(-1)),
+				Missed:   cmp.Or(api.FromPause(p).Missed, j.policy.Policy.String()),
+				PausedBy: still.Pause,
 			}
 			if all.SchedulePaused {
-				h.Runs, h.Lost = 0, 0
+				h.Runs = 0
+				h.Lost = 0
 			}
 			known[key] = h
 		}
 		h.Job = j.name
-		all.Jobs, all.Due, all.Runs, all.Lost = append(all.Jobs, h), all.Due+h.Due, all.Runs+h.Runs, all.Lost+h.Lost
+		all.Jobs = append(all.Jobs, h)
+		all.Due = all.Due + h.Due
+		all.Runs = all.Runs + h.Runs
+		all.Lost = all.Lost + h.Lost
 		if all.SchedulePaused || h.PausedBy != "" {
 			all.StillHeld += h.Due - h.Runs
 		}
@@ -98,7 +111,13 @@ func endingAt(p orrery.Pause, from, end time.Time) orrery.Pauses {
 	if p.Name == "" && p.Missed == 0 {
 		return nil
 	}
-	window, _ := orrery.ParsePause(orrery.Pause{Name: cmp.Or(p.Name, "schedule"), From: from, Until: end, Missed: p.Missed}, orrery.ClusterConfig{}) // it has no schedule
+	// It has no schedule.
+	window, _ := orrery.ParsePause(orrery.Pause{
+		Name:   cmp.Or(p.Name, "schedule"),
+		From:   from,
+		Until:  end,
+		Missed: p.Missed,
+	}, orrery.ClusterConfig{})
 	return orrery.Pauses{window}
 }
 

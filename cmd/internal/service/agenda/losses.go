@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
-// A pause holds due times, but those that are older than their job's misfire_window at its end are dropped. With a pause
-// that repeats, that happens again and again, long after anybody has looked at its first window.
+// A pause holds due times, but those that are older than their job's misfire_window at its end are dropped. With a
+// pause that repeats, that happens again and again, long after anybody has looked at its first window.
 
 const (
 	windowsSearched = 60 // of a pause that are searched: a year of weeks
@@ -27,7 +27,10 @@ func PauseWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
 			return nil // validation reports it
 		}
 		if due := firstLoss(p, s, job.MisfirePolicy(k.Config)); !due.IsZero() {
-			all = append(all, fmt.Sprintf("the pause %s will hold the run of %s for too long, and drop it: raise misfire_window", p.Name, due.In(s.Zone()).Format(minutes)))
+			all = append(all, fmt.Sprintf(
+				"the pause %s will hold the run of %s for too long, and drop it: raise misfire_window",
+				p.Name, due.In(s.Zone()).Format(minutes),
+			))
 		}
 	}
 	return all
@@ -46,13 +49,17 @@ func LossWarnings(jobs []Job, pause orrery.Pause, cfg orrery.ClusterConfig) (all
 	safe := map[alike]bool{}
 	for _, j := range jobs {
 		key := alike{j.schedule, j.policy}
-		if len(all) == maxLosses || len(safe) == maxCompared || safe[key] || j.head.IsZero() || !p.CoversJob(j.name, j.scope) {
+		if len(all) == maxLosses || len(safe) == maxCompared ||
+			safe[key] || j.head.IsZero() || !p.CoversJob(j.name, j.scope) {
 			continue
 		}
 		if due := firstLoss(p, j.schedule, j.policy); due.IsZero() {
 			safe[key] = true
 		} else {
-			all = append(all, fmt.Sprintf("it will hold the run of job %s of %s for too long, and drop it: raise the job's misfire_window", j.name, due.In(j.schedule.Zone()).Format(minutes)))
+			all = append(all, fmt.Sprintf(
+				"it will hold the run of job %s of %s for too long, and drop it: raise the job's misfire_window",
+				j.name, due.In(j.schedule.Zone()).Format(minutes),
+			))
 		}
 	}
 	return all
@@ -69,7 +76,8 @@ func firstLoss(p *orrery.PausePlan, s *orrery.Schedule, policy orrery.MisfirePol
 		if !left || due.IsZero() || w.Until.IsZero() {
 			break
 		}
-		if at = due; due.Before(w.Until) {
+		at = due
+		if due.Before(w.Until) {
 			if _, _, lost := (orrery.Pauses{p}).Owed(s, policy, due, w.Until); lost > 0 {
 				return due
 			}

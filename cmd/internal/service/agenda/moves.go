@@ -14,9 +14,11 @@ import (
 // The others are compared over a week.
 const maxCompared = 2000
 
-// Moves returns the first due time of each job that differs with other calendars, earliest first, and the number of such
-// jobs. Only the users of one calendar count.
-func Moves(ctx context.Context, jobs []Job, calendar string, calendars *orrery.Calendars) (all []api.DueMove, total int) {
+// Moves returns the first due time of each job that differs with other calendars, earliest first, and the number of
+// such jobs. Only the users of one calendar count.
+func Moves(
+	ctx context.Context, jobs []Job, calendar string, calendars *orrery.Calendars,
+) (all []api.DueMove, total int) {
 	now, known := time.Now(), map[*orrery.Schedule]api.DueMove{}
 	for _, j := range jobs {
 		if !slices.Contains(j.calendars, calendar) || ctx.Err() != nil {
@@ -25,7 +27,8 @@ func Moves(ctx context.Context, jobs []Job, calendar string, calendars *orrery.C
 		move, ok := known[j.schedule]
 		if !ok {
 			spec, end := j.spec, now.AddDate(1, 0, 0)
-			if spec.Calendars = calendars; len(known) >= maxCompared {
+			spec.Calendars = calendars
+			if len(known) >= maxCompared {
 				end = now.AddDate(0, 0, 7)
 			}
 			if after, err := orrery.ParseSchedule(spec); err == nil {
@@ -46,14 +49,17 @@ func Moves(ctx context.Context, jobs []Job, calendar string, calendars *orrery.C
 // their days, so it compares one due time a day.
 func firstMove(before, after *orrery.Schedule, now, end time.Time) (move api.DueMove) {
 	if last := after.Prev(now); last.After(before.Prev(now)) {
-		move.Past, move.Before, move.After = last, before.Next(now), after.Next(now)
+		move.Past = last
+		move.Before = before.Next(now)
+		move.After = after.Next(now)
 		return move
 	}
 	for at := now; at.Before(end); {
 		was, will := before.Next(at), after.Next(at)
 		if !was.Equal(will) || was.IsZero() {
 			move = api.DueMove{Before: was, After: will}
-			if ran := before.Prev(now); !will.IsZero() && will.Before(was) && before.Moved(ran) != "" && !after.Prev(now).Equal(ran) {
+			ran := before.Prev(now)
+			if !will.IsZero() && will.Before(was) && before.Moved(ran) != "" && !after.Prev(now).Equal(ran) {
 				move.Ran = ran
 			}
 			return move

@@ -32,7 +32,8 @@ func Next(c *gateway.Client, name string, count int) ([]api.Occurrence, error) {
 	}
 	awaited := make([]*orrerypb.JobView, len(job.WaitFor))
 	for i, need := range job.WaitFor {
-		if awaited[i], err = c.AsMember().PeekJob(need.Job); err != nil { // it may be of another scope
+		awaited[i], err = c.AsMember().PeekJob(need.Job)
+		if err != nil { // it may be of another scope
 			return nil, err
 		}
 	}
@@ -43,7 +44,10 @@ func Next(c *gateway.Client, name string, count int) ([]api.Occurrence, error) {
 	dues := OccurrencesOf(job, schedule, k.Pauses, time.Now(), count)
 	for i, o := range dues {
 		due, date := o.Due.In(schedule.Zone()), schedule.DateOf(o.Due)
-		dues[i].Notes = nonEmpty(append(o.Notes, waitNote(job, awaited, date), startNote(job, k.Config, forecasts, due, date))...)
+		dues[i].Notes = nonEmpty(append(o.Notes,
+			waitNote(job, awaited, date),
+			startNote(job, k.Config, forecasts, due, date),
+		)...)
 		if store.RanEarly(view.GetState(), due.UnixNano()) {
 			dues[i].Notes = []string{"ran early, and is not repeated"}
 		}
@@ -55,7 +59,12 @@ func Next(c *gateway.Client, name string, count int) ([]api.Occurrence, error) {
 func Occurrences(s *orrery.Schedule, after time.Time, count int) []api.Occurrence {
 	dues := []api.Occurrence{}
 	for _, o := range s.Preview(after, count) {
-		dues = append(dues, api.Occurrence{Due: o.Due, Touched: string(o.Touched), Date: s.DateOf(o.Due).String(), Notes: nonEmpty(s.Moved(o.Due))})
+		dues = append(dues, api.Occurrence{
+			Due:     o.Due,
+			Touched: string(o.Touched),
+			Date:    s.DateOf(o.Due).String(),
+			Notes:   nonEmpty(s.Moved(o.Due)),
+		})
 	}
 	return dues
 }
@@ -105,7 +114,8 @@ func clockTime(t, due time.Time) string {
 func waitNote(job orrery.Job, awaited []*orrerypb.JobView, date orrery.Date) string {
 	var missing []string
 	for i, need := range job.WaitFor {
-		if outcome := store.EndOn(awaited[i].GetState().GetEnds(), date); outcome == orrery.OutcomeNone || !need.On.Matches(outcome) {
+		outcome := store.EndOn(awaited[i].GetState().GetEnds(), date)
+		if outcome == orrery.OutcomeNone || !need.On.Matches(outcome) {
 			missing = append(missing, need.Job)
 		}
 	}
@@ -115,16 +125,19 @@ func waitNote(job orrery.Job, awaited []*orrerypb.JobView, date orrery.Date) str
 	return "waits for " + strings.Join(missing, ", ")
 }
 
-// startNote returns the earliest of a run's latest starts. For the finish_by of another job, only the date of its forecast
-// is known.
-func startNote(job orrery.Job, cfg orrery.ClusterConfig, forecasts []*orrerypb.Forecast, due time.Time, date orrery.Date) string {
+// startNote returns the earliest of a run's latest starts. For the finish_by of another job, only the date of its
+// forecast is known.
+func startNote(
+	job orrery.Job, cfg orrery.ClusterConfig, forecasts []*orrerypb.Forecast, due time.Time, date orrery.Date,
+) string {
 	var starts []time.Time
 	for _, f := range forecasts {
 		for _, step := range f.GetSteps() {
 			switch {
 			case step.GetJob() != job.Name:
 			case f.GetJob() == job.Name:
-				starts = append(starts, job.FinishAfter(due, cfg).Add(-time.Duration(f.GetByNs()-step.GetLatestStartNs())))
+				starts = append(starts,
+					job.FinishAfter(due, cfg).Add(-time.Duration(f.GetByNs()-step.GetLatestStartNs())))
 			case orrery.Date(f.GetDate()) == date && !step.GetDone():
 				starts = append(starts, wire.Time(step.GetLatestStartNs()))
 			}

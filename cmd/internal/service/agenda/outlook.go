@@ -20,7 +20,8 @@ func Outlook(c *gateway.Client, name string) (o api.Outlook, err error) {
 		return o, err
 	}
 	job, state := gateway.DefinitionOf(view), view.GetState()
-	o.Warnings, o.Bookings = WaitWarnings(c, job, k.Config), int(state.GetBookings())
+	o.Warnings = WaitWarnings(c, job, k.Config)
+	o.Bookings = int(state.GetBookings())
 	o.Pauses = api.NotNull(k.Windows(k.Pauses.OfJob(job.Name, job.Scope()), time.Now(), time.Time{}, 1))
 	for _, name := range job.Days.Calendars() {
 		o.Warnings = append(o.Warnings, k.Config.Calendars.Warning(name, k.Today()))

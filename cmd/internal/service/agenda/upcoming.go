@@ -19,7 +19,9 @@ const (
 	maxUpcomingSpan = 35 * 24 * time.Hour // a month plus the rest of its first and last weeks
 	maxBuckets      = 7 * 24 * 60         // the minutes of a week
 	maxWindows      = 100                 // of each pause
-	maxNamed        = 60_000              // names in all buckets together, if more than defaultBucketNames per bucket are requested
+
+	// Names in all buckets together, if more than defaultBucketNames per bucket are requested.
+	maxNamed = 60_000
 )
 
 // Query asks for the number of due times over a period.
@@ -57,13 +59,18 @@ func periodOf(c *gateway.Client, q Query, now time.Time) (period, error) {
 	_, wrong := path.Match(p.job, "")
 	switch length := p.to.Sub(p.from); {
 	case length <= 0 || length > maxUpcomingSpan:
-		return p, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later", p.to.Format(time.RFC3339), p.from.Format(time.RFC3339), maxUpcomingSpan/(24*time.Hour))
+		return p, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later",
+			p.to.Format(time.RFC3339), p.from.Format(time.RFC3339), maxUpcomingSpan/(24*time.Hour))
 	case p.step%time.Minute != 0:
 		return p, orrery.Invalidf("step %s: expected whole minutes, such as 5m or 1h", p.step)
 	case length > maxBuckets*p.step:
-		return p, orrery.Invalidf("step %s: results in more than %d buckets: expected at least %s", p.step, maxBuckets, (length/maxBuckets + time.Minute - 1).Truncate(time.Minute))
+		return p, orrery.Invalidf("step %s: results in more than %d buckets: expected at least %s",
+			p.step, maxBuckets, (length/maxBuckets + time.Minute - 1).Truncate(time.Minute))
 	case p.names > defaultBucketNames && p.names*int((length+p.step-1)/p.step) > maxNamed:
-		return p, orrery.Invalidf("names %d: results in more than %d names in all buckets: expected fewer, or a shorter period", p.names, maxNamed)
+		return p, orrery.Invalidf(
+			"names %d: results in more than %d names in all buckets: expected fewer, or a shorter period",
+			p.names, maxNamed,
+		)
 	case wrong != nil:
 		return p, orrery.Invalidf("job %q: expected a name; * and ? are wildcards", p.job)
 	}
@@ -95,13 +102,20 @@ func (a *Agenda) Upcoming(c *gateway.Client, q Query) (answer api.Upcoming, err 
 	}
 	defer a.lock.Release(1)
 	answer, err = a.answer(c, p, k)
-	answer.Paused, answer.Holidays, answer.Pauses = k.SchedulePaused, holidays(k.Config.Calendars, p.from, p.to), k.Windows(k.ShownPauses(), p.from, p.to, maxWindows)
+	answer.Paused = k.SchedulePaused
+	answer.Holidays = holidays(k.Config.Calendars, p.from, p.to)
+	answer.Pauses = k.Windows(k.ShownPauses(), p.from, p.to, maxWindows)
 	return answer, err
 }
 
 // answer counts the due times, or returns the cached answer.
 func (a *Agenda) answer(c *gateway.Client, p period, k gateway.Catalog) (api.Upcoming, error) {
-	req := &orrerypb.SchedulesRequest{Job: p.job, Search: p.search, Masked: p.masked, Names: uint32(max(p.names, defaultBucketNames))}
+	req := &orrerypb.SchedulesRequest{
+		Job:    p.job,
+		Search: p.search,
+		Masked: p.masked,
+		Names:  uint32(max(p.names, defaultBucketNames)),
+	}
 	grouped, err := a.groupJobs(c, req, p.from, k.Pauses)
 	if err != nil {
 		return api.Upcoming{}, err
@@ -134,9 +148,12 @@ func (a *Agenda) answer(c *gateway.Client, p period, k gateway.Catalog) (api.Upc
 func holidays(calendars *orrery.Calendars, from, to time.Time) (all []api.Holiday) {
 	const maxHolidays = 1000
 	for _, c := range calendars.All() {
-		c.Dates = slices.DeleteFunc(slices.Clone(c.Dates), func(entry string) bool { return strings.TrimSpace(entry) >= "A" })
+		c.Dates = slices.DeleteFunc(slices.Clone(c.Dates), func(entry string) bool {
+			return strings.TrimSpace(entry) >= "A"
+		})
 		dates := orrery.NewCalendars(c)
-		for date := orrery.DateOf(from, time.UTC) - 1; date <= orrery.DateOf(to, time.UTC)+1; date++ { // in any time zone
+		// In any time zone.
+		for date := orrery.DateOf(from, time.UTC) - 1; date <= orrery.DateOf(to, time.UTC)+1; date++ {
 			if name, has := dates.On(c.Name, date); has && len(all) < maxHolidays {
 				all = append(all, api.Holiday{Date: date.String(), Calendar: c.Name, Name: name})
 			}

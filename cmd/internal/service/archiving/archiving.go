@@ -60,12 +60,19 @@ func Set(c *gateway.Client, to api.ArchiveLocation, ask Ask) (api.Archive, error
 	if err != nil {
 		return api.Archive{}, cmp.Or(rejection, err)
 	}
-	if _, err := c.Unless(rejection).SetArchive(&orrerypb.ArchiveLocation{Url: at.URL, Endpoint: at.Endpoint, Region: at.Region}); err != nil {
+	if _, err := c.Unless(rejection).SetArchive(&orrerypb.ArchiveLocation{
+		Url:      at.URL,
+		Endpoint: at.Endpoint,
+		Region:   at.Region,
+	}); err != nil {
 		return api.Archive{}, err
 	}
 	a, err := Get(c)
 	if left := former.Archive.GetLocation().GetUrl(); left != "" && left != at.URL {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("the files in %s are no longer read: copy them here to keep that history", left))
+		a.Warnings = append(a.Warnings, fmt.Sprintf(
+			"the files in %s are no longer read: copy them here to keep that history",
+			left,
+		))
 	}
 	if hasRuns && former.Archive.GetLastUrl() != at.URL {
 		a.Warnings = append(a.Warnings, "it has executions already, which are read as this cluster's: unless this cluster wrote them or is restored from a snapshot of the one that did, choose another URL")
@@ -110,7 +117,8 @@ func (t Test) run(ctx context.Context, self string, n network.Network) (r Result
 	if err != nil {
 		return r, err
 	}
-	if r.Written, err = archive.Check(ctx, b, self); err != nil {
+	r.Written, err = archive.Check(ctx, b, self)
+	if err != nil {
 		return r, err
 	}
 	if t.Member == "" {
@@ -127,7 +135,9 @@ func (t Test) run(ctx context.Context, self string, n network.Network) (r Result
 
 // testAll has one server test a location, and then all others, which must see the first one's object.
 func testAll(c *gateway.Client, at archive.Location, ask Ask) (hasRuns bool, _ error) {
-	servers := slices.DeleteFunc(c.Members(), func(m api.Member) bool { return !m.Server || m.Status == api.MemberLeft })
+	servers := slices.DeleteFunc(c.Members(), func(m api.Member) bool {
+		return !m.Server || m.Status == api.MemberLeft
+	})
 	if len(servers) == 0 {
 		return false, orrery.Errorf(orrery.Unavailable, "no server is known that could test the archive")
 	}

@@ -14,8 +14,8 @@ const (
 	// maxDigestItems is the maximum number of jobs and executions in a digest, more than a page shows.
 	maxDigestItems = 200
 
-	// maxTrackedExecutions is the maximum number of executions tracked for digests of single jobs, twice what the busiest
-	// cluster has in a second.
+	// maxTrackedExecutions is the maximum number of executions tracked for digests of single jobs, twice what the
+	// busiest cluster has in a second.
 	maxTrackedExecutions = 10_000
 )
 
@@ -74,7 +74,8 @@ func (c *changes) setState(x executionIn) {
 	switch {
 	case known:
 		if x.Attempt == 0 { // keep the known attempt
-			x.Attempt, x.NodeName = c.executions[i].Attempt, c.executions[i].NodeName
+			x.Attempt = c.executions[i].Attempt
+			x.NodeName = c.executions[i].NodeName
 		}
 		c.executions[i] = x
 	case len(c.executions) == maxTrackedExecutions:
@@ -90,13 +91,40 @@ func (c *changes) event(e *orrerypb.Event) {
 	c.index = max(c.index, e.GetIndex())
 	job, state := jobIn{e.GetJob(), e.GetScope()}, ""
 	switch e.GetKind() {
-	case store.EventJobPut, store.EventJobDeleted, store.EventJobRenamed, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventDueAgain, store.EventRanEarly, store.EventHistoryCleared, store.EventJobHeld,
-		store.EventAcknowledged, store.EventBooked, store.EventBookingCancelled:
+	case store.EventJobPut,
+		store.EventJobDeleted,
+		store.EventJobRenamed,
+		store.EventJobOver,
+		store.EventJobEnabled,
+		store.EventJobDisabled,
+		store.EventDueMoved,
+		store.EventDueAgain,
+		store.EventRanEarly,
+		store.EventHistoryCleared,
+		store.EventJobHeld,
+		store.EventAcknowledged,
+		store.EventBooked,
+		store.EventBookingCancelled:
 		c.write(job)
-	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised,
-		store.EventSecretSet, store.EventSecretRemoved, store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted,
-		store.EventResourcePut, store.EventResourceDeleted, store.EventScopePut, store.EventScopeDeleted, store.EventTokensRevoked,
-		store.EventWorkerAdmitted, store.EventWorkerRemoved:
+	case store.EventPaused,
+		store.EventUnpaused,
+		store.EventWritesPaused,
+		store.EventWritesUnpaused,
+		store.EventConfigSet,
+		store.EventVersionRaised,
+		store.EventSecretSet,
+		store.EventSecretRemoved,
+		store.EventCalendarPut,
+		store.EventCalendarDeleted,
+		store.EventPausePut,
+		store.EventPauseDeleted,
+		store.EventResourcePut,
+		store.EventResourceDeleted,
+		store.EventScopePut,
+		store.EventScopeDeleted,
+		store.EventTokensRevoked,
+		store.EventWorkerAdmitted,
+		store.EventWorkerRemoved:
 		c.cluster = true
 	case store.EventExecutionCreated:
 		c.of(job).counts.Created++
@@ -143,7 +171,8 @@ func (j *jobChanges) close(outcome orrery.Outcome) {
 
 // add appends later changes.
 func (c *changes) add(later *changes) {
-	c.index, c.at = max(c.index, later.index), later.at
+	c.index = max(c.index, later.index)
+	c.at = later.at
 	for _, name := range later.written {
 		c.write(name)
 	}
@@ -153,12 +182,20 @@ func (c *changes) add(later *changes) {
 	for _, x := range later.executions {
 		c.setState(x)
 	}
-	c.more, c.cluster = c.more || later.more, c.cluster || later.cluster
+	c.more = c.more || later.more
+	c.cluster = c.cluster || later.cluster
 }
 
 // digest returns the selected changes, or nil if there are none.
 func (c *changes) digest(f Filter) *api.Digest {
-	d := &api.Digest{Index: c.index, At: c.at, Jobs: []string{}, Executions: []api.ExecutionDigest{}, More: c.more, Cluster: c.cluster}
+	d := &api.Digest{
+		Index:      c.index,
+		At:         c.at,
+		Jobs:       []string{},
+		Executions: []api.ExecutionDigest{},
+		More:       c.more,
+		Cluster:    c.cluster,
+	}
 	found := c.more || c.cluster
 	for job, changed := range c.jobs {
 		if f.selects(job) {
@@ -180,6 +217,7 @@ func (c *changes) digest(f Filter) *api.Digest {
 		}
 	}
 	d.More = d.More || max(len(d.Jobs), len(d.Executions)) > maxDigestItems
-	d.Jobs, d.Executions = d.Jobs[:min(len(d.Jobs), maxDigestItems)], d.Executions[:min(len(d.Executions), maxDigestItems)]
+	d.Jobs = d.Jobs[:min(len(d.Jobs), maxDigestItems)]
+	d.Executions = d.Executions[:min(len(d.Executions), maxDigestItems)]
 	return d
 }

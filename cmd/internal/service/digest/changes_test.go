@@ -21,13 +21,35 @@ var eventsAndDigests = []struct {
 	outcome orrery.Outcome
 	want    string
 }{
-	{strings.Join([]string{store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventDueAgain, store.EventRanEarly, store.EventHistoryCleared}, " "), 0, "job"},
-	{strings.Join([]string{store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised, store.EventSecretSet, store.EventSecretRemoved}, " "), 0, "cluster"},
-	{store.EventExecutionCreated, 0, "queued created"}, {store.EventExecutionReady, 0, "queued"},
-	{store.EventAttemptAssigned, 0, "running started"}, {store.EventAttemptEnded, 0, "running"}, {store.EventAttemptLost, 0, "running"},
-	{store.EventBackoffSet, 0, "backoff"}, {store.EventSlotsHeld, 0, "running"}, {store.EventCancelling, 0, "cancelling"},
-	{store.EventExecutionClosed, orrery.OutcomeSucceeded, "succeeded succeeded"}, {store.EventExecutionClosed, orrery.OutcomeFailed, "failed failed"},
-	{store.EventExecutionClosed, orrery.OutcomeLost, "lost failed"}, {store.EventExecutionClosed, orrery.OutcomeCancelled, "cancelled"}, {store.EventSkipped, orrery.OutcomeSkipped, "skipped skipped"},
+	{
+		strings.Join([]string{
+			store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled,
+			store.EventDueMoved, store.EventDueAgain, store.EventRanEarly, store.EventHistoryCleared,
+		}, " "),
+		0,
+		"job",
+	},
+	{
+		strings.Join([]string{
+			store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused,
+			store.EventConfigSet, store.EventVersionRaised, store.EventSecretSet, store.EventSecretRemoved,
+		}, " "),
+		0,
+		"cluster",
+	},
+	{store.EventExecutionCreated, 0, "queued created"},
+	{store.EventExecutionReady, 0, "queued"},
+	{store.EventAttemptAssigned, 0, "running started"},
+	{store.EventAttemptEnded, 0, "running"},
+	{store.EventAttemptLost, 0, "running"},
+	{store.EventBackoffSet, 0, "backoff"},
+	{store.EventSlotsHeld, 0, "running"},
+	{store.EventCancelling, 0, "cancelling"},
+	{store.EventExecutionClosed, orrery.OutcomeSucceeded, "succeeded succeeded"},
+	{store.EventExecutionClosed, orrery.OutcomeFailed, "failed failed"},
+	{store.EventExecutionClosed, orrery.OutcomeLost, "lost failed"},
+	{store.EventExecutionClosed, orrery.OutcomeCancelled, "cancelled"},
+	{store.EventSkipped, orrery.OutcomeSkipped, "skipped skipped"},
 }
 
 func TestDigestOfEachEvent(t *testing.T) {
@@ -46,7 +68,13 @@ func TestDigestOfEachEvent(t *testing.T) {
 			if d.Cluster {
 				says = append(says, "cluster")
 			}
-			for what, n := range map[string]int{"created": d.Counts.Created, "started": d.Counts.Started, "succeeded": d.Counts.Succeeded, "failed": d.Counts.Failed, "skipped": d.Counts.Skipped} {
+			for what, n := range map[string]int{
+				"created":   d.Counts.Created,
+				"started":   d.Counts.Started,
+				"succeeded": d.Counts.Succeeded,
+				"failed":    d.Counts.Failed,
+				"skipped":   d.Counts.Skipped,
+			} {
 				if n == 1 {
 					says = append(says, what)
 				}
@@ -61,15 +89,24 @@ func TestDigestOfEachEvent(t *testing.T) {
 // Merged digests equal one digest of all their events.
 func TestDigestsAddUp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		all, first, later := newChanges(), newChanges(), newChanges()
+		all := newChanges()
+		first := newChanges()
+		later := newChanges()
 		events := rapid.IntRange(0, 40).Draw(t, "events")
 		split := rapid.IntRange(0, events).Draw(t, "split")
 		for i := range events {
 			drawn := rapid.SampledFrom(eventsAndDigests).Draw(t, "event")
 			id := rapid.Uint64Range(1, 9).Draw(t, "execution")
-			e := &orrerypb.Event{Index: uint64(i + 1), Kind: rapid.SampledFrom(strings.Fields(drawn.kinds)).Draw(t, "kind"), Job: fmt.Sprintf("job-%d", id%3), Execution: id, Outcome: uint32(drawn.outcome)}
+			e := &orrerypb.Event{
+				Index:     uint64(i + 1),
+				Kind:      rapid.SampledFrom(strings.Fields(drawn.kinds)).Draw(t, "kind"),
+				Job:       fmt.Sprintf("job-%d", id%3),
+				Execution: id,
+				Outcome:   uint32(drawn.outcome),
+			}
 			if e.Kind == store.EventAttemptAssigned {
-				e.Member, e.Attempt = "h1", &orrerypb.AttemptRef{Execution: id, N: uint32(i + 1)}
+				e.Member = "h1"
+				e.Attempt = &orrerypb.AttemptRef{Execution: id, N: uint32(i + 1)}
 			}
 			all.event(proto.CloneOf(e))
 			if i < split {
@@ -103,7 +140,9 @@ func TestDigestIsBounded(t *testing.T) {
 
 // A flag that is set in either digest is set in their merger.
 func TestDigestsAreJoined(t *testing.T) {
-	for _, c := range [][2]changes{{{more: true}, {}}, {{}, {more: true}}, {{cluster: true}, {}}, {{}, {cluster: true}}, {{}, {}}} {
+	for _, c := range [][2]changes{
+		{{more: true}, {}}, {{}, {more: true}}, {{cluster: true}, {}}, {{}, {cluster: true}}, {{}, {}},
+	} {
 		all := newChanges()
 		all.add(&c[0])
 		all.add(&c[1])

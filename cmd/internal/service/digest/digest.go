@@ -23,8 +23,8 @@ const (
 
 // Member is the source of events.
 type Member interface {
-	// Events with index 0 subscribes to the events of the state, from the next one on. The channel is closed if the reader
-	// falls too far behind, or if the state is replaced. It is nil on members without a state.
+	// Events with index 0 subscribes to the events of the state, from the next one on. The channel is closed if the
+	// reader falls too far behind, or if the state is replaced. It is nil on members without a state.
 	Events(index uint64, nth uint32) (events <-chan *orrerypb.Event, all bool, stop func())
 
 	Leader() string
@@ -110,7 +110,8 @@ func (r *Reader) Close() {
 	f := r.feed
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.readers--; f.readers == 0 {
+	f.readers--
+	if f.readers == 0 {
 		f.end()
 		f.next = nil
 	}
@@ -125,7 +126,8 @@ func (r *Reader) Next(ctx context.Context) (text string, cluster bool, err error
 	case <-ctx.Done():
 		return "", false, ctx.Err()
 	}
-	if r.at = first.next; !r.at.isDone() {
+	r.at = first.next
+	if !r.at.isDone() {
 		if r.filter.Job == "" && r.filter.Rights == nil {
 			return first.text(), first.changes.cluster, nil
 		}
@@ -170,12 +172,14 @@ func (m *maker) run(ctx context.Context) {
 			} else { // the subscription was dropped, for example while the process was suspended
 				m.stop()
 				m.events, _, m.stop = m.feed.member.Events(0, 0)
-				m.changes.more, m.changes.cluster = true, true
+				m.changes.more = true
+				m.changes.cluster = true
 			}
 		case <-poll.C:
 			leader, members := m.cluster()
 			m.changes.cluster = m.changes.cluster || leader != m.leader || !reflect.DeepEqual(members, m.members)
-			m.leader, m.members = leader, members
+			m.leader = leader
+			m.members = members
 		case <-due:
 			m.publish(ctx)
 			due, last = nil, time.Now()
@@ -197,9 +201,11 @@ func (m *maker) cluster() (leader string, members []api.Member) {
 func (m *maker) publish(ctx context.Context) {
 	current, all := m.next, m.changes
 	all.at = time.Now().UTC()
-	current.changes, current.next = all, &link{done: make(chan struct{})}
+	current.changes = all
+	current.next = &link{done: make(chan struct{})}
 	current.text = sync.OnceValue(func() string { return m.feed.text(all, Filter{}) })
-	m.next, m.changes = current.next, newChanges()
+	m.next = current.next
+	m.changes = newChanges()
 	m.changes.index = all.index
 	m.feed.mu.Lock()
 	if ctx.Err() == nil { // otherwise a new list may have started

@@ -45,10 +45,13 @@ func (b busy) steps(from, to int) {
 			return &orrerypb.Event{Index: id, Kind: kind, Job: fmt.Sprintf("job-%d", id%10), Execution: id}
 		}
 		assigned := e(store.EventAttemptAssigned)
-		assigned.Member, assigned.Attempt = "h1", &orrerypb.AttemptRef{Execution: id, N: 1}
+		assigned.Member = "h1"
+		assigned.Attempt = &orrerypb.AttemptRef{Execution: id, N: 1}
 		closed := e(store.EventExecutionClosed)
 		closed.Outcome = uint32(orrery.OutcomeSucceeded)
-		for _, event := range []*orrerypb.Event{e(store.EventExecutionCreated), e(store.EventExecutionReady), assigned, e(store.EventAttemptEnded), closed} {
+		for _, event := range []*orrerypb.Event{
+			e(store.EventExecutionCreated), e(store.EventExecutionReady), assigned, e(store.EventAttemptEnded), closed,
+		} {
 			b.events <- event
 		}
 	}
@@ -82,7 +85,9 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 		member := newBusy()
 		feed := New(member, asJSON)
 		quick, quickOfOne := feed.Open(Filter{}), feed.Open(Filter{Job: "job-3"})
-		slow, slowOfOne, slowOfNone := feed.Open(Filter{}), feed.Open(Filter{Job: "job-3"}), feed.Open(Filter{Job: "other"})
+		slow := feed.Open(Filter{})
+		slowOfOne := feed.Open(Filter{Job: "job-3"})
+		slowOfNone := feed.Open(Filter{Job: "other"})
 		if n := member.listeners.Load(); n != 1 {
 			t.Errorf("%d subscriptions for several readers", n)
 		}
@@ -91,7 +96,9 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 			if d := next(t, quickOfOne); len(d.Executions) != 2 {
 				t.Errorf("of one job: %+v", d)
 			}
-			if d := next(t, quick); len(d.Executions) != 20 || d.More || d.Counts != (api.DigestCounts{Created: 20, Started: 20, Succeeded: 20}) {
+			d := next(t, quick)
+			if len(d.Executions) != 20 || d.More ||
+				d.Counts != (api.DigestCounts{Created: 20, Started: 20, Succeeded: 20}) {
 				t.Errorf("%+v", d)
 			}
 		}
@@ -99,10 +106,12 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 		if slow.at != quick.at || len(d.Executions) != 100 || d.Counts.Succeeded != 100 || d.Index != 100 {
 			t.Fatalf("%+v", d)
 		}
-		if want := (api.ExecutionDigest{Execution: "100", JobName: "job-0", State: "succeeded", NodeName: "h1", Attempt: 1}); d.Executions[99] != want {
+		want := api.ExecutionDigest{Execution: "100", JobName: "job-0", State: "succeeded", NodeName: "h1", Attempt: 1}
+		if d.Executions[99] != want {
 			t.Errorf("%+v, want %+v", d.Executions[99], want)
 		}
-		if d := next(t, slowOfOne); len(d.Executions) != 10 || d.Counts.Created != 10 || d.Executions[0].Execution != "3" {
+		if d := next(t, slowOfOne); len(d.Executions) != 10 ||
+			d.Counts.Created != 10 || d.Executions[0].Execution != "3" {
 			t.Errorf("of one job: %+v", d)
 		}
 		if d := next(t, slowOfNone); d.Index != 0 {
@@ -150,7 +159,12 @@ func TestDigestsAreFewAndShort(t *testing.T) {
 		if d := read(); !d.Cluster {
 			t.Errorf("other settings, and a look at the members since: %+v", d)
 		}
-		for kind, want := range map[string]string{store.EventExecutionReady: "queued", store.EventBackoffSet: "backoff", store.EventCancelling: "cancelling", store.EventAttemptEnded: "running"} {
+		for kind, want := range map[string]string{
+			store.EventExecutionReady: "queued",
+			store.EventBackoffSet:     "backoff",
+			store.EventCancelling:     "cancelling",
+			store.EventAttemptEnded:   "running",
+		} {
 			member.events <- &orrerypb.Event{Index: 4000, Kind: kind, Job: "a", Execution: 7}
 			if d := read(); len(d.Executions) != 1 || d.Executions[0].State != want || d.Executions[0].JobName != "a" {
 				t.Errorf("of nothing but %s: %+v", kind, d)

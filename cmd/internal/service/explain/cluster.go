@@ -11,8 +11,16 @@ import (
 // Of returns the cluster as a caller sees it. members are the alive ones.
 func Of(c *gateway.Client, k gateway.Catalog, members []orrery.Candidate) Cluster {
 	return Cluster{
-		State: state{c}, Now: time.Now(), Members: members, Disconnected: c.Disconnected(),
-		Config: k.Config, Pauses: k.Pauses, Paused: k.SchedulePaused, Capacities: k.Capacities, Scope: k.Scope, Confine: k.Confine,
+		State:        state{c},
+		Now:          time.Now(),
+		Members:      members,
+		Disconnected: c.Disconnected(),
+		Config:       k.Config,
+		Pauses:       k.Pauses,
+		Paused:       k.SchedulePaused,
+		Capacities:   k.Capacities,
+		Scope:        k.Scope,
+		Confine:      k.Confine,
 	}
 }
 

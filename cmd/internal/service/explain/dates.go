@@ -29,7 +29,8 @@ func (c Cluster) aboutDate(r *orrerypb.ExecutionRecord, job orrery.Job, created 
 			text = " It was due on that day " + moved + "."
 		}
 	}
-	date, day := orrery.Date(r.GetDate()), job.DateAt(c.Config, wire.Time(cmp.Or(r.GetDueNs(), r.GetCreatedNs())))-job.ForDate.Shift()
+	date := orrery.Date(r.GetDate())
+	day := job.DateAt(c.Config, wire.Time(cmp.Or(r.GetDueNs(), r.GetCreatedNs()))) - job.ForDate.Shift()
 	switch {
 	case r.GetBackfill() != 0:
 		text += fmt.Sprintf(" It is the run for %s in backfill %d.", date, r.GetBackfill())
@@ -57,9 +58,13 @@ func (c Cluster) aboutAwaited(r *orrerypb.ExecutionRecord, job orrery.Job) (text
 		case outcome == orrery.OutcomeNone:
 			text += fmt.Sprintf(" No run of %s for %s has ended.", name, date)
 		case i >= 0 && job.WaitFor[i].On.Matches(outcome):
-			text += fmt.Sprintf(" A run of %s for %s has ended, but another one that was due by then has not.", name, date)
+			text += fmt.Sprintf(" A run of %s for %s has ended, but another one that was due by then has not.",
+				name, date)
 		default:
-			text += fmt.Sprintf(" The latest run of %s for %s ended as %v; to repeat it: orrery job run %[1]s --date %[2]s.", name, date, outcome)
+			text += fmt.Sprintf(
+				" The latest run of %s for %s ended as %v; to repeat it: orrery job run %[1]s --date %[2]s.",
+				name, date, outcome,
+			)
 		}
 	}
 	return text + releaseAdvice(r)

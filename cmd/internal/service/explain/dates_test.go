@@ -30,8 +30,15 @@ func (oneJob) Audit(*orrerypb.ListAuditRequest) ([]*orrerypb.AuditRecord, error)
 func TestExplainDatesPausesAndOrigins(t *testing.T) {
 	at := func(text string) int64 { return instantOf(t, "2027-05-"+text).UnixNano() }
 	date := func(day int) int32 { return int32(orrery.NewDate(2027, time.May, day)) }
-	config := orrery.ClusterConfig{Calendars: orrery.NewCalendars(orrery.Calendar{Name: "de", Dates: []string{"2027-05-06 Ascension"}})}
-	job := orrery.Job{Name: "a", Executor: "shell", Schedule: "0 8 * * MON,THU", Days: orrery.Days{Except: []string{"de"}, Instead: orrery.InsteadNext}}
+	config := orrery.ClusterConfig{
+		Calendars: orrery.NewCalendars(orrery.Calendar{Name: "de", Dates: []string{"2027-05-06 Ascension"}}),
+	}
+	job := orrery.Job{
+		Name:     "a",
+		Executor: "shell",
+		Schedule: "0 8 * * MON,THU",
+		Days:     orrery.Days{Except: []string{"de"}, Instead: orrery.InsteadNext},
+	}
 	var pauses orrery.Pauses
 	for _, p := range []orrery.Pause{
 		{Name: "move", From: wire.Time(at("10 07:00")), Until: wire.Time(at("10 09:00")), Jobs: []string{"a"}},
@@ -45,12 +52,25 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 		pauses = append(pauses, plan)
 	}
 	skipped := func(reason orrery.Reason, r *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
-		r.State, r.Outcome, r.Reason, r.ClosedNs = uint32(orrery.StateClosed), uint32(orrery.OutcomeSkipped), string(reason), 1
+		r.State = uint32(orrery.StateClosed)
+		r.Outcome = uint32(orrery.OutcomeSkipped)
+		r.Reason = string(reason)
+		r.ClosedNs = 1
 		return r
 	}
 	ran := func(started string, r *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
-		r.State, r.Outcome, r.StartedNs = uint32(orrery.StateClosed), uint32(orrery.OutcomeSucceeded), at(started)
-		r.Slots = []*orrerypb.SlotRecord{{State: r.State, Outcome: r.Outcome, N: 1, Member: "m", Attempts: []*orrerypb.AttemptRecord{{N: 1, AssignedNs: r.StartedNs}}}}
+		r.State = uint32(orrery.StateClosed)
+		r.Outcome = uint32(orrery.OutcomeSucceeded)
+		r.StartedNs = at(started)
+		r.Slots = []*orrerypb.SlotRecord{
+			{
+				State:    r.State,
+				Outcome:  r.Outcome,
+				N:        1,
+				Member:   "m",
+				Attempts: []*orrerypb.AttemptRecord{{N: 1, AssignedNs: r.StartedNs}},
+			},
+		}
 		return r
 	}
 	const (
@@ -64,43 +84,118 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 		record    *orrerypb.ExecutionRecord
 		want      string
 	}{
-		"a holiday": {now: "08 12:00", next: "10 08:00", due: "2027-05-06 08:00", want: "It was not due at 2027-05-06 08:00:00Z because " + ascension},
+		"a holiday": {
+			now:  "08 12:00",
+			next: "10 08:00",
+			due:  "2027-05-06 08:00",
+			want: "It was not due at 2027-05-06 08:00:00Z because " + ascension,
+		},
 		"asked on the holiday": {now: "06 12:00", next: "07 08:00",
 			want: "It was due at 2027-05-03 08:00:00Z, but that execution is no longer in the history. It is not due today: " + ascension + "\nThe default is history: 100."},
-		"will be paused": {now: "08 12:00", next: "10 08:00", due: "2027-05-10 08:00", want: "It is due at 2027-05-10 08:00:00Z, in 44h0m0s." + covered},
-		"is paused":      {now: "10 08:30", next: "10 08:00", want: "It was due at 2027-05-10 08:00:00Z, and has not run because the job is paused." + covered},
-		"moved": {record: ran("07 08:00", &orrerypb.ExecutionRecord{DueNs: at("07 08:00"), CreatedNs: at("07 08:00"), Date: date(7)}),
-			want: succeeded + "It was due on that day instead of Thu (Ascension)."},
-		"after a pause": {record: ran("10 09:00", &orrerypb.ExecutionRecord{DueNs: at("10 08:00"), CreatedNs: at("10 09:00"), Cause: uint32(orrery.CauseCatchUp)}),
-			want: succeeded + "It started 1h0m0s late: it waited 1h0m0s for the end of a pause." + covered},
-		"skipped by a pause": {record: skipped(orrery.ReasonPaused, &orrerypb.ExecutionRecord{DueNs: at("10 08:00"), Pause: "move"}),
-			want: "It was skipped because it was due in the pause move." + covered},
+		"will be paused": {
+			now:  "08 12:00",
+			next: "10 08:00",
+			due:  "2027-05-10 08:00",
+			want: "It is due at 2027-05-10 08:00:00Z, in 44h0m0s." + covered,
+		},
+		"is paused": {
+			now:  "10 08:30",
+			next: "10 08:00",
+			want: "It was due at 2027-05-10 08:00:00Z, and has not run because the job is paused." + covered,
+		},
+		"moved": {
+			record: ran("07 08:00", &orrerypb.ExecutionRecord{
+				DueNs:     at("07 08:00"),
+				CreatedNs: at("07 08:00"),
+				Date:      date(7),
+			}),
+			want: succeeded + "It was due on that day instead of Thu (Ascension).",
+		},
+		"after a pause": {
+			record: ran("10 09:00", &orrerypb.ExecutionRecord{
+				DueNs:     at("10 08:00"),
+				CreatedNs: at("10 09:00"),
+				Cause:     uint32(orrery.CauseCatchUp),
+			}),
+			want: succeeded + "It started 1h0m0s late: it waited 1h0m0s for the end of a pause." + covered,
+		},
+		"skipped by a pause": {
+			record: skipped(orrery.ReasonPaused, &orrerypb.ExecutionRecord{DueNs: at("10 08:00"), Pause: "move"}),
+			want:   "It was skipped because it was due in the pause move." + covered,
+		},
 		"waits for a paused member": {now: "13 08:01", record: &orrerypb.ExecutionRecord{Ready: true},
 			want: "It is waiting for a member: every matching member is paused or draining: m.\nm is in the pause rack until it is resumed."},
-		"waits for jobs": {record: &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), Date: date(3), WaitsFor: []string{"x", "y"}},
-			want: "It is waiting for x and y. No run of x for 2027-05-03 has ended. No run of y for 2027-05-03 has ended. To start it anyway: orrery execution release 0."},
-		"waited for jobs": {record: ran("03 08:20", &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), CreatedNs: at("03 08:00"), ReleasedNs: at("03 08:15")}),
-			want: succeeded + "It started 20m0s late: it waited 15m0s for the jobs in wait_for and 5m0s for its turn or a free member."},
+		"waits for jobs": {
+			record: &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), Date: date(3), WaitsFor: []string{"x", "y"}},
+			want:   "It is waiting for x and y. No run of x for 2027-05-03 has ended. No run of y for 2027-05-03 has ended. To start it anyway: orrery execution release 0.",
+		},
+		"waited for jobs": {
+			record: ran("03 08:20", &orrerypb.ExecutionRecord{
+				DueNs:      at("03 08:00"),
+				CreatedNs:  at("03 08:00"),
+				ReleasedNs: at("03 08:15"),
+			}),
+			want: succeeded + "It started 20m0s late: it waited 15m0s for the jobs in wait_for and 5m0s for its turn or a free member.",
+		},
 		"waited in vain": {record: skipped(orrery.ReasonUnmet, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
 			want: "It was skipped because it waited in vain for x.\nThe default is start_deadline: 24h."},
-		"replaced while waiting": {record: skipped(orrery.ReasonReplaced, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
-			want: "It was skipped because a newer execution replaced it while it waited for x."},
-		"for another date": {record: ran("04 12:00", &orrerypb.ExecutionRecord{CreatedNs: at("04 12:00"), Date: date(1)}), want: succeeded + "It is the run for 2027-05-01."},
-		"backfilled": {record: ran("04 12:00", &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), CreatedNs: at("04 12:00"), Date: date(3), Backfill: 9}),
-			want: succeeded + "It is the run for 2027-05-03 in backfill 9."},
-		"started by a file": {record: ran("04 12:00", &orrerypb.ExecutionRecord{DueNs: at("04 11:50"), CreatedNs: at("04 12:00"), Booking: orrery.FileKey(nil), Source: "/in/a.csv", Prefers: "ftp1"}),
-			want: succeeded + "It started 10m0s late: it waited 10m0s as a booking. It was started by file /in/a.csv on ftp1."},
+		"replaced while waiting": {
+			record: skipped(orrery.ReasonReplaced, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
+			want:   "It was skipped because a newer execution replaced it while it waited for x.",
+		},
+		"for another date": {
+			record: ran("04 12:00", &orrerypb.ExecutionRecord{CreatedNs: at("04 12:00"), Date: date(1)}),
+			want:   succeeded + "It is the run for 2027-05-01.",
+		},
+		"backfilled": {
+			record: ran("04 12:00", &orrerypb.ExecutionRecord{
+				DueNs:     at("03 08:00"),
+				CreatedNs: at("04 12:00"),
+				Date:      date(3),
+				Backfill:  9,
+			}),
+			want: succeeded + "It is the run for 2027-05-03 in backfill 9.",
+		},
+		"started by a file": {
+			record: ran("04 12:00", &orrerypb.ExecutionRecord{
+				DueNs:     at("04 11:50"),
+				CreatedNs: at("04 12:00"),
+				Booking:   orrery.FileKey(nil),
+				Source:    "/in/a.csv",
+				Prefers:   "ftp1",
+			}),
+			want: succeeded +
+				"It started 10m0s late: it waited 10m0s as a booking. It was started by file /in/a.csv on ftp1.",
+		},
 		"started by a message": {record: ran("04 12:00", &orrerypb.ExecutionRecord{Booking: "0/17", Source: "orders"}),
 			want: succeeded + "It was started by orders, with the booking key 0/17."},
-		"results left out": {record: ran("04 12:00", &orrerypb.ExecutionRecord{Parents: []*orrerypb.Parent{{Job: "df", LeftOut: []string{"w1", "w2", "w3", "w4"}}}}),
-			want: succeeded + "The results of df lack w1, w2, w3 and 1 more: they would exceed 4096 bytes."},
-		"waits for its own member": {record: &orrerypb.ExecutionRecord{State: uint32(orrery.StateBackoff), Members: []string{"w1"}, Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateBackoff), Member: "w1"}}},
-			want: "It is waiting for w1, where it has to run."},
+		"results left out": {
+			record: ran("04 12:00", &orrerypb.ExecutionRecord{
+				Parents: []*orrerypb.Parent{{Job: "df", LeftOut: []string{"w1", "w2", "w3", "w4"}}},
+			}),
+			want: succeeded + "The results of df lack w1, w2, w3 and 1 more: they would exceed 4096 bytes.",
+		},
+		"waits for its own member": {
+			record: &orrerypb.ExecutionRecord{
+				State:   uint32(orrery.StateBackoff),
+				Members: []string{"w1"},
+				Slots:   []*orrerypb.SlotRecord{{State: uint32(orrery.StateBackoff), Member: "w1"}},
+			},
+			want: "It is waiting for w1, where it has to run.",
+		},
 		"waits in a backfill": {record: &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), Date: date(3), Backfill: 9},
 			want: "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill. It is the run for 2027-05-03 in backfill 9."},
 	} {
-		view := &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: at("01 00:00"), UpdatedNs: at("01 00:00")}, State: &orrerypb.JobState{}}
-		cluster := Cluster{State: oneJob{view}, Config: config, Pauses: pauses, Members: []orrery.Candidate{{Member: "m", Tags: map[string]string{"rack": "1"}}}}
+		view := &orrerypb.JobView{
+			Record: &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: at("01 00:00"), UpdatedNs: at("01 00:00")},
+			State:  &orrerypb.JobState{},
+		}
+		cluster := Cluster{
+			State:   oneJob{view},
+			Config:  config,
+			Pauses:  pauses,
+			Members: []orrery.Candidate{{Member: "m", Tags: map[string]string{"rack": "1"}}},
+		}
 		if c.now != "" {
 			cluster.Now = wire.Time(at(c.now))
 		}

@@ -70,14 +70,14 @@ func (h history) find(due time.Time, all []*orrerypb.ExecutionRecord) (found *or
 	at, is := due.UnixNano(), isDue(h.schedule(h.versionAt(due)), due)
 	for _, x := range all {
 		within := is && x.GetDueNs() < at && at <= x.GetSkippedToNs()
-		if x.GetUid() != h.State.GetUid() || x.GetDueNs() != at && !within {
+		if x.GetUid() != h.State.GetUid() || (x.GetDueNs() != at && !within) {
 			continue
 		}
 		if x.GetEarly() && (x.GetSkippedToNs() != 0 || !store.HasFired(h.State, at)) {
 			continue // it is due again
 		}
 		// The lowest id is the original decision; later ones are backfills. A repetition replaces an early run.
-		if found == nil || x.GetId() < found.GetId() && (!x.GetEarly() || found.GetEarly()) {
+		if found == nil || (x.GetId() < found.GetId() && (!x.GetEarly() || found.GetEarly())) {
 			found = x
 		}
 	}
@@ -98,26 +98,37 @@ func (h history) explain(d dueTime) api.Why {
 	text, decided := d.dstNote, d.decided
 	if !d.at.IsZero() {
 		var more string
-		if more, decided = h.whyNoExecution(d.at); text != "" {
+		more, decided = h.whyNoExecution(d.at)
+		if text != "" {
 			text += " "
 		}
 		text += more
 	}
-	return api.Why{JobName: h.State.GetName(), Due: d.at, Text: text, Rule: decided.text, RuleIsDefault: decided.isDefault}
+	return api.Why{
+		JobName:       h.State.GetName(),
+		Due:           d.at,
+		Text:          text,
+		Rule:          decided.text,
+		RuleIsDefault: decided.isDefault,
+	}
 }
 
 // whyNoExecution explains why a due time has no execution.
 func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 	i, at := h.versionAt(due), h.formatDue(due)
 	if first, _ := store.EarlyRuns(h.State, h.Now); !first.IsZero() && store.RanEarly(h.State, due.UnixNano()) {
-		return fmt.Sprintf("It ran early for %s, because the cluster's time was ahead. %s", at, howToRerun(h.State)), rule{}
+		return fmt.Sprintf("It ran early for %s, because the cluster's time was ahead. %s",
+			at, howToRerun(h.State)), rule{}
 	}
 	if i < 0 {
 		oldest := h.Versions[len(h.Versions)-1]
 		if created := wire.Time(oldest.GetCreatedNs()); !due.After(created) {
 			return fmt.Sprintf("The job did not exist at %s: it was created at %s.", at, formatTime(created)), rule{}
 		}
-		return fmt.Sprintf("The job's definition at %s is no longer known: its oldest remaining version was written at %s.", at, formatNanos(oldest.GetUpdatedNs())), rule{}
+		return fmt.Sprintf(
+			"The job's definition at %s is no longer known: its oldest remaining version was written at %s.",
+			at, formatNanos(oldest.GetUpdatedNs()),
+		), rule{}
 	}
 	job, s := h.job(i), h.schedule(i)
 	switch {
@@ -132,7 +143,8 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 		}
 		return text + aboutPause(h.Pauses, job, due), rule{}
 	case h.State.GetOver() && due.After(wire.Time(h.State.GetLastSuccessNs())):
-		return fmt.Sprintf("It did not run at %s because the job is ephemeral and had already succeeded.", at), ruleOf("ephemeral", true, false)
+		return fmt.Sprintf("It did not run at %s because the job is ephemeral and had already succeeded.",
+			at), ruleOf("ephemeral", true, false)
 	}
 	if next := wire.Time(h.State.GetNextNs()); !next.IsZero() && !next.After(due) {
 		if h.Paused {
@@ -143,7 +155,10 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 		}
 		return fmt.Sprintf("It was due at %s, and no leader has started it yet.", at), rule{}
 	}
-	return fmt.Sprintf("It was due at %s, but that execution is no longer in the history.%s", at, aboutPause(h.Pauses, job, due)), ruleOf("history", cmp.Or(job.History, orrery.Job{}.WithDefaults(h.Config).History), job.History == 0)
+	return fmt.Sprintf("It was due at %s, but that execution is no longer in the history.%s",
+			at, aboutPause(h.Pauses, job, due)), ruleOf(
+			"history", cmp.Or(job.History, orrery.Job{}.WithDefaults(h.Config).History), job.History == 0,
+		)
 }
 
 // whyDisabled reports the period in which a job was disabled.
@@ -163,7 +178,8 @@ func (h history) whyDisabled(due time.Time, i int) string {
 	case due.After(h.Now):
 		return fmt.Sprintf("It will not run at %s because the job is disabled, %s.", h.formatDue(due), since)
 	case last > 0:
-		return fmt.Sprintf("It did not run at %s because the job was disabled, %s. It was enabled again at %s.", h.formatDue(due), since, formatNanos(h.Versions[last-1].GetUpdatedNs()))
+		return fmt.Sprintf("It did not run at %s because the job was disabled, %s. It was enabled again at %s.",
+			h.formatDue(due), since, formatNanos(h.Versions[last-1].GetUpdatedNs()))
 	}
 	return fmt.Sprintf("It did not run at %s because the job is disabled, %s.", h.formatDue(due), since)
 }
@@ -177,9 +193,13 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 	}
 	switch {
 	case !job.StartsAt.IsZero() && at.Before(job.StartsAt):
-		return fmt.Sprintf("It %s not due at %s because the job starts at %s.", was, h.formatDue(at), formatTime(job.StartsAt)), ruleOf("starts_at", job.StartsAt.Format(time.RFC3339), false)
+		return fmt.Sprintf("It %s not due at %s because the job starts at %s.",
+				was, h.formatDue(at), formatTime(job.StartsAt)), ruleOf(
+				"starts_at", job.StartsAt.Format(time.RFC3339), false,
+			)
 	case !job.ExpiresAt.IsZero() && !at.Before(job.ExpiresAt):
-		return fmt.Sprintf("It %s not due at %s because the job %s.", was, h.formatDue(at), h.expires(job)), expiryRule(job)
+		return fmt.Sprintf("It %s not due at %s because the job %s.",
+			was, h.formatDue(at), h.expires(job)), expiryRule(job)
 	}
 	if e, excluded := exclusion(s, at); excluded {
 		return fmt.Sprintf("It %s not due at %s because %s.", was, h.formatDue(at), e), rule{}
@@ -243,7 +263,8 @@ func (h history) noteIfLast(w api.Why) api.Why {
 	var decided rule
 	switch job := h.job(0); {
 	case h.State.GetOver():
-		w.Text, decided = w.Text+" That was its last due time: the job is ephemeral and has succeeded.", ruleOf("ephemeral", true, false)
+		w.Text = w.Text + " That was its last due time: the job is ephemeral and has succeeded."
+		decided = ruleOf("ephemeral", true, false)
 	case !job.ExpiresAt.IsZero() && !h.Now.Before(job.ExpiresAt):
 		w.Text, decided = w.Text+" That was its last due time: the job "+h.expires(job)+".", expiryRule(job)
 	}
@@ -339,7 +360,8 @@ func (h history) parseDue(text string) (dueTime, error) {
 // at which the job was due.
 func (h history) resolveLocal(wall time.Time, zone *time.Location) dueTime {
 	var candidates []time.Time
-	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} { // no zone has two transitions within two days
+	// No zone has two transitions within two days.
+	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		_, offset := wall.Add(near).In(zone).Zone()
 		at := wall.Add(-time.Duration(offset) * time.Second)
 		if _, then := at.In(zone).Zone(); then == offset {
@@ -372,8 +394,12 @@ func (h history) inMinute(at time.Time) time.Time {
 func (h history) inDSTGap(wall time.Time, zone *time.Location) dueTime {
 	_, before := wall.Add(-24 * time.Hour).In(zone).Zone()
 	transition, _ := wall.Add(-time.Duration(before) * time.Second).In(zone).ZoneBounds()
-	d := dueTime{dstNote: fmt.Sprintf("%s does not exist in %s: DST moves the clock from %s to %s.", wall.Format("2006-01-02 15:04"), zone,
-		transition.Add(time.Duration(before)*time.Second).UTC().Format("15:04"), transition.In(zone).Format("15:04"))}
+	d := dueTime{
+		dstNote: fmt.Sprintf("%s does not exist in %s: DST moves the clock from %s to %s.",
+			wall.Format("2006-01-02 15:04"), zone,
+			transition.Add(time.Duration(before)*time.Second).UTC().Format("15:04"),
+			transition.In(zone).Format("15:04")),
+	}
 	i := h.versionAt(transition)
 	if i < 0 {
 		return d

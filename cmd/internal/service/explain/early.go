@@ -16,7 +16,8 @@ func DueTimes(first, last time.Time) string {
 	return formatTime(first) + " to " + formatTime(last)
 }
 
-// aboutEarly returns sentences, with a leading space, on an execution that ran while the cluster's time was ahead, or "".
+// aboutEarly returns sentences, with a leading space, on an execution that ran while the cluster's time was
+// ahead, or "".
 func (c Cluster) aboutEarly(r *orrerypb.ExecutionRecord, job *orrerypb.JobState) string {
 	if !r.GetEarly() || len(r.GetSlots()) == 0 {
 		return ""

@@ -72,7 +72,8 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	where, paused := c.placement(job), c.drainPaused()
 	var decided rule
 	wait, lacking := gate.WaitOf(r), c.aboutResources(r, job)
-	if w.Wait = string(wait); WaitsForMember(r) && len(c.Members) > 0 {
+	w.Wait = string(wait)
+	if WaitsForMember(r) && len(c.Members) > 0 {
 		w.Wait = string(c.WaitOf(job).Kind)
 	}
 	switch {
@@ -107,13 +108,16 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		if c.hasNoAlternative(r, where) {
 			w.Place = "No other member matches the job."
 		}
-		if lacks := c.lacksFile(r, job); lacks != "" && orrery.State(r.GetSlots()[0].GetState()) == orrery.StateBackoff {
+		lacks := c.lacksFile(r, job)
+		if lacks != "" && orrery.State(r.GetSlots()[0].GetState()) == orrery.StateBackoff {
 			w.Text += " Its next attempt has to wait: " + lacks + "."
 		}
 	}
-	w.Rule, w.RuleIsDefault = decided.text, decided.isDefault
+	w.Rule = decided.text
+	w.RuleIsDefault = decided.isDefault
 	if r.GetPause() != "" && orrery.Outcome(r.GetOutcome()) != orrery.OutcomeSkipped {
-		w.Text += " After this failure, pause_after began the pause " + r.GetPause() + ", which lasts until a run succeeds or it is resumed."
+		w.Text += " After this failure, pause_after began the pause " +
+			r.GetPause() + ", which lasts until a run succeeds or it is resumed."
 	}
 	if r.GetForced() {
 		w.Text += " A user has released it."
@@ -121,16 +125,19 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	if late := c.whyLate(r, job); late != "" {
 		w.Text += " " + late
 	}
-	if short := cmp.Or(c.lacksWorker(where), where.Shortfall(c.Members)); short != "" && len(c.Members) > 0 && endedUnplaced(r) {
+	short := cmp.Or(c.lacksWorker(where), where.Shortfall(c.Members))
+	if short != "" && len(c.Members) > 0 && endedUnplaced(r) {
 		w.Text += " Now " + short + "."
 	}
-	if upgrades := placement.Upgrades(where, c.Members); upgrades != "" && !strings.Contains(w.Text, upgrades) && isLimitedBy(r, where) {
+	upgrades := placement.Upgrades(where, c.Members)
+	if upgrades != "" && !strings.Contains(w.Text, upgrades) && isLimitedBy(r, where) {
 		w.Text += " Some members are left out: " + upgrades + "."
 	}
 	return w
 }
 
-// isLimitedBy reports whether more members would make a difference to an execution: it is for all of them, or waits for one.
+// isLimitedBy reports whether more members would make a difference to an execution: it is for all of them, or
+// waits for one.
 func isLimitedBy(r *orrerypb.ExecutionRecord, where orrery.Placement) bool {
 	inBackoff := func(s *orrerypb.SlotRecord) bool { return orrery.State(s.GetState()) == orrery.StateBackoff }
 	return where.Count() != 1 || WaitsForMember(r) || slices.ContainsFunc(r.GetSlots(), inBackoff)
@@ -138,7 +145,9 @@ func isLimitedBy(r *orrerypb.ExecutionRecord, where orrery.Placement) bool {
 
 // whyUnplaced explains why an execution waits for a member. paused has a phrase for each member in a pause; these
 // count as draining.
-func (c Cluster) whyUnplaced(where orrery.Placement, paused map[string]string) (sentence string, members []api.MemberWhy) {
+func (c Cluster) whyUnplaced(
+	where orrery.Placement, paused map[string]string,
+) (sentence string, members []api.MemberWhy) {
 	for _, m := range c.Members {
 		if !m.Remote.Takes(where) { // there may be hundreds, and the sentence names one that comes close
 			continue
@@ -153,7 +162,8 @@ func (c Cluster) whyUnplaced(where orrery.Placement, paused map[string]string) (
 	if short.Kind == placement.Draining && len(paused) > 0 {
 		short.Summary = "every matching member is paused or draining: " + short.Members
 	}
-	return "It is waiting for a member: " + cmp.Or(c.lacksWorker(where), short.Summary, "all matching members are full") + ".", members
+	return "It is waiting for a member: " +
+		cmp.Or(c.lacksWorker(where), short.Summary, "all matching members are full") + ".", members
 }
 
 // JobThen returns the version of the job that an execution was created from, or the current one if that version
@@ -171,13 +181,15 @@ func JobThen(v *orrerypb.JobView, x *orrerypb.ExecutionRecord) orrery.Job {
 // endedUnplaced reports whether an execution ended unassigned, possibly because no member matched.
 func endedUnplaced(r *orrerypb.ExecutionRecord) bool {
 	reason := orrery.Reason(r.GetReason())
-	return orrery.State(r.GetState()) == orrery.StateClosed && len(r.GetSlots()) == 0 && (reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline)
+	return orrery.State(r.GetState()) == orrery.StateClosed && len(r.GetSlots()) == 0 &&
+		(reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline)
 }
 
 // hasNoAlternative reports whether an execution runs on an unresponsive member and no other member matches its job.
 func (c Cluster) hasNoAlternative(r *orrerypb.ExecutionRecord, where orrery.Placement) bool {
 	slots := r.GetSlots()
-	return len(slots) == 1 && c.silent(slots[0]) && !slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return where.Against(m) == "" })
+	return len(slots) == 1 && c.silent(slots[0]) &&
+		!slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return where.Against(m) == "" })
 }
 
 // whyQueued explains an execution that waits for other executions of its job.
@@ -186,7 +198,8 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 	decided = concurrencyRule(job)
 	switch kind := orrery.CauseKind(r.GetCause()); {
 	case r.GetBackfill() != 0:
-		return "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill.", rule{}
+		return "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill.",
+			rule{}
 	case r.GetReplacing() != 0:
 		return "It is waiting for execution " + api.FormatID(r.GetReplacing()) + ", which it replaces, to end.", decided
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
@@ -208,10 +221,12 @@ func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	due, created := wire.Time(r.GetDueNs()), wire.Time(r.GetCreatedNs())
 	started := wire.Time(r.GetStartedNs())
 	switch early := due.Sub(started); {
-	case due.IsZero() || created.IsZero() || started.IsZero() || early.Abs() < minDelay || r.GetBackfill() != 0 || r.GetRepairs() != 0 || r.GetElsewhere():
+	case due.IsZero() || created.IsZero() || started.IsZero() || early.Abs() < minDelay ||
+		r.GetBackfill() != 0 || r.GetRepairs() != 0 || r.GetElsewhere():
 		return ""
 	case early > 0:
-		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.", text.FormatDuration(early.Round(time.Second/10)))
+		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.",
+			text.FormatDuration(early.Round(time.Second/10)))
 	}
 	assigned := started
 	if slots := r.GetSlots(); len(slots) > 0 && len(slots[0].GetAttempts()) > 0 {
@@ -293,7 +308,11 @@ func concurrencyRule(job orrery.Job) rule {
 func ruleForReason(reason orrery.Reason, job orrery.Job) rule {
 	switch reason {
 	case orrery.ReasonDeadline:
-		return ruleOf("deadline", job.WithDefaults(orrery.ClusterConfig{}).Deadline, job.Elsewhere() && job.Deadline == 0)
+		return ruleOf(
+			"deadline",
+			job.WithDefaults(orrery.ClusterConfig{}).Deadline,
+			job.Elsewhere() && job.Deadline == 0,
+		)
 	case orrery.ReasonNoPing:
 		return ruleOf("start_deadline", job.WithDefaults(orrery.ClusterConfig{}).StartDeadline, job.StartDeadline == 0)
 	case orrery.ReasonStartDeadline:
@@ -331,7 +350,7 @@ func timeoutRule(job orrery.Job) rule {
 	if known && slices.ContainsFunc(set.Options, func(o orrery.Option) bool { return o.Name == name }) {
 		o := set.Read(job.ExecutorConfig)
 		limit := o.Duration(name)
-		if job.Timeout == 0 || o.Has(name) && limit > 0 && limit < job.Timeout {
+		if job.Timeout == 0 || (o.Has(name) && limit > 0 && limit < job.Timeout) {
 			return ruleOf("executor_config."+name, limit, !o.Has(name))
 		}
 	}
@@ -364,8 +383,13 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		}
 		return sentence + "a newer execution replaced it.", decided
 	case orrery.ReasonMisfire:
-		if last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs())); job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 && wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
-			return sentence + "its due time was missed, and was too old to catch up on.", ruleOf("misfire_window", job.MisfireWindow, false)
+		last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs()))
+		if job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 &&
+			wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
+			return sentence +
+					"its due time was missed, and was too old to catch up on.", ruleOf(
+					"misfire_window", job.MisfireWindow, false,
+				)
 		}
 		return sentence + "its due time was missed. " + describeCatchUp(job), decided
 	case orrery.ReasonPaused:
@@ -377,9 +401,13 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		return sentence + "the job was disabled at the time.", decided
 	case orrery.ReasonPiledUp:
 		if r.GetBlocker() == 0 {
-			return sentence + fmt.Sprintf("a pause holds only the latest %d chained runs of a job.", gate.MaxHeld), decided
+			return sentence +
+				fmt.Sprintf("a pause holds only the latest %d chained runs of a job.", gate.MaxHeld), decided
 		}
-		return sentence + fmt.Sprintf("%d due times of the job were already waiting for resources. To let more wait, set start_deadline.", gate.MaxInLine), decided
+		return sentence + fmt.Sprintf(
+			"%d due times of the job were already waiting for resources. To let more wait, set start_deadline.",
+			gate.MaxInLine,
+		), decided
 	case orrery.ReasonStartDeadline:
 		if held := gate.Wait(r.GetHeld()); held != "" {
 			return sentence + "it could not start in time: " + describeHold(held, r.GetHeldBy()) + ".", decided
@@ -395,7 +423,8 @@ func describeCatchUp(job orrery.Job) string {
 	case orrery.MisfireSkip:
 		return "The job does not catch up on missed due times."
 	case orrery.MisfireAll:
-		return fmt.Sprintf("The job catches up on the latest %d missed due times only.", job.MisfirePolicy(orrery.ClusterConfig{}).Max)
+		return fmt.Sprintf("The job catches up on the latest %d missed due times only.",
+			job.MisfirePolicy(orrery.ClusterConfig{}).Max)
 	}
 	return "The job catches up on the latest missed due time only."
 }
@@ -428,44 +457,56 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 }
 
 // whySlot explains the state of an execution on one member.
-func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
+func (c Cluster) whySlot(
+	r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job,
+) (sentence string, decided rule) {
 	if len(s.GetAttempts()) == 0 {
 		return whyUnstarted(r, s, job)
 	}
 	last := s.GetAttempts()[len(s.GetAttempts())-1]
-	attempt := fmt.Sprintf("attempt %d of %d", s.GetN(), max(int(s.GetN()), job.Retry.Max+1)) // the job may have been deleted, or have fewer retries by now
+	// The job may have been deleted, or have fewer retries by now.
+	attempt := fmt.Sprintf("attempt %d of %d", s.GetN(), max(int(s.GetN()), job.Retry.Max+1))
 	cancelReason := orrery.Reason(r.GetCancelling())
 	switch orrery.State(s.GetState()) {
 	case orrery.StateRunning:
 		if store.IsOrphaned(s) {
-			return fmt.Sprintf("It may still run on the machine that had the name %s before: %s.", s.GetMember(), endOfOrphan(r, job.OnLost)),
+			return fmt.Sprintf("It may still run on the machine that had the name %s before: %s.",
+					s.GetMember(), endOfOrphan(r, job.OnLost)),
 				ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
 		}
 		if cancelReason != "" {
-			return fmt.Sprintf("It is being stopped on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
+			return fmt.Sprintf("It is being stopped on %s%s.",
+				s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
 		}
 		if c.silent(s) {
 			sentence, decided = c.whySilent(s, job)
 		}
-		return fmt.Sprintf("It is running on %s, %s, since %s%s.", s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), sentence), decided
+		return fmt.Sprintf("It is running on %s, %s, since %s%s.",
+			s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), sentence), decided
 	case orrery.StateBackoff:
 		next := wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
 		if c.Now.After(next.Add(minDelay)) {
-			return fmt.Sprintf("%s %s; the next one has been waiting for a member since %s.", capitalize(attempt), describeFailure(last), formatTime(next)), retriesRule(job)
+			return fmt.Sprintf("%s %s; the next one has been waiting for a member since %s.",
+				capitalize(attempt), describeFailure(last), formatTime(next)), retriesRule(job)
 		}
-		return fmt.Sprintf("%s %s; the next attempt starts at %s.", capitalize(attempt), describeFailure(last), formatTime(next)), retriesRule(job)
+		return fmt.Sprintf("%s %s; the next attempt starts at %s.",
+			capitalize(attempt), describeFailure(last), formatTime(next)), retriesRule(job)
 	}
 	ended := fmt.Sprintf("%s %s", capitalize(attempt), describeFailure(last))
 	switch outcome := orrery.Outcome(s.GetOutcome()); {
 	case outcome == orrery.OutcomeSucceeded:
 		return fmt.Sprintf("It succeeded on %s with %s.", s.GetMember(), attempt), rule{}
-	case cancelReason != "" && orrery.Reason(last.GetReason()) == orrery.ReasonRefused: // cancelled before the member accepted it
+	case cancelReason != "" && orrery.Reason(last.GetReason()) == orrery.ReasonRefused:
+		// Cancelled before the member accepted it.
 		return "It never started" + because(string(cancelReason), s.GetMember()) + ".", ruleForReason(cancelReason, job)
-	case cancelReason != "" && last.GetReason() != string(cancelReason) && orrery.Outcome(last.GetOutcome()) != orrery.OutcomeNone:
-		return fmt.Sprintf("%s; then %s.", ended, api.DescribeReason(cancelReason, s.GetMember())), ruleForReason(cancelReason, job)
+	case cancelReason != "" && last.GetReason() != string(cancelReason) &&
+		orrery.Outcome(last.GetOutcome()) != orrery.OutcomeNone:
+		return fmt.Sprintf("%s; then %s.",
+			ended, api.DescribeReason(cancelReason, s.GetMember())), ruleForReason(cancelReason, job)
 	case cancelReason != "" || outcome == orrery.OutcomeCancelled:
 		reason := cmp.Or(string(cancelReason), r.GetReason())
-		return fmt.Sprintf("It was stopped on %s%s.", s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
+		return fmt.Sprintf("It was stopped on %s%s.",
+			s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
 	case orrery.Reason(last.GetReason()) == orrery.ReasonParameters:
 		return "It did not start" + because(last.GetReason(), "") + ". That is never retried.", rule{}
 	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
@@ -500,21 +541,26 @@ func (c Cluster) silent(s *orrerypb.SlotRecord) bool {
 
 // wasRemoved reports whether the silent member of a slot is a remote worker that is no longer listed.
 func (c Cluster) wasRemoved(s *orrerypb.SlotRecord) bool {
-	remote := slices.ContainsFunc(s.GetAttempts(), func(a *orrerypb.AttemptRecord) bool { return a.GetN() == s.GetN() && a.GetAdmission() != 0 })
-	return remote && !slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
+	remote := slices.ContainsFunc(s.GetAttempts(), func(a *orrerypb.AttemptRecord) bool {
+		return a.GetN() == s.GetN() && a.GetAdmission() != 0
+	})
+	return remote &&
+		!slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
 }
 
 // whySilent describes what will happen to an attempt on a member that is not alive.
 func (c Cluster) whySilent(s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
 	lostAfter := text.FormatDuration(c.Config.WithDefaults().LostAfter)
 	if c.wasRemoved(s) {
-		return fmt.Sprintf(", but %s was removed: the attempt will be declared lost within %s", s.GetMember(), lostAfter), rule{}
+		return fmt.Sprintf(", but %s was removed: the attempt will be declared lost within %s",
+			s.GetMember(), lostAfter), rule{}
 	}
 	sentence = fmt.Sprintf(", but %s does not respond", s.GetMember())
 	if job.OnLost == orrery.OnLostWait {
 		return sentence + ", and the job waits for it to return", ruleOf("on_lost", job.OnLost, false)
 	}
-	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact", lostAfter), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact",
+		lostAfter), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
 }
 
 // EndOfOrphan says how an execution with an orphaned attempt ends. job is nil if it was deleted.
@@ -535,7 +581,9 @@ func endOfOrphan(r *orrerypb.ExecutionRecord, policy orrery.OnLost) string {
 // whyRetried explains why a running or successful attempt is a retry.
 func whyRetried(s *orrerypb.SlotRecord) []string {
 	all := s.GetAttempts()
-	if len(all) < 2 || orrery.State(s.GetState()) != orrery.StateRunning && orrery.Outcome(s.GetOutcome()) != orrery.OutcomeSucceeded {
+	if len(all) < 2 ||
+		(orrery.State(s.GetState()) != orrery.StateRunning &&
+			orrery.Outcome(s.GetOutcome()) != orrery.OutcomeSucceeded) {
 		return nil
 	}
 	before, last := all[len(all)-2], all[len(all)-1]

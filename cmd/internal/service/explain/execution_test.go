@@ -14,41 +14,103 @@ import (
 func TestExplain(t *testing.T) {
 	due := time.Date(2026, 12, 1, 3, 0, 0, 0, time.UTC)
 	at := func(s int) int64 { return due.Add(time.Duration(s) * time.Second).UnixNano() }
-	job := orrery.Job{Name: "a", Executor: "shell", Overlap: orrery.OverlapSkip, Retry: orrery.Retry{Max: 2}, StartDeadline: 5 * time.Second, Tags: map[string]string{"role": "db"}}
+	job := orrery.Job{
+		Name:          "a",
+		Executor:      "shell",
+		Overlap:       orrery.OverlapSkip,
+		Retry:         orrery.Retry{Max: 2},
+		StartDeadline: 5 * time.Second,
+		Tags:          map[string]string{"role": "db"},
+	}
 	const drains = "every matching member is draining: h3."
 	members := []orrery.Candidate{
-		{Member: "h1", Tags: map[string]string{"role": "web"}}, {Member: "h2", Tags: map[string]string{"role": "db"}, Executors: []string{"http"}},
+		{Member: "h1", Tags: map[string]string{"role": "web"}},
+		{Member: "h2", Tags: map[string]string{"role": "db"}, Executors: []string{"http"}},
 		{Member: "h3", Tags: map[string]string{"role": "db"}, Drains: true},
 	}
 	skipped := func(reason orrery.Reason) *orrerypb.ExecutionRecord {
-		return &orrerypb.ExecutionRecord{Id: 7, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeSkipped), Reason: string(reason), Blocker: 5}
+		return &orrerypb.ExecutionRecord{
+			Id:      7,
+			State:   uint32(orrery.StateClosed),
+			Outcome: uint32(orrery.OutcomeSkipped),
+			Reason:  string(reason),
+			Blocker: 5,
+		}
 	}
 	slot := func(state orrery.State, outcome orrery.Outcome, a *orrerypb.AttemptRecord) *orrerypb.ExecutionRecord {
-		a.N, a.Member, a.AssignedNs = 2, "h1", at(1)
-		return &orrerypb.ExecutionRecord{Id: 7, State: uint32(state), Outcome: uint32(outcome), Slots: []*orrerypb.SlotRecord{{
-			State: uint32(state), Outcome: uint32(outcome), N: 2, Member: "h1", BackoffSetNs: at(10), BackoffForNs: int64(5 * time.Second), Attempts: []*orrerypb.AttemptRecord{a},
-		}}}
+		a.AssignedNs = at(1)
+		a.N = 2
+		a.Member = "h1"
+		return &orrerypb.ExecutionRecord{
+			Id:      7,
+			State:   uint32(state),
+			Outcome: uint32(outcome),
+			Slots: []*orrerypb.SlotRecord{{
+				State:        uint32(state),
+				Outcome:      uint32(outcome),
+				N:            2,
+				Member:       "h1",
+				BackoffSetNs: at(10),
+				BackoffForNs: int64(5 * time.Second),
+				Attempts:     []*orrerypb.AttemptRecord{a},
+			}},
+		}
 	}
 	late := slot(orrery.StateClosed, orrery.OutcomeSucceeded, &orrerypb.AttemptRecord{})
-	late.DueNs, late.CreatedNs, late.StartedNs = at(0), at(40), at(48)
+	late.DueNs = at(0)
+	late.CreatedNs = at(40)
+	late.StartedNs = at(48)
 	late.Slots[0].Attempts = []*orrerypb.AttemptRecord{
-		{N: 1, Member: "h2", AssignedNs: at(45), EndedNs: at(50), Outcome: uint32(orrery.OutcomeFailed), Reason: "exit", Result: &orrerypb.Result{ExitCode: 3}},
+		{
+			N:          1,
+			Member:     "h2",
+			AssignedNs: at(45),
+			EndedNs:    at(50),
+			Outcome:    uint32(orrery.OutcomeFailed),
+			Reason:     "exit",
+			Result:     &orrerypb.Result{ExitCode: 3},
+		},
 		{N: 2, Member: "h1", AssignedNs: at(80)},
 	}
 	shortly := slot(orrery.StateClosed, orrery.OutcomeSucceeded, &orrerypb.AttemptRecord{})
-	shortly.DueNs, shortly.CreatedNs, shortly.StartedNs = at(0), at(0)+9e8, at(0)+18e8
+	shortly.DueNs = at(0)
+	shortly.CreatedNs = at(0) + 9e8
+	shortly.StartedNs = at(0) + 18e8
 	for name, c := range map[string]struct {
 		record     *orrerypb.ExecutionRecord
 		text, rule string
 	}{
-		"unplaced": {skipped(orrery.ReasonUnplaced), "It was skipped because no matching member was available in time. Now " + drains, "misfire: once (default)"},
-		"start deadline": {&orrerypb.ExecutionRecord{Id: 7, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed), Reason: "start_deadline"},
-			"It never started: it could not start before its start_deadline. Now " + drains, "start_deadline: 5s"},
+		"unplaced": {
+			skipped(orrery.ReasonUnplaced),
+			"It was skipped because no matching member was available in time. Now " + drains,
+			"misfire: once (default)",
+		},
+		"start deadline": {
+			&orrerypb.ExecutionRecord{
+				Id:      7,
+				State:   uint32(orrery.StateClosed),
+				Outcome: uint32(orrery.OutcomeFailed),
+				Reason:  "start_deadline",
+			},
+			"It never started: it could not start before its start_deadline. Now " + drains,
+			"start_deadline: 5s",
+		},
 		"waits for a member": {&orrerypb.ExecutionRecord{Id: 7, Ready: true},
 			"It is waiting for a member: " + drains, ""},
-		"a backfill waits": {&orrerypb.ExecutionRecord{Id: 7, Cause: uint32(orrery.CauseBackfill)}, "It is waiting for an earlier execution of the job to end.", "overlap: skip"},
-		"backs off": {slot(orrery.StateBackoff, 0, &orrerypb.AttemptRecord{Outcome: uint32(orrery.OutcomeFailed), Reason: "exit", Result: &orrerypb.Result{ExitCode: 3}}),
-			"Attempt 2 of 3 failed on h1 with exit code 3; the next attempt starts at 2026-12-01 03:00:15Z.", "retries: 2"},
+		"a backfill waits": {
+			&orrerypb.ExecutionRecord{Id: 7, Cause: uint32(orrery.CauseBackfill)},
+			"It is waiting for an earlier execution of the job to end.",
+			"overlap: skip",
+		},
+		"backs off": {
+			slot(orrery.StateBackoff, 0, &orrerypb.AttemptRecord{
+				Outcome: uint32(orrery.OutcomeFailed),
+				Reason:  "exit",
+				Result:  &orrerypb.Result{ExitCode: 3},
+			}),
+			"Attempt 2 of 3 failed on h1 with exit code 3; the next attempt starts at 2026-12-01 03:00:15Z.",
+			"retries: 2",
+		},
 		"a little late": {shortly, "It succeeded on h1 with attempt 2 of 3. It started 1.8s late.", ""},
 		"late":          {late, "It succeeded on h1 with attempt 2 of 3. It was retried 30s after attempt 1 failed on h2 with exit code 3. It started 48s late: it waited 40s for a leader, 5s for its turn or a free member and 3s for its process to start.", ""},
 	} {
@@ -68,22 +130,37 @@ func TestExplain(t *testing.T) {
 	if got := strings.Join(lacks, "\n"); got != want {
 		t.Errorf("of the members it says\n%s\nwant\n%s", got, want)
 	}
-	if got := (Cluster{Members: members[:1]}).describe(&orrerypb.ExecutionRecord{Ready: true}, job).Text; got != "It is waiting for a member: no member has role=db." {
+	got := (Cluster{Members: members[:1]}).describe(&orrerypb.ExecutionRecord{Ready: true}, job).Text
+	if got != "It is waiting for a member: no member has role=db." {
 		t.Errorf("it repeats what is said of each member: %s", got)
 	}
 }
 
 // The rule names the field of the job, and whether it has the default.
 func TestDecidingRule(t *testing.T) {
-	said := orrery.Job{Overlap: orrery.OverlapQueue, QueueLimit: 5, Misfire: orrery.MisfireAll, StartDeadline: time.Minute}
+	said := orrery.Job{
+		Overlap:       orrery.OverlapQueue,
+		QueueLimit:    5,
+		Misfire:       orrery.MisfireAll,
+		StartDeadline: time.Minute,
+	}
 	for reason, want := range map[orrery.Reason][2]string{
-		orrery.ReasonOverlap: {"overlap: queue", "overlap: allow, by default"}, orrery.ReasonReplaced: {"overlap: queue", "overlap: allow, by default"},
-		orrery.ReasonQueueFull: {"queue_limit: 5", "queue_limit: 1, by default"}, orrery.ReasonDisabled: {"disabled: true", "disabled: true"},
-		orrery.ReasonMisfire: {"misfire: all", "misfire: once, by default"}, orrery.ReasonUnplaced: {"misfire: all", "misfire: once, by default"},
-		orrery.ReasonStartDeadline: {"start_deadline: 1m", "start_deadline: 0s"}, orrery.ReasonPaused: {}, orrery.ReasonDeleted: {},
+		orrery.ReasonOverlap:       {"overlap: queue", "overlap: allow, by default"},
+		orrery.ReasonReplaced:      {"overlap: queue", "overlap: allow, by default"},
+		orrery.ReasonQueueFull:     {"queue_limit: 5", "queue_limit: 1, by default"},
+		orrery.ReasonDisabled:      {"disabled: true", "disabled: true"},
+		orrery.ReasonMisfire:       {"misfire: all", "misfire: once, by default"},
+		orrery.ReasonUnplaced:      {"misfire: all", "misfire: once, by default"},
+		orrery.ReasonStartDeadline: {"start_deadline: 1m", "start_deadline: 0s"},
+		orrery.ReasonPaused:        {},
+		orrery.ReasonDeleted:       {},
 	} {
 		for i, job := range []orrery.Job{said, {}} {
-			w := FromRecord(&orrerypb.ExecutionRecord{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeSkipped), Reason: string(reason)}, job)
+			w := FromRecord(&orrerypb.ExecutionRecord{
+				State:   uint32(orrery.StateClosed),
+				Outcome: uint32(orrery.OutcomeSkipped),
+				Reason:  string(reason),
+			}, job)
 			if w.RuleIsDefault {
 				w.Rule += ", by default"
 			}
@@ -92,7 +169,11 @@ func TestDecidingRule(t *testing.T) {
 			}
 		}
 	}
-	for misfire, want := range map[orrery.Misfire]string{orrery.MisfireSkip: "does not catch up", orrery.MisfireOnce: "the latest missed due time only.", orrery.MisfireAll: "the latest 10 missed due times only."} {
+	for misfire, want := range map[orrery.Misfire]string{
+		orrery.MisfireSkip: "does not catch up",
+		orrery.MisfireOnce: "the latest missed due time only.",
+		orrery.MisfireAll:  "the latest 10 missed due times only.",
+	} {
 		if got := describeCatchUp(orrery.Job{Misfire: misfire, MisfireMax: 10}); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", misfire, got, want)
 		}
@@ -109,15 +190,41 @@ func TestDecidingRuleOfAnAttempt(t *testing.T) {
 		outcome orrery.Outcome
 		reason  orrery.Reason
 	}{
-		"retry.on: lost":                          {orrery.Job{Retry: orrery.Retry{Max: 2, On: orrery.RetryOnLost}}, orrery.OutcomeFailed, orrery.ReasonExit},
-		"retry.on: failure":                       {orrery.Job{Retry: orrery.Retry{Max: 2, On: orrery.RetryOnFailure}}, orrery.OutcomeLost, orrery.ReasonSilent},
-		"timeout: 1m":                             {orrery.Job{Executor: "shell", Timeout: time.Minute, ExecutorConfig: shell("2m")}, orrery.OutcomeFailed, orrery.ReasonTimeout},
-		"executor_config.timeout: 30s":            {orrery.Job{Executor: "shell", Timeout: time.Minute, ExecutorConfig: shell("30s")}, orrery.OutcomeFailed, orrery.ReasonTimeout},
-		"executor_config.timeout: 30s by default": {orrery.Job{Executor: "http"}, orrery.OutcomeFailed, orrery.ReasonTimeout},
-		"timeout: 5s":                             {orrery.Job{Executor: "gcppubsub", Timeout: 5 * time.Second}, orrery.OutcomeFailed, orrery.ReasonTimeout},
+		"retry.on: lost": {
+			orrery.Job{Retry: orrery.Retry{Max: 2, On: orrery.RetryOnLost}}, orrery.OutcomeFailed, orrery.ReasonExit,
+		},
+		"retry.on: failure": {
+			orrery.Job{Retry: orrery.Retry{Max: 2, On: orrery.RetryOnFailure}}, orrery.OutcomeLost, orrery.ReasonSilent,
+		},
+		"timeout: 1m": {
+			orrery.Job{Executor: "shell", Timeout: time.Minute, ExecutorConfig: shell("2m")},
+			orrery.OutcomeFailed,
+			orrery.ReasonTimeout,
+		},
+		"executor_config.timeout: 30s": {
+			orrery.Job{Executor: "shell", Timeout: time.Minute, ExecutorConfig: shell("30s")},
+			orrery.OutcomeFailed,
+			orrery.ReasonTimeout,
+		},
+		"executor_config.timeout: 30s by default": {
+			orrery.Job{Executor: "http"}, orrery.OutcomeFailed, orrery.ReasonTimeout,
+		},
+		"timeout: 5s": {
+			orrery.Job{Executor: "gcppubsub", Timeout: 5 * time.Second}, orrery.OutcomeFailed, orrery.ReasonTimeout,
+		},
 	} {
-		slot := &orrerypb.SlotRecord{State: uint32(orrery.StateClosed), Outcome: uint32(c.outcome), N: 1, Member: "h1", Attempts: []*orrerypb.AttemptRecord{{Outcome: uint32(c.outcome), Reason: string(c.reason), Member: "h1"}}}
-		w := FromRecord(&orrerypb.ExecutionRecord{State: slot.State, Outcome: slot.Outcome, Slots: []*orrerypb.SlotRecord{slot}}, c.job)
+		slot := &orrerypb.SlotRecord{
+			State:    uint32(orrery.StateClosed),
+			Outcome:  uint32(c.outcome),
+			N:        1,
+			Member:   "h1",
+			Attempts: []*orrerypb.AttemptRecord{{Outcome: uint32(c.outcome), Reason: string(c.reason), Member: "h1"}},
+		}
+		w := FromRecord(&orrerypb.ExecutionRecord{
+			State:   slot.State,
+			Outcome: slot.Outcome,
+			Slots:   []*orrerypb.SlotRecord{slot},
+		}, c.job)
 		if w.RuleIsDefault {
 			w.Rule += " by default"
 		}
@@ -130,9 +237,18 @@ func TestDecidingRuleOfAnAttempt(t *testing.T) {
 // A member may never start an attempt that was assigned to it.
 func TestExplainUnstartedSlot(t *testing.T) {
 	for want, x := range map[string]*orrerypb.ExecutionRecord{
-		"It never started: a user cancelled it.": {State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeCancelled), Cancelling: "user",
-			Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeCancelled), Member: "h1"}}},
-		"It is waiting for a member: h1 did not start it.": {State: uint32(orrery.StateBackoff), Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateBackoff), Member: "h1"}}},
+		"It never started: a user cancelled it.": {
+			State:      uint32(orrery.StateClosed),
+			Outcome:    uint32(orrery.OutcomeCancelled),
+			Cancelling: "user",
+			Slots: []*orrerypb.SlotRecord{
+				{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeCancelled), Member: "h1"},
+			},
+		},
+		"It is waiting for a member: h1 did not start it.": {
+			State: uint32(orrery.StateBackoff),
+			Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateBackoff), Member: "h1"}},
+		},
 	} {
 		if got := FromRecord(x, orrery.Job{}).Text; got != want {
 			t.Errorf("%s, want %s", got, want)
@@ -144,9 +260,19 @@ func TestExplainUnstartedSlot(t *testing.T) {
 func TestExplainOnManyMembers(t *testing.T) {
 	x := &orrerypb.ExecutionRecord{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed)}
 	for i := range 100 {
-		slot := &orrerypb.SlotRecord{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeSucceeded), N: 1, Attempts: []*orrerypb.AttemptRecord{{}}}
+		slot := &orrerypb.SlotRecord{
+			State:    uint32(orrery.StateClosed),
+			Outcome:  uint32(orrery.OutcomeSucceeded),
+			N:        1,
+			Attempts: []*orrerypb.AttemptRecord{{}},
+		}
 		if i%50 == 7 {
-			slot.Outcome, slot.Attempts[0] = uint32(orrery.OutcomeFailed), &orrerypb.AttemptRecord{Reason: "exit", Member: fmt.Sprint("h", i), Result: &orrerypb.Result{ExitCode: 3}}
+			slot.Outcome = uint32(orrery.OutcomeFailed)
+			slot.Attempts[0] = &orrerypb.AttemptRecord{
+				Reason: "exit",
+				Member: fmt.Sprint("h", i),
+				Result: &orrerypb.Result{ExitCode: 3},
+			}
 		}
 		x.Slots = append(x.Slots, slot)
 	}
@@ -161,8 +287,14 @@ func TestJobThen(t *testing.T) {
 	version := func(uid, n uint64, owner string) *orrerypb.JobRecord {
 		return &orrerypb.JobRecord{Uid: uid, Version: n, Job: &orrerypb.Job{Owner: owner}}
 	}
-	view := &orrerypb.JobView{Record: version(2, 3, "now"), Former: []*orrerypb.JobRecord{version(2, 2, "then"), version(1, 1, "another job")}}
-	for want, x := range map[string]*orrerypb.ExecutionRecord{"now": {Uid: 2, JobVersion: 1}, "then": {Uid: 2, JobVersion: 2}} {
+	view := &orrerypb.JobView{
+		Record: version(2, 3, "now"),
+		Former: []*orrerypb.JobRecord{version(2, 2, "then"), version(1, 1, "another job")},
+	}
+	for want, x := range map[string]*orrerypb.ExecutionRecord{
+		"now":  {Uid: 2, JobVersion: 1},
+		"then": {Uid: 2, JobVersion: 2},
+	} {
 		if got := JobThen(view, x).Owner; got != want {
 			t.Errorf("version %d: %s, want %s", x.GetJobVersion(), got, want)
 		}
@@ -175,10 +307,24 @@ func TestEveryReasonIsExplained(t *testing.T) {
 		if api.DescribeReason(reason, "m") == strings.ReplaceAll(string(reason), "_", " ") {
 			t.Errorf("reasons has no sentence for the reason %s", reason)
 		}
-		for _, outcome := range []orrery.Outcome{orrery.OutcomeSkipped, orrery.OutcomeCancelled, orrery.OutcomeFailed, orrery.OutcomeLost} {
-			slot := &orrerypb.SlotRecord{State: uint32(orrery.StateClosed), Outcome: uint32(outcome), N: 1, Member: "h1", Attempts: []*orrerypb.AttemptRecord{{Outcome: uint32(outcome), Reason: string(reason), Member: "h1"}}}
+		for _, outcome := range []orrery.Outcome{
+			orrery.OutcomeSkipped, orrery.OutcomeCancelled, orrery.OutcomeFailed, orrery.OutcomeLost,
+		} {
+			slot := &orrerypb.SlotRecord{
+				State:    uint32(orrery.StateClosed),
+				Outcome:  uint32(outcome),
+				N:        1,
+				Member:   "h1",
+				Attempts: []*orrerypb.AttemptRecord{{Outcome: uint32(outcome), Reason: string(reason), Member: "h1"}},
+			}
 			for _, slots := range [][]*orrerypb.SlotRecord{nil, {slot}} {
-				w := FromRecord(&orrerypb.ExecutionRecord{Id: 7, State: uint32(orrery.StateClosed), Outcome: uint32(outcome), Reason: string(reason), Slots: slots}, orrery.Job{})
+				w := FromRecord(&orrerypb.ExecutionRecord{
+					Id:      7,
+					State:   uint32(orrery.StateClosed),
+					Outcome: uint32(outcome),
+					Reason:  string(reason),
+					Slots:   slots,
+				}, orrery.Job{})
 				bare := strings.NewReplacer("its start_deadline", "", "its starts_at", "").Replace(w.Text)
 				if strings.ContainsAny(bare, "_()") || len(w.Text) < 30 || w.Execution != "7" {
 					t.Errorf("%s, %s: %s", outcome, reason, w.Text)
@@ -191,12 +337,27 @@ func TestEveryReasonIsExplained(t *testing.T) {
 // The lines come from the first slot that failed and wrote more than its exit status.
 func TestLastLinesOfAFailure(t *testing.T) {
 	part := func(outcome orrery.Outcome, reason orrery.Reason, output string) *orrerypb.SlotRecord {
-		return &orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{{}, {Outcome: uint32(outcome), Reason: string(reason), Result: &orrerypb.Result{ExitCode: 3, Output: []byte(output)}}}}
+		return &orrerypb.SlotRecord{
+			Attempts: []*orrerypb.AttemptRecord{
+				{},
+				{
+					Outcome: uint32(outcome),
+					Reason:  string(reason),
+					Result:  &orrerypb.Result{ExitCode: 3, Output: []byte(output)},
+				},
+			},
+		}
 	}
-	fine, silent := part(orrery.OutcomeSucceeded, "", "fine"), part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 3\n")
+	fine := part(orrery.OutcomeSucceeded, "", "fine")
+	silent := part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 3\n")
 	for want, parts := range map[string][]*orrerypb.SlotRecord{
-		"":              {fine, silent, part(orrery.OutcomeFailed, orrery.ReasonExit, " \n")},
-		"disk full":     {fine, silent, part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 3; output:\ndisk full\n"), part(orrery.OutcomeFailed, "", "later")},
+		"": {fine, silent, part(orrery.OutcomeFailed, orrery.ReasonExit, " \n")},
+		"disk full": {
+			fine,
+			silent,
+			part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 3; output:\ndisk full\n"),
+			part(orrery.OutcomeFailed, "", "later"),
+		},
 		"exit status 3": {part(orrery.OutcomeFailed, orrery.ReasonTimeout, "exit status 3")},
 		"exit status 4": {part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 4")},
 		"2\n3\n4\n5\n6": {part(orrery.OutcomeLost, orrery.ReasonSilent, "1\n2\n3\n4\n5\n6\n")},

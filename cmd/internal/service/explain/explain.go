@@ -77,9 +77,12 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	}
 	job := JobThen(view, r)
 	why := c.describe(r, job)
-	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) + c.aboutAwaited(r, job) + c.aboutEarly(r, view.GetState()) + aboutOrigin(r) + c.aboutValues(r)
+	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) +
+		c.aboutAwaited(r, job) + c.aboutEarly(r, view.GetState()) + aboutOrigin(r) + c.aboutValues(r)
 	if deleted {
-		why.Rule, why.RuleIsDefault, why.Place = "", false, ""
+		why.Rule = ""
+		why.RuleIsDefault = false
+		why.Place = ""
 	}
 	if orrery.Reason(r.GetCancelling()) == orrery.ReasonUser {
 		why.Text += c.cancelledBy(r)
@@ -107,7 +110,8 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	}
 	why.Text += c.aboutEarlyRuns(view.GetState(), why.Due)
 	if state := view.GetState(); state.GetBookings() > 0 {
-		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.", state.GetBookings(), formatNanos(state.GetBookedNs()))
+		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.",
+			state.GetBookings(), formatNanos(state.GetBookedNs()))
 		why.Text += c.aboutHeldBookings(view)
 	}
 	about, err := c.aboutParents(wire.ToJob(view.GetRecord().GetJob()))
@@ -169,7 +173,9 @@ func (c Cluster) latestExecution(job string, h history) (api.Why, error) {
 const maxAuditRows = 1000
 
 // findAction returns the first matching row of the audit log, or nil.
-func (c Cluster) findAction(req *orrerypb.ListAuditRequest, matches func(*orrerypb.AuditRecord) bool) *orrerypb.AuditRecord {
+func (c Cluster) findAction(
+	req *orrerypb.ListAuditRequest, matches func(*orrerypb.AuditRecord) bool,
+) *orrerypb.AuditRecord {
 	req.Limit = maxAuditRows
 	rows, _ := c.State.Audit(req) // an older release has no audit log, and the explanation is correct without it
 	if i := slices.IndexFunc(rows, matches); i >= 0 {
@@ -188,7 +194,8 @@ func (c Cluster) pausedAt(due time.Time) string {
 		return ""
 	}
 	text := " The schedule was paused at that time: from " + formatTime(wire.Time(paused.GetAtNs()))
-	if resumed := c.findAction(&orrerypb.ListAuditRequest{FromNs: wire.Nanos(due), Ascending: true}, pauses); resumed.GetAction() == store.ActionResumeSchedule {
+	resumed := c.findAction(&orrerypb.ListAuditRequest{FromNs: wire.Nanos(due), Ascending: true}, pauses)
+	if resumed.GetAction() == store.ActionResumeSchedule {
 		text += " until " + formatTime(wire.Time(resumed.GetAtNs()))
 	}
 	return text + "."
@@ -196,9 +203,12 @@ func (c Cluster) pausedAt(due time.Time) string {
 
 // cancelledBy returns a sentence, with a leading space, on who cancelled an execution, or "" if that is unknown.
 func (c Cluster) cancelledBy(x *orrerypb.ExecutionRecord) string {
-	row := c.findAction(&orrerypb.ListAuditRequest{Job: x.GetJobName(), FromNs: x.GetCreatedNs()}, func(row *orrerypb.AuditRecord) bool {
-		return row.GetAction() == store.ActionCancelExecution && row.GetExecution() == x.GetId()
-	})
+	row := c.findAction(
+		&orrerypb.ListAuditRequest{Job: x.GetJobName(), FromNs: x.GetCreatedNs()},
+		func(row *orrerypb.AuditRecord) bool {
+			return row.GetAction() == store.ActionCancelExecution && row.GetExecution() == x.GetId()
+		},
+	)
 	who := row.GetAuthor().GetWho()
 	if who == "" || who == api.Anonymous {
 		return ""
@@ -229,7 +239,8 @@ func lastLines(part *orrerypb.SlotRecord) string {
 		return ""
 	}
 	text := strings.TrimSpace(strings.ToValidUTF8(string(spool.Written(last.GetResult().GetOutput())), "?"))
-	if orrery.Reason(last.GetReason()) == orrery.ReasonExit && text == fmt.Sprintf("exit status %d", last.GetResult().GetExitCode()) {
+	if orrery.Reason(last.GetReason()) == orrery.ReasonExit &&
+		text == fmt.Sprintf("exit status %d", last.GetResult().GetExitCode()) {
 		return "" // the explanation already has the exit code
 	}
 	lines := strings.Split(text, "\n")

@@ -11,7 +11,11 @@ import (
 func TestARunSaysThatItWaitsForItsFile(t *testing.T) {
 	c, job := Cluster{Members: []orrery.Candidate{{Member: "m1"}}}, orrery.Job{Name: "load"}
 	ready := &orrerypb.ExecutionRecord{Ready: true}
-	retry := &orrerypb.ExecutionRecord{Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateBackoff), N: 1, Attempts: []*orrerypb.AttemptRecord{{N: 1}}}}}
+	retry := &orrerypb.ExecutionRecord{
+		Slots: []*orrerypb.SlotRecord{
+			{State: uint32(orrery.StateBackoff), N: 1, Attempts: []*orrerypb.AttemptRecord{{N: 1}}},
+		},
+	}
 	for _, r := range []*orrerypb.ExecutionRecord{ready, retry} {
 		for seenBy, waits := range map[string]bool{"m2": true, "m2, m1": false} {
 			r.SeenBy = strings.Split(seenBy, ", ")

@@ -31,20 +31,26 @@ func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 	case r.GetCancelling() != "" || reason == orrery.ReasonDeadline || reason == orrery.ReasonDeleted:
 		parts, decided = append(parts, "It was stopped"+because(string(reason), "")+"."), ruleForReason(reason, job)
 	case counts.GetStopped():
-		parts, decided = append(parts, fmt.Sprintf("No more %ss were started after %s.", p.Of, check.Plural(max(job.StopAfter, 1), "failure"))), stopAfterRule(job)
+		parts = append(parts, fmt.Sprintf("No more %ss were started after %s.",
+			p.Of, check.Plural(max(job.StopAfter, 1), "failure")))
+		decided = stopAfterRule(job)
 	case counts.GetHeld() != "" && p.Waiting > 0:
 		parts, decided = append(parts, whyItemsHeld(r)), rule{}
 	case counts.GetDue() > 0:
-		parts, decided = append(parts, fmt.Sprintf("The next %s is waiting for %s.", p.Of, c.lackOfItems(r, job))), rule{}
+		parts = append(parts, fmt.Sprintf("The next %s is waiting for %s.", p.Of, c.lackOfItems(r, job)))
+		decided = rule{}
 	case counts.GetWaiting() > 0:
-		parts, decided = append(parts, fmt.Sprintf("The others wait for their turn: %d at a time.", counts.GetParallel())), parallelRule(job)
+		parts = append(parts, fmt.Sprintf("The others wait for their turn: %d at a time.", counts.GetParallel()))
+		decided = parallelRule(job)
 	}
 	if i := slices.IndexFunc(r.GetSlots(), c.silent); i >= 0 {
 		about, _ := c.whySilent(r.GetSlots()[i], job)
 		parts = append(parts, fmt.Sprintf("%s is running%s.", api.ExecutionID(r, i), about))
 	}
-	if orrery.State(r.GetState()) == orrery.StateClosed && p.Succeeded < p.Total && r.GetRepairedBy() == 0 && reason != orrery.ReasonDeleted {
-		parts = append(parts, fmt.Sprintf("To run only the %ss that did not succeed: orrery execution retry %d.", p.Of, r.GetId()))
+	if orrery.State(r.GetState()) == orrery.StateClosed && p.Succeeded < p.Total &&
+		r.GetRepairedBy() == 0 && reason != orrery.ReasonDeleted {
+		parts = append(parts, fmt.Sprintf("To run only the %ss that did not succeed: orrery execution retry %d.",
+			p.Of, r.GetId()))
 	}
 	return strings.Join(parts, " "), decided
 }
@@ -71,7 +77,8 @@ func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string
 	if !r.GetProgress().GetItems() {
 		return "its turn on a member that is full, paused or absent"
 	}
-	if short := cmp.Or(c.lacksWorker(c.placement(job)), c.placement(job).Shortfall(c.Members)); short != "" && len(c.Members) > 0 {
+	short := cmp.Or(c.lacksWorker(c.placement(job)), c.placement(job).Shortfall(c.Members))
+	if short != "" && len(c.Members) > 0 {
 		return "a member: " + short
 	}
 	if len(job.Uses) > 0 || r.GetUnderQuota() {
@@ -83,13 +90,16 @@ func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string
 // Item explains one item of an execution. The error has code NotFound if there is no such slot.
 func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 	if slot >= len(r.GetSlots()) {
-		return api.Why{}, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0", r.GetId(), slot, len(r.GetSlots()))
+		return api.Why{}, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0",
+			r.GetId(), slot, len(r.GetSlots()))
 	}
 	view, err := c.State.Job(r.GetJobName())
 	if err != nil && orrery.CodeOf(err) != orrery.NotFound {
 		return api.Why{}, err
 	}
-	x, s, job := api.Slots(r)[slot], r.GetSlots()[slot], JobThen(view, r)
+	x := api.Slots(r)[slot]
+	s := r.GetSlots()[slot]
+	job := JobThen(view, r)
 	w := api.Why{Execution: x.ID, JobName: x.JobName, State: x.State, Wait: x.Wait, Output: lastLines(s)}
 	var decided rule
 	switch outcome := orrery.Outcome(s.GetOutcome()); {
@@ -105,12 +115,15 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 	case r.GetProgress().GetHeld() != "":
 		w.Text = whyItemsHeld(r)
 	case orrery.State(s.GetState()) == orrery.StateQueued:
-		w.Text, decided = fmt.Sprintf("It is waiting for its turn: %d run at a time, in the order of the list.", r.GetProgress().GetParallel()), parallelRule(job)
+		w.Text, decided = fmt.Sprintf("It is waiting for its turn: %d run at a time, in the order of the list.",
+			r.GetProgress().GetParallel()), parallelRule(job)
 	default:
 		w.Text = "It is waiting for " + c.lackOfItems(r, job) + "."
 	}
-	if w.Text += fmt.Sprintf(" It is the %s %s of execution %d.", api.ProgressOf(r).Of, api.ShortItem(x.Item), r.GetId()); view != nil {
-		w.Rule, w.RuleIsDefault = decided.text, decided.isDefault
+	w.Text += fmt.Sprintf(" It is the %s %s of execution %d.", api.ProgressOf(r).Of, api.ShortItem(x.Item), r.GetId())
+	if view != nil {
+		w.Rule = decided.text
+		w.RuleIsDefault = decided.isDefault
 	}
 	return w, nil
 }

@@ -50,7 +50,8 @@ func (c Cluster) aboutValues(r *orrerypb.ExecutionRecord) (text string) {
 	}
 	for _, p := range r.GetParents() {
 		if left := p.GetLeftOut(); len(left) > 0 {
-			text += fmt.Sprintf(" The results of %s lack %s: they would exceed %d bytes.", p.GetJob(), firstOf(left, len(left)), orrery.MaxValueBytes)
+			text += fmt.Sprintf(" The results of %s lack %s: they would exceed %d bytes.",
+				p.GetJob(), firstOf(left, len(left)), orrery.MaxValueBytes)
 		}
 	}
 	return text
@@ -66,5 +67,8 @@ func (c Cluster) aboutHeldBookings(v *orrerypb.JobView) string {
 	case c.Paused:
 		return " They wait until the schedule is resumed."
 	}
-	return cmp.Or(aboutPause(c.Pauses, wire.ToJob(v.GetRecord().GetJob()), c.Now), " They start as earlier runs of the job make room.")
+	return cmp.Or(
+		aboutPause(c.Pauses, wire.ToJob(v.GetRecord().GetJob()), c.Now),
+		" They start as earlier runs of the job make room.",
+	)
 }

@@ -47,7 +47,8 @@ func whyUnmet(need orrery.Need, history []*orrerypb.ExecutionRecord) string {
 		return fmt.Sprintf(" Execution %d of its parent %s has not ended yet.", x.GetId(), need.Job)
 	case !need.On.Matches(outcome):
 		text := fmt.Sprintf(" Execution %d of its parent %s ended as %v at %s, but the job runs only on its %v.",
-			x.GetId(), need.Job, outcome, formatNanos(x.GetClosedNs()), strings.Replace(need.On.String(), "lost", "loss", 1))
+			x.GetId(), need.Job, outcome, formatNanos(x.GetClosedNs()),
+			strings.Replace(need.On.String(), "lost", "loss", 1))
 		if inChain := slices.IndexFunc(history, hasParents); inChain >= 0 && isBroken(history[inChain]) {
 			x = history[inChain] // later runs of the parent alone continue nothing
 		}
@@ -71,14 +72,18 @@ func aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
 		if hasParents(x) {
 			where = fmt.Sprintf("in the chain of execution %d", x.GetRoot())
 		}
-		ends = append(ends, fmt.Sprintf("%s %v %s, as execution %d", x.GetJobName(), orrery.Outcome(x.GetOutcome()), where, x.GetId()))
+		ends = append(ends, fmt.Sprintf("%s %v %s, as execution %d",
+			x.GetJobName(), orrery.Outcome(x.GetOutcome()), where, x.GetId()))
 	}
 	if len(roots) < 2 {
 		return ""
 	}
 	text := " It runs only if all its parents end as required in the same chain, but their latest runs are in different ones: " + strings.Join(ends, "; ") + "."
 	for _, history := range histories {
-		if i := slices.IndexFunc(history, func(x *orrerypb.ExecutionRecord) bool { return roots[x.GetRoot()] && isBroken(x) }); i >= 0 {
+		i := slices.IndexFunc(history, func(x *orrerypb.ExecutionRecord) bool {
+			return roots[x.GetRoot()] && isBroken(x)
+		})
+		if i >= 0 {
 			return text + toContinue(history[i])
 		}
 	}
@@ -98,5 +103,6 @@ func toContinue(x *orrerypb.ExecutionRecord) string {
 	if x.GetElsewhere() {
 		verb = "done"
 	}
-	return fmt.Sprintf(" To continue the chain that stopped at %s, run orrery execution %s %d.", x.GetJobName(), verb, x.GetId())
+	return fmt.Sprintf(" To continue the chain that stopped at %s, run orrery execution %s %d.",
+		x.GetJobName(), verb, x.GetId())
 }

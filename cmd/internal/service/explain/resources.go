@@ -13,18 +13,24 @@ import (
 // aboutResources says which resources of the cluster a waiting execution lacks, or is in line for, or returns "".
 func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	needs := map[string]int64{}
-	if maps.Copy(needs, job.Uses); r.GetUnderQuota() {
+	maps.Copy(needs, job.Uses)
+	if r.GetUnderQuota() {
 		needs[orrery.RunsResource(r.GetScope())] = 1
 	}
 	if c.State == nil || !WaitsForMember(r) || len(needs) == 0 {
 		return ""
 	}
-	uses, _ := c.State.ResourceUse(&orrerypb.ResourceUseRequest{Names: slices.Sorted(maps.Keys(needs)), Execution: r.GetId()}) // an older release has none
+	// An older release has none.
+	uses, _ := c.State.ResourceUse(&orrerypb.ResourceUseRequest{
+		Names:     slices.Sorted(maps.Keys(needs)),
+		Execution: r.GetId(),
+	})
 	var sentences []string
 	for _, use := range uses {
 		need, holders := needs[use.GetName()], []string{}
 		scope, isQuota := orrery.ScopeOfRuns(use.GetName())
-		if !use.GetCluster() || use.GetUsed()+need <= use.GetCapacity() && (isQuota || use.GetPosition() <= 1) { // nothing is kept of a quota
+		if !use.GetCluster() || (use.GetUsed()+need <= use.GetCapacity() && (isQuota || use.GetPosition() <= 1)) {
+			// Nothing is kept of a quota.
 			continue
 		}
 		for _, h := range use.GetHolders() {

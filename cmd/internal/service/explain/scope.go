@@ -16,7 +16,8 @@ func Unworkable(c *gateway.Client, scope *orrery.Scope, members []orrery.Candida
 		return nil
 	}
 	job := orrery.Job{Executor: orrery.ExecutorShell}
-	members = slices.DeleteFunc(slices.Concat(members, c.Disconnected()), func(m orrery.Candidate) bool { // a lost connection needs another cure
+	// A lost connection needs another cure.
+	members = slices.DeleteFunc(slices.Concat(members, c.Disconnected()), func(m orrery.Candidate) bool {
 		return gateway.IsRemote(m) && m.Remote.Scope != scope.Name && m.Remote.Scope != orrery.AllScopes
 	})
 	members = gateway.AsOrdinary(members) // its jobs may name the remaining workers

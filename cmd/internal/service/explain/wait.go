@@ -42,13 +42,17 @@ func (c Cluster) WaitOf(job orrery.Job) Wait {
 	w := Wait{
 		Kind:      gate.ForMember,
 		Shortfall: c.shortfall(job),
-		Resources: slices.DeleteFunc(slices.Sorted(maps.Keys(job.Uses)), func(name string) bool { _, shared := c.Capacities[name]; return !shared }),
+		Resources: slices.DeleteFunc(slices.Sorted(maps.Keys(job.Uses)), func(name string) bool {
+			_, shared := c.Capacities[name]
+			return !shared
+		}),
 	}
 	if c.limitsRuns(job) {
 		w.Resources = append(w.Resources, "the quota of scope "+job.Scope())
 	}
 	unconfined := c
-	switch unconfined.Confine = nil; {
+	unconfined.Confine = nil
+	switch {
 	case w.InLine():
 		w.Kind = gate.ForResources
 	case w.Shortfall != "" && unconfined.shortfall(job) == "":
@@ -60,7 +64,8 @@ func (c Cluster) WaitOf(job orrery.Job) Wait {
 // WaitOfExecution is WaitOf for one of the job's executions, which may depend on where its file is.
 func (c Cluster) WaitOfExecution(r *orrerypb.ExecutionRecord, job orrery.Job) Wait {
 	w := c.WaitOf(job)
-	w.cluster, w.job = &c, &job
+	w.cluster = &c
+	w.job = &job
 	return w.Of(r)
 }
 
@@ -69,7 +74,9 @@ func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	if len(r.GetSeenBy()) == 0 || len(c.Members) == 0 {
 		return ""
 	}
-	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m orrery.Candidate) bool { return !slices.Contains(r.GetSeenBy(), m.Member) })
+	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m orrery.Candidate) bool {
+		return !slices.Contains(r.GetSeenBy(), m.Member)
+	})
 	if len(c.Members) > 0 && c.shortfall(job) == "" {
 		return ""
 	}
@@ -80,10 +87,12 @@ func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
 	if w.cluster != nil && wire.ParentFeatures(r, w.job) != 0 {
 		own := w.cluster.about(r).WaitOf(*w.job)
-		w.Kind, w.Shortfall = own.Kind, own.Shortfall
+		w.Kind = own.Kind
+		w.Shortfall = own.Shortfall
 	}
 	if w.Shortfall == "" && w.cluster != nil {
-		if w.Shortfall = w.cluster.lacksFile(r, *w.job); w.Shortfall != "" {
+		w.Shortfall = w.cluster.lacksFile(r, *w.job)
+		if w.Shortfall != "" {
 			w.Kind = gate.ForMember
 		}
 	}
@@ -95,7 +104,8 @@ func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
 func (c Cluster) LastingShortfall(job orrery.Job) string {
 	p := c.placement(job)
 	for _, m := range c.Members {
-		if m.Drains = false; p.Suits(m) {
+		m.Drains = false
+		if p.Suits(m) {
 			return ""
 		}
 	}
@@ -123,9 +133,13 @@ func (c Cluster) shortfall(job orrery.Job) string {
 // placement returns what a job and its scope ask of a member. Only the leader knows what members have, so without its
 // reports it asks for no resources.
 func (c Cluster) placement(job orrery.Job) orrery.Placement {
-	p, reported := job.Placement(c.Config), slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Has != nil })
+	p := job.Placement(c.Config)
+	reported := slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Has != nil })
 	p.Uses = maps.Clone(p.Uses)
-	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool { _, shared := c.Capacities[name]; return shared || !reported })
+	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool {
+		_, shared := c.Capacities[name]
+		return shared || !reported
+	})
 	if c.Confine != nil {
 		p.Confinement = c.Confine(&job)
 	}
@@ -146,7 +160,8 @@ func (c Cluster) about(r *orrerypb.ExecutionRecord) Cluster {
 // maxWaits limits how many jobs are read to explain waiting executions.
 const maxWaits = 100
 
-// Waits returns the wait of each of the jobs, by name. It omits those that cannot be read, and all after the first hundred.
+// Waits returns the wait of each of the jobs, by name. It omits those that cannot be read, and all after
+// the first hundred.
 func Waits(c *gateway.Client, jobs []string) map[string]Wait {
 	if len(jobs) == 0 {
 		return nil
@@ -155,7 +170,9 @@ func Waits(c *gateway.Client, jobs []string) map[string]Wait {
 	if err != nil {
 		return nil // reasons are optional
 	}
-	cluster, all, read := Of(c, k, gateway.CandidatesOf(c.MembersWithFeatures())), map[string]Wait{}, map[string]bool{}
+	cluster := Of(c, k, gateway.CandidatesOf(c.MembersWithFeatures()))
+	all := map[string]Wait{}
+	read := map[string]bool{}
 	for _, name := range jobs {
 		if read[name] || len(read) == maxWaits {
 			continue
@@ -164,7 +181,8 @@ func Waits(c *gateway.Client, jobs []string) map[string]Wait {
 		if view, err := c.PeekJob(name); err == nil {
 			job := gateway.DefinitionOf(view)
 			w := cluster.WaitOf(job)
-			w.cluster, w.job = &cluster, &job
+			w.cluster = &cluster
+			w.job = &job
 			all[name] = w
 		}
 	}

@@ -32,8 +32,14 @@ func (r racks) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, erro
 
 func TestAnExecutionThatWaitsSaysWhy(t *testing.T) {
 	for want, job := range map[string]orrery.Job{
-		"waits: no member has rack=7; db1 has rack=07":             {Executor: "shell", Tags: map[string]string{"rack": "7"}},
-		"waits: all matching members are full":                     {Executor: "shell", Tags: map[string]string{"rack": "07"}},
+		"waits: no member has rack=7; db1 has rack=07": {
+			Executor: "shell",
+			Tags:     map[string]string{"rack": "7"},
+		},
+		"waits: all matching members are full": {
+			Executor: "shell",
+			Tags:     map[string]string{"rack": "07"},
+		},
 		"waits: no matching member offers the executor kafka: db1": {Executor: "kafka"},
 	} {
 		records := []*orrerypb.ExecutionRecord{{Id: 1, JobName: "backup", Ready: true}, {Id: 2, JobName: "backup"}}
@@ -49,7 +55,8 @@ func TestAnExecutionThatWaitsSaysWhy(t *testing.T) {
 func TestOnlyAJobThatFitsIsInLine(t *testing.T) {
 	cluster := Cluster{Members: gateway.CandidatesOf(racks{}.Members()), Capacities: map[string]int64{"db": 1}}
 	for executor, want := range map[string]bool{"shell": true, "kafka": false} {
-		if wait := cluster.WaitOf(orrery.Job{Executor: executor, Uses: map[string]int64{"db": 1}}); wait.InLine() != want {
+		wait := cluster.WaitOf(orrery.Job{Executor: executor, Uses: map[string]int64{"db": 1}})
+		if wait.InLine() != want {
 			t.Errorf("with the executor %s: %v", executor, wait)
 		}
 	}
@@ -57,10 +64,14 @@ func TestOnlyAJobThatFitsIsInLine(t *testing.T) {
 
 // A resource of the cluster is nothing that a member could lack, for why as for status.
 func TestWhyAndStatusAgreeOnASharedResource(t *testing.T) {
-	cluster := Cluster{Members: []orrery.Candidate{{Member: "db1", Has: map[string]int64{"cpu": 2}}}, Capacities: map[string]int64{"db": 1}}
+	cluster := Cluster{
+		Members:    []orrery.Candidate{{Member: "db1", Has: map[string]int64{"cpu": 2}}},
+		Capacities: map[string]int64{"db": 1},
+	}
 	job := orrery.Job{Executor: "shell", Uses: map[string]int64{"db": 1}}
 	why := cluster.describe(&orrerypb.ExecutionRecord{State: uint32(orrery.StateQueued), Ready: true}, job)
-	if wait := cluster.WaitOf(job); wait.Shortfall != "" || why.Text != "It is waiting for a member: all matching members are full." {
+	wait := cluster.WaitOf(job)
+	if wait.Shortfall != "" || why.Text != "It is waiting for a member: all matching members are full." {
 		t.Errorf("status finds the shortfall %q, and why says %q", wait.Shortfall, why.Text)
 	}
 }

@@ -17,7 +17,8 @@ func (c Cluster) lacksWorker(p orrery.Placement) string {
 	return NotConnected(p, c.Disconnected)
 }
 
-// NotConnected returns a clause that names the disconnected workers for which a placement is meant, or "" if there are none.
+// NotConnected returns a clause that names the disconnected workers for which a placement is meant, or "" if
+// there are none.
 func NotConnected(p orrery.Placement, disconnected []orrery.Candidate) string {
 	var names []string
 	for _, m := range disconnected {
@@ -36,11 +37,14 @@ func NotConnected(p orrery.Placement, disconnected []orrery.Candidate) string {
 
 // Unheard returns a clause if a job has a trigger for a broker, and the members that suit it are all remote workers.
 func Unheard(job orrery.Job, p orrery.Placement, members []orrery.Candidate) string {
-	i := slices.IndexFunc(job.Triggers, func(t orrery.Trigger) bool { return t.Kind != orrery.TriggerCall && t.Kind != orrery.TriggerFile })
+	i := slices.IndexFunc(job.Triggers, func(t orrery.Trigger) bool {
+		return t.Kind != orrery.TriggerCall && t.Kind != orrery.TriggerFile
+	})
 	if i < 0 || !slices.ContainsFunc(members, p.Suits) || slices.ContainsFunc(gateway.WithoutRemote(members), p.Suits) {
 		return ""
 	}
-	return "only remote workers match the job, and they do not listen to " + job.Triggers[i].Kind + ": give the trigger to a job on another member, and let this one need it"
+	return "only remote workers match the job, and they do not listen to " + job.Triggers[i].Kind +
+		": give the trigger to a job on another member, and let this one need it"
 }
 
 // Unwatched returns why no member could watch the triggers of a job, or "" if one could.

@@ -29,12 +29,20 @@ func End(c *gateway.Client, name string, missed orrery.Missed) (api.NamedView, e
 		switch w, left := p.Window(now); {
 		case left && (w.Contains(now) || p.Schedule == ""): // ending a single window before it begins cancels it
 		case left:
-			conflict = orrery.Errorf(orrery.Conflict, "pause %q is not in force: its next window begins at %s; edit or delete it to prevent that", name, w.From.UTC().Format(time.RFC3339))
+			conflict = orrery.Errorf(
+				orrery.Conflict,
+				"pause %q is not in force: its next window begins at %s; edit or delete it to prevent that",
+				name,
+				w.From.UTC().Format(time.RFC3339),
+			)
 		default:
 			conflict = orrery.Errorf(orrery.Conflict, "pause %q has already ended", name)
 		}
 	}
-	return write(c.Unless(conflict), &orrerypb.WriteNamed{Named: wire.FromPause(orrery.Pause{Name: name, Missed: missed}), Resume: true})
+	return write(c.Unless(conflict), &orrerypb.WriteNamed{
+		Named:  wire.FromPause(orrery.Pause{Name: name, Missed: missed}),
+		Resume: true,
+	})
 }
 
 // write writes or resumes a pause, and returns it.
@@ -49,8 +57,8 @@ func write(c *gateway.Client, w *orrerypb.WriteNamed) (api.NamedView, error) {
 	return all[0], nil
 }
 
-// ResumeSchedule ends the pause of the whole schedule. Unless missed is zero, it decides which of the held due times run:
-// their time is first recorded as a pause that has ended.
+// ResumeSchedule ends the pause of the whole schedule. Unless missed is zero, it decides which of the held due times
+// run: their time is first recorded as a pause that has ended.
 func ResumeSchedule(c *gateway.Client, missed orrery.Missed) error {
 	if missed != 0 {
 		settings, err := c.LatestSettings()
@@ -59,7 +67,12 @@ func ResumeSchedule(c *gateway.Client, missed orrery.Missed) error {
 		}
 		first, _, err := c.FirstJobs(1, &orrerypb.ListJobsRequest{Sort: "next", Brief: true})
 		for _, v := range first {
-			p := orrery.Pause{Name: "schedule-paused", From: wire.Time(v.GetState().GetNextNs()), Until: time.Now().UTC(), Missed: missed}
+			p := orrery.Pause{
+				Name:   "schedule-paused",
+				From:   wire.Time(v.GetState().GetNextNs()),
+				Until:  time.Now().UTC(),
+				Missed: missed,
+			}
 			if settings.SchedulePaused && !p.From.IsZero() && p.From.Before(p.Until) {
 				err = c.WriteNamed(&orrerypb.WriteNamed{Named: wire.FromPause(p)})
 			}
@@ -71,12 +84,14 @@ func ResumeSchedule(c *gateway.Client, missed orrery.Missed) error {
 	return c.PauseSchedule(false)
 }
 
-// SkipUntil skips the due times of a job until a time in the format of [api.ParseWhen], and returns the pause that does so.
+// SkipUntil skips the due times of a job until a time in the format of [api.ParseWhen], and returns the pause
+// that does so.
 func SkipUntil(c *gateway.Client, job, when string) (api.NamedView, error) {
 	return skipDueTimes(c, "disable", job, func(s *orrery.Schedule, _ time.Time) (from, until time.Time, err error) {
 		from = time.Now().UTC().Truncate(time.Second)
 		if until = api.ParseWhen(when, from, s.Zone()); !until.After(from) {
-			err = orrery.Invalidf("until %q: expected a future time such as %s, or a duration such as 2h", when, from.In(s.Zone()).AddDate(0, 0, 1).Format("2006-01-02T15:04"))
+			err = orrery.Invalidf("until %q: expected a future time such as %s, or a duration such as 2h",
+				when, from.In(s.Zone()).AddDate(0, 0, 1).Format("2006-01-02T15:04"))
 		}
 		return from, until, err
 	})
@@ -104,7 +119,10 @@ func EndSkipUntil(c *gateway.Client, job string) error {
 	if w, left := p.Window(time.Now()); !left || !w.Contains(time.Now()) {
 		return nil
 	}
-	return c.Part("/pause").WriteNamed(&orrerypb.WriteNamed{Named: wire.FromPause(orrery.Pause{Name: p.Name}), Resume: true})
+	return c.Part("/pause").WriteNamed(&orrerypb.WriteNamed{
+		Named:  wire.FromPause(orrery.Pause{Name: p.Name}),
+		Resume: true,
+	})
 }
 
 // SkipNext skips the next due time of a job that an earlier call has not skipped, and returns the pause that does so.
@@ -119,7 +137,11 @@ func SkipNext(c *gateway.Client, job string) (api.NamedView, error) {
 
 // skipDueTimes writes a pause that skips the due times of one job in a window. A pause that an earlier call with this
 // verb wrote keeps its beginning unless it has ended; window gets its end, or the zero time.
-func skipDueTimes(c *gateway.Client, verb, name string, window func(s *orrery.Schedule, skipped time.Time) (from, until time.Time, err error)) (none api.NamedView, err error) {
+func skipDueTimes(
+	c *gateway.Client,
+	verb, name string,
+	window func(s *orrery.Schedule, skipped time.Time) (from, until time.Time, err error),
+) (none api.NamedView, err error) {
 	k, err := c.LatestCatalog()
 	if err != nil {
 		return none, err
@@ -132,41 +154,59 @@ func skipDueTimes(c *gateway.Client, verb, name string, window func(s *orrery.Sc
 	if err != nil {
 		return none, err
 	}
-	if s := view.GetState(); s.GetNextNs() == 0 && s.GetBookings() == 0 && len(job.Triggers) == 0 && (verb == "skip" || len(job.Needs) == 0) {
-		return none, orrery.Errorf(orrery.Conflict, "job %q has no due time to skip: it is disabled, or runs only manually or after other jobs", job.Name)
+	if s := view.GetState(); s.GetNextNs() == 0 && s.GetBookings() == 0 &&
+		len(job.Triggers) == 0 && (verb == "skip" || len(job.Needs) == 0) {
+		return none, orrery.Errorf(
+			orrery.Conflict,
+			"job %q has no due time to skip: it is disabled, or runs only manually or after other jobs",
+			job.Name,
+		)
 	}
-	p, earlier := orrery.Pause{Timezone: schedule.Zone().String(), Jobs: []string{job.Name}, Scope: job.Scope(), Missed: orrery.MissedSkip}, orrery.PauseWindow{}
+	p := orrery.Pause{
+		Timezone: schedule.Zone().String(),
+		Jobs:     []string{job.Name},
+		Scope:    job.Scope(),
+		Missed:   orrery.MissedSkip,
+	}
+	earlier := orrery.PauseWindow{}
 	if stored := earlierPause(c, k, verb, job.Name, job.Scope()); stored != nil {
 		if w, ok := stored.Window(time.Now()); ok {
 			earlier = w
 		}
 		p.Name = stored.Name
-	} else if p.Name, err = freeName(c, k, pauseName(verb, job.Name), job.Scope()); err != nil {
-		return none, err
+	} else {
+		p.Name, err = freeName(c, k, pauseName(verb, job.Name), job.Scope())
+		if err != nil {
+			return none, err
+		}
 	}
-	if p.From, p.Until, err = window(schedule, earlier.Until); err != nil {
+	p.From, p.Until, err = window(schedule, earlier.Until)
+	if err != nil {
 		return none, err
 	}
 	p.From = cmp.Or(earlier.From, p.From)
 	return write(c, &orrerypb.WriteNamed{Named: wire.FromPause(p)})
 }
 
-// earlierPause returns the pause that an earlier call with a verb has written for a job, or nil. One that was left in the
-// job's former scope does not count, nor does one that the caller may not change.
+// earlierPause returns the pause that an earlier call with a verb has written for a job, or nil. One that was left in
+// the job's former scope does not count, nor does one that the caller may not change.
 func earlierPause(c *gateway.Client, k gateway.Catalog, verb, job, scope string) *orrery.PausePlan {
 	for _, p := range k.ShownPauses() {
-		own := !k.Scoped || p.CoversJob(job, scope) && c.Caller().Rights.May(orrery.RoleWrite, p.Scope)
-		if own && slices.Equal(p.Jobs, []string{job}) && p.Schedule == "" && pause.IsNamed(p.Name, pauseName(verb, job)) {
+		own := !k.Scoped || (p.CoversJob(job, scope) && c.Caller().Rights.May(orrery.RoleWrite, p.Scope))
+		if own && slices.Equal(p.Jobs, []string{job}) && p.Schedule == "" &&
+			pause.IsNamed(p.Name, pauseName(verb, job)) {
 			return p
 		}
 	}
 	return nil
 }
 
-// freeName returns the name for a new pause in a scope. It avoids those of other scopes, which could otherwise block it.
+// freeName returns the name for a new pause in a scope. It avoids those of other scopes, which could
+// otherwise block it.
 func freeName(c *gateway.Client, k gateway.Catalog, usual, scope string) (string, error) {
 	if p := k.Pause(usual); p != nil && (p.Scope == scope || !k.Scoped) {
-		return "", orrery.Errorf(orrery.Conflict, "pause %q exists and has another purpose: rename or delete it first", usual)
+		return "", orrery.Errorf(orrery.Conflict, "pause %q exists and has another purpose: rename or delete it first",
+			usual)
 	}
 	all, err := c.AsMember().LatestCatalog()
 	return pause.FreeName(usual, func(name string) bool { return all.Record(api.KindPause, name) != nil }), err

@@ -47,11 +47,14 @@ func TestItAgreesWithTheSimulator(t *testing.T) {
 		}
 		whole.Pass(lasts)
 		start := whole.History().Start
-		r := Rehearsal{From: start.Add(minLead), To: start.Add(lasts - 10*time.Minute), Late: time.Minute} // so that both start at the same time
+		// Both must start at the same time.
+		r := Rehearsal{From: start.Add(minLead), To: start.Add(lasts - 10*time.Minute), Late: time.Minute}
 		for _, m := range s.Members.Names() {
 			r.Members = append(r.Members, Member{Name: m, Server: m == "m1", Slots: s.Slots[0].N})
 		}
-		for _, view := range whole.Read(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}).GetJobs() {
+		for _, view := range whole.Read(&orrerypb.Request{
+			Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}},
+		}).GetJobs() {
 			j := wire.ToJob(view.GetRecord().GetJob())
 			r.Jobs = append(r.Jobs, Job{Job: j, Takes: takes[j.Name]})
 		}
@@ -70,7 +73,8 @@ func TestItAgreesWithTheSimulator(t *testing.T) {
 			for _, at := range times {
 				runs++
 				if !near(there[name], at, 5*time.Second) {
-					t.Errorf("seed %d: %s started at %v in the rehearsal, and not in the simulator\n%s", seed, name, at, text)
+					t.Errorf("seed %d: %s started at %v in the rehearsal, and not in the simulator\n%s",
+						seed, name, at, text)
 				}
 			}
 		}
@@ -122,15 +126,23 @@ func TestFaultsAgreeWithTheSimulator(t *testing.T) {
 			whole.Pass(lasts)
 			start := whole.History().Start
 			fault.At = start.Add(strikes)
-			r := Rehearsal{From: start.Add(minLead), To: start.Add(lasts - 5*time.Minute), Late: time.Minute, Faults: []Fault{fault}}
+			r := Rehearsal{
+				From:   start.Add(minLead),
+				To:     start.Add(lasts - 5*time.Minute),
+				Late:   time.Minute,
+				Faults: []Fault{fault},
+			}
 			for i, m := range s.Members.Names() {
 				member := Member{Name: m, Server: i < 3}
 				if i >= 3 {
-					member.Slots, member.Tags = 1, map[string]string{"role": "web"}
+					member.Slots = 1
+					member.Tags = map[string]string{"role": "web"}
 				}
 				r.Members = append(r.Members, member)
 			}
-			for _, view := range whole.Read(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}).GetJobs() {
+			for _, view := range whole.Read(&orrerypb.Request{
+				Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}},
+			}).GetJobs() {
 				r.Jobs = append(r.Jobs, Job{Job: wire.ToJob(view.GetRecord().GetJob()), Takes: takes})
 			}
 			_, fates := rehearsed(t, r, 1)

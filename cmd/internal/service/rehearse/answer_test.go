@@ -61,7 +61,9 @@ func TestTheWholeAnswer(t *testing.T) {
 		job("first", "0 10 12 * * *", 10*time.Minute, on("disk")),
 		job("second", "0 10 12 * * *", 10*time.Minute, on("disk")),
 		job("cut <short>", "0 */25 * * * *", 2*time.Minute, on("disk")),
-		job("long", "0 */15 * * * *", 20*time.Minute, on("cpu", func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip })),
+		job(
+			"long", "0 */15 * * * *", 20*time.Minute, on("cpu", func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }),
+		),
 		job("homeless", "0 30 12 * * *", time.Minute, on("gpu", func(j *orrery.Job) { j.StartDeadline = time.Minute })),
 		job("patient", "0 30 12 * * *", time.Minute, on("gpu")),
 		job("fine", "0 */20 * * * *", time.Minute, on("cpu", func(j *orrery.Job) { j.Executor = orrery.ExecutorHTTP })),
@@ -96,7 +98,14 @@ func TestTheWholeAnswer(t *testing.T) {
 
 // Which of two runs waits is random, so each day differs. The answer is the median.
 func TestAnswerIsMedianDay(t *testing.T) {
-	r := hours(1, 1, 1, job("a", "0 */5 * * * *", time.Minute), job("b", "0 */5 * * * *", time.Minute), job("c", "0 */5 * * * *", time.Minute))
+	r := hours(
+		1,
+		1,
+		1,
+		job("a", "0 */5 * * * *", time.Minute),
+		job("b", "0 */5 * * * *", time.Minute),
+		job("c", "0 */5 * * * *", time.Minute),
+	)
 	for i := range r.Jobs {
 		r.Jobs[i].TakesMost = 4 * time.Minute
 	}
@@ -114,7 +123,9 @@ func TestAnswerIsMedianDay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := []int{a.Least, a.Trouble(), a.Most}; a.Days != 6 || !slices.Equal(got, []int{troubles[0], troubles[2], troubles[5]}) || a.Sentence != a.Report.Sentence() {
+	got := []int{a.Least, a.Trouble(), a.Most}
+	if a.Days != 6 || !slices.Equal(got, []int{troubles[0], troubles[2], troubles[5]}) ||
+		a.Sentence != a.Report.Sentence() {
 		t.Errorf("troubles %v: the answer over %d days has %v", troubles, a.Days, got)
 	}
 	for until, days := range map[float64]int{0.1: 1, 0.3: 1, 0.6: 2} { // of four days

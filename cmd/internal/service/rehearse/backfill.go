@@ -19,11 +19,15 @@ func ParseBackfill(text string) (*orrerypb.StartBackfillRequest, error) {
 	from, _ := orrery.ParseDate(first)
 	to, _ := orrery.ParseDate(last)
 	parallel, err := strconv.ParseUint(count, 10, 16)
-	if from == 0 || to == 0 || counted && err != nil {
+	if from == 0 || to == 0 || (counted && err != nil) {
 		return nil, orrery.Invalidf("%q: expected jobs and dates, such as 'import,report 2027-03-01..2027-03-14', then optionally 'parallel 4' and 'latest-first'", text)
 	}
 	return &orrerypb.StartBackfillRequest{
-		Names: strings.Split(names, ","), FromDate: int32(from), ToDate: int32(to), Parallel: uint32(parallel), LatestFirst: latestFirst,
+		Names:       strings.Split(names, ","),
+		FromDate:    int32(from),
+		ToDate:      int32(to),
+		Parallel:    uint32(parallel),
+		LatestFirst: latestFirst,
 	}, nil
 }
 
@@ -42,7 +46,10 @@ func (w *world) planBackfills() error {
 		if err != nil {
 			return err
 		}
-		w.applyAtStamp(&orrerypb.Command{AtNs: wire.Nanos(w.day.From), Body: &orrerypb.Command_StartBackfill{StartBackfill: start}})
+		w.applyAtStamp(&orrerypb.Command{
+			AtNs: wire.Nanos(w.day.From),
+			Body: &orrerypb.Command_StartBackfill{StartBackfill: start},
+		})
 	}
 	return nil
 }

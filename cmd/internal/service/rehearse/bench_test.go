@@ -19,7 +19,10 @@ func crowd(jobs int) Rehearsal {
 		r.Members = append(r.Members, Member{Name: fmt.Sprintf("m%d", i+1), Slots: 16, Server: i < 3})
 	}
 	for i := range jobs {
-		j := Job{Job: orrery.Job{Name: fmt.Sprintf("job-%d", i), Executor: "shell"}, Takes: time.Duration(1+chance.IntN(40)) * time.Second}
+		j := Job{
+			Job:   orrery.Job{Name: fmt.Sprintf("job-%d", i), Executor: "shell"},
+			Takes: time.Duration(1+chance.IntN(40)) * time.Second,
+		}
 		switch i % 12 {
 		case 0:
 			j.Schedule = "0 * * * * *"

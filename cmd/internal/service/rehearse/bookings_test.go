@@ -25,16 +25,22 @@ func TestResourcesAreRehearsed(t *testing.T) {
 		"enough":                 {"db1", 1, "All 3 runs start within 1m."},
 		"a lock":                 {"db1", 2, "2 of 3 runs start more than 1m late. 2 of them use db1."},
 		"more than the capacity": {"db1", 4, "3 of 3 runs are still waiting at the end. 3 of them use db1."},
-		"heavy":                  {"slots", 4, "1 of 3 runs starts more than 1m late. All members are full from 13:00 to 13:10."},
-		"of the member":          {"gpu", 1, "2 of 3 runs start more than 1m late. All members are full from 13:00 to 13:20."},
-		"of unknown size":        {"memory", 1 << 36, "All 3 runs start within 1m."},
+		"heavy": {
+			"slots", 4, "1 of 3 runs starts more than 1m late. All members are full from 13:00 to 13:10.",
+		},
+		"of the member": {
+			"gpu", 1, "2 of 3 runs start more than 1m late. All members are full from 13:00 to 13:20.",
+		},
+		"of unknown size": {"memory", 1 << 36, "All 3 runs start within 1m."},
 	} {
 		r := hours(2, 1, 8)
-		r.Resources, r.Members[0].Resources = []orrery.Resource{{Name: "db1", Capacity: 3}}, map[string]int64{"gpu": 1}
+		r.Resources = []orrery.Resource{{Name: "db1", Capacity: 3}}
+		r.Members[0].Resources = map[string]int64{"gpu": 1}
 		for _, name := range []string{"a", "b", "c"} {
 			r.Jobs = append(r.Jobs, job(name, "0 13 * * *", 10*time.Minute, uses(c.resource, c.amount)))
 		}
-		if report, _ := rehearsed(t, r, 1); report.Sentence() != c.want || c.resource == "slots" && report.Members[0].Peak != 8 {
+		report, _ := rehearsed(t, r, 1)
+		if report.Sentence() != c.want || (c.resource == "slots" && report.Members[0].Peak != 8) {
 			t.Errorf("%s: %s %+v", name, report.Sentence(), report.Members)
 		}
 	}
@@ -42,11 +48,16 @@ func TestResourcesAreRehearsed(t *testing.T) {
 
 // Bookings are read page by page, start in turn, and need no values.
 func TestBookingsAreRehearsed(t *testing.T) {
-	remind := job("remind", "", 10*time.Minute, func(j *orrery.Job) { j.Params, j.Overlap = orrery.Params{"customer": {}}, orrery.OverlapSkip })
+	remind := job("remind", "", 10*time.Minute, func(j *orrery.Job) {
+		j.Params = orrery.Params{"customer": {}}
+		j.Overlap = orrery.OverlapSkip
+	})
 	r := hours(2, 1, 8, remind)
 	one := noon.Add(time.Hour)
 	waiting := []*orrerypb.Booking{}
-	for i, at := range []time.Time{noon.Add(-5 * time.Hour), one, one, one, noon.Add(3 * time.Hour), noon.Add(4 * time.Hour)} {
+	for i, at := range []time.Time{
+		noon.Add(-5 * time.Hour), one, one, one, noon.Add(3 * time.Hour), noon.Add(4 * time.Hour),
+	} {
 		waiting = append(waiting, &orrerypb.Booking{Key: string(rune('a' + i)), AtNs: wire.Nanos(at)})
 	}
 	stored := Stored{
@@ -79,6 +90,8 @@ func (booked) Self() gateway.Self         { return gateway.Self{} }
 func (booked) Standing() gateway.Standing { return gateway.Standing{CaughtUp: true} }
 
 func (m booked) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-	i := slices.IndexFunc(m.waiting, func(b *orrerypb.Booking) bool { return b.GetKey() > r.GetListBookings().GetAfterKey() })
+	i := slices.IndexFunc(m.waiting, func(b *orrerypb.Booking) bool {
+		return b.GetKey() > r.GetListBookings().GetAfterKey()
+	})
 	return &orrerypb.Response{Bookings: m.waiting[i : i+1], Cut: i+1 < len(m.waiting)}, nil
 }

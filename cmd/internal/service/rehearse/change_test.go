@@ -31,10 +31,18 @@ func TestChanges(t *testing.T) {
 	}
 	needs := orrery.Job{Name: "c", Schedule: "0 4 * * * *", Needs: []orrery.Need{{Job: "d"}}}
 	for want, got := range map[string]Rehearsal{
-		"a at 1 for 1m0s, b at 3 for 1h0m0s, 4 members":                               r.Put(job("b", "0 3 * * * *", 0).Job),
-		"a at 1 for 1m0s, b at 2 for 1h0m0s, c at 3 for 0s, 4 members":                r.Put(job("c", "0 3 * * * *", 0).Job),
-		"a at 3 for 1m0s, b at 2 for 1h0m0s, d at 5 for 0s, c at 4 for 0s, 4 members": r.PutAll([]orrery.Job{needs, job("a", "0 3 * * * *", 0).Job, job("d", "0 5 * * * *", 0).Job}),
-		"a at 1 for 1m0s, b at 2 for 1h0m0s, 3 members":                               fewer,
+		"a at 1 for 1m0s, b at 3 for 1h0m0s, 4 members": r.Put(
+			job("b", "0 3 * * * *", 0).Job,
+		),
+		"a at 1 for 1m0s, b at 2 for 1h0m0s, c at 3 for 0s, 4 members": r.Put(
+			job("c", "0 3 * * * *", 0).Job,
+		),
+		"a at 3 for 1m0s, b at 2 for 1h0m0s, d at 5 for 0s, c at 4 for 0s, 4 members": r.PutAll([]orrery.Job{
+			needs,
+			job("a", "0 3 * * * *", 0).Job,
+			job("d", "0 5 * * * *", 0).Job,
+		}),
+		"a at 1 for 1m0s, b at 2 for 1h0m0s, 3 members": fewer,
 	} {
 		if describe(got) != want {
 			t.Errorf("%s; want %s", describe(got), want)
@@ -50,18 +58,31 @@ func TestChanges(t *testing.T) {
 			t.Errorf("without %s: %v, want %s", member, err, want)
 		}
 	}
-	if _, err := hours(1, 1, 1).Without("m1"); err == nil || err.Error() != "m1 is the last server: at least one must remain" {
+	if _, err := hours(1, 1, 1).Without("m1"); err == nil ||
+		err.Error() != "m1 is the last server: at least one must remain" {
 		t.Errorf("without the last server: %v", err)
 	}
 }
 
 // A rehearsal has the members and jobs of its cluster.
 func TestRehearsalOfCluster(t *testing.T) {
-	known := api.Member{Name: "m1", Status: api.MemberAlive, Tags: map[string]string{"disk": "fast"}, Slots: 3, Server: true, Executors: []string{"shell"}}
-	left, draining, away := known, known, known
-	left.Status, draining.Draining, away.Name = api.MemberLeft, true, "m2"
+	known := api.Member{
+		Name:      "m1",
+		Status:    api.MemberAlive,
+		Tags:      map[string]string{"disk": "fast"},
+		Slots:     3,
+		Server:    true,
+		Executors: []string{"shell"},
+	}
+	left := known
+	draining := known
+	away := known
+	left.Status = api.MemberLeft
+	draining.Draining = true
+	away.Name = "m2"
 	want := Member{Name: "m1", Tags: known.Tags, Slots: 3, Server: true, Executors: known.Executors}
-	if got := MembersOf([]api.Member{known, left, draining, away}); len(got) != 2 || !reflect.DeepEqual(got[0], want) || got[1].Name != "m2" {
+	got := MembersOf([]api.Member{known, left, draining, away})
+	if len(got) != 2 || !reflect.DeepEqual(got[0], want) || got[1].Name != "m2" {
 		t.Errorf("%+v, want %+v and m2", got, want)
 	}
 	succeeded, failed := &orrerypb.Spans{First: 1}, &orrerypb.Spans{First: 2}
@@ -77,7 +98,10 @@ func TestRehearsalOfCluster(t *testing.T) {
 // Attempts take as long as recent ones, and fail as often.
 func TestRunsFollowRecentDurations(t *testing.T) {
 	lately := func(from time.Duration) *orrerypb.Spans { // a hundred of that long, to 15 %
-		return &orrerypb.Spans{First: map[time.Duration]uint32{2 * time.Minute: 63, 4 * time.Minute: 67}[from], Counts: []byte{100}}
+		return &orrerypb.Spans{
+			First:  map[time.Duration]uint32{2 * time.Minute: 63, 4 * time.Minute: 67}[from],
+			Counts: []byte{100},
+		}
 	}
 	retry := func(j *orrery.Job) { j.Retry = orrery.Retry{Max: 1} }
 	for name, c := range map[string]struct {
@@ -85,18 +109,31 @@ func TestRunsFollowRecentDurations(t *testing.T) {
 		attempts int
 		minutes  float64 // of all
 	}{
-		"assumed":              {job("a", "0 */10 * * * *", time.Minute, retry), 6, 6},
-		"all succeeded":        {Job{Job: job("a", "0 */10 * * * *", 0, retry).Job, Succeeded: lately(2 * time.Minute)}, 6, 12},
-		"all failed":           {Job{Job: job("a", "0 */10 * * * *", 0, retry).Job, Failed: lately(4 * time.Minute)}, 12, 48},
-		"a timeout is shorter": {job("a", "0 */10 * * * *", 2*time.Minute, retry, func(j *orrery.Job) { j.Timeout = time.Minute }), 12, 12},
-		"a timeout is longer":  {job("a", "0 */10 * * * *", time.Minute, retry, func(j *orrery.Job) { j.Timeout = 2 * time.Minute }), 6, 6},
-		"more than assumed":    {Job{Job: job("a", "0 */10 * * * *", 0).Job, Takes: 4 * time.Minute, TakesMost: 4 * time.Minute}, 6, 24},
+		"assumed": {job("a", "0 */10 * * * *", time.Minute, retry), 6, 6},
+		"all succeeded": {
+			Job{Job: job("a", "0 */10 * * * *", 0, retry).Job, Succeeded: lately(2 * time.Minute)}, 6, 12,
+		},
+		"all failed": {
+			Job{Job: job("a", "0 */10 * * * *", 0, retry).Job, Failed: lately(4 * time.Minute)}, 12, 48,
+		},
+		"a timeout is shorter": {
+			job("a", "0 */10 * * * *", 2*time.Minute, retry, func(j *orrery.Job) { j.Timeout = time.Minute }), 12, 12,
+		},
+		"a timeout is longer": {
+			job("a", "0 */10 * * * *", time.Minute, retry, func(j *orrery.Job) { j.Timeout = 2 * time.Minute }), 6, 6,
+		},
+		"more than assumed": {
+			Job{Job: job("a", "0 */10 * * * *", 0).Job, Takes: 4 * time.Minute, TakesMost: 4 * time.Minute}, 6, 24,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			report, _ := rehearsed(t, hours(1, 1, 1, c.job), 1)
 			m := report.Members[0]
-			if took := m.Used * 60; m.Runs != c.attempts || took < c.minutes*0.85 || took > c.minutes*1.15 || (report.Assumed > 0) == c.job.known() {
-				t.Errorf("%d attempts took %.1f minutes, want %d and %v; %d assumed", m.Runs, took, c.attempts, c.minutes, report.Assumed)
+			took := m.Used * 60
+			if m.Runs != c.attempts || took < c.minutes*0.85 ||
+				took > c.minutes*1.15 || (report.Assumed > 0) == c.job.known() {
+				t.Errorf("%d attempts took %.1f minutes, want %d and %v; %d assumed",
+					m.Runs, took, c.attempts, c.minutes, report.Assumed)
 			}
 		})
 	}
@@ -117,14 +154,47 @@ func TestWhichJobsMove(t *testing.T) {
 		jobs  []Job
 		want  map[string]string
 	}{
-		"slots are free":              {1, []Job{movable("a", 10*time.Minute), movable("b", 10*time.Minute)}, nil},
-		"one too many":                {1, []Job{job("a", at, 10*time.Minute), job("b", at, 20*time.Minute), movable("c", time.Minute)}, map[string]string{"c": "10 13 * * *"}},
-		"beside jobs of one":          {1, []Job{job("a", at, 30*time.Minute, onM1), job("b", at, 10*time.Minute), movable("c", time.Minute)}, map[string]string{"c": "10 13 * * *"}},
-		"on one":                      {1, []Job{job("a", at, 30*time.Minute, onM1), movable("c", time.Minute, onM1)}, map[string]string{"c": "30 13 * * *"}},
-		"calls need little of a slot": {1, []Job{job("a", at, 30*time.Minute, onM1), job("b", at, 10*time.Minute, call), movable("c", time.Minute, call)}, nil},
-		"there is no limit":           {0, []Job{job("a", at, 30*time.Minute), job("b", at, 30*time.Minute), movable("c", time.Minute)}, nil},
-		"a disabled job":              {1, []Job{job("a", at, 30*time.Minute, onM1, func(j *orrery.Job) { j.Disabled = true }), movable("c", time.Minute, onM1)}, nil},
-		"the larger first":            {1, []Job{movable("a", time.Minute, onM1), movable("b", 10*time.Minute, onM1)}, map[string]string{"b": "1 13 * * *"}},
+		"slots are free": {1, []Job{movable("a", 10*time.Minute), movable("b", 10*time.Minute)}, nil},
+		"one too many": {
+			1,
+			[]Job{job("a", at, 10*time.Minute), job("b", at, 20*time.Minute), movable("c", time.Minute)},
+			map[string]string{"c": "10 13 * * *"},
+		},
+		"beside jobs of one": {
+			1,
+			[]Job{job("a", at, 30*time.Minute, onM1), job("b", at, 10*time.Minute), movable("c", time.Minute)},
+			map[string]string{"c": "10 13 * * *"},
+		},
+		"on one": {
+			1,
+			[]Job{job("a", at, 30*time.Minute, onM1), movable("c", time.Minute, onM1)},
+			map[string]string{"c": "30 13 * * *"},
+		},
+		"calls need little of a slot": {
+			1,
+			[]Job{
+				job("a", at, 30*time.Minute, onM1),
+				job("b", at, 10*time.Minute, call),
+				movable("c", time.Minute, call),
+			},
+			nil,
+		},
+		"there is no limit": {
+			0, []Job{job("a", at, 30*time.Minute), job("b", at, 30*time.Minute), movable("c", time.Minute)}, nil,
+		},
+		"a disabled job": {
+			1,
+			[]Job{
+				job("a", at, 30*time.Minute, onM1, func(j *orrery.Job) { j.Disabled = true }),
+				movable("c", time.Minute, onM1),
+			},
+			nil,
+		},
+		"the larger first": {
+			1,
+			[]Job{movable("a", time.Minute, onM1), movable("b", 10*time.Minute, onM1)},
+			map[string]string{"b": "1 13 * * *"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := hours(4, 2, c.slots, c.jobs...)

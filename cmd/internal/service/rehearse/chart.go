@@ -69,9 +69,11 @@ func (a *Answer) SVG() string {
 	height := curves + len(groups)*(tall+chartGap)
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="system-ui, sans-serif" font-size="13">`, wide+2*left, height)
-	fmt.Fprintf(&b, "\n<title>%s</title>\n<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n", html.EscapeString(a.Sentence))
+	fmt.Fprintf(&b, "\n<title>%s</title>\n<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n",
+		html.EscapeString(a.Sentence))
 	for i, sentence := range sentences {
-		fmt.Fprintf(&b, `<text x="%d" y="%d" font-size="15">%s</text>`, left, 24+i*lineHeight, html.EscapeString(sentence))
+		fmt.Fprintf(&b, `<text x="%d" y="%d" font-size="15">%s</text>`,
+			left, 24+i*lineHeight, html.EscapeString(sentence))
 	}
 	for i, g := range groups {
 		fmt.Fprintf(&b, "\n<g transform=\"translate(%d %d)\">", left, curves+i*(tall+chartGap)-12)
@@ -110,7 +112,8 @@ func (a *Answer) HTML() string {
 	for _, j := range a.Jobs {
 		if j.Trouble() > 0 {
 			fmt.Fprintf(&b, "<tr><td>%s<td>%d<td>%d<td>%d<td>%d<td>%d<td>%d<td>%d<td>%s<td>%s</tr>\n",
-				html.EscapeString(j.Name), j.Runs, j.Late, j.Missed, j.Skipped, j.Lost, j.Waiting, j.Overdue, formatDuration(j.Delay), formatDuration(j.Gap))
+				html.EscapeString(j.Name), j.Runs, j.Late, j.Missed, j.Skipped, j.Lost,
+				j.Waiting, j.Overdue, formatDuration(j.Delay), formatDuration(j.Gap))
 		}
 	}
 	b.WriteString("</table></html>\n")

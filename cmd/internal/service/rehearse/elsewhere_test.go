@@ -19,7 +19,8 @@ func TestJobsElsewhereTakeNoSlotAndStartTheirChains(t *testing.T) {
 		}
 	}
 	report, err := r.Run(1, nil)
-	if err != nil || report.Sentence() != "All 3 runs start within 1m." || reportStarted.Sub(noon).Round(time.Minute) != 80*time.Minute {
+	if err != nil || report.Sentence() != "All 3 runs start within 1m." ||
+		reportStarted.Sub(noon).Round(time.Minute) != 80*time.Minute {
 		t.Errorf("%v, %s The report starts at %v", err, report.Sentence(), reportStarted)
 	}
 }

@@ -40,12 +40,14 @@ func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 		return nil, orrery.Invalidf(faultExpected)
 	}
 	f := Fault{Kind: FaultKind(fields[1])}
-	if f.At, err = r.timeOf(fields[0]); err != nil {
+	f.At, err = r.timeOf(fields[0])
+	if err != nil {
 		return nil, err
 	}
 	rolling := fields[1] == rollingRestart
 	if rolling {
-		f.Kind, f.For = Crash, restartDowntime
+		f.Kind = Crash
+		f.For = restartDowntime
 	} else if !slices.Contains(faultKinds, f.Kind) {
 		return nil, orrery.Invalidf("%s: expected %s", fields[1], FaultNames())
 	}
@@ -55,7 +57,8 @@ func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 		if len(rest) > 0 {
 			times, rest = rest[0], rest[1:]
 		}
-		if f.Times, err = strconv.Atoi(strings.TrimPrefix(times, "x")); err != nil || f.Times < 2 || f.Times > maxSlowdown {
+		f.Times, err = strconv.Atoi(strings.TrimPrefix(times, "x"))
+		if err != nil || f.Times < 2 || f.Times > maxSlowdown {
 			return nil, orrery.Invalidf("slow-runs: expected a factor after the members, such as x3")
 		}
 	}
@@ -63,7 +66,8 @@ func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 		if len(rest) != 2 || rest[0] != "for" {
 			return nil, orrery.Invalidf(faultExpected)
 		}
-		if f.For, err = orrery.ParseDuration(rest[1]); err != nil || f.For <= 0 {
+		f.For, err = orrery.ParseDuration(rest[1])
+		if err != nil || f.For <= 0 {
 			return nil, orrery.Invalidf("for %s: expected a duration such as 30m", rest[1])
 		}
 	} else if len(rest) > 0 {
@@ -77,7 +81,8 @@ func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 		}
 	}
 	for _, f.Member = range names {
-		if known := slices.ContainsFunc(r.Members, func(m Member) bool { return m.Name == f.Member }); !known && (f.Member != "leader" || f.Kind == Join) {
+		known := slices.ContainsFunc(r.Members, func(m Member) bool { return m.Name == f.Member })
+		if !known && (f.Member != "leader" || f.Kind == Join) {
 			return nil, orrery.Invalidf("there is no member %q", f.Member)
 		}
 		faults = append(faults, f)
@@ -148,7 +153,7 @@ func (w *world) inject(f Fault) {
 		m = w.leader
 	}
 	switch {
-	case m == nil || m.presence != present && f.Kind != Join || m.presence != gone && f.Kind == Join:
+	case m == nil || (m.presence != present && f.Kind != Join) || (m.presence != gone && f.Kind == Join):
 		return // there is no leader, or the member already has a fault
 	case f.Kind == SlowRuns:
 		m.slowdown = f.Times

@@ -28,15 +28,19 @@ func TestEffectsOfFaults(t *testing.T) {
 	} {
 		t.Run(fault, func(t *testing.T) {
 			r := hours(1, 4, 1, job("each", "0 * * * * *", 30*time.Second, func(j *orrery.Job) {
-				j.Tags, j.Overlap = map[string]string{"disk": "fast"}, orrery.OverlapQueue
+				j.Tags = map[string]string{"disk": "fast"}
+				j.Overlap = orrery.OverlapQueue
 			}))
 			r.Members[3].Tags = map[string]string{"disk": "fast"}
 			var err error
-			if r.Faults, err = r.ReadFaults(strings.Split(fault, "; ")); err != nil {
+			r.Faults, err = r.ReadFaults(strings.Split(fault, "; "))
+			if err != nil {
 				t.Fatal(err)
 			}
 			report, _ := rehearsed(t, r, 1)
-			if got := fmt.Sprintf("%d late, %d missed, %d skipped, %d lost, %v", report.Late, report.Missed, report.Skipped, report.Lost, report.Jobs[0].Reasons); got != want || report.Runs != 60 {
+			got := fmt.Sprintf("%d late, %d missed, %d skipped, %d lost, %v",
+				report.Late, report.Missed, report.Skipped, report.Lost, report.Jobs[0].Reasons)
+			if got != want || report.Runs != 60 {
 				t.Errorf("of %d runs: %s; want %s", report.Runs, got, want)
 			}
 		})
@@ -46,10 +50,13 @@ func TestEffectsOfFaults(t *testing.T) {
 // A fault that hits a running attempt loses it.
 func TestAFaultDuringARunLosesIt(t *testing.T) {
 	for _, verb := range []string{"power-loss", "partition", "pause"} {
-		r := hours(1, 4, 1, job("each", "50 * * * * *", 55*time.Second, func(j *orrery.Job) { j.Tags = map[string]string{"disk": "fast"} }))
+		r := hours(1, 4, 1, job("each", "50 * * * * *", 55*time.Second, func(j *orrery.Job) {
+			j.Tags = map[string]string{"disk": "fast"}
+		}))
 		r.Members[3].Tags = map[string]string{"disk": "fast"}
 		var err error
-		if r.Faults, err = r.ReadFaults([]string{"12:10 " + verb + " m4 for 5m"}); err != nil {
+		r.Faults, err = r.ReadFaults([]string{"12:10 " + verb + " m4 for 5m"})
+		if err != nil {
 			t.Fatal(err)
 		}
 		if report, _ := rehearsed(t, r, 1); report.Lost != 1 {
@@ -62,10 +69,13 @@ func TestAFaultDuringARunLosesIt(t *testing.T) {
 // inspects the world each second.
 func watched(t *testing.T, look func(w *world, at time.Duration), faults ...string) {
 	t.Helper()
-	r := hours(1, 4, 1, job("each", "0 * * * * *", 10*time.Second, func(j *orrery.Job) { j.Tags = map[string]string{"disk": "fast"} }))
+	r := hours(1, 4, 1, job("each", "0 * * * * *", 10*time.Second, func(j *orrery.Job) {
+		j.Tags = map[string]string{"disk": "fast"}
+	}))
 	r.Members[3].Tags = map[string]string{"disk": "fast"}
 	var err error
-	if r.Faults, err = r.ReadFaults(faults); err != nil {
+	r.Faults, err = r.ReadFaults(faults)
+	if err != nil {
 		t.Fatal(err)
 	}
 	w := newWorld(&r, 1, noon.Add(-minLead))
@@ -170,12 +180,22 @@ func TestReadFaults(t *testing.T) {
 		return at
 	}
 	for text, want := range map[string][]Fault{
-		"12:00 pause m1,leader":               {{at("03 12:00"), Pause, "m1", 0, 0}, {at("03 12:00"), Pause, "leader", 0, 0}},
-		"11:59 join m2":                       {{at("04 11:59"), Join, "m2", 0, 0}},
-		"13:10 slow-runs all x1000 for 90s":   {{at("03 13:10"), SlowRuns, "m1", 90 * time.Second, 1000}, {at("03 13:10"), SlowRuns, "m2", 90 * time.Second, 1000}},
-		"13:10 slow-runs m1 2":                {{at("03 13:10"), SlowRuns, "m1", 0, 2}},
-		"13:10 rolling-restart m2,m1":         {{at("03 13:10"), Crash, "m2", restartDowntime, 0}, {at("03 13:10").Add(restartDowntime + restartPause), Crash, "m1", restartDowntime, 0}},
-		"13:10 rolling-restart m2,m1 for 40s": {{at("03 13:10"), Crash, "m2", 40 * time.Second, 0}, {at("03 13:11"), Crash, "m1", 40 * time.Second, 0}},
+		"12:00 pause m1,leader": {
+			{at("03 12:00"), Pause, "m1", 0, 0}, {at("03 12:00"), Pause, "leader", 0, 0},
+		},
+		"11:59 join m2": {{at("04 11:59"), Join, "m2", 0, 0}},
+		"13:10 slow-runs all x1000 for 90s": {
+			{at("03 13:10"), SlowRuns, "m1", 90 * time.Second, 1000},
+			{at("03 13:10"), SlowRuns, "m2", 90 * time.Second, 1000},
+		},
+		"13:10 slow-runs m1 2": {{at("03 13:10"), SlowRuns, "m1", 0, 2}},
+		"13:10 rolling-restart m2,m1": {
+			{at("03 13:10"), Crash, "m2", restartDowntime, 0},
+			{at("03 13:10").Add(restartDowntime + restartPause), Crash, "m1", restartDowntime, 0},
+		},
+		"13:10 rolling-restart m2,m1 for 40s": {
+			{at("03 13:10"), Crash, "m2", 40 * time.Second, 0}, {at("03 13:11"), Crash, "m1", 40 * time.Second, 0},
+		},
 	} {
 		if got, err := r.ReadFaults([]string{text}); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: %v, %v, want %v", text, got, err, want)
@@ -200,7 +220,8 @@ func TestInvalidFaults(t *testing.T) {
 		"12:10 join leader":        `there is no member "leader"`,
 		"13:00 pause m1":           "this time is after the end of the rehearsal",
 	} {
-		if _, err := r.ReadFaults([]string{text}); err == nil || !strings.HasSuffix(err.Error(), want) || orrery.CodeOf(err) != orrery.Invalid {
+		_, err := r.ReadFaults([]string{text})
+		if err == nil || !strings.HasSuffix(err.Error(), want) || orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}

@@ -16,16 +16,31 @@ func TestItemsTakeTurnsBeforeTheNextJob(t *testing.T) {
 		usual           *orrerypb.UsualItems
 		want            time.Duration
 	}{
-		"a list":            {each: orrery.Each{Name: "x", List: []string{"a", "b", "c", "d", "e"}}, parallel: 2, slots: 8, want: 30 * time.Minute},
-		"few slots":         {each: orrery.Each{Shards: 12}, slots: 3, want: 40 * time.Minute},
-		"an empty list":     {each: orrery.Each{Name: "x"}, slots: 8},
-		"an unknown list":   {each: from, slots: 8, want: 10 * time.Minute},
-		"the latest length": {each: from, parallel: 4, slots: 8, usual: &orrerypb.UsualItems{Count: 100, MeanNs: int64(time.Minute)}, want: 25 * time.Minute},
+		"a list": {
+			each:     orrery.Each{Name: "x", List: []string{"a", "b", "c", "d", "e"}},
+			parallel: 2,
+			slots:    8,
+			want:     30 * time.Minute,
+		},
+		"few slots":       {each: orrery.Each{Shards: 12}, slots: 3, want: 40 * time.Minute},
+		"an empty list":   {each: orrery.Each{Name: "x"}, slots: 8},
+		"an unknown list": {each: from, slots: 8, want: 10 * time.Minute},
+		"the latest length": {
+			each:     from,
+			parallel: 4,
+			slots:    8,
+			usual:    &orrerypb.UsualItems{Count: 100, MeanNs: int64(time.Minute)},
+			want:     25 * time.Minute,
+		},
 	} {
 		r := hours(3, 1, c.slots,
-			job("invoice", "0 13 * * *", 10*time.Minute, func(j *orrery.Job) { j.Each, j.Parallel.N = c.each, c.parallel }),
+			job("invoice", "0 13 * * *", 10*time.Minute, func(j *orrery.Job) {
+				j.Each = c.each
+				j.Parallel.N = c.parallel
+			}),
 			job("close", "", time.Minute, func(j *orrery.Job) { j.Needs = []orrery.Need{{Job: "invoice"}} }))
-		if r.Jobs[0].Items = c.usual; c.usual != nil {
+		r.Jobs[0].Items = c.usual
+		if c.usual != nil {
 			r.Jobs[0].Succeeded = &orrerypb.Spans{First: 77, Counts: []byte{100}} // of whole runs
 		}
 		var closes []time.Duration

@@ -40,7 +40,9 @@ func Load(c *gateway.Client) (*Stored, error) {
 		s.Day.SharesUsers = !k.Scopes.Named(name).ReservesUsers
 	}
 	s.Views, err = c.AllJobs()
-	slices.SortFunc(s.Views, func(a, b *orrerypb.JobView) int { return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid()) })
+	slices.SortFunc(s.Views, func(a, b *orrerypb.JobView) int {
+		return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid())
+	})
 	return s, err
 }
 
@@ -52,7 +54,8 @@ func (s *Stored) Jobs(until time.Time) (jobs []Job, err error) {
 		}
 		j := JobOf(v)
 		if v.GetState().GetBookings() > 0 {
-			if j.Booked, err = s.bookings(j.Name, until); err != nil {
+			j.Booked, err = s.bookings(j.Name, until)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -63,11 +66,15 @@ func (s *Stored) Jobs(until time.Time) (jobs []Job, err error) {
 
 func (s *Stored) bookings(job string, until time.Time) (times []time.Time, err error) {
 	for last := (*orrerypb.Booking)(nil); ; {
-		page, _, cut, err := s.client.Bookings(&orrerypb.ListBookingsRequest{Job: job, AfterNs: last.GetAtNs(), AfterKey: last.GetKey()})
+		page, _, cut, err := s.client.Bookings(&orrerypb.ListBookingsRequest{
+			Job:      job,
+			AfterNs:  last.GetAtNs(),
+			AfterKey: last.GetKey(),
+		})
 		for _, last = range page {
 			times = append(times, wire.Time(last.GetAtNs()))
 		}
-		if !cut || !until.IsZero() && !wire.Time(last.GetAtNs()).Before(until) {
+		if !cut || (!until.IsZero() && !wire.Time(last.GetAtNs()).Before(until)) {
 			return times, err
 		}
 	}

@@ -48,13 +48,19 @@ type process struct {
 // boot starts the agent, with the processes that an earlier one left.
 func (m *member) boot() {
 	m.incarnation++
-	m.actors, m.presence = make(map[string]*mailbox), present
+	m.actors = make(map[string]*mailbox)
+	m.presence = present
 	if m.processes == nil {
 		m.processes = make(map[orrery.Fence]*process)
 	}
 	boot := actors.ExecutorBoot{
-		Slots: m.Slots, Executors: m.Executors, Server: m.Server, ApplyVersion: store.Version, Tags: m.Tags, RunAs: m.world.day.runAs(m.Member),
-		Resources: m.resources(),
+		Slots:        m.Slots,
+		Executors:    m.Executors,
+		Server:       m.Server,
+		ApplyVersion: store.Version,
+		Tags:         m.Tags,
+		RunAs:        m.world.day.runAs(m.Member),
+		Resources:    m.resources(),
 	}
 	for _, p := range m.processes {
 		boot.Processes = append(boot.Processes, actors.ProcessFound{Run: p.run, Ended: p.ended})
@@ -81,7 +87,9 @@ func (m *member) crash() {
 	for _, b := range m.actors {
 		b.stopped = true
 	}
-	m.actors, m.held, m.presence = nil, nil, down
+	m.actors = nil
+	m.held = nil
+	m.presence = down
 }
 
 // powerOff ends the agent and all processes. The disk keeps the results.
@@ -242,7 +250,14 @@ func (m *member) info() actors.Member {
 	default:
 		status = actors.MemberFailed
 	}
-	return actors.Member{Name: m.Name, Incarnation: m.incarnation, Status: status, Server: m.Server, Tags: m.Tags, Remote: m.Remote}
+	return actors.Member{
+		Name:        m.Name,
+		Incarnation: m.incarnation,
+		Status:      status,
+		Server:      m.Server,
+		Tags:        m.Tags,
+		Remote:      m.Remote,
+	}
 }
 
 // coarse is the duration from which processes end on a whole second. Durations are only known
@@ -266,9 +281,13 @@ func (w *world) draw(m *member, order actors.StartProcess) orrery.Result {
 		spans := j.Succeeded
 		ofItems := j.Items != nil && j.FansOut() // then one item fails as often as the runs did
 		if int(chance>>32%uint64(succeeded+failed)) < failed && (!ofItems || at.GetSlot() == 0) {
-			spans, result.Succeeded, result.Reason, result.ExitCode = j.Failed, false, orrery.ReasonExit, 1
+			spans = j.Failed
+			result.Succeeded = false
+			result.Reason = orrery.ReasonExit
+			result.ExitCode = 1
 		}
-		if took = store.Quantile(spans, int(chance%100)+1); ofItems {
+		took = store.Quantile(spans, int(chance%100)+1)
+		if ofItems {
 			took = time.Duration(j.Items.GetMeanNs())
 		}
 	}
@@ -280,7 +299,9 @@ func (w *world) draw(m *member, order actors.StartProcess) orrery.Result {
 		took = w.clock().Add(took).Round(time.Second).Sub(w.clock())
 	}
 	if order.Timeout > 0 && took > order.Timeout {
-		took, result.Succeeded, result.Reason = order.Timeout, false, orrery.ReasonTimeout
+		took = order.Timeout
+		result.Succeeded = false
+		result.Reason = orrery.ReasonTimeout
 	}
 	result.Finished = result.Started.Add(took)
 	return result

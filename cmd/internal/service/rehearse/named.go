@@ -13,7 +13,9 @@ import (
 // Define returns the rehearsal with scopes, calendars, pauses and resources added, or replaced if their
 // names exist. The error is Invalid for one that cannot be read.
 func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
-	r.Config, r.Pauses, r.Resources = api.WithNamed(r.Config, all), slices.Clone(r.Pauses), slices.Clone(r.Resources)
+	r.Config = api.WithNamed(r.Config, all)
+	r.Pauses = slices.Clone(r.Pauses)
+	r.Resources = slices.Clone(r.Resources)
 	for _, n := range all {
 		switch n.Kind() {
 		case api.KindPause:
@@ -21,7 +23,8 @@ func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
 			if err != nil {
 				return r, err
 			}
-			r.Pauses = append(slices.DeleteFunc(r.Pauses, func(p orrery.Pause) bool { return p.Name == pause.Name }), pause)
+			r.Pauses = append(slices.DeleteFunc(r.Pauses, func(p orrery.Pause) bool { return p.Name == pause.Name }),
+				pause)
 		case api.KindScope:
 			scope, err := n.ToScope()
 			if err != nil {
@@ -33,7 +36,10 @@ func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
 			if err != nil {
 				return r, err
 			}
-			r.Resources = append(slices.DeleteFunc(r.Resources, func(o orrery.Resource) bool { return o.Name == resource.Name }), resource)
+			r.Resources = append(
+				slices.DeleteFunc(r.Resources, func(o orrery.Resource) bool { return o.Name == resource.Name }),
+				resource,
+			)
 		}
 	}
 	return r, nil
@@ -64,12 +70,20 @@ const unlimited = 1 << 50
 func (w *world) writeNamed(all ...*orrerypb.Named) error {
 	for _, n := range all {
 		write := &orrerypb.WriteNamed{Named: n}
-		if answer := w.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}); answer.GetCode() != "" {
+		answer := w.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}})
+		if answer.GetCode() != "" {
 			return orrery.Invalidf("%s %q: %s", n.GetKind(), n.GetName(), answer.GetText())
 		}
 		if p := n.GetPause(); p.GetResumedNs() != 0 { // which a put does not set
-			resume := &orrerypb.Named{Kind: n.GetKind(), Name: n.GetName(), Pause: &orrerypb.Pause{Missed: p.GetResumedMissed()}}
-			w.applyAtStamp(&orrerypb.Command{AtNs: p.GetResumedNs(), Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{Named: resume, Resume: true}}})
+			resume := &orrerypb.Named{
+				Kind:  n.GetKind(),
+				Name:  n.GetName(),
+				Pause: &orrerypb.Pause{Missed: p.GetResumedMissed()},
+			}
+			w.applyAtStamp(&orrerypb.Command{
+				AtNs: p.GetResumedNs(),
+				Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{Named: resume, Resume: true}},
+			})
 		}
 	}
 	return nil

@@ -14,15 +14,23 @@ func TestAQuotaOfRunsIsRehearsed(t *testing.T) {
 		slots int
 		want  string
 	}{
-		"enough":              {3, 8, "All 4 runs start within 1m."},
-		"too little":          {1, 8, "2 of 4 runs start more than 1m late. 2 of them use the quota of scope shop."},
-		"none":                {0, 8, "3 of 4 runs are still waiting at the end. 3 of them use the quota of scope shop."},
+		"enough":     {3, 8, "All 4 runs start within 1m."},
+		"too little": {1, 8, "2 of 4 runs start more than 1m late. 2 of them use the quota of scope shop."},
+		"none": {
+			0, 8, "3 of 4 runs are still waiting at the end. 3 of them use the quota of scope shop.",
+		},
 		"nothing kept for it": {1, 2, "2 of 4 runs start more than 1m late. 2 of them use the quota of scope shop."},
 	} {
 		r := hours(2, 1, c.slots, job("other", "5 13 * * *", time.Minute))
-		r.SetScope(orrery.Scope{Name: "shop", RunAs: []string{orrery.AnyUser}, Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: c.runs, orrery.QuotaJobs: 1}})
+		r.SetScope(orrery.Scope{
+			Name:   "shop",
+			RunAs:  []string{orrery.AnyUser},
+			Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: c.runs, orrery.QuotaJobs: 1},
+		})
 		for _, name := range []string{"a", "b", "c"} {
-			r.Jobs = append(r.Jobs, job(name, "0 13 * * *", 10*time.Minute, func(j *orrery.Job) { j.Metadata = map[string]string{orrery.ScopeKey: "shop"} }))
+			r.Jobs = append(r.Jobs, job(name, "0 13 * * *", 10*time.Minute, func(j *orrery.Job) {
+				j.Metadata = map[string]string{orrery.ScopeKey: "shop"}
+			}))
 		}
 		if report, _ := rehearsed(t, r, 1); report.Sentence() != c.want {
 			t.Errorf("%s: %s", name, report.Sentence())
@@ -35,9 +43,14 @@ func TestARunBeyondItsQuotaKeepsNoLockFromOthers(t *testing.T) {
 	inShop := func(j *orrery.Job) { j.Metadata = map[string]string{orrery.ScopeKey: "shop"} }
 	r := hours(2, 1, 8,
 		job("long", "0 13 * * *", 30*time.Minute, inShop), job("holder", "0 13 * * *", 5*time.Minute, uses("db", 1)),
-		job("waits", "1 13 * * *", time.Minute, inShop, uses("db", 1)), job("other", "10 13 * * *", time.Minute, uses("db", 1)))
+		job("waits", "1 13 * * *", time.Minute, inShop, uses("db", 1)),
+		job("other", "10 13 * * *", time.Minute, uses("db", 1)))
 	r.Resources = []orrery.Resource{{Name: "db", Capacity: 1}}
-	r.SetScope(orrery.Scope{Name: "shop", RunAs: []string{orrery.AnyUser}, Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: 1}})
+	r.SetScope(orrery.Scope{
+		Name:   "shop",
+		RunAs:  []string{orrery.AnyUser},
+		Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: 1},
+	})
 	if report, _ := rehearsed(t, r, 1); report.Late != 1 {
 		t.Error(report.Sentence())
 	}
@@ -45,10 +58,16 @@ func TestARunBeyondItsQuotaKeepsNoLockFromOthers(t *testing.T) {
 
 func TestTheLineForAQuotaOutlivesItsLeader(t *testing.T) {
 	r := hours(2, 3, 4)
-	r.SetScope(orrery.Scope{Name: "shop", RunAs: []string{orrery.AnyUser}, Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: 1}})
+	r.SetScope(orrery.Scope{
+		Name:   "shop",
+		RunAs:  []string{orrery.AnyUser},
+		Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: 1},
+	})
 	for _, name := range []string{"a", "b", "c", "d"} {
 		r.Jobs = append(r.Jobs, job(name, "5 12 * * *", 10*time.Minute, func(j *orrery.Job) {
-			j.Metadata, j.Targets = map[string]string{orrery.ScopeKey: "shop"}, orrery.TargetsAll // one run on three members
+			// One run on three members.
+			j.Metadata = map[string]string{orrery.ScopeKey: "shop"}
+			j.Targets = orrery.TargetsAll
 		}))
 	}
 	r.Faults = []Fault{{At: noon.Add(10 * time.Minute), Member: "leader", For: time.Minute}}

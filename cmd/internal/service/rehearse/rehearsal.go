@@ -62,7 +62,9 @@ type Member struct {
 	Executors []string // offered ones; nil: all
 
 	Resources map[string]int64 // besides slots; cpu and memory have no limit unless they are given
-	RunAs     string           // the users that it runs jobs as, comma-separated; with neither this nor Resources, those of all scopes
+
+	// The users that it runs jobs as, comma-separated; with neither this nor Resources, those of all scopes.
+	RunAs string
 
 	Remote orrery.Remote `json:",omitzero"`
 	Load   bool          `json:",omitempty"` // it runs only jobs that are Load, and no report names it
@@ -78,7 +80,8 @@ type Job struct {
 	Succeeded, Failed *orrerypb.Spans
 	Takes, TakesMost  time.Duration
 
-	// Items is set if those durations are of whole runs with items. Without it, a list that is not in the definition has one item.
+	// Items is set if those durations are of whole runs with items. Without it, a list that is not in the definition
+	// has one item.
 	Items *orrerypb.UsualItems
 
 	Booked []time.Time // the times of its bookings that wait
@@ -161,7 +164,8 @@ func (r *Rehearsal) check() error {
 		}
 		names[m.Name] = true
 		if !m.Remote.IsZero() && (m.Server || len(m.Remote.Tags) == 0) {
-			return orrery.Invalidf("members: %q: remote: expected the tags of its token, on a member that is no server", m.Name)
+			return orrery.Invalidf("members: %q: remote: expected the tags of its token, on a member that is no server",
+				m.Name)
 		}
 		if m.Server {
 			servers++
@@ -170,7 +174,8 @@ func (r *Rehearsal) check() error {
 	if servers == 0 {
 		return orrery.Invalidf("members: no server: expected at least one with server: true")
 	}
-	if r.From = r.From.Truncate(time.Minute); !r.To.After(r.From) {
+	r.From = r.From.Truncate(time.Minute)
+	if !r.To.After(r.From) {
 		return orrery.Invalidf("the rehearsal ends before it starts")
 	}
 	for _, f := range r.Faults {
@@ -187,10 +192,19 @@ func (r *Rehearsal) check() error {
 // Thin returns a job with only the fields that a rehearsal needs. None of them is secret.
 func Thin(j orrery.Job) orrery.Job {
 	scope, su := j.Scope(), j.ExecutorConfig["su"]
-	j.Description, j.DisplayName, j.Owner, j.OwnerEmail = "", "", "", ""
-	j.ExecutorConfig, j.Processors, j.Metadata, j.Labels = nil, nil, nil, nil
-	j.Notify, j.History = orrery.Notify{}, 1
-	j.Params, j.Triggers = nil, nil // values are taken to fit, and nothing arrives
+	j.Description = ""
+	j.DisplayName = ""
+	j.Owner = ""
+	j.OwnerEmail = ""
+	j.ExecutorConfig = nil
+	j.Processors = nil
+	j.Metadata = nil
+	j.Labels = nil
+	j.Notify = orrery.Notify{}
+	j.History = 1
+	// Values are taken to fit, and nothing arrives.
+	j.Params = nil
+	j.Triggers = nil
 	j.Each = orrery.Each{Name: j.Each.Name, From: j.Each.From, Shards: j.Each.Shards + len(j.Each.List)}
 	if j.Schedule == "" && len(j.Needs) == 0 {
 		j.Schedule = "@manually"
@@ -218,19 +232,34 @@ const (
 func (w *world) define(first time.Time) error {
 	config := w.day.Config
 	if len(w.day.Faults) == 0 {
-		config.HeartbeatEvery, config.LostAfter = rareHeartbeat, 10*rareHeartbeat
+		config.HeartbeatEvery = rareHeartbeat
+		config.LostAfter = 10 * rareHeartbeat
 	}
 	if w.day.SharesUsers { // as only upgraded clusters do
-		w.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.FormerVersions[0]}}})
+		w.apply(&orrerypb.Command{
+			Body: &orrerypb.Command_RaiseVersion{
+				RaiseVersion: &orrerypb.RaiseVersion{Version: store.FormerVersions[0]},
+			},
+		})
 	}
-	w.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
-	w.apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)}}})
+	w.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
+	w.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_SetClusterConfig{
+			SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)},
+		},
+	})
 	if err := w.defineNamed(); err != nil {
 		return err
 	}
 	// Mark the due times as computed with our zone data. Otherwise the leader would recompute them from
 	// each job's creation, and catch up with those before the day.
-	w.apply(&orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: &orrerypb.MoveDue{Zones: orrery.ZoneRelease(), ZoneSet: w.state.Meta().GetZoneSet()}}})
+	w.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_MoveDue{
+			MoveDue: &orrerypb.MoveDue{Zones: orrery.ZoneRelease(), ZoneSet: w.state.Meta().GetZoneSet()},
+		},
+	})
 	waiting, after := make([]int, len(w.day.Jobs)), map[string]time.Time{}
 	for i, j := range w.day.Jobs {
 		waiting[i] = i
@@ -254,7 +283,8 @@ func (w *world) define(first time.Time) error {
 				return err
 			}
 			if answer.GetCode() != "" {
-				refused, reason = append(refused, i), orrery.Invalidf("job %q: %s", w.day.Jobs[i].Name, answer.GetText())
+				refused = append(refused, i)
+				reason = orrery.Invalidf("job %q: %s", w.day.Jobs[i].Name, answer.GetText())
 				continue
 			}
 			w.jobs[orrery.UID(answer.GetUid())] = w.stats.job(i)
@@ -274,7 +304,8 @@ func (w *world) define(first time.Time) error {
 
 // errBreaksLoad is the error for a job that the caller may not see, and that the rehearsed state rejects.
 func errBreaksLoad(j *Job) error {
-	return orrery.Invalidf("a job of scope %s depends on what these changes delete or replace", cmp.Or(j.Scope(), orrery.AllScopes))
+	return orrery.Invalidf("a job of scope %s depends on what these changes delete or replace",
+		cmp.Or(j.Scope(), orrery.AllScopes))
 }
 
 // put writes a job that is due after a time or, if it is paused then, since the pause began.
@@ -287,7 +318,8 @@ func (w *world) put(j *Job, after time.Time) (*orrerypb.Answer, error) {
 		after = pause.From.Add(-1)
 	}
 	if created.After(w.start) { // a later stamp would set the leader's clock
-		if created = w.start; job.StartsAt.IsZero() {
+		created = w.start
+		if job.StartsAt.IsZero() {
 			job.StartsAt = j.Created.Truncate(time.Second) // from where @every counts
 		}
 	}
@@ -308,7 +340,10 @@ func (w *world) put(j *Job, after time.Time) (*orrerypb.Answer, error) {
 
 func (w *world) apply(c *orrerypb.Command) *orrerypb.Answer {
 	c.Revision = w.state.Meta().GetRevision()
-	answers, _ := w.state.Apply(w.state.Index()+1, w.term, &orrerypb.Entry{Term: w.term, Commands: []*orrerypb.Command{c}})
+	answers, _ := w.state.Apply(w.state.Index()+1, w.term, &orrerypb.Entry{
+		Term:     w.term,
+		Commands: []*orrerypb.Command{c},
+	})
 	return answers[0]
 }
 
@@ -345,8 +380,14 @@ func MembersOf(all []api.Member) (members []Member) {
 		}
 		if m.Status != api.MemberLeft && !m.Draining {
 			members = append(members, Member{
-				Name: m.Name, Tags: m.Tags, Slots: m.Slots, Server: m.Server, Executors: m.Executors, Resources: m.Resources, RunAs: m.RunAs,
-				Remote: m.Remote.ToDomain(),
+				Name:      m.Name,
+				Tags:      m.Tags,
+				Slots:     m.Slots,
+				Server:    m.Server,
+				Executors: m.Executors,
+				Resources: m.Resources,
+				RunAs:     m.RunAs,
+				Remote:    m.Remote.ToDomain(),
 			})
 		}
 	}
@@ -395,7 +436,11 @@ func (r Rehearsal) RunAll(seeds int, progress func(part float64) bool) (*Answer,
 	slices.SortStableFunc(all, func(a, b *Report) int { return cmp.Compare(a.Trouble(), b.Trouble()) })
 	median := all[(len(all)-1)/2]
 	return &Answer{
-		Sentence: median.Sentence(), Days: len(all), Least: all[0].Trouble(), Most: all[len(all)-1].Trouble(), Report: median,
+		Sentence: median.Sentence(),
+		Days:     len(all),
+		Least:    all[0].Trouble(),
+		Most:     all[len(all)-1].Trouble(),
+		Report:   median,
 	}, nil
 }
 
@@ -427,7 +472,9 @@ func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
 		index[job.Name] = i
 	}
 	depths := orrery.Depths(needs)
-	for _, job := range slices.SortedStableFunc(slices.Values(jobs), func(a, b orrery.Job) int { return depths[a.Name] - depths[b.Name] }) {
+	for _, job := range slices.SortedStableFunc(slices.Values(jobs), func(a, b orrery.Job) int {
+		return depths[a.Name] - depths[b.Name]
+	}) {
 		if i, ok := index[job.Name]; ok {
 			r.Jobs[i].Job = api.WithKeptRules(job, r.Jobs[i].Job, r.Config)
 		} else {
@@ -469,7 +516,9 @@ func (r Rehearsal) NextClockChange() (_ Rehearsal, ok bool) {
 			continue
 		}
 		length := r.To.Sub(r.From)
-		r.From = time.Date(midnight.Year(), midnight.Month(), midnight.Day(), r.From.Hour(), r.From.Minute(), 0, 0, zone)
+		r.From = time.Date(
+			midnight.Year(), midnight.Month(), midnight.Day(), r.From.Hour(), r.From.Minute(), 0, 0, zone,
+		)
 		if length < 24*time.Hour && !offsetChanges(r.From, r.From.Add(length)) {
 			r.From = midnight // the requested time does not exist on that day
 		}

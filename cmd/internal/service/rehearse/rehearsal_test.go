@@ -48,7 +48,8 @@ func rehearsed(t *testing.T, r Rehearsal, seed uint64) (*Report, []RunResult) {
 // Three jobs that take ten minutes share a slot: each waits for the ones before it.
 func TestWaitingForSlotIsLate(t *testing.T) {
 	r := hours(2, 1, 1,
-		job("a", "0 0,30 13 * * *", 10*time.Minute), job("b", "0 0,30 13 * * *", 10*time.Minute), job("c", "0 0,30 13 * * *", 10*time.Minute))
+		job("a", "0 0,30 13 * * *", 10*time.Minute), job("b", "0 0,30 13 * * *", 10*time.Minute),
+		job("c", "0 0,30 13 * * *", 10*time.Minute))
 	report, fates := rehearsed(t, r, 1)
 	want := map[string]time.Duration{"a": 0, "b": 10 * time.Minute, "c": 20 * time.Minute}
 	for _, f := range fates {
@@ -71,12 +72,14 @@ func TestWaitingForSlotIsLate(t *testing.T) {
 // Due times before the day are not caught up, and take no slots.
 func TestNothingFromBeforeTheDayIsCaughtUp(t *testing.T) {
 	past, now := job("past", "0 0 3 * * *", time.Hour), job("now", "0 */10 * * * *", time.Second)
-	past.Created, now.Created = noon.AddDate(0, -1, 0), noon.AddDate(0, -1, 0)
+	past.Created = noon.AddDate(0, -1, 0)
+	now.Created = noon.AddDate(0, -1, 0)
 	for _, zone := range []string{"", "Asia/Tokyo"} {
 		r := hours(1, 1, 1, past, now)
 		r.Config.Zone = zone
 		report, fates := rehearsed(t, r, 1)
-		if report.Runs != 6 || len(fates) != 6 || slices.ContainsFunc(fates, func(f RunResult) bool { return f.Started.Sub(f.Due) > time.Second }) {
+		if report.Runs != 6 || len(fates) != 6 ||
+			slices.ContainsFunc(fates, func(f RunResult) bool { return f.Started.Sub(f.Due) > time.Second }) {
 			t.Errorf("%d runs in zone %q: %v", report.Runs, zone, fates)
 		}
 	}
@@ -109,7 +112,10 @@ func TestPriorityOrder(t *testing.T) {
 func TestWhyRunsDoNotStart(t *testing.T) {
 	r := hours(1, 1, 4,
 		job("long", "0 */10 * * * *", 15*time.Minute, func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }),
-		job("nowhere", "0 30 12 * * *", time.Minute, func(j *orrery.Job) { j.Tags = map[string]string{"disk": "fast"}; j.StartDeadline = time.Minute }))
+		job("nowhere", "0 30 12 * * *", time.Minute, func(j *orrery.Job) {
+			j.Tags = map[string]string{"disk": "fast"}
+			j.StartDeadline = time.Minute
+		}))
 	report, _ := rehearsed(t, r, 1)
 	got := map[string]string{}
 	for _, j := range report.Jobs {
@@ -127,7 +133,13 @@ func TestWhyRunsDoNotStart(t *testing.T) {
 // Members are named by the tags of their jobs, unless all have them.
 func TestMembersAreNamedByTheirTags(t *testing.T) {
 	on := func(tags map[string]string) func(j *orrery.Job) { return func(j *orrery.Job) { j.Tags = tags } }
-	r := hours(1, 2, 1, job("a", "0 * * * * *", time.Second, on(map[string]string{"zone": "a"})), job("b", "0 * * * * *", time.Second, on(map[string]string{"zone": "a", "disk": "fast:1"})))
+	r := hours(
+		1,
+		2,
+		1,
+		job("a", "0 * * * * *", time.Second, on(map[string]string{"zone": "a"})),
+		job("b", "0 * * * * *", time.Second, on(map[string]string{"zone": "a", "disk": "fast:1"})),
+	)
 	r.Members[0].Tags = map[string]string{"zone": "a", "disk": "fast"}
 	r.Members[1].Tags = map[string]string{"zone": "a"}
 	report, _ := rehearsed(t, r, 1)
@@ -141,11 +153,18 @@ func TestMembersAreNamedByTheirTags(t *testing.T) {
 // A job that waits for its own earlier run does not make members full, and two that share a slot for a
 // minute are not worth a sentence.
 func TestWhenMembersAreFull(t *testing.T) {
-	queue := job("a", "0 * * * * *", 150*time.Second, func(j *orrery.Job) { j.Overlap, j.QueueLimit = orrery.OverlapQueue, 5 })
+	queue := job("a", "0 * * * * *", 150*time.Second, func(j *orrery.Job) {
+		j.Overlap = orrery.OverlapQueue
+		j.QueueLimit = 5
+	})
 	turns := []Job{job("a", "0 */5 * * * *", 30*time.Second), job("b", "0 */5 * * * *", 30*time.Second)}
-	for want, r := range map[string]Rehearsal{"": hours(2, 1, 8, queue), " All members are full 10 % of the time.": hours(2, 1, 1, turns...)} {
+	for want, r := range map[string]Rehearsal{
+		"": hours(2, 1, 8, queue),
+		" All members are full 10 % of the time.": hours(2, 1, 1, turns...),
+	} {
 		report, _ := rehearsed(t, r, 1)
-		if sentence := report.Sentence(); want == "" && strings.Contains(sentence, "full") || !strings.Contains(sentence, want) {
+		sentence := report.Sentence()
+		if (want == "" && strings.Contains(sentence, "full")) || !strings.Contains(sentence, want) {
 			t.Errorf("got %q, want %q", sentence, want)
 		}
 	}
@@ -164,7 +183,8 @@ func TestJobCreatedDuringTheDay(t *testing.T) {
 		began = append(began, f.Job+f.Started.Format(" 15:04"))
 	}
 	slices.Sort(began)
-	if got := strings.Join(began, ", "); got != "cron 12:30, cron 12:40, cron 12:50, every 12:35, every 12:45, every 12:55" {
+	got := strings.Join(began, ", ")
+	if got != "cron 12:30, cron 12:40, cron 12:50, every 12:35, every 12:45, every 12:55" {
 		t.Errorf("began: %s", got)
 	}
 }
@@ -175,11 +195,20 @@ func TestStillWaitingAtTheEnd(t *testing.T) {
 	lacks := func(tag string) func(j *orrery.Job) {
 		return func(j *orrery.Job) { j.Tags = map[string]string{tag: "fast"} }
 	}
-	r := hours(1, 1, 4, job("nowhere", once, time.Minute, lacks("disk")), job("fine", "0 * * * * *", time.Second), job("long", "0 0 12 * * *", 5*time.Hour))
+	r := hours(
+		1,
+		1,
+		4,
+		job("nowhere", once, time.Minute, lacks("disk")),
+		job("fine", "0 * * * * *", time.Second),
+		job("long", "0 0 12 * * *", 5*time.Hour),
+	)
 	report, _ := rehearsed(t, r, 1)
 	const want = "1 of 62 runs is still waiting at the end. There is no member with disk=fast."
-	if sentence := report.Sentence(); sentence != want || report.Trouble() != 1 || report.Jobs[0].Name != "nowhere" || report.Jobs[0].Waiting != 1 {
-		t.Errorf("%d runs are troubled, most of them of %+v, and it says: %s", report.Trouble(), report.Jobs[0], sentence)
+	sentence := report.Sentence()
+	if sentence != want || report.Trouble() != 1 || report.Jobs[0].Name != "nowhere" || report.Jobs[0].Waiting != 1 {
+		t.Errorf("%d runs are troubled, most of them of %+v, and it says: %s",
+			report.Trouble(), report.Jobs[0], sentence)
 	}
 	for _, tag := range []string{"disk", "gpu", "net", "tape", "wifi"} {
 		r.Jobs = append(r.Jobs, job("without "+tag, once, time.Minute, lacks(tag)))
@@ -193,7 +222,9 @@ func TestStillWaitingAtTheEnd(t *testing.T) {
 
 // A leader that loses power loses its running jobs; the next one continues.
 func TestLeaderPowerLoss(t *testing.T) {
-	r := hours(1, 3, 0, job("each", "0 * * * * *", 50*time.Second, func(j *orrery.Job) { j.Targets = orrery.TargetsAll }))
+	r := hours(
+		1, 3, 0, job("each", "0 * * * * *", 50*time.Second, func(j *orrery.Job) { j.Targets = orrery.TargetsAll }),
+	)
 	r.Faults = []Fault{{At: noon.Add(10*time.Minute + 10*time.Second), Member: "leader", For: 5 * time.Minute}}
 	report, fates := rehearsed(t, r, 1)
 	if report.Runs != 60 || report.Missed != 0 || report.Lost == 0 || report.Lost > 2 {
@@ -214,7 +245,9 @@ func TestHourWithoutServers(t *testing.T) {
 	for _, f := range fates {
 		due[f.Due] = true
 	}
-	if j := report.Jobs[0]; len(fates) != 24 || len(due) != 24 || j.Runs != 24 || j.Usual != 5*time.Minute || j.Gap < 30*time.Minute || j.Reasons["misfire"] != 5 {
+	j := report.Jobs[0]
+	if len(fates) != 24 || len(due) != 24 || j.Runs != 24 || j.Usual != 5*time.Minute ||
+		j.Gap < 30*time.Minute || j.Reasons["misfire"] != 5 {
 		t.Errorf("%d fates, and %+v", len(fates), j)
 	}
 }
@@ -225,10 +258,13 @@ func drawn(seed uint64) Rehearsal {
 	r := hours(2, 1+chance.IntN(4), 1+chance.IntN(3))
 	for i := range 5 + chance.IntN(20) {
 		schedule := []string{"0 * * * * *", "0 */5 * * * *", "30 */7 * * * *", "0 15 * * * *"}[chance.IntN(4)]
-		r.Jobs = append(r.Jobs, job(fmt.Sprintf("j%d", i), schedule, time.Duration(5+chance.IntN(200))*time.Second, func(j *orrery.Job) {
-			j.Overlap = orrery.Overlap(chance.IntN(3))
-			j.StartDeadline = time.Duration(chance.IntN(2)*chance.IntN(300)) * time.Second
-		}))
+		r.Jobs = append(
+			r.Jobs,
+			job(fmt.Sprintf("j%d", i), schedule, time.Duration(5+chance.IntN(200))*time.Second, func(j *orrery.Job) {
+				j.Overlap = orrery.Overlap(chance.IntN(3))
+				j.StartDeadline = time.Duration(chance.IntN(2)*chance.IntN(300)) * time.Second
+			}),
+		)
 	}
 	return r
 }
@@ -276,7 +312,9 @@ func TestEachDueTimeHasOneResult(t *testing.T) {
 // Without faults, members send fewer heartbeats than in reality. Under load that moves single runs by
 // seconds, and hardly changes any total.
 func TestSlowHeartbeatsChangeNoSum(t *testing.T) {
-	runs, troubles, moved := 0, 0, 0
+	runs := 0
+	troubles := 0
+	moved := 0
 	for seed := range uint64(4) {
 		r := drawn(seed)
 		slow, _ := rehearsed(t, r, seed)
@@ -298,8 +336,14 @@ func TestInvalidRehearsals(t *testing.T) {
 		change func(r *Rehearsal)
 		want   string
 	}{
-		"no server":      {func(r *Rehearsal) { r.Members[0].Server = false }, "members: no server: expected at least one with server: true"},
-		"a name twice":   {func(r *Rehearsal) { r.Members = append(r.Members, r.Members[0]) }, `members: "m1": expected unique names other than leader`},
+		"no server": {
+			func(r *Rehearsal) { r.Members[0].Server = false },
+			"members: no server: expected at least one with server: true",
+		},
+		"a name twice": {
+			func(r *Rehearsal) { r.Members = append(r.Members, r.Members[0]) },
+			`members: "m1": expected unique names other than leader`,
+		},
 		"no time":        {func(r *Rehearsal) { r.To = r.From }, "the rehearsal ends before it starts"},
 		"unknown member": {func(r *Rehearsal) { r.Faults = []Fault{{Member: "m7"}} }, `fault: there is no member "m7"`},
 		"a missing job":  {func(r *Rehearsal) { r.Jobs[0].Needs = []orrery.Need{{Job: "b"}} }, ""},
@@ -309,7 +353,7 @@ func TestInvalidRehearsals(t *testing.T) {
 			r := hours(1, 1, 1, job("a", "0 * * * * *", time.Second))
 			test.change(&r)
 			_, err := r.Run(1, nil)
-			if err == nil || orrery.CodeOf(err) != orrery.Invalid || test.want != "" && err.Error() != test.want {
+			if err == nil || orrery.CodeOf(err) != orrery.Invalid || (test.want != "" && err.Error() != test.want) {
 				t.Errorf("error %v, want %q", err, test.want)
 			}
 		})
@@ -321,7 +365,8 @@ func TestStoppedRehearsal(t *testing.T) {
 	r := hours(24, 1, 0, job("a", "0 * * * * *", time.Second))
 	reports := 0
 	report, err := r.Run(1, func(part float64) bool { reports++; return part < 0.5 })
-	if err != nil || reports > 200 || report.Runs < 600 || report.Runs > 800 || report.To.Sub(report.From) > 13*time.Hour {
+	if err != nil || reports > 200 || report.Runs < 600 ||
+		report.Runs > 800 || report.To.Sub(report.From) > 13*time.Hour {
 		t.Errorf("%d runs until %v, %d progress reports, error %v", report.Runs, report.To, reports, err)
 	}
 }
@@ -351,7 +396,7 @@ func TestShift(t *testing.T) {
 		{"0 2 * * *; 0 4 * * *", 1, ""},
 		{"0 2 * * *\n@daily", 1, ""},
 	} {
-		if got, ok := Shift(test.schedule, test.minutes); ok != (test.want != "") || ok && got != test.want {
+		if got, ok := Shift(test.schedule, test.minutes); ok != (test.want != "") || (ok && got != test.want) {
 			t.Errorf("%s, %d minutes later: %q %t, want %q", test.schedule, test.minutes, got, ok, test.want)
 		}
 	}
@@ -359,7 +404,14 @@ func TestShift(t *testing.T) {
 
 // Movable jobs are spread within their bounds, and no further than helps.
 func TestSuggestionsSpreadLoad(t *testing.T) {
-	r := hours(4, 1, 1, job("a", "0 13 * * *", 10*time.Minute), job("b", "0 13 * * *", 10*time.Minute), job("c", "0 13 * * *", 10*time.Minute))
+	r := hours(
+		4,
+		1,
+		1,
+		job("a", "0 13 * * *", 10*time.Minute),
+		job("b", "0 13 * * *", 10*time.Minute),
+		job("c", "0 13 * * *", 10*time.Minute),
+	)
 	r.Jobs[1].Later, r.Jobs[2].Later = time.Hour, time.Hour
 	schedules, err := r.Suggest()
 	if err != nil {
@@ -393,7 +445,8 @@ func TestNextClockChange(t *testing.T) {
 	}
 	r.To = r.From.Add(24 * time.Hour)
 	turned, ok = r.NextClockChange()
-	if want := time.Date(2027, time.March, 28, 22, 0, 0, 0, berlin); !ok || !turned.From.Equal(want) || turned.To.Sub(turned.From) != 24*time.Hour {
+	want := time.Date(2027, time.March, 28, 22, 0, 0, 0, berlin)
+	if !ok || !turned.From.Equal(want) || turned.To.Sub(turned.From) != 24*time.Hour {
 		t.Errorf("a whole day: from %v to %v %t, want from %v", turned.From, turned.To, ok, want)
 	}
 	r.From = r.From.UTC()

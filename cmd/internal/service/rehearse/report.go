@@ -117,7 +117,13 @@ type MemberReport struct {
 // report creates the report.
 func (s *stats) report() *Report {
 	w := s.world
-	r := &Report{From: w.day.From, To: w.day.To, LateAfter: w.day.Late, Backfill: s.backfill, Resources: map[string]int{}}
+	r := &Report{
+		From:      w.day.From,
+		To:        w.day.To,
+		LateAfter: w.day.Late,
+		Backfill:  s.backfill,
+		Resources: map[string]int{},
+	}
 	if end := w.clock(); end.Before(r.To) {
 		r.To = later(end, r.From)
 	}
@@ -169,7 +175,13 @@ func (s *stats) report() *Report {
 		}
 		s.integrate(m)
 		used := float64(m.used) / slotParts / float64(max(r.To.Sub(r.From), 1))
-		r.Members = append(r.Members, MemberReport{Name: m.Name, Slots: m.Slots, Runs: m.starts, Peak: (m.peak + slotParts - 1) / slotParts, Used: used})
+		r.Members = append(r.Members, MemberReport{
+			Name:  m.Name,
+			Slots: m.Slots,
+			Runs:  m.starts,
+			Peak:  (m.peak + slotParts - 1) / slotParts,
+			Used:  used,
+		})
 	}
 	slices.SortStableFunc(r.Members, func(a, b MemberReport) int { return cmp.Compare(b.share(), a.share()) })
 	return r
@@ -225,9 +237,11 @@ const maxUnmatched = 3
 
 // addUnmatched adds a set of tags that no member has to the name of the group without members.
 func (g *groupStats) addUnmatched(tags map[string]string) {
-	switch g.unmatched++; {
+	g.unmatched++
+	switch {
 	case g.unmatched == 1:
-		g.name, g.tags = "no member with "+formatTags(tags), ""
+		g.name = "no member with " + formatTags(tags)
+		g.tags = ""
 	case g.unmatched <= maxUnmatched:
 		g.name += " or " + formatTags(tags)
 	case g.unmatched == maxUnmatched+1:

@@ -18,7 +18,8 @@ func (r *Rehearsal) SetScope(s orrery.Scope) {
 	if runs, ok := s.Quota(orrery.QuotaRuns); ok {
 		kept.Quotas = map[orrery.Quota]int64{orrery.QuotaRuns: runs}
 	}
-	r.Scopes = append(slices.DeleteFunc(slices.Clone(r.Scopes), func(o orrery.Scope) bool { return o.Name == s.Name }), kept)
+	r.Scopes = append(slices.DeleteFunc(slices.Clone(r.Scopes), func(o orrery.Scope) bool { return o.Name == s.Name }),
+		kept)
 }
 
 // limitsRuns reports whether a scope has a quota of runs.
@@ -58,7 +59,9 @@ func (r *Rehearsal) whereRuns(j *orrery.Job) (matches func(Member) bool, tags ma
 		}
 	} else if slices.ContainsFunc(r.Members, func(m Member) bool { return m.RunAs != "" }) {
 		p.Confinement = r.confining().Confine(j)
-		if slices.ContainsFunc(r.Members, func(m Member) bool { return p.Matches(m.Tags) && !p.Confinement.Admits(r.candidate(m)) }) {
+		if slices.ContainsFunc(r.Members, func(m Member) bool {
+			return p.Matches(m.Tags) && !p.Confinement.Admits(r.candidate(m))
+		}) {
 			tags["run-as"] = otherUser
 		}
 	}
@@ -78,7 +81,11 @@ func (r *Rehearsal) whereRuns(j *orrery.Job) (matches func(Member) bool, tags ma
 			tags["executor"] = p.Executor
 		}
 		for name, amount := range p.Uses {
-			if !(orrery.Placement{Uses: map[string]int64{name: amount}}).Suits(orrery.Candidate{Slots: m.Slots, Has: m.resources()}) && p.Matches(m.Tags) {
+			if !(orrery.Placement{Uses: map[string]int64{name: amount}}).Suits(orrery.Candidate{
+				Slots: m.Slots,
+				Has:   m.resources(),
+			}) &&
+				p.Matches(m.Tags) {
 				tags[name] = orrery.FormatAmount(name, amount)
 			}
 		}
@@ -97,7 +104,14 @@ func (r *Rehearsal) confining() orrery.Scopes {
 
 // candidate returns a member as the leader sees it while it is idle.
 func (r *Rehearsal) candidate(m Member) orrery.Candidate {
-	return orrery.Candidate{Tags: m.Tags, Slots: m.Slots, Executors: m.Executors, Has: m.resources(), RunAs: r.runAs(m), Remote: m.Remote}
+	return orrery.Candidate{
+		Tags:      m.Tags,
+		Slots:     m.Slots,
+		Executors: m.Executors,
+		Has:       m.resources(),
+		RunAs:     r.runAs(m),
+		Remote:    m.Remote,
+	}
 }
 
 // hasResource reports whether a resource is one of the cluster, not of each member.

@@ -16,9 +16,12 @@ func TestAScopeConfinesRehearsedJobs(t *testing.T) {
 		{"www", "batch", "There is no member with run-as=batch, team=shop."},
 	} {
 		inShop := func(j *orrery.Job) {
-			j.Metadata, j.ExecutorConfig = map[string]string{orrery.ScopeKey: "shop"}, map[string]string{"su": test.su}
+			j.Metadata = map[string]string{orrery.ScopeKey: "shop"}
+			j.ExecutorConfig = map[string]string{"su": test.su}
 		}
-		r := hours(2, 3, 1, job("a", "0 13 * * *", 10*time.Minute, inShop), job("b", "0 13 * * *", 10*time.Minute, inShop))
+		r := hours(
+			2, 3, 1, job("a", "0 13 * * *", 10*time.Minute, inShop), job("b", "0 13 * * *", 10*time.Minute, inShop),
+		)
 		r.Members[1].Tags, r.Members[1].RunAs = map[string]string{"team": "shop"}, test.runAs
 		r.SetScope(orrery.Scope{Name: "shop", Members: r.Members[1].Tags, RunAs: []string{"www", "batch"}})
 		report, err := r.Run(1, nil)
@@ -29,7 +32,7 @@ func TestAScopeConfinesRehearsedJobs(t *testing.T) {
 			t.Errorf("%+v: %s", test, report.Sentence())
 		}
 		for _, m := range report.Members {
-			if want := m.Name == "m2" && test.runAs != "www"; want != (m.Runs == 2) || !want && m.Runs > 0 {
+			if want := m.Name == "m2" && test.runAs != "www"; want != (m.Runs == 2) || (!want && m.Runs > 0) {
 				t.Errorf("%+v: %s has %d runs", test, m.Name, m.Runs)
 			}
 		}
@@ -38,7 +41,10 @@ func TestAScopeConfinesRehearsedJobs(t *testing.T) {
 
 // A job that no member can run waits all day beside free slots. That is not for lack of slots.
 func TestWhatMembersLackIsNamed(t *testing.T) {
-	docker := func(j *orrery.Job) { j.Executor, j.ExecutorConfig = "docker", map[string]string{"image": "recs"} }
+	docker := func(j *orrery.Job) {
+		j.Executor = "docker"
+		j.ExecutorConfig = map[string]string{"image": "recs"}
+	}
 	uses := func(name string, amount int64) func(*orrery.Job) {
 		return func(j *orrery.Job) { j.Uses = map[string]int64{name: amount} }
 	}
@@ -46,12 +52,18 @@ func TestWhatMembersLackIsNamed(t *testing.T) {
 		needs func(*orrery.Job)
 		first Member // the other one has two slots and a shell
 	}{
-		"There is no member with executor=docker.":       {docker, Member{Executors: []string{"shell"}}},
-		"There is no member with gpu=2.":                 {uses("gpu", 2), Member{Resources: map[string]int64{"gpu": 1}}},
-		"There is no member with slots=3.":               {uses("slots", 3), Member{}},
-		"There is no member with memory=2GB.":            {uses("memory", 2<<30), Member{Resources: map[string]int64{"memory": 1 << 30}}},
+		"There is no member with executor=docker.": {docker, Member{Executors: []string{"shell"}}},
+		"There is no member with gpu=2.": {
+			uses("gpu", 2), Member{Resources: map[string]int64{"gpu": 1}},
+		},
+		"There is no member with slots=3.": {uses("slots", 3), Member{}},
+		"There is no member with memory=2GB.": {
+			uses("memory", 2<<30), Member{Resources: map[string]int64{"memory": 1 << 30}},
+		},
 		"Members with executor=docker are full from 13:": {docker, Member{Executors: []string{"shell", "docker"}}},
-		"Members with gpu=1 are full from 13:":           {uses("gpu", 1), Member{Resources: map[string]int64{"gpu": 1}}},
+		"Members with gpu=1 are full from 13:": {
+			uses("gpu", 1), Member{Resources: map[string]int64{"gpu": 1}},
+		},
 	} {
 		r := hours(3, 2, 2, job("easy", "*/10 * * * *", time.Second))
 		for _, name := range []string{"a", "b", "c"} {
@@ -69,12 +81,21 @@ func TestWhatMembersLackIsNamed(t *testing.T) {
 func TestARemoteWorkerGetsOnlyTheJobsThatNameIt(t *testing.T) {
 	berlin := map[string]string{"site": "berlin"}
 	in := func(scope string, tags map[string]string) func(*orrery.Job) {
-		return func(j *orrery.Job) { j.Metadata, j.Tags = map[string]string{orrery.ScopeKey: scope}, tags }
+		return func(j *orrery.Job) {
+			j.Metadata = map[string]string{orrery.ScopeKey: scope}
+			j.Tags = tags
+		}
 	}
 	r := hours(2, 2, 1,
-		job("named", "30 13 * * *", time.Second, in("shop", berlin)), job("foreign", "0 13 * * *", time.Second, in("lab", berlin)),
+		job("named", "30 13 * * *", time.Second, in("shop", berlin)),
+		job("foreign", "0 13 * * *", time.Second, in("lab", berlin)),
 		job("a", "0 13 * * *", time.Second, in("shop", nil)), job("b", "0 13 * * *", time.Second, in("shop", nil)))
-	r.Members[1] = Member{Name: "till", Slots: 9, Tags: berlin, Remote: orrery.Remote{Admission: 1, Scope: "shop", Tags: berlin}}
+	r.Members[1] = Member{
+		Name:   "till",
+		Slots:  9,
+		Tags:   berlin,
+		Remote: orrery.Remote{Admission: 1, Scope: "shop", Tags: berlin},
+	}
 	report, _ := rehearsed(t, r, 1)
 	for _, m := range report.Members {
 		if want := map[string]int{"m1": 2, "till": 1}[m.Name]; m.Runs != want {
@@ -86,7 +107,8 @@ func TestARemoteWorkerGetsOnlyTheJobsThatNameIt(t *testing.T) {
 	}
 
 	r.Jobs = slices.Delete(r.Jobs, 1, 2)
-	r.Jobs[0].Load, r.Members[1].Load = true, true
+	r.Jobs[0].Load = true
+	r.Members[1].Load = true
 	if report, _ = rehearsed(t, r, 1); len(report.Members) != 1 || len(report.Groups) != 1 {
 		t.Errorf("another team sees %+v in %d groups", report.Members, len(report.Groups))
 	}

@@ -49,7 +49,12 @@ func HistoryOf(all []*orrerypb.ExecutionRecord) History {
 			for _, a := range slot.GetAttempts() {
 				how, result := orrery.Outcome(a.GetOutcome()), a.GetResult()
 				if result.GetStartedNs() != 0 && (how == orrery.OutcomeSucceeded || how == orrery.OutcomeFailed) {
-					h.Ran(x.GetUid(), wire.Time(a.GetEndedNs()), time.Duration(result.GetFinishedNs()-result.GetStartedNs()), how == orrery.OutcomeFailed)
+					h.Ran(
+						x.GetUid(),
+						wire.Time(a.GetEndedNs()),
+						time.Duration(result.GetFinishedNs()-result.GetStartedNs()),
+						how == orrery.OutcomeFailed,
+					)
 				}
 			}
 		}
@@ -67,7 +72,9 @@ func HistoryOf(all []*orrerypb.ExecutionRecord) History {
 
 // JobsAt returns the jobs of a cluster as they were at a time: in the version then in force, and without
 // the durations recorded later. Deleted jobs are missing. former reads a job with its earlier versions.
-func (h History) JobsAt(at time.Time, views []*orrerypb.JobView, former func(name string) (*orrerypb.JobView, error)) (jobs []Job, err error) {
+func (h History) JobsAt(
+	at time.Time, views []*orrerypb.JobView, former func(name string) (*orrerypb.JobView, error),
+) (jobs []Job, err error) {
 	for _, v := range views {
 		record, over := v.GetRecord(), v.GetState().GetOver() && wire.Time(v.GetState().GetLastSuccessNs()).Before(at)
 		if over || !wire.Time(record.GetCreatedNs()).Before(at) {
@@ -97,9 +104,12 @@ func (h History) JobsAt(at time.Time, views []*orrerypb.JobView, former func(nam
 
 // versionAt returns the version of a job in force at a time, or the oldest that is kept.
 func versionAt(at time.Time, v *orrerypb.JobView) *orrerypb.JobRecord {
-	versions := slices.SortedFunc(slices.Values(append([]*orrerypb.JobRecord{v.GetRecord()}, v.GetFormer()...)), func(a, b *orrerypb.JobRecord) int {
-		return cmp.Compare(b.GetUpdatedNs(), a.GetUpdatedNs())
-	})
+	versions := slices.SortedFunc(
+		slices.Values(append([]*orrerypb.JobRecord{v.GetRecord()}, v.GetFormer()...)),
+		func(a, b *orrerypb.JobRecord) int {
+			return cmp.Compare(b.GetUpdatedNs(), a.GetUpdatedNs())
+		},
+	)
 	for _, record := range versions {
 		if wire.Time(record.GetUpdatedNs()).Before(at) {
 			return record
@@ -121,7 +131,9 @@ type Score struct {
 	Troubled int `json:"troubled"` // runs that were late, missed or skipped
 	Named    int `json:"named"`    // those among them that were predicted
 
-	Agree  int           `json:"agree"`  // runs that started within Late of the prediction, or neither was predicted to start nor did
+	// Runs that started within Late of the prediction, or neither was predicted to start nor did.
+	Agree int `json:"agree"`
+
 	Differ []Difference  `json:"differ"` // the first of the others
 	Late   time.Duration `json:"late_after_ns"`
 }
@@ -308,7 +320,8 @@ func (s *scorer) sentence() string {
 	text := fmt.Sprintf("All %s runs started within %s", Count(s.runs), formatDuration(s.day.Late))
 	switch {
 	case s.troubled > 0:
-		text = fmt.Sprintf("%s of %s runs started more than %s late or not at all. The forecast predicted %s of them", Count(s.troubled), Count(s.runs), formatDuration(s.day.Late), Count(s.named))
+		text = fmt.Sprintf("%s of %s runs started more than %s late or not at all. The forecast predicted %s of them",
+			Count(s.troubled), Count(s.runs), formatDuration(s.day.Late), Count(s.named))
 		if others > 0 {
 			text += fmt.Sprintf(", and %s that started in time", Count(others))
 		}

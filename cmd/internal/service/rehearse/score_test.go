@@ -20,7 +20,8 @@ func crowdedHour() Rehearsal {
 	for _, name := range []string{"a", "b", "c", "d"} {
 		r.Jobs = append(r.Jobs, job(name, "0 */5 * * * *", 100*time.Second))
 	}
-	r.Jobs = append(r.Jobs, job("often", "0 * * * * *", 90*time.Second, func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }))
+	r.Jobs = append(r.Jobs,
+		job("often", "0 * * * * *", 90*time.Second, func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }))
 	return r
 }
 
@@ -36,11 +37,17 @@ func TestScore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.Agree != s.Runs || s.Runs != s.Due || s.Forecast.Error != (Errors{}) || s.Named != s.Troubled || s.Troubled != report.Trouble() || s.Was != (Tally{Late: report.Late, Missed: report.Missed, Skipped: report.Skipped}) {
+	if s.Agree != s.Runs ||
+		s.Runs != s.Due ||
+		s.Forecast.Error != (Errors{}) ||
+		s.Named != s.Troubled ||
+		s.Troubled != report.Trouble() ||
+		s.Was != (Tally{Late: report.Late, Missed: report.Missed, Skipped: report.Skipped}) {
 		t.Errorf("score of the same day: %+v", s)
 	}
 	longest := slices.MaxFunc(report.Jobs, func(a, b JobReport) int { return int(a.Delay - b.Delay) }).Delay
-	if same.Sentence() != report.Sentence() || s.Baseline.Error.Max != longest || s.Baseline.Delay == 0 || s.Baseline.Late != 0 {
+	if same.Sentence() != report.Sentence() || s.Baseline.Error.Max != longest ||
+		s.Baseline.Delay == 0 || s.Baseline.Late != 0 {
 		t.Errorf("without a forecast: %+v", s.Baseline)
 	}
 	for i := range past {
@@ -69,11 +76,18 @@ func TestAgreement(t *testing.T) {
 		job             string
 		foretold, began time.Time
 	}{
-		{"in time", noon, noon}, {"a minute late", noon, at(1)}, {"later", noon, at(1.1)}, {"skipped", time.Time{}, time.Time{}}, {"ran after all", time.Time{}, noon},
+		{"in time", noon, noon},
+		{"a minute late", noon, at(1)},
+		{"later", noon, at(1.1)},
+		{"skipped", time.Time{}, time.Time{}},
+		{"ran after all", time.Time{}, noon},
 	} {
 		s.add(RunResult{Job: run.job, Due: noon, Started: run.foretold}, Past{Started: run.began})
 	}
-	want := []Difference{{Job: "later", Due: noon, Predicted: noon, Started: at(1.1)}, {Job: "ran after all", Due: noon, Started: noon}}
+	want := []Difference{
+		{Job: "later", Due: noon, Predicted: noon, Started: at(1.1)},
+		{Job: "ran after all", Due: noon, Started: noon},
+	}
 	if diff := cmp.Diff(want, s.differ); diff != "" || s.agree != 3 {
 		t.Errorf("%d agree (-want +got):\n%s", s.agree, diff)
 	}
@@ -83,11 +97,18 @@ func TestAgreement(t *testing.T) {
 		"3 of 9 runs started more than 1m late or not at all. The forecast predicted 3 of them.":                             {runs: 9, troubled: 3, named: 3, forecast: Tally{Skipped: 3}},
 		"3 of 9 runs started more than 1m late or not at all. The forecast predicted 1 of them, and 4 that started in time.": {runs: 9, troubled: 3, named: 1, forecast: Tally{Late: 5}},
 	} {
-		if c.day = s.day; c.sentence() != want {
+		c.day = s.day
+		if c.sentence() != want {
 			t.Errorf("%s, want %s", c.sentence(), want)
 		}
 	}
-	if got := []time.Duration{percentile(nil, 50), percentile([]time.Duration{3, 1, 2}, 50), percentile([]time.Duration{3, 1, 2}, 100), percentile([]time.Duration{3}, 0)}; !slices.Equal(got, []time.Duration{0, 2, 3, 3}) {
+	got := []time.Duration{
+		percentile(nil, 50),
+		percentile([]time.Duration{3, 1, 2}, 50),
+		percentile([]time.Duration{3, 1, 2}, 100),
+		percentile([]time.Duration{3}, 0),
+	}
+	if !slices.Equal(got, []time.Duration{0, 2, 3, 3}) {
 		t.Errorf("percentiles: %v", got)
 	}
 }
@@ -96,7 +117,11 @@ func TestAgreement(t *testing.T) {
 func TestJobsAsTheyWere(t *testing.T) {
 	at := func(hour int) int64 { return noon.Add(time.Duration(hour) * time.Hour).UnixNano() }
 	version := func(created, written int, schedule string) *orrerypb.JobRecord {
-		return &orrerypb.JobRecord{CreatedNs: at(created), UpdatedNs: at(written), Job: wire.FromJob(orrery.Job{Schedule: schedule})}
+		return &orrerypb.JobRecord{
+			CreatedNs: at(created),
+			UpdatedNs: at(written),
+			Job:       wire.FromJob(orrery.Job{Schedule: schedule}),
+		}
 	}
 	spans := func(ran ...time.Duration) *orrerypb.Spans { // as the state counts them
 		all := &orrerypb.Spans{First: 0, Counts: make([]byte, 200)}
@@ -119,25 +144,43 @@ func TestJobsAsTheyWere(t *testing.T) {
 	done.State.Over, done.State.LastSuccessNs = true, at(-1)
 	ran := func(ended int, outcome orrery.Outcome, took time.Duration) *orrerypb.SlotRecord {
 		return &orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{{
-			EndedNs: at(ended), Outcome: uint32(outcome), Result: &orrerypb.Result{StartedNs: at(ended), FinishedNs: at(ended) + int64(took)},
+			EndedNs: at(ended),
+			Outcome: uint32(outcome),
+			Result:  &orrerypb.Result{StartedNs: at(ended), FinishedNs: at(ended) + int64(took)},
 		}}}
 	}
 	history := []*orrerypb.ExecutionRecord{
-		{Uid: 1, Slots: []*orrerypb.SlotRecord{ran(-1, orrery.OutcomeSucceeded, time.Second), ran(1, orrery.OutcomeSucceeded, time.Minute), ran(2, orrery.OutcomeFailed, time.Hour), ran(2, orrery.OutcomeLost, time.Second)}},
+		{
+			Uid: 1,
+			Slots: []*orrerypb.SlotRecord{
+				ran(-1, orrery.OutcomeSucceeded, time.Second),
+				ran(1, orrery.OutcomeSucceeded, time.Minute),
+				ran(2, orrery.OutcomeFailed, time.Hour),
+				ran(2, orrery.OutcomeLost, time.Second),
+			},
+		},
 	}
 	former := func(name string) (*orrerypb.JobView, error) {
 		v := view(2, name, version(-9, 1, "now"))
 		v.Former = []*orrerypb.JobRecord{version(-9, -2, "then"), version(-9, -5, "before")}
 		return v, nil
 	}
-	jobs, err := HistoryOf(history).JobsAt(noon, []*orrerypb.JobView{same, edited, view(3, "new", version(1, 1, "now")), done}, former)
-	if err != nil || len(jobs) != 2 || jobs[0].Schedule != "ever" || jobs[1].Schedule != "then" || !jobs[1].Created.Equal(noon.Add(-9*time.Hour)) {
+	jobs, err := HistoryOf(history).JobsAt(noon, []*orrerypb.JobView{
+		same,
+		edited,
+		view(3, "new", version(1, 1, "now")),
+		done,
+	}, former)
+	if err != nil || len(jobs) != 2 || jobs[0].Schedule != "ever" ||
+		jobs[1].Schedule != "then" || !jobs[1].Created.Equal(noon.Add(-9*time.Hour)) {
 		t.Fatalf("%v: %+v", err, jobs)
 	}
-	if succeeded, failed := store.Quantile(jobs[0].Succeeded, 100), jobs[0].Failed; succeeded > 2*time.Second || failed != nil {
+	succeeded, failed := store.Quantile(jobs[0].Succeeded, 100), jobs[0].Failed
+	if succeeded > 2*time.Second || failed != nil {
 		t.Errorf("it ran for up to %s, and failed after %v", succeeded, failed)
 	}
-	if jobs, err = HistoryOf(nil).JobsAt(noon.Add(-24*time.Hour), []*orrerypb.JobView{same}, former); err != nil || len(jobs) != 0 {
+	jobs, err = HistoryOf(nil).JobsAt(noon.Add(-24*time.Hour), []*orrerypb.JobView{same}, former)
+	if err != nil || len(jobs) != 0 {
 		t.Errorf("before there was one: %v, %+v", err, jobs)
 	}
 }
@@ -146,8 +189,11 @@ func TestJobsAsTheyWere(t *testing.T) {
 func TestHistoryOf(t *testing.T) {
 	closed := uint32(orrery.StateClosed)
 	all := HistoryOf([]*orrerypb.ExecutionRecord{
-		{JobName: "ran", DueNs: 1e9, StartedNs: 2e9}, {JobName: "manual", StartedNs: 2e9}, {JobName: "waits", DueNs: 1e9},
-		{JobName: "missed", DueNs: 1e9, State: closed, Reason: "unplaced"}, {JobName: "backfill", DueNs: 1e9, StartedNs: 9e9, State: closed, Cause: uint32(orrery.CauseBackfill)},
+		{JobName: "ran", DueNs: 1e9, StartedNs: 2e9},
+		{JobName: "manual", StartedNs: 2e9},
+		{JobName: "waits", DueNs: 1e9},
+		{JobName: "missed", DueNs: 1e9, State: closed, Reason: "unplaced"},
+		{JobName: "backfill", DueNs: 1e9, StartedNs: 9e9, State: closed, Cause: uint32(orrery.CauseBackfill)},
 		{JobName: "skips", DueNs: 1e9, SkippedToNs: 5e9, State: closed, Reason: "overlap"},
 	}).Past
 	var names []string

@@ -38,7 +38,8 @@ type jobStats struct {
 	lastDue, lastStart time.Time
 	usual              time.Duration // the longest time between two due times
 
-	doubted map[int32]time.Time // by date: finish_by of runs that were reported as late and have not succeeded in time after all
+	// By date: finish_by of runs that were reported as late and have not succeeded in time after all.
+	doubted map[int32]time.Time
 }
 
 // groupStats accumulates the load of the members that can run certain jobs.
@@ -70,7 +71,14 @@ type run struct {
 const sampleAt = 30 * time.Second
 
 func newStats(w *world) *stats {
-	s := &stats{world: w, jobs: make([]jobStats, len(w.day.Jobs)), open: map[uint64]*run{}, unplaced: map[uint64]bool{}, sampled: -1, backfilling: len(w.day.Backfills)}
+	s := &stats{
+		world:       w,
+		jobs:        make([]jobStats, len(w.day.Jobs)),
+		open:        map[uint64]*run{},
+		unplaced:    map[uint64]bool{},
+		sampled:     -1,
+		backfilling: len(w.day.Backfills),
+	}
 	groups, byTags := map[string]*groupStats{}, map[string]*groupStats{}
 	remote := slices.DeleteFunc(slices.Clone(w.day.Members), func(m Member) bool { return m.Remote.IsZero() })
 	groupOf := func(key string, matches func(Member) bool, tags map[string]string) *groupStats {
@@ -113,7 +121,13 @@ func newStats(w *world) *stats {
 		} else if slices.ContainsFunc(remote, matches) { // jobs of another scope with these tags have other members
 			group += job.Scope()
 		}
-		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(group, matches, tags), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
+		s.jobs[i] = jobStats{
+			Job:       job,
+			key:       key,
+			group:     groupOf(group, matches, tags),
+			JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()},
+			doubted:   map[int32]time.Time{},
+		}
 		for name := range job.Uses {
 			if w.day.hasResource(name) {
 				s.jobs[i].shared = append(s.jobs[i].shared, name)
@@ -199,7 +213,8 @@ func (s *stats) created(e *orrerypb.Event) {
 		r.since = r.due
 	}
 	j.dueAt(r.due)
-	if r.reported = s.reported(r.due); r.reported {
+	r.reported = s.reported(r.due)
+	if r.reported {
 		j.Runs++
 		s.waiting++
 		j.group.minutes[s.minute(r.due)].Due++
@@ -214,7 +229,8 @@ func (s *stats) setWaiting(r *run, waiting bool) {
 	}
 	g := r.job.group
 	s.addFull(g)
-	if r.waiting = waiting; waiting {
+	r.waiting = waiting
+	if waiting {
 		g.waiting++
 	} else {
 		g.waiting--
@@ -257,7 +273,8 @@ func (s *stats) started(r *run) {
 		j.Late++
 	}
 	if late > j.Delay {
-		j.Delay, j.DelayOf = late, r.due
+		j.Delay = late
+		j.DelayOf = r.due
 	}
 }
 
@@ -319,7 +336,9 @@ func (s *stats) closed(e *orrerypb.Event) {
 
 // isMiss reports whether a run that did not start for a reason was meant to.
 func isMiss(reason orrery.Reason) bool {
-	return slices.Contains([]orrery.Reason{orrery.ReasonUnplaced, orrery.ReasonStartDeadline, orrery.ReasonUnmet, orrery.ReasonPiledUp}, reason)
+	return slices.Contains([]orrery.Reason{
+		orrery.ReasonUnplaced, orrery.ReasonStartDeadline, orrery.ReasonUnmet, orrery.ReasonPiledUp,
+	}, reason)
 }
 
 // misfired records due times that passed without a leader, or in a pause, and are not caught up.
@@ -329,7 +348,8 @@ func (s *stats) misfired(e *orrerypb.Event) {
 	if err != nil {
 		return // it was valid when the day started
 	}
-	for due := wire.Time(e.GetDueNs()); !due.IsZero() && !due.After(wire.Time(max(e.GetSkippedToNs(), e.GetDueNs()))); due = schedule.Next(due) {
+	for due := wire.Time(e.GetDueNs()); !due.IsZero() &&
+		!due.After(wire.Time(max(e.GetSkippedToNs(), e.GetDueNs()))); due = schedule.Next(due) {
 		j.dueAt(due)
 		if s.reported(due) {
 			j.Runs++
@@ -347,7 +367,8 @@ func (s *stats) misfired(e *orrerypb.Event) {
 // recordGap updates the longest time without a start, at each start and each run that never starts.
 func (j *jobStats) recordGap(now time.Time) {
 	if gap := now.Sub(j.lastStart); !j.lastStart.IsZero() && gap > j.Gap {
-		j.Gap, j.GapFrom = gap, j.lastStart
+		j.Gap = gap
+		j.GapFrom = j.lastStart
 	}
 }
 
@@ -397,7 +418,8 @@ func (s *stats) sample() {
 		}
 		for _, g := range s.groups {
 			if s.sampled >= 0 {
-				g.minutes[s.sampled].Busy, g.minutes[s.sampled].Waiting = int32((g.peak+slotParts-1)/slotParts), int32(g.waiting)
+				g.minutes[s.sampled].Busy, g.minutes[s.sampled].Waiting = int32((g.peak+slotParts-1)/slotParts),
+					int32(g.waiting)
 			}
 			g.peak = g.busy
 		}

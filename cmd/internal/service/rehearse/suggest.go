@@ -39,7 +39,9 @@ func (r Rehearsal) Suggest() (map[string]string, error) {
 			movable = append(movable, p)
 		}
 	}
-	slices.SortStableFunc(movable, func(a, b *scheduledJob) int { return cmp.Compare(b.minutes*len(b.starts), a.minutes*len(a.starts)) })
+	slices.SortStableFunc(movable, func(a, b *scheduledJob) int {
+		return cmp.Compare(b.minutes*len(b.starts), a.minutes*len(a.starts))
+	})
 	schedules := make(map[string]string)
 	for range rounds {
 		for _, p := range movable {
@@ -97,7 +99,12 @@ func (l *loads) due(j *Job) (*scheduledJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &scheduledJob{Job: j, load: l.of(j), minutes: max(1, int((j.longest()+time.Minute-1)/time.Minute)), parts: float64(partsOf(j.Executor)) / slotParts}
+	p := &scheduledJob{
+		Job:     j,
+		load:    l.of(j),
+		minutes: max(1, int((j.longest()+time.Minute-1)/time.Minute)),
+		parts:   float64(partsOf(j.Executor)) / slotParts,
+	}
 	for at := schedule.Next(l.start); !at.IsZero() && at.Before(l.day.To); at = schedule.Next(at) {
 		p.starts = append(p.starts, l.minute(at))
 	}
@@ -107,7 +114,9 @@ func (l *loads) due(j *Job) (*scheduledJob, error) {
 // of returns the load of the members that can run a job.
 func (l *loads) of(j *Job) *load {
 	matches, _ := l.day.whereRuns(&j.Job)
-	names, slots, limited := map[string]bool{}, 0, true
+	names := map[string]bool{}
+	slots := 0
+	limited := true
 	for _, m := range l.day.Members {
 		if matches(m) {
 			names[m.Name] = true
@@ -216,7 +225,8 @@ func Shift(schedule string, minutes int) (shifted string, ok bool) {
 		if ofDay < 0 || ofDay >= 24*60 {
 			return "", false
 		}
-		fields[at+1], minute = strconv.Itoa(ofDay/60), ofDay%60
+		fields[at+1] = strconv.Itoa(ofDay / 60)
+		minute = ofDay % 60
 	}
 	fields[at] = strconv.Itoa(minute)
 	return strings.Join(fields, " "), 0 <= minute && minute < 60
@@ -258,7 +268,8 @@ func (r Rehearsal) Trials(schedules map[string]string) []Trial {
 	}
 	trials := []Trial{{"that day", r, changed}}
 	if dst, ok := r.NextClockChange(); ok {
-		changed.From, changed.To = dst.From, dst.To
+		changed.From = dst.From
+		changed.To = dst.To
 		trials = append(trials, Trial{"when the clocks change, on " + dst.From.Format(time.DateOnly), dst, changed})
 	}
 	return trials

@@ -28,7 +28,11 @@ func (r *Report) Sentence() string {
 			troubles = append(troubles, Count(n)+of+" "+plural(n, one, many))
 		}
 	}
-	add(r.Late, "starts more than "+formatDuration(r.LateAfter)+" late", "start more than "+formatDuration(r.LateAfter)+" late")
+	add(
+		r.Late,
+		"starts more than "+formatDuration(r.LateAfter)+" late",
+		"start more than "+formatDuration(r.LateAfter)+" late",
+	)
 	add(r.Missed, "never starts", "never start")
 	add(r.Skipped, "is skipped", "are skipped")
 	add(r.Lost, "is lost with its member", "are lost with their member")
@@ -51,7 +55,8 @@ func (r *Report) Sentence() string {
 		text += fmt.Sprintf(" Pauses skip %s due %s.", Count(r.Paused), plural(r.Paused, "time", "times"))
 	}
 	if b := r.Backfill; !b.Ended.IsZero() {
-		text += fmt.Sprintf(" The backfill ends at %s, after %s %s.", r.Clock(b.Ended), Count(b.Runs), plural(b.Runs, "run", "runs"))
+		text += fmt.Sprintf(" The backfill ends at %s, after %s %s.",
+			r.Clock(b.Ended), Count(b.Runs), plural(b.Runs, "run", "runs"))
 	} else if b.Runs > 0 {
 		text += " The backfill does not end in this period."
 	}
@@ -83,7 +88,8 @@ func (r *Report) longestGap() string {
 	if others == 0 {
 		return ""
 	}
-	text := fmt.Sprintf(" %s, due every %s, does not start for %s", worst.Name, formatDuration(worst.Usual), formatDuration(worst.Gap.Round(time.Minute)))
+	text := fmt.Sprintf(" %s, due every %s, does not start for %s",
+		worst.Name, formatDuration(worst.Usual), formatDuration(worst.Gap.Round(time.Minute)))
 	if others > 1 {
 		text += fmt.Sprintf("; %d more %s a similar gap", others-1, plural(others-1, "job has", "jobs have"))
 	}

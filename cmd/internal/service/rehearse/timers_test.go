@@ -29,11 +29,11 @@ func TestTimersFireInTheirOrder(t *testing.T) {
 		slices.SortStableFunc(want, func(a, b set) int { return int(a.at - b.at) })
 		for i := 0; ; i++ {
 			next := i < len(want)
-			if next && (timers.due(want[i].at-1) || !timers.due(want[i].at)) || !next && timers.due(time.Hour) {
+			if (next && (timers.due(want[i].at-1) || !timers.due(want[i].at))) || (!next && timers.due(time.Hour)) {
 				t.Fatalf("after %d of %v something else is due", i, want)
 			}
 			at, fire, ok := timers.pop()
-			if ok != next || ok && at != want[i].at {
+			if ok != next || (ok && at != want[i].at) {
 				t.Fatalf("timer %d of %v is at %v, if there is one: %t", i, want, at, ok)
 			}
 			if !ok {

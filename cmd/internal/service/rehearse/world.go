@@ -33,7 +33,15 @@ type world struct {
 }
 
 func newWorld(day *Rehearsal, seed uint64, start time.Time) *world {
-	w := &world{day: day, seed: seed, start: start, state: store.OpenBare(), term: 1, jobs: make(map[orrery.UID]*jobStats), byName: make(map[string]*member)}
+	w := &world{
+		day:    day,
+		seed:   seed,
+		start:  start,
+		state:  store.OpenBare(),
+		term:   1,
+		jobs:   make(map[orrery.UID]*jobStats),
+		byName: make(map[string]*member),
+	}
 	for _, m := range sorted(day.Members) {
 		w.byName[m.Name] = &member{Member: m, world: w, since: day.From}
 		w.members = append(w.members, w.byName[m.Name])
@@ -47,7 +55,8 @@ func (w *world) clock() time.Time { return w.start.Add(w.now) }
 // run runs the day.
 func (w *world) run(progress func(part float64) bool) *Report {
 	for _, m := range w.members {
-		if joins := slices.ContainsFunc(w.day.Faults, func(f Fault) bool { return f.Kind == Join && f.Member == m.Name }); joins {
+		joins := slices.ContainsFunc(w.day.Faults, func(f Fault) bool { return f.Kind == Join && f.Member == m.Name })
+		if joins {
 			m.presence = gone
 		} else {
 			m.boot()
@@ -142,10 +151,12 @@ func (m *queue) push(l envelope) { m.envelopes = append(m.envelopes, l) }
 
 func (m *queue) pop() (l envelope, ok bool) {
 	if m.head == len(m.envelopes) {
-		m.envelopes, m.head = m.envelopes[:0], 0
+		m.envelopes = m.envelopes[:0]
+		m.head = 0
 		return l, false
 	}
-	l, m.envelopes[m.head] = m.envelopes[m.head], envelope{}
+	l = m.envelopes[m.head]
+	m.envelopes[m.head] = envelope{}
 	m.head++
 	return l, true
 }
@@ -163,7 +174,7 @@ type timer struct {
 }
 
 func (t *timer) before(other *timer) bool {
-	return t.at < other.at || t.at == other.at && t.nth < other.nth
+	return t.at < other.at || (t.at == other.at && t.nth < other.nth)
 }
 
 func (t *timers) push(at time.Duration, fire func()) (stop func()) {
@@ -194,7 +205,8 @@ func (t *timers) pop() (at time.Duration, fire func(), ok bool) {
 // drop removes the first timer.
 func (t *timers) drop() *timer {
 	first, last := t.heap[0], len(t.heap)-1
-	t.heap[0], t.heap[last] = t.heap[last], nil
+	t.heap[0] = t.heap[last]
+	t.heap[last] = nil
 	t.heap = t.heap[:last]
 	t.siftDown()
 	return first

@@ -52,7 +52,12 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 	case b.Parallel < 0 || b.Parallel > orrery.MaxFires:
 		return nil, nil, orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
 	}
-	request := &orrerypb.StartBackfillRequest{Names: b.Jobs, Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst, StopOnFailure: b.StopOnFailure}
+	request := &orrerypb.StartBackfillRequest{
+		Names:         b.Jobs,
+		Parallel:      uint32(b.Parallel),
+		LatestFirst:   b.LatestFirst,
+		StopOnFailure: b.StopOnFailure,
+	}
 	k, err := c.LatestCatalog()
 	switch {
 	case err != nil:
@@ -82,7 +87,8 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 			return nil, nil, err
 		}
 		maps.DeleteFunc(own, func(name, _ string) bool { _, declared := def.Job.Params[name]; return !declared })
-		if err := def.Job.Params.Check(orrery.Given{Values: own}); err != nil && former == nil { // once sealed, they cannot be checked
+		if err := def.Job.Params.Check(orrery.Given{Values: own}); err != nil && former == nil {
+			// Once sealed, they cannot be checked.
 			return nil, nil, orrery.Invalidf("job %q: %v", name, err)
 		}
 		for name, p := range def.Job.Params {
@@ -95,8 +101,11 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 		maps.DeleteFunc(given.Values, func(name, _ string) bool { return all[name].Default == nil })
 		maps.DeleteFunc(given.Sealed, func(name string, _ []byte) bool { return all[name].Default == nil })
 		request.Values = wire.FromGiven(given)
-	} else if request.Values, err = c.Seal(all, values); err != nil {
-		return nil, nil, err
+	} else {
+		request.Values, err = c.Seal(all, values)
+		if err != nil {
+			return nil, nil, err
+		}
 	}
 	plan, err := store.PlanBackfill(definitions, request, time.Now())
 	return request, plan, err
@@ -122,12 +131,14 @@ func chooseDates(b api.Backfill, request *orrerypb.StartBackfillRequest) (err er
 		}
 		request.Dates = append(request.Dates, date)
 	}
-	request.FromDate, request.ToDate, request.Dates = from, to, ascending(request.Dates)
+	request.Dates = ascending(request.Dates)
+	request.FromDate = from
+	request.ToDate = to
 	return nil
 }
 
-// chooseFailedDates sets the dates that did not succeed in the latest backfill of the first job and, unless b has values,
-// those of that backfill.
+// chooseFailedDates sets the dates that did not succeed in the latest backfill of the first job and, unless b has
+// values, those of that backfill.
 func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.StartBackfillRequest) error {
 	if b.From != "" || b.To != "" || b.Dates != nil {
 		return orrery.Invalidf("failed chooses the dates itself: expected no from, to or dates")
@@ -141,7 +152,9 @@ func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.Star
 		return err
 	case len(all) == 0:
 		return orrery.Errorf(orrery.Conflict, "job %q has had no backfill, or it is no longer kept", b.Jobs[0])
-	case slices.ContainsFunc(all[0].GetJobs(), func(part *orrerypb.BackfillJob) bool { return isOpen(part) && c.SeesJob(part.GetName()) }):
+	case slices.ContainsFunc(all[0].GetJobs(), func(part *orrerypb.BackfillJob) bool {
+		return isOpen(part) && c.SeesJob(part.GetName())
+	}):
 		return orrery.Errorf(orrery.Conflict, "backfill %d has not ended: wait for it, or cancel it", all[0].GetId())
 	}
 	for _, part := range all[0].GetJobs() {
@@ -149,15 +162,22 @@ func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.Star
 			request.Dates = append(request.Dates, part.GetFailedDates()...)
 		}
 	}
-	if request.Dates = ascending(request.Dates); len(request.Dates) == 0 {
+	request.Dates = ascending(request.Dates)
+	if len(request.Dates) == 0 {
 		return orrery.Errorf(orrery.Conflict, "backfill %d has no dates that did not succeed", all[0].GetId())
 	}
-	if request.FromDate, request.ToDate = slices.Min(request.Dates), slices.Max(request.Dates); len(b.Params) == 0 {
+	request.FromDate = slices.Min(request.Dates)
+	request.ToDate = slices.Max(request.Dates)
+	if len(b.Params) == 0 {
 		request.Values = all[0].GetRequest().GetValues()
 	}
 	for _, part := range all[0].GetJobs()[:len(all[0].GetRequest().GetNames())] { // the values were given to these
-		if err := c.Caller().Rights.Check(orrery.RoleRun, part.GetScope()); err != nil && len(wire.ToGiven(request.Values).List()) > 0 {
-			return orrery.Errorf(orrery.Forbidden, "backfill %d has the values of another scope: give your own; to repeat those, %v", all[0].GetId(), err)
+		err := c.Caller().Rights.Check(orrery.RoleRun, part.GetScope())
+		if err != nil && len(wire.ToGiven(request.Values).List()) > 0 {
+			return orrery.Errorf(
+				orrery.Forbidden, "backfill %d has the values of another scope: give your own; to repeat those, %v",
+				all[0].GetId(), err,
+			)
 		}
 	}
 	return nil
@@ -187,7 +207,8 @@ func checkRoot(c *gateway.Client, def *store.Definition) error {
 	if root.Name == def.Job.Name {
 		return nil
 	}
-	return orrery.Invalidf("backfill of %q: it has no due times, and runs after %s: backfill %[2]s, and %[1]s follows", def.Job.Name, root.Name)
+	return orrery.Invalidf("backfill of %q: it has no due times, and runs after %s: backfill %[2]s, and %[1]s follows",
+		def.Job.Name, root.Name)
 }
 
 // backfillsOf returns the backfills of a job that are in progress, oldest first, or else its latest one.
@@ -215,13 +236,19 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 		return p, err
 	}
 	b := all[len(all)-1]
-	p.ID, p.From, p.To = api.FormatID(b.GetId()), orrery.Date(b.GetRequest().GetFromDate()).String(), orrery.Date(b.GetRequest().GetToDate()).String()
+	p.ID = api.FormatID(b.GetId())
+	p.From = orrery.Date(b.GetRequest().GetFromDate()).String()
+	p.To = orrery.Date(b.GetRequest().GetToDate()).String()
 	p.Open = b.GetOpen() > 0
 	for _, j := range b.GetJobs() {
-		if p.Jobs = append(p.Jobs, j.GetName()); j.GetName() != p.Job {
+		p.Jobs = append(p.Jobs, j.GetName())
+		if j.GetName() != p.Job {
 			continue
 		}
-		p.Total, p.Succeeded, p.Failed, p.Cancelled = int(j.Total), int(j.Succeeded), int(j.Failed), int(j.Cancelled+j.Skipped)
+		p.Total = int(j.Total)
+		p.Succeeded = int(j.Succeeded)
+		p.Failed = int(j.Failed)
+		p.Cancelled = int(j.Cancelled + j.Skipped)
 		for _, date := range j.GetFailedDates() {
 			p.FailedDates = append(p.FailedDates, orrery.Date(date).String())
 		}
@@ -237,8 +264,8 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 	return p, err
 }
 
-// CancelBackfill cancels the backfills of a job, with the waiting runs of the other jobs in them and, with running, all.
-// It warns of the runs that the caller may not cancel.
+// CancelBackfill cancels the backfills of a job, with the waiting runs of the other jobs in them and, with running,
+// all. It warns of the runs that the caller may not cancel.
 func CancelBackfill(c *gateway.Client, job string, running bool) (api.BackfillJob, error) {
 	c = c.Linearizable() // another member may have started one just now
 	all, err := backfillsOf(c, job)
@@ -251,7 +278,9 @@ func CancelBackfill(c *gateway.Client, job string, running bool) (api.BackfillJo
 		return api.BackfillJob{}, err
 	}
 	if scopes := scopesSpared(c, job); len(scopes) > 0 {
-		c.Warn(job, "its runs in scope "+strings.Join(scopes, ", ")+" continue: cancelling them needs the role run there")
+		c.Warn(
+			job, "its runs in scope "+strings.Join(scopes, ", ")+" continue: cancelling them needs the role run there",
+		)
 	}
 	return Backfill(c, job)
 }

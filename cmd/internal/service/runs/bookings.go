@@ -31,9 +31,15 @@ func Book(c *gateway.Client, b Booking) (booking api.Booking, done gateway.Writt
 	}
 	booking, err = FindBooking(c, b.Job, done.GetKey()) // a retry has made another random key
 	if orrery.CodeOf(err) == orrery.NotFound {          // it was cancelled since, or its job deleted
-		return fromBooking(b.Job, &orrerypb.Booking{Key: done.GetKey(), AtNs: request.GetAtNs(), Values: request.GetValues(), Execution: done.GetExecution()}), done, nil
+		return fromBooking(b.Job, &orrerypb.Booking{
+			Key:       done.GetKey(),
+			AtNs:      request.GetAtNs(),
+			Values:    request.GetValues(),
+			Execution: done.GetExecution(),
+		}), done, nil
 	} else if err != nil {
-		err = orrery.Errorf(orrery.Unknown, "booking %q was made, but could not be read afterwards: %v", done.GetKey(), err)
+		err = orrery.Errorf(orrery.Unknown, "booking %q was made, but could not be read afterwards: %v",
+			done.GetKey(), err)
 	}
 	return booking, done, err
 }
@@ -58,7 +64,13 @@ func (b Booking) request(c *gateway.Client) (*orrerypb.BookRequest, error) {
 		return nil, orrery.Invalidf("at %q: expected a time such as 2027-03-03T09:00, or a duration such as 2h", b.At)
 	}
 	values, err := seal(c, job.Params, b.Values)
-	return &orrerypb.BookRequest{Name: b.Job, Uid: view.GetState().GetUid(), Key: cmp.Or(b.Key, rand.Text()), AtNs: wire.Nanos(at), Values: values}, err
+	return &orrerypb.BookRequest{
+		Name:   b.Job,
+		Uid:    view.GetState().GetUid(),
+		Key:    cmp.Or(b.Key, rand.Text()),
+		AtNs:   wire.Nanos(at),
+		Values: values,
+	}, err
 }
 
 // Call is a verified call of a job's trigger.
@@ -78,7 +90,12 @@ func BookCall(c *gateway.Client, call Call) (execution uint64, err error) {
 		return 0, err
 	}
 	// The prefix keeps callers from replacing the bookings of users.
-	book := &orrerypb.BookRequest{Name: view.GetState().GetName(), Uid: call.Job.GetState().GetUid(), Key: "call:" + cmp.Or(call.ID, rand.Text()), Source: orrery.TriggerCall}
+	book := &orrerypb.BookRequest{
+		Name:   view.GetState().GetName(),
+		Uid:    call.Job.GetState().GetUid(),
+		Key:    "call:" + cmp.Or(call.ID, rand.Text()),
+		Source: orrery.TriggerCall,
+	}
 	if orrery.CheckBookingKey(book.Key) != nil {
 		book.Key = fmt.Sprintf("call:%x", sha256.Sum256([]byte(call.ID)))
 	}
@@ -87,14 +104,17 @@ func BookCall(c *gateway.Client, call Call) (execution uint64, err error) {
 	if err == nil {
 		book.Values, err = c.Seal(params, values)
 	} else if call.Fixed {
-		book.Values, book.Unchecked, err = wire.FromGiven(orrery.Unfit(err)), true, nil
+		book.Values = wire.FromGiven(orrery.Unfit(err))
+		book.Unchecked = true
+		err = nil
 	}
 	if err != nil {
 		return 0, err
 	}
 	book.Body = c.KeepBody(call.Body, params, len(values))
 	done, err := c.Book(book)
-	if execution = done.GetExecution(); err == nil && !done.GetChanged() && !book.Unchecked {
+	execution = done.GetExecution()
+	if err == nil && !done.GetChanged() && !book.Unchecked {
 		execution, err = redelivered(c, book, execution)
 	}
 	if code := orrery.CodeOf(err); code == orrery.Unavailable || code == orrery.Unknown {
@@ -103,12 +123,17 @@ func BookCall(c *gateway.Client, call Call) (execution uint64, err error) {
 	return execution, err
 }
 
-// redelivered retries the run of a call whose values did not fit when it first came. It returns the call's latest execution.
+// redelivered retries the run of a call whose values did not fit when it first came. It returns the
+// call's latest execution.
 func redelivered(c *gateway.Client, book *orrerypb.BookRequest, execution uint64) (uint64, error) {
 	b, err := c.LatestBooking(book.Name, book.Key)
 	if err == nil && b.GetOutcome() != 0 && wire.ToGiven(b.GetValues()).Unfit() != "" {
 		var done gateway.Written
-		done, err = c.Repair(&orrerypb.Repair{Job: book.Name, Booking: book.Key, Values: cmp.Or(book.Values, &orrerypb.Values{})})
+		done, err = c.Repair(&orrerypb.Repair{
+			Job:     book.Name,
+			Booking: book.Key,
+			Values:  cmp.Or(book.Values, &orrerypb.Values{}),
+		})
 		execution = cmp.Or(done.GetExecution(), execution)
 	}
 	if code := orrery.CodeOf(err); code == orrery.Conflict || code == orrery.NotFound { // somebody else was faster
@@ -156,15 +181,25 @@ func CancelBooking(c *gateway.Client, job, key string) (api.Booking, error) {
 	if err != nil && orrery.CodeOf(err) != orrery.NotFound { // the leader may know it, or this may be a retry
 		return booking, err
 	}
-	booking.Job, booking.Key, booking.State = job, key, orrery.OutcomeCancelled.String()
+	booking.State = orrery.OutcomeCancelled.String()
+	booking.Job = job
+	booking.Key = key
 	return booking, c.CancelBooking(job, key)
 }
 
 func fromBooking(job string, b *orrerypb.Booking) api.Booking {
 	given := wire.ToGiven(b.GetValues())
 	booking := api.Booking{
-		Job: job, Key: b.GetKey(), At: wire.Time(b.GetAtNs()), State: "waiting", Execution: api.FormatID(b.GetExecution()),
-		Source: b.GetSource(), Member: b.GetMember(), By: b.GetAuthor().GetWho(), Reason: b.GetReason(), Error: given.Unfit(),
+		Job:       job,
+		Key:       b.GetKey(),
+		At:        wire.Time(b.GetAtNs()),
+		State:     "waiting",
+		Execution: api.FormatID(b.GetExecution()),
+		Source:    b.GetSource(),
+		Member:    b.GetMember(),
+		By:        b.GetAuthor().GetWho(),
+		Reason:    b.GetReason(),
+		Error:     given.Unfit(),
 	}
 	if outcome := orrery.Outcome(b.GetOutcome()); outcome != orrery.OutcomeNone {
 		booking.State = outcome.String()

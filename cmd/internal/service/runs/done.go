@@ -15,9 +15,12 @@ import (
 
 // MarkDone records a success with results in the place of the execution with an id, and returns what [Retry] does.
 // Without force, it warns of each job that follows and that the results do not fit.
-func MarkDone(c *gateway.Client, id string, results map[string]string, force bool) (parts []api.Execution, done gateway.Written, err error) {
+func MarkDone(
+	c *gateway.Client, id string, results map[string]string, force bool,
+) (parts []api.Execution, done gateway.Written, err error) {
 	r := &orrerypb.Repair{Done: true, Results: results}
-	if r.Execution, err = parseRepaired(id); err != nil {
+	r.Execution, err = parseRepaired(id)
+	if err != nil {
 		return nil, done, err
 	}
 	old, invalid := c.LatestExecution(r.Execution)
@@ -33,7 +36,10 @@ func MarkDone(c *gateway.Client, id string, results map[string]string, force boo
 		return parts, done, err
 	}
 	if more := len(misfits) - maxMisfits; more > 0 {
-		misfits = append(misfits[:maxMisfits], fmt.Sprintf("the results do not fit %d more of the jobs that follow: orrery status shows those that fail", more))
+		misfits = append(misfits[:maxMisfits], fmt.Sprintf(
+			"the results do not fit %d more of the jobs that follow: orrery status shows those that fail",
+			more,
+		))
 	}
 	c.Warn("", misfits...)
 	return parts, done, nil
@@ -44,7 +50,9 @@ const maxMisfits = 6
 
 // prepareResults seals the results of a repair that the jobs after it declare secret. It returns a warning for each of
 // those jobs that the caller can see, and that the results do not fit.
-func prepareResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) (misfits []string, err error) {
+func prepareResults(
+	c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair,
+) (misfits []string, err error) {
 	if err := orrery.CheckResults(r.Results); err != nil {
 		return nil, err
 	}
@@ -56,7 +64,12 @@ func prepareResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orreryp
 	if err != nil {
 		return nil, err
 	}
-	job, parent := gateway.DefinitionOf(view), orrery.Parent{Job: old.GetJobName(), Execution: orrery.ExecutionID(old.GetId()), Outcome: orrery.OutcomeSucceeded}
+	job := gateway.DefinitionOf(view)
+	parent := orrery.Parent{
+		Job:       old.GetJobName(),
+		Execution: orrery.ExecutionID(old.GetId()),
+		Outcome:   orrery.OutcomeSucceeded,
+	}
 	parent.Results, parent.Sealed = store.MarkedResults(old, r)
 	var secret []string
 	for _, name := range view.GetDependents() {
@@ -70,7 +83,9 @@ func prepareResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orreryp
 		if child.Scope() == job.Scope() || k.Scope(child.Scope()) == nil { // secret values enter no other defined scope
 			secret = append(secret, child.SecretResults(job.Name)...)
 		}
-		follows := slices.ContainsFunc(child.Needs, func(n orrery.Need) bool { return n.Job == job.Name && n.On == orrery.NeedSuccess })
+		follows := slices.ContainsFunc(child.Needs, func(n orrery.Need) bool {
+			return n.Job == job.Name && n.On == orrery.NeedSuccess
+		})
 		if !follows || next.GetState().GetDisabled() {
 			continue
 		}
@@ -96,7 +111,8 @@ func misfit(child orrery.Job, parent orrery.Parent, root orrery.Given) string {
 		}
 	}
 	if causes == nil { // its list of items, which a retry cannot be given
-		return fmt.Sprintf("the results do not fit job %q, which follows: %v; to give it its items, run %s again", child.Name, first, parent.Job)
+		return fmt.Sprintf("the results do not fit job %q, which follows: %v; to give it its items, run %s again",
+			child.Name, first, parent.Job)
 	}
 	return fmt.Sprintf("the results do not fit job %q, which follows: %s; if it fails, give it the values with orrery execution retry ID %s; orrery execution list %s shows the ID",
 		child.Name, strings.Join(causes, "; "), strings.Join(flags, " "), child.Name)

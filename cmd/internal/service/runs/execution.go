@@ -16,8 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Find returns an execution of a job, and the number of the part that id names. The error is NotFound if the job has none
-// with that id, even if the id is malformed, as those of Dkron are.
+// Find returns an execution of a job, and the number of the part that id names. The error is NotFound if the job has
+// none with that id, even if the id is malformed, as those of Dkron are.
 func Find(c *gateway.Client, job, id string) (*orrerypb.ExecutionRecord, int, error) {
 	unknown := orrery.Errorf(orrery.NotFound, "job %q has no execution %s", job, id)
 	execution, part, err := api.ParseExecutionID(id)
@@ -28,7 +28,7 @@ func Find(c *gateway.Client, job, id string) (*orrerypb.ExecutionRecord, int, er
 	if err != nil {
 		return nil, 0, err
 	}
-	if !belongsTo(c, record, job) || part > 0 && part >= len(record.GetSlots()) {
+	if !belongsTo(c, record, job) || (part > 0 && part >= len(record.GetSlots())) {
 		return nil, 0, unknown
 	}
 	return record, part, nil
@@ -52,7 +52,8 @@ func belongsTo(c *gateway.Client, record *orrerypb.ExecutionRecord, job string) 
 	return len(page.Rows) > 0 && page.Rows[0].GetExecution().GetJobName() == job
 }
 
-// Parts returns the elements of an execution with its children and its values or, if id names a member or an item, that one.
+// Parts returns the elements of an execution with its children and its values or, if id names a member or an
+// item, that one.
 func Parts(c *gateway.Client, id string) ([]api.Execution, error) {
 	execution, _, err := api.ParseExecutionID(id)
 	if err != nil {
@@ -71,12 +72,14 @@ func NamesPart(id string) bool { return strings.Contains(id, ".") }
 // Describe is [Parts] for a record that was read already.
 func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord, id string) ([]api.Execution, error) {
 	parts := api.FromExecution(record)
-	if _, part, _ := api.ParseExecutionID(id); NamesPart(id) {
+	_, part, _ := api.ParseExecutionID(id)
+	if NamesPart(id) {
 		if api.HasItems(record) {
 			parts = api.Slots(record)
 		}
 		if part >= len(parts) {
-			return nil, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0", record.GetId(), part, len(parts))
+			return nil, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0",
+				record.GetId(), part, len(parts))
 		}
 		parts = parts[part : part+1]
 	}
@@ -95,8 +98,10 @@ func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord, id string) ([
 }
 
 const (
-	maxDependentsSearched = 20  // maximum number of dependent jobs to search for child executions
-	maxChildrenSearched   = 100 // maximum number of executions to search in each; covers a minute of a job that runs every second
+	maxDependentsSearched = 20 // maximum number of dependent jobs to search for child executions
+
+	// Maximum number of executions to search in each; covers a minute of a job that runs every second.
+	maxChildrenSearched = 100
 )
 
 // childrenOf returns the executions triggered by x that are still in the history.
@@ -111,12 +116,19 @@ func childrenOf(c *gateway.Client, x *orrerypb.ExecutionRecord) (children []api.
 	since := x.GetClosedNs() - int64(time.Minute) // the timestamps may be from different leaders
 	dependents := view.GetDependents()
 	for _, job := range dependents[:min(maxDependentsSearched, len(dependents))] {
-		found, _, err := c.FirstExecutions(&orrerypb.ListExecutionsRequest{Job: job, FromNs: since, Ascending: true, Limit: maxChildrenSearched})
+		found, _, err := c.FirstExecutions(&orrerypb.ListExecutionsRequest{
+			Job:       job,
+			FromNs:    since,
+			Ascending: true,
+			Limit:     maxChildrenSearched,
+		})
 		if err != nil {
 			continue // children are optional
 		}
 		for _, child := range found {
-			if slices.ContainsFunc(child.GetParents(), func(p *orrerypb.Parent) bool { return p.GetExecution() == x.GetId() }) {
+			if slices.ContainsFunc(child.GetParents(), func(p *orrerypb.Parent) bool {
+				return p.GetExecution() == x.GetId()
+			}) {
 				children = append(children, api.Child{JobName: job, Execution: strconv.FormatUint(child.GetId(), 10)})
 			}
 		}
@@ -128,7 +140,8 @@ func childrenOf(c *gateway.Client, x *orrerypb.ExecutionRecord) (children []api.
 func Cancel(c *gateway.Client, job, id string) (api.Execution, error) {
 	record, part, err := Find(c, job, id)
 	if err == nil && api.HasItems(record) && NamesPart(id) {
-		err = orrery.Invalidf("execution %q: an item cannot be cancelled alone: expected %d, which cancels all", id, record.GetId())
+		err = orrery.Invalidf("execution %q: an item cannot be cancelled alone: expected %d, which cancels all",
+			id, record.GetId())
 	}
 	if c.MayBeRetry(err) {
 		record, err = cancelledEarlier(c, job, id, err)
@@ -157,7 +170,10 @@ func cancelledEarlier(c *gateway.Client, job, id string, err error) (*orrerypb.E
 		return nil, err
 	}
 	return &orrerypb.ExecutionRecord{
-		Id: uint64(execution), JobName: job, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeCancelled),
+		Id:      uint64(execution),
+		JobName: job,
+		State:   uint32(orrery.StateClosed),
+		Outcome: uint32(orrery.OutcomeCancelled),
 	}, nil
 }
 
@@ -174,7 +190,8 @@ func Release(c *gateway.Client, id string) ([]api.Execution, error) {
 	if orrery.CodeOf(err) == orrery.NotFound { // it has run, and left the history
 		return []api.Execution{}, nil
 	} else if err != nil {
-		return nil, orrery.Errorf(orrery.Unknown, "execution %d was released, but could not be read afterwards: %v", execution, err)
+		return nil, orrery.Errorf(orrery.Unknown, "execution %d was released, but could not be read afterwards: %v",
+			execution, err)
 	}
 	return api.FromExecution(record), nil
 }
@@ -190,7 +207,11 @@ func Stats(c *gateway.Client, days int) (api.Stats, error) {
 	today := time.Now().UTC().Truncate(24 * time.Hour)
 	for i := days - 1; i >= 0; i-- {
 		day := today.AddDate(0, 0, -i)
-		stats.Stats = append(stats.Stats, api.DayCount{Date: day, SuccessCount: counts[day].GetSucceeded(), FailedCount: counts[day].GetFailed()})
+		stats.Stats = append(stats.Stats, api.DayCount{
+			Date:         day,
+			SuccessCount: counts[day].GetSucceeded(),
+			FailedCount:  counts[day].GetFailed(),
+		})
 	}
 	return stats, err
 }

@@ -23,14 +23,18 @@ const (
 // ParsePattern parses a regular expression for [Grep]. The error is Invalid.
 func ParsePattern(text string, ignoreCase bool) (*regexp.Regexp, error) {
 	if text == "" || len(text) > maxPattern {
-		return nil, orrery.Invalidf("grep: %d bytes: expected a regular expression of 1 to %d, such as 'ERROR|timeout'", len(text), maxPattern)
+		return nil, orrery.Invalidf("grep: %d bytes: expected a regular expression of 1 to %d, such as 'ERROR|timeout'",
+			len(text), maxPattern)
 	}
 	pattern, err := regexp.Compile(text)
 	if err == nil && ignoreCase {
 		pattern, err = regexp.Compile("(?i)" + text)
 	}
 	if err != nil {
-		return nil, orrery.Invalidf(`grep: %v; expected a regular expression, with \ before any of .+*?()|[]{}^$ that stands for itself`, err)
+		return nil, orrery.Invalidf(
+			`grep: %v; expected a regular expression, with \ before any of .+*?()|[]{}^$ that stands for itself`,
+			err,
+		)
 	}
 	return pattern, nil
 }
@@ -85,10 +89,13 @@ func (g *grep) add(stream spool.Stream, at time.Time, text []byte) {
 	g.found.Bytes += int64(len(text))
 	for open := &g.open[stream]; len(text) > 0; {
 		if len(open.text) == 0 {
-			open.line, open.at = g.line, at
+			open.line = g.line
+			open.at = at
 		}
 		part, rest, ended := bytes.Cut(text, []byte("\n"))
-		if open.text, text = append(open.text, part...), rest; ended {
+		open.text = append(open.text, part...)
+		text = rest
+		if ended {
 			g.line++
 		}
 		if ended || len(open.text) >= maxLine {
@@ -104,12 +111,17 @@ func (g *grep) endLine(stream spool.Stream) {
 	if !g.pattern.Match(text) {
 		return
 	}
-	if g.found.Total++; len(g.found.Lines) >= g.limit || g.bytes >= maxMatchBytes {
+	g.found.Total++
+	if len(g.found.Lines) >= g.limit || g.bytes >= maxMatchBytes {
 		return
 	}
-	line := api.MatchedLine{Line: open.line, OutputEvent: api.OutputEvent{Stream: stream.String(), At: open.at, Data: string(text)}}
+	line := api.MatchedLine{
+		Line:        open.line,
+		OutputEvent: api.OutputEvent{Stream: stream.String(), At: open.at, Data: string(text)},
+	}
 	if !utf8.Valid(text) {
 		line.Raw = bytes.Clone(text)
 	}
-	g.found.Lines, g.bytes = append(g.found.Lines, line), g.bytes+len(text)
+	g.found.Lines = append(g.found.Lines, line)
+	g.bytes = g.bytes + len(text)
 }

@@ -28,7 +28,9 @@ func (p *pieces) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	text, isError := strings.CutPrefix(p.left[0], "!")
-	if p.left, p.stream = p.left[1:], spool.Stdout; isError {
+	p.left = p.left[1:]
+	p.stream = spool.Stdout
+	if isError {
 		p.stream = spool.Stderr
 	}
 	return copy(b, text), nil
@@ -39,11 +41,19 @@ func TestGrep(t *testing.T) {
 		pieces, want []string
 		total        int
 	}{
-		"a line may come in pieces":           {[]string{"ok\nER", "ROR 1\nok\n"}, []string{"2 stdout ERROR 1"}, 1},
-		"the other stream tears no line":      {[]string{"ER", "!note\n", "ROR 1\n", "!ERROR 2\n"}, []string{"1 stdout ERROR 1", "3 stderr ERROR 2"}, 2},
-		"the last line needs no line break":   {[]string{"ok\r\nERROR 1\r\nERROR 2"}, []string{"2 stdout ERROR 1", "3 stdout ERROR 2"}, 2},
-		"lines beyond the limit are counted":  {[]string{"ERROR 1\nERROR 2\nERROR 3\n"}, []string{"1 stdout ERROR 1", "2 stdout ERROR 2"}, 3},
-		"a line that never ends is cut apart": {append(slices.Repeat([]string{strings.Repeat("x", 1024)}, 64), "ERROR 1"), []string{"1 stdout ERROR 1"}, 1},
+		"a line may come in pieces": {[]string{"ok\nER", "ROR 1\nok\n"}, []string{"2 stdout ERROR 1"}, 1},
+		"the other stream tears no line": {
+			[]string{"ER", "!note\n", "ROR 1\n", "!ERROR 2\n"}, []string{"1 stdout ERROR 1", "3 stderr ERROR 2"}, 2,
+		},
+		"the last line needs no line break": {
+			[]string{"ok\r\nERROR 1\r\nERROR 2"}, []string{"2 stdout ERROR 1", "3 stdout ERROR 2"}, 2,
+		},
+		"lines beyond the limit are counted": {
+			[]string{"ERROR 1\nERROR 2\nERROR 3\n"}, []string{"1 stdout ERROR 1", "2 stdout ERROR 2"}, 3,
+		},
+		"a line that never ends is cut apart": {
+			append(slices.Repeat([]string{strings.Repeat("x", 1024)}, 64), "ERROR 1"), []string{"1 stdout ERROR 1"}, 1,
+		},
 	} {
 		found, err := Grep(t.Context(), &pieces{left: test.pieces}, regexp.MustCompile(`^ERROR \d$`), 2)
 		var got []string
@@ -64,7 +74,8 @@ func TestGrepIsBoundedAndEndsWithItsContext(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if found, err := Grep(ctx, &pieces{left: long}, regexp.MustCompile("x"), 1); !errors.Is(err, context.Canceled) || found.Bytes > 0 {
+	if found, err := Grep(ctx, &pieces{left: long}, regexp.MustCompile("x"), 1); !errors.Is(err, context.Canceled) ||
+		found.Bytes > 0 {
 		t.Errorf("%d bytes, %v", found.Bytes, err)
 	}
 }

@@ -38,11 +38,19 @@ func Grid(c *gateway.Client, name string, limit int) (api.ChainRuns, error) {
 		if err != nil {
 			return api.ChainRuns{}, err
 		}
-		grid.Jobs = append(grid.Jobs, api.ChainRow{Name: job, Depth: depths[job], Since: wire.Time(knownSince(view, records, total))})
+		grid.Jobs = append(grid.Jobs, api.ChainRow{
+			Name:  job,
+			Depth: depths[job],
+			Since: wire.Time(knownSince(view, records, total)),
+		})
 		for _, x := range records {
 			key := keyOf(x, grid.ByDate)
 			if columns[key] == nil {
-				columns[key] = &column{root: x.GetRoot(), createdNs: x.GetCreatedNs(), cells: map[string]api.ChainCell{}}
+				columns[key] = &column{
+					root:      x.GetRoot(),
+					createdNs: x.GetCreatedNs(),
+					cells:     map[string]api.ChainCell{},
+				}
 			}
 			columns[key].add(job, x)
 			columns[key].wanted = columns[key].wanted || before[job]
@@ -53,7 +61,9 @@ func Grid(c *gateway.Client, name string, limit int) (api.ChainRuns, error) {
 			grid.Runs = append(grid.Runs, columns[key].run(key.date))
 		}
 	}
-	slices.SortFunc(grid.Jobs, func(x, y api.ChainRow) int { return cmp.Or(x.Depth-y.Depth, cmp.Compare(x.Name, y.Name)) })
+	slices.SortFunc(grid.Jobs, func(x, y api.ChainRow) int {
+		return cmp.Or(x.Depth-y.Depth, cmp.Compare(x.Name, y.Name))
+	})
 	return grid, nil
 }
 
@@ -84,7 +94,8 @@ type column struct {
 
 // add adds an execution. Those of one job must come newest first.
 func (c *column) add(job string, x *orrerypb.ExecutionRecord) {
-	c.root, c.createdNs = min(c.root, x.GetRoot()), min(c.createdNs, x.GetCreatedNs())
+	c.root = min(c.root, x.GetRoot())
+	c.createdNs = min(c.createdNs, x.GetCreatedNs())
 	switch cell, taken := c.cells[job]; {
 	case taken && orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSkipped:
 	case taken && cell.State != orrery.OutcomeSkipped.String():
@@ -113,7 +124,8 @@ func linksWithin(views []*orrerypb.JobView) (links map[string][]string, waits bo
 		name, job := v.GetState().GetName(), v.GetRecord().GetJob()
 		for i, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
 			if _, within := links[need.GetJob()]; within {
-				links[name], waits = append(links[name], need.GetJob()), waits || i >= len(job.GetNeeds())
+				links[name] = append(links[name], need.GetJob())
+				waits = waits || i >= len(job.GetNeeds())
 			}
 		}
 	}

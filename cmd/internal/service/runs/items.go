@@ -20,9 +20,12 @@ type ItemQuery struct {
 }
 
 // byUrgency is the order in which items are listed.
-var byUrgency = []string{"failed", "lost", "backoff", "cancelling", "running", "cancelled", "queued", "skipped", "succeeded"}
+var byUrgency = []string{
+	"failed", "lost", "backoff", "cancelling", "running", "cancelled", "queued", "skipped", "succeeded",
+}
 
-// Items returns the items of an execution, or else its members: first those that have failed, last those that have succeeded.
+// Items returns the items of an execution, or else its members: first those that have failed, last those
+// that have succeeded.
 func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 	execution, _, err := api.ParseExecutionID(id)
 	if err != nil {
@@ -39,7 +42,8 @@ func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 	}
 	text := strings.ToLower(q.Text)
 	all := slices.DeleteFunc(api.Slots(record), func(x api.Execution) bool {
-		return len(q.States) > 0 && !slices.Contains(q.States, x.State) || !strings.Contains(strings.ToLower(cmp.Or(x.Item, x.NodeName)), text)
+		return (len(q.States) > 0 && !slices.Contains(q.States, x.State)) ||
+			!strings.Contains(strings.ToLower(cmp.Or(x.Item, x.NodeName)), text)
 	})
 	slices.SortStableFunc(all, func(a, b api.Execution) int {
 		return slices.Index(byUrgency, a.State) - slices.Index(byUrgency, b.State)
@@ -52,19 +56,25 @@ func (q Query) listsItems() bool { return q.Items || q.Item != "" }
 // selectItems is [Query.Select] for an execution with items. States and the member apply to each item that is listed.
 func (q Query) selectItems(r *orrerypb.ExecutionRecord) []api.Execution {
 	own := api.ExecutionFilter{Member: q.Member, States: q.States}
-	if q.Member = ""; !q.listsItems() {
-		if own.Member != "" && len(r.GetSlots()) > 0 && !ranOn(r, own.Member) { // without slots, the state has checked it
+	q.Member = ""
+	if !q.listsItems() {
+		if own.Member != "" && len(r.GetSlots()) > 0 && !ranOn(r, own.Member) {
+			// Without slots, the state has checked it.
 			return nil
 		}
 		return q.SelectParts(api.FromExecution(r))
 	}
-	if q.States = nil; len(q.SelectParts(api.FromExecution(r))) == 0 {
+	q.States = nil
+	if len(q.SelectParts(api.FromExecution(r))) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(api.Slots(r), func(x api.Execution) bool { return q.Item != "" && x.Item != q.Item || !own.Matches(&x) })
+	return slices.DeleteFunc(api.Slots(r), func(x api.Execution) bool {
+		return (q.Item != "" && x.Item != q.Item) || !own.Matches(&x)
+	})
 }
 
-// withSlots returns an execution from a list with its items, which lists omit. It has none if it has left the state since.
+// withSlots returns an execution from a list with its items, which lists omit. It has none if it has left
+// the state since.
 func withSlots(c *gateway.Client, r *orrerypb.ExecutionRecord) (*orrerypb.ExecutionRecord, error) {
 	if r.GetProgress().GetSlots() == 0 {
 		return r, nil
@@ -83,14 +93,18 @@ func withSlots(c *gateway.Client, r *orrerypb.ExecutionRecord) (*orrerypb.Execut
 // ranOn reports whether an execution has an attempt on a member.
 func ranOn(r *orrerypb.ExecutionRecord, member string) bool {
 	return slices.ContainsFunc(r.GetSlots(), func(s *orrerypb.SlotRecord) bool {
-		return slices.ContainsFunc(s.GetAttempts(), func(a *orrerypb.AttemptRecord) bool { return a.GetMember() == member })
+		return slices.ContainsFunc(s.GetAttempts(), func(a *orrerypb.AttemptRecord) bool {
+			return a.GetMember() == member
+		})
 	})
 }
 
 // outcomesWithItems returns the outcomes that an execution can have if one of its items has one of the given ones.
 // Without any, it allows all.
 func outcomesWithItems(outcomes []uint32) []uint32 {
-	for _, o := range []orrery.Outcome{orrery.OutcomeNone, orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeCancelled} {
+	for _, o := range []orrery.Outcome{
+		orrery.OutcomeNone, orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeCancelled,
+	} {
 		if len(outcomes) > 0 && !slices.Contains(outcomes, uint32(o)) {
 			outcomes = append(outcomes, uint32(o))
 		}

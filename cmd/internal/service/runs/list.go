@@ -33,8 +33,15 @@ func (f Filter) hides(x api.Execution) bool {
 
 // executionStates maps the names of states to outcomes; open executions have none.
 var executionStates = map[string]orrery.Outcome{
-	"queued": 0, "running": 0, "backoff": 0, "cancelling": 0, "succeeded": orrery.OutcomeSucceeded, "failed": orrery.OutcomeFailed,
-	"lost": orrery.OutcomeLost, "cancelled": orrery.OutcomeCancelled, "skipped": orrery.OutcomeSkipped,
+	"queued":     0,
+	"running":    0,
+	"backoff":    0,
+	"cancelling": 0,
+	"succeeded":  orrery.OutcomeSucceeded,
+	"failed":     orrery.OutcomeFailed,
+	"lost":       orrery.OutcomeLost,
+	"cancelled":  orrery.OutcomeCancelled,
+	"skipped":    orrery.OutcomeSkipped,
 }
 
 // Page is a range of a sorted list.
@@ -50,13 +57,16 @@ type Page struct {
 // several members has several elements in the page.
 func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error) {
 	req := p.request()
-	req.Sort, req.Ascending, req.Real = p.Sort, p.Ascending, !p.Skipped
+	req.Sort = p.Sort
+	req.Ascending = p.Ascending
+	req.Real = !p.Skipped
 	if p.State != "" {
 		outcome, known := executionStates[p.State]
 		if !known {
 			return nil, 0, orrery.Invalidf("state %q: expected queued, running, backoff, cancelling, succeeded, failed, lost, cancelled or skipped", p.State)
 		}
-		req.Outcome, req.Open = uint32(outcome), outcome == orrery.OutcomeNone
+		req.Outcome = uint32(outcome)
+		req.Open = outcome == orrery.OutcomeNone
 	}
 	storeFilters, read := !req.Open && p.Waiting, gateway.All
 	if storeFilters { // so it can also page the list
@@ -89,7 +99,9 @@ func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error)
 func CompleteSince(c *gateway.Client, p Page) (time.Time, error) {
 	req := p.request()
 	outcome := executionStates[p.State]
-	req.Real, req.Outcome, req.Open = !p.Skipped, uint32(outcome), p.State != "" && outcome == orrery.OutcomeNone
+	req.Real = !p.Skipped
+	req.Outcome = uint32(outcome)
+	req.Open = p.State != "" && outcome == orrery.OutcomeNone
 	return c.CompleteSince(req)
 }
 

@@ -14,9 +14,12 @@ import (
 
 // Retry runs again what did not succeed in the execution with an id, and returns the parts of the first new execution.
 // changed replace the values of their names. done is set whenever the repair has happened, even with an error.
-func Retry(c *gateway.Client, id string, changed map[string]string) (parts []api.Execution, done gateway.Written, err error) {
+func Retry(
+	c *gateway.Client, id string, changed map[string]string,
+) (parts []api.Execution, done gateway.Written, err error) {
 	r := &orrerypb.Repair{}
-	if r.Execution, err = parseRepaired(id); err != nil {
+	r.Execution, err = parseRepaired(id)
+	if err != nil {
 		return nil, done, err
 	}
 	var invalid error
@@ -32,10 +35,18 @@ func Retry(c *gateway.Client, id string, changed map[string]string) (parts []api
 }
 
 // RetryBooking is Retry for the last run of a booking, which may have left the history.
-func RetryBooking(c *gateway.Client, job, key string, changed map[string]string) (parts []api.Execution, done gateway.Written, err error) {
+func RetryBooking(
+	c *gateway.Client, job, key string, changed map[string]string,
+) (parts []api.Execution, done gateway.Written, err error) {
 	r := &orrerypb.Repair{Job: job, Booking: key}
 	b, invalid := c.LatestBooking(job, key)
-	last := &orrerypb.ExecutionRecord{Id: b.GetExecution(), JobName: job, Booking: key, Outcome: b.GetOutcome(), Given: b.GetValues()}
+	last := &orrerypb.ExecutionRecord{
+		Id:      b.GetExecution(),
+		JobName: job,
+		Booking: key,
+		Outcome: b.GetOutcome(),
+		Given:   b.GetValues(),
+	}
 	if invalid == nil && needsRepair(last) {
 		if b.GetDueNs() == 0 { // an earlier release has kept no values
 			if record, err := c.PeekExecution(last.Id); err == nil {
@@ -50,18 +61,22 @@ func RetryBooking(c *gateway.Client, job, key string, changed map[string]string)
 func parseRepaired(id string) (uint64, error) {
 	execution, _, err := api.ParseExecutionID(id)
 	if err == nil && NamesPart(id) {
-		err = orrery.Invalidf("execution %q: a repair covers all parts that did not succeed: expected %d", id, execution)
+		err = orrery.Invalidf("execution %q: a repair covers all parts that did not succeed: expected %d",
+			id, execution)
 	}
 	return uint64(execution), err
 }
 
 func needsRepair(x *orrerypb.ExecutionRecord) bool {
 	outcome := orrery.Outcome(x.GetOutcome())
-	return x.GetId() != 0 && outcome != orrery.OutcomeNone && outcome != orrery.OutcomeSucceeded && x.GetRepairedBy() == 0
+	return x.GetId() != 0 && outcome != orrery.OutcomeNone &&
+		outcome != orrery.OutcomeSucceeded && x.GetRepairedBy() == 0
 }
 
 // valuesOfRetry is readAgain with the body that the booking of an execution has kept.
-func valuesOfRetry(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[string]string) (*orrerypb.Values, error) {
+func valuesOfRetry(
+	c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[string]string,
+) (*orrerypb.Values, error) {
 	var body *orrerypb.Body
 	if key := store.BookingKeyOf(old); key != "" {
 		b, err := c.LatestBooking(old.GetJobName(), key)
@@ -77,7 +92,9 @@ func valuesOfRetry(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map
 
 // readAgain returns all given values of a retry, checked against today's definition, or nil if they stay the same.
 // The first of these counts: the changed ones, those of the old execution, those in the body.
-func readAgain(c *gateway.Client, old *orrerypb.ExecutionRecord, body *orrerypb.Body, changed map[string]string) (*orrerypb.Values, error) {
+func readAgain(
+	c *gateway.Client, old *orrerypb.ExecutionRecord, body *orrerypb.Body, changed map[string]string,
+) (*orrerypb.Values, error) {
 	former := wire.ToGiven(old.GetGiven())
 	if len(changed) == 0 && body == nil && former.Unfit() == "" {
 		return nil, nil
@@ -99,10 +116,13 @@ func readAgain(c *gateway.Client, old *orrerypb.ExecutionRecord, body *orrerypb.
 	}
 	plain = orrery.Given{Values: plain}.With(orrery.Given{Values: changed}).Values
 	_, err = store.ValuesOf(&job, &orrerypb.ExecutionRecord{
-		Given: wire.FromGiven(kept.With(orrery.Given{Values: plain})), Inherited: old.GetInherited(), Parents: currentParents(c, job, old),
+		Given:     wire.FromGiven(kept.With(orrery.Given{Values: plain})),
+		Inherited: old.GetInherited(),
+		Parents:   currentParents(c, job, old),
 	})
-	if lost != nil && former.Unfit() != "" && (err != nil || len(changed) == 0 && len(job.Params) > 0) {
-		return nil, orrery.Invalidf("execution %d: %v; %v: give the values yourself", old.GetId(), cmp.Or(err, errors.New(former.Unfit())), lost)
+	if lost != nil && former.Unfit() != "" && (err != nil || (len(changed) == 0 && len(job.Params) > 0)) {
+		return nil, orrery.Invalidf("execution %d: %v; %v: give the values yourself",
+			old.GetId(), cmp.Or(err, errors.New(former.Unfit())), lost)
 	} else if err != nil {
 		return nil, err
 	}
@@ -132,16 +152,27 @@ func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done 
 	if orrery.CodeOf(err) == orrery.NotFound { // it has left the history since
 		record = createdRepair(r, done.GetExecution())
 	} else if err != nil {
-		return nil, done, orrery.Errorf(orrery.Unknown, "the repair is execution %d, which could not be read afterwards: %v", done.GetExecution(), err)
+		return nil, done, orrery.Errorf(
+			orrery.Unknown, "the repair is execution %d, which could not be read afterwards: %v",
+			done.GetExecution(), err,
+		)
 	}
 	return api.FromExecution(record), done, nil
 }
 
 // createdRepair returns a record of a repair with only what its request determines.
 func createdRepair(r *orrerypb.Repair, id uint64) *orrerypb.ExecutionRecord {
-	record := &orrerypb.ExecutionRecord{Id: id, JobName: r.Job, Cause: uint32(orrery.CauseRepair), State: uint32(orrery.StateQueued), Ready: true}
+	record := &orrerypb.ExecutionRecord{
+		Id:      id,
+		JobName: r.Job,
+		Cause:   uint32(orrery.CauseRepair),
+		State:   uint32(orrery.StateQueued),
+		Ready:   true,
+	}
 	if r.Done {
-		record.State, record.Outcome, record.Marked = uint32(orrery.StateClosed), uint32(orrery.OutcomeSucceeded), true
+		record.State = uint32(orrery.StateClosed)
+		record.Outcome = uint32(orrery.OutcomeSucceeded)
+		record.Marked = true
 	}
 	return record
 }

@@ -35,10 +35,12 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	if r.Date != "" {
 		run.Date, invalid = parseDate("date", r.Date)
 	}
-	if params := wire.ToParams(before.GetRecord().GetJob().GetParams()); invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || r.Strict) {
+	params := wire.ToParams(before.GetRecord().GetJob().GetParams())
+	if invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || r.Strict) {
 		run.Values, invalid = seal(c, params, r.Values)
 	}
-	if done, err = c.Unless(invalid).Run(run); before == nil {
+	done, err = c.Unless(invalid).Run(run)
+	if before == nil {
 		before = done.ViewOf(orrery.Job{Name: r.Job})
 	}
 	return done, before, err

@@ -46,7 +46,8 @@ func Search(c *gateway.Client, q Query) (list api.ExecutionList, err error) {
 	if err != nil {
 		return list, err
 	}
-	if list, err = q.searchState(c, req); req.Open || q.NoArchive || err != nil && orrery.CodeOf(err) != orrery.NotFound {
+	list, err = q.searchState(c, req)
+	if req.Open || q.NoArchive || (err != nil && orrery.CodeOf(err) != orrery.NotFound) {
 		return list, err
 	}
 	list.Executions = api.NotNull(list.Executions)
@@ -56,10 +57,11 @@ func Search(c *gateway.Client, q Query) (list api.ExecutionList, err error) {
 func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsRequest) (list api.ExecutionList, err error) {
 	var all []api.Execution
 	var records []*orrerypb.ExecutionRecord
-	full := func() bool { return len(records) >= q.Limit || q.listsItems() && len(all) >= maxListed }
+	full := func() bool { return len(records) >= q.Limit || (q.listsItems() && len(all) >= maxListed) }
 	for scanned := 0; !full(); scanned += gateway.ScanPerRequest {
 		req.Limit = uint64(min(q.Limit-len(records), gateway.PageSize))
-		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) || q.Text != "" || len(q.Params) > 0 || q.Item != "" {
+		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) ||
+			q.Text != "" || len(q.Params) > 0 || q.Item != "" {
 			req.Limit = max(req.Limit, minSiftedPage)
 		}
 		found, next, err := c.SearchExecutions(req)
@@ -81,12 +83,14 @@ func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsReques
 				break
 			}
 		}
-		if req.Before = next; next == 0 || scanned+gateway.ScanPerRequest >= scanPerSearch {
+		req.Before = next
+		if next == 0 || scanned+gateway.ScanPerRequest >= scanPerSearch {
 			break
 		}
 	}
 	explain.AddWaits(c, records, all)
-	list.Executions, list.More = api.NotNull(all), req.Before
+	list.Executions = api.NotNull(all)
+	list.More = req.Before
 	list.CompleteSince, err = c.CompleteSince(req)
 	return list, err
 }
@@ -112,17 +116,30 @@ func (q Query) Select(r *orrerypb.ExecutionRecord) []api.Execution {
 func (q Query) SelectParts(parts []api.Execution) []api.Execution {
 	whole := api.ExecutionFilter{Member: q.Member, Reasons: q.Reasons} // one part is enough
 	hidesSkips := len(q.States) == 0 && !q.Skipped
-	if !slices.ContainsFunc(parts, func(x api.Execution) bool { return whole.Matches(&x) && (!hidesSkips || x.State != "skipped") }) {
+	if !slices.ContainsFunc(parts, func(x api.Execution) bool {
+		return whole.Matches(&x) && (!hidesSkips || x.State != "skipped")
+	}) {
 		return nil
 	}
-	each := api.ExecutionFilter{From: q.From, To: q.To, Date: q.Date, Key: q.Key, By: q.By, Params: q.Params, Text: q.Text, States: q.States, Causes: q.Causes}
+	each := api.ExecutionFilter{
+		From:   q.From,
+		To:     q.To,
+		Date:   q.Date,
+		Key:    q.Key,
+		By:     q.By,
+		Params: q.Params,
+		Text:   q.Text,
+		States: q.States,
+		Causes: q.Causes,
+	}
 	return slices.DeleteFunc(parts, func(x api.Execution) bool { return !each.Matches(&x) })
 }
 
 func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 	req := q.Filter.request()
 	if !q.To.IsZero() && q.From.After(q.To) {
-		return nil, orrery.Invalidf("from %s: expected a time before to, %s", q.From.UTC().Format(time.RFC3339), q.To.UTC().Format(time.RFC3339))
+		return nil, orrery.Invalidf("from %s: expected a time before to, %s",
+			q.From.UTC().Format(time.RFC3339), q.To.UTC().Format(time.RFC3339))
 	}
 	if q.Date != "" {
 		date, err := orrery.ParseDate(q.Date)
@@ -131,8 +148,13 @@ func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 		}
 		req.Date = int32(date)
 	}
-	req.Values, req.Booking, req.By = true, q.Key, q.By
-	req.Member, req.Before, req.Open, req.Real = q.Member, q.Before, len(q.States) > 0, len(q.States) == 0 && !q.Skipped
+	req.Values = true
+	req.Booking = q.Key
+	req.By = q.By
+	req.Member = q.Member
+	req.Before = q.Before
+	req.Open = len(q.States) > 0
+	req.Real = len(q.States) == 0 && !q.Skipped
 	for _, state := range q.States {
 		outcome, known := executionStates[state]
 		if !known {

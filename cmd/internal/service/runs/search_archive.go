@@ -16,7 +16,8 @@ import (
 )
 
 // continueInArchive merges what the archive has into the list from the state. That keeps old failures without the
-// successes between them, so the two overlap; where both have an execution, the state's counts, unless a restore has ended it.
+// successes between them, so the two overlap; where both have an execution, the state's counts, unless a restore has
+// ended it.
 //
 // noJob is the state's error if it has no job of that name. It is returned unless the archive has had one.
 func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJob error) (api.ExecutionList, error) {
@@ -51,7 +52,9 @@ func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJo
 			break
 		}
 		if spansRestore { // the archive has the real end of what a restore has cancelled
-			list.Executions = slices.DeleteFunc(list.Executions, func(x api.Execution) bool { return uint64(x.Group) == row.GetExecution().GetId() })
+			list.Executions = slices.DeleteFunc(list.Executions, func(x api.Execution) bool {
+				return uint64(x.Group) == row.GetExecution().GetId()
+			})
 		}
 		list.Executions = append(list.Executions, q.Select(row.GetExecution())...)
 	}
@@ -62,7 +65,8 @@ func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJo
 		if i > 0 && x.Group == list.Executions[i-1].Group {
 			continue
 		}
-		if count++; count > q.Limit {
+		count++
+		if count > q.Limit {
 			list.More = max(list.More, uint64(list.Executions[i-1].Group))
 		}
 		if uint64(x.Group) < list.More {
@@ -77,9 +81,11 @@ func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJo
 	return list, nil
 }
 
-// inArchive returns the search for what the list lacks, and whether it may lack anything. job is nil unless the query is
-// about one that exists. After a restore, the state does not know what it lacks.
-func (q Query) inArchive(list api.ExecutionList, job *orrerypb.JobView, restored bool) (search archive.Query, needed bool) {
+// inArchive returns the search for what the list lacks, and whether it may lack anything. job is nil unless the query
+// is about one that exists. After a restore, the state does not know what it lacks.
+func (q Query) inArchive(
+	list api.ExecutionList, job *orrerypb.JobView, restored bool,
+) (search archive.Query, needed bool) {
 	search = archive.Query{From: q.From, To: q.To, Before: q.Before, MinID: list.More, Limit: q.Limit}
 	if q.Job != "" {
 		search.Jobs = []string{q.Job}
@@ -107,7 +113,8 @@ func (q Query) inArchive(list api.ExecutionList, job *orrerypb.JobView, restored
 	}
 	search.Match = func(row *orrerypb.ArchiveRow) bool {
 		x := row.GetExecution()
-		ofJob := q.Job == "" || x.GetJobName() == q.Job || x.GetUid() == job.GetState().GetUid() // another may have a former name
+		// Another may have a former name.
+		ofJob := q.Job == "" || x.GetJobName() == q.Job || x.GetUid() == job.GetState().GetUid()
 		return ofJob && !listed[x.GetId()] && len(q.Select(x)) > 0
 	}
 	return search, true
@@ -119,7 +126,8 @@ func wasArchived(c *gateway.Client, job string) bool {
 	return len(page.Rows) > 0 || page.More != 0
 }
 
-// completeSince returns from when on the state and the archive together have all executions, given that time for the state.
+// completeSince returns from when on the state and the archive together have all executions, given that time
+// for the state.
 func (q Query) completeSince(inState time.Time, state *orrerypb.ArchiveState, page archive.Page) time.Time {
 	limits := []time.Time{wire.Time(state.GetCompleteSinceNs()), page.Expired}
 	for _, gap := range page.Gaps {

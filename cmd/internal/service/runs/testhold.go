@@ -22,7 +22,9 @@ const (
 )
 
 // ErrHoldLost is the cause with which the context of [Test.Hold] ends if the hold could not be renewed.
-var ErrHoldLost = orrery.Errorf(orrery.Unavailable, "the test run was stopped: it could not renew its hold on the cluster's resources")
+var ErrHoldLost = orrery.Errorf(
+	orrery.Unavailable, "the test run was stopped: it could not renew its hold on the cluster's resources",
+)
 
 // Hold takes the cluster's resources that the test uses, for a run on this member. The error has code Conflict if they
 // are not free. The run must end with ctx. Call release afterwards, with whether its process has certainly ended:
@@ -41,11 +43,14 @@ func (t *Test) Hold(c *gateway.Client, member string) (ctx context.Context, rele
 	giveBack := func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context()), renewEvery)
 		defer cancel()
-		_ = c.WithContext(ctx).HoldForTest(&orrerypb.HoldForTest{Step: &orrerypb.HoldForTest_Release{Release: hold.Id}}) // or it expires
+		// If this fails, the hold expires.
+		_ = c.WithContext(ctx).HoldForTest(&orrerypb.HoldForTest{Step: &orrerypb.HoldForTest_Release{Release: hold.Id}})
 	}
 	ctx, stop := context.WithCancelCause(c.Context())
 	lapse := time.AfterFunc(renewWithin, func() { stop(ErrHoldLost) })
-	if err := c.WithContext(ctx).HoldForTest(&orrerypb.HoldForTest{Step: &orrerypb.HoldForTest_Take{Take: hold}}); err != nil {
+	if err := c.WithContext(ctx).HoldForTest(&orrerypb.HoldForTest{
+		Step: &orrerypb.HoldForTest_Take{Take: hold},
+	}); err != nil {
 		lapse.Stop()
 		stop(nil)
 		if orrery.CodeOf(err) == orrery.Unknown {

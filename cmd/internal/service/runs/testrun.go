@@ -20,7 +20,8 @@ import (
 // maxTestTime limits a test run whose browser tab was left open, or whose agent died.
 const maxTestTime = time.Hour
 
-// Test is one run of a job that is not saved. It runs on one member. The cluster's state only knows the resources that it holds.
+// Test is one run of a job that is not saved. It runs on one member. The cluster's state only knows the resources that
+// it holds.
 type Test struct {
 	Attempt *orrerypb.RunAttempt // complete after Confine
 
@@ -30,7 +31,8 @@ type Test struct {
 	lostAfter time.Duration
 }
 
-// NewTest checks that the caller may run a valid job with some values. k must be the latest catalog: it confines the run.
+// NewTest checks that the caller may run a valid job with some values. k must be the latest catalog: it
+// confines the run.
 func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[string]string) (*Test, error) {
 	job = job.WithDefaults(k.Config)
 	if err := cmp.Or(c.Caller().Rights.Check(orrery.RoleWrite, job.Scope()), k.CheckJob(job)); err != nil {
@@ -47,7 +49,8 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	if job.Each.From != "" { // no list is read
 		source, _, _ := strings.Cut(job.Each.From, ".")
 		if p, declared := job.Params[source]; declared && p.Default == nil {
-			p.Default, job.Params = new(""), maps.Clone(job.Params)
+			p.Default = new("")
+			job.Params = maps.Clone(job.Params)
 			job.Params[source] = p
 		}
 	}
@@ -73,15 +76,31 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	if holds {
 		where.Needs |= placement.TestsWithHolding
 	}
-	return &Test{job: job, placement: where, shared: shared, lostAfter: k.Config.WithDefaults().LostAfter, Attempt: wire.TranslateLegacy(&orrerypb.RunAttempt{
-		Job: job.Name, Cause: uint32(orrery.CauseManual), Date: int32(job.DateAt(k.Config, time.Now())),
-		Executor: job.Executor, ExecutorConfig: job.AttemptOptions(), Secrets: secrets, Params: params, Legacy: job.Legacy, SlashParams: jobs.SlashParams(job),
-		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestTime), maxTestTime)), KillGraceNs: int64(job.KillGrace),
-		Exclusive: holds, Restartable: holds, // the member's lease ends it
-	})}, nil
+	return &Test{
+		job:       job,
+		placement: where,
+		shared:    shared,
+		lostAfter: k.Config.WithDefaults().LostAfter,
+		Attempt: wire.TranslateLegacy(&orrerypb.RunAttempt{
+			Job:            job.Name,
+			Cause:          uint32(orrery.CauseManual),
+			Date:           int32(job.DateAt(k.Config, time.Now())),
+			Executor:       job.Executor,
+			ExecutorConfig: job.AttemptOptions(),
+			Secrets:        secrets,
+			Params:         params,
+			Legacy:         job.Legacy,
+			SlashParams:    jobs.SlashParams(job),
+			TimeoutNs:      int64(min(cmp.Or(job.Timeout, maxTestTime), maxTestTime)),
+			KillGraceNs:    int64(job.KillGrace),
+			Exclusive:      holds,
+			Restartable:    holds, // the member's lease ends it
+		}),
+	}, nil
 }
 
-// takeItem returns the values of the one item that a test runs: that which it removes from values, or else the first of the list.
+// takeItem returns the values of the one item that a test runs: that which it removes from values, or else the first of
+// the list.
 func takeItem(each orrery.Each, values map[string]string) (orrery.Values, error) {
 	item, given := values[each.Name]
 	switch {
@@ -103,18 +122,28 @@ func (t *Test) Place(c *gateway.Client, members []orrery.Candidate, wanted strin
 	if err := checkOverlap(c, t.job); err != nil {
 		return "", err
 	}
-	suited := slices.DeleteFunc(gateway.WithoutRemote(members), func(m orrery.Candidate) bool { return !t.placement.Suits(m) })
+	suited := slices.DeleteFunc(gateway.WithoutRemote(members), func(m orrery.Candidate) bool {
+		return !t.placement.Suits(m)
+	})
 	switch {
-	case slices.ContainsFunc(members, func(m orrery.Candidate) bool { return m.Member == wanted && gateway.IsRemote(m) }):
-		return "", orrery.Invalidf("member %q is a remote worker, which takes no test runs: save the job and run it", wanted)
+	case slices.ContainsFunc(members, func(m orrery.Candidate) bool {
+		return m.Member == wanted && gateway.IsRemote(m)
+	}):
+		return "", orrery.Invalidf("member %q is a remote worker, which takes no test runs: save the job and run it",
+			wanted)
 	case len(suited) == 0 && slices.ContainsFunc(members, t.placement.Suits):
-		return "", orrery.Errorf(orrery.Conflict, "job %q matches only remote workers, which take no test runs: save the job and run it", t.job.Name)
+		return "", orrery.Errorf(
+			orrery.Conflict, "job %q matches only remote workers, which take no test runs: save the job and run it",
+			t.job.Name,
+		)
 	case len(suited) == 0:
-		return "", orrery.Errorf(orrery.Conflict, "job %q cannot run now: %s", t.job.Name, t.placement.Shortfall(members))
+		return "", orrery.Errorf(orrery.Conflict, "job %q cannot run now: %s",
+			t.job.Name, t.placement.Shortfall(members))
 	case wanted == "":
 		return suited[rand.IntN(len(suited))].Member, nil
 	case !slices.ContainsFunc(suited, func(m orrery.Candidate) bool { return m.Member == wanted }):
-		return "", orrery.Invalidf("member %q: expected an alive member that can run the job, such as %s", wanted, suited[0].Member)
+		return "", orrery.Invalidf("member %q: expected an alive member that can run the job, such as %s",
+			wanted, suited[0].Member)
 	}
 	return wanted, nil
 }
@@ -140,7 +169,12 @@ func checkOverlap(c *gateway.Client, job orrery.Job) error {
 	case orrery.CodeOf(err) == orrery.NotFound: // a new job
 		return nil
 	case len(open) > 0:
-		return orrery.Errorf(orrery.Conflict, "job %q does not allow overlap, and its execution %d has not ended: wait for it or cancel it", job.Name, open[0].GetId())
+		return orrery.Errorf(
+			orrery.Conflict,
+			"job %q does not allow overlap, and its execution %d has not ended: wait for it or cancel it",
+			job.Name,
+			open[0].GetId(),
+		)
 	}
 	return err
 }
@@ -162,7 +196,8 @@ func sealedSecrets(c *gateway.Client, job orrery.Job, scope *orrery.Scope) (map[
 		case !orrery.MayUseSecret(job.Scope(), scope, secret.GetName(), secret.GetScope()):
 			return nil, orrery.Invalidf("secret %q is not for this job: expected a secret of the job's scope, or one that the scope lists in secrets", secret.GetName())
 		case secret.GetAdmin() && !c.Caller().IsAdmin():
-			return nil, orrery.Invalidf("secret %q is reserved for jobs written by admins: %s", secret.GetName(), c.Caller().Describe())
+			return nil, orrery.Invalidf("secret %q is reserved for jobs written by admins: %s",
+				secret.GetName(), c.Caller().Describe())
 		}
 		if err := gateway.CheckSealed(secret); err != nil {
 			return nil, err

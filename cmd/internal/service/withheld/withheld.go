@@ -86,7 +86,8 @@ func (n *cache) of(ctx context.Context, members []orrery.Candidate) map[string][
 	return all
 }
 
-// Check compares jobs with the variables that some members withhold. It asks the members once, and only if a job uses any.
+// Check compares jobs with the variables that some members withhold. It asks the members once, and only if a
+// job uses any.
 type Check struct {
 	catalog gateway.Catalog
 	members []orrery.Candidate
@@ -98,7 +99,9 @@ type Check struct {
 func (n *Names) Check(ctx context.Context, k gateway.Catalog, members []orrery.Candidate) Check {
 	once := func(from *cache, remote bool) func() map[string][]string {
 		return sync.OnceValue(func() map[string][]string {
-			return from.of(ctx, slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool { return gateway.IsRemote(m) != remote }))
+			return from.of(ctx, slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool {
+				return gateway.IsRemote(m) != remote
+			}))
 		})
 	}
 	return Check{k, members, once(n.ordinary, false), once(n.remote, true)}
@@ -114,9 +117,15 @@ func (c Check) Lack(job orrery.Job, variables []string) (l Lack) {
 		return l
 	}
 	wanted := job.Placement(c.catalog.Config)
-	p := orrery.Placement{Tags: wanted.Tags, Scope: wanted.Scope, Executor: wanted.Executor, Confinement: c.catalog.Confine(&job)}
+	p := orrery.Placement{
+		Tags:        wanted.Tags,
+		Scope:       wanted.Scope,
+		Executor:    wanted.Executor,
+		Confinement: c.catalog.Confine(&job),
+	}
 	for _, m := range c.members {
-		if m.Drains = false; !p.Suits(m) {
+		m.Drains = false
+		if !p.Suits(m) {
 			continue
 		}
 		names := c.ordinary
@@ -128,7 +137,8 @@ func (c Check) Lack(job orrery.Job, variables []string) (l Lack) {
 			return !withheld
 		})
 		if len(lacked) > 0 {
-			l.Variables, l.Members = append(l.Variables, lacked...), append(l.Members, m.Member)
+			l.Variables = append(l.Variables, lacked...)
+			l.Members = append(l.Members, m.Member)
 		}
 	}
 	slices.Sort(l.Variables)

@@ -45,7 +45,8 @@ func Jobs(entries []Entry, from Source, taken map[string]bool) (jobs []api.Job, 
 			problems = append(problems, Problem{Line: e.Line, Text: "is skipped: " + err.Error(), Lost: true})
 			continue
 		}
-		taken[name], e.Job = true, name
+		taken[name] = true
+		e.Job = name
 		jobs = append(jobs, job)
 		for _, text := range notes {
 			problems = append(problems, Problem{Line: e.Line, Text: name + ": " + text})
@@ -105,7 +106,8 @@ func setVariables(job *api.Job, all []Variable) (notes []string) {
 		case "CRON_TZ":
 			job.Timezone = v.Value
 		case "RANDOM_DELAY":
-			notes = append(notes, "RANDOM_DELAY="+v.Value+" has no effect: use ~ as the minute to spread jobs over the hour")
+			notes = append(notes,
+				"RANDOM_DELAY="+v.Value+" has no effect: use ~ as the minute to spread jobs over the hour")
 		case "HOME":
 			config["cwd"] = v.Value
 			env[v.Name] = v.Value
@@ -127,7 +129,8 @@ func variableWarning(v Variable, job *api.Job) string {
 	switch {
 	case v.Name == "TZ" && v.Value != job.Timezone:
 		return "TZ=" + v.Value + " is only a variable of the command: timezone sets the zone of the schedule"
-	case strings.Contains(v.Value, "${"+v.Name+"}") || regexp.MustCompile(`\$`+regexp.QuoteMeta(v.Name)+`\b`).MatchString(v.Value):
+	case strings.Contains(v.Value, "${"+v.Name+"}") ||
+		regexp.MustCompile(`\$`+regexp.QuoteMeta(v.Name)+`\b`).MatchString(v.Value):
 		return "in the value of " + v.Name + ", $" + v.Name + " is replaced by the previous value; cron kept it as text"
 	}
 	return ""
@@ -136,7 +139,9 @@ func variableWarning(v Variable, job *api.Job) string {
 // daemonizes reports whether a command deliberately leaves a process running.
 func daemonizes(command string) bool {
 	detaching := []string{"nohup", "setsid", "start-stop-daemon", "daemonize"}
-	if slices.ContainsFunc(strings.Fields(command), func(word string) bool { return slices.Contains(detaching, word) }) {
+	if slices.ContainsFunc(strings.Fields(command), func(word string) bool {
+		return slices.Contains(detaching, word)
+	}) {
 		return true
 	}
 	simple := simpleCommands(command)
@@ -164,7 +169,8 @@ func (s Source) names(entries []Entry, taken map[string]bool) []string {
 	free := func(name string) bool { return !taken[name] && !given[name] }
 	for i, e := range entries {
 		if e.Job != "" && free(e.Job) {
-			all[i], given[e.Job] = e.Job, true
+			all[i] = e.Job
+			given[e.Job] = true
 		}
 	}
 	for i, e := range entries {
@@ -178,7 +184,8 @@ func (s Source) names(entries []Entry, taken map[string]bool) []string {
 		if name = s.Prefix + name; !free(name) {
 			name = distinct(name, e, free)
 		}
-		all[i], given[name] = name, true
+		all[i] = name
+		given[name] = true
 	}
 	return all
 }
@@ -188,7 +195,8 @@ func distinct(name string, e Entry, free func(string) bool) string {
 	words := mainCommand(e.Command)
 	for _, word := range words[min(1, len(words)):] {
 		word = Sanitize(strings.TrimLeft(word[strings.LastIndexByte(word, '/')+1:], "-"))
-		if longer := name + "-" + word; word != "job" && !strings.Contains(name, word) && len(longer) <= maxNameLength && free(longer) {
+		longer := name + "-" + word
+		if word != "job" && !strings.Contains(name, word) && len(longer) <= maxNameLength && free(longer) {
 			return longer
 		}
 	}
@@ -221,7 +229,9 @@ func nameOf(command string) string {
 }
 
 // interpreters run the script in their arguments.
-var interpreters = []string{"sh", "bash", "dash", "zsh", "ksh", "python", "perl", "php", "ruby", "node", "java", "Rscript", "wget", "curl"}
+var interpreters = []string{
+	"sh", "bash", "dash", "zsh", "ksh", "python", "perl", "php", "ruby", "node", "java", "Rscript", "wget", "curl",
+}
 
 // wrapper is a program that runs another one.
 type wrapper struct {
@@ -230,13 +240,33 @@ type wrapper struct {
 }
 
 var wrappers = map[string]wrapper{
-	"sudo": {valueFlags: "-u -g"}, "nice": {valueFlags: "-n"}, "ionice": {valueFlags: "-c -n"}, "env": {valueFlags: "-u"}, "chpst": {valueFlags: "-u -n"},
-	"timeout": {valueFlags: "-k -s", args: 1}, "flock": {valueFlags: "-w -E", args: 1}, "setlock": {args: 1}, "systemd-cat": {valueFlags: "-t -p"},
-	"nohup": {}, "setsid": {}, "exec": {}, "time": {}, "chronic": {}, "command": {}, "then": {}, "do": {}, "!": {}, "{": {}, "(": {},
+	"sudo":        {valueFlags: "-u -g"},
+	"nice":        {valueFlags: "-n"},
+	"ionice":      {valueFlags: "-c -n"},
+	"env":         {valueFlags: "-u"},
+	"chpst":       {valueFlags: "-u -n"},
+	"timeout":     {valueFlags: "-k -s", args: 1},
+	"flock":       {valueFlags: "-w -E", args: 1},
+	"setlock":     {args: 1},
+	"systemd-cat": {valueFlags: "-t -p"},
+	"nohup":       {},
+	"setsid":      {},
+	"exec":        {},
+	"time":        {},
+	"chronic":     {},
+	"command":     {},
+	"then":        {},
+	"do":          {},
+	"!":           {},
+	"{":           {},
+	"(":           {},
 }
 
 // setupCommands lists commands that only set up for the main command of a line.
-var setupCommands = []string{"cd", "test", "[", "[[", "export", "source", ".", "sleep", "set", "umask", "mkdir", "true", ":", "if", "ulimit", "eval", "date", "echo"}
+var setupCommands = []string{
+	"cd", "test", "[", "[[", "export", "source", ".", "sleep", "set", "umask",
+	"mkdir", "true", ":", "if", "ulimit", "eval", "date", "echo",
+}
 
 // mainCommand returns the words of the main command in a line.
 func mainCommand(command string) []string {
@@ -361,7 +391,7 @@ var scriptExtension = regexp.MustCompile(`\.(?:sh|py|pl|php|rb|js|jar|bash|cron)
 func Sanitize(text string) string {
 	text = scriptExtension.ReplaceAllString(text, "$1")
 	text = strings.Map(func(c rune) rune {
-		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c == '.' {
+		if ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') || c == '_' || c == '.' {
 			return c
 		}
 		return '-'

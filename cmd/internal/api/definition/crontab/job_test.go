@@ -35,24 +35,51 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 	}{
 		"of a user": {
 			text: "PATH=/opt/bin:/bin\n# Once a night.\n0 3 * * * backup",
-			want: api.Job{Name: "backup", Description: "Once a night.", Schedule: "0 3 * * *", Timezone: "Europe/Berlin", Executor: "shell",
-				ExecutorConfig: map[string]string{"command": "backup", "shell": "true", "cwd": "/home/me", "env": "PATH=/opt/bin:/bin"}},
+			want: api.Job{
+				Name:        "backup",
+				Description: "Once a night.",
+				Schedule:    "0 3 * * *",
+				Timezone:    "Europe/Berlin",
+				Executor:    "shell",
+				ExecutorConfig: map[string]string{
+					"command": "backup",
+					"shell":   "true",
+					"cwd":     "/home/me",
+					"env":     "PATH=/opt/bin:/bin",
+				},
+			},
 		},
 		"of another user": {
 			text: "0 3 * * * backup", owner: "www-data",
 			want: api.Job{Name: "backup", Schedule: "0 3 * * *", Timezone: "Europe/Berlin", Executor: "shell",
-				ExecutorConfig: map[string]string{"command": "backup", "shell": "true", "cwd": "/var/www", "su": "www-data"}},
+				ExecutorConfig: map[string]string{
+					"command": "backup",
+					"shell":   "true",
+					"cwd":     "/var/www",
+					"su":      "www-data",
+				}},
 		},
 		"of a system": {
 			text: "SHELL=/bin/bash\n@hourly www-data cd /srv && ./tick", system: true,
 			want: api.Job{Name: "tick", Schedule: "@hourly", Timezone: "Europe/Berlin", Executor: "shell",
-				ExecutorConfig: map[string]string{"command": "cd /srv && ./tick", "shell": "/bin/bash", "su": "www-data"}},
+				ExecutorConfig: map[string]string{
+					"command": "cd /srv && ./tick",
+					"shell":   "/bin/bash",
+					"su":      "www-data",
+				}},
 		},
 		"with input, a zone and a background process": {
-			text: "CRON_TZ=Asia/Tokyo\nHOME=/tmp\n5 4 * * 7 feed & cat%a%b", decides: "line 3: feed: its command ends at the first %",
+			text:    "CRON_TZ=Asia/Tokyo\nHOME=/tmp\n5 4 * * 7 feed & cat%a%b",
+			decides: "line 3: feed: its command ends at the first %",
 			want: api.Job{Name: "feed", Schedule: "5 4 * * 7", Timezone: "Asia/Tokyo", Executor: "shell",
-				ExecutorConfig: map[string]string{"command": "feed & cat", "shell": "true", "cwd": "/tmp", "env": "HOME=/tmp",
-					"payload": base64.StdEncoding.EncodeToString([]byte("a\nb\n")), "keep_children": "true"}},
+				ExecutorConfig: map[string]string{
+					"command":       "feed & cat",
+					"shell":         "true",
+					"cwd":           "/tmp",
+					"env":           "HOME=/tmp",
+					"payload":       base64.StdEncoding.EncodeToString([]byte("a\nb\n")),
+					"keep_children": "true",
+				}},
 		},
 		"with a delay": {
 			text: "RANDOM_DELAY=30\n@daily x", decides: "line 2: x: RANDOM_DELAY=30 has no effect",
@@ -61,8 +88,14 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 		},
 		"whose owner had mail": {
 			text: "MAILTO=ops@example.org\n@daily x && y 2>&1",
-			want: api.Job{Name: "x", Schedule: "@daily", Timezone: "Europe/Berlin", OwnerEmail: "ops@example.org", Executor: "shell",
-				ExecutorConfig: map[string]string{"command": "x && y 2>&1", "shell": "true", "cwd": "/home/me"}},
+			want: api.Job{
+				Name:           "x",
+				Schedule:       "@daily",
+				Timezone:       "Europe/Berlin",
+				OwnerEmail:     "ops@example.org",
+				Executor:       "shell",
+				ExecutorConfig: map[string]string{"command": "x && y 2>&1", "shell": "true", "cwd": "/home/me"},
+			},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,7 +124,10 @@ func TestInvalidLinesAreReported(t *testing.T) {
 
 func TestNamesAreDistinctAndStay(t *testing.T) {
 	text := strings.Join([]string{
-		"@daily /opt/report.sh sales", "@daily /opt/report.sh costs", "@weekly /opt/report.sh costs", "@hourly clean --all",
+		"@daily /opt/report.sh sales",
+		"@daily /opt/report.sh costs",
+		"@weekly /opt/report.sh costs",
+		"@hourly clean --all",
 	}, "\n")
 	jobs, _ := jobsOf(t, text, false, Source{Name: "team"})
 	var got []string
@@ -146,7 +182,7 @@ func TestDifferencesFromCronAreNoted(t *testing.T) {
 		`@daily x 'a\\b'`:                 `: its command has \\`,
 	} {
 		jobs, notes := jobsOf(t, text, false, Source{Zone: "Europe/Berlin"})
-		if len(jobs) != 1 || jobs[0].OwnerEmail != "" || !strings.Contains(notes, want) || want == "" && notes != "" {
+		if len(jobs) != 1 || jobs[0].OwnerEmail != "" || !strings.Contains(notes, want) || (want == "" && notes != "") {
 			t.Errorf("%q: %d jobs and the note %q, want %q", text, len(jobs), notes, want)
 		}
 	}

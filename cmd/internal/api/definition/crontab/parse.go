@@ -123,12 +123,15 @@ func (r *reader) read(n int, line string) {
 		r.problems = append(r.problems, Problem{Line: n, Text: err, Lost: true})
 		return
 	}
-	e.Line, e.Comment = n, comment
+	e.Line = n
+	e.Comment = comment
 	r.entries = append(r.entries, e)
 }
 
 // boilerplate matches the boilerplate comments of a new crontab.
-var boilerplate = regexp.MustCompile(`(?i)^m(in)? +h(our)? +dom |^[.|] *[-|. ]|command to be executed|manual pages of crontab`)
+var boilerplate = regexp.MustCompile(
+	`(?i)^m(in)? +h(our)? +dom |^[.|] *[-|. ]|command to be executed|manual pages of crontab`,
+)
 
 // addComment records a comment for the next job, unless an empty comment or a ruler separates them. A
 // commented-out job is not a description of the next one.
@@ -142,7 +145,8 @@ func (r *reader) addComment(n int, text string) {
 		r.comment = nil
 		return
 	}
-	if strings.ContainsFunc(text, func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) }) { // otherwise it is a ruler
+	if strings.ContainsFunc(text, func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) }) {
+		// A comment without a letter or a digit is only a ruler.
 		r.comment = append(r.comment, text)
 	}
 }
@@ -157,10 +161,10 @@ func (r *reader) set(v Variable) {
 func variable(line string) (Variable, bool) {
 	name, value, ok := strings.Cut(line, "=")
 	name = strings.TrimSpace(name)
-	if !ok || name == "" || strings.ContainsFunc(unquoted(name), unicode.IsSpace) && unquoted(name) == name {
+	if !ok || name == "" || (strings.ContainsFunc(unquoted(name), unicode.IsSpace) && unquoted(name) == name) {
 		return Variable{}, false
 	}
-	if c := name[0]; c == '*' || c == '@' || '0' <= c && c <= '9' {
+	if c := name[0]; c == '*' || c == '@' || ('0' <= c && c <= '9') {
 		return Variable{}, false
 	}
 	return Variable{unquoted(name), unquoted(strings.TrimSpace(value))}, true
@@ -185,7 +189,9 @@ func (r *reader) entry(line string) (e Entry, problem string) {
 	for i := range schedule {
 		schedule[i], line = cutWord(line)
 	}
-	e.Schedule, e.Env, e.Job = strings.Join(schedule, " "), unwatched(r.env), valueOf(r.env, VarJob)
+	e.Schedule = strings.Join(schedule, " ")
+	e.Env = unwatched(r.env)
+	e.Job = valueOf(r.env, VarJob)
 	if r.system {
 		e.User, line = cutWord(line)
 	}
@@ -194,7 +200,8 @@ func (r *reader) entry(line string) (e Entry, problem string) {
 	}
 	switch {
 	case strayField.MatchString(cmp.Or(e.User, line)) && fields > 1:
-		return e, fmt.Sprintf("%q: has a sixth field where cron expects a user or a command: expected five fields", whole)
+		return e, fmt.Sprintf("%q: has a sixth field where cron expects a user or a command: expected five fields",
+			whole)
 	case r.system && (line == "" || !userName.MatchString(strings.Split(e.User, ":")[0])):
 		return e, fmt.Sprintf("%q: expected five fields or a word such as @daily, then a user and a command", whole)
 	case line == "":
@@ -210,7 +217,9 @@ var strayField = regexp.MustCompile(`^(?:[*?](?:/\d+)?|\d(?:[,-]\d)*)(?:\s|$)`)
 // looksLikeFields distinguishes a schedule from the first words of a sentence.
 func looksLikeFields(schedule string) bool {
 	return strings.HasPrefix(schedule, "@") ||
-		!strings.ContainsFunc(schedule[:strings.LastIndexByte(schedule, ' ')], func(c rune) bool { return unicode.IsLetter(c) || c == '.' || c == ':' })
+		!strings.ContainsFunc(schedule[:strings.LastIndexByte(schedule, ' ')], func(c rune) bool {
+			return unicode.IsLetter(c) || c == '.' || c == ':'
+		})
 }
 
 func cutWord(line string) (word, rest string) {

@@ -29,10 +29,27 @@ func TestParse(t *testing.T) {
 	entries, problems := Parse(text, false)
 	shell, search := Variable{"SHELL", "/bin/bash"}, Variable{"PATH", "/usr/local/bin:/usr/bin:/bin"}
 	want := []Entry{
-		{Line: 9, Schedule: "30 2 * * 1-5", Command: "/usr/local/bin/dump --to=/backup/$(date +%F)", Comment: "Dump the databases. Ask db-team before you move it.", Env: []Variable{shell, search, {"MAILTO", "ops@example.org"}}},
-		{Line: 11, Schedule: "@daily", Command: `mail -s "done: 100%" team`, Input: "Dear all,\n\nit ran.\n", Env: []Variable{shell, search, {"MAILTO", ""}}},
+		{
+			Line:     9,
+			Schedule: "30 2 * * 1-5",
+			Command:  "/usr/local/bin/dump --to=/backup/$(date +%F)",
+			Comment:  "Dump the databases. Ask db-team before you move it.",
+			Env:      []Variable{shell, search, {"MAILTO", "ops@example.org"}},
+		},
+		{
+			Line:     11,
+			Schedule: "@daily",
+			Command:  `mail -s "done: 100%" team`,
+			Input:    "Dear all,\n\nit ran.\n",
+			Env:      []Variable{shell, search, {"MAILTO", ""}},
+		},
 		{Line: 14, Schedule: "*/5 * * * *", Command: "quiet", Env: []Variable{shell, search, {"MAILTO", ""}}},
-		{Line: 15, Schedule: "@reboot", Command: "/usr/bin/agent start", Env: []Variable{shell, search, {"MAILTO", ""}}},
+		{
+			Line:     15,
+			Schedule: "@reboot",
+			Command:  "/usr/bin/agent start",
+			Env:      []Variable{shell, search, {"MAILTO", ""}},
+		},
 	}
 	if diff := cmp.Diff(want, entries); diff != "" {
 		t.Errorf("entries (-want +got):\n%s", diff)
@@ -47,12 +64,21 @@ func TestParse(t *testing.T) {
 }
 
 func TestParseSystemCrontab(t *testing.T) {
-	entries, problems := Parse("17 *\t* * *\troot    cd / && run-parts --report /etc/cron.hourly\n@weekly www-data\n0 3 * * root x\n", true)
-	if want := []Entry{{Line: 1, Schedule: "17 * * * *", User: "root", Command: "cd / && run-parts --report /etc/cron.hourly"}}; !cmp.Equal(entries, want) {
+	entries, problems := Parse(
+		"17 *\t* * *\troot    cd / && run-parts --report /etc/cron.hourly\n@weekly www-data\n0 3 * * root x\n", true,
+	)
+	want := []Entry{
+		{Line: 1, Schedule: "17 * * * *", User: "root", Command: "cd / && run-parts --report /etc/cron.hourly"},
+	}
+	if !cmp.Equal(entries, want) {
 		t.Errorf("%v", cmp.Diff(want, entries))
 	}
 	const expected = ": expected five fields or a word such as @daily, then a user and a command"
-	if diff := cmp.Diff([]Problem{{2, `"@weekly www-data"` + expected, true}, {3, `"0 3 * * root x"` + expected, true}}, problems); diff != "" {
+	diff := cmp.Diff([]Problem{
+		{2, `"@weekly www-data"` + expected, true},
+		{3, `"0 3 * * root x"` + expected, true},
+	}, problems)
+	if diff != "" {
 		t.Errorf("problems (-want +got):\n%s", diff)
 	}
 }
@@ -74,7 +100,9 @@ func TestBoilerplateIsIgnored(t *testing.T) {
 
 // OpenBSD has flags before the command, and a comment may start like a job.
 func TestFlagsAndComments(t *testing.T) {
-	entries, problems := Parse("# See a.b for c d e.\n# At 12:30 it is d e f.\n# ----\n@daily -n -q -s run -n\n0 0 * * * tail\\\n", false)
+	entries, problems := Parse(
+		"# See a.b for c d e.\n# At 12:30 it is d e f.\n# ----\n@daily -n -q -s run -n\n0 0 * * * tail\\\n", false,
+	)
 	want := []Entry{
 		{Line: 4, Schedule: "@daily", Command: "run -n", Comment: "See a.b for c d e. At 12:30 it is d e f."},
 		{Line: 5, Schedule: "0 0 * * *", Command: `tail\`},
@@ -101,7 +129,9 @@ func TestVariable(t *testing.T) {
 			t.Errorf("%s: %v, %t; want %v", line, got, ok, want)
 		}
 	}
-	for _, line := range []string{`* * * * * A=b run`, `@daily x=1 y`, `0 5 * * 1 a=b`, `=b`, `two words=b`, `*=b`, `@daily=b`, `0=b`, `9=b`, `A`} {
+	for _, line := range []string{
+		`* * * * * A=b run`, `@daily x=1 y`, `0 5 * * 1 a=b`, `=b`, `two words=b`, `*=b`, `@daily=b`, `0=b`, `9=b`, `A`,
+	} {
 		if v, ok := variable(line); ok {
 			t.Errorf("%s: taken for %v", line, v)
 		}
@@ -143,7 +173,8 @@ func TestNameOf(t *testing.T) {
 		`/opt/Z9_a.b~c~~`:                                                             "Z9_a.b-c",
 		`"..."`:                                                                       "job",
 		"/opt/" + strings.Repeat("x", maxNameLength):                                  strings.Repeat("x", maxNameLength),
-		"/opt/" + strings.Repeat("x", maxNameLength-1) + "-y":                         strings.Repeat("x", maxNameLength-1),
+		"/opt/" + strings.Repeat("x", maxNameLength-1) +
+			"-y": strings.Repeat("x", maxNameLength-1),
 		``: "job",
 	} {
 		if got := nameOf(command); got != want {
@@ -199,7 +230,10 @@ func TestUserColumn(t *testing.T) {
 // A line whose fields are shifted would run something else, so it is not converted.
 func TestShiftedLinesAreLost(t *testing.T) {
 	for line, system := range map[string]bool{
-		"0 0 3 * * * backup": false, "0 0 3 * * 1-5 backup": false, "0 0 3 * * ? root backup": true, "0 0 3 * * 1 root backup": true,
+		"0 0 3 * * * backup":           false,
+		"0 0 3 * * 1-5 backup":         false,
+		"0 0 3 * * ? root backup":      true,
+		"0 0 3 * * 1 root backup":      true,
 		"0 3 * * * /opt/backup --full": true,
 	} {
 		if entries, problems := Parse(line, system); entries != nil || len(problems) != 1 || !problems[0].Lost {

@@ -23,7 +23,7 @@ func IsOrrery(shell string) bool { return strings.HasPrefix(path.Base(shell), "o
 
 // watches reports whether a variable only serves to watch the crontab.
 func (v Variable) watches() bool {
-	return v.Name == VarPing || v.Name == VarJob || v.Name == VarShell || v.Name == "SHELL" && IsOrrery(v.Value)
+	return v.Name == VarPing || v.Name == VarJob || v.Name == VarShell || (v.Name == "SHELL" && IsOrrery(v.Value))
 }
 
 func valueOf(env []Variable, name string) string {
@@ -48,16 +48,25 @@ func unwatched(env []Variable) []Variable {
 // watchedJob converts an entry to a job that stays with cron. notes are differences that the user should check.
 func (s Source) watchedJob(name string, e *Entry) (job api.Job, notes []string) {
 	moved, _ := s.job(name, e)
-	job = api.Job{Name: name, Description: e.Comment, Schedule: e.Schedule, Timezone: moved.Timezone, OwnerEmail: moved.OwnerEmail, Executor: orrery.ExecutorElsewhere}
+	job = api.Job{
+		Name:        name,
+		Description: e.Comment,
+		Schedule:    e.Schedule,
+		Timezone:    moved.Timezone,
+		OwnerEmail:  moved.OwnerEmail,
+		Executor:    orrery.ExecutorElsewhere,
+	}
 	if e.Schedule == "@reboot" {
 		job.Schedule = "@manually"
 		notes = append(notes, "runs at boot: its runs are recorded, but none is expected")
 	}
 	if job.Timezone != s.Zone {
-		notes = append(notes, "is expected in the time zone of CRON_TZ, which Debian's cron ignores: check its timezone")
+		notes = append(notes,
+			"is expected in the time zone of CRON_TZ, which Debian's cron ignores: check its timezone")
 	}
 	if BeginsWithTest(e.Command) {
-		notes = append(notes, "counts as failed if its test is false: write `if test …; then …; fi` instead of `test … && …`")
+		notes = append(notes,
+			"counts as failed if its test is false: write `if test …; then …; fi` instead of `test … && …`")
 	}
 	return job, notes
 }

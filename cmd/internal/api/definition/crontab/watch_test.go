@@ -47,7 +47,13 @@ ORRERY_JOB=""
 		t.Error(diff)
 	}
 	wantJobs := []api.Job{
-		{Name: "backup", Schedule: "0 3 * * *", Executor: "elsewhere", OwnerEmail: "ops@example.com", Description: "Once a night."},
+		{
+			Name:        "backup",
+			Schedule:    "0 3 * * *",
+			Executor:    "elsewhere",
+			OwnerEmail:  "ops@example.com",
+			Description: "Once a night.",
+		},
 		{Name: "warm-up", Schedule: "@manually", Executor: "elsewhere", OwnerEmail: "ops@example.com"},
 		{Name: "tick", Schedule: "@hourly", Executor: "elsewhere", OwnerEmail: "ops@example.com"},
 	}
@@ -63,17 +69,22 @@ func TestWatchedLinesKeepTheirNames(t *testing.T) {
 	for _, job := range jobs {
 		names = append(names, job.Name)
 	}
-	if got := strings.Join(names, " "); got != "backup-2 backup report" || notes != "line 4: report: ORRERY_JOB=backup already names another line" {
+	got := strings.Join(names, " ")
+	if got != "backup-2 backup report" || notes != "line 4: report: ORRERY_JOB=backup already names another line" {
 		t.Errorf("names %s, notes %q", got, notes)
 	}
-	if jobs, _ = jobsOf(t, text, false, Source{Prefix: "db1-"}); jobs[0].Name != "db1-backup" || jobs[1].Name != "backup" {
+	jobs, _ = jobsOf(t, text, false, Source{Prefix: "db1-"})
+	if jobs[0].Name != "db1-backup" || jobs[1].Name != "backup" {
 		t.Errorf("with a prefix: %s, %s", jobs[0].Name, jobs[1].Name)
 	}
 }
 
 // Watching changes nothing about the jobs that a crontab yields, and watching again only replaces the URL.
 func TestWatchingIsInvisibleToImports(t *testing.T) {
-	lines := []string{"", "# why", "#@daily old", "SHELL=/bin/bash", "SHELL = '/bin/sh'", "A=b", "@daily x", "@daily x%y", "@reboot z", "61 * * * * wrong", "nonsense"}
+	lines := []string{
+		"", "# why", "#@daily old", "SHELL=/bin/bash", "SHELL = '/bin/sh'", "A=b", "@daily x",
+		"@daily x%y", "@reboot z", "61 * * * * wrong", "nonsense",
+	}
 	rapid.Check(t, func(r *rapid.T) {
 		text := strings.Join(rapid.SliceOf(rapid.SampledFrom(lines)).Draw(r, "lines"), "\n") + "\n"
 		once, _ := watch(text, "OLD")

@@ -14,7 +14,9 @@ import (
 // date names the columns. Lines that begin with # and have no date are comments.
 func (r *reader) readCSV(data []byte) (rows []row, err error) {
 	in := csv.NewReader(bytes.NewReader(data))
-	in.Comma, in.FieldsPerRecord, in.LazyQuotes = separator(data), -1, true
+	in.Comma = separator(data)
+	in.FieldsPerRecord = -1
+	in.LazyQuotes = true
 	var header []string
 	var layouts [][]string // the field of each column, for each holiday of a line
 	for {
@@ -22,7 +24,10 @@ func (r *reader) readCSV(data []byte) (rows []row, err error) {
 		var malformed *csv.ParseError
 		switch {
 		case err == io.EOF && rows == nil:
-			return nil, errorAt(1, "expected iCalendar, which begins with BEGIN:VCALENDAR, or JSON or CSV with dates such as 2027-05-06")
+			return nil, errorAt(
+				1,
+				"expected iCalendar, which begins with BEGIN:VCALENDAR, or JSON or CSV with dates such as 2027-05-06",
+			)
 		case errors.As(err, &malformed):
 			return nil, errorAt(malformed.Line, "%v", malformed.Err)
 		case err != nil:
@@ -33,7 +38,8 @@ func (r *reader) readCSV(data []byte) (rows []row, err error) {
 		}
 		line, _ := in.FieldPos(0)
 		switch dated := slices.ContainsFunc(cells, looksLikeDate); {
-		case strings.Join(cells, "") == "", !dated && strings.HasPrefix(cells[0], "#") && (cells[0] != "#" || len(cells) == 1):
+		case strings.Join(cells, "") == "",
+			!dated && strings.HasPrefix(cells[0], "#") && (cells[0] != "#" || len(cells) == 1):
 			continue
 		case layouts == nil && !dated:
 			header = cells
@@ -46,7 +52,8 @@ func (r *reader) readCSV(data []byte) (rows []row, err error) {
 			for i, cell := range cells[:min(len(cells), len(columns))] {
 				w.add(columns[i], cell)
 			}
-			if w.list(dateFields) != nil || n == 0 && !slices.ContainsFunc(cells, looksLikeDate) || len(layouts) == 1 {
+			if w.list(dateFields) != nil ||
+				(n == 0 && !slices.ContainsFunc(cells, looksLikeDate)) || len(layouts) == 1 {
 				rows = append(rows, w)
 			}
 		}
@@ -66,7 +73,8 @@ func (r *reader) layoutsOf(header, first []string, line int) (layouts [][]string
 		case isDate && !slices.Contains(endFields, columns[i]) && i != date:
 			r.note(line, name, "is a column of dates that is not read: to use it, name it date")
 		}
-		if title := slices.Index(columns, titleFields[0]); title >= 0 && title < len(header) && fieldName(name) == fieldName(header[title]) {
+		title := slices.Index(columns, titleFields[0])
+		if title >= 0 && title < len(header) && fieldName(name) == fieldName(header[title]) {
 			titles = append(titles, i)
 		}
 	}
@@ -81,7 +89,8 @@ func (r *reader) layoutsOf(header, first []string, line int) (layouts [][]string
 			}
 			own[among[n]] = field
 		}
-		if choose(dates, dateFields[0]); len(titles) == len(dates) {
+		choose(dates, dateFields[0])
+		if len(titles) == len(dates) {
 			choose(titles, titleFields[0])
 		}
 		layouts = append(layouts, own)
@@ -118,9 +127,12 @@ func nameColumns(header, first []string) []string {
 			}
 		}
 	}
-	if guess(dateFields, looksLikeDate); header == nil {
+	guess(dateFields, looksLikeDate)
+	if header == nil {
 		guess(endFields, looksLikeDate)
 	}
-	guess(titleFields, func(cell string) bool { return !looksLikeDate(cell) && strings.ContainsFunc(cell, unicode.IsLetter) })
+	guess(titleFields, func(cell string) bool {
+		return !looksLikeDate(cell) && strings.ContainsFunc(cell, unicode.IsLetter)
+	})
 	return columns
 }

@@ -30,7 +30,8 @@ type Options struct {
 	Today  orrery.Date // decides which rules have begun, and how far those without an end are listed
 	Region string      // such as DE-BY or scotland; "": only the holidays of the whole country
 
-	// Only and Except are parts of titles or categories, in any case. A title that Only names is kept even if it looks like a working day.
+	// Only and Except are parts of titles or categories, in any case. A title that Only names is kept even if it looks
+	// like a working day.
 	Only, Except []string
 
 	NoFlags bool // notes and errors name these options as the API does, not as flags
@@ -64,11 +65,13 @@ func Read(files []File, o Options) (c orrery.Calendar, notes []string, err error
 	case c.Dates == nil:
 		err = orrery.Invalidf("no holidays found: expected all-day events, or entries with a date")
 	case o.Region != "" && !r.hasRegions:
-		err = orrery.Invalidf("region %s: the files have no regions; export the calendar of that region instead", o.Region)
+		err = orrery.Invalidf("region %s: the files have no regions; export the calendar of that region instead",
+			o.Region)
 	default:
 		err = c.Validate()
 	}
-	if c.Name = ""; r.country != "" {
+	c.Name = ""
+	if r.country != "" {
 		c.Name = strings.ToLower(cmp.Or(r.Region, r.country)) + "-holidays"
 	}
 	return c, r.notes, err
@@ -115,7 +118,8 @@ type reader struct {
 }
 
 func (r *reader) read(data []byte) error {
-	if fromJapan, err := japanese.ShiftJIS.NewDecoder().Bytes(data); err == nil && bytes.HasPrefix(fromJapan, []byte("国民の祝日")) {
+	if fromJapan, err := japanese.ShiftJIS.NewDecoder().Bytes(data); err == nil &&
+		bytes.HasPrefix(fromJapan, []byte("国民の祝日")) {
 		data = fromJapan
 	}
 	data, err := text.Decode(joinCharacters(data))
@@ -159,8 +163,8 @@ func (r *reader) note(line int, label, format string, args ...any) {
 var worked = regexp.MustCompile(`(?i)not a (public |bank |national )?holiday|\(observance\)|\bhalf[- ]day\b|\bshortened\b|` +
 	`(^|[(:] ?|(make-?up|compensatory|compensated|special|substitute) )work(ing)? ?day|[(（]班[)）]|[补補上]班|сокращ|(^|[ (])рабочий день`)
 
-// keeps reports whether an entry is a day off that the options ask for, and notes why not. objection is what its file says
-// against it, or "".
+// keeps reports whether an entry is a day off that the options ask for, and notes why not. objection is what its file
+// says against it, or "".
 func (r *reader) keeps(line int, title, category, objection string) bool {
 	names := func(part string) bool {
 		return strings.Contains(strings.ToLower(title+"\n"+category), strings.ToLower(part))
@@ -206,6 +210,8 @@ func valid(entry string) bool {
 const maxLabel = 120
 
 func oneLine(label string) string {
-	words := strings.FieldsFunc(label, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) || text.IsBidiControl(r) })
+	words := strings.FieldsFunc(label, func(r rune) bool {
+		return unicode.IsSpace(r) || unicode.IsControl(r) || text.IsBidiControl(r)
+	})
 	return text.Shorten(strings.Join(words, " "), maxLabel)
 }

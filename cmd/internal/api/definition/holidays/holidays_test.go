@@ -35,7 +35,8 @@ func outcomeWith(o Options, texts ...string) string {
 
 // calendar wraps the lines of an event, separated by spaces.
 func calendar(lines string) string {
-	return "BEGIN:VCALENDAR\r\nX-WR-TIMEZONE:Europe/Berlin\r\nBEGIN:VEVENT\r\n" + strings.ReplaceAll(lines, " ", "\r\n") + "\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"
+	return "BEGIN:VCALENDAR\r\nX-WR-TIMEZONE:Europe/Berlin\r\nBEGIN:VEVENT\r\n" +
+		strings.ReplaceAll(lines, " ", "\r\n") + "\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"
 }
 
 func TestAllDayEventsAreNotOffByADay(t *testing.T) {
@@ -88,7 +89,10 @@ func TestAnEntryHasTheDaysOfItsRule(t *testing.T) {
 	first, entries := orrery.NewDate(2027, time.May, 6), 0
 	for _, freq := range []string{"DAILY", "WEEKLY", "MONTHLY", "MONTHLY;INTERVAL=12", "YEARLY"} {
 		for _, month := range []string{"", "BYMONTH=5", "BYMONTH=7"} {
-			for _, days := range []string{"", "BYMONTHDAY=6", "BYMONTHDAY=-1", "BYDAY=TH", "BYDAY=1TH", "BYDAY=-2TH", "BYDAY=TH,SA", "BYDAY=1TH,-1SA", "BYDAY=TH;BYSETPOS=1", "BYDAY=TH,FR;BYSETPOS=1", "BYDAY=TH;BYMONTHDAY=6"} {
+			for _, days := range []string{
+				"", "BYMONTHDAY=6", "BYMONTHDAY=-1", "BYDAY=TH", "BYDAY=1TH", "BYDAY=-2TH", "BYDAY=TH,SA",
+				"BYDAY=1TH,-1SA", "BYDAY=TH;BYSETPOS=1", "BYDAY=TH,FR;BYSETPOS=1", "BYDAY=TH;BYMONTHDAY=6",
+			} {
 				text := "FREQ=" + freq + ";" + month + ";" + days
 				r, err := parseRule(text, first, time.UTC)
 				if err != nil {
@@ -127,8 +131,14 @@ func TestTheWorkOnRulesIsBounded(t *testing.T) {
 			t.Errorf("%s: %.200s", rule, got)
 		}
 	}
-	for _, rule := range []string{"MONTHLY;BYDAY=50MO", "YEARLY;BYDAY=-60MO", "YEARLY;BYMONTH=12;BYDAY=9MO", "DAILY;BYMONTH=1" + strings.Repeat(",1", 200)} {
-		if got := outcome("", calendar("DTSTART:20270101 RRULE:FREQ="+rule)); !strings.Contains(got, "is left out: RRULE") {
+	for _, rule := range []string{
+		"MONTHLY;BYDAY=50MO",
+		"YEARLY;BYDAY=-60MO",
+		"YEARLY;BYMONTH=12;BYDAY=9MO",
+		"DAILY;BYMONTH=1" + strings.Repeat(",1", 200),
+	} {
+		got := outcome("", calendar("DTSTART:20270101 RRULE:FREQ="+rule))
+		if !strings.Contains(got, "is left out: RRULE") {
 			t.Errorf("%s: %s", rule, got)
 		}
 	}
@@ -136,10 +146,19 @@ func TestTheWorkOnRulesIsBounded(t *testing.T) {
 
 func TestTheLastYearOfARuleIsKeptInAnyZone(t *testing.T) {
 	for until, want := range map[string]int{
-		"20281224T230000Z": 2, "20281224T110000Z": 2, "20281225T080000Z": 2, "20281225T225959Z": 2, "20281226T045959Z": 2,
-		"20281223T230000Z": 1, "20281224T225959Z": 1, "20281225T045959Z": 1, "20281224T235959Z": 1,
+		"20281224T230000Z": 2,
+		"20281224T110000Z": 2,
+		"20281225T080000Z": 2,
+		"20281225T225959Z": 2,
+		"20281226T045959Z": 2,
+		"20281223T230000Z": 1,
+		"20281224T225959Z": 1,
+		"20281225T045959Z": 1,
+		"20281224T235959Z": 1,
 	} {
-		text := strings.Replace(calendar("DTSTART:20271225 RRULE:FREQ=YEARLY;UNTIL="+until), "X-WR-TIMEZONE", "X-NONE", 1)
+		text := strings.Replace(
+			calendar("DTSTART:20271225 RRULE:FREQ=YEARLY;UNTIL="+until), "X-WR-TIMEZONE", "X-NONE", 1,
+		)
 		if got := outcome("", text); len(strings.Fields(got)) != want {
 			t.Errorf("until %s: got %q, want %d dates", until, got, want)
 		}
@@ -153,27 +172,71 @@ func TestListsAsTheyArePublished(t *testing.T) {
 	const australia = "Date,Holiday Name,Information,Jurisdiction\n20270308,Canberra Day,\"one, two\",act\n20271102,Melbourne Cup,,vic\n"
 	for _, test := range [][3]string{
 		{"scotland", britain, "2027-01-04 2nd January"},
-		{"", britain, `f:1: each holiday is for a region: choose one of ["england-and-wales" "scotland"] with --region`},
-		{"", `{"division": "scotland", "events": [{"title": "2nd January", "date": "2027-01-04"}]}`, "2027-01-04 2nd January"},
+		{
+			"",
+			britain,
+			`f:1: each holiday is for a region: choose one of ["england-and-wales" "scotland"] with --region`,
+		},
+		{
+			"",
+			`{"division": "scotland", "events": [{"title": "2nd January", "date": "2027-01-04"}]}`,
+			"2027-01-04 2nd January",
+		},
 		{"", `{"2027-05-01": "1er mai", "2027-05-08": "8 mai"}`, "2027-05-01 1er mai\n2027-05-08 8 mai"},
-		{"", `{"year": 2027, "papers": ["x"], "days": [{"name": "春节", "date": "2027-02-06", "isOffDay": true},` + "\n" + `{"name": "春节", "date": "2027-02-14", "isOffDay": false}]}`,
-			"2027-02-06 春节\nf:2: \"春节\" is left out: it is marked as a working day"},
-		{"", `{"2027": {"2027-02-06": {"name": "春节", "isOffDay": true}}, "2028": {"2028-01-26": {"name": "春节"}}}`, "2027-02-06 春节\n2028-01-26 春节"},
+		{
+			"",
+			`{"year": 2027, "papers": ["x"], "days": [{"name": "春节", "date": "2027-02-06", "isOffDay": true},` +
+				"\n" + `{"name": "春节", "date": "2027-02-14", "isOffDay": false}]}`,
+			"2027-02-06 春节\nf:2: \"春节\" is left out: it is marked as a working day",
+		},
+		{
+			"",
+			`{"2027": {"2027-02-06": {"name": "春节", "isOffDay": true}}, "2028": {"2028-01-26": {"name": "春节"}}}`,
+			"2027-02-06 春节\n2028-01-26 春节",
+		},
 		{"", `[{"date": "20270101", "isHoliday": true, "description": "元旦"}, {"date": "20270104", "isHoliday": false, "description": ""}]`, "2027-01-01 元旦"},
-		{"by", `{"BY": {"Dreikönig": {"datum": "2027-01-06"}}, "BE": {"Frauentag": {"datum": "2027-03-08"}}}`, "2027-01-06 Dreikönig"},
+		{
+			"by",
+			`{"BY": {"Dreikönig": {"datum": "2027-01-06"}}, "BE": {"Frauentag": {"datum": "2027-03-08"}}}`,
+			"2027-01-06 Dreikönig",
+		},
 		{"", `{"date": "2026-11-01", "closed": ["2027-01-02", "2027-01-03T00:00:00Z"]}`, "2027-01-02\n2027-01-03"},
 		{"", japan, "2027-05-03 憲法記念日\nf:1: the dates outside the years 1970 to 2199 are left out: 1"},
 		{"VIC", australia, "2027-11-02 Melbourne Cup"},
 		{"", "date,annee,zone,nom_jour_ferie\n2027-05-01,2027,Métropole,1er mai\n", "2027-05-01 1er mai"},
-		{"", "\ufeffsep=;\r\nAnlass;Von;Bis\r\nFerien, kurz;24.12.2027;31.12.2027\r\nMai;1.5.2027;\r\n;;\r\n", "2027-05-01 Mai\n2027-12-24..2027-12-31 Ferien, kurz"},
+		{
+			"",
+			"\ufeffsep=;\r\nAnlass;Von;Bis\r\nFerien, kurz;24.12.2027;31.12.2027\r\nMai;1.5.2027;\r\n;;\r\n",
+			"2027-05-01 Mai\n2027-12-24..2027-12-31 Ferien, kurz",
+		},
 		{"", "5/3/2027\tMay\n12/25/2027\tChristmas\n", "2027-05-03 May\n2027-12-25 Christmas"},
 		{"", "3/5/2027,May\n25/12/2027,Christmas\n", "2027-05-03 May\n2027-12-25 Christmas"},
 		{"", "2027-05-03\n2027-12-25\n", "2027-05-03\n2027-12-25"},
-		{"", "Date,Occasion\n03-05-2027,May\n25-12-2027,Christmas\n1-Jan-2028,New Year", "2027-05-03 May\n2027-12-25 Christmas\n2028-01-01 New Year"},
-		{"", "#,Type,Date\n# checked, \"twice\"\n1,Public,2027-05-03\n#\n# 2027-05-04,old\nAll without warranty", "2027-05-03\nf:6: \"\" is left out: it has no date"},
-		{"", "Holiday,2027,2028\nMay,2027-05-03,2028-05-01\nOnce,,2028-06-01", "2027-05-03 May\n2028-05-01 May\n2028-06-01 Once"},
-		{"", "Fest,Tag,Fest,Tag\nMai,1.5.2027,Neujahr,1.1.2028\nOhne Gewähr,,,", "2027-05-01 Mai\n2028-01-01 Neujahr\nf:3: \"Ohne Gewähr\" is left out: it has no date"},
-		{"", "name,date,observed\nMay,2027-05-01,2027-05-03", "2027-05-01 May\nf:2: \"observed\" is a column of dates that is not read: to use it, name it date"},
+		{
+			"",
+			"Date,Occasion\n03-05-2027,May\n25-12-2027,Christmas\n1-Jan-2028,New Year",
+			"2027-05-03 May\n2027-12-25 Christmas\n2028-01-01 New Year",
+		},
+		{
+			"",
+			"#,Type,Date\n# checked, \"twice\"\n1,Public,2027-05-03\n#\n# 2027-05-04,old\nAll without warranty",
+			"2027-05-03\nf:6: \"\" is left out: it has no date",
+		},
+		{
+			"",
+			"Holiday,2027,2028\nMay,2027-05-03,2028-05-01\nOnce,,2028-06-01",
+			"2027-05-03 May\n2028-05-01 May\n2028-06-01 Once",
+		},
+		{
+			"",
+			"Fest,Tag,Fest,Tag\nMai,1.5.2027,Neujahr,1.1.2028\nOhne Gewähr,,,",
+			"2027-05-01 Mai\n2028-01-01 Neujahr\nf:3: \"Ohne Gewähr\" is left out: it has no date",
+		},
+		{
+			"",
+			"name,date,observed\nMay,2027-05-01,2027-05-03",
+			"2027-05-01 May\nf:2: \"observed\" is a column of dates that is not read: to use it, name it date",
+		},
 		{"peru", "date,name,country\n2027-07-28,Patria,Peru\n2027-09-18,Patria,Chile", "2027-07-28 Patria"},
 	} {
 		if got := outcome(test[0], test[1]); got != test[2] {
@@ -184,15 +247,26 @@ func TestListsAsTheyArePublished(t *testing.T) {
 
 func TestWorkingDaysAreLeftOut(t *testing.T) {
 	for title, off := range map[string]bool{
-		"Mother's Day (Not a Public Holiday)": false, "Christmas Eve (half-day)": false, "Special Working Day": false, "元旦（班）": false, "春節補班": false,
-		"Сокращённый день": false, "Рабочий день": false, "Christmas Day (observed)": true, "Special Non-working Day": true, "Нерабочий день": true, "元旦（休）": true,
+		"Mother's Day (Not a Public Holiday)": false,
+		"Christmas Eve (half-day)":            false,
+		"Special Working Day":                 false,
+		"元旦（班）":                               false,
+		"春節補班":                                false,
+		"Сокращённый день":                    false,
+		"Рабочий день":                        false,
+		"Christmas Day (observed)":            true,
+		"Special Non-working Day":             true,
+		"Нерабочий день":                      true,
+		"元旦（休）":                               true,
 	} {
-		if got := outcome("", "2027-01-01;"+title); strings.HasPrefix(got, "2027") != off || !strings.Contains(got, title) {
+		got := outcome("", "2027-01-01;"+title)
+		if strings.HasPrefix(got, "2027") != off || !strings.Contains(got, title) {
 			t.Errorf("%s: got %q", title, got)
 		}
 	}
 	for _, mark := range []string{"X-APPLE-SPECIAL-DAY:ALTERNATE-WORKDAY", "CATEGORIES:Observances"} {
-		if got := outcome("", calendar("SUMMARY:x DTSTART:20270506 "+mark)); !strings.HasPrefix(got, `f:3: "x" is left out`) {
+		got := outcome("", calendar("SUMMARY:x DTSTART:20270506 "+mark))
+		if !strings.HasPrefix(got, `f:3: "x" is left out`) {
 			t.Errorf("%s: got %q", mark, got)
 		}
 	}
@@ -215,8 +289,13 @@ func TestPublishersMarkTheirEvents(t *testing.T) {
 		{"CATEGORIES:Feiertag\nCATEGORIES:Kirche", "CATEGORIES:Feiertag", kept},
 	} {
 		other := "BEGIN:VEVENT\nDTSTART:20270101\n" + test[1] + "\nEND:VEVENT\n"
-		got := outcome("", "BEGIN:VCALENDAR\nBEGIN:VEVENT\nSUMMARY:x\nDTSTART:20270506\n"+test[0]+"\nEND:VEVENT\n"+other+other+"END:VCALENDAR")
-		if strings.Contains(got, "2027-05-06 x") == (test[2] == left) || strings.Contains(got, `"x" `+test[2]) == (test[2] == kept) {
+		got := outcome(
+			"",
+			"BEGIN:VCALENDAR\nBEGIN:VEVENT\nSUMMARY:x\nDTSTART:20270506\n"+
+				test[0]+"\nEND:VEVENT\n"+other+other+"END:VCALENDAR",
+		)
+		if strings.Contains(got, "2027-05-06 x") == (test[2] == left) ||
+			strings.Contains(got, `"x" `+test[2]) == (test[2] == kept) {
 			t.Errorf("%q: got %q", test, got)
 		}
 	}
@@ -228,7 +307,10 @@ func TestPublishersMarkTheirEvents(t *testing.T) {
 }
 
 func TestTitlesSelect(t *testing.T) {
-	got := outcomeWith(Options{Only: []string{"christmas"}, Except: []string{"PARTY"}}, "2027-12-24,Christmas Eve (half-day)\n2027-12-17,Christmas party\n2027-05-01,May Day")
+	got := outcomeWith(
+		Options{Only: []string{"christmas"}, Except: []string{"PARTY"}},
+		"2027-12-24,Christmas Eve (half-day)\n2027-12-17,Christmas party\n2027-05-01,May Day",
+	)
 	if want := "2027-12-24 Christmas Eve (half-day)\nf:2: \"Christmas party\" is left out: --except names it\nf:3: \"May Day\" is left out: --only does not name it"; got != want {
 		t.Errorf("got %q", got)
 	}
@@ -243,21 +325,25 @@ func TestSummary(t *testing.T) {
 
 func TestWhatIsNotReadIsNamedWithItsLine(t *testing.T) {
 	for text, want := range map[string]string{
-		calendar("SUMMARY:Lunch DTSTART:20270506T120000 DTEND:20270506T130000"): `f:3: "Lunch" is left out: it does not last from midnight to midnight`,
-		calendar("DTSTART:20270506 RRULE:FREQ=HOURLY"):                          `f:3: "" is left out: RRULE "FREQ=HOURLY": expected a daily, weekly`,
-		calendar("DTSTART:20270506 RRULE:FREQ=YEARLY;BYMONTH=13"):               `expected a daily, weekly`,
-		"2027-01-01,New Year\nsoon,Party":                                       `f:2: date "soon": expected a date`,
-		"1/5/2027,May Day":                                                      `does not tell whether day or month comes first`,
-		calendar("DTSTART:20270230"):                                            `DTSTART "20270230": expected a date`,
-		calendar("DTSTART:19000101"):                                            `1900-01-01 is outside the years`,
-		calendar("DTSTART:20270506 DTEND:20270501"):                             `it ends before it begins`,
-		calendar("DTSTART:20270506 STATUS:CANCELLED"):                           `no holidays found`,
-		"BEGIN:VCALENDAR\nBEGIN:VEVENT\nDTSTART:20270506":                       `f:3: the file is cut off: expected END:VEVENT`,
-		"BEGIN:VCALENDAR\nEND:VEVENT":                                           `f:2: END:VEVENT does not match`,
-		"date,name":                                                             `f:1: expected iCalendar`,
-		"[{\"date\": \"2027-01-01\"},\n{\"date\": \"31.4.2027\"}]":              `f:2: date "31.4.2027": expected a date`,
-		`[{"date": "2027-01-01"}`:                                               `f:1: expected`,
-		`[{"date": "2027-01-01"}] [{"date": "2028-01-01"}]`:                     `expected one complete JSON list`,
+		calendar(
+			"SUMMARY:Lunch DTSTART:20270506T120000 DTEND:20270506T130000",
+		): `f:3: "Lunch" is left out: it does not last from midnight to midnight`,
+		calendar(
+			"DTSTART:20270506 RRULE:FREQ=HOURLY",
+		): `f:3: "" is left out: RRULE "FREQ=HOURLY": expected a daily, weekly`,
+		calendar("DTSTART:20270506 RRULE:FREQ=YEARLY;BYMONTH=13"):  `expected a daily, weekly`,
+		"2027-01-01,New Year\nsoon,Party":                          `f:2: date "soon": expected a date`,
+		"1/5/2027,May Day":                                         `does not tell whether day or month comes first`,
+		calendar("DTSTART:20270230"):                               `DTSTART "20270230": expected a date`,
+		calendar("DTSTART:19000101"):                               `1900-01-01 is outside the years`,
+		calendar("DTSTART:20270506 DTEND:20270501"):                `it ends before it begins`,
+		calendar("DTSTART:20270506 STATUS:CANCELLED"):              `no holidays found`,
+		"BEGIN:VCALENDAR\nBEGIN:VEVENT\nDTSTART:20270506":          `f:3: the file is cut off: expected END:VEVENT`,
+		"BEGIN:VCALENDAR\nEND:VEVENT":                              `f:2: END:VEVENT does not match`,
+		"date,name":                                                `f:1: expected iCalendar`,
+		"[{\"date\": \"2027-01-01\"},\n{\"date\": \"31.4.2027\"}]": `f:2: date "31.4.2027": expected a date`,
+		`[{"date": "2027-01-01"}`:                                  `f:1: expected`,
+		`[{"date": "2027-01-01"}] [{"date": "2028-01-01"}]`:        `expected one complete JSON list`,
 	} {
 		if got := outcome("", text); !strings.Contains(got, want) {
 			t.Errorf("%q:\ngot  %s\nwant %s", text, got, want)
@@ -287,7 +373,10 @@ func TestExports(t *testing.T) {
 2027-05-06 Ascension Day
 f:13: "Mother's Day" is left out: it is an observance, not a day off
 f:21: "Epiphany (regional holiday)" is kept, but may not apply to you: Public holiday in Bavaria, Saxony-Anhalt`},
-		{outcome("", sample(t, "outlook.ics")), "10-03 Tag der Deutschen Einheit\n2027-12-24..2027-12-31 Betriebsferien, Büro geschlossen"},
+		{
+			outcome("", sample(t, "outlook.ics")),
+			"10-03 Tag der Deutschen Einheit\n2027-12-24..2027-12-31 Betriebsferien, Büro geschlossen",
+		},
 		{outcome("", nager), `2027-01-01 New Year's Day
 f:3: "Epiphany" is left out: it needs --region with one of DE-BW, DE-BY
 f:4: "Christmas Eve" is left out: its type is Observance, not Public or Bank`},
@@ -298,7 +387,8 @@ f:4: "Christmas Eve" is left out: its type is Observance, not Public or Bank`},
 			t.Errorf("got\n%s\nwant\n%s", test[0], test[1])
 		}
 	}
-	if got := outcome("DE-BAY", nager); !strings.Contains(got, `no holiday names the region DE-BAY: leave it out, or use one of ["DE-BW" "DE-BY"]`) {
+	got := outcome("DE-BAY", nager)
+	if !strings.Contains(got, `no holiday names the region DE-BAY: leave it out, or use one of ["DE-BW" "DE-BY"]`) {
 		t.Errorf("with a mistyped region: %s", got)
 	}
 }
@@ -310,7 +400,8 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte("date;name\n1.5.2027;May"))
 	f.Add([]byte(calendar("DTSTART:20270506 RRULE:FREQ=MONTHLY;BYDAY=1MO;COUNT=3")))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if _, _, err := Read([]File{{"f", data}}, Options{Today: today}); err != nil && orrery.CodeOf(err) != orrery.Invalid {
+		_, _, err := Read([]File{{"f", data}}, Options{Today: today})
+		if err != nil && orrery.CodeOf(err) != orrery.Invalid {
 			t.Error(err)
 		}
 	})

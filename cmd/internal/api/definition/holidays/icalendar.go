@@ -20,16 +20,20 @@ import (
 // would replace is only readICalendar.
 
 var (
-	fold        = regexp.MustCompile(`\r?\n[ \t]`)
-	contentLine = regexp.MustCompile(`^([\w-]+)(?:;(?:"[^"]*"|[^":])*)?:(.*)$`) // the parameters say nothing that the value does not
-	unescaper   = strings.NewReplacer(`\\`, `\`, `\,`, ",", `\;`, ";", `\n`, "\n", `\N`, "\n")
+	fold = regexp.MustCompile(`\r?\n[ \t]`)
+
+	// The parameters say nothing that the value does not.
+	contentLine = regexp.MustCompile(`^([\w-]+)(?:;(?:"[^"]*"|[^":])*)?:(.*)$`)
+
+	unescaper = strings.NewReplacer(`\\`, `\`, `\,`, ",", `\;`, ";", `\n`, "\n", `\N`, "\n")
 )
 
 // joinCharacters moves each fold that splits a UTF-8 character behind it. Some programs fold by bytes.
 func joinCharacters(data []byte) []byte {
 	data = bytes.Clone(data)
 	for _, at := range fold.FindAllIndex(data, -1) {
-		for from, to := at[0], at[1]; to < len(data) && !utf8.RuneStart(data[to]) && from > 0 && data[from-1] >= utf8.RuneSelf; from, to = from+1, to+1 {
+		for from, to := at[0], at[1]; to < len(data) && !utf8.RuneStart(data[to]) &&
+			from > 0 && data[from-1] >= utf8.RuneSelf; from, to = from+1, to+1 {
 			copy(data[from:], append([]byte{data[to]}, data[from:to]...))
 		}
 	}
@@ -56,13 +60,16 @@ func (r *reader) readICalendar(text string) error {
 		if match == nil {
 			continue // such as the rest of a description that was not folded
 		}
-		name, value, inner := strings.ToUpper(match[1]), strings.TrimSpace(match[2]), ""
+		name := strings.ToUpper(match[1])
+		value := strings.TrimSpace(match[2])
+		inner := ""
 		if len(open) > 0 {
 			inner = open[len(open)-1]
 		}
 		switch {
 		case name == "BEGIN":
-			if open = append(open, strings.ToUpper(value)); strings.EqualFold(value, "VEVENT") {
+			open = append(open, strings.ToUpper(value))
+			if strings.EqualFold(value, "VEVENT") {
 				events = append(events, event{line, map[string]string{}})
 			}
 		case name == "END" && (inner == "" || !strings.EqualFold(value, inner)):
@@ -99,7 +106,11 @@ func (r *reader) readICalendar(text string) error {
 			r.note(e.line, e.values["SUMMARY"], "is left out: %v", err)
 		}
 		if r.work > maxWork {
-			return errorAt(e.line, "the rules up to here repeat too often, or never: export fewer events, or leave some out with %s", r.option("except"))
+			return errorAt(
+				e.line,
+				"the rules up to here repeat too often, or never: export fewer events, or leave some out with %s",
+				r.option("except"),
+			)
 		}
 	}
 	return nil
@@ -107,7 +118,8 @@ func (r *reader) readICalendar(text string) error {
 
 func (r *reader) addEvent(e event, usual usage, zone *time.Location) error {
 	label := e.values["SUMMARY"]
-	if strings.EqualFold(e.values["STATUS"], "CANCELLED") || !r.keeps(e.line, label, e.values["CATEGORIES"], e.objection(usual)) {
+	if strings.EqualFold(e.values["STATUS"], "CANCELLED") ||
+		!r.keeps(e.line, label, e.values["CATEGORIES"], e.objection(usual)) {
 		return nil
 	}
 	if doubt := e.doubt(usual, r.Options); doubt != "" {
@@ -178,7 +190,7 @@ func (r *reader) list(rule rule, e event, after orrery.Date) []orrery.Date {
 		from, years = r.Today-366, frequentYears
 	}
 	to := orrery.NewDate(lastYear, time.December, 31)
-	if rule.isEndless() || rule.Until.Year() > lastYear && years == frequentYears {
+	if rule.isEndless() || (rule.Until.Year() > lastYear && years == frequentYears) {
 		to = min(to, after+years*365)
 		r.note(e.line, e.values["SUMMARY"], "is listed until %s: a calendar cannot express its rule", to)
 	}

@@ -14,8 +14,13 @@ import (
 // readJSON finds the holidays of a document at any depth: objects with a date, dates that are keys, and lists of dates.
 // If they are in several lists, as those of gov.uk are, the key of each list is its region.
 func readJSON(data []byte) ([]row, error) {
-	if err, malformed := json.Unmarshal(data, new(json.RawMessage)), (*json.SyntaxError)(nil); errors.As(err, &malformed) {
-		return nil, errorAt(text.At(data, int(malformed.Offset)).Line, "expected one complete JSON list or object, and each year as a separate file: %v", err)
+	err, malformed := json.Unmarshal(data, new(json.RawMessage)), (*json.SyntaxError)(nil)
+	if errors.As(err, &malformed) {
+		return nil, errorAt(
+			text.At(data, int(malformed.Offset)).Line,
+			"expected one complete JSON list or object, and each year as a separate file: %v",
+			err,
+		)
 	}
 	d := document{Decoder: json.NewDecoder(bytes.NewReader(data)), data: data, line: 1}
 	d.UseNumber()
@@ -48,7 +53,8 @@ const maxPath = 8
 func (d *document) next() json.Token {
 	token, _ := d.Token() // the document is valid
 	end := int(d.InputOffset())
-	d.line, d.offset = d.line+bytes.Count(d.data[d.offset:end], []byte("\n")), end
+	d.line = d.line + bytes.Count(d.data[d.offset:end], []byte("\n"))
+	d.offset = end
 	return token
 }
 
@@ -75,7 +81,8 @@ func (d *document) read(path []string, key string) (texts []string) {
 		texts = w.fields["text"] // a title in one language
 	default:
 		texts = []string{fmt.Sprint(token)}
-		if w.add(titleFields[0], texts[0]); key == "" && looksLikeDate(texts[0]) {
+		w.add(titleFields[0], texts[0])
+		if key == "" && looksLikeDate(texts[0]) {
 			w.fields = map[string][]string{dateFields[0]: texts}
 		}
 	}
@@ -90,7 +97,8 @@ func (d *document) read(path []string, key string) (texts []string) {
 		return texts
 	}
 	if len(d.rows) == before { // otherwise the date is that of the list
-		d.rows, d.paths = append(d.rows, w), append(d.paths, path)
+		d.rows = append(d.rows, w)
+		d.paths = append(d.paths, path)
 	}
 	return nil
 }

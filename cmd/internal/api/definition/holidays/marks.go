@@ -16,7 +16,9 @@ var (
 	denial    = regexp.MustCompile(`(?i)not an? (official )?(public|bank|statutory) holiday|kein gesetzlicher Feiertag|nicht generell arbeitsfrei|pas un jour férié`)
 	exception = regexp.MustCompile(`(?i)^ (in|for|outside|en|dans) `)
 
-	regional        = regexp.MustCompile(`^Public holiday in .*|^(Common local|Local|State|Regional) holiday|Regional Holiday`)
+	regional = regexp.MustCompile(
+		`^Public holiday in .*|^(Common local|Local|State|Regional) holiday|Regional Holiday`,
+	)
 	holidayCategory = regexp.MustCompile(`(?i)holiday|feiertag|férié|festiv|feriado`)
 )
 
@@ -33,7 +35,8 @@ func usageOf(events []event) (u usage) {
 		u.marksDaysOff = u.marksDaysOff || e.isMarkedOff()
 		u.hasCategory = u.hasCategory || holidayCategory.MatchString(e.values["CATEGORIES"])
 		place := e.values["LOCATION"]
-		if places[place]++; places[place] > places[u.place] {
+		places[place]++
+		if places[place] > places[u.place] {
 			u.place = place
 		}
 	}

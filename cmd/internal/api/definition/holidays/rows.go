@@ -20,9 +20,12 @@ type row struct {
 
 // The names that lists have for each field, the best first.
 var (
-	dateFields   = []string{"date", "datum", "startdate", "start", "from", "von", "西元日期"}
-	endFields    = []string{"enddate", "end", "until", "to", "bis"}
-	titleFields  = []string{"name", "title", "localname", "holidayname", "nomjourferie", "subject", "summary", "description", "備註", "holiday"}
+	dateFields  = []string{"date", "datum", "startdate", "start", "from", "von", "西元日期"}
+	endFields   = []string{"enddate", "end", "until", "to", "bis"}
+	titleFields = []string{
+		"name", "title", "localname", "holidayname", "nomjourferie", "subject",
+		"summary", "description", "備註", "holiday",
+	}
 	offFields    = []string{"isoffday", "isholiday", "holiday", "是否放假"}
 	typeFields   = []string{"types", "type"}
 	regionFields = []string{"counties", "region", "jurisdiction", "state", "zone"}
@@ -30,7 +33,9 @@ var (
 
 // fieldName makes "Holiday Name" and holiday_name alike.
 func fieldName(text string) string {
-	return strings.Join(strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) }), "")
+	return strings.Join(
+		strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) }), "",
+	)
 }
 
 func (w row) list(names []string) []string {
@@ -95,14 +100,16 @@ func (r *reader) addRows(rows []row) error {
 			old++
 		case w.title() == "" && w.objection() != "": // some lists have every day of the year
 		case regions && own != nil && r.Region == "":
-			r.note(w.line, w.title(), "is left out: it needs %s with one of %s", r.option("region"), oneLine(strings.Join(own, ", ")))
+			r.note(w.line, w.title(), "is left out: it needs %s with one of %s",
+				r.option("region"), oneLine(strings.Join(own, ", ")))
 		case regions && own != nil && !slices.ContainsFunc(own, r.isRegion):
 		case r.keeps(w.line, w.title(), w.text(typeFields), w.objection()):
 			r.add(span(first, last), w.title())
 		}
 	}
 	if old > 0 {
-		r.notes = append(r.notes, r.file+":1: the dates outside the years 1970 to 2199 are left out: "+strconv.Itoa(old))
+		r.notes = append(r.notes,
+			r.file+":1: the dates outside the years 1970 to 2199 are left out: "+strconv.Itoa(old))
 	}
 	return nil
 }
@@ -114,7 +121,9 @@ func (r *reader) regionsOf(rows []row) (differ bool, err error) {
 	var all []string
 	national := false
 	country := func(w row) string { return w.text([]string{"country"}) }
-	international := slices.ContainsFunc(rows, func(w row) bool { return country(w) != "" && country(w) != country(rows[0]) })
+	international := slices.ContainsFunc(rows, func(w row) bool {
+		return country(w) != "" && country(w) != country(rows[0])
+	})
 	for _, w := range rows {
 		if international && w.list(regionFields) == nil {
 			w.add(regionFields[0], country(w))
@@ -124,7 +133,8 @@ func (r *reader) regionsOf(rows []row) (differ bool, err error) {
 	}
 	slices.Sort(all)
 	all = slices.Compact(all)
-	if r.hasRegions = r.hasRegions || all != nil || r.country != ""; r.country != "" && r.Region != "" && !strings.Contains(r.Region, "-") {
+	r.hasRegions = r.hasRegions || all != nil || r.country != ""
+	if r.country != "" && r.Region != "" && !strings.Contains(r.Region, "-") {
 		r.Region = strings.ToUpper(r.country + "-" + r.Region)
 	}
 	switch {
@@ -142,9 +152,13 @@ func (w row) days(o order) (first, last orrery.Date, err error) {
 	var days [2]time.Time
 	for i, text := range []string{from, cmp.Or(to, from)} {
 		var ok bool
-		switch days[i], ok = o.parse(text); {
+		days[i], ok = o.parse(text)
+		switch {
 		case !ok && o == unknownOrder && slashed.MatchString(text):
-			return 0, 0, errorAt(w.line, "date %q: the file does not tell whether day or month comes first; write dates as 2027-05-06", oneLine(text))
+			return 0, 0, errorAt(
+				w.line, "date %q: the file does not tell whether day or month comes first; write dates as 2027-05-06",
+				oneLine(text),
+			)
 		case !ok:
 			return 0, 0, errorAt(w.line, "date %q: expected a date such as 2027-05-06", oneLine(text))
 		}
@@ -190,7 +204,10 @@ func (o order) parse(text string) (time.Time, bool) {
 	if text = midnight.ReplaceAllString(text, ""); slashed.MatchString(text) {
 		text = strings.ReplaceAll(text, "-", "/")
 	}
-	for _, layout := range []string{"2006-1-2", "2006/1/2", "20060102", "2.1.2006", "2 January 2006", "2 Jan 2006", "2-Jan-2006", "January 2, 2006", "Jan 2, 2006", string(o)} {
+	for _, layout := range []string{
+		"2006-1-2", "2006/1/2", "20060102", "2.1.2006", "2 January 2006", "2 Jan 2006",
+		"2-Jan-2006", "January 2, 2006", "Jan 2, 2006", string(o),
+	} {
 		if t, err := time.Parse(layout, text); err == nil && layout != "" {
 			return t, true
 		}

@@ -22,7 +22,8 @@ type rule struct {
 // lastYear ends all rules: some programs write the year 9999 for no end.
 const lastYear = 2099
 
-// maxRule is the length of a rule, in bytes, that has every day of a month. The library searches its lists for each day.
+// maxRule is the length of a rule, in bytes, that has every day of a month. The library searches its lists
+// for each day.
 const maxRule = 250
 
 // ignoredParts say nothing about days. UNTIL is read here, as the library does not know the event's zone.
@@ -30,19 +31,27 @@ var ignoredParts = regexp.MustCompile(`^(UNTIL|BYHOUR|BYMINUTE|BYSECOND|X-[\w-]+
 
 func parseRule(text string, first orrery.Date, zone *time.Location) (rule, error) {
 	parts := strings.Split(strings.ToUpper(text), ";")
-	option, err := rrule.StrToROption(strings.Join(slices.DeleteFunc(slices.Clone(parts), ignoredParts.MatchString), ";"))
+	option, err := rrule.StrToROption(strings.Join(
+		slices.DeleteFunc(slices.Clone(parts), ignoredParts.MatchString), ";",
+	))
 	if err == nil {
 		option.Dtstart = first.Start(time.UTC)
 		_, err = rrule.NewRRule(*option)
 	}
-	if err != nil || len(text) > maxRule || option.Freq > rrule.DAILY || option.Interval > 1000 || option.Byeaster != nil {
+	if err != nil || len(text) > maxRule || option.Freq > rrule.DAILY ||
+		option.Interval > 1000 || option.Byeaster != nil {
 		return rule{}, fmt.Errorf("RRULE %q: expected a daily, weekly, monthly or yearly rule", oneLine(text))
 	}
 	inMonth := option.Freq == rrule.MONTHLY || option.Bymonth != nil
-	if slices.ContainsFunc(option.Byweekday, func(w rrule.Weekday) bool { n := max(w.N(), -w.N()); return n > 52 || n > 5 && inMonth }) { // the library would panic
+	if slices.ContainsFunc(option.Byweekday, func(w rrule.Weekday) bool {
+		n := max(w.N(), -w.N())
+		return n > 52 || (n > 5 && inMonth)
+	}) {
+		// The library would panic.
 		return rule{}, fmt.Errorf("RRULE %q: expected a week from 1 to 5 of a month, or to 52 of a year", oneLine(text))
 	}
-	if _, month, _ := first.Civil(); option.Freq == rrule.YEARLY && option.Bymonth == nil && option.Bymonthday != nil {
+	_, month, _ := first.Civil()
+	if option.Freq == rrule.YEARLY && option.Bymonth == nil && option.Bymonthday != nil {
 		option.Bymonth = []int{int(month)} // as programs mean it; the library would take every month
 	}
 	for _, part := range parts {
@@ -57,8 +66,8 @@ func parseRule(text string, first orrery.Date, zone *time.Location) (rule, error
 	return rule{*option, first}, nil
 }
 
-// parseUntil returns the last day of a rule. Exchange writes its beginning in UTC, and Google its last second. If the file
-// names no zone, that is the nearest midnight.
+// parseUntil returns the last day of a rule. Exchange writes its beginning in UTC, and Google its last second. If the
+// file names no zone, that is the nearest midnight.
 func parseUntil(text string, zone *time.Location) (orrery.Date, error) {
 	date, clock, err := parseTime("UNTIL", text, zone)
 	if zone != time.UTC || !strings.HasSuffix(text, "Z") {
@@ -85,23 +94,27 @@ const (
 	searchEnd  = 9999 - shiftYears
 )
 
-// starts lists the days of the rule in a period. The event's own day always counts. searched is how many days that took.
+// starts lists the days of the rule in a period. The event's own day always counts. searched is how many
+// days that took.
 func (r rule) starts(from, to orrery.Date) (all []orrery.Date, searched int) {
 	if r.first >= from {
 		all = append(all, r.first)
 	}
-	if to = min(to, orrery.NewDate(lastYear, time.December, 31)); !r.Until.IsZero() {
+	to = min(to, orrery.NewDate(lastYear, time.December, 31))
+	if !r.Until.IsZero() {
 		to = min(to, orrery.NewDate(r.Until.Date()))
 	}
 	if r.first >= to {
 		return all, 0
 	}
-	r.Dtstart, r.Until = r.Dtstart.AddDate(shiftYears, 0, 0), time.Date(searchEnd+shiftYears, time.December, 31, 0, 0, 0, 0, time.UTC)
+	r.Dtstart = r.Dtstart.AddDate(shiftYears, 0, 0)
+	r.Until = time.Date(searchEnd+shiftYears, time.December, 31, 0, 0, 0, 0, time.UTC)
 	days, _ := rrule.NewRRule(r.ROption) // parseRule has checked it
 	next, date := days.Iterator(), r.first
 	for n := 0; (r.Count <= 0 || n < r.Count) && date < to && len(all) < maxStarts; n++ {
 		t, found := next()
-		if date = orrery.NewDate(t.AddDate(-shiftYears, 0, 0).Date()); !found {
+		date = orrery.NewDate(t.AddDate(-shiftYears, 0, 0).Date())
+		if !found {
 			date = orrery.NewDate(searchEnd, time.December, 31)
 		}
 		if date > r.first && date >= from && date <= to {
@@ -119,9 +132,12 @@ func (r rule) entry() string {
 	_, month, day := r.first.Civil()
 	freq, interval := r.Freq, max(r.Interval, 1)
 	if freq == rrule.MONTHLY && interval == 12 && r.Bymonth == nil { // as Outlook writes it
-		freq, interval, r.Bymonth = rrule.YEARLY, 1, []int{int(month)}
+		freq = rrule.YEARLY
+		interval = 1
+		r.Bymonth = []int{int(month)}
 	}
-	if interval > 1 || len(r.Byyearday)+len(r.Byweekno) > 0 || len(r.Bymonth) > 1 || len(r.Bymonthday)+len(r.Bysetpos) > 1 {
+	if interval > 1 || len(r.Byyearday)+len(r.Byweekno) > 0 ||
+		len(r.Bymonth) > 1 || len(r.Bymonthday)+len(r.Bysetpos) > 1 {
 		return ""
 	}
 	if freq == rrule.WEEKLY && r.Byweekday == nil {

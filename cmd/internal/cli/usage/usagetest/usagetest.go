@@ -17,7 +17,8 @@ func Examples(t *testing.T, cmd *cobra.Command) {
 	t.Helper()
 	for line := range strings.Lines(cmd.Example) {
 		if strings.ContainsAny(quoted.ReplaceAllString(line, ""), "*?[#…") {
-			t.Errorf("%s: this example has a comment, a placeholder or an unquoted pattern: %s", cmd.CommandPath(), line)
+			t.Errorf("%s: this example has a comment, a placeholder or an unquoted pattern: %s",
+				cmd.CommandPath(), line)
 		}
 	}
 	for _, sub := range cmd.Commands() {

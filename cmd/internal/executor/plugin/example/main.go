@@ -52,15 +52,17 @@ func (g *greeter) GRPCServer(broker *plugin.GRPCBroker, s *grpc.Server) error {
 	s.RegisterService(&grpc.ServiceDesc{
 		ServiceName: "types.v1.ExecutorService",
 		HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{{MethodName: "Execute", Handler: func(_ any, ctx context.Context, read func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
-			r := &pluginpb.ExecuteRequest{}
-			if err := read(r); err != nil {
-				return nil, err
-			}
-			return g.execute(ctx, r)
-		}}},
+		Methods:     []grpc.MethodDesc{{MethodName: "Execute", Handler: g.handle}},
 	}, g)
 	return nil
+}
+
+func (g *greeter) handle(_ any, ctx context.Context, read func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+	r := &pluginpb.ExecuteRequest{}
+	if err := read(r); err != nil {
+		return nil, err
+	}
+	return g.execute(ctx, r)
 }
 
 func (g *greeter) GRPCClient(context.Context, *plugin.GRPCBroker, *grpc.ClientConn) (any, error) {

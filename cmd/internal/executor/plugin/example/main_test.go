@@ -59,7 +59,8 @@ func TestTheExampleOfThePage(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Readers cannot import an internal package, so the page has them copy pluginpb into their module.
-	want := regexp.MustCompile(`"github.com/.*/pluginpb".*\n`).ReplaceAllString(string(code), "\"example.com/greet/pluginpb\"\n")
+	want := regexp.MustCompile(`"github.com/.*/pluginpb".*\n`).
+		ReplaceAllString(string(code), "\"example.com/greet/pluginpb\"\n")
 	if !strings.Contains(string(page), "```go\n"+want+"```\n") {
 		t.Error("docs/plugins.md does not hold main.go as it is: copy it there")
 	}

@@ -37,11 +37,16 @@ func Play() {
 		return
 	}
 	served := &goplugin.ServeConfig{
-		HandshakeConfig: goplugin.HandshakeConfig{ProtocolVersion: 1, MagicCookieKey: Cookie, MagicCookieValue: "b29a76488b6f3ca7955c5f769b50641f0fcd88748d8cedecda313d516320ca19"},
-		Plugins:         goplugin.PluginSet{"processor": playedProcessor{}},
+		HandshakeConfig: goplugin.HandshakeConfig{
+			ProtocolVersion:  1,
+			MagicCookieKey:   Cookie,
+			MagicCookieValue: "b29a76488b6f3ca7955c5f769b50641f0fcd88748d8cedecda313d516320ca19",
+		},
+		Plugins: goplugin.PluginSet{"processor": playedProcessor{}},
 	}
 	if kind, _, _ := strings.Cut(os.Getenv("TEST_PLUGIN"), " "); kind == "executor" {
-		served.Plugins, served.GRPCServer = goplugin.PluginSet{"executor": &playedExecutor{}}, goplugin.DefaultGRPCServer
+		served.Plugins = goplugin.PluginSet{"executor": &playedExecutor{}}
+		served.GRPCServer = goplugin.DefaultGRPCServer
 	}
 	goplugin.Serve(served)
 }
@@ -54,14 +59,19 @@ func playForeign() {
 		panic(err)
 	}
 	s := grpc.NewServer()
-	s.RegisterService(executorService("types.v1.ExecutorService", func(_ context.Context, r *pluginpb.ExecuteRequest) (*pluginpb.ExecuteResponse, error) {
-		return &pluginpb.ExecuteResponse{Output: []byte("of " + r.GetJobName() + "\n")}, nil
-	}), nil)
+	s.RegisterService(executorService(
+		"types.v1.ExecutorService",
+		func(_ context.Context, r *pluginpb.ExecuteRequest) (*pluginpb.ExecuteResponse, error) {
+			return &pluginpb.ExecuteResponse{Output: []byte("of " + r.GetJobName() + "\n")}, nil
+		},
+	), nil)
 	fmt.Println("1|1|unix|" + path + "|grpc")
 	panic(s.Serve(listener))
 }
 
-func executorService(name string, execute func(context.Context, *pluginpb.ExecuteRequest) (*pluginpb.ExecuteResponse, error)) *grpc.ServiceDesc {
+func executorService(
+	name string, execute func(context.Context, *pluginpb.ExecuteRequest) (*pluginpb.ExecuteResponse, error),
+) *grpc.ServiceDesc {
 	return &grpc.ServiceDesc{ServiceName: name, HandlerType: (*any)(nil), Methods: []grpc.MethodDesc{{
 		MethodName: "Execute",
 		Handler: func(_ any, ctx context.Context, read func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
@@ -87,8 +97,10 @@ func (p *playedExecutor) GRPCClient(context.Context, *goplugin.GRPCBroker, *grpc
 func (p *playedExecutor) GRPCServer(broker *goplugin.GRPCBroker, s *grpc.Server) error {
 	p.broker = broker
 	name := "types.v1.ExecutorService"
-	if p.helper = "types.v1.StatusHelperService"; os.Getenv("TEST_PLUGIN") == "executor former" {
-		name, p.helper = "types.Executor", "types.StatusHelper"
+	p.helper = "types.v1.StatusHelperService"
+	if os.Getenv("TEST_PLUGIN") == "executor former" {
+		name = "types.Executor"
+		p.helper = "types.StatusHelper"
 	}
 	s.RegisterService(executorService(name, p.execute), p)
 	return nil
@@ -170,7 +182,8 @@ func (*processorServer) Process(args *ProcessorArgs, returned *plugin.Execution)
 	*returned = args.Execution
 	switch args.Config["do"] {
 	case "shout":
-		returned.Output = append(bytes.ToUpper(args.Execution.Output), fmt.Sprintf("%s %v %d\n", args.Execution.JobName, args.Execution.Success, args.Execution.Attempt)...)
+		returned.Output = append(bytes.ToUpper(args.Execution.Output),
+			fmt.Sprintf("%s %v %d\n", args.Execution.JobName, args.Execution.Success, args.Execution.Attempt)...)
 	case "pid":
 		returned.Output = fmt.Append(nil, os.Getpid())
 	case "refuse":
@@ -180,7 +193,9 @@ func (*processorServer) Process(args *ProcessorArgs, returned *plugin.Execution)
 	case "later": // send the data after answering
 		go func() {
 			time.Sleep(100 * time.Millisecond)
-			_ = os.WriteFile(args.Config["file"]+".", []byte(args.Execution.NodeName+" "+args.Config["reporting_node"]), 0o600)
+			_ = os.WriteFile(
+				args.Config["file"]+".", []byte(args.Execution.NodeName+" "+args.Config["reporting_node"]), 0o600,
+			)
 			_ = os.Rename(args.Config["file"]+".", args.Config["file"])
 		}()
 	case "hang":

@@ -28,7 +28,9 @@ var unsupported = map[scenario.Verb]string{
 }
 
 // events are those visible from outside the agents.
-var events = []scenario.Event{scenario.Firing, scenario.Assigning, scenario.Losing, scenario.Starting, scenario.Finishing}
+var events = []scenario.Event{
+	scenario.Firing, scenario.Assigning, scenario.Losing, scenario.Starting, scenario.Finishing,
+}
 
 // Check returns an error that lists the lines of s that real agents do not support.
 func Check(s *scenario.Scenario) error {
@@ -37,16 +39,20 @@ func Check(s *scenario.Scenario) error {
 		errs = append(errs, fmt.Errorf("%s:%d: the live engine cannot %s", s.Name, line, fmt.Sprintf(format, args...)))
 	}
 	if !s.Starts.Equal(defaultStart) {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot start at %s: it runs in real time", s.Name, s.Starts.Format(time.RFC3339)))
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot start at %s: it runs in real time",
+			s.Name, s.Starts.Format(time.RFC3339)))
 	}
 	if n := s.Members.Servers + s.Members.Agents; n > live.MaxMembers {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot have %d members: at most %d", s.Name, n, live.MaxMembers))
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot have %d members: at most %d",
+			s.Name, n, live.MaxMembers))
 	}
 	if s.UsesCompat() || s.Cluster.NotifyWhen != "" {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot set compat or notify-when: only the model can", s.Name))
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot set compat or notify-when: only the model can",
+			s.Name))
 	}
 	if s.UsesPings() || s.UsesScopes() {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot have pings, scopes or users: only the model can", s.Name))
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot have pings, scopes or users: only the model can",
+			s.Name))
 	}
 	if s.UsesArchive() {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have an archive: only the model can", s.Name))
@@ -106,7 +112,9 @@ func limited(s *scenario.Scenario, limit time.Duration) *scenario.Scenario {
 	part := float64(limit) / float64(s.Lasts)
 	scale := func(d time.Duration) time.Duration { return time.Duration(float64(d) * part).Round(time.Millisecond) }
 	sooner := func(w scenario.When) scenario.When {
-		w.Span.Lo, w.Span.Hi, w.Every = scale(w.Span.Lo), scale(w.Span.Hi), scale(w.Every)
+		w.Span.Lo = scale(w.Span.Lo)
+		w.Span.Hi = scale(w.Span.Hi)
+		w.Every = scale(w.Every)
 		return w
 	}
 	for i := range s.Faults {

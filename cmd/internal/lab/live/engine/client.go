@@ -35,11 +35,13 @@ func (w *world) newClient(name string, timeout time.Duration) *client {
 	return &client{world: w, name: name, chance: netsim.Stream(w.seed, "client/"+name), timeout: timeout}
 }
 
-// ask sends a request until it gets a definite answer, or until patience has passed. It returns the last answer, or nil.
+// ask sends a request until it gets a definite answer, or until patience has passed. It returns the last
+// answer, or nil.
 func (c *client) ask(r *orrerypb.Request, patience time.Duration) *orrerypb.Response {
 	w := c.world
 	c.asked++
-	r.RequestId, r.IssuedNs = question.RequestID(script.Key(c.name, c.asked, r)), time.Now().UnixNano()
+	r.RequestId = question.RequestID(script.Key(c.name, c.asked, r))
+	r.IssuedNs = time.Now().UnixNano()
 	q, err := question.Of(r, c.cancelling)
 	if err != nil {
 		panic("engine: " + err.Error())
@@ -47,14 +49,18 @@ func (c *client) ask(r *orrerypb.Request, patience time.Duration) *orrerypb.Resp
 	h := &promise.Request{Client: c.name, Request: r, Sent: w.now(), Answered: -1}
 	for until := w.now() + patience; ; {
 		m := w.randomMember(c.chance)
-		h.Tries, h.Member = h.Tries+1, m.Name
+		h.Tries = h.Tries + 1
+		h.Member = m.Name
 		response, err := c.try(m, q)
 		code := orrery.Code(response.GetAnswer().GetCode())
 		if err != nil || code == orrery.Unknown {
 			h.Doubtful = true
 		}
-		if err == nil && code != orrery.Unknown && code != orrery.Unavailable || h.Tries >= script.MaxTries && w.now() >= until || w.isOver() && patience == 0 {
-			if h.Response = response; err == nil {
+		if (err == nil && code != orrery.Unknown && code != orrery.Unavailable) ||
+			(h.Tries >= script.MaxTries && w.now() >= until) ||
+			(w.isOver() && patience == 0) {
+			h.Response = response
+			if err == nil {
 				h.Answered = w.now()
 			}
 			break
@@ -78,7 +84,8 @@ func (c *client) try(m *live.Member, q question.Question) (*orrerypb.Response, e
 	return q.Answer(status, header, body)
 }
 
-// setUp writes the settings, definitions and jobs of the scenario. All agents are of this release, so nothing waits for an upgrade.
+// setUp writes the settings, definitions and jobs of the scenario. All agents are of this release, so nothing waits for
+// an upgrade.
 func (w *world) setUp() {
 	c := w.newClient("setup", 2*time.Second)
 	for _, r := range slices.Concat(w.jobs.Setup(w.scenario, w.definition)) {
@@ -130,7 +137,15 @@ func (w *world) randomClients() (all []*randomClient) {
 	for _, group := range w.scenario.Clients {
 		for range group.N {
 			c := w.newClient(fmt.Sprintf("c%d", len(all)+1), group.Timeout)
-			all = append(all, &randomClient{c, script.Visitor{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}})
+			all = append(all, &randomClient{
+				c,
+				script.Visitor{
+					Chance: c.chance,
+					Group:  group,
+					Jobs:   w.jobs,
+					Pool:   []string{c.name + "-a", c.name + "-b"},
+				},
+			})
 		}
 	}
 	return all
@@ -144,7 +159,8 @@ func (v *randomClient) run() {
 			v.cancel(cancel)
 			continue
 		}
-		if put := r.GetPutJob().GetJob(); put != nil { // jobs need a real program here, and there are no receivers of webhooks
+		if put := r.GetPutJob().GetJob(); put != nil {
+			// Jobs need a real program here, and there are no receivers of webhooks.
 			put.ExecutorConfig["command"] = v.world.command(script.PoolJob)
 			put.Notify = nil
 		}

@@ -65,7 +65,15 @@ func TestAScenarioIsRunAndChecked_alone(t *testing.T) {
 	}
 	var story strings.Builder
 	dir := t.TempDir()
-	planted := ledger.Line{Kind: ledger.Begin, PID: os.Getpid(), Member: "m1", Job: "beat", Execution: 1, Attempt: 1, Fence: 1 << 40}
+	planted := ledger.Line{
+		Kind:      ledger.Begin,
+		PID:       os.Getpid(),
+		Member:    "m1",
+		Job:       "beat",
+		Execution: 1,
+		Attempt:   1,
+		Fence:     1 << 40,
+	}
 	plant := time.AfterFunc(10*time.Second, func() {
 		planted.At = time.Now()
 		if err := ledger.Append(filepath.Join(dir, "ledger"), planted); err != nil {
@@ -73,18 +81,30 @@ func TestAScenarioIsRunAndChecked_alone(t *testing.T) {
 		}
 	})
 	defer plant.Stop()
-	r, err := Run(t.Context(), parse(t, short), 1, Options{Programs: programs, Dir: dir, Say: func(line string) { story.WriteString(line + "\n") }})
+	r, err := Run(t.Context(), parse(t, short), 1, Options{
+		Programs: programs,
+		Dir:      dir,
+		Say:      func(line string) { story.WriteString(line + "\n") },
+	})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, story.String())
 	}
-	unused := []string{"no-overlap", "timely", "paused", "foretold", "backfilled", "booked", "handed", "mended", "within", "in-turn", "heard", "apart"} // by this scenario
+	// By this scenario.
+	unused := []string{
+		"no-overlap", "timely", "paused", "foretold", "backfilled", "booked",
+		"handed", "mended", "within", "in-turn", "heard", "apart",
+	}
 	for _, v := range r.Verdicts {
 		const breaks = "one-attempt-at-a-time"
 		switch {
 		case v.Promise == breaks && v.Kept():
 			t.Errorf("%s is kept, although an unassigned process ran", breaks)
-		case v.Promise == "calm" && !v.Kept() && !slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool { return !elects.MatchString(e.Text) }):
-		case (v.Promise == breaks || v.Promise == "waits") && !slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool { return !strings.Contains(e.Text, "1.0.1 of beat") }):
+		case v.Promise == "calm" && !v.Kept() &&
+			!slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool { return !elects.MatchString(e.Text) }):
+		case (v.Promise == breaks || v.Promise == "waits") &&
+			!slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool {
+				return !strings.Contains(e.Text, "1.0.1 of beat")
+			}):
 		case !v.Kept():
 			t.Errorf("%s is broken: %v", v.Promise, v.Evidence)
 		case v.Judged == 0 && unseen[v.Promise] == "" && !slices.Contains(unused, v.Promise):
@@ -126,7 +146,11 @@ func TestUnsupportedLinesAreReported(t *testing.T) {
 	if err == nil {
 		t.Fatal("a skew and an election trigger are accepted")
 	}
-	for _, want := range []string{"test.scenario:3: the live engine cannot skew", "test.scenario:5: the live engine cannot wait for electing", "test.scenario:6: the live engine cannot have remote workers"} {
+	for _, want := range []string{
+		"test.scenario:3: the live engine cannot skew",
+		"test.scenario:5: the live engine cannot wait for electing",
+		"test.scenario:6: the live engine cannot have remote workers",
+	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %q, want %q in it", err, want)
 		}
@@ -143,7 +167,8 @@ func TestLimitScalesTimesButNotDurations(t *testing.T) {
 	if short.Lasts != time.Minute || crash.When.Span.Lo != 30*time.Second || crash.For.Lo != 20*time.Second {
 		t.Errorf("a run of a minute: lasts %v, crash at %v for %v", short.Lasts, crash.When.Span, crash.For)
 	}
-	if pause.When.Span != (scenario.Range{Lo: 12 * time.Second, Hi: 24 * time.Second}) || pause.When.Every != 3*time.Second {
+	if pause.When.Span != (scenario.Range{Lo: 12 * time.Second, Hi: 24 * time.Second}) ||
+		pause.When.Every != 3*time.Second {
 		t.Errorf("a window has become %v, every %v", pause.When.Span, pause.When.Every)
 	}
 	if short.Jobs[0].Schedule.Every != 10*time.Second || s.Faults[0].When.Span.Lo != 5*time.Minute {

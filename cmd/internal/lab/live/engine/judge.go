@@ -75,7 +75,8 @@ func (w *world) takeSnapshots() (hashes []promise.StateHash) {
 		}
 		var text []byte
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-		err := live.Poll(ctx, 100*time.Millisecond, func() (err error) { // a server that has just started may not answer yet
+		// A server that has just started may not answer yet.
+		err := live.Poll(ctx, 100*time.Millisecond, func() (err error) {
 			text, err = m.Snapshot(ctx)
 			return err
 		})
@@ -92,7 +93,12 @@ func (w *world) takeSnapshots() (hashes []promise.StateHash) {
 		if err := state.Restore(bytes.NewReader(text)); err != nil {
 			w.panicked(m.Name, "restore snapshot: "+err.Error())
 		} else {
-			hashes = append(hashes, promise.StateHash{At: w.now(), Member: m.Name, Index: state.Index(), Hash: state.Hash()})
+			hashes = append(hashes, promise.StateHash{
+				At:     w.now(),
+				Member: m.Name,
+				Index:  state.Index(),
+				Hash:   state.Hash(),
+			})
 		}
 		state.Close()
 	}
@@ -135,7 +141,8 @@ func (w *world) fillIn() {
 	for i := range h.Processes {
 		p := &h.Processes[i]
 		x := l.executions[uint64(p.Attempt.Execution)]
-		p.UID, p.Exclusive = x.uid, x.exclusive
+		p.UID = x.uid
+		p.Exclusive = x.exclusive
 		l.reconcile(w, p)
 	}
 	h.FillIn()
@@ -210,8 +217,9 @@ func (l logFacts) reconcile(w *world, p *promise.Process) {
 		p.Result.Started = r.Started
 	}
 	if own.Reason == killed {
-		if !r.Succeeded && r.Reason != orrery.ReasonExit || r.Reason == orrery.ReasonExit && r.ExitCode > 128 {
-			p.Result.Reason, p.Result.ExitCode = r.Reason, r.ExitCode
+		if (!r.Succeeded && r.Reason != orrery.ReasonExit) || (r.Reason == orrery.ReasonExit && r.ExitCode > 128) {
+			p.Result.Reason = r.Reason
+			p.Result.ExitCode = r.ExitCode
 		}
 		if ended >= p.Started && ended < p.Ended && p.Ended-ended < slack {
 			p.Ended = ended // we noticed the end later than the supervisor
@@ -220,12 +228,18 @@ func (l logFacts) reconcile(w *world, p *promise.Process) {
 	if p.Ended >= 0 && (ended-p.Ended).Abs() < slack {
 		p.Result.Finished = r.Finished
 	}
-	if own.Reason == orrery.ReasonExit && r.Reason != orrery.ReasonExit && (own.ExitCode == r.ExitCode || own.ExitCode == 0) {
+	if own.Reason == orrery.ReasonExit &&
+		r.Reason != orrery.ReasonExit &&
+		(own.ExitCode == r.ExitCode || own.ExitCode == 0) {
 		// It exited by itself, but after the signal to stop, which does not count as a success.
-		p.Result.Succeeded, p.Result.ExitCode, p.Result.Reason = r.Succeeded, r.ExitCode, r.Reason
+		p.Result.Succeeded = r.Succeeded
+		p.Result.ExitCode = r.ExitCode
+		p.Result.Reason = r.Reason
 	}
 	if !r.Succeeded && (len(own.Output) == 0 || bytes.HasSuffix(own.Output, spool.Written(r.Output))) {
-		p.Result.Output, p.Result.Truncated = r.Output, r.Truncated // it begins with the reason
+		// It begins with the reason.
+		p.Result.Output = r.Output
+		p.Result.Truncated = r.Truncated
 	}
 }
 
@@ -235,7 +249,12 @@ func (l logFacts) output(p *promise.Process) (tail []byte, truncated bool) {
 	if !known {
 		length = script.PoolJob.Output
 	}
-	all := ledger.Output(ledger.Line{Job: p.Job, Execution: uint64(p.Attempt.Execution), Slot: p.Attempt.Slot, Attempt: p.Attempt.N}, length)
+	all := ledger.Output(ledger.Line{
+		Job:       p.Job,
+		Execution: uint64(p.Attempt.Execution),
+		Slot:      p.Attempt.Slot,
+		Attempt:   p.Attempt.N,
+	}, length)
 	if len(all) <= orrery.MaxChainOutput {
 		return all, false
 	}
@@ -246,8 +265,16 @@ func (l logFacts) output(p *promise.Process) (tail []byte, truncated bool) {
 func (w *world) result() *sim.Result {
 	h := w.history
 	r := &sim.Result{
-		Scenario: w.scenario.Name, Seed: w.seed, MustFail: len(w.scenario.MustBreaks) > 0, Stopped: h.Stopped, Virtual: h.End, Faults: len(w.nemesis.injector.Injected),
-		Schedule: w.nemesis.injector.Injected, History: h, Messages: uint64(len(h.Commits)), Probes: map[string]uint64{},
+		Scenario: w.scenario.Name,
+		Seed:     w.seed,
+		MustFail: len(w.scenario.MustBreaks) > 0,
+		Stopped:  h.Stopped,
+		Virtual:  h.End,
+		Faults:   len(w.nemesis.injector.Injected),
+		Schedule: w.nemesis.injector.Injected,
+		History:  h,
+		Messages: uint64(len(h.Commits)),
+		Probes:   map[string]uint64{},
 	}
 	r.Verdicts, r.Kept = script.Judge(w.scenario, w.jobs, h, unseen)
 	return r
@@ -329,7 +356,9 @@ func committedLog(logs map[string][]logEntry) (committed []logEntry, notes []str
 	}
 	var best []logEntry
 	for _, name := range slices.Sorted(maps.Keys(logs)) {
-		if log := logs[name]; len(log) > 0 && (len(best) == 0 || log[0].index < best[0].index || log[0].index == best[0].index && newer(log, best)) {
+		log := logs[name]
+		if len(log) > 0 &&
+			(len(best) == 0 || log[0].index < best[0].index || (log[0].index == best[0].index && newer(log, best))) {
 			best = log
 		}
 	}
@@ -340,7 +369,8 @@ func committedLog(logs map[string][]logEntry) (committed []logEntry, notes []str
 		}
 	}
 	if len(committed) > 0 && committed[0].index > 1 {
-		notes = append(notes, fmt.Sprintf("the log starts at index %d on every server: earlier entries were compacted", committed[0].index))
+		notes = append(notes, fmt.Sprintf("the log starts at index %d on every server: earlier entries were compacted",
+			committed[0].index))
 	}
 	return committed, notes
 }
@@ -348,7 +378,7 @@ func committedLog(logs map[string][]logEntry) (committed []logEntry, notes []str
 // newer reports whether log a is newer than log b, by the rules of raft elections.
 func newer(a, b []logEntry) bool {
 	x, y := a[len(a)-1], b[len(b)-1]
-	return x.term > y.term || x.term == y.term && x.index > y.index
+	return x.term > y.term || (x.term == y.term && x.index > y.index)
 }
 
 // recordLogs adds the logs to the history, and derives the leaders: the server that proposed a term's entries.
@@ -362,7 +392,12 @@ func (w *world) recordLogs(logs map[string][]logEntry) (committed []logEntry, no
 				former = e.term // that of the removed entries
 			}
 			h.Logged = append(h.Logged, promise.Logged{
-				At: w.at(e.at), Member: name, Index: e.index, Term: e.term, PrevTerm: former, EntryHash: promise.EntryHash(e.content),
+				At:        w.at(e.at),
+				Member:    name,
+				Index:     e.index,
+				Term:      e.term,
+				PrevTerm:  former,
+				EntryHash: promise.EntryHash(e.content),
 			})
 			former = e.term
 		}
@@ -375,7 +410,8 @@ func (w *world) recordLogs(logs map[string][]logEntry) (committed []logEntry, no
 	slices.SortFunc(h.Leaders, func(a, b promise.Leadership) int { return int(a.Term) - int(b.Term) })
 	for i := range h.Leaders {
 		l := &h.Leaders[i]
-		if l.To = -1; i+1 < len(h.Leaders) {
+		l.To = -1
+		if i+1 < len(h.Leaders) {
 			l.To = max(l.From, h.Leaders[i+1].From)
 		}
 	}

@@ -161,7 +161,12 @@ func (n *nemesis) Cut(name string, v scenario.Verb, links []netsim.Link) {
 }
 
 func (n *nemesis) Disturb(name string, noise netsim.Noise) {
-	same := live.Noise{Drop: noise.Drop, Duplicate: noise.Duplicate, Corrupt: noise.Corrupt, Delay: live.Span(noise.Delay)}
+	same := live.Noise{
+		Drop:      noise.Drop,
+		Duplicate: noise.Duplicate,
+		Corrupt:   noise.Corrupt,
+		Delay:     live.Span(noise.Delay),
+	}
 	n.cluster.Links.Disturb(name, same, live.Pairs(n.Members(), n.Members())...)
 }
 
@@ -177,7 +182,9 @@ func (n *nemesis) HealCore(core []string) {
 	n.injector.Stop()
 	n.cluster.Links.Heal(live.Pairs(core, core)...)
 	n.healMembers(core)
-	working := slices.DeleteFunc(slices.Clone(n.Members()), func(name string) bool { return !n.Up(name) || n.Outdated(name) })
+	working := slices.DeleteFunc(slices.Clone(n.Members()), func(name string) bool {
+		return !n.Up(name) || n.Outdated(name)
+	})
 	n.edit(func(h *promise.History) {
 		h.HealCore(n.now(), core, func(name string) bool { return !slices.Contains(working, name) })
 	})

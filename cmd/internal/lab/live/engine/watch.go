@@ -75,14 +75,24 @@ func (w *world) handleLedgerLine(l ledger.Line) {
 			}
 			p := &h.Processes[i]
 			p.Ended = w.at(l.At)
-			p.Result = orrery.Result{Succeeded: l.Code == 0, ExitCode: l.Code, Reason: orrery.ReasonExit, Results: l.Pairs(ledger.Result)}
+			p.Result = orrery.Result{
+				Succeeded: l.Code == 0,
+				ExitCode:  l.Code,
+				Reason:    orrery.ReasonExit,
+				Results:   l.Pairs(ledger.Result),
+			}
 		})
 		w.nemesis.trigger(scenario.Finishing, l.Job)
 		return
 	}
 	p := promise.Process{
-		Member: l.Member, Attempt: orrery.AttemptID{Execution: orrery.ExecutionID(l.Execution), Slot: l.Slot, N: l.Attempt},
-		Fence: orrery.Fence(l.Fence), Job: l.Job, Params: l.Pairs(ledger.Param), Started: w.at(l.At), Ended: -1,
+		Member:  l.Member,
+		Attempt: orrery.AttemptID{Execution: orrery.ExecutionID(l.Execution), Slot: l.Slot, N: l.Attempt},
+		Fence:   orrery.Fence(l.Fence),
+		Job:     l.Job,
+		Params:  l.Pairs(ledger.Param),
+		Started: w.at(l.At),
+		Ended:   -1,
 	}
 	p.Date, _ = orrery.ParseDate(l.Values.Get(ledger.Date))       // 0 unless the process got a valid one
 	_ = p.Cause.UnmarshalText([]byte(l.Values.Get(ledger.Cause))) // likewise
@@ -109,7 +119,8 @@ func (w *world) awaitExit(key processKey, over <-chan struct{}) {
 	w.sleep(50 * time.Millisecond) // until the ledger was read
 	w.edit(func(h *promise.History) {
 		if p := &h.Processes[w.open[key]]; p.Ended < 0 {
-			p.Ended, p.Result = at, orrery.Result{Reason: killed}
+			p.Ended = at
+			p.Result = orrery.Result{Reason: killed}
 		}
 	})
 }
@@ -248,7 +259,7 @@ func (w *world) sample() {
 	s := promise.Sample{At: w.now()}
 	for _, m := range w.cluster.Servers() {
 		core := w.inCore(m.Name)
-		if !m.Up() || !core && m.Paused() {
+		if !m.Up() || (!core && m.Paused()) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(w.ctx, sampleTimeout)

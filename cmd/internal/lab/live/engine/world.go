@@ -32,7 +32,9 @@ type Options struct {
 	Limit    time.Duration     // scales the scenario to this duration; 0: unchanged
 	Dir      string            // a folder for the cluster, which is kept; "": a temporary one
 	Say      func(line string) // called with each line of the story; may be nil
-	Recorded func(path string) // called with the path of the members' recordings if a promise was broken; nil: they are not kept
+
+	// Called with the path of the members' recordings if a promise was broken; nil: they are not kept.
+	Recorded func(path string)
 }
 
 // world is one run.
@@ -58,7 +60,8 @@ type world struct {
 	hashes  []promise.StateHash // of the servers' states at the end
 }
 
-// calmMargin is how long a run continues beyond the limit of the promise cluster-settles, so that there is a calm period to check.
+// calmMargin is how long a run continues beyond the limit of the promise cluster-settles, so that there is a calm
+// period to check.
 const calmMargin = 30 * time.Second
 
 // Run runs s with a seed and checks the promises. It returns an error if s cannot be run or the
@@ -102,7 +105,11 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*world, error) {
 	for _, m := range cluster.Members() {
 		w.machines[m.Name] = &machine{Member: m, world: w}
 		w.history.Members = append(w.history.Members, promise.Member{
-			Name: m.Name, Server: m.Server, Tags: m.Tags, Slots: w.slots(m.Name).N, Resources: script.Amounts(w.slots(m.Name).Resources),
+			Name:      m.Name,
+			Server:    m.Server,
+			Tags:      m.Tags,
+			Slots:     w.slots(m.Name).N,
+			Resources: script.Amounts(w.slots(m.Name).Resources),
 		})
 	}
 	w.nemesis = newNemesis(w)
@@ -128,7 +135,9 @@ func (w *world) clusterOptions() live.Options {
 			o.Own[name]["resources"] = script.Values(has)
 		}
 	}
-	if slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return slices.Contains(verbsOf(f), scenario.DiskFull) }) {
+	if slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool {
+		return slices.Contains(verbsOf(f), scenario.DiskFull)
+	}) {
 		o.Disk = 256 << 20
 	}
 	return o
@@ -197,7 +206,10 @@ func (w *world) end(stopped bool) {
 	for name, bug := range w.cluster.Bugs() {
 		w.panicked(name, bug)
 	}
-	w.edit(func(h *promise.History) { h.End, h.Stopped = w.now(), stopped })
+	w.edit(func(h *promise.History) {
+		h.End = w.now()
+		h.Stopped = stopped
+	})
 }
 
 // until waits for a condition. It returns false if ctx ends or the engine fails first.
@@ -283,13 +295,20 @@ func (w *world) randomMember(chance *rand.Rand) *live.Member {
 func (w *world) definition(name string, j scenario.Job) orrery.Job {
 	def := script.Definition(name, j, w.scenario.Starts)
 	def.ExecutorConfig = map[string]string{"command": w.command(j)}
-	def.Notify.Before, def.Notify.After = orrery.Webhook{}, orrery.Webhook{} // there are no receivers
+	// There are no receivers.
+	def.Notify.Before = orrery.Webhook{}
+	def.Notify.After = orrery.Webhook{}
 	return def
 }
 
 // command returns the command line for the processes of a job.
 func (w *world) command(j scenario.Job) string {
-	words := []string{w.opts.Programs.Job, w.cluster.Ledger, strconv.FormatUint(w.seed, 10), "takes=" + j.Takes.Lo.String() + ".." + j.Takes.Hi.String()}
+	words := []string{
+		w.opts.Programs.Job,
+		w.cluster.Ledger,
+		strconv.FormatUint(w.seed, 10),
+		"takes=" + j.Takes.Lo.String() + ".." + j.Takes.Hi.String(),
+	}
 	add := func(name string, n int) {
 		if n > 0 {
 			words = append(words, name+"="+strconv.Itoa(n))

@@ -1,4 +1,5 @@
-// Command job is the process that jobs run in a live cluster. It behaves as the scenario says and records that in the ledger.
+// Command job is the process that jobs run in a live cluster. It behaves as the scenario says and records that in the
+// ledger.
 //
 //	job LEDGER SEED [takes=1s..3s] [fails=PPM] [fails-first=N] [hangs=PPM] [ignores-term] [output=BYTES] [param=NAME]... [result=NAME]...
 //		[list=NAME,LEAST,MOST,PPM] [fails-for=NAME=ITEM]...
@@ -64,10 +65,12 @@ func run(args []string) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if l.Values, err = exchange(l, d); err != nil {
+	l.Values, err = exchange(l, d)
+	if err != nil {
 		return 0, err
 	}
-	l.Kind, l.At = ledger.Begin, time.Now()
+	l.Kind = ledger.Begin
+	l.At = time.Now()
 	if err := ledger.Append(path, l); err != nil {
 		return 0, err
 	}
@@ -81,7 +84,8 @@ func run(args []string) (code int, err error) {
 	for hangs {
 		time.Sleep(time.Hour)
 	}
-	l.Kind, l.At = ledger.End, time.Now()
+	l.Kind = ledger.End
+	l.At = time.Now()
 	return l.Code, ledger.Append(path, l)
 }
 
@@ -112,7 +116,8 @@ func parse(args []string) (d behavior, err error) {
 			if !isRange {
 				hi = lo
 			}
-			if d.lo, err = time.ParseDuration(lo); err == nil {
+			d.lo, err = time.ParseDuration(lo)
+			if err == nil {
 				d.hi, err = time.ParseDuration(hi)
 			}
 		case "fails":
@@ -128,7 +133,9 @@ func parse(args []string) (d behavior, err error) {
 		case "result":
 			d.results = append(d.results, value)
 		case "list":
-			_, err = fmt.Sscan(strings.ReplaceAll(value, ",", " "), &d.list.Name, &d.list.Least, &d.list.Most, &d.list.Malformed)
+			_, err = fmt.Sscan(
+				strings.ReplaceAll(value, ",", " "), &d.list.Name, &d.list.Least, &d.list.Most, &d.list.Malformed,
+			)
 		case "fails-for":
 			param, item, _ := strings.Cut(value, "=")
 			d.itemFails = d.itemFails || url.QueryEscape(os.Getenv(param)) == item
@@ -156,7 +163,8 @@ func identify() (ledger.Line, error) {
 		return l, errors.New("ORRERY_JOB is not set: expected to be started by a cluster")
 	}
 	if _, err := fmt.Sscanf(os.Getenv("ORRERY_ATTEMPT"), "%d.%d.%d", &l.Execution, &l.Slot, &l.Attempt); err != nil {
-		return l, fmt.Errorf("ORRERY_ATTEMPT=%s: want an execution, a slot and a number: %w", os.Getenv("ORRERY_ATTEMPT"), err)
+		return l, fmt.Errorf("ORRERY_ATTEMPT=%s: want an execution, a slot and a number: %w",
+			os.Getenv("ORRERY_ATTEMPT"), err)
 	}
 	fence, err := strconv.ParseUint(os.Getenv("ORRERY_FENCE"), 10, 64)
 	if err != nil {
@@ -164,7 +172,8 @@ func identify() (ledger.Line, error) {
 	}
 	l.Fence = fence
 	if due := os.Getenv("ORRERY_DUE"); due != "" {
-		if l.Due, err = time.Parse(time.RFC3339Nano, due); err != nil {
+		l.Due, err = time.Parse(time.RFC3339Nano, due)
+		if err != nil {
 			return l, fmt.Errorf("ORRERY_DUE: %w", err)
 		}
 	}

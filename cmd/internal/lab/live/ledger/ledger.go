@@ -72,13 +72,14 @@ func Append(path string, l Line) error {
 // String returns the line in the format of the ledger, without a newline.
 func (l Line) String() string {
 	return fmt.Sprintf("%s %d %d %s %s %d %d %d %d %d %d ?%s",
-		l.Kind, l.At.UnixNano(), l.PID, l.Member, l.Job, l.Execution, l.Slot, l.Attempt, l.Fence, nanos(l.Due), l.Code, l.Values.Encode())
+		l.Kind, l.At.UnixNano(), l.PID, l.Member, l.Job, l.Execution, l.Slot,
+		l.Attempt, l.Fence, nanos(l.Due), l.Code, l.Values.Encode())
 }
 
 // Parse parses a line.
 func Parse(text string) (Line, error) {
 	f := strings.Fields(text)
-	if len(f) != 12 || f[0] != string(Begin) && f[0] != string(End) {
+	if len(f) != 12 || (f[0] != string(Begin) && f[0] != string(End)) {
 		return Line{}, fmt.Errorf("invalid ledger line %q", text)
 	}
 	var numbers [11]int64
@@ -93,8 +94,16 @@ func Parse(text string) (Line, error) {
 		numbers[i] = n
 	}
 	l := Line{
-		Kind: Kind(f[0]), At: time.Unix(0, numbers[1]), PID: int(numbers[2]), Member: f[3], Job: f[4],
-		Execution: uint64(numbers[5]), Slot: int(numbers[6]), Attempt: int(numbers[7]), Fence: uint64(numbers[8]), Code: int(numbers[10]),
+		Kind:      Kind(f[0]),
+		At:        time.Unix(0, numbers[1]),
+		PID:       int(numbers[2]),
+		Member:    f[3],
+		Job:       f[4],
+		Execution: uint64(numbers[5]),
+		Slot:      int(numbers[6]),
+		Attempt:   int(numbers[7]),
+		Fence:     uint64(numbers[8]),
+		Code:      int(numbers[10]),
 	}
 	if numbers[9] != 0 {
 		l.Due = time.Unix(0, numbers[9])

@@ -16,9 +16,23 @@ import (
 func TestConcurrentAppends(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ledger")
 	line := func(i int) ledger.Line {
-		l := ledger.Line{Kind: ledger.Begin, At: time.Unix(100, int64(i)), PID: i + 1, Member: "m1", Job: "job-1", Execution: 7, Slot: 2, Attempt: 3, Fence: 1 << 50, Values: url.Values{}}
+		l := ledger.Line{
+			Kind:      ledger.Begin,
+			At:        time.Unix(100, int64(i)),
+			PID:       i + 1,
+			Member:    "m1",
+			Job:       "job-1",
+			Execution: 7,
+			Slot:      2,
+			Attempt:   3,
+			Fence:     1 << 50,
+			Values:    url.Values{},
+		}
 		if i%2 == 0 {
-			l.Kind, l.Code, l.Due, l.Values = ledger.End, 9, time.Unix(99, 1), url.Values{ledger.Param: {"a=b c", "d=1"}}
+			l.Kind = ledger.End
+			l.Code = 9
+			l.Due = time.Unix(99, 1)
+			l.Values = url.Values{ledger.Param: {"a=b c", "d=1"}}
 		}
 		return l
 	}

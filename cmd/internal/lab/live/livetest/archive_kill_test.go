@@ -29,20 +29,30 @@ type archiving struct {
 	worker *live.Member
 }
 
-// The leader and the worker are killed twice while the bucket holds their uploads, which it then applies late. The first
-// time the worker keeps its data, the second time it loses them.
+// The leader and the worker are killed twice while the bucket holds their uploads, which it then applies late. The
+// first time the worker keeps its data, the second time it loses them.
 func TestTheArchiveSurvivesKillsDuringUploads_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	c := archiving{s3: archivetest.Start(t), cluster: newCluster(t, live.Options{
-		Servers: 3, Agents: 1, Direct: true, Tags: map[string]map[string]string{"m4": {"role": "worker"}}, Settings: map[string]any{"spool-send-every": "1s"},
+		Servers:  3,
+		Agents:   1,
+		Direct:   true,
+		Tags:     map[string]map[string]string{"m4": {"role": "worker"}},
+		Settings: map[string]any{"spool-send-every": "1s"},
 	})}
 	c.worker = c.Member("m4")
 	c.up()
 	c.call("PUT", "/v1/archive", api.ArchiveLocation(c.s3.Location), nil)
 	c.putWriter("report", "head -c 300000 /dev/urandom")
 	c.putWriter("stream", "while :; do head -c 2000 /dev/urandom; sleep 0.05; done")
-	c.put(api.Job{Name: "tick", Schedule: "@every 1s", Executor: "shell", ExecutorConfig: map[string]string{"command": "true"}, History: 1000})
+	c.put(api.Job{
+		Name:           "tick",
+		Schedule:       "@every 1s",
+		Executor:       "shell",
+		ExecutorConfig: map[string]string{"command": "true"},
+		History:        1000,
+	})
 	stream := c.run("stream")
 	c.awaitArchived(stream)
 
@@ -62,17 +72,22 @@ func TestTheArchiveSurvivesKillsDuringUploads_long(t *testing.T) {
 	c.s3.Hang()
 	c.killDuringUploads(func() {
 		// The job forks all the time, and a process has no marker while it calls exec.
-		c.eventually("the loss of the worker", func() error { return errors.Join(c.worker.PowerLoss(), c.worker.Wipe()) })
+		c.eventually("the loss of the worker", func() error {
+			return errors.Join(c.worker.PowerLoss(), c.worker.Wipe())
+		})
 	})
 	text, warning := c.output("stream", stream)
 	archived, _, _ := bytes.Cut(text, []byte("orrery: the archive has no more"))
-	if archived = bytes.TrimSuffix(archived, []byte("\n")); len(archived) < sent-1 || !bytes.HasPrefix(c.written(stream), archived) || !strings.Contains(warning, "incomplete") {
+	archived = bytes.TrimSuffix(archived, []byte("\n"))
+	if len(archived) < sent-1 || !bytes.HasPrefix(c.written(stream), archived) ||
+		!strings.Contains(warning, "incomplete") {
 		t.Errorf("%d bytes of the job that died differ from what it wrote, or lack some of the %d that were sent; warning: %q", len(archived), sent, warning)
 	}
 	sameReports := func() {
 		for _, id := range reports {
 			if text, warning := c.output("report", id); !bytes.Equal(text, c.written(id)) || warning != "" {
-				t.Errorf("execution %d: %d bytes differ from the %d that it wrote; warning: %q", id, len(text), len(c.written(id)), warning)
+				t.Errorf("execution %d: %d bytes differ from the %d that it wrote; warning: %q",
+					id, len(text), len(c.written(id)), warning)
 			}
 		}
 	}
@@ -86,7 +101,8 @@ func TestTheArchiveSurvivesKillsDuringUploads_long(t *testing.T) {
 	rows, closed := c.rows(), 0
 	for _, x := range ends {
 		if x.Closed() {
-			if closed++; rows[x.ID] != 1 {
+			closed++
+			if rows[x.ID] != 1 {
 				t.Errorf("execution %s of %s is %s, and has %d rows", x.ID, x.JobName, x.State, rows[x.ID])
 			}
 		}
@@ -98,9 +114,15 @@ func TestTheArchiveSurvivesKillsDuringUploads_long(t *testing.T) {
 
 // putWriter writes a job of the worker whose output is also in a file that is named after the execution.
 func (c archiving) putWriter(name, command string) {
-	c.put(api.Job{Name: name, Schedule: "@manually", Executor: "shell", Tags: map[string]string{"role": "worker"}, ExecutorConfig: map[string]string{
-		"shell": "true", "command": fmt.Sprintf("(%s) | tee %s/written.$ORRERY_EXECUTION", command, c.Dir),
-	}})
+	c.put(api.Job{
+		Name:     name,
+		Schedule: "@manually",
+		Executor: "shell",
+		Tags:     map[string]string{"role": "worker"},
+		ExecutorConfig: map[string]string{
+			"shell": "true", "command": fmt.Sprintf("(%s) | tee %s/written.$ORRERY_EXECUTION", command, c.Dir),
+		},
+	})
 }
 
 func (c archiving) written(execution uint64) []byte {
@@ -139,7 +161,8 @@ func (c archiving) awaitArchived(execution uint64) int {
 		}
 		got := c.zcat(fmt.Sprintf("output/m4/%d.0.1/", execution), ".gz")
 		if len(want) == 0 || !bytes.HasPrefix(got, want) {
-			return fmt.Errorf("the bucket has %d bytes, which do not begin with the %d that were written", len(got), len(want))
+			return fmt.Errorf("the bucket has %d bytes, which do not begin with the %d that were written",
+				len(got), len(want))
 		}
 		return nil
 	})
@@ -152,7 +175,8 @@ func (c archiving) killDuringUploads(killWorker func()) {
 	leader := c.ready()
 	c.call("POST", "/v1/archive/flush", nil, nil)
 	c.eventually("uploads that hang", func() error {
-		if held := strings.Join(c.s3.Held(), " "); !strings.Contains(held, "/runs/") || !strings.Contains(held, "/output/") {
+		held := strings.Join(c.s3.Held(), " ")
+		if !strings.Contains(held, "/runs/") || !strings.Contains(held, "/output/") {
 			return fmt.Errorf("the bucket holds %q", held)
 		}
 		return nil
@@ -175,8 +199,13 @@ func (c archiving) output(job string, execution uint64) (text []byte, warning st
 		if !server.Up() {
 			server = c.Servers()[1]
 		}
-		status, header, body, err := server.Exchange(c.t.Context(), "GET", fmt.Sprintf("/v1/jobs/%s/executions/%d/output", job, execution), nil, nil)
-		if text, warning = body, header.Get("Warning"); err == nil && (status != http.StatusOK || strings.Contains(warning, "cannot be read") || strings.Contains(warning, "no leader")) {
+		status, header, body, err := server.Exchange(
+			c.t.Context(), "GET", fmt.Sprintf("/v1/jobs/%s/executions/%d/output", job, execution), nil, nil,
+		)
+		text, warning = body, header.Get("Warning")
+		if err == nil &&
+			(status != http.StatusOK || strings.Contains(warning, "cannot be read") ||
+				strings.Contains(warning, "no leader")) {
 			err = fmt.Errorf("%d %s: %.200s", status, warning, body)
 		}
 		return err
@@ -188,7 +217,8 @@ func (c archiving) flush() {
 	c.call("POST", "/v1/archive/flush", nil, nil)
 	c.eventually("the flush", func() error {
 		var a api.Archive
-		if c.call("GET", "/v1/archive?consistent=true", nil, &a); a.Flushing {
+		c.call("GET", "/v1/archive?consistent=true", nil, &a)
+		if a.Flushing {
 			return fmt.Errorf("%+v", a)
 		}
 		return nil

@@ -44,8 +44,14 @@ func newWorkshop(t *testing.T, servers, agents int, lostAfter time.Duration) *cl
 // long is a manual job that takes a while.
 func (c *cluster) long(name, tag, value string, retries int, takes string) {
 	c.put(api.Job{
-		Name: name, Schedule: "@manually", Tags: map[string]string{tag: value}, Executor: "shell", ExecutorConfig: c.command("takes=" + takes),
-		Retries: retries, Retry: &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(100 * time.Millisecond)}}, KillGrace: api.DurationOrDefault(time.Second),
+		Name:           name,
+		Schedule:       "@manually",
+		Tags:           map[string]string{tag: value},
+		Executor:       "shell",
+		ExecutorConfig: c.command("takes=" + takes),
+		Retries:        retries,
+		Retry:          &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(100 * time.Millisecond)}},
+		KillGrace:      api.DurationOrDefault(time.Second),
 	})
 }
 
@@ -53,7 +59,8 @@ func (c *cluster) long(name, tag, value string, retries int, takes string) {
 func (c *cluster) once(job string, x api.Execution) {
 	c.t.Helper()
 	if x.State != "succeeded" || x.Attempt != 1 {
-		c.t.Errorf("%s ended as %s with attempt %d, want succeeded with the first (%+v)", job, x.State, x.Attempt, x.Attempts)
+		c.t.Errorf("%s ended as %s with attempt %d, want succeeded with the first (%+v)",
+			job, x.State, x.Attempt, x.Attempts)
 	}
 	lines := c.lines()
 	if begun, ended := of(lines, job, ledger.Begin), of(lines, job, ledger.End); len(begun) != 1 || len(ended) != 1 {
@@ -197,7 +204,8 @@ func TestNoAttemptGoesToADeadMember_long(t *testing.T) {
 	}
 }
 
-// hit runs a job. It returns the member that started its first process, and a way to check whether that process is gone.
+// hit runs a job. It returns the member that started its first process, and a way to check whether that
+// process is gone.
 func (c *cluster) hit(job string) (m *live.Member, over func() bool) {
 	c.t.Helper()
 	c.run(job)
@@ -227,10 +235,12 @@ func (c *cluster) twice(job string, over func() bool) {
 	c.t.Helper()
 	second := c.began(job, 2)
 	if !over() {
-		c.t.Errorf("the second process of %s started at %v on %s, while the first still ran", job, second.At, second.Member)
+		c.t.Errorf("the second process of %s started at %v on %s, while the first still ran",
+			job, second.At, second.Member)
 	}
 	x := c.ended(job)
 	if x.State != "succeeded" || x.Attempt != 2 || len(x.Attempts) != 2 || x.Attempts[0].State != "lost" {
-		c.t.Errorf("%s ended as %s with attempt %d, want the first lost and the second succeeded (%+v)", job, x.State, x.Attempt, x.Attempts)
+		c.t.Errorf("%s ended as %s with attempt %d, want the first lost and the second succeeded (%+v)",
+			job, x.State, x.Attempt, x.Attempts)
 	}
 }

@@ -75,7 +75,8 @@ func newBranch(t *testing.T, servers int) *branch {
 	for n := 1; n <= 3; n++ {
 		address := fmt.Sprint("10.0.0.", n)
 		s := b.lb.attach("private", fmt.Sprint("s", n), address)
-		if b.servers[s.name] = s; n <= servers {
+		b.servers[s.name] = s
+		if n <= servers {
 			s.write("orrery.yml", fmt.Sprintf(`{server: true, bootstrap-expect: %d, bind-addr: %s, retry-join: [10.0.0.1], retry-interval: 1s,
 				trusted-proxies: [10.0.0.254], encrypt-file: %[3]s/encrypt, api-token-file: %[3]s/api-tokens}`, servers, address, b.lb.dir))
 			s.startAgent()
@@ -123,7 +124,8 @@ func (b *branch) startNginx() {
 	b.lb.must(err)
 	_, recipe, _ := strings.Cut(string(page), "```nginx\n")
 	recipe, _, _ = strings.Cut(strings.ReplaceAll(recipe, "/etc/nginx/", ""), "```")
-	broken := strings.NewReplacer("listen 443", "listen 8443", "$http_upgrade", `""`, "$http_connection", "close").Replace(recipe[strings.Index(recipe, "server {"):])
+	broken := strings.NewReplacer("listen 443", "listen 8443", "$http_upgrade", `""`, "$http_connection", "close").
+		Replace(recipe[strings.Index(recipe, "server {"):])
 	b.lb.write("nginx.conf", fmt.Sprintf(`daemon off; master_process off; pid nginx.pid; events {}
 http {
 	access_log access.log;
@@ -139,17 +141,21 @@ http {
 func (b *branch) worker(name, connect, proxy string, flags ...string) *machine {
 	b.workers++
 	w := b.router.attach("lan", name, fmt.Sprint("192.168.1.", 1+b.workers))
-	if w.env = append(w.env, "HTTPS_PROXY="+proxy); proxy == "" {
+	w.env = append(w.env, "HTTPS_PROXY="+proxy)
+	if proxy == "" {
 		w.do("ip route add default via 192.168.1.1")
 	}
 	w.write("token", b.orrery("token create "+name+" --role worker --scope shop --tag site="+name))
-	w.write("orrery.yml", fmt.Sprintf("{connect: %q, connect-token-file: token, connect-ca-file: %s/orrery.crt}", connect, b.lb.dir))
+	w.write("orrery.yml", fmt.Sprintf("{connect: %q, connect-token-file: token, connect-ca-file: %s/orrery.crt}",
+		connect, b.lb.dir))
 	w.startAgent(flags...)
 	return w
 }
 
 func (m *machine) startAgent(flags ...string) {
-	m.start("orrery agent --config orrery.yml --data-dir $PWD/data --node-name " + m.name + " " + strings.Join(flags, " "))
+	m.start(
+		"orrery agent --config orrery.yml --data-dir $PWD/data --node-name " + m.name + " " + strings.Join(flags, " "),
+	)
 }
 
 // orrery runs the command line.
@@ -161,7 +167,8 @@ func (b *branch) orrery(command string, patterns ...string) string {
 // job defines the job WORKER-NAME for a worker, with more fields in YAML. DIR stands for the worker's directory.
 func (b *branch) job(w *machine, name, fields string) {
 	b.lb.t.Helper()
-	b.apply(fmt.Sprintf("{name: %[1]s-%[2]s, scope: shop, tags: {site: %[1]s}, %[3]s}", w.name, name, strings.ReplaceAll(fields, "DIR", w.dir)))
+	b.apply(fmt.Sprintf("{name: %[1]s-%[2]s, scope: shop, tags: {site: %[1]s}, %[3]s}",
+		w.name, name, strings.ReplaceAll(fields, "DIR", w.dir)))
 }
 
 func (b *branch) apply(definition string) {

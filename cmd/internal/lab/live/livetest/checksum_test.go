@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 )
 
-// A leader begins its term with a barrier of random bytes. The release with version 6 takes an earlier release's barrier
-// for damaged if it ends like a checksum, as one in 256 does.
+// A leader begins its term with a barrier of random bytes. The release with version 6 takes an earlier release's
+// barrier for damaged if it ends like a checksum, as one in 256 does.
 const (
 	likeAChecksum   = 0xC5
 	unlikeAChecksum = 0

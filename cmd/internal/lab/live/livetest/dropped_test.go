@@ -18,18 +18,25 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade upgrades a server to the release with version 6, which refuses a job
-// of its log, and then to this one.
+// TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade upgrades a server to the release with version 6, which refuses
+// a job of its log, and then to this one.
 func TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade(t *testing.T) {
 	former, sixth := throughSixth(t)
 	for name, backup := range map[string]bool{"from the log": false, "after a backup": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, live.Options{Servers: 1, Direct: true})
-			m, present, letter := c.Members()[0], build(t).Agent, `Dear {{param "name"}}`
+			m := c.Members()[0]
+			present := build(t).Agent
+			letter := `Dear {{param "name"}}`
 			m.Upgrade(former)
 			c.up()
-			c.put(api.Job{Name: "one", Schedule: "@manually", Executor: "http", ExecutorConfig: map[string]string{"method": "POST", "url": newSink(t).URL, "body": letter}})
+			c.put(api.Job{
+				Name:           "one",
+				Schedule:       "@manually",
+				Executor:       "http",
+				ExecutorConfig: map[string]string{"method": "POST", "url": newSink(t).URL, "body": letter},
+			})
 			for _, name := range []string{"two", "three"} {
 				c.put(api.Job{Name: name, Schedule: "@manually", Executor: "shell", ExecutorConfig: c.command()})
 			}
@@ -66,7 +73,8 @@ func TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade(t *testing.T) {
 			c.reports("job one is missing", "job three lacks its latest change")
 			c.cli(present, c.cli(present, nil, "job", "dropped", "one"), "job", "apply", "-f", "-")
 			var one api.Job
-			if c.call("GET", "/v1/jobs/one", nil, &one); one.ExecutorConfig["body"] != letter {
+			c.call("GET", "/v1/jobs/one", nil, &one)
+			if one.ExecutorConfig["body"] != letter {
 				t.Errorf("the restored job is %+v", one)
 			}
 			c.reports("job three lacks its latest change")
@@ -137,7 +145,8 @@ func (c *cluster) cli(program string, input []byte, args ...string) []byte {
 	c.t.Helper()
 	var said bytes.Buffer
 	cmd := exec.Command(program, append(args, "--addr", c.ready().URL())...)
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &said
+	cmd.Stdin = bytes.NewReader(input)
+	cmd.Stderr = &said
 	output, err := cmd.Output()
 	if err != nil {
 		c.t.Fatalf("%q: %v\n%s%s", args, err, output, &said)

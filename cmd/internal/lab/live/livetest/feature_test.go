@@ -32,7 +32,8 @@ func TestAnOlderWorkerGetsOnlyWhatItCanRun_upgrade(t *testing.T) {
 	}
 	var members []api.Member
 	c.eventually("the worker's report", func() error {
-		if c.call("GET", "/v1/members", nil, &members); len(members) < 3 || members[1].Missing == nil {
+		c.call("GET", "/v1/members", nil, &members)
+		if len(members) < 3 || members[1].Missing == nil {
 			return fmt.Errorf("the members are %+v", members)
 		}
 		return nil
@@ -52,7 +53,8 @@ func TestAnOlderWorkerGetsOnlyWhatItCanRun_upgrade(t *testing.T) {
 			x := all[i]
 			var why api.Why
 			c.call("GET", fmt.Sprintf("/v1/executions/%d/why", x.Group), nil, &why)
-			if !strings.Contains(why.Text, "m2 must be upgraded") || !strings.Contains(x.WaitsFor, "m2 must be upgraded") {
+			if !strings.Contains(why.Text, "m2 must be upgraded") ||
+				!strings.Contains(x.WaitsFor, "m2 must be upgraded") {
 				return fmt.Errorf("it waits for %q, and why says %q", x.WaitsFor, why.Text)
 			}
 			t.Log(why.Text)
@@ -69,7 +71,7 @@ func TestAnOlderWorkerGetsOnlyWhatItCanRun_upgrade(t *testing.T) {
 	waits("deploy")
 	apply(both, both, both)
 	for _, job := range []string{"items", "login", "deploy"} {
-		if x := c.ended(job); !x.Success || tooOld && x.NodeName == "m2" {
+		if x := c.ended(job); !x.Success || (tooOld && x.NodeName == "m2") {
 			t.Errorf("%s ended as %+v", job, x)
 		}
 	}

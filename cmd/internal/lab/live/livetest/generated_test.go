@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestAGeneratedClient_long generates a client from a member's /openapi.json, without edits or options, and runs the program
-// in testdata/generated with it. That is a separate module, so the generator is no dependency of ours.
+// TestAGeneratedClient_long generates a client from a member's /openapi.json, without edits or options, and runs the
+// program in testdata/generated with it. That is a separate module, so the generator is no dependency of ours.
 func TestAGeneratedClient_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()

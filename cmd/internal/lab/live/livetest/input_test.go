@@ -67,12 +67,24 @@ func TestAgentsRefuseToStart(t *testing.T) {
 	with := func(args ...string) []string { return append(args, elsewhere...) }
 
 	t.Run("data directory in use", func(t *testing.T) {
-		text := refuses(t, program, with("--server", "--node-name", "m1", "--encrypt", key, "--data-dir", m.DataDir())...)
+		text := refuses(
+			t, program, with("--server", "--node-name", "m1", "--encrypt", key, "--data-dir", m.DataDir())...,
+		)
 		wants(t, text, m.DataDir(), fmt.Sprint(m.PID()))
 	})
 	t.Run("ports taken", func(t *testing.T) {
-		for _, port := range []struct{ flag, address string }{{"--http-addr", m.Address() + ":8080"}, {"--bind-addr", m.Address() + ":8946"}} {
-			args := append(with("--server", "--bootstrap-expect", "1", "--node-name", "x", "--encrypt", key, "--data-dir", t.TempDir()), port.flag, port.address)
+		for _, port := range []struct{ flag, address string }{
+			{"--http-addr", m.Address() + ":8080"},
+			{"--bind-addr", m.Address() + ":8946"},
+		} {
+			args := append(
+				with(
+					"--server", "--bootstrap-expect", "1", "--node-name", "x",
+					"--encrypt", key, "--data-dir", t.TempDir(),
+				),
+				port.flag,
+				port.address,
+			)
 			wants(t, refuses(t, program, args...), port.address)
 		}
 	})
@@ -88,7 +100,8 @@ func TestAgentsRefuseToStart(t *testing.T) {
 	})
 	t.Run("corrupt records", func(t *testing.T) {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "member.db"), bytes.Repeat([]byte("garbage "), 10_000), 0o600); err != nil {
+		err := os.WriteFile(filepath.Join(dir, "member.db"), bytes.Repeat([]byte("garbage "), 10_000), 0o600)
+		if err != nil {
 			t.Fatal(err)
 		}
 		wants(t, refuses(t, program, with("--node-name", "x", "--encrypt", key, "--data-dir", dir)...), "member.db")
@@ -140,7 +153,8 @@ func TestGarbageChangesNothing_long(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got api.Job
-		if err := ask(token("right"), "GET", "/v1/jobs/kept?consistent=true", nil, &got); err != nil || got.Version != 1 {
+		err := ask(token("right"), "GET", "/v1/jobs/kept?consistent=true", nil, &got)
+		if err != nil || got.Version != 1 {
 			t.Errorf("afterwards the job is %+v (%v)", got, err)
 		}
 	}
@@ -162,7 +176,12 @@ func TestGarbageChangesNothing_long(t *testing.T) {
 		noise := make([]byte, 64<<10)
 		rand.NewChaCha8([32]byte{1}).Read(noise)
 		for _, port := range []string{"8946", "6868", "8080"} {
-			for _, text := range [][]byte{noise, []byte("GET / HTTP/1.1\r\n\r\n"), []byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + strings.Repeat("\xff", 100)), {0}} {
+			for _, text := range [][]byte{
+				noise,
+				[]byte("GET / HTTP/1.1\r\n\r\n"),
+				[]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + strings.Repeat("\xff", 100)),
+				{0},
+			} {
 				conn, err := net.Dial("tcp", net.JoinHostPort(m.Address(), port))
 				if err != nil {
 					t.Fatal(err)
@@ -196,7 +215,8 @@ func TestGarbageChangesNothing_long(t *testing.T) {
 		response, err := http.DefaultClient.Do(r)
 		if err == nil { // otherwise the connection was closed midway
 			defer response.Body.Close()
-			if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusRequestEntityTooLarge {
+			text, _ := io.ReadAll(response.Body)
+			if response.StatusCode != http.StatusRequestEntityTooLarge {
 				t.Errorf("a gigabyte was answered %d %.200s, want 413", response.StatusCode, text)
 			}
 		}
@@ -244,7 +264,8 @@ func TestStrangersStayOut_long(t *testing.T) {
 	c.eventually("a leader", func() error { return led(t, m) })
 	c.eventually("the stranger tries", func() error {
 		text, err := os.ReadFile(m.LogFile())
-		if err == nil && !strings.Contains(string(text), c.Members()[1].Address()) && !strings.Contains(strings.ToLower(string(text)), "decrypt") {
+		if err == nil && !strings.Contains(string(text), c.Members()[1].Address()) &&
+			!strings.Contains(strings.ToLower(string(text)), "decrypt") {
 			err = errors.New("not in the log")
 		}
 		return err

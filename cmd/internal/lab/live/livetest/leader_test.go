@@ -15,14 +15,20 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// floor is how late the first call under a new leader may be on a busy test machine. orrery bench measures the real figure.
+// floor is how late the first call under a new leader may be on a busy test machine. orrery bench measures
+// the real figure.
 const floor = 10 * time.Second
 
 // TestLeaderFailsUnderLoad_alone kills the leader five times and then stops it gracefully, while 200 jobs are due every
 // second. Every due time is called, none by two executions, and no attempt twice.
 func TestLeaderFailsUnderLoad_alone(t *testing.T) {
 	longtest.Only(t)
-	c := newCluster(t, live.Options{Servers: 3, Agents: 2, Direct: true, Settings: map[string]any{"log-level": "info", "http-rate": 0, "slots": 1000}})
+	c := newCluster(t, live.Options{
+		Servers:  3,
+		Agents:   2,
+		Direct:   true,
+		Settings: map[string]any{"log-level": "info", "http-rate": 0, "slots": 1000},
+	})
 	s := newSink(t)
 	leader := c.up()
 	c.call("PUT", "/v1/cluster/config", api.ClusterConfig{LostAfter: api.Duration(12 * time.Second)}, nil)
@@ -35,9 +41,19 @@ func TestLeaderFailsUnderLoad_alone(t *testing.T) {
 		jobs[i] = fmt.Sprintf("beat-%03d", i)
 		all.Go(func() {
 			c.put(api.Job{
-				Name: jobs[i], Schedule: "@every 1s", Executor: "http", ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
-				Retries: 5, Retry: &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(200 * time.Millisecond), Max: api.DurationOrDefault(time.Second)}},
-				KillGrace: api.DurationOrDefault(time.Second), Misfire: "all", // however slow this machine is
+				Name:           jobs[i],
+				Schedule:       "@every 1s",
+				Executor:       "http",
+				ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
+				Retries:        5,
+				Retry: &api.Retry{
+					Backoff: &api.Backoff{
+						Initial: api.DurationOrDefault(200 * time.Millisecond),
+						Max:     api.DurationOrDefault(time.Second),
+					},
+				},
+				KillGrace: api.DurationOrDefault(time.Second),
+				Misfire:   "all", // however slow this machine is
 			})
 		})
 	}
@@ -71,7 +87,8 @@ func TestLeaderFailsUnderLoad_alone(t *testing.T) {
 		leader = c.ready()
 	}
 	slices.Sort(gaps)
-	t.Logf("killed: the first call under the next leader came after %v; the goal is a median of 2s and 4s at worst", gaps)
+	t.Logf("killed: the first call under the next leader came after %v; the goal is a median of 2s and 4s at worst",
+		gaps)
 	if worst := gaps[len(gaps)-1]; worst > floor {
 		t.Errorf("the first call under the next leader came after %v", worst)
 	}
@@ -130,10 +147,19 @@ func TestDevStartsQuickly(t *testing.T) {
 	c := newCluster(t, live.Options{Servers: 1, Direct: true})
 	m := c.Members()[0]
 	began := time.Now()
-	if err := m.Start("agent", "--dev", "--node-name", "m1", "--bind-addr", m.Address()+":8946", "--http-addr", m.Address()+":8080"); err != nil {
+	err := m.Start(
+		"agent", "--dev", "--node-name", "m1", "--bind-addr", m.Address()+":8946", "--http-addr", m.Address()+":8080",
+	)
+	if err != nil {
 		t.Fatal(err)
 	}
-	c.put(api.Job{Name: "first", Schedule: "@every 1s", Executor: "shell", ExecutorConfig: c.command(), StartsAt: api.Time{Time: began.Add(-time.Hour)}})
+	c.put(api.Job{
+		Name:           "first",
+		Schedule:       "@every 1s",
+		Executor:       "shell",
+		ExecutorConfig: c.command(),
+		StartsAt:       api.Time{Time: began.Add(-time.Hour)},
+	})
 	written := time.Since(began)
 	c.run("first")
 	c.began("first", 1)

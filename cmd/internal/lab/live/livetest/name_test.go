@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
 )
 
-// TestDuplicateMemberName_long starts a second agent with the leader's name, first without data and then as a clone of its machine.
-// The agent does no harm, its health check says why it does not serve, and it exits.
+// TestDuplicateMemberName_long starts a second agent with the leader's name, first without data and then as a clone of
+// its machine. The agent does no harm, its health check says why it does not serve, and it exits.
 func TestDuplicateMemberName_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
@@ -27,12 +27,18 @@ func TestDuplicateMemberName_long(t *testing.T) {
 	leader := c.up()
 	jobs := []string{"beat"}
 	c.put(api.Job{
-		Name: "beat", Schedule: "@every 1s", Executor: "http", ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
-		Misfire: "all",
+		Name:           "beat",
+		Schedule:       "@every 1s",
+		Executor:       "http",
+		ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
+		Misfire:        "all",
 	})
 	begin := time.Now().Add(time.Second)
 	c.fires(s, begin)
-	for kind, another := range map[string]func(*live.Member) (*live.Member, error){"agent": c.Namesake, "clone": c.Clone} {
+	for kind, another := range map[string]func(*live.Member) (*live.Member, error){
+		"agent": c.Namesake,
+		"clone": c.Clone,
+	} {
 		twin, err := another(leader)
 		if err != nil {
 			t.Fatal(err)
@@ -47,12 +53,14 @@ func TestDuplicateMemberName_long(t *testing.T) {
 				return nil
 			}
 			var status live.StatusError
-			if err := twin.Call(t.Context(), "GET", "/health", nil, nil); errors.As(err, &status) && status.Status == 503 {
+			err := twin.Call(t.Context(), "GET", "/health", nil, nil)
+			if errors.As(err, &status) && status.Status == 503 {
 				said = said || strings.Contains(err.Error(), "has the name")
 			}
 			return fmt.Errorf("it runs")
 		})
-		if err := twin.Died(); err == nil || !strings.Contains(err.Error(), "names must be unique") || !strings.Contains(err.Error(), leader.Address()) {
+		if err := twin.Died(); err == nil || !strings.Contains(err.Error(), "names must be unique") ||
+			!strings.Contains(err.Error(), leader.Address()) {
 			t.Errorf("the second of the name ended with %v, want an error that names the first", err)
 		}
 		if !said {
@@ -61,7 +69,12 @@ func TestDuplicateMemberName_long(t *testing.T) {
 		for _, m := range c.Members() { // ask each one, because a write is forwarded to the leader
 			name := fmt.Sprintf("of-%s-%s", m.Name, kind)
 			c.eventually("a write by "+m.Name, func() error {
-				return m.Call(t.Context(), "PUT", "/v1/jobs/"+name, api.Job{Name: name, Schedule: "@manually", Executor: "shell", ExecutorConfig: c.command()}, nil)
+				return m.Call(t.Context(), "PUT", "/v1/jobs/"+name, api.Job{
+					Name:           name,
+					Schedule:       "@manually",
+					Executor:       "shell",
+					ExecutorConfig: c.command(),
+				}, nil)
 			})
 			if err := m.Call(t.Context(), "GET", "/health", nil, nil); err != nil {
 				t.Errorf("the health of %s: %v", m.Name, err)
@@ -85,9 +98,9 @@ func setIncarnation(t *testing.T, m *live.Member, at time.Time) {
 	}
 }
 
-// TestAnotherMachineTakesTheName_long freezes a worker's agent while its jobs run, and starts an empty machine with its name.
-// No second process of a job runs beside the first, although both agents start with the same incarnation, as they do
-// within one second.
+// TestAnotherMachineTakesTheName_long freezes a worker's agent while its jobs run, and starts an empty machine with its
+// name. No second process of a job runs beside the first, although both agents start with the same incarnation, as they
+// do within one second.
 func TestAnotherMachineTakesTheName_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
@@ -102,8 +115,15 @@ func TestAnotherMachineTakesTheName_long(t *testing.T) {
 	}
 	c.long("leased", "who", "m4", 2, "20s")
 	c.put(api.Job{
-		Name: "waits", Schedule: "@manually", Tags: map[string]string{"who": "m4"}, Executor: "shell", ExecutorConfig: c.command("takes=1h"),
-		Delivery: "at_least_once", OnLost: "wait", Overlap: "skip", KillGrace: api.DurationOrDefault(time.Second),
+		Name:           "waits",
+		Schedule:       "@manually",
+		Tags:           map[string]string{"who": "m4"},
+		Executor:       "shell",
+		ExecutorConfig: c.command("takes=1h"),
+		Delivery:       "at_least_once",
+		OnLost:         "wait",
+		Overlap:        "skip",
+		KillGrace:      api.DurationOrDefault(time.Second),
 	})
 	id := c.run("waits")
 	c.began("waits", 1)
@@ -132,14 +152,16 @@ func TestAnotherMachineTakesTheName_long(t *testing.T) {
 			}
 		}
 		var status json.RawMessage
-		if c.call("GET", "/v1/status", nil, &status); !strings.Contains(string(status), advice) {
+		c.call("GET", "/v1/status", nil, &status)
+		if !strings.Contains(string(status), advice) {
 			return fmt.Errorf("it is %s", status)
 		}
 		return nil
 	})
 	c.twice("leased", over)
 
-	if x, err := c.execution("waits"); err != nil || x.State != "running" || len(of(c.lines(), "waits", ledger.Begin)) != 1 {
+	if x, err := c.execution("waits"); err != nil || x.State != "running" ||
+		len(of(c.lines(), "waits", ledger.Begin)) != 1 {
 		t.Fatalf("the job that waits is %s (%v), want its first process to be still open", x.State, err)
 	}
 	c.call("POST", fmt.Sprintf("/v1/jobs/waits/executions/%d/cancel", id), nil, nil)

@@ -34,7 +34,10 @@ func newMachine(t *testing.T, name string) *machine {
 	m := &machine{t: t, name: name, dir: t.TempDir(), env: []string{"PATH=" + bin + ":/usr/sbin:/usr/bin:/sbin:/bin"}}
 	m.must(os.Symlink(build(t).Agent, bin+"/orrery"))
 	// Its first process ends with its input, even if the test is killed, and takes the others with it.
-	first := exec.Command("unshare", "--net", "--pid", "--fork", "--mount-proc", "sh", "-ec", "ip link set lo up; mount -t tmpfs shm /dev/shm; echo; cat; exit")
+	first := exec.Command(
+		"unshare", "--net", "--pid", "--fork", "--mount-proc", "sh", "-ec",
+		"ip link set lo up; mount -t tmpfs shm /dev/shm; echo; cat; exit",
+	)
 	first.Env, first.Stderr = m.env, t.Output()
 	power, err := first.StdinPipe()
 	m.must(err)
@@ -52,8 +55,11 @@ func newMachine(t *testing.T, name string) *machine {
 		m.powerOff()
 		if log := m.read("log"); strings.Contains(log, "panic: ") || strings.Contains(log, "DATA RACE") {
 			t.Errorf("%s met a bug:\n%s", name, log)
-		} else if lines := strings.Split(log, "\n"); t.Failed() || os.Getenv("LIVE_LOGS") != "" {
-			t.Logf("%s:\n%s", name, strings.Join(lines[max(0, len(lines)-tailLines):], "\n"))
+		} else {
+			lines := strings.Split(log, "\n")
+			if t.Failed() || os.Getenv("LIVE_LOGS") != "" {
+				t.Logf("%s:\n%s", name, strings.Join(lines[max(0, len(lines)-tailLines):], "\n"))
+			}
 		}
 	})
 	return m
@@ -74,7 +80,8 @@ func (m *machine) bridge(name, address string) {
 // attach returns a new machine whose eth0 is connected to a switch of m.
 func (m *machine) attach(bridge, name, address string) *machine {
 	other := newMachine(m.t, name)
-	cable := fmt.Sprintf("--target %d --net ip link add to-%s up master %s type veth peer name eth0 netns %d", m.holder, name, bridge, other.holder)
+	cable := fmt.Sprintf("--target %d --net ip link add to-%s up master %s type veth peer name eth0 netns %d",
+		m.holder, name, bridge, other.holder)
 	plug := exec.Command("nsenter", strings.Fields(cable)...)
 	plug.Env, plug.Stderr = m.env, m.t.Output()
 	m.must(plug.Run())
@@ -83,9 +90,11 @@ func (m *machine) attach(bridge, name, address string) *machine {
 }
 
 func (m *machine) shell(ctx context.Context, script string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "nsenter", "--target", fmt.Sprint(m.holder), "--net", "--mount", fmt.Sprintf("--pid=/proc/%d/ns/pid_for_children", m.holder),
+	cmd := exec.CommandContext(ctx, "nsenter", "--target", fmt.Sprint(m.holder),
+		"--net", "--mount", fmt.Sprintf("--pid=/proc/%d/ns/pid_for_children", m.holder),
 		"sh", "-ec", `cd "$0"; `+script, m.dir)
-	cmd.Env, cmd.WaitDelay = m.env, 10*time.Second
+	cmd.Env = m.env
+	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }
 

@@ -25,11 +25,21 @@ import (
 func TestRealRecordingsReplay_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Direct: true, Settings: map[string]any{"http-rate": 0, "recording": "2MB"}})
+	c := newCluster(t, live.Options{
+		Servers:  3,
+		Agents:   1,
+		Direct:   true,
+		Settings: map[string]any{"http-rate": 0, "recording": "2MB"},
+	})
 	s := newSink(t)
 	leader := c.up()
 	for i := range 20 {
-		c.put(api.Job{Name: fmt.Sprint("beat-", i), Schedule: "@every 1s", Executor: "http", ExecutorConfig: map[string]string{"url": s.URL}})
+		c.put(api.Job{
+			Name:           fmt.Sprint("beat-", i),
+			Schedule:       "@every 1s",
+			Executor:       "http",
+			ExecutorConfig: map[string]string{"url": s.URL},
+		})
 	}
 	for range 2 {
 		before := len(s.all())
@@ -58,7 +68,8 @@ func TestRealRecordingsReplay_long(t *testing.T) {
 				t.Fatalf("%s: %v", m.Name, err)
 			}
 			if d := out.Difference; d != nil {
-				t.Errorf("%s: step %d of the %s, given %s:\nrecorded: %q\nnow: %q", m.Name, d.N, d.Actor, d.Name, d.Was, d.Acts)
+				t.Errorf("%s: step %d of the %s, given %s:\nrecorded: %q\nnow: %q",
+					m.Name, d.N, d.Actor, d.Name, d.Was, d.Acts)
 			}
 			lives, steps = lives+1, steps+out.Steps
 		}
@@ -103,13 +114,16 @@ func TestRecordingsAreJudgedLikeTheirCluster_long(t *testing.T) {
 			recorded := run.Judge()
 			judged := 0
 			for _, v := range recorded.Verdicts {
-				i := slices.IndexFunc(seen.Verdicts, func(other promise.Verdict) bool { return other.Promise == v.Promise })
+				i := slices.IndexFunc(seen.Verdicts, func(other promise.Verdict) bool {
+					return other.Promise == v.Promise
+				})
 				if v.Judged == 0 || i < 0 {
 					continue
 				}
 				judged++
 				if v.Kept() != seen.Verdicts[i].Kept() {
-					t.Errorf("%s by the recordings: %v\nfrom outside: %v", v.Promise, v.Evidence, seen.Verdicts[i].Evidence)
+					t.Errorf("%s by the recordings: %v\nfrom outside: %v",
+						v.Promise, v.Evidence, seen.Verdicts[i].Evidence)
 				}
 			}
 			if judged < 10 {

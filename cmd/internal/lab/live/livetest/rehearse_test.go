@@ -30,7 +30,10 @@ func TestClusterMatchesRehearsal_long(t *testing.T) {
 	from := time.Now().Add(30 * time.Second).Truncate(time.Minute).Add(time.Minute).UTC()
 	day := rehearse.Rehearsal{
 		From: from, To: from.Add(time.Minute), Late: time.Minute,
-		Members: []rehearse.Member{{Name: "m1", Slots: 8, Server: true, Tags: map[string]string{"who": "m1"}}, {Name: "m2", Slots: 1, Tags: map[string]string{"who": "m2"}}},
+		Members: []rehearse.Member{
+			{Name: "m1", Slots: 8, Server: true, Tags: map[string]string{"who": "m1"}},
+			{Name: "m2", Slots: 1, Tags: map[string]string{"who": "m2"}},
+		},
 	}
 	add := func(j api.Job, takes time.Duration) {
 		j.Executor, j.ExecutorConfig = "shell", c.command("takes="+takes.String())
@@ -43,10 +46,21 @@ func TestClusterMatchesRehearsal_long(t *testing.T) {
 		day.Jobs = append(day.Jobs, rehearse.Job{Job: words, Takes: takes})
 	}
 	for _, name := range []string{"a", "b", "c", "d"} { // one after the other; the last comes too late
-		add(api.Job{Name: name, Schedule: "0 * * * * *", Tags: map[string]string{"who": "m2"}, StartDeadline: api.Duration(25 * time.Second)}, 10*time.Second)
+		add(api.Job{
+			Name:          name,
+			Schedule:      "0 * * * * *",
+			Tags:          map[string]string{"who": "m2"},
+			StartDeadline: api.Duration(25 * time.Second),
+		}, 10*time.Second)
 	}
-	add(api.Job{Name: "last", Schedule: "45 * * * * *", Tags: map[string]string{"who": "m2"}}, time.Second) // d would have gone before it
-	add(api.Job{Name: "long", Schedule: "0,20,40 * * * * *", Tags: map[string]string{"who": "m1"}, Overlap: "skip"}, 30*time.Second)
+	// D would have gone before it.
+	add(api.Job{Name: "last", Schedule: "45 * * * * *", Tags: map[string]string{"who": "m2"}}, time.Second)
+	add(api.Job{
+		Name:     "long",
+		Schedule: "0,20,40 * * * * *",
+		Tags:     map[string]string{"who": "m1"},
+		Overlap:  "skip",
+	}, 30*time.Second)
 
 	foretold := map[string]bool{}
 	day.Watch = func(f rehearse.RunResult) {
@@ -77,7 +91,10 @@ func TestClusterMatchesRehearsal_long(t *testing.T) {
 	c.ended("last")
 	c.ended("long")
 	look()
-	want := []string{"a due at second 0", "b due at second 0", "c due at second 0", "last due at second 45", "long due at second 0", "long due at second 40"}
+	want := []string{
+		"a due at second 0", "b due at second 0", "c due at second 0",
+		"last due at second 45", "long due at second 0", "long due at second 40",
+	}
 	if got := slices.Sorted(maps.Keys(foretold)); !slices.Equal(got, want) {
 		t.Errorf("foretold: %v, want %v", got, want)
 	}

@@ -23,7 +23,8 @@ func (m *machine) links(kept time.Duration, former ...string) (ports []string) {
 		if !slices.Equal(now, ports) {
 			ports, since = now, time.Now()
 		}
-		if len(ports) != 3 || time.Since(since) < kept || slices.ContainsFunc(ports, func(p string) bool { return slices.Contains(former, p) }) {
+		if len(ports) != 3 || time.Since(since) < kept ||
+			slices.ContainsFunc(ports, func(p string) bool { return slices.Contains(former, p) }) {
 			return fmt.Errorf("connected from the ports %v since %v; the former were %v", ports, since, former)
 		}
 		return nil
@@ -107,7 +108,11 @@ func TestAContainersOutputOutlivesItsRemoteWorker_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	engine := podmantest.Start(t)
-	podmantest.Import(t, engine, "localhost/count:1", podmantest.BusyboxLayer(t, map[string]string{"count": "#!/bin/sh\nseq 900000\n"}))
+	podmantest.Import(t,
+		engine,
+		"localhost/count:1",
+		podmantest.BusyboxLayer(t, map[string]string{"count": "#!/bin/sh\nseq 900000\n"}),
+	)
 	folder, b := t.TempDir(), newBranch(t, 1)
 	b.orrery("archive set file://" + folder)
 	w := b.worker("till", balancer, squid, "--docker", "unix://"+engine)

@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestServersFailAndReturn_long kills the majority, then all servers, and then moves a server to another address. Jobs are
-// due every second throughout, and no due time is lost or duplicated.
+// TestServersFailAndReturn_long kills the majority, then all servers, and then moves a server to another address. Jobs
+// are due every second throughout, and no due time is lost or duplicated.
 func TestServersFailAndReturn_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
@@ -28,9 +28,16 @@ func TestServersFailAndReturn_long(t *testing.T) {
 	jobs := []string{"one", "two", "three"}
 	for _, name := range jobs {
 		c.put(api.Job{
-			Name: name, Schedule: "@every 1s", Executor: "http", ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
-			Tags: map[string]string{"role": "work"}, Metadata: map[string]string{"kept": name}, Misfire: "all",
-			Retries: 2, Retry: &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(200 * time.Millisecond)}}, // for attempts that a killed agent had not started
+			Name:           name,
+			Schedule:       "@every 1s",
+			Executor:       "http",
+			ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
+			Tags:           map[string]string{"role": "work"},
+			Metadata:       map[string]string{"kept": name},
+			Misfire:        "all",
+			Retries:        2,
+			// For attempts that a killed agent had not started.
+			Retry: &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(200 * time.Millisecond)}},
 		})
 	}
 	begin := time.Now().Add(time.Second)
@@ -45,7 +52,13 @@ func TestServersFailAndReturn_long(t *testing.T) {
 	}
 	left := c.other(lost...)
 	var status live.StatusError
-	if err := left.Call(t.Context(), "POST", "/v1/jobs", api.Job{Name: "never", Schedule: "@manually", Executor: "shell", ExecutorConfig: c.command()}, nil); err == nil {
+	err := left.Call(t.Context(), "POST", "/v1/jobs", api.Job{
+		Name:           "never",
+		Schedule:       "@manually",
+		Executor:       "shell",
+		ExecutorConfig: c.command(),
+	}, nil)
+	if err == nil {
 		t.Error("a write was acknowledged without a majority")
 	} else if errors.As(err, &status) && status.Status != 503 && status.Status != 504 {
 		t.Errorf("a write without a majority was answered %v, want 503 or 504", err)
@@ -61,7 +74,8 @@ func TestServersFailAndReturn_long(t *testing.T) {
 	c.fires(s, time.Now())
 	for _, name := range jobs {
 		var j api.Job
-		if c.call("GET", "/v1/jobs/"+name, nil, &j); j.Metadata["kept"] != name {
+		c.call("GET", "/v1/jobs/"+name, nil, &j)
+		if j.Metadata["kept"] != name {
 			t.Errorf("after a restart of all %s is %+v", name, j)
 		}
 	}
@@ -114,7 +128,8 @@ func (c *cluster) other(some ...*live.Member) *live.Member {
 	return nil
 }
 
-// TestFullDiskOfAFollower_long checks that the cluster keeps working, and that the follower recovers once it has space again.
+// TestFullDiskOfAFollower_long checks that the cluster keeps working, and that the follower recovers once it
+// has space again.
 func TestFullDiskOfAFollower_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
@@ -173,8 +188,11 @@ func TestRollingRestartLosesNothing_long(t *testing.T) {
 	for i := range jobs {
 		jobs[i] = fmt.Sprintf("beat-%d", i)
 		c.put(api.Job{
-			Name: jobs[i], Schedule: "@every 1s", Executor: "http", ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
-			Misfire: "all",
+			Name:           jobs[i],
+			Schedule:       "@every 1s",
+			Executor:       "http",
+			ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
+			Misfire:        "all",
 		})
 	}
 	begin := time.Now().Add(time.Second)

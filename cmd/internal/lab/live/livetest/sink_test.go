@@ -38,7 +38,11 @@ func newSink(t *testing.T) *sink {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.calls = append(s.calls, arrival{
-			time.Now(), r.Header.Get("X-Orrery-Job"), r.Header.Get("X-Orrery-Execution"), r.Header.Get("X-Orrery-Attempt"), due,
+			time.Now(),
+			r.Header.Get("X-Orrery-Job"),
+			r.Header.Get("X-Orrery-Execution"),
+			r.Header.Get("X-Orrery-Attempt"),
+			due,
 		})
 	}))
 	t.Cleanup(s.Close)
@@ -85,9 +89,11 @@ func (s *sink) breaches(jobs []string, every time.Duration, from, to time.Time) 
 		for i, b := range calls[1:] {
 			switch a := calls[i]; {
 			case a.due.Equal(b.due) && a.execution != b.execution:
-				found = append(found, fmt.Sprintf("%s: due time %v was fired as %s and as %s", job, a.due, a.execution, b.execution))
+				found = append(found, fmt.Sprintf("%s: due time %v was fired as %s and as %s",
+					job, a.due, a.execution, b.execution))
 			case a.due.Equal(b.due) && a.attempt == b.attempt:
-				found = append(found, fmt.Sprintf("%s: attempt %s was called twice, at %v and %v", job, a.attempt, a.at, b.at))
+				found = append(found, fmt.Sprintf("%s: attempt %s was called twice, at %v and %v",
+					job, a.attempt, a.at, b.at))
 			case b.due.Sub(a.due) > every:
 				found = append(found, fmt.Sprintf("%s: due times between %v and %v were not called", job, a.due, b.due))
 			}

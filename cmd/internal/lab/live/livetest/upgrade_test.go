@@ -20,12 +20,16 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestUpgradeOfAFormerRelease_upgrade upgrades a cluster of an earlier release server by server, while jobs run and others
-// are written. Halfway it rolls back once. LIVE_FORMER is that release's executable, as `make upgrade-test` builds
-// it.
+// TestUpgradeOfAFormerRelease_upgrade upgrades a cluster of an earlier release server by server, while jobs run and
+// others are written. Halfway it rolls back once. LIVE_FORMER is that release's executable, as `make upgrade-test`
+// builds it.
 func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 	former := longtest.Former(t)
-	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Tags: map[string]map[string]string{"m1": {"who": "m1"}, "m4": {"who": "m4"}}})
+	c := newCluster(t, live.Options{
+		Servers: 3,
+		Agents:  1,
+		Tags:    map[string]map[string]string{"m1": {"who": "m1"}, "m4": {"who": "m4"}},
+	})
 	present := build(t).Agent
 	for _, m := range c.Members() {
 		m.Upgrade(former)
@@ -38,10 +42,20 @@ func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 	for i := range beats {
 		beats[i] = fmt.Sprintf("beat-%d", i)
 		c.put(api.Job{
-			Name: beats[i], Schedule: "@every 1s", Executor: "http", ExecutorConfig: map[string]string{"method": "POST", "url": s.URL}, Misfire: "all",
+			Name:           beats[i],
+			Schedule:       "@every 1s",
+			Executor:       "http",
+			ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
+			Misfire:        "all",
 		})
 	}
-	c.put(api.Job{Name: "past", Schedule: "@manually", Executor: "shell", ExecutorConfig: c.command("output=1000"), Metadata: map[string]string{"kept": "yes"}})
+	c.put(api.Job{
+		Name:           "past",
+		Schedule:       "@manually",
+		Executor:       "shell",
+		ExecutorConfig: c.command("output=1000"),
+		Metadata:       map[string]string{"kept": "yes"},
+	})
 	for range 3 {
 		c.run("past")
 		c.ended("past")
@@ -117,7 +131,8 @@ func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 		t.Fatalf("the backup of the former release is refused: %d %s %v", status, text, err)
 	}
 	var job api.Job
-	if c.call("GET", "/v1/jobs/past", nil, &job); job.Metadata["kept"] != "yes" {
+	c.call("GET", "/v1/jobs/past", nil, &job)
+	if job.Metadata["kept"] != "yes" {
 		t.Errorf("after the restore the job is %+v", job)
 	}
 	c.fires(s, time.Now())
@@ -162,12 +177,14 @@ func (c *cluster) warnsOfAnOlderRestore(program string, snapshot []byte) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if said, _ := cmd.CombinedOutput(); bytes.Contains(said, []byte("the cluster runs an older release")) == (status == http.StatusOK) {
+	said, _ := cmd.CombinedOutput()
+	if bytes.Contains(said, []byte("the cluster runs an older release")) == (status == http.StatusOK) {
 		c.t.Errorf("snapshot restore says: %s", said)
 	}
 }
 
-// refusesAnOlderServer replaces a server of an upgraded cluster with a new one of an earlier release, and then upgrades that.
+// refusesAnOlderServer replaces a server of an upgraded cluster with a new one of an earlier release, and
+// then upgrades that.
 func (c *cluster) refusesAnOlderServer(m *live.Member, former, present string) {
 	c.t.Helper()
 	voters := func() (n int) {
@@ -197,7 +214,8 @@ func (c *cluster) refusesAnOlderServer(m *live.Member, former, present string) {
 	}
 	c.eventually("a status that names "+m.Name, func() error {
 		var s api.Status
-		if c.call("GET", "/v1/status", nil, &s); !strings.Contains(fmt.Sprint(s.Problems), m.Name+" runs a release that is too old") {
+		c.call("GET", "/v1/status", nil, &s)
+		if !strings.Contains(fmt.Sprint(s.Problems), m.Name+" runs a release that is too old") {
 			return fmt.Errorf("the problems are %q", s.Problems)
 		}
 		return nil
@@ -214,14 +232,26 @@ func (c *cluster) refusesAnOlderServer(m *live.Member, former, present string) {
 	})
 }
 
-// servesPages checks that a member's web interface works while an earlier release leads: all requests of its pages succeed.
+// servesPages checks that a member's web interface works while an earlier release leads: all requests of
+// its pages succeed.
 func (c *cluster) servesPages(m *live.Member) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	defer cancel()
 	for _, path := range []string{
-		"/ui/", "/v1/session", "/v1/overview", "/v1/jobs?fields=name,schedule_text,recent,running&search=beat&_end=50", "/v1/jobs/past?fields=name,recent", "/v1/jobs/past/chain",
-		"/v1/jobs/past/definition", "/v1/jobs/past/versions", "/v1/executions?limit=20", "/v1/executions?limit=20&state=running", "/v1/upcoming", "/v1/members", "/v1/cluster/config",
+		"/ui/",
+		"/v1/session",
+		"/v1/overview",
+		"/v1/jobs?fields=name,schedule_text,recent,running&search=beat&_end=50",
+		"/v1/jobs/past?fields=name,recent",
+		"/v1/jobs/past/chain",
+		"/v1/jobs/past/definition",
+		"/v1/jobs/past/versions",
+		"/v1/executions?limit=20",
+		"/v1/executions?limit=20&state=running",
+		"/v1/upcoming",
+		"/v1/members",
+		"/v1/cluster/config",
 	} {
 		status, _, text, err := m.Exchange(ctx, http.MethodGet, path, nil, nil)
 		if err != nil || status != http.StatusOK {
@@ -233,7 +263,11 @@ func (c *cluster) servesPages(m *live.Member) {
 // refusesNewKeys checks that a member does not pass on a job with keys that the earlier leader would ignore.
 func (c *cluster) refusesNewKeys(m *live.Member) {
 	c.t.Helper()
-	job := map[string]any{"schedule": "@manually", "command": "true", "wait_for": []any{map[string]string{"job": "past"}}}
+	job := map[string]any{
+		"schedule": "@manually",
+		"command":  "true",
+		"wait_for": []any{map[string]string{"job": "past"}},
+	}
 	if err := m.Call(c.t.Context(), "PUT", "/v1/jobs/waits", job, nil); err == nil {
 		c.t.Errorf("%s accepts wait_for while a former release leads", m.Name)
 	}
@@ -271,7 +305,12 @@ func (c *cluster) writes() (acknowledged func() []string) {
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for n := 0; ctx.Err() == nil; n++ {
-			job := api.Job{Name: fmt.Sprintf("written-%d", n), Schedule: "@manually", Executor: "shell", ExecutorConfig: c.command()}
+			job := api.Job{
+				Name:           fmt.Sprintf("written-%d", n),
+				Schedule:       "@manually",
+				Executor:       "shell",
+				ExecutorConfig: c.command(),
+			}
 			m := c.Members()[n%len(c.Members())]
 			if m.Up() && m.Call(ctx, "POST", "/v1/jobs", job, nil) == nil {
 				names = append(names, job.Name)
@@ -296,7 +335,8 @@ func (c *cluster) executions(job string) string {
 	c.call("GET", "/v1/jobs/"+job+"/executions?consistent=true", nil, &list)
 	var b strings.Builder
 	for _, x := range list {
-		fmt.Fprintf(&b, "%d %s on %s from %v to %v: %s\n", x.Group, x.State, x.NodeName, x.StartedAt, x.FinishedAt, x.Output)
+		fmt.Fprintf(&b, "%d %s on %s from %v to %v: %s\n",
+			x.Group, x.State, x.NodeName, x.StartedAt, x.FinishedAt, x.Output)
 	}
 	return b.String()
 }

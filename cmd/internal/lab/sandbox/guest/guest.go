@@ -37,7 +37,9 @@ const (
 var flags = []string{"-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid="}
 
 // environment for the build. It overrides the user's settings, which could change the guest.
-var environment = []string{"GOOS=wasip1", "GOARCH=wasm", "GOWASM=", "GOFLAGS=", "GOWORK=off", "CGO_ENABLED=0", "GOEXPERIMENT="}
+var environment = []string{
+	"GOOS=wasip1", "GOARCH=wasm", "GOWASM=", "GOFLAGS=", "GOWORK=off", "CGO_ENABLED=0", "GOEXPERIMENT=",
+}
 
 // Build returns the path of the guest, built from the sources that [source.Find] returns. Unless it is cached, the
 // build takes a minute or more and is announced to progress, which may be nil. Several processes may call Build at
@@ -77,10 +79,12 @@ type builder struct {
 }
 
 func prepare(ctx context.Context) (b builder, err error) {
-	if b.Tree, err = source.Find(ctx); err != nil {
+	b.Tree, err = source.Find(ctx)
+	if err != nil {
 		return b, err
 	}
-	if b.version, err = source.Go(ctx, b.Root, nil, "env", "GOVERSION"); err != nil {
+	b.version, err = source.Go(ctx, b.Root, nil, "env", "GOVERSION")
+	if err != nil {
 		return b, err
 	}
 	cache, err := os.UserCacheDir()
@@ -169,7 +173,8 @@ func (b builder) prune(path string) error {
 	}
 	var guests []fs.FileInfo
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), "guest-") && e.Name() != filepath.Base(path) {
+		info, err := e.Info()
+		if err == nil && strings.HasPrefix(e.Name(), "guest-") && e.Name() != filepath.Base(path) {
 			guests = append(guests, info)
 		}
 	}
@@ -221,7 +226,10 @@ func sources(root string) (files map[string]bool, err error) {
 		return nil, err
 	}
 	platform := build.Default
-	platform.GOOS, platform.GOARCH, platform.CgoEnabled, platform.BuildTags = "wasip1", "wasm", false, nil
+	platform.GOOS = "wasip1"
+	platform.GOARCH = "wasm"
+	platform.CgoEnabled = false
+	platform.BuildTags = nil
 	seen := map[string]bool{program: true}
 	for queue := []string{program}; len(queue) > 0; {
 		dir := strings.TrimPrefix(strings.TrimPrefix(queue[0], module), "/")

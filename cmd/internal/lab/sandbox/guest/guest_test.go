@@ -29,9 +29,10 @@ func write(t *testing.T, dir string, files map[string]string) {
 func small(t *testing.T) (root string) {
 	root = t.TempDir()
 	write(t, root, map[string]string{
-		"go.mod":                                 "module " + module + "\n",
-		"go.sum":                                 "",
-		"cmd/orrery/main.go":                     "package main\n\nimport _ \"" + module + "/cmd/internal/part\"\n\nfunc main() {}\n",
+		"go.mod": "module " + module + "\n",
+		"go.sum": "",
+		"cmd/orrery/main.go": "package main\n\nimport _ \"" +
+			module + "/cmd/internal/part\"\n\nfunc main() {}\n",
 		"cmd/orrery/main_linux.go":               "package main\n",
 		"cmd/orrery/main_wasip1.go":              "package main\n",
 		"cmd/orrery/main_test.go":                "package main\n",
@@ -96,7 +97,11 @@ func TestOurOwnSources(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"internal/schedule/zoneinfo.zip", "cmd/internal/machine/network/network.go", "cmd/internal/lab/sandbox/guest/patch.go"} {
+	for _, want := range []string{
+		"internal/schedule/zoneinfo.zip",
+		"cmd/internal/machine/network/network.go",
+		"cmd/internal/lab/sandbox/guest/patch.go",
+	} {
 		if !files[filepath.FromSlash(want)] {
 			t.Errorf("%s is not among the sources of the guest", want)
 		}
@@ -110,9 +115,18 @@ func TestOurOwnSources(t *testing.T) {
 
 func TestAddTag(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"both forms":   {"//go:build plan9 || js\n// +build plan9 js\n\npackage x\n", "//go:build (plan9 || js) || wasip1\n\npackage x\n"},
-		"a comment":    {"// Words.\n\n//go:build !linux\n\npackage x\n", "// Words.\n\n//go:build (!linux) || wasip1\n\npackage x\n"},
-		"only the new": {"//go:build js\n\npackage x\n\nvar a = `//go:build y`\n", "//go:build (js) || wasip1\n\npackage x\n\nvar a = `//go:build y`\n"},
+		"both forms": {
+			"//go:build plan9 || js\n// +build plan9 js\n\npackage x\n",
+			"//go:build (plan9 || js) || wasip1\n\npackage x\n",
+		},
+		"a comment": {
+			"// Words.\n\n//go:build !linux\n\npackage x\n",
+			"// Words.\n\n//go:build (!linux) || wasip1\n\npackage x\n",
+		},
+		"only the new": {
+			"//go:build js\n\npackage x\n\nvar a = `//go:build y`\n",
+			"//go:build (js) || wasip1\n\npackage x\n\nvar a = `//go:build y`\n",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "x.go")
@@ -134,7 +148,12 @@ func TestAddTag(t *testing.T) {
 
 func TestCopyModule(t *testing.T) {
 	from, to := t.TempDir(), filepath.Join(t.TempDir(), "copy")
-	write(t, from, map[string]string{"a.go": "package a\n", "a_test.go": "package a\n", "sub/b.go": "package b\n", "testdata/c": "c"})
+	write(t, from, map[string]string{
+		"a.go":       "package a\n",
+		"a_test.go":  "package a\n",
+		"sub/b.go":   "package b\n",
+		"testdata/c": "c",
+	})
 	if err := os.Chmod(filepath.Join(from, "a.go"), 0o444); err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +203,8 @@ func TestOldGuestsArePruned(t *testing.T) {
 	for _, e := range entries {
 		left = append(left, e.Name())
 	}
-	if want := "guest-0.wasm guest-1.wasm guest-2.wasm guest-3.wasm guest-7.wasm lock"; strings.Join(left, " ") != want {
+	want := "guest-0.wasm guest-1.wasm guest-2.wasm guest-3.wasm guest-7.wasm lock"
+	if strings.Join(left, " ") != want {
 		t.Errorf("left: %q, want %q", left, want)
 	}
 }

@@ -44,8 +44,9 @@ func TestPatchedBboltSurvivesPowerLoss_long(t *testing.T) {
 		if err := os.WriteFile(path, afterPowerLoss(chance, done[:i+1]), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := readRecords(path); err != nil || got != durable && got != begun {
-			t.Fatalf("power lost after %d of %d steps of the disk: found %s, %v; want %s, or %s", i+1, len(done), got, err, durable, begun)
+		if got, err := readRecords(path); err != nil || (got != durable && got != begun) {
+			t.Fatalf("power lost after %d of %d steps of the disk: found %s, %v; want %s, or %s",
+				i+1, len(done), got, err, durable, begun)
 		}
 	}
 	if losses < 500 {
@@ -77,7 +78,8 @@ func runRecords(t *testing.T) (done []event) {
 	record := func(e event) { done = append(done, e) }
 	config := wazero.NewModuleConfig().WithStdout(speech(record)).WithStderr(&errs).WithFSConfig(
 		wazero.NewFSConfig().(sysfs.FSConfig).WithSysFSMount(folder{sysfs.DirFS(t.TempDir()), record}, "/"))
-	if _, err := r.InstantiateWithConfig(ctx, program, config); err != nil && !strings.Contains(err.Error(), "exit_code(0)") {
+	if _, err := r.InstantiateWithConfig(ctx, program, config); err != nil &&
+		!strings.Contains(err.Error(), "exit_code(0)") {
 		t.Fatalf("%v\n%s", err, &errs)
 	}
 	return done
@@ -99,7 +101,10 @@ func compileRecords(t *testing.T) (path string) {
 		t.Fatal(err)
 	}
 	path = filepath.Join(t.TempDir(), "records.wasm")
-	if _, err := source.Go(ctx, b.Root, environment, "build", "-modfile", mod, "-o", path, "./cmd/internal/lab/sandbox/guest/testdata/records"); err != nil {
+	if _, err := source.Go(
+		ctx, b.Root, environment, "build", "-modfile", mod, "-o", path,
+		"./cmd/internal/lab/sandbox/guest/testdata/records",
+	); err != nil {
 		t.Fatal(err)
 	}
 	return path
@@ -167,7 +172,8 @@ func afterPowerLoss(chance *rand.Rand, done []event) (content []byte) {
 		}
 		whole := i < synced || chance.IntN(3) == 0
 		for from := 0; from < len(e.data); from += sector {
-			if piece := e.data[from:min(from+sector, len(e.data))]; whole || chance.IntN(2) == 0 {
+			piece := e.data[from:min(from+sector, len(e.data))]
+			if whole || chance.IntN(2) == 0 {
 				at := e.at + int64(from)
 				content = resize(content, max(int64(len(content)), at+int64(len(piece))))
 				copy(content[at:], piece)

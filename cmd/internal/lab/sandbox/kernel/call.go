@@ -34,7 +34,8 @@ func (c call) serve() api.GoFunc {
 	do, name := c.do, c.name
 	return func(ctx context.Context, a []uint64) {
 		p := ctx.(*guestContext).process
-		if p.calls++; p.calls > maxCalls {
+		p.calls++
+		if p.calls > maxCalls {
 			panic(fmt.Errorf("the guest made %d calls without blocking, the last to %s: it loops", maxCalls, name))
 		}
 		answer := do(p, a)
@@ -83,7 +84,9 @@ func served(name, params string, do func(p *Process, a []uint64) errno) call {
 }
 
 // on returns a call that needs one kind of descriptor. For another kind, it returns the error from otherwise.
-func on[D descriptor](do func(*Process, D, []uint64) errno, otherwise func(*Process, uint64) errno) func(*Process, []uint64) errno {
+func on[D descriptor](
+	do func(*Process, D, []uint64) errno, otherwise func(*Process, uint64) errno,
+) func(*Process, []uint64) errno {
 	return func(p *Process, a []uint64) errno {
 		d, ok := p.table.get(a[0]).(D)
 		if !ok {

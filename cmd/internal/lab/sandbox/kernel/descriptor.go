@@ -113,7 +113,8 @@ func (t *table) closeAll() {
 			d.close()
 		}
 	}
-	t.open, t.free = nil, 0
+	t.open = nil
+	t.free = 0
 }
 
 func fdClose(p *Process, a []uint64) errno {
@@ -324,8 +325,10 @@ func (d *device) read(_ *Process, b []byte) (int, errno) {
 		return n, success
 	}
 	d.unread[d.first] = nil
-	if d.first++; d.first == len(d.unread) {
-		d.unread, d.first = d.unread[:0], 0
+	d.first++
+	if d.first == len(d.unread) {
+		d.unread = d.unread[:0]
+		d.first = 0
 	}
 	return n, success
 }
@@ -348,7 +351,8 @@ func (d *device) deliver(p *Process, message []byte) {
 		p.ready(d, &d.i)
 		return
 	}
-	if d.size += len(message); d.size > maxUnread {
+	d.size += len(message)
+	if d.size > maxUnread {
 		p.fail("the guest left %d bytes of device %s unread", d.size, d.name)
 		return
 	}

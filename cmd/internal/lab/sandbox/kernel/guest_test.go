@@ -14,7 +14,12 @@ func TestFilesOutliveTheGuest(t *testing.T) {
 	m.want(t, "synced, which took time: true", "written", "up")
 	m.process.Kill()
 	m.start(t, "read")
-	m.want(t, "/data <nil>", "/data/log 790 790 2023-11-14T22:13:20Z", "/data/sub <nil>", "/data/sub/late 10 10 2023-11-14T22:13:20Z")
+	m.want(t,
+		"/data <nil>",
+		"/data/log 790 790 2023-11-14T22:13:20Z",
+		"/data/sub <nil>",
+		"/data/sub/late 10 10 2023-11-14T22:13:20Z",
+	)
 	m.files.PowerLoss()
 	m.start(t, "read")
 	if said := strings.Join(m.said, "\n"); !strings.Contains(said, "/data/log 790 790") {
@@ -54,7 +59,10 @@ func TestGuestTalksToItself(t *testing.T) {
 	m := newWorld(1).machine()
 	m.start(t, "self", "127.0.0.1:7")
 	m.Pass(time.Second)
-	m.want(t, "listening at 127.0.0.1:7", "to 10.0.0.1:7", `"hello 0"`, `"hello 1"`, `"hello 2"`, "deadline: true", "end: 0 EOF")
+	m.want(
+		t, "listening at 127.0.0.1:7", "to 10.0.0.1:7", `"hello 0"`, `"hello 1"`,
+		`"hello 2"`, "deadline: true", "end: 0 EOF",
+	)
 }
 
 func TestManyBytesArriveThroughASlowReader(t *testing.T) {
@@ -106,7 +114,12 @@ func TestGuestsExchangePackets(t *testing.T) {
 	b.start(t, "throw", "10.0.0.1:53")
 	w.Pass(time.Second)
 	a.want(t, `"one" from 10.0.0.2:9000`, `"two" from 10.0.0.2:9000`, `"long long long l" from 10.0.0.2:9000`)
-	b.want(t, "true 10.0.0.1:53 0.0.0.0:9000", "true 10.0.0.1:53 0.0.0.0:9000", "true 10.0.0.1:53 0.0.0.0:9000", "deadline: true")
+	b.want(t,
+		"true 10.0.0.1:53 0.0.0.0:9000",
+		"true 10.0.0.1:53 0.0.0.0:9000",
+		"true 10.0.0.1:53 0.0.0.0:9000",
+		"deadline: true",
+	)
 }
 
 func TestDeviceCarriesMessagesBothWays(t *testing.T) {
@@ -118,7 +131,13 @@ func TestDeviceCarriesMessagesBothWays(t *testing.T) {
 		m.world.After(time.Millisecond, func() { d.send([]byte(message)) })
 	}
 	m.Pass(time.Second)
-	m.want(t, `"a"`, `"bc"`, fmt.Sprintf("%q", strings.Repeat("x", 256)), fmt.Sprintf("%q", strings.Repeat("x", 44)), `"stop"`)
+	m.want(t,
+		`"a"`,
+		`"bc"`,
+		fmt.Sprintf("%q", strings.Repeat("x", 256)),
+		fmt.Sprintf("%q", strings.Repeat("x", 44)),
+		`"stop"`,
+	)
 	if got := strings.Join(d.got, " "); got != "aa bcbc "+strings.Repeat("x", 512)+" "+strings.Repeat("x", 88) {
 		t.Errorf("got %q", got)
 	}

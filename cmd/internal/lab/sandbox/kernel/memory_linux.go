@@ -48,7 +48,9 @@ type memory struct {
 
 // reserve returns memory that begins with the image and can grow to limit bytes.
 func (i *image) reserve(limit uintptr) (*memory, error) {
-	base, err := unix.MmapPtr(-1, 0, nil, limit, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE|unix.MAP_NORESERVE)
+	base, err := unix.MmapPtr(
+		-1, 0, nil, limit, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE|unix.MAP_NORESERVE,
+	)
 	if err != nil {
 		return nil, fmt.Errorf("reserve %d bytes for a guest: %w", limit, err)
 	}
@@ -56,7 +58,10 @@ func (i *image) reserve(limit uintptr) (*memory, error) {
 	// Huge pages make guests a tenth faster, but are optional.
 	_ = unix.Madvise(m.reserved, unix.MADV_HUGEPAGE)
 	if i.size > 0 {
-		if _, err := unix.MmapPtr(i.fd, 0, base, i.size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_FIXED|unix.MAP_NORESERVE); err != nil {
+		_, err := unix.MmapPtr(
+			i.fd, 0, base, i.size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_FIXED|unix.MAP_NORESERVE,
+		)
+		if err != nil {
 			m.Free()
 			return nil, fmt.Errorf("map the guest's memory image: %w", err)
 		}
@@ -81,5 +86,6 @@ func (m *memory) Free() {
 	if err := unix.MunmapPtr(unsafe.Pointer(&m.reserved[0]), uintptr(len(m.reserved))); err != nil {
 		panic(fmt.Sprintf("kernel: unmap the guest's memory: %v", err))
 	}
-	m.reserved, m.used = nil, nil
+	m.reserved = nil
+	m.used = nil
 }

@@ -35,4 +35,7 @@ func (m *memory) Reallocate(size uint64) []byte {
 }
 
 // Free releases the memory. Further calls do nothing.
-func (m *memory) Free() { m.used, m.limit = nil, 0 }
+func (m *memory) Free() {
+	m.used = nil
+	m.limit = 0
+}

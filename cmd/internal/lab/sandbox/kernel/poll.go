@@ -35,7 +35,7 @@ func (p *Process) ready(d descriptor, i *interest) {
 	if w == 0 || p.scheduled {
 		return
 	}
-	if i.read == w && d.canRead() || i.write == w && d.canWrite() {
+	if (i.read == w && d.canRead()) || (i.write == w && d.canWrite()) {
 		p.wake()
 	}
 }
@@ -54,12 +54,15 @@ func pollOneoff(p *Process, a []uint64) errno {
 			p.put32(a[3], n)
 			return success
 		}
-		w.polling, w.deadline, w.limited = poll.number, deadline, deadline != never
+		w.polling = poll.number
+		w.deadline = deadline
+		w.limited = deadline != never
 		if w.limited {
 			p.setTimer(deadline)
 		}
 		p.park()
-		w.polling, w.limited = 0, false
+		w.polling = 0
+		w.limited = false
 	}
 }
 
@@ -128,8 +131,10 @@ func (p *Process) poll(s []byte, number uint64) (ready bool, failure errno) {
 // due returns when a clock subscription is due, by the monotonic clock. For the realtime clock,
 // only relative times are supported, which work in the same way.
 func (p *Process) due(s []byte, start time.Duration) time.Duration {
-	id, timeout, absolute := le.Uint32(s[16:]), le.Uint64(s[24:]), le.Uint16(s[40:])&clockAbsolute != 0
-	if id > clockMonotonic || absolute && id != clockMonotonic {
+	id := le.Uint32(s[16:])
+	timeout := le.Uint64(s[24:])
+	absolute := le.Uint16(s[40:])&clockAbsolute != 0
+	if id > clockMonotonic || (absolute && id != clockMonotonic) {
 		p.unsupported("poll_oneoff: a subscription of clock", uint64(id), timeout, uint64(le.Uint16(s[40:])))
 	}
 	t := time.Duration(min(timeout, math.MaxInt64-1))

@@ -66,7 +66,9 @@ func (p *Program) Start(h Host, args, env []string) (process *Process, err error
 	}
 	ctx := experimental.WithMemoryAllocator(context.Background(),
 		experimental.MemoryAllocatorFunc(func(_, _ uint64) experimental.LinearMemory { return memory }))
-	module, err := p.runtime.InstantiateModule(ctx, p.compiled, wazero.NewModuleConfig().WithName("").WithStartFunctions())
+	module, err := p.runtime.InstantiateModule(
+		ctx, p.compiled, wazero.NewModuleConfig().WithName("").WithStartFunctions(),
+	)
 	if err != nil {
 		memory.Free()
 		return nil, fmt.Errorf("start a guest: %w", err)
@@ -194,7 +196,8 @@ func (p *Process) end() {
 func (p *Process) bytes(at, size uint64) []byte {
 	at, size = uint64(uint32(at)), uint64(uint32(size))
 	if at+size > uint64(len(p.memory.used)) {
-		panic(fmt.Errorf("the guest refers to an address outside of its memory: %d bytes at %d of %d", size, at, len(p.memory.used)))
+		panic(fmt.Errorf("the guest refers to an address outside of its memory: %d bytes at %d of %d",
+			size, at, len(p.memory.used)))
 	}
 	return p.memory.used[at : at+size : at+size]
 }

@@ -109,7 +109,8 @@ func TestExitIsReported(t *testing.T) {
 			if !m.exited || m.code != c.code {
 				t.Errorf("exited %v with %d", m.exited, m.code)
 			}
-			if c.err == "" && m.err != nil || c.err != "" && (m.err == nil || !strings.Contains(m.err.Error(), c.err)) {
+			if (c.err == "" && m.err != nil) ||
+				(c.err != "" && (m.err == nil || !strings.Contains(m.err.Error(), c.err))) {
 				t.Errorf("error %v, want %q", m.err, c.err)
 			}
 			if said := strings.Join(m.said, "\n"); !strings.Contains(said, c.said) {
@@ -163,8 +164,12 @@ func TestKillLeavesNothing(t *testing.T) {
 				m.Step(time.Hour)
 			}
 		},
-		"listening":   func(t *testing.T, m *machine) { m.start(t, "echo", ":7"); m.Pass(time.Second) },
-		"woken":       func(t *testing.T, m *machine) { m.start(t, "sleep", "9", "10"); m.paused = true; m.Pass(time.Second) },
+		"listening": func(t *testing.T, m *machine) { m.start(t, "echo", ":7"); m.Pass(time.Second) },
+		"woken": func(t *testing.T, m *machine) {
+			m.start(t, "sleep", "9", "10")
+			m.paused = true
+			m.Pass(time.Second)
+		},
 		"exited":      func(t *testing.T, m *machine) { m.start(t, "exit", "3"); m.exited = false },
 		"killed":      func(t *testing.T, m *machine) { m.start(t, "forever"); m.process.Kill() },
 		"with device": func(t *testing.T, m *machine) { m.devices["d"] = &wire{machine: m}; m.start(t, "hoard", "d") },
@@ -189,8 +194,10 @@ func TestKillLeavesNothing(t *testing.T) {
 				m.process.Kill()
 				m.resume()
 				w.Pass(time.Minute)
-				if m.exited || len(m.said) != said || m.process.Memory() != 0 || m.process.memory.used != nil || m.unclosed != 0 {
-					t.Fatalf("exited %v, %d more lines, memory %d, %d devices", m.exited, len(m.said)-said, m.process.Memory(), m.unclosed)
+				if m.exited || len(m.said) != said || m.process.Memory() != 0 ||
+					m.process.memory.used != nil || m.unclosed != 0 {
+					t.Fatalf("exited %v, %d more lines, memory %d, %d devices",
+						m.exited, len(m.said)-said, m.process.Memory(), m.unclosed)
 				}
 				if i == 0 {
 					before = runtime.NumGoroutine()

@@ -37,8 +37,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/files"
 )
 
-// Host is the machine of an agent. A process calls it only from the goroutine of its world: within Start, Kill, functions passed to
-// After and Run, and calls from its devices, sockets and files.
+// Host is the machine of an agent. A process calls it only from the goroutine of its world: within Start, Kill,
+// functions passed to After and Run, and calls from its devices, sockets and files.
 type Host interface {
 	// Monotonic returns the time since the machine was switched on. It never goes back.
 	Monotonic() time.Duration
@@ -138,12 +138,14 @@ func (p *Program) load(ctx context.Context, wasm []byte, progress func(string)) 
 	if err != nil {
 		return err
 	}
-	if p.image, err = newImage(data); err != nil {
+	p.image, err = newImage(data)
+	if err != nil {
 		return err
 	}
 	defer reportIfSlow(progress, "compiling the guest")()
 	workers := experimental.WithCompilationWorkers(ctx, runtime.GOMAXPROCS(0))
-	if p.compiled, err = p.runtime.CompileModule(workers, module); err != nil {
+	p.compiled, err = p.runtime.CompileModule(workers, module)
+	if err != nil {
 		return fmt.Errorf("compile the guest: %w", err)
 	}
 	return p.check(data)
@@ -170,9 +172,11 @@ func (p *Program) check(data []byte) error {
 		if have < 0 {
 			return fmt.Errorf("the guest imports %s.%s: no such call is served", module, name)
 		}
-		if c := modules[i].calls[have]; !slices.Equal(want.ParamTypes(), c.params) || !slices.Equal(want.ResultTypes(), c.results()) {
+		c := modules[i].calls[have]
+		if !slices.Equal(want.ParamTypes(), c.params) || !slices.Equal(want.ResultTypes(), c.results()) {
 			return fmt.Errorf("the guest imports %s.%s with parameters %s and results %s: want %s and %s",
-				module, name, typeNames(want.ParamTypes()), typeNames(want.ResultTypes()), typeNames(c.params), typeNames(c.results()))
+				module, name, typeNames(want.ParamTypes()), typeNames(want.ResultTypes()),
+				typeNames(c.params), typeNames(c.results()))
 		}
 	}
 	if p.compiled.ExportedFunctions()["_start"] == nil {
@@ -201,7 +205,8 @@ func (p *Program) Close() error {
 	}
 	err := p.runtime.Close(context.Background())
 	if p.cache != nil {
-		if closing := p.cache.Close(context.Background()); err == nil {
+		closing := p.cache.Close(context.Background())
+		if err == nil {
 			err = closing
 		}
 	}

@@ -113,7 +113,7 @@ func (p *Process) endpoint(text string) (at socket.Address, ip string, failure e
 	}
 	a, err := netip.ParseAddr(host)
 	switch {
-	case host == "" || err == nil && (a.IsUnspecified() || a.IsLoopback()):
+	case host == "" || (err == nil && (a.IsUnspecified() || a.IsLoopback())):
 		host = localhost
 		fallthrough
 	case err != nil:
@@ -147,7 +147,7 @@ func (p *Process) listenAddress(text string) (host string, port uint16, failure 
 	switch a, err := netip.ParseAddr(host); {
 	case host == "":
 		host = "0.0.0.0"
-	case err != nil || !a.IsUnspecified() && !a.IsLoopback():
+	case err != nil || (!a.IsUnspecified() && !a.IsLoopback()):
 		host = ip
 	}
 	return host, at.Port, success

@@ -61,7 +61,8 @@ func TestPauseDoesNotHoldTheDiskBack(t *testing.T) {
 func TestSyncErrors(t *testing.T) {
 	m := newWorld(1).machine()
 	config := disk.DefaultConfig()
-	config.Sync.Lo, config.FailPPM = 2*time.Millisecond, netsim.Million
+	config.Sync.Lo = 2 * time.Millisecond
+	config.FailPPM = netsim.Million
 	m.files.Configure(config)
 	m.start(t, "fail")
 	m.Pass(time.Second)
@@ -72,6 +73,7 @@ func TestSyncResult(t *testing.T) {
 	m := newWorld(1).machine()
 	m.start(t, "hasty")
 	m.Pass(time.Minute)
-	m.want(t, "Bad file number Invalid argument", "true", "Try again Invalid argument Invalid argument 4 [0 0 0 0] <nil> 0 <nil>",
+	m.want(t, "Bad file number Invalid argument", "true",
+		"Try again Invalid argument Invalid argument 4 [0 0 0 0] <nil> 0 <nil>",
 		"true Too many open files", "true")
 }

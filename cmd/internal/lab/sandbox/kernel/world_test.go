@@ -106,7 +106,10 @@ func (w wires) Send(to string, segment []byte) {
 
 func (m *machine) start(t testing.TB, args ...string) {
 	t.Helper()
-	m.process, m.exited, m.code, m.err = nil, false, 0, nil
+	m.process = nil
+	m.exited = false
+	m.code = 0
+	m.err = nil
 	p, err := guest.Start(m, append([]string{"guest"}, args...), []string{"A=b"})
 	if err != nil {
 		t.Fatal(err)
@@ -188,7 +191,11 @@ func (m *machine) resume() {
 	}
 }
 
-func (m *machine) Exited(code uint32, err error) { m.exited, m.code, m.err = true, code, err }
+func (m *machine) Exited(code uint32, err error) {
+	m.exited = true
+	m.code = code
+	m.err = err
+}
 
 // wire is the host's end of a device.
 type wire struct {

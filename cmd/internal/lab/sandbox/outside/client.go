@@ -41,7 +41,13 @@ type Client struct {
 // NewClient returns a client that uses the sockets of its endpoint. The caller must pass
 // incoming segments to stack. The client uses after only for requests that fail immediately.
 func NewClient(stack *socket.Stack, after After) *Client {
-	return &Client{stack: stack, after: after, scratch: make([]byte, 16<<10), jobs: map[uint64]string{}, open: map[*exchange]bool{}}
+	return &Client{
+		stack:   stack,
+		after:   after,
+		scratch: make([]byte, 16<<10),
+		jobs:    map[uint64]string{},
+		open:    map[*exchange]bool{},
+	}
 }
 
 // exchange is a request in progress.
@@ -60,7 +66,9 @@ type exchange struct {
 // ([socket.ErrRefused] means that the request did not arrive), io.ErrUnexpectedEOF,
 // [ErrMalformed] or [ErrTooLong], possibly wrapped. stop closes the connection, and does
 // nothing after done.
-func (c *Client) Do(to socket.Address, q question.Question, done func(status int, header http.Header, body []byte, err error)) (stop func()) {
+func (c *Client) Do(
+	to socket.Address, q question.Question, done func(status int, header http.Header, body []byte, err error),
+) (stop func()) {
 	x := &exchange{client: c, conn: c.stack.Dial(to), unsent: encodeRequest(to, q), done: done}
 	x.answers = parseMessages(maxAnswer, x.head, func(body []byte) { x.body = body })
 	c.open[x] = true
@@ -95,7 +103,8 @@ func (x *exchange) work() {
 	}
 	for len(x.unsent) > 0 {
 		n, err := x.conn.Write(x.unsent)
-		if x.unsent = x.unsent[n:]; err != nil {
+		x.unsent = x.unsent[n:]
+		if err != nil {
 			break // after a failure, Read returns what was received before, and then the error
 		}
 	}
@@ -144,7 +153,8 @@ func (c *Client) Abandon() {
 // head reads the head of the response.
 func (x *exchange) head(from *bufio.Reader) (body io.Reader, length int64, err error) {
 	for err == nil && (x.response == nil || x.response.StatusCode < 200) { // skip informational responses
-		if x.response, err = http.ReadResponse(from, nil); err == nil && x.response.StatusCode == http.StatusSwitchingProtocols {
+		x.response, err = http.ReadResponse(from, nil)
+		if err == nil && x.response.StatusCode == http.StatusSwitchingProtocols {
 			err = errors.New("unexpected protocol switch")
 		}
 	}
@@ -189,7 +199,8 @@ func failure(code orrery.Code, err error) *orrerypb.Response {
 	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code), Text: err.Error()}}
 }
 
-// remember records the jobs of executions and backfills, which a cancel must name. A backfill has the id of its first execution.
+// remember records the jobs of executions and backfills, which a cancel must name. A backfill has the id of
+// its first execution.
 func (c *Client) remember(asked *orrerypb.Request, r *orrerypb.Response) {
 	executions := r.GetExecutions()
 	if len(c.jobs)+len(executions) > maxJobs {
@@ -227,7 +238,9 @@ var errMore = errors.New("incomplete message")
 
 // parseMessages starts a parser. For each message, readHead parses the head, and onBody gets the body, of at most
 // limit bytes.
-func parseMessages(limit int64, readHead func(*bufio.Reader) (body io.Reader, length int64, err error), onBody func(body []byte)) *messages {
+func parseMessages(
+	limit int64, readHead func(*bufio.Reader) (body io.Reader, length int64, err error), onBody func(body []byte),
+) *messages {
 	m := &messages{}
 	m.next, m.stop = iter.Pull(func(yield func(error) bool) {
 		wanted := true
@@ -245,7 +258,8 @@ func parseMessages(limit int64, readHead func(*bufio.Reader) (body io.Reader, le
 			switch {
 			case !wanted:
 				return
-			case err == nil && int64(len(text)) > limit, errors.Is(err, ErrTooLong), errors.Is(err, http.ErrLineTooLong):
+			case err == nil && int64(len(text)) > limit,
+				errors.Is(err, ErrTooLong), errors.Is(err, http.ErrLineTooLong):
 				err = ErrTooLong
 			case err != nil && m.ended:
 				err = io.ErrUnexpectedEOF

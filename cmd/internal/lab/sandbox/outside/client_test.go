@@ -32,7 +32,11 @@ func (w *world) do(q question.Question) (*outcome, func()) {
 	w.t.Helper()
 	got := &outcome{}
 	stop := w.client.Do(server, q, func(status int, header http.Header, body []byte, err error) {
-		got.times, got.status, got.header, got.body, got.err = got.times+1, status, header, string(body), err
+		got.times = got.times + 1
+		got.status = status
+		got.header = header
+		got.body = string(body)
+		got.err = err
 	})
 	if got.times > 0 {
 		w.t.Error("done is called from within Do")
@@ -40,7 +44,11 @@ func (w *world) do(q question.Question) (*outcome, func()) {
 	return got, stop
 }
 
-var ask = question.Question{Method: "GET", Path: "/v1/jobs?_end=10", Header: http.Header{"X-B": {"2"}, "X-A": {"1\r\nX-C: 3"}}}
+var ask = question.Question{
+	Method: "GET",
+	Path:   "/v1/jobs?_end=10",
+	Header: http.Header{"X-B": {"2"}, "X-A": {"1\r\nX-C: 3"}},
+}
 
 func TestAnswers(t *testing.T) {
 	long := strings.Repeat("0123456789abcdef", 1<<16)
@@ -51,28 +59,76 @@ func TestAnswers(t *testing.T) {
 		body   string
 		err    error
 	}{
-		"by length":             {answer: "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nX-Total-Count: 3\r\n\r\nhello", status: 200, body: "hello"},
-		"nothing":               {answer: "HTTP/1.1 204 No Content\r\n\r\n", status: 204},
-		"a refusal":             {answer: "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 2\r\n\r\nno", status: 503, body: "no"},
-		"to the end":            {answer: "HTTP/1.0 200 OK\r\n\r\nhello", ends: true, status: 200, body: "hello"},
-		"in chunks":             {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3;x=y\r\nhel\r\n2\r\nlo\r\n0\r\nX: y\r\n\r\n", status: 200, body: "hello"},
-		"after a word before":   {answer: "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\nx", status: 200, body: "x"},
-		"a megabyte":            {answer: "HTTP/1.1 200 OK\r\nContent-Length: 1048576\r\n\r\n" + long, status: 200, body: long},
-		"half a head":           {answer: "HTTP/1.1 200 OK\r\nContent-", ends: true, err: io.ErrUnexpectedEOF},
-		"half a body":           {answer: "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhel", ends: true, err: io.ErrUnexpectedEOF},
-		"half a chunk":          {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhel", ends: true, err: io.ErrUnexpectedEOF},
-		"no last chunk":         {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nhel\r\n", ends: true, err: io.ErrUnexpectedEOF},
+		"by length": {
+			answer: "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nX-Total-Count: 3\r\n\r\nhello",
+			status: 200,
+			body:   "hello",
+		},
+		"nothing": {answer: "HTTP/1.1 204 No Content\r\n\r\n", status: 204},
+		"a refusal": {
+			answer: "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 2\r\n\r\nno",
+			status: 503,
+			body:   "no",
+		},
+		"to the end": {answer: "HTTP/1.0 200 OK\r\n\r\nhello", ends: true, status: 200, body: "hello"},
+		"in chunks": {
+			answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3;x=y\r\nhel\r\n2\r\nlo\r\n0\r\nX: y\r\n\r\n",
+			status: 200,
+			body:   "hello",
+		},
+		"after a word before": {
+			answer: "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\nx",
+			status: 200,
+			body:   "x",
+		},
+		"a megabyte": {
+			answer: "HTTP/1.1 200 OK\r\nContent-Length: 1048576\r\n\r\n" + long,
+			status: 200,
+			body:   long,
+		},
+		"half a head": {answer: "HTTP/1.1 200 OK\r\nContent-", ends: true, err: io.ErrUnexpectedEOF},
+		"half a body": {
+			answer: "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhel",
+			ends:   true,
+			err:    io.ErrUnexpectedEOF,
+		},
+		"half a chunk": {
+			answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhel",
+			ends:   true,
+			err:    io.ErrUnexpectedEOF,
+		},
+		"no last chunk": {
+			answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nhel\r\n",
+			ends:   true,
+			err:    io.ErrUnexpectedEOF,
+		},
 		"no word":               {ends: true, err: io.ErrUnexpectedEOF},
 		"another tongue":        {answer: "220 mail ready\r\n\r\n", err: ErrMalformed},
 		"another protocol":      {answer: "HTTP/1.1 101 Switching\r\nUpgrade: x\r\n\r\n", err: ErrMalformed},
 		"a length that is none": {answer: "HTTP/1.1 200 OK\r\nContent-Length: x\r\n\r\n", err: ErrMalformed},
-		"a chunk that is none":  {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nfive\r\nhello", err: ErrMalformed},
-		"a chunk that is more":  {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nhello\r\n", err: ErrMalformed},
-		"a head without end":    {answer: "HTTP/1.1 200 OK\r\nX: " + long, err: ErrTooLong},
-		"too long":              {answer: "HTTP/1.1 200 OK\r\nContent-Length: 9000000000\r\n\r\n", err: ErrTooLong},
-		"a chunk too long":      {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n" + strings.Repeat(long, 9), err: ErrTooLong},
-		"a chunk's line":        {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;" + long, err: ErrTooLong},
-		"trailers without end":  {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n" + strings.Repeat("X: y\r\n", 20_000), err: ErrMalformed},
+		"a chunk that is none": {
+			answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nfive\r\nhello",
+			err:    ErrMalformed,
+		},
+		"a chunk that is more": {
+			answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nhello\r\n",
+			err:    ErrMalformed,
+		},
+		"a head without end": {answer: "HTTP/1.1 200 OK\r\nX: " + long, err: ErrTooLong},
+		"too long":           {answer: "HTTP/1.1 200 OK\r\nContent-Length: 9000000000\r\n\r\n", err: ErrTooLong},
+		"a chunk too long": {
+			answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n" +
+				strings.Repeat(long, 9),
+			err: ErrTooLong,
+		},
+		"a chunk's line": {
+			answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;" + long,
+			err:    ErrTooLong,
+		},
+		"trailers without end": {
+			answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n" + strings.Repeat("X: y\r\n", 20_000),
+			err:    ErrMalformed,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -91,8 +147,10 @@ func TestAnswers(t *testing.T) {
 				p.CloseWrite()
 			}
 			w.Pass(time.Minute)
-			if got.times != 1 || got.status != test.status || got.body != test.body || !errors.Is(got.err, test.err) || (got.err == nil) != (test.err == nil) {
-				t.Errorf("done called %d times: %d, %.40q, %v; want %d, %.40q, %v", got.times, got.status, got.body, got.err, test.status, test.body, test.err)
+			if got.times != 1 || got.status != test.status || got.body != test.body ||
+				!errors.Is(got.err, test.err) || (got.err == nil) != (test.err == nil) {
+				t.Errorf("done called %d times: %d, %.40q, %v; want %d, %.40q, %v",
+					got.times, got.status, got.body, got.err, test.status, test.body, test.err)
 			}
 			if p.ended == nil && p.Err() == nil {
 				t.Error("the client holds on to the connection")
@@ -205,8 +263,15 @@ func TestAsk(t *testing.T) {
 		w.Pass(time.Second)
 		return got
 	}
-	list := &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Job: "a", Open: true, Limit: 1}}}
-	cancel := &orrerypb.Request{RequestId: question.RequestID("c1-2"), Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 7}}}
+	list := &orrerypb.Request{
+		Body: &orrerypb.Request_ListExecutions{
+			ListExecutions: &orrerypb.ListExecutionsRequest{Job: "a", Open: true, Limit: 1},
+		},
+	}
+	cancel := &orrerypb.Request{
+		RequestId: question.RequestID("c1-2"),
+		Body:      &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 7}},
+	}
 	executions, err := json.Marshal([]api.Execution{{ID: "7", Group: 7, JobName: "a", State: "running"}})
 	if err != nil {
 		t.Fatal(err)

@@ -36,9 +36,13 @@ func hear(data, sizes []byte) (body string, err error) {
 // A message parses the same in pieces as in one piece.
 func FuzzResponse(f *testing.F) {
 	for _, text := range []string{
-		"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello", "HTTP/1.0 200 OK\n\nhello", "HTTP/1.1 204 No\r\n\r\n",
+		"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello",
+		"HTTP/1.0 200 OK\n\nhello",
+		"HTTP/1.1 204 No\r\n\r\n",
 		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3;x\r\nhel\r\n2 \r\nlo\r\n0\r\nX: y\r\n\r\n",
-		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n", "HTTP/1.1 200\r\nContent-Length: -1\r\n\r\n", "\r\n\r\n",
+		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n",
+		"HTTP/1.1 200\r\nContent-Length: -1\r\n\r\n",
+		"\r\n\r\n",
 	} {
 		f.Add([]byte(text), []byte{0})
 		f.Add([]byte(text), []byte{3, 1})
@@ -54,8 +58,11 @@ func FuzzResponse(f *testing.F) {
 // A receiver survives arbitrary requests.
 func FuzzRequest(f *testing.F) {
 	for _, text := range []string{
-		post("/a", "42-after", 7, "x") + post("/b", "42-before", 8, ""), "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "POST /\r\n\r\n",
-		"POST /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
+		post("/a", "42-after", 7, "x") + post("/b", "42-before", 8, ""),
+		"GET / HTTP/1.1\r\nHost: x\r\n\r\n",
+		"POST /\r\n\r\n",
+		"POST /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n",
+		"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
 	} {
 		f.Add([]byte(text))
 	}

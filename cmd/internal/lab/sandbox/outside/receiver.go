@@ -30,7 +30,13 @@ const (
 	maxConns = 1000
 )
 
-var kinds = []string{store.NotificationBefore, store.NotificationAfter, store.NotificationMissed, store.NotificationSlow, store.NotificationLate}
+var kinds = []string{
+	store.NotificationBefore,
+	store.NotificationAfter,
+	store.NotificationMissed,
+	store.NotificationSlow,
+	store.NotificationLate,
+}
 
 // Notification is a received notification.
 type Notification struct {
@@ -66,7 +72,12 @@ type Receiver struct {
 // calls do nothing, nor do calls after the end of the connection. refused is called for invalid
 // requests, which are answered with 400, but not for incomplete ones. The error is
 // [socket.ErrInUse].
-func Receive(stack *socket.Stack, port uint16, got func(n Notification, answer func(status int)), refused func(from socket.Address, err error)) (*Receiver, error) {
+func Receive(
+	stack *socket.Stack,
+	port uint16,
+	got func(n Notification, answer func(status int)),
+	refused func(from socket.Address, err error),
+) (*Receiver, error) {
 	l, err := stack.Listen(port)
 	if err != nil {
 		return nil, err
@@ -164,7 +175,8 @@ func (l *serverConn) take(p []byte) {
 		l.handle(l.requests.take(p))
 		return
 	}
-	if l.requests.in = append(l.requests.in, p...); len(l.requests.in) > maxAhead {
+	l.requests.in = append(l.requests.in, p...)
+	if len(l.requests.in) > maxAhead {
 		l.close()
 	}
 }
@@ -201,7 +213,8 @@ func (l *serverConn) answer(seq, status int) {
 	if l.last {
 		end = "Connection: close\r\n"
 	}
-	l.unsent = fmt.Appendf(l.unsent, "HTTP/1.1 %03d %s\r\n%sContent-Length: 0\r\n\r\n", status, http.StatusText(status), end)
+	l.unsent = fmt.Appendf(l.unsent, "HTTP/1.1 %03d %s\r\n%sContent-Length: 0\r\n\r\n",
+		status, http.StatusText(status), end)
 	l.send()
 	if !l.last && !l.closed {
 		l.handle(l.requests.take(nil))
@@ -212,7 +225,8 @@ func (l *serverConn) answer(seq, status int) {
 func (l *serverConn) send() {
 	for len(l.unsent) > 0 && !l.closed {
 		n, err := l.conn.Write(l.unsent)
-		if l.unsent = l.unsent[n:]; err == socket.ErrWouldBlock {
+		l.unsent = l.unsent[n:]
+		if err == socket.ErrWouldBlock {
 			return
 		} else if err != nil {
 			l.close()
@@ -225,7 +239,8 @@ func (l *serverConn) send() {
 
 // readHead reads the head of a request.
 func (l *serverConn) readHead(from *bufio.Reader) (body io.Reader, length int64, err error) {
-	if l.head, err = http.ReadRequest(from); err != nil {
+	l.head, err = http.ReadRequest(from)
+	if err != nil {
 		return nil, 0, err
 	}
 	if l.head.ProtoMajor != 1 {
@@ -246,13 +261,17 @@ func notification(r *http.Request, body []byte) (n Notification, err error) {
 	execution, kind := parts[len(parts)-2], parts[len(parts)-1]
 	id, err := strconv.ParseUint(execution, 10, 64)
 	if err != nil || !slices.Contains(kinds, kind) {
-		return n, fmt.Errorf("Idempotency-Key %q: expected a cluster, an execution and one of %s, such as C1-42-after", key, strings.Join(kinds, ", "))
+		return n, fmt.Errorf("Idempotency-Key %q: expected a cluster, an execution and one of %s, such as C1-42-after",
+			key, strings.Join(kinds, ", "))
 	}
-	if n.Kind = kind; kind != store.NotificationLate { // which is about no execution
+	n.Kind = kind
+	if kind != store.NotificationLate { // which is about no execution
 		n.Execution = orrery.ExecutionID(id)
 	}
-	if n.ID, err = strconv.ParseUint(r.Header.Get(notify.HeaderNotification), 10, 64); err != nil {
-		return n, fmt.Errorf("%s %q: expected a number", notify.HeaderNotification, r.Header.Get(notify.HeaderNotification))
+	n.ID, err = strconv.ParseUint(r.Header.Get(notify.HeaderNotification), 10, 64)
+	if err != nil {
+		return n, fmt.Errorf("%s %q: expected a number",
+			notify.HeaderNotification, r.Header.Get(notify.HeaderNotification))
 	}
 	return n, nil
 }

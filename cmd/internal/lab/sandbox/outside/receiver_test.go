@@ -35,7 +35,8 @@ func newInbox(t *testing.T, status int) *inbox {
 	d := &inbox{world: newWorld(t)}
 	var err error
 	d.Receiver, err = Receive(d.stacks["server"], 80, func(n Notification, answer func(status int)) {
-		d.got, d.answer = append(d.got, n), append(d.answer, answer)
+		d.got = append(d.got, n)
+		d.answer = append(d.answer, answer)
 		if status > 0 {
 			answer(status)
 		}
@@ -120,7 +121,8 @@ func TestInvalidNotifications(t *testing.T) {
 	}
 }
 
-// A receiver that does not answer drops closed connections. If there are too many, it drops the oldest, idle ones first.
+// A receiver that does not answer drops closed connections. If there are too many, it drops the oldest,
+// idle ones first.
 func TestConnectionsEnd(t *testing.T) {
 	d := newInbox(t, 0)
 	gone, flood := d.dial(), d.dial()
@@ -145,7 +147,8 @@ func TestConnectionsEnd(t *testing.T) {
 	}
 	d.dial()
 	if len(d.open) != maxConns || idle.ended == nil || waits.ended != nil {
-		t.Errorf("%d connections, the idle one ended with %v, the one that waits with %v", len(d.open), idle.ended, waits.ended)
+		t.Errorf("%d connections, the idle one ended with %v, the one that waits with %v",
+			len(d.open), idle.ended, waits.ended)
 	}
 	d.Close()
 	d.Pass(time.Second)
@@ -166,7 +169,8 @@ func TestAClientAndAReceiver(t *testing.T) {
 	header := http.Header{"Idempotency-Key": {"C1-x-5-before"}, "X-Orrery-Notification": {"6"}}
 	got, _ := d.do(question.Question{Method: "POST", Path: "/job", Header: header, Body: []byte("x")})
 	d.Pass(time.Second)
-	if got.times != 1 || got.status != 202 || got.err != nil || len(d.got) != 1 || d.got[0].ID != 6 || d.got[0].Kind != "before" || !d.got[0].Own {
+	if got.times != 1 || got.status != 202 || got.err != nil || len(d.got) != 1 ||
+		d.got[0].ID != 6 || d.got[0].Kind != "before" || !d.got[0].Own {
 		t.Errorf("got %+v, received %v", got, d.got)
 	}
 }
@@ -220,8 +224,16 @@ func TestReceivesFromRealSender(t *testing.T) {
 		hook *orrerypb.Webhook
 		want Notification
 	}{
-		"a job's start":   {"before", &orrerypb.Webhook{Url: "http://receivers.test/a"}, Notification{ID: 7, Execution: 42, Kind: "before", Own: true, Path: "/a"}},
-		"a job's end":     {"after", &orrerypb.Webhook{Url: "http://receivers.test/a", Payload: "done"}, Notification{ID: 7, Execution: 42, Kind: "after", Own: true, Path: "/a"}},
+		"a job's start": {
+			"before",
+			&orrerypb.Webhook{Url: "http://receivers.test/a"},
+			Notification{ID: 7, Execution: 42, Kind: "before", Own: true, Path: "/a"},
+		},
+		"a job's end": {
+			"after",
+			&orrerypb.Webhook{Url: "http://receivers.test/a", Payload: "done"},
+			Notification{ID: 7, Execution: 42, Kind: "after", Own: true, Path: "/a"},
+		},
 		"members: starts": {"before", nil, Notification{ID: 7, Execution: 42, Kind: "before", Path: MembersBefore}},
 		"members: ends":   {"after", nil, Notification{ID: 7, Execution: 42, Kind: "after", Path: MembersAfter}},
 	} {
@@ -230,7 +242,8 @@ func TestReceivesFromRealSender(t *testing.T) {
 			sender := notify.New(notify.Config{
 				Self: "m1", Network: network, Log: slog.New(slog.DiscardHandler),
 				Hooks: notify.Hooks{
-					Before: orrery.Webhook{URL: "http://receivers.test" + MembersBefore}, After: orrery.Webhook{URL: "http://receivers.test" + MembersAfter},
+					Before: orrery.Webhook{URL: "http://receivers.test" + MembersBefore},
+					After:  orrery.Webhook{URL: "http://receivers.test" + MembersAfter},
 				},
 				Ask: func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 					return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil

@@ -61,11 +61,13 @@ func (p *peer) work() {
 		if err == socket.ErrWouldBlock {
 			break
 		}
-		p.came, p.ended = append(p.came, b[:n]...), err
+		p.came = append(p.came, b[:n]...)
+		p.ended = err
 	}
 	for len(p.unsent) > 0 {
 		n, err := p.Write(p.unsent)
-		if p.unsent = p.unsent[n:]; err != nil {
+		p.unsent = p.unsent[n:]
+		if err != nil {
 			return
 		}
 	}

@@ -152,7 +152,10 @@ func (p *Port) start(o *supervisorpb.Start) error {
 			o.GetRun().GetAttempt().GetFence(), time.Duration(o.GetTimeoutNs()), time.Duration(o.GetGraceNs()))
 	}
 	p.processes.Start(actors.StartProcess{
-		Run: o.GetRun(), Leased: o.GetLeased(), Timeout: time.Duration(o.GetTimeoutNs()), Grace: time.Duration(o.GetGraceNs()),
+		Run:     o.GetRun(),
+		Leased:  o.GetLeased(),
+		Timeout: time.Duration(o.GetTimeoutNs()),
+		Grace:   time.Duration(o.GetGraceNs()),
 	})
 	return nil
 }
@@ -166,7 +169,9 @@ func (p *Port) Deliver(msg any) {
 	var b bytes.Buffer
 	switch m := msg.(type) {
 	case actors.ProcessStarted:
-		add(&b, &supervisorpb.Answer{Body: &supervisorpb.Answer_Started{Started: &supervisorpb.Started{Fence: uint64(m.Fence)}}})
+		add(&b, &supervisorpb.Answer{
+			Body: &supervisorpb.Answer_Started{Started: &supervisorpb.Started{Fence: uint64(m.Fence)}},
+		})
 	case actors.ProcessEnded:
 		run := p.processes.Run(m.Fence)
 		if run == nil {

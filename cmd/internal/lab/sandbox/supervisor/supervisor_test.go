@@ -32,7 +32,9 @@ func (still) Started(*process.Process)                  {}
 func (still) Ended(*process.Process)                    {}
 
 func newModel() *process.Supervisor {
-	return process.New(still{}, rand.New(rand.NewPCG(1, 1)), func(*orrerypb.RunAttempt) process.Plan { return process.Plan{} })
+	return process.New(still{}, rand.New(rand.NewPCG(1, 1)), func(*orrerypb.RunAttempt) process.Plan {
+		return process.Plan{}
+	})
 }
 
 func encode(t testing.TB, orders ...*supervisorpb.Order) []byte {
@@ -46,12 +48,17 @@ func encode(t testing.TB, orders ...*supervisorpb.Order) []byte {
 }
 
 func hello(protocol uint32) *supervisorpb.Order {
-	return &supervisorpb.Order{Body: &supervisorpb.Order_Hello{Hello: &supervisorpb.Hello{Protocol: protocol, Release: "r1"}}}
+	return &supervisorpb.Order{
+		Body: &supervisorpb.Order_Hello{Hello: &supervisorpb.Hello{Protocol: protocol, Release: "r1"}},
+	}
 }
 
 func start(fence orrery.Fence, output int) *supervisorpb.Order {
 	return &supervisorpb.Order{Body: &supervisorpb.Order_Start{Start: &supervisorpb.Start{
-		Run: &orrerypb.RunAttempt{Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1}, fence), Job: strings.Repeat("x", output)},
+		Run: &orrerypb.RunAttempt{
+			Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1}, fence),
+			Job:     strings.Repeat("x", output),
+		},
 	}}}
 }
 
@@ -99,7 +106,8 @@ func TestByeEndsTheConnection(t *testing.T) {
 	if err := p.Receive(encode(t, hello(1))); err != nil || len(last) == 0 {
 		t.Fatalf("greeted with %q, %v", last, err)
 	}
-	if err := p.Receive(encode(t, &supervisorpb.Order{Body: &supervisorpb.Order_Bye{Bye: &supervisorpb.Bye{}}})); err != nil || len(last) != 0 {
+	err := p.Receive(encode(t, &supervisorpb.Order{Body: &supervisorpb.Order_Bye{Bye: &supervisorpb.Bye{}}}))
+	if err != nil || len(last) != 0 {
 		t.Errorf("the last piece is %q, %v", last, err)
 	}
 }

@@ -130,7 +130,9 @@ func (e *Emitted) append(to []byte) []byte {
 }
 
 func (e *Emitted) read(r *reader) {
-	e.Actor, e.Kind, e.Text = string(r.bytes()), string(r.bytes()), string(r.bytes())
+	e.Actor = string(r.bytes())
+	e.Kind = string(r.bytes())
+	e.Text = string(r.bytes())
 }
 
 func (c *Committed) append(to []byte) []byte {
@@ -147,7 +149,9 @@ func (l *Logged) append(to []byte) []byte {
 }
 
 func (l *Logged) read(r *reader) {
-	l.Index, l.Term, l.PrevTerm = r.number(), r.number(), r.number()
+	l.Index = r.number()
+	l.Term = r.number()
+	l.PrevTerm = r.number()
 	l.Data = r.bytes()
 }
 
@@ -221,4 +225,7 @@ func (r *reader) flag() bool {
 	return f
 }
 
-func (r *reader) fail() { r.rest, r.short = nil, true }
+func (r *reader) fail() {
+	r.rest = nil
+	r.short = true
+}

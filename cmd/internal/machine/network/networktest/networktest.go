@@ -196,7 +196,8 @@ var own struct {
 }
 
 // Address returns an unused loopback address, for tests that need to know it before they listen, to
-// listen on it again, or to find it closed. No other test gets it, in this process or another, nor does a listener on port 0.
+// listen on it again, or to find it closed. No other test gets it, in this process or another, nor does a listener on
+// port 0.
 func Address(t testing.TB) string {
 	t.Helper()
 	own.Lock()

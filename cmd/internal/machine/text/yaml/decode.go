@@ -102,7 +102,8 @@ func (d *decoder) decode(v *Value, into reflect.Value, path string) error {
 	if _, ok := into.Addr().Interface().(Ordered); ok {
 		return d.decodeOrdered(v, into, path)
 	}
-	if d.strict && !(into.Kind() == reflect.Struct && v.Kind == Map || into.Kind() == reflect.Slice && v.Kind == List) {
+	if d.strict &&
+		!((into.Kind() == reflect.Struct && v.Kind == Map) || (into.Kind() == reflect.Slice && v.Kind == List)) {
 		return v.unmarshalJSON(into, path)
 	}
 	switch own := into.Addr().Interface().(type) {
@@ -126,7 +127,11 @@ func (d *decoder) decode(v *Value, into reflect.Value, path string) error {
 		return d.decodeList(v, into, path)
 	case reflect.String:
 		if v.Kind != Scalar {
-			return v.errorAt(path, "%s: expected a string; quotes are needed if it starts with [ or { or contains a colon and a space", v.kind())
+			return v.errorAt(
+				path,
+				"%s: expected a string; quotes are needed if it starts with [ or { or contains a colon and a space",
+				v.kind(),
+			)
 		}
 		into.SetString(v.Text)
 		return nil
@@ -188,7 +193,7 @@ func (d *decoder) decodeFields(v *Value, into reflect.Value, path string) error 
 	given := make([]bool, len(names))
 	for name, value := range v.Pairs() {
 		i := slices.IndexFunc(names, func(n string) bool { return n != "" && strings.EqualFold(n, name.Text) })
-		if i < 0 && (strings.HasPrefix(name.Text, "x-") && !d.strict || len(d.Unknown) == maxReported) {
+		if i < 0 && ((strings.HasPrefix(name.Text, "x-") && !d.strict) || len(d.Unknown) == maxReported) {
 			continue
 		}
 		if i < 0 {
@@ -329,7 +334,8 @@ func Bool(word string) (on, ok bool) {
 // only, is accepted if both versions agree on the value.
 func Int(word string) (int64, bool) {
 	word = strings.ReplaceAll(word, "_", "")
-	if digits := strings.TrimLeft(word, "+-"); len(digits) > 1 && digits[0] == '0' && strings.Trim(digits, "0123456789") == "" {
+	digits := strings.TrimLeft(word, "+-")
+	if len(digits) > 1 && digits[0] == '0' && strings.Trim(digits, "0123456789") == "" {
 		octal, err := strconv.ParseInt(word, 8, 64)
 		n, _ := strconv.ParseInt(word, 10, 64)
 		return n, n == octal || err != nil

@@ -65,7 +65,8 @@ func (r *jsonReader) value(limit, depth int) (Value, error) {
 	first := r.peek()
 	v := Value{Position: r.position}
 	if first == '[' || first == '{' {
-		if v.Kind = List; first == '{' {
+		v.Kind = List
+		if first == '{' {
 			v.Kind = Map
 		}
 		err := r.items(&v, limit, depth)
@@ -73,10 +74,12 @@ func (r *jsonReader) value(limit, depth int) (Value, error) {
 	}
 	start, end := NextJSON(r.data[:limit], r.offset)
 	r.advance(end)
-	switch literal := r.data[start:end]; first {
+	literal := r.data[start:end]
+	switch first {
 	case 'n':
 	case '"':
-		v.Text, v.Quoted = unquote(literal), true
+		v.Text = unquote(literal)
+		v.Quoted = true
 	default:
 		v.Text = string(literal)
 	}

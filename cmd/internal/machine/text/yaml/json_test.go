@@ -34,10 +34,16 @@ func TestJSONIsYAML(t *testing.T) {
 	var values func(depth int) *rapid.Generator[any]
 	values = func(depth int) *rapid.Generator[any] {
 		plain := []*rapid.Generator[any]{
-			rapid.StringMatching(`[a-zü :#]{0,6}`).AsAny(), rapid.IntRange(-9, 99).AsAny(), rapid.Bool().AsAny(), rapid.Just[any](nil),
+			rapid.StringMatching(`[a-zü :#]{0,6}`).AsAny(),
+			rapid.IntRange(-9, 99).AsAny(),
+			rapid.Bool().AsAny(),
+			rapid.Just[any](nil),
 		}
 		if depth > 0 {
-			plain = append(plain, rapid.SliceOfN(values(depth-1), 0, 3).AsAny(), rapid.MapOfN(rapid.StringMatching(`[a-zü]{1,5}`), values(depth-1), 0, 3).AsAny())
+			plain = append(plain,
+				rapid.SliceOfN(values(depth-1), 0, 3).AsAny(),
+				rapid.MapOfN(rapid.StringMatching(`[a-zü]{1,5}`), values(depth-1), 0, 3).AsAny(),
+			)
 		}
 		return rapid.OneOf(plain...)
 	}

@@ -40,7 +40,8 @@ func (c *composer) value(n *yaml.Node, depth int) (v Value, err error) {
 		return c.alias(n)
 	}
 	v = Value{Position: positionOf(n)}
-	if c.budget--; c.budget < 0 {
+	c.budget--
+	if c.budget < 0 {
 		return v, v.errorf("aliases and merge keys expand to too much text")
 	}
 	if depth > maxDepth {
@@ -53,7 +54,8 @@ func (c *composer) value(n *yaml.Node, depth int) (v Value, err error) {
 	case yaml.ScalarNode:
 		err = c.scalar(n, &v)
 	case yaml.SequenceNode:
-		v.Kind, v.items = List, make([]Value, len(n.Content))
+		v.Kind = List
+		v.items = make([]Value, len(n.Content))
 		for i := 0; i < len(v.items) && err == nil; i++ {
 			v.items[i], err = c.value(n.Content[i], depth+1)
 		}
@@ -75,7 +77,8 @@ func (c *composer) alias(n *yaml.Node) (Value, error) {
 	if v == nil {
 		return at, at.errorf("*%s refers to a value that contains it", n.Value)
 	}
-	if c.budget -= v.size(); c.budget < 0 {
+	c.budget -= v.size()
+	if c.budget < 0 {
 		return at, at.errorf("aliases and merge keys expand to too much text")
 	}
 	return *v, nil
@@ -163,7 +166,7 @@ func (c *composer) scalar(n *yaml.Node, v *Value) error {
 	if n.Style&(yaml.DoubleQuotedStyle|yaml.LiteralStyle) == 0 && strings.Contains(v.Text, `\ `) {
 		v.Text = c.joinContinuations(n.Line, v.Text)
 	}
-	if v.Quoted || n.Style&yaml.TaggedStyle != 0 && n.Tag == "!!str" {
+	if v.Quoted || (n.Style&yaml.TaggedStyle != 0 && n.Tag == "!!str") {
 		v.Quoted = true
 		return nil
 	}
@@ -174,7 +177,10 @@ func (c *composer) scalar(n *yaml.Node, v *Value) error {
 		return v.errorf("%s: curly quotes are part of the string: use \" or '", v.Text)
 	}
 	if quote := openQuote(v.Text); quote != 0 && strings.ContainsRune(n.LineComment, quote) {
-		return v.errorf("%s: the string ends here because # after a space starts a comment: put the whole string in quotes", v.Text)
+		return v.errorf(
+			"%s: the string ends here because # after a space starts a comment: put the whole string in quotes",
+			v.Text,
+		)
 	}
 	return nil
 }
@@ -219,7 +225,8 @@ func (c *composer) joints(n *yaml.Node) (all []Joint) {
 	for ; at <= len(c.lines) && left != ""; at++ {
 		line := []rune(c.lines[at-1])
 		written := strings.TrimSpace(string(line[min(begins, len(line)):]))
-		if begins = 0; written == "" {
+		begins = 0
+		if written == "" {
 			continue
 		}
 		text := strings.TrimLeft(left, " \n")
@@ -251,7 +258,10 @@ func (c *composer) checkTag(n *yaml.Node) error {
 	if at, what := quotingAdvice(c.data, n.Line); what != "" {
 		return &text.Error{Position: at, Text: what}
 	}
-	return &text.Error{Position: positionOf(n), Text: fmt.Sprintf("unknown tag %s: a string that starts with ! needs quotes", n.Tag)}
+	return &text.Error{
+		Position: positionOf(n),
+		Text:     fmt.Sprintf("unknown tag %s: a string that starts with ! needs quotes", n.Tag),
+	}
 }
 
 // prepare fixes harmless input that the library rejects or misreads, without moving any character: version
@@ -259,9 +269,15 @@ func (c *composer) checkTag(n *yaml.Node) error {
 func prepare(data []byte) ([]byte, error) {
 	if i := bytes.IndexFunc(data, isForbidden); i >= 0 {
 		r, _ := utf8.DecodeRune(data[i:])
-		return nil, &text.Error{Position: text.At(data, i), Text: fmt.Sprintf("the character %U is not allowed here: remove it or write \"\\u%04x\" in quotes", r, r)}
+		return nil, &text.Error{
+			Position: text.At(data, i),
+			Text: fmt.Sprintf("the character %U is not allowed here: remove it or write \"\\u%04x\" in quotes",
+				r, r),
+		}
 	}
-	if !bytes.HasPrefix(data, []byte("%")) && !bytes.Contains(data, []byte("\n%")) && !bytes.Contains(data, []byte("\u00a0")) {
+	if !bytes.HasPrefix(data, []byte("%")) &&
+		!bytes.Contains(data, []byte("\n%")) &&
+		!bytes.Contains(data, []byte("\u00a0")) {
 		return data, nil
 	}
 	prepared := make([]byte, 0, len(data))
@@ -286,7 +302,8 @@ var beforeValue = regexp.MustCompile(`^[ \x{a0}]*(?:-[ \x{a0}]+)*(?:[\w.-]+:[ \x
 
 // isForbidden reports control characters and line ends that only YAML 1.1 knows.
 func isForbidden(r rune) bool {
-	return r < ' ' && r != '\n' && r != '\t' || 0x7f <= r && r < 0xa0 || r == '\u2028' || r == '\u2029' || r == 0xfffe || r == 0xffff
+	return (r < ' ' && r != '\n' && r != '\t') || (0x7f <= r && r < 0xa0) ||
+		r == '\u2028' || r == '\u2029' || r == 0xfffe || r == 0xffff
 }
 
 // syntaxError replaces an error of the library with one that says how to fix the text.
@@ -335,9 +352,11 @@ var valueLine = regexp.MustCompile(`^(?:\s*(?:- +)*[\w.-]+:\s+|\s*(?:- +)+)(\S.*
 
 // Unquoted values that YAML misreads.
 var (
-	startsWithIndicator = regexp.MustCompile("^(?:[*&!%@`]|\\{\\{|[|>]\\s*[^\\s#0-9+-]|\\[.*\\]\\s*[^\\s#]|\\{.*\\}\\s*[^\\s#])")
-	afterQuotes         = regexp.MustCompile(`^(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*')\s*[^\s#]`)
-	hasColon            = regexp.MustCompile(`^[^"'\[{].*:(?: |$)`)
+	startsWithIndicator = regexp.MustCompile(
+		"^(?:[*&!%@`]|\\{\\{|[|>]\\s*[^\\s#0-9+-]|\\[.*\\]\\s*[^\\s#]|\\{.*\\}\\s*[^\\s#])",
+	)
+	afterQuotes = regexp.MustCompile(`^(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*')\s*[^\s#]`)
+	hasColon    = regexp.MustCompile(`^[^"'\[{].*:(?: |$)`)
 )
 
 // quotingAdvice finds a value on the given line that needs quotes, and returns its position and the advice.
@@ -360,7 +379,10 @@ func quotingAdvice(data []byte, line int) (text.Position, string) {
 	default:
 		return text.Position{}, ""
 	}
-	return text.Position{Line: line, Column: utf8.RuneCountInString(written[:found[2]]) + 1}, why + " must be quoted as a whole: " + quoted(value)
+	return text.Position{
+		Line:   line,
+		Column: utf8.RuneCountInString(written[:found[2]]) + 1,
+	}, why + " must be quoted as a whole: " + quoted(value)
 }
 
 // withoutComment cuts a value where a comment begins, unless # is within an open quote and thus part of the

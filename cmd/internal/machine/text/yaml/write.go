@@ -58,11 +58,14 @@ func (v *Value) node() *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Value: v.Text}
 	switch {
 	case v.Kind == List:
-		n.Kind, n.Tag = yaml.SequenceNode, "!!seq"
+		n.Kind = yaml.SequenceNode
+		n.Tag = "!!seq"
 	case v.Kind == Map:
-		n.Kind, n.Tag = yaml.MappingNode, "!!map"
+		n.Kind = yaml.MappingNode
+		n.Tag = "!!map"
 	case v.None():
-		n.Tag, n.Value = "!!null", "null"
+		n.Tag = "!!null"
+		n.Value = "null"
 	case v.Quoted:
 		n.Tag, n.Style = "!!str", styleOf(v.Text)
 	}
@@ -86,7 +89,8 @@ func styleOf(s string) yaml.Style {
 // canBePlain reports whether a string needs no quotes: it starts with a letter or a slash and is not a word with a
 // special meaning.
 func canBePlain(s string) bool {
-	if s == "" || s != strings.TrimSpace(s) || strings.Contains(s+" ", ": ") || strings.Contains(s, " #") || !printable(s, "") {
+	if s == "" || s != strings.TrimSpace(s) || strings.Contains(s+" ", ": ") ||
+		strings.Contains(s, " #") || !printable(s, "") {
 		return false
 	}
 	if first := []rune(s)[0]; first != '/' && !unicode.IsLetter(first) {

@@ -16,9 +16,13 @@ import (
 // nasty are strings that parsers tend to misread.
 var nasty = rapid.OneOf(
 	rapid.SampledFrom([]string{
-		"", " ", "~", "null", "Null", "true", "No", "on", "y", "07", "1.10", "1e3", "0x1F", "1_000", "12:30:00", "2026-10-25", "+491701234567", ".inf", "=", "<<", "-", "---", "...", "?", ":",
-		"*/5 * * * *", "@daily", "%x", "&a", "!b", "`c`", "{{.X}}", "[ -f x ]", "a: b", "a:", "a #b", "#a", "- a", "a\tb", "\ta", "a\nb", "a\nb\n", "a\n\n", "\na", " a\nb", "a \nb", "a\n b", "a\r\nb", "a\rb", "'", "\"",
-		"'a'", "\"a\"", "a\\", "\\n", "\x00", "\x1b[1m", "\u0085", "\u00a0", "\u2028", "\ufeff", "\ufeffa", "🚀", "“a”", "Ünï", "a\n# b", "a\n--- b", "---\na", "a\n...\n", "%YAML 1.2\na", "\u200b", "x-y", "\U000e0001", "\ufffe", "\u202ea", "a\\\u2066\n", "- \u2069: ",
+		"", " ", "~", "null", "Null", "true", "No", "on", "y", "07", "1.10", "1e3", "0x1F", "1_000",
+		"12:30:00", "2026-10-25", "+491701234567", ".inf", "=", "<<", "-", "---", "...", "?", ":",
+		"*/5 * * * *", "@daily", "%x", "&a", "!b", "`c`", "{{.X}}", "[ -f x ]", "a: b", "a:", "a #b", "#a", "- a",
+		"a\tb", "\ta", "a\nb", "a\nb\n", "a\n\n", "\na", " a\nb", "a \nb", "a\n b", "a\r\nb", "a\rb", "'", "\"",
+		"'a'", "\"a\"", "a\\", "\\n", "\x00", "\x1b[1m", "\u0085", "\u00a0", "\u2028", "\ufeff", "\ufeffa", "🚀", "“a”",
+		"Ünï", "a\n# b", "a\n--- b", "---\na", "a\n...\n", "%YAML 1.2\na", "\u200b",
+		"x-y", "\U000e0001", "\ufffe", "\u202ea", "a\\\u2066\n", "- \u2069: ",
 	}),
 	rapid.StringOf(rapid.SampledFrom([]rune("a0 :#-\n\t'\"\\,[]{}|>&*!%@`~?=\u00a0\r.é"))),
 	rapid.String(),
@@ -36,9 +40,12 @@ func TestStringRoundTrip(t *testing.T) {
 			On    bool                  `json:"on"`
 		}
 		want := all{
-			Text: nasty.Draw(t, "text"), Map: rapid.MapOfN(nasty, nasty, 0, 3).Draw(t, "map"),
+			Text:  nasty.Draw(t, "text"),
+			Map:   rapid.MapOfN(nasty, nasty, 0, 3).Draw(t, "map"),
 			Deep:  rapid.SliceOfN(rapid.MapOfN(nasty, rapid.SliceOfN(nasty, 0, 2), 0, 2), 0, 2).Draw(t, "deep"),
-			Count: rapid.Int().Draw(t, "count"), Share: rapid.Float64().Draw(t, "share"), On: rapid.Bool().Draw(t, "on"),
+			Count: rapid.Int().Draw(t, "count"),
+			Share: rapid.Float64().Draw(t, "share"),
+			On:    rapid.Bool().Draw(t, "on"),
 		}
 		inJSON, err := json.Marshal(want)
 		if err != nil {
@@ -52,7 +59,11 @@ func TestStringRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for name, data := range map[string][]byte{"YAML": written, "JSON": inJSON, "YAML of Windows": []byte("\ufeff" + strings.ReplaceAll(string(written), "\n", "\r\n"))} {
+		for name, data := range map[string][]byte{
+			"YAML":            written,
+			"JSON":            inJSON,
+			"YAML of Windows": []byte("\ufeff" + strings.ReplaceAll(string(written), "\n", "\r\n")),
+		} {
 			decoded, err := text.Decode(data)
 			if err != nil {
 				t.Fatalf("%v: %s", err, data)
@@ -106,8 +117,17 @@ func TestMarshalIsReadable(t *testing.T) {
 	}
 	got, err := yaml.Marshal(job{
 		Name: "backup", Schedule: "*/5 * * * *", Tags: map[string]string{},
-		Config: map[string]string{"command": "/bin/backup --all > /dev/null 2>&1", "env": "A=b", "head": "A: b", "last": "A:", "note": "a #b", "on": "07", "script": "set -e\necho 'a: b'\n", "tail": "a \nb"},
-		Needs:  []map[string]any{{"job": "a", "share": 1.5}},
+		Config: map[string]string{
+			"command": "/bin/backup --all > /dev/null 2>&1",
+			"env":     "A=b",
+			"head":    "A: b",
+			"last":    "A:",
+			"note":    "a #b",
+			"on":      "07",
+			"script":  "set -e\necho 'a: b'\n",
+			"tail":    "a \nb",
+		},
+		Needs: []map[string]any{{"job": "a", "share": 1.5}},
 	})
 	const want = `name: backup
 schedule: "*/5 * * * *"

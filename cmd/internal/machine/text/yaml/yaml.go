@@ -105,7 +105,7 @@ func ParseWithin(data []byte, limit int) ([]Value, error) {
 	}
 	all, err := ParseJSON(data)
 	var e *text.Error
-	if err == nil || errors.As(err, &e) && e.Text == noComments { // YAML would read the comment as part of a string
+	if err == nil || (errors.As(err, &e) && e.Text == noComments) { // YAML would read the comment as part of a string
 		return all, err
 	}
 	found, errYAML := parseYAML(data, limit) // YAML flow maps look like JSON

@@ -47,12 +47,18 @@ func NewOrder(c *gateway.Client, r Request) (order Order, err error) {
 		return order, err
 	}
 	day := stored.Day
-	day.Members, day.Late = append(rehearse.MembersOf(r.Members), hiddenMembers(c)...), time.Minute
-	order.Zone, order.Suggest = cmp.Or(r.Timezone, day.Config.Zone, "UTC"), r.Suggest
-	if day.From, day.To, err = r.period(order.Zone); err != nil {
+	day.Members = append(rehearse.MembersOf(r.Members), hiddenMembers(c)...)
+	day.Late = time.Minute
+	order.Zone = cmp.Or(r.Timezone, day.Config.Zone, "UTC")
+	order.Suggest = r.Suggest
+	day.From, day.To, err = r.period(order.Zone)
+	if err != nil {
 		return order, err
 	}
-	r.Named = slices.DeleteFunc(r.Named, func(n api.Named) bool { return n.Kind() == api.KindScope && !c.Sees(n.Name()) }) // an error would name its jobs
+	// An error would name its jobs.
+	r.Named = slices.DeleteFunc(r.Named, func(n api.Named) bool {
+		return n.Kind() == api.KindScope && !c.Sees(n.Name())
+	})
 	if err := cmp.Or(r.checkNamed(c), r.check(c, stored.Views)); err != nil {
 		return order, err
 	}
@@ -65,13 +71,16 @@ func NewOrder(c *gateway.Client, r Request) (order Order, err error) {
 	for i := range day.Jobs {
 		day.Jobs[i].Takes, day.Jobs[i].Load = takes, !c.Sees(day.Jobs[i].Scope())
 	}
-	if order.Day = day; err != nil || r.Score {
+	order.Day = day
+	if err != nil || r.Score {
 		return order, err
 	}
-	if order.Day, err = day.Define(r.Named); err != nil {
+	order.Day, err = day.Define(r.Named)
+	if err != nil {
 		return order, err
 	}
-	if order.Day.Jobs = edited(day.Jobs, r.Jobs, takes); r.Suggest {
+	order.Day.Jobs = edited(day.Jobs, r.Jobs, takes)
+	if r.Suggest {
 		return order, allowMoves(order.Day.Jobs, r.Moves)
 	}
 	return order, r.disturb(&order, day)
@@ -90,8 +99,11 @@ func hiddenMembers(c *gateway.Client) []rehearse.Member {
 // check rejects contradictions, and jobs that would replace those of other scopes.
 func (r Request) check(c *gateway.Client, stored []*orrerypb.JobView) error {
 	for _, v := range stored {
-		if name := v.GetState().GetName(); !c.Sees(gateway.ScopeOf(v)) && slices.ContainsFunc(r.Jobs, func(e plan.Edit) bool { return e.Job.Name == name }) {
-			return orrery.Errorf(orrery.Conflict, "job %q: the name is taken, by one of another scope; choose another", name)
+		name := v.GetState().GetName()
+		if !c.Sees(gateway.ScopeOf(v)) &&
+			slices.ContainsFunc(r.Jobs, func(e plan.Edit) bool { return e.Job.Name == name }) {
+			return orrery.Errorf(orrery.Conflict, "job %q: the name is taken, by one of another scope; choose another",
+				name)
 		}
 	}
 	switch differs := len(r.Jobs)+len(r.Named)+len(r.Without) > 0 || cmp.Or(r.Faults...) != ""; {
@@ -115,26 +127,33 @@ func (r Request) checkNamed(c *gateway.Client) error {
 		switch stored := all.Record(n.Kind(), n.Name()).GetNamed(); {
 		case stored == nil:
 		case !store.Shows(c.Caller().Rights, stored):
-			return orrery.Errorf(orrery.Conflict, "%s %q: the name is taken, by one of another scope; choose another", n.Kind(), n.Name())
+			return orrery.Errorf(orrery.Conflict, "%s %q: the name is taken, by one of another scope; choose another",
+				n.Kind(), n.Name())
 		case wire.ScopeOf(stored) == "" && n.Scope != "":
-			return orrery.Errorf(orrery.Forbidden, "%s %q is for all scopes: moving it needs a role in the whole cluster (scope *)", n.Kind(), n.Name())
+			return orrery.Errorf(
+				orrery.Forbidden, "%s %q is for all scopes: moving it needs a role in the whole cluster (scope *)",
+				n.Kind(), n.Name(),
+			)
 		}
 	}
 	return err
 }
 
-// disturb removes members from the day of an order and adds faults. If that day differs from today's, the order compares
-// the two.
+// disturb removes members from the day of an order and adds faults. If that day differs from today's, the order
+// compares the two.
 func (r Request) disturb(order *Order, today rehearse.Rehearsal) (err error) {
 	for _, member := range r.Without {
-		if order.Day, err = order.Day.Without(member); err != nil {
+		order.Day, err = order.Day.Without(member)
+		if err != nil {
 			return orrery.Invalidf("without: %v", err)
 		}
 	}
-	if order.Day.Faults, err = order.Day.ReadFaults(r.Faults); err != nil {
+	order.Day.Faults, err = order.Day.ReadFaults(r.Faults)
+	if err != nil {
 		return orrery.Invalidf("fault %v", err)
 	}
-	planned := len(r.Without)+len(r.Named) > 0 || slices.ContainsFunc(r.Jobs, func(e plan.Edit) bool { return e.Action != api.ActionNone })
+	planned := len(r.Without)+len(r.Named) > 0 ||
+		slices.ContainsFunc(r.Jobs, func(e plan.Edit) bool { return e.Action != api.ActionNone })
 	if planned { // faults apply to both days, so that only the change is compared
 		today.Faults = order.Day.Faults
 	}
@@ -149,7 +168,9 @@ const maxScored = 50_000
 
 // readPast returns the jobs as they were at a time, and the runs since then that the caller may see.
 func readPast(c *gateway.Client, stored *rehearse.Stored, from time.Time) ([]rehearse.Job, []rehearse.Past, error) {
-	records, _, err := c.Executions(&orrerypb.ListExecutionsRequest{FromNs: wire.Nanos(from)}, gateway.Range{End: maxScored})
+	records, _, err := c.Executions(
+		&orrerypb.ListExecutionsRequest{FromNs: wire.Nanos(from)}, gateway.Range{End: maxScored},
+	)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -193,7 +214,8 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 		}
 		later, err := orrery.ParseDuration(text)
 		if _, wrong := path.Match(pattern, ""); err != nil || wrong != nil || later < time.Minute {
-			return orrery.Invalidf("move %q: expected names and a duration of at least a minute, such as backup-*=2h", move)
+			return orrery.Invalidf("move %q: expected names and a duration of at least a minute, such as backup-*=2h",
+				move)
 		}
 		for i := range jobs {
 			if matches, _ := path.Match(pattern, jobs[i].Name); matches {
@@ -209,7 +231,10 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 		}
 	}
 	if !slices.ContainsFunc(jobs, func(j rehearse.Job) bool { return j.Later > 0 }) {
-		return orrery.Invalidf("no job may be moved: expected names that match a job, or %s: 1h in the metadata of jobs", rehearse.MoveKey)
+		return orrery.Invalidf(
+			"no job may be moved: expected names that match a job, or %s: 1h in the metadata of jobs",
+			rehearse.MoveKey,
+		)
 	}
 	return nil
 }
@@ -237,7 +262,8 @@ func (r Request) period(name string) (from, to time.Time, err error) {
 		to = now
 	}
 	if length := to.Sub(from); length < time.Minute || length > maxSpan {
-		return from, to, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later", to.Format(time.RFC3339), from.Format(time.RFC3339), maxSpan/(24*time.Hour))
+		return from, to, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later",
+			to.Format(time.RFC3339), from.Format(time.RFC3339), maxSpan/(24*time.Hour))
 	}
 	return from, to, nil
 }

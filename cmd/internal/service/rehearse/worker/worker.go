@@ -73,7 +73,9 @@ func (o Order) rehearse(progress func(part float64) bool) (api.Rehearsal, error)
 	reports := make([]*rehearse.Report, 2) // the second is nil if there is nothing to compare with
 	for i, day := range days {
 		day.From, day.To = day.From.In(zone), day.To.In(zone)
-		reports[i], err = day.Run(1, func(part float64) bool { return progress((float64(i) + part) / float64(len(days))) })
+		reports[i], err = day.Run(1, func(part float64) bool {
+			return progress((float64(i) + part) / float64(len(days)))
+		})
 		if err != nil {
 			return api.Rehearsal{}, err
 		}
@@ -109,7 +111,8 @@ func Run(ctx context.Context, order Order, progress func(part float64)) (*api.Re
 	defer cancel()
 	cmd := exec.CommandContext(limited, program, Command)
 	var stderr bytes.Buffer
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(request), &stderr
+	cmd.Stdin = bytes.NewReader(request)
+	cmd.Stderr = &stderr
 	cmd.WaitDelay = time.Second
 	ownGroup(cmd)
 	stdout, err := cmd.StdoutPipe()
@@ -125,11 +128,13 @@ func Run(ctx context.Context, order Order, progress func(part float64)) (*api.Re
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case limited.Err() != nil:
-		return nil, orrery.Invalidf("the rehearsal takes longer than %s: rehearse fewer hours, or use orrery rehearse", Timeout)
+		return nil, orrery.Invalidf("the rehearsal takes longer than %s: rehearse fewer hours, or use orrery rehearse",
+			Timeout)
 	case last.Error != "":
 		return nil, orrery.Errorf(last.Code, "%s", last.Error)
 	case last.Answer == nil:
-		return nil, fmt.Errorf("the rehearsal process exited early: %w: %s", errors.Join(exitErr, err), strings.TrimSpace(stderr.String()))
+		return nil, fmt.Errorf("the rehearsal process exited early: %w: %s",
+			errors.Join(exitErr, err), strings.TrimSpace(stderr.String()))
 	}
 	return last.Answer, nil
 }
@@ -183,7 +188,10 @@ func Serve(in io.Reader, out io.Writer) error {
 		if failed == nil && time.Since(reported) > progressInterval {
 			reported = time.Now()
 			if failed = lines.Encode(status{Part: part}); failed == nil && liveHeap() > maxMemory {
-				failed = orrery.Invalidf("the rehearsal needs more than %d MB of memory: rehearse fewer hours, or use orrery rehearse", maxMemory>>20)
+				failed = orrery.Invalidf(
+					"the rehearsal needs more than %d MB of memory: rehearse fewer hours, or use orrery rehearse",
+					maxMemory>>20,
+				)
 			}
 		}
 		return failed == nil
@@ -222,14 +230,20 @@ func suggest(day rehearse.Rehearsal, progress func(part float64) bool) (api.Rehe
 	var reports []*rehearse.Report // of each trial: without, with
 	better, err := rehearse.Helps(trials, func(trial rehearse.Trial) (before, after int, err error) {
 		for _, day := range []rehearse.Rehearsal{trial.Before, trial.After} {
-			report, err := day.Run(1, func(part float64) bool { return progress((float64(len(reports)) + part) / float64(2*len(trials))) })
+			report, err := day.Run(1, func(part float64) bool {
+				return progress((float64(len(reports)) + part) / float64(2*len(trials)))
+			})
 			if err != nil {
 				return 0, 0, err
 			}
 			reports = append(reports, report)
 		}
 		before, after = reports[len(reports)-2].Trouble(), reports[len(reports)-1].Trouble()
-		suggestion.Days = append(suggestion.Days, api.SuggestionDay{From: trial.Before.From, Before: before, After: after})
+		suggestion.Days = append(suggestion.Days, api.SuggestionDay{
+			From:   trial.Before.From,
+			Before: before,
+			After:  after,
+		})
 		return before, after, nil
 	})
 	if err != nil {
@@ -256,7 +270,13 @@ func movesOf(day rehearse.Rehearsal, schedules map[string]string) (moves []api.M
 	}
 	for _, job := range day.Jobs {
 		if to := schedules[job.Name]; to != "" {
-			moves = append(moves, api.Move{Job: job.Name, From: job.Schedule, To: to, Was: first(job, job.Schedule), Next: first(job, to)})
+			moves = append(moves, api.Move{
+				Job:  job.Name,
+				From: job.Schedule,
+				To:   to,
+				Was:  first(job, job.Schedule),
+				Next: first(job, to),
+			})
 		}
 	}
 	slices.SortFunc(moves, func(a, b api.Move) int { return strings.Compare(a.Job, b.Job) })

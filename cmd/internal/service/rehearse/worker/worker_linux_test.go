@@ -26,11 +26,12 @@ func TestLowPriorityAndCancel(t *testing.T) {
 	var worked time.Duration
 	reports, last := 0, 0.0
 	_, err := Run(ctx, Order{Day: day, Zone: "UTC"}, func(part float64) {
-		if part < last || part == 0 && reports > 1 {
+		if part < last || (part == 0 && reports > 1) {
 			t.Errorf("progress went from %v to %v", last, part)
 		}
 		last = part
-		switch reports++; reports {
+		reports++
+		switch reports {
 		case 1:
 			if pid = child(t); pid == "" {
 				t.Fatal("the rehearsal has no separate process")

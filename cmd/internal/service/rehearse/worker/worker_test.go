@@ -37,15 +37,35 @@ func TestMain(m *testing.M) {
 // shop is a day on which dumps take all slots at 02:00, and shipping waits.
 func shop() rehearse.Rehearsal {
 	from := time.Date(2027, time.March, 9, 0, 0, 0, 0, time.UTC)
-	day := rehearse.Rehearsal{From: from, To: from.Add(4 * time.Hour), Late: time.Minute, Members: []rehearse.Member{{Name: "db1", Server: true, Slots: 2}}}
+	day := rehearse.Rehearsal{
+		From:    from,
+		To:      from.Add(4 * time.Hour),
+		Late:    time.Minute,
+		Members: []rehearse.Member{{Name: "db1", Server: true, Slots: 2}},
+	}
 	const secret = "secret"
 	for _, name := range []string{"dump-a", "dump-b"} {
 		day.Jobs = append(day.Jobs, rehearse.Job{Takes: 20 * time.Minute, Job: orrery.Job{
-			Name: name, Schedule: "0 0 2 * * *", Executor: "shell", ExecutorConfig: map[string]string{"command": secret}, Metadata: map[string]string{"a": secret},
-			Processors: map[string]map[string]string{"log": {"a": secret}}, Notify: orrery.Notify{After: orrery.Webhook{URL: secret}},
+			Name:           name,
+			Schedule:       "0 0 2 * * *",
+			Executor:       "shell",
+			ExecutorConfig: map[string]string{"command": secret},
+			Metadata:       map[string]string{"a": secret},
+			Processors:     map[string]map[string]string{"log": {"a": secret}},
+			Notify:         orrery.Notify{After: orrery.Webhook{URL: secret}},
 		}})
 	}
-	day.Jobs = append(day.Jobs, rehearse.Job{Takes: time.Second, Job: orrery.Job{Name: "ship", Schedule: "0 */5 * * * *", Executor: "shell", ExecutorConfig: map[string]string{"command": secret}, StartDeadline: time.Hour, Retry: orrery.Retry{Max: 2}}})
+	day.Jobs = append(day.Jobs, rehearse.Job{
+		Takes: time.Second,
+		Job: orrery.Job{
+			Name:           "ship",
+			Schedule:       "0 */5 * * * *",
+			Executor:       "shell",
+			ExecutorConfig: map[string]string{"command": secret},
+			StartDeadline:  time.Hour,
+			Retry:          orrery.Retry{Max: 2},
+		},
+	})
 	return day
 }
 
@@ -54,7 +74,11 @@ func TestSameAnswerAsInProcess(t *testing.T) {
 	before := day
 	before.Jobs = before.Jobs[2:]
 	var parts []float64
-	answer, err := Run(t.Context(), Order{Day: day, Before: &before, Zone: "Europe/Berlin"}, func(part float64) { parts = append(parts, part) })
+	answer, err := Run(
+		t.Context(),
+		Order{Day: day, Before: &before, Zone: "Europe/Berlin"},
+		func(part float64) { parts = append(parts, part) },
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +92,8 @@ func TestSameAnswerAsInProcess(t *testing.T) {
 	if !strings.Contains(answer.Sentence, "from 03:00 to 03:20") {
 		t.Errorf("the sentence is not in the time of Berlin: %s", answer.Sentence)
 	}
-	if answer.Before == nil || answer.Before.Late != 0 || answer.Jobs[0].Name != "ship" || answer.Jobs[0].Before.Late != 0 {
+	if answer.Before == nil || answer.Before.Late != 0 ||
+		answer.Jobs[0].Name != "ship" || answer.Jobs[0].Before.Late != 0 {
 		t.Errorf("without the dumps nothing is late, but it says %+v", answer.Before)
 	}
 	if len(parts) == 0 || parts[len(parts)-1] != 1 {
@@ -77,7 +102,9 @@ func TestSameAnswerAsInProcess(t *testing.T) {
 }
 
 func TestInvalidOrders(t *testing.T) {
-	good, bad, long := shop(), shop(), shop()
+	good := shop()
+	bad := shop()
+	long := shop()
 	bad.Jobs[0].Schedule = "nonsense"
 	long.To = long.From.AddDate(1, 0, 0)
 	for want, c := range map[string]struct {
