@@ -56,7 +56,8 @@ func (d *Dispatcher) advanceOrphan(a *attempt) {
 		if d.env.Boot() >= a.leaseEnd {
 			d.markLost(a, orrery.ReasonSilent)
 		}
-	case a.cancelling == orrery.ReasonUser && !feature.Has(d.version, feature.Orphans): // later states do this themselves
+	case a.cancelling == orrery.ReasonUser && !feature.Has(d.version, feature.Orphans):
+		// Later states do this themselves.
 		d.markLost(a, orrery.ReasonRestarted)
 	}
 }

@@ -77,7 +77,8 @@ func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrery
 // withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns
 // the job to store: sent, which is the same job, with those months.
 func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
-	if job.Rules == 0 && !feature.Has(e.Version, feature.Of(uint32(schedule.CurrentRules))) { // the state gives it its own
+	if job.Rules == 0 && !feature.Has(e.Version, feature.Of(uint32(schedule.CurrentRules))) {
+		// The state gives it its own.
 		job.Rules = max(orrery.Rules(e.Version), schedule.Rules6)
 	}
 	job.Former = orrery.FormerRules{}

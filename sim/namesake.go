@@ -111,7 +111,8 @@ func (l *modelAgent) accepts(endpoint string, e *orrerypb.Envelope) bool {
 // cluster with an older release, which would run jobs twice.
 func (w *World) claimName(namesake *member) {
 	owner, free := w.named[namesake.namesakeOf], 0
-	if owner.server || !feature.Has(owner.release, feature.Lineage) || !feature.Has(w.replica.Meta().GetVersion(), feature.Orphans) {
+	if owner.server || !feature.Has(owner.release, feature.Lineage) ||
+		!feature.Has(w.replica.Meta().GetVersion(), feature.Orphans) {
 		return
 	}
 	for _, m := range w.members {

@@ -3,7 +3,15 @@ package feature
 import "testing"
 
 func TestAVersionHasItsFeaturesAndTheEarlierOnes(t *testing.T) {
-	for f, since := range map[Feature]uint32{Basics: 1, DayCounts: 2, Secrets: 3, Alerts: 5, Pings: 6, Offers: 7, Of(8): 8} {
+	for f, since := range map[Feature]uint32{
+		Basics:    1,
+		DayCounts: 2,
+		Secrets:   3,
+		Alerts:    5,
+		Pings:     6,
+		Offers:    7,
+		Of(8):     8,
+	} {
 		if f.Version() != since || !Has(since, f) || !Has(since+1, f) || Has(since-1, f) {
 			t.Errorf("feature %#x has version %d, or is not there from %d on", f, f.Version(), since)
 		}
