@@ -123,7 +123,10 @@ func (tr *traces) loadRoots(ctx context.Context) {
 		for _, x := range open {
 			tr.created(x.GetId(), x.GetRoot())
 		}
-		if known || !pause(ctx) {
+		if known {
+			return
+		}
+		if !pause(ctx) {
 			return
 		}
 	}
