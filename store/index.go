@@ -134,18 +134,18 @@ func after(at, span int64) int64 {
 	return at + span
 }
 
-// share is an execution's contribution to the counters of its job.
-type share struct{ open, waiting, awaiting, held, serial, serialWaiting, backfills, backfillsWaiting, bookedAhead, kept, skips, runsAside, skipsAside uint64 }
+// counts is an execution's contribution to the counters of its job.
+type counts struct{ open, waiting, awaiting, held, serial, serialWaiting, backfills, backfillsWaiting, bookedAhead, kept, skips, runsAside, skipsAside uint64 }
 
-func shareOf(x *orrerypb.ExecutionRecord) share {
+func countsOf(x *orrerypb.ExecutionRecord) counts {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
-		s := share{kept: 1, skips: min(x.Skips, 1)}
+		s := counts{kept: 1, skips: min(x.Skips, 1)}
 		if x.Aside {
 			s.runsAside, s.skipsAside = 1-s.skips, s.skips
 		}
 		return s
 	}
-	s := share{open: 1}
+	s := counts{open: 1}
 	if waitsInLane(x) {
 		s.waiting = 1
 	}
@@ -165,8 +165,8 @@ func shareOf(x *orrerypb.ExecutionRecord) share {
 	return s
 }
 
-// apply updates a job's counters for an execution whose share has changed from before to s.
-func (s share) apply(j *orrerypb.JobState, before share) {
+// apply updates a job's counters for an execution whose counts have changed from before to s.
+func (s counts) apply(j *orrerypb.JobState, before counts) {
 	j.Open += s.open - before.open
 	j.Waiting += s.waiting - before.waiting
 	j.Awaiting += s.awaiting - before.awaiting

@@ -1,13 +1,10 @@
 package store
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -155,76 +152,4 @@ func (c *transaction) forgetBroken(x *execution) {
 		tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == x.Id })
 		c.saveTree(tree)
 	}
-}
-
-// FailurePause returns the name of the pause that a job's pause_after has begun or, without one, its usual name.
-func FailurePause(job *orrerypb.JobState) string {
-	name := "failing-" + job.Name
-	if len(name) > 128 { // the longest name
-		name = fmt.Sprintf("failing-%d-%.16s", job.Uid, job.Name)
-	}
-	return cmp.Or(job.FailurePause, name)
-}
-
-// countFailures pauses a job that has failed pause_after times in a row. Runs by hand do not count,
-// so that trying a fix never pauses a job, but any run that begins in the pause ends it by succeeding.
-func (c *transaction) countFailures(j *job, x *execution) {
-	switch {
-	case j.Deleted:
-	case x.Outcome == uint32(orrery.OutcomeSucceeded):
-		if j.Failures = 0; !beganBefore(x, j.PausedAfterFence) {
-			c.endFailurePause(j)
-		}
-	case !isFailure(x.Outcome) || j.def.Job.PauseAfter == 0 || c.s.knobs["never-pause-after"]:
-	case !byHand(x) && x.Backfill == 0:
-		if j.Failures++; j.Failures >= uint64(j.def.Job.PauseAfter) {
-			c.beginFailurePause(j, x)
-		}
-	}
-}
-
-// beganBefore reports whether an execution had started when a fence was the last one.
-func beganBefore(x *execution, fence uint64) bool {
-	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return len(slot.Attempts) > 0 && slot.Attempts[0].Fence <= fence })
-}
-
-// beginFailurePause pauses a job, unless that pause is in force or the cluster has too many.
-func (c *transaction) beginFailurePause(j *job, x *execution) {
-	usual := FailurePause(&orrerypb.JobState{Uid: j.Uid, Name: j.Name})
-	name := FailurePause(j.JobState)
-	if c.isForeignPause(j, name) {
-		name = orrery.FreePauseName(usual, func(name string) bool { return c.s.catalog.current(refOf(wire.KindPause, name)) != nil })
-	}
-	former := c.s.catalog.current(refOf(wire.KindPause, name))
-	if former != nil && former.Named.Pause.GetResumedNs() == 0 || former == nil && !c.hasRoomForPause(j.Scope) {
-		return
-	}
-	author := c.author
-	c.author = nil // not the client whose command ended the execution
-	c.putNamed(wire.FromPause(orrery.Pause{
-		Name: name, Description: fmt.Sprintf("failures in a row: %d", j.Failures), Jobs: []string{j.Name}, Scope: j.Scope, From: wire.Time(c.at),
-	}), former)
-	c.author, j.Failures, j.PausedAfter, x.Pause = author, 0, true, name
-	j.FailurePause = ifElse(name == usual, "", name)
-	if c.Has(feature.Holds) {
-		j.PausedAfterFence, j.justPaused = c.meta.LastFence, true
-	}
-}
-
-// endFailurePause deletes the pause that pause_after began, if there is one.
-func (c *transaction) endFailurePause(j *job) {
-	if !j.PausedAfter {
-		return
-	}
-	name := FailurePause(j.JobState)
-	j.PausedAfter, j.PausedAfterFence, j.FailurePause = false, 0, ""
-	if record := c.s.catalog.current(refOf(wire.KindPause, name)); record != nil && !c.isForeignPause(j, name) {
-		c.deleteNamed(record, orrery.ReasonOver)
-	}
-}
-
-// isForeignPause reports whether a pause exists and belongs to another scope than a job.
-func (c *transaction) isForeignPause(j *job, name string) bool {
-	record := c.s.catalog.current(refOf(wire.KindPause, name))
-	return record != nil && record.Named.Pause.GetScope() != j.Scope && c.Has(feature.Reach) && c.s.catalog.Scoped()
 }

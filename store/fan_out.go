@@ -100,8 +100,8 @@ func rerunAt(x *execution, slot int) *orrerypb.Item {
 	return nil
 }
 
-// startTurns starts an execution that fans out: its first item, or as many of its members as may run at once.
-func (c *transaction) startTurns(x *execution, places []*orrerypb.Place) {
+// startFanOut starts an execution that fans out: its first item, or as many of its members as may run at once.
+func (c *transaction) startFanOut(x *execution, places []*orrerypb.Place) {
 	members := make([]string, len(places))
 	for i, place := range places {
 		members[i] = place.Member
@@ -112,12 +112,12 @@ func (c *transaction) startTurns(x *execution, places []*orrerypb.Place) {
 	for i, place := range places[:min(len(places), int(x.Progress.Parallel))] {
 		c.beginAttempt(x, i, place)
 	}
-	c.giveTurns(x)
+	c.advanceSlots(x)
 }
 
-// giveTurns makes slots due, as far as parallel allows, or ends those that stop_after keeps from starting. It does nothing
+// advanceSlots makes slots due, as far as parallel allows, or ends those that stop_after keeps from starting. It does nothing
 // for an execution whose slots take no turns.
-func (c *transaction) giveTurns(x *execution) {
+func (c *transaction) advanceSlots(x *execution) {
 	p := x.Progress
 	if p == nil {
 		return
@@ -151,8 +151,8 @@ func (c *transaction) makeDue(x *execution, i int) {
 	c.emitAttempt(x, i, &orrerypb.AttemptRecord{Member: slot.Member}, &orrerypb.Event{Kind: EventSlotDue})
 }
 
-// takeTurnBack makes a slot without an attempt wait for its turn again.
-func (c *transaction) takeTurnBack(x *execution, i int) {
+// deferSlot makes a slot without an attempt wait for its turn again.
+func (c *transaction) deferSlot(x *execution, i int) {
 	slot := c.slot(x, i)
 	slot.State, slot.BackoffSetNs, slot.BackoffTerm = uint32(orrery.StateQueued), 0, 0
 	x.Progress.Next = min(x.Progress.Next, uint32(i))
@@ -169,7 +169,7 @@ func (c *transaction) afterWithdrawal(x *execution, i int) {
 		x.Progress.Stopped = true
 		c.closeSlot(x, i, orrery.OutcomeSkipped)
 	case x.Progress.Held != "":
-		c.takeTurnBack(x, i)
+		c.deferSlot(x, i)
 	default:
 		if x.Progress.Items {
 			slot.Member = ""
@@ -196,8 +196,8 @@ func (c *transaction) passOver(x *execution, slots []*orrerypb.SlotAssignment) (
 	return changed
 }
 
-// holdTurns keeps further slots of an execution from starting while its job is paused or disabled, and frees them afterwards.
-func (c *transaction) holdTurns(j *job, x *execution) {
+// holdSlots keeps further slots of an execution from starting while its job is paused or disabled, and frees them afterwards.
+func (c *transaction) holdSlots(j *job, x *execution) {
 	p := x.Progress
 	wait, pause := c.holdOf(j, x)
 	if p.Held == string(wait) && p.HeldBy == pause || c.s.knobs["items-in-pause"] {
@@ -209,31 +209,31 @@ func (c *transaction) holdTurns(j *job, x *execution) {
 	if wait != "" && p.Due > 0 {
 		for i, slot := range c.slots(x) {
 			if slot.N == 0 && slot.State == uint32(orrery.StateBackoff) {
-				c.takeTurnBack(x, i)
+				c.deferSlot(x, i)
 			}
 		}
 	}
-	c.giveTurns(x)
+	c.advanceSlots(x)
 	c.save(x)
 }
 
-// turnsHeld reports whether slots of an execution wait for the end of a pause, or for their job to be enabled.
-func turnsHeld(x *orrerypb.ExecutionRecord) bool {
+// slotsHeld reports whether slots of an execution wait for the end of a pause, or for their job to be enabled.
+func slotsHeld(x *orrerypb.ExecutionRecord) bool {
 	return x.Progress.GetHeld() != "" && x.Progress.Waiting > 0
 }
 
-// turnsLeft reports whether some slot of an execution that takes turns has not ended.
-func turnsLeft(p *orrerypb.Progress) bool { return p.Waiting+p.Due+p.Running+p.Backoff > 0 }
+// slotsLeft reports whether some slot of an execution that takes turns has not ended.
+func slotsLeft(p *orrerypb.Progress) bool { return p.Waiting+p.Due+p.Running+p.Backoff > 0 }
 
-// plantTurnBugs breaks, as the knobs say, what follows the end of a slot that takes turns.
-func (c *transaction) plantTurnBugs(x *execution, i int) {
+// plantSlotBugs breaks, as the knobs say, what follows the end of a slot that takes turns.
+func (c *transaction) plantSlotBugs(x *execution, i int) {
 	switch slot := c.slot(x, i); {
 	case c.s.knobs["item-twice"] && slot.N == 1 && slot.Outcome == uint32(orrery.OutcomeSucceeded) && x.Cancelling == "":
 		slot.Outcome = 0
 		c.backOff(x, i)
 	case c.s.knobs["close-before-items"] && x.Progress.Running == 0:
 		c.closeWaiting(x, orrery.OutcomeSkipped)
-	case c.s.knobs["chain-per-item"] && turnsLeft(x.Progress) && x.Root == x.Id:
+	case c.s.knobs["chain-per-item"] && slotsLeft(x.Progress) && x.Root == x.Id:
 		early := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: slot.Outcome}
 		for _, uid := range dependentIDs(c.t, x.JobName) {
 			child := c.newExecution(c.job(uid), orrery.CauseChain)

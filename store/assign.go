@@ -1,0 +1,166 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// attemptsKept is how many attempts of a slot its record contains: the newest. A job may retry
+// a thousand times; the spools have the rest.
+const attemptsKept = 10
+
+// assign assigns slots to members: all slots of an execution that may start, or single ones after
+// their back-off. An item without slots reports that no member was found in time. An item whose
+// slots name no members reports that the members of all remaining slots are absent.
+func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
+	answer := unchanged()
+	for _, item := range command.Items {
+		x := c.execution(item.Execution)
+		if x == nil || x.closed() {
+			continue
+		}
+		if item.JobVersion != 0 && item.JobVersion != x.JobVersion {
+			answer.Stale = true
+			continue
+		}
+		if len(item.Slots) == 0 && c.handleUnplaced(x) || c.assignExecution(x, item.Slots) || c.passOver(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
+			answer.Changed = true
+		}
+	}
+	return answer
+}
+
+func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssignment) bool {
+	if !hasSlots(x.ExecutionRecord) {
+		places, whole := firstPlaces(slots)
+		if !whole || waitsInLane(x.ExecutionRecord) {
+			return false
+		}
+		if c.tooLate(x) {
+			c.skipLate(x)
+			return true
+		}
+		if lacksItems(x) {
+			c.endWithoutItems(x)
+			return true
+		}
+		if !c.fits(x) {
+			return false
+		}
+		c.createSlots(x, places)
+		c.save(x)
+		return true
+	}
+	changed, started := false, hasStarted(x.ExecutionRecord)
+	for _, s := range slots {
+		if s.Place.GetMember() == "" || !c.awaitsAttempt(x, s) || !c.fits(x) {
+			continue
+		}
+		if p := x.Progress; p != nil && !p.Items && s.Place.Member != c.slot(x, int(s.Slot)).Member {
+			continue // a repeated choice of its first members, which may differ
+		}
+		c.beginAttempt(x, int(s.Slot), s.Place)
+		if changed = true; x.Progress != nil {
+			c.save(x) // for what the next item may use
+		}
+	}
+	if !changed {
+		return false
+	}
+	if !started {
+		c.markStarted(x)
+	}
+	c.advanceSlots(x)
+	c.save(x)
+	return true
+}
+
+// awaitsAttempt reports whether the slot in an assignment exists, and waits for that attempt.
+func (c *transaction) awaitsAttempt(x *execution, s *orrerypb.SlotAssignment) bool {
+	if int(s.Slot) >= countSlots(x.ExecutionRecord) {
+		return false
+	}
+	slot := c.slot(x, int(s.Slot))
+	return slot.State == uint32(orrery.StateBackoff) && s.N == slot.N+1
+}
+
+// firstPlaces returns the places of first attempts on slots 0, 1, 2 …; whole is false if the
+// assignment is empty or contains anything else.
+func firstPlaces(slots []*orrerypb.SlotAssignment) (places []*orrerypb.Place, whole bool) {
+	for i, s := range slots {
+		if s.Slot != uint32(i) || s.N != 1 || s.Place.GetMember() == "" {
+			return nil, false
+		}
+		places = append(places, s.Place)
+	}
+	return places, len(places) > 0
+}
+
+// createSlots creates the slots of an execution, and starts their first attempts as far as it is their turn.
+func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
+	if x.Ready, x.ReadyNs, x.HandOver = false, 0, c.handOver(x); x.fansOut() {
+		c.startFanOut(x, places)
+	} else {
+		for i, place := range places {
+			x.Slots = append(x.Slots, &orrerypb.SlotRecord{})
+			c.beginAttempt(x, i, place)
+		}
+	}
+	c.markStarted(x)
+}
+
+// markStarted records the start of an execution, once its first attempts are assigned.
+func (c *transaction) markStarted(x *execution) {
+	x.StartedNs = c.at
+	c.startSlowTimer(x)
+	c.notifyStart(x)
+}
+
+// pinSlots creates the slots of an execution whose members are given. Each slot begins with an
+// expired back-off, so it is placed like a retry: when its member is present and has capacity.
+func (c *transaction) pinSlots(x *execution) {
+	if x.HandOver = c.handOver(x); x.fansOut() {
+		c.lineUp(x, x.Members)
+	} else {
+		for i, member := range x.Members {
+			x.Slots = append(x.Slots, &orrerypb.SlotRecord{
+				State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.at, BackoffTerm: c.s.term, Item: rerunAt(x, i),
+			})
+		}
+		x.Rerun = nil
+	}
+	c.markReleased(x)
+	c.advanceSlots(x)
+	c.save(x)
+}
+
+// beginAttempt assigns a slot's next attempt to a member, with a new fence.
+func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
+	slot := c.slot(x, i)
+	x.Reason = ""
+	slot.N++
+	slot.Handed, slot.ResultsCut = nil, false
+	slot.State, slot.Orphaned = uint32(orrery.StateRunning), false
+	slot.Member, slot.Incarnation, slot.Fence = place.Member, place.Incarnation, c.nextFence(slot)
+	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = 0, 0, 0
+	attempt := &orrerypb.AttemptRecord{N: slot.N, Member: slot.Member, Admission: place.Admission, Fence: slot.Fence, AssignedNs: c.at}
+	slot.Attempts = append(slot.Attempts, attempt)
+	if surplus := len(slot.Attempts) - attemptsKept; surplus > 0 {
+		slot.Attempts = slot.Attempts[surplus:]
+	}
+	c.saveSlot(x, i)
+	c.emitAttempt(x, i, attempt, &orrerypb.Event{
+		Kind: EventAttemptAssigned, Incarnation: slot.Incarnation, Cause: x.Cause, DueNs: x.DueNs, Call: x.isCall(),
+	})
+}
+
+func (c *transaction) nextFence(slot *orrerypb.SlotRecord) uint64 {
+	switch {
+	case c.s.knobs["fence-reuse"]:
+		return uint64(slot.N)
+	case c.s.knobs["diverge"]:
+		c.meta.LastFence = max(c.meta.LastFence, c.s.applied)
+	}
+	c.meta.LastFence++
+	return c.meta.LastFence
+}

@@ -1,0 +1,85 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// cancel prevents further attempts of an execution, on request or because one of its deadlines
+// has passed by the leader's clock.
+func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
+	x := c.execution(command.Execution)
+	if x == nil {
+		return refuse(orrery.NotFound, "no execution %d", command.Execution)
+	}
+	if x.closed() {
+		return refuse(orrery.Conflict, "execution %d is closed", x.Id)
+	}
+	reason := orrery.Reason(command.Reason)
+	if reason != orrery.ReasonUser && command.Revision != x.Revision {
+		return unchanged() // it has other timers now
+	}
+	switch reason {
+	case orrery.ReasonUser, orrery.ReasonDeadline:
+	case orrery.ReasonStartDeadline:
+		if hasSlots(x.ExecutionRecord) {
+			return unchanged() // it started in time
+		}
+		if c.Has(feature.StartDeadline) {
+			c.skipLate(x)
+			return &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id, Changed: true}
+		}
+	default:
+		return refuse(orrery.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted", command.Reason)
+	}
+	answer := &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id}
+	answer.Changed = c.stopAttempts(x, reason)
+	if reason == orrery.ReasonUser && c.giveUpOrphans(x) {
+		answer.Changed = true
+	}
+	return answer
+}
+
+// stopAttempts prevents further attempts of an execution. It ends immediately, or after its running
+// attempts. If it is stopped twice, the first reason is kept.
+func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
+	if x.Cancelling != "" {
+		return false
+	}
+	x.Cancelling = string(reason)
+	outcome := stoppedOutcome(x.Cancelling)
+	if !hasSlots(x.ExecutionRecord) {
+		c.close(x, outcome, reason)
+		return true
+	}
+	if x.Elsewhere { // nobody can be told to stop it
+		c.endElsewhere(x, outcome, reason)
+		return true
+	}
+	c.closeWaiting(x, outcome)
+	if isRunning(x.ExecutionRecord) {
+		c.emitExecution(x, &orrerypb.Event{Kind: EventCancelling, Reason: string(reason)})
+	}
+	c.closeIfDone(x)
+	return true
+}
+
+// stoppedOutcome returns the outcome of a slot without further attempts: failed after a deadline,
+// otherwise cancelled.
+func stoppedOutcome(reason string) orrery.Outcome {
+	switch orrery.Reason(reason) {
+	case orrery.ReasonDeadline, orrery.ReasonStartDeadline:
+		return orrery.OutcomeFailed
+	}
+	return orrery.OutcomeCancelled
+}
+
+// closeWaiting ends the slots that wait for their turn or their next attempt.
+func (c *transaction) closeWaiting(x *execution, outcome orrery.Outcome) {
+	for i, slot := range c.slots(x) {
+		if slot.State == uint32(orrery.StateBackoff) || slot.State == uint32(orrery.StateQueued) {
+			c.closeSlot(x, i, outcome)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// checkNeeds rejects a definition whose needs or waits name no job or form a cycle, or whose needs
+// can never be satisfied together. Only writes of jobs are checked, so if two writes together form
+// a cycle, the second is rejected.
+func (c *transaction) checkNeeds(definition *orrerypb.Job) *orrerypb.Answer {
+	after := func(name string) *orrerypb.Job {
+		if name == definition.Name {
+			return definition
+		}
+		return c.stored(name)
+	}
+	if refused := checkParents(definition, after); refused != nil {
+		return refused
+	}
+	if refused := c.checkCycle(definition.Name, after); refused != nil {
+		return refused
+	}
+	return c.checkRoots([]string{definition.Name}, after)
+}
+
+// An afterWrite returns the definition that a job has after a write, or nil if it does not exist then.
+type afterWrite func(name string) *orrerypb.Job
+
+func (w afterWrite) needs(name string) []string { return namesOfNeeds(w(name).GetNeeds()) }
+
+// stored returns the current definition of a job, or nil.
+func (c *transaction) stored(name string) *orrerypb.Job {
+	if j := c.jobNamed(name); j != nil {
+		return j.def.Record.Job
+	}
+	return nil
+}
+
+func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {
+	for _, need := range job.GetNeeds() {
+		if after(need.Job) == nil {
+			return refuse(orrery.NotFound, "specified parent job not found: %q", need.Job)
+		}
+	}
+	for _, need := range job.GetWaitFor() {
+		if after(need.Job) == nil {
+			return refuse(orrery.NotFound, "wait_for: no job %q; write it first, or in the same list", need.Job)
+		}
+	}
+	return nil
+}
+
+func (c *transaction) checkCycle(name string, after afterWrite) *orrerypb.Answer {
+	if cycle := orrery.FindCycle(name, after.needs); cycle != nil {
+		return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, c.joinShown(cycle, " needs "))
+	}
+	both := func(name string) []string {
+		return append(after.needs(name), namesOfNeeds(after(name).GetWaitFor())...)
+	}
+	if cycle := orrery.FindCycle(name, both); cycle != nil {
+		return refuse(orrery.Invalid, "job %q would wait for itself: %s", name, c.joinShown(cycle, " after "))
+	}
+	return nil
+}
+
+// checkRoots rejects a write after which the needs of the given jobs, or of those after them, have
+// no common root.
+func (c *transaction) checkRoots(names []string, after afterWrite) *orrerypb.Answer {
+	for seen := map[string]bool{}; len(names) > 0; names = names[1:] {
+		name := names[0]
+		if seen[name] || after(name) == nil {
+			continue
+		}
+		seen[name] = true
+		if parents := after.needs(name); len(parents) > 1 && !orrery.HaveCommonRoot(parents, after.needs) {
+			return refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", c.shownName(name), c.joinShown(parents, ", "))
+		}
+		for _, uid := range dependentIDs(c.t, name) {
+			names = append(names, c.job(uid).Name)
+		}
+	}
+	return nil
+}

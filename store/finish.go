@@ -1,0 +1,147 @@
+package store
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// finish records the results of attempts, and decides what follows.
+func (c *transaction) finish(command *orrerypb.Finish) *orrerypb.Answer {
+	answer := unchanged()
+	for _, item := range command.Items {
+		x, i, attempt := c.attempt(item.Attempt)
+		if attempt == nil || !c.isOwnResult(item, attempt) {
+			continue // no longer kept, never existed, or forged
+		}
+		switch {
+		case attempt.Outcome == uint32(orrery.OutcomeNone):
+			c.endAttempt(x, i, attempt, item.Result)
+			answer.Changed = true
+		case attempt.Outcome == uint32(orrery.OutcomeLost) && attempt.Result == nil:
+			c.attachLate(x, i, attempt, item.Result)
+			answer.Changed = true
+		}
+	}
+	return answer
+}
+
+// attempt looks up an attempt by identity and fence, or returns nil. Only the newest attempt of
+// a slot can be without an outcome.
+func (c *transaction) attempt(ref *orrerypb.AttemptRef) (*execution, int, *orrerypb.AttemptRecord) {
+	x := c.execution(ref.GetExecution())
+	if x == nil || int(ref.Slot) >= countSlots(x.ExecutionRecord) {
+		return nil, 0, nil
+	}
+	for _, a := range c.slot(x, int(ref.Slot)).Attempts {
+		if a.N == ref.N && a.Fence == ref.Fence {
+			return x, int(ref.Slot), a
+		}
+	}
+	return nil, 0, nil
+}
+
+// endAttempt ends the running attempt with the result of its member.
+func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
+	how := outcomeOf(result)
+	if c.missedStart(result) {
+		how = orrery.OutcomeSkipped
+		c.reportMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
+	}
+	a.EndedNs, a.Outcome, a.Reason, a.Result = c.at, uint32(how), result.GetReason(), withTail(result)
+	if i == 0 && a.N == 1 && result.GetStartedNs() != 0 && x.Progress == nil {
+		x.StartedNs = result.StartedNs
+	}
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded})
+	c.keepResults(x, c.slot(x, i))
+	keepHanded(x, c.slot(x, i), result)
+	if result.GetReason() != string(orrery.ReasonParameters) && x.Progress == nil {
+		c.keepSpan(x, how, result)
+	}
+	c.afterAttempt(x, i, how)
+}
+
+// attachLate records the result of an attempt that was declared lost. It changes no outcome,
+// counter or chain.
+func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
+	a.Result, a.Late = withTail(result), true
+	if a.Result == nil {
+		a.Result = &orrerypb.Result{}
+	}
+	if c.s.knobs["late-counts"] {
+		c.job(x.Uid).SuccessCount++
+		c.saveJob(c.job(x.Uid))
+	}
+	if x.Progress != nil {
+		boundLate(x.Progress, a)
+	}
+	c.saveSlot(x, i)
+	c.save(x)
+	c.archive(x)
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded, Late: true})
+}
+
+// outcomeOf returns the outcome for a result. A process ended by its machine, lease or agent did
+// not fail: it is lost.
+func outcomeOf(result *orrerypb.Result) orrery.Outcome {
+	if result.GetSucceeded() {
+		return orrery.OutcomeSucceeded
+	}
+	switch orrery.Reason(result.GetReason()) {
+	case orrery.ReasonRestarted, orrery.ReasonCutOff, orrery.ReasonShutdown:
+		return orrery.OutcomeLost
+	}
+	return orrery.OutcomeFailed
+}
+
+// withTail returns a result with only the end of its output that a record keeps.
+func withTail(result *orrerypb.Result) *orrerypb.Result {
+	surplus := len(result.GetOutput()) - orrery.MaxOutputTail
+	if surplus <= 0 && result.GetHanded() == nil {
+		return result
+	}
+	short := proto.CloneOf(result) // the entry must not be modified
+	if short.Handed = nil; surplus > 0 {
+		short.Output, short.Truncated = result.Output[surplus:], true
+	}
+	return short
+}
+
+// lost gives up attempts whose member is silent, or will never finish them.
+func (c *transaction) lost(command *orrerypb.Lost) *orrerypb.Answer {
+	answer := unchanged()
+	for _, item := range command.Items {
+		x, i, attempt := c.attempt(item.Attempt)
+		if attempt == nil || attempt.Outcome != uint32(orrery.OutcomeNone) {
+			continue
+		}
+		if c.neverStarted(item) {
+			c.withdraw(x, i, item.Reason)
+			answer.Changed = true
+			continue
+		}
+		if item.Reason == string(orrery.ReasonSilent) && x.def.Job.OnLost == orrery.OnLostWait {
+			continue // the job waits for its member, however long it takes
+		}
+		c.lose(x, i, item.Reason)
+		answer.Changed = true
+	}
+	return answer
+}
+
+// lose declares the running attempt of a slot lost.
+func (c *transaction) lose(x *execution, i int, reason string) {
+	a := lastAttempt(c.slot(x, i))
+	a.EndedNs, a.Outcome, a.Reason = c.at, uint32(orrery.OutcomeLost), reason
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: c.slot(x, i).Incarnation})
+	c.afterAttempt(x, i, orrery.OutcomeLost)
+}
+
+// lastAttempt returns the newest attempt of a slot, or nil if none has started.
+func lastAttempt(slot *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
+	if n := len(slot.Attempts); n > 0 {
+		return slot.Attempts[n-1]
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// followEdit applies a new version of a job to its executions that have no members yet.
+func (c *transaction) followEdit(j *job) {
+	if !c.Has(feature.Holds) {
+		return
+	}
+	for _, id := range openIDs(c.t, j.Uid) {
+		if x := c.execution(id); c.update(j, x) && x.Ready {
+			c.emitReady(x)
+		}
+	}
+	c.reviewHolds(j)
+}
+
+// update moves an execution without members to the current version of its job, and reports whether that is another one.
+// It keeps its due time, its date and its values, and its version if those values would not fit.
+func (c *transaction) update(j *job, x *execution) bool {
+	former := x.JobVersion
+	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere || j.def.Job.Elsewhere() || c.s.knobs["keep-old-version"] {
+		return false
+	}
+	if c.Has(feature.KeptFits) && isUnfit(x, j.def) && !c.s.knobs["follow-unfit-edit"] {
+		return false
+	}
+	c.leaveLine(x)
+	x.def, x.JobVersion, x.Scope, x.Inherited = j.def, j.Version, j.Scope, c.inherit(j, x.Inherited)
+	x.Parents, x.UnderQuota = c.receive(j, x.Parents), c.isUnderQuota(x)
+	followEach(x)
+	if x.Revision++; x.Backfill == 0 {
+		x.Rank = rankOf(j.def.Job.Priority)
+	}
+	c.save(x)
+	c.releaseVersion(j, former)
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionUpdated})
+	return true
+}
+
+// isUnfit reports whether an edit would make an execution fail by the names of its values: it removes a parameter that the
+// execution was given a value for, or requires a new one that no other job can supply.
+func isUnfit(x *execution, next *Definition) bool {
+	given := wire.ToGiven(x.Given)
+	if next.Job.Params.CheckDeclared(given) != nil {
+		return x.def.Job.Params.CheckDeclared(given) == nil
+	}
+	for name, p := range next.Job.Params {
+		_, plain := given.Values[name]
+		_, sealed := given.Sealed[name]
+		was, had := x.def.Job.Params[name]
+		required, wasRequired := p.Default == nil, had && was.Default == nil
+		if required && !wasRequired && !plain && !sealed && len(x.Parents) == 0 {
+			return true
+		}
+	}
+	return false
+}

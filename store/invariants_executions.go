@@ -1,0 +1,202 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// checkExecution checks the fields of one execution against each other.
+func (a *checker) checkExecution(x *orrerypb.ExecutionRecord) {
+	def := a.s.definition(a.t, x.Uid, x.JobVersion)
+	open := x.Outcome == 0
+	a.must(x.Id <= a.s.meta.LastExecution, "execution %d: its id was never issued", x.Id)
+	a.must(x.State == uint32(stateOf(x)), "execution %d has state %d, want %d", x.Id, x.State, stateOf(x))
+	a.must(open == (x.ClosedNs == 0 && x.ClosedIndex == 0), "execution %d: outcome and end do not agree", x.Id)
+	if open && def == nil {
+		a.fail("execution %d is open and version %d of its job is gone", x.Id, x.JobVersion)
+		return
+	}
+	for _, p := range indexKeysOf(x, def) {
+		a.want[p.key] = p.value
+	}
+	if open {
+		a.want[records.Definitions.Key(x.Uid, x.JobVersion)] = ""
+		a.must(x.UnderQuota == (!x.Elsewhere && a.s.catalog.limitsRuns(x.Scope)), "execution %d has missed a change of its scope's quota", x.Id)
+		if x.Root != x.Id {
+			a.trees[x.Root]++
+		}
+		a.backfills[x.Backfill] = a.backfills[x.Backfill].plus(countsOf(x))
+	}
+	sum := a.counts[x.Uid]
+	a.counts[x.Uid] = sum.plus(countsOf(x))
+	running := 0
+	for i, slot := range x.Slots {
+		a.checkSlot(x, def, i, slot)
+		if slot.State != uint32(orrery.StateClosed) {
+			running++
+		}
+	}
+	a.must(len(x.Slots) == 0 || open == (running > 0), "execution %d: %d of its slots are open, its outcome is %d", x.Id, running, x.Outcome)
+	if x.Progress != nil {
+		a.checkProgress(x, def)
+	}
+}
+
+// gather completes an execution whose slots have records of their own, and expects these.
+func (a *checker) gather(x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
+	a.must(slotsApart(x) == (x.Progress != nil && x.Outcome == 0), "execution %d has %d slots in its record", x.Id, len(x.Slots))
+	if !slotsApart(x) {
+		return x
+	}
+	if _, hasLarge := a.t.Get(records.LargeFields.Key(x.Id)); hasLarge {
+		a.want[records.LargeFields.Key(x.Id)] = ""
+	}
+	for i, slot := range whole(a.t, x).Slots {
+		a.want[records.Slots.Key(x.Id, uint64(i))] = ""
+		x.Slots[i] = cmp.Or(slot, &orrerypb.SlotRecord{})
+	}
+	return x
+}
+
+// checkProgress checks the counts of an execution against its slots, and that exactly those have their turn that may.
+func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
+	p, rest := x.Progress, proto.CloneOf(x.Progress)
+	for i, slot := range x.Slots {
+		countOf(slot).addTo(rest, -1)
+		a.must(slot.Item.GetIndex() < x.Total && (i == 0 || slot.Item.GetIndex() > x.Slots[i-1].Item.GetIndex()), "slot %d of execution %d has a wrong index", i, x.Id)
+		a.must(slot.State != uint32(orrery.StateQueued) || slot.N == 0 && i >= int(p.Next), "slot %d of execution %d will never get its turn", i, x.Id)
+	}
+	a.must(rest.Waiting|rest.Due|rest.Running|rest.Backoff|rest.Succeeded|rest.Failed|rest.Cancelled|rest.Unstarted|rest.Started|rest.Orphaned == 0,
+		"execution %d: its counts do not match its slots: %v", x.Id, p)
+	if x.Outcome != 0 {
+		return
+	}
+	inProgress, limit := p.Due+p.Running+p.Backoff, uint32(def.Job.Parallel.Of(int(x.Total)))
+	stopped := x.Cancelling != "" || def.Job.StopAfter > 0 && int(p.Failed) >= def.Job.StopAfter
+	a.must(inProgress <= limit, "execution %d has %d slots in progress, parallel allows %d", x.Id, inProgress, limit)
+	a.must(p.Waiting == 0 || p.Held != "" || inProgress == limit || p.Due >= maxDue, "execution %d: slots wait although it is their turn", x.Id)
+	a.must(p.Held == "" || p.Due == 0, "execution %d: slots are due although it is held", x.Id)
+	a.must(!stopped || p.Waiting+p.Due == 0, "execution %d: slots may still start although it was stopped", x.Id)
+}
+
+func (a *checker) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int, slot *orrerypb.SlotRecord) {
+	name := fmt.Sprintf("slot %d of execution %d", i, x.Id)
+	if len(slot.Attempts) == 0 {
+		a.must(slot.N == 0 && slot.Fence == 0 && slot.State != uint32(orrery.StateRunning), "%s has no attempt but is at attempt %d", name, slot.N)
+		return
+	}
+	last := slot.Attempts[len(slot.Attempts)-1]
+	a.must(last.N == slot.N && last.Fence == slot.Fence && last.Member == slot.Member, "%s does not match its last attempt", name)
+	for k, attempt := range slot.Attempts {
+		a.must(attempt.N == slot.N-uint32(len(slot.Attempts)-1-k), "%s: its attempts are not numbered in order", name)
+		under := attempt == last && slot.State == uint32(orrery.StateRunning)
+		a.must(under == (attempt.Outcome == 0), "%s: attempt %d has outcome %d", name, attempt.N, attempt.Outcome)
+		a.must(attempt.Fence <= a.s.meta.LastFence, "%s: fence %d was never issued", name, attempt.Fence)
+		a.must(a.fences[attempt.Fence] == 0, "%s: fence %d is also that of execution %d", name, attempt.Fence, a.fences[attempt.Fence])
+		a.fences[attempt.Fence] = x.Id
+	}
+	a.must((slot.State == uint32(orrery.StateClosed)) == (slot.Outcome != 0), "%s: state %d with outcome %d", name, slot.State, slot.Outcome)
+	if def == nil {
+		return
+	}
+	a.must(int(slot.N) <= 1+def.Job.Retry.Max, "%s is at attempt %d of %d", name, slot.N, 1+def.Job.Retry.Max)
+	if slot.State == uint32(orrery.StateBackoff) {
+		a.must(x.Cancelling == "", "%s waits for another attempt although it is being cancelled", name)
+		withdrawn := slot.BackoffForNs == 0 && a.s.has(feature.Withdrawals) // the next attempt, which never started
+		a.must(withdrawn || slot.BackoffForNs == backoffFor(def, x.Id, i, slot.N), "%s waits for %d ns", name, slot.BackoffForNs)
+		a.must(int(slot.N) <= def.Job.Retry.Max, "%s waits for an attempt it may not have", name)
+	}
+}
+
+// checkDecisions checks that a job's due times are decided in order, each once.
+func (a *checker) checkDecisions() {
+	decided := make(map[uint64]int64)
+	for _, x := range a.executions {
+		cause := orrery.CauseKind(x.Cause)
+		if cause != orrery.CauseScheduled && cause != orrery.CauseCatchUp || x.Early {
+			continue
+		}
+		before, some := decided[x.Uid]
+		a.must(!some || x.DueNs > before, "execution %d: its due time was decided out of order", x.Id)
+		decided[x.Uid] = max(x.DueNs, x.SkippedToNs)
+	}
+	for _, j := range a.jobs {
+		latest, some := decided[j.Uid]
+		a.must(!some || latest <= j.LastDecidedNs, "job %q: an execution is due after the last decided time", j.Name)
+		a.must(dueOf(j) == 0 || j.NextNs > j.LastDecidedNs, "job %q: its next due time is already decided", j.Name)
+	}
+}
+
+// checkCauses checks that there is one execution per request and job, and per parent and child.
+func (a *checker) checkCauses() {
+	seen := make(map[string]uint64)
+	for _, x := range a.executions {
+		var cause string
+		switch orrery.CauseKind(x.Cause) {
+		case orrery.CauseChain:
+			cause = fmt.Sprintf("parent %d", x.Parent)
+		case orrery.CauseBooking:
+			a.must(x.Outcome != 0 || loadBooking(a.t, x.Uid, x.Booking).GetExecution() == x.Id, "execution %d is not that of its booking", x.Id)
+		case orrery.CauseRepair:
+			cause = fmt.Sprintf("repair of %d", x.Repairs)
+		case orrery.CauseManual:
+			cause = "request " + x.RequestId
+		}
+		if cause == "" || cause == "request " {
+			continue
+		}
+		cause = fmt.Sprintf("job %d, %s", x.Uid, cause)
+		a.must(seen[cause] == 0, "executions %d and %d have one cause: %s", seen[cause], x.Id, cause)
+		seen[cause] = x.Id
+	}
+}
+
+// checkOutbox checks the counts of open executions and rows in trees.
+func (a *checker) checkOutbox() {
+	for _, row := range a.rowRecords {
+		a.rows[row.Key.Child]++
+		a.trees[row.Root]++
+		a.backfills[row.Backfill] = a.backfills[row.Backfill].plus(counts{open: 1})
+		a.must(len(row.Parents) > 0, "the chain decision of %d and %d has no parents", row.Key.Parent, row.Key.Child)
+	}
+	for _, tree := range a.treeRecords {
+		for _, id := range tree.Broken {
+			x := loadExecution(a.t, id)
+			a.must(x.GetRoot() == tree.Root && x.GetOutcome() > uint32(orrery.OutcomeSucceeded) && x.GetRepairedBy() == 0, "the tree of %d: execution %d is not to be repaired", tree.Root, id)
+		}
+		if tree.Open == 0 {
+			a.historyBytes += int64(len(records.Encode(tree)))
+		}
+		a.must(tree.Open+uint64(len(tree.Broken)) > 0 && tree.Open == a.trees[tree.Root], "the tree of %d counts %d open, and has %d", tree.Root, tree.Open, a.trees[tree.Root])
+		delete(a.trees, tree.Root)
+	}
+	for _, root := range slices.Sorted(maps.Keys(a.trees)) {
+		a.fail("the tree of %d has %d open but no record", root, a.trees[root])
+	}
+}
+
+// checkBackfills checks the counts of backfills, and that none is stranded.
+func (a *checker) checkBackfills() {
+	var all counts
+	for _, has := range a.backfills {
+		all = all.plus(has)
+	}
+	for _, b := range a.backfillRecords {
+		has := a.backfills[b.Id]
+		a.must(b.Open == has.open && b.Awaiting == has.awaiting, "backfill %d counts %d open and %d awaiting, and has %+v", b.Id, b.Open, b.Awaiting, has)
+		a.must((b.Open == b.Awaiting) == (b.ClosedNs != 0) && (b.ClosedNs == 0 || b.Open == 0), "backfill %d: its end does not match its %d open executions", b.Id, b.Open)
+		delete(a.backfills, b.Id)
+	}
+	delete(a.backfills, 0)
+	a.must(a.s.meta.Awaiting == all.awaiting && a.s.meta.Held == all.held && a.s.meta.BackfillsWaiting == all.backfillsWaiting, "the totals of waiting executions are not those of %+v", all)
+	a.must(len(a.backfills) == 0, "backfills %v have executions but no record", slices.Sorted(maps.Keys(a.backfills)))
+}

@@ -1,0 +1,143 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// writeJobs writes and deletes jobs, all or none. Only the result must be valid: some chains cannot
+// be reached by single writes in any order.
+//
+// All checks come first, so nothing must be undone.
+func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
+	if refused := c.checkList(command); refused != nil {
+		return refused
+	}
+	answer := &orrerypb.Answer{Changed: len(command.Puts) > 0, Memo: command.Memo}
+	c.deferDeletes = true
+	for _, put := range command.Puts {
+		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_PutJob{PutJob: put}}, changedJob(c.write(put)))
+	}
+	for _, d := range command.Deletes {
+		j := c.jobNamed(d.Name)
+		if j == nil {
+			continue // it was deleted before, or was over and needed only by a job of the list
+		}
+		answer.Changed = true
+		c.settle(j, d.Settle)
+		c.remove(j, orrery.ReasonDeleted)
+		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, changedJob(j))
+	}
+	c.deferDeletes = false
+	for _, put := range command.Puts { // only now do all jobs that they wait for exist
+		if j := c.jobNamed(put.Job.GetName()); j != nil {
+			c.reviewWaitsAfterEdit(j)
+		}
+	}
+	c.deleteUnneeded(c.deferred)
+	c.deferred = nil
+	return answer
+}
+
+// checkList rejects a list if any of its changes must not be made.
+func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
+	if len(command.Puts) > 0 && c.writesPaused() {
+		return refusedByPause()
+	}
+	if name, twice := duplicateIn(command); twice {
+		return refuse(orrery.Invalid, "job %q is listed twice", name)
+	}
+	for _, put := range command.Puts {
+		j := c.jobNamed(put.Job.GetName())
+		if j != nil && put.CheckVersion == wire.NoJob {
+			return refuse(orrery.Conflict, "job %q was created concurrently", j.Name)
+		}
+		if refused := c.checkJobVersion(put.Job.GetName(), j, put.CheckVersion, put.Base); refused != nil {
+			return refused
+		}
+		if refused := c.checkPut(j, put); refused != nil {
+			return inList(put.Job.GetName(), refused)
+		}
+	}
+	for _, d := range command.Deletes {
+		j := c.jobNamed(d.Name)
+		if j == nil {
+			continue
+		}
+		if refused := c.checkJobVersion(d.Name, j, d.CheckVersion, d.Base); refused != nil {
+			return refused
+		}
+		if refused := c.checkSettle(j, d.Settle, 0, 0); refused != nil {
+			return refused
+		}
+	}
+	return cmp.Or(c.checkWatches(command.Puts...), c.checkUUIDs(command.Puts, command.Deletes), c.checkChains(command), c.checkJobQuotas(command.Puts, command.Deletes))
+}
+
+func duplicateIn(command *orrerypb.WriteJobs) (name string, twice bool) {
+	seen := map[string]bool{}
+	for _, put := range command.Puts {
+		if name = put.Job.GetName(); seen[name] {
+			return name, true
+		}
+		seen[name] = true
+	}
+	for _, d := range command.Deletes {
+		if seen[d.Name] {
+			return d.Name, true
+		}
+		seen[d.Name] = true
+	}
+	return "", false
+}
+
+// inList names the job that an error is about.
+func inList(job string, refused *orrerypb.Answer) *orrerypb.Answer {
+	refused.Text = "job " + job + ": " + refused.Text
+	return refused
+}
+
+// checkChains is checkNeeds for a list. It also rejects deleting a job that others depend on.
+func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer {
+	var names []string
+	listed := map[string]*orrerypb.Job{} // nil: deleted
+	for _, put := range command.Puts {
+		names, listed[put.Job.GetName()] = append(names, put.Job.GetName()), put.Job
+	}
+	for _, d := range command.Deletes {
+		listed[d.Name] = nil
+	}
+	after := func(name string) *orrerypb.Job {
+		if job, ok := listed[name]; ok {
+			return job
+		}
+		return c.stored(name)
+	}
+	for _, name := range names {
+		if refused := checkParents(listed[name], after); refused != nil {
+			return inList(name, refused)
+		}
+		if refused := c.checkCycle(name, after); refused != nil {
+			return refused
+		}
+	}
+	for _, d := range command.Deletes {
+		dependents := slices.DeleteFunc(c.shownNames(linkedIDs(c.t, d.Name, edgeAny)), func(name string) bool { _, ok := listed[name]; return ok })
+		if len(dependents) > 0 {
+			return refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
+		}
+	}
+	return c.checkRoots(names, after)
+}
+
+func namesOfNeeds(needs []*orrerypb.Need) (names []string) {
+	for _, need := range needs {
+		names = append(names, need.Job)
+	}
+	return names
+}

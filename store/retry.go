@@ -1,0 +1,73 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// afterAttempt decides what follows an attempt: a retry, or the end of its slot.
+func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
+	slot := c.slot(x, i)
+	again := c.shouldRetry(x, slot, how)
+	if x.Progress != nil {
+		bound(x.Progress, slot, !again)
+	}
+	if again {
+		c.backOff(x, i)
+		c.save(x)
+		c.checkSoon(c.job(x.Uid), x.Date)
+		return
+	}
+	if how != orrery.OutcomeSucceeded && x.Cancelling != "" {
+		how = stoppedOutcome(x.Cancelling)
+	}
+	if c.closeSlot(x, i, how); x.Progress != nil && c.s.knobs != nil {
+		c.plantSlotBugs(x, i)
+	}
+	c.closeIfDone(x)
+}
+
+// closeSlot ends a slot. [transaction.closeIfDone] must follow.
+func (c *transaction) closeSlot(x *execution, i int, outcome orrery.Outcome) {
+	slot := c.slot(x, i)
+	slot.State, slot.Outcome = uint32(orrery.StateClosed), uint32(outcome)
+	c.saveSlot(x, i)
+}
+
+// shouldRetry reports whether a slot gets another attempt.
+func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how orrery.Outcome) bool {
+	if how == orrery.OutcomeSucceeded || lastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
+		return false
+	}
+	if c.s.knobs["retry-for-ever"] {
+		return true
+	}
+	stopped := x.Cancelling != "" && !c.s.knobs["ignore-cancel"]
+	if stopped || c.job(x.Uid).Deleted || c.bootedSince(x) {
+		return false
+	}
+	if how == orrery.OutcomeLost && x.def.Job.OnLost == orrery.OnLostFail {
+		return false
+	}
+	return x.def.Job.Retry.Again(int(slot.N), how)
+}
+
+// backOff makes a slot wait for its next attempt. The state stores a duration, so a change of
+// leaders and clocks at most doubles the wait.
+func (c *transaction) backOff(x *execution, i int) {
+	slot := c.slot(x, i)
+	slot.State = uint32(orrery.StateBackoff)
+	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, backoffFor(x.def, x.Id, i, slot.N), c.s.term
+	if c.s.knobs["no-backoff"] {
+		slot.BackoffForNs = 0
+	}
+	c.saveSlot(x, i)
+	last := slot.Attempts[len(slot.Attempts)-1]
+	c.emitAttempt(x, i, last, &orrerypb.Event{Kind: EventBackoffSet, ForNs: slot.BackoffForNs})
+}
+
+// backoffFor returns the delay after the n-th attempt of a slot, in nanoseconds. Its jitter is
+// derived from the slot's identity.
+func backoffFor(def *Definition, execution uint64, slot int, n uint32) int64 {
+	return int64(def.Job.Retry.Delay(int(n), execution<<16|uint64(slot)))
+}

@@ -1,0 +1,35 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// An execution that does not start within its job's start_deadline is skipped. It only triggers
+// dependents that accept any outcome. For a due time, the deadline counts from that time, however
+// late it was decided.
+
+// tooLate reports whether a due time has passed for so long that its execution may not start.
+func (c *transaction) tooLate(x *execution) bool {
+	limit := int64(x.def.Job.StartDeadline)
+	return c.Has(feature.StartDeadline) && limit > 0 && (hasDueTime(x) || x.Booking != "") && c.at > after(x.DueNs, limit)
+}
+
+// skipLate closes an execution that did not start in time.
+func (c *transaction) skipLate(x *execution) {
+	reason := orrery.ReasonStartDeadline
+	switch {
+	case x.Elsewhere:
+		reason = orrery.ReasonNoPing
+	case awaitsJobs(x.ExecutionRecord):
+		reason = orrery.ReasonUnmet
+	}
+	c.reportMissed(c.job(x.Uid), x, reason)
+	c.skip(x, reason, 0)
+}
+
+// missedStart reports whether a member did not start an attempt because it was too late.
+func (c *transaction) missedStart(result *orrerypb.Result) bool {
+	return c.Has(feature.StartDeadline) && result.GetReason() == string(orrery.ReasonStartDeadline) && result.GetStartedNs() == 0
+}
