@@ -2,34 +2,52 @@ package store
 
 import (
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // An acknowledgement changes what summaries and alerts show, never what runs. It loses each kind once that is cured,
 // so that the next problem of that kind is seen.
+
+var acknowledgeCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Acknowledge]{
+	Since: feature.Acknowledge,
+	Permit: func(c *transaction, command *orrerypb.Acknowledge) error {
+		return c.checkRoleOnJob(orrery.RoleRun, command.Job)
+	},
+	Apply: (*transaction).acknowledge,
+	Audit: func(_ *transaction, command *orrerypb.Acknowledge, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		if len(command.Kinds) == 0 {
+			return &orrerypb.AuditRecord{Action: ActionUnacknowledge, Job: command.Job, Version: answer.Version}
+		}
+		about := strings.TrimSuffix(strings.Join(command.Kinds, ", ")+": "+command.Note, ": ")
+		return &orrerypb.AuditRecord{Action: ActionAcknowledge, Job: command.Job, Version: answer.Version, About: about}
+	},
+})
 
 // acknowledge replaces or withdraws the acknowledgement of a job.
 func (c *transaction) acknowledge(command *orrerypb.Acknowledge) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
 	switch span := time.Duration(command.ForNs); {
 	case j == nil:
-		return refusal(noJob(command.Job))
+		return apply.Refusal(noJob(command.Job))
 	case len(command.Kinds) == 0 && j.Acknowledgement == nil:
-		return unchanged()
+		return apply.Unchanged()
 	case len(command.Kinds) == 0:
 		j.Acknowledgement = nil
 	case len(command.Note) > attention.MaxNote || !utf8.ValidString(command.Note):
-		return refuse(orrery.Invalid, "note of %d bytes: expected a text of at most %d", len(command.Note), attention.MaxNote)
+		return apply.Refuse(orrery.Invalid, "note of %d bytes: expected a text of at most %d", len(command.Note), attention.MaxNote)
 	case span <= 0 || span > attention.MaxAcknowledgedFor:
-		return refuse(orrery.Invalid, "for %v: expected a positive duration of at most %d days", span, attention.MaxAcknowledgedFor/(24*time.Hour))
+		return apply.Refuse(orrery.Invalid, "for %v: expected a positive duration of at most %d days", span, attention.MaxAcknowledgedFor/(24*time.Hour))
 	default:
 		j.Acknowledgement = &orrerypb.Acknowledgement{
-			Kinds: command.Kinds, Note: command.Note, Who: c.author.GetWho(), AtNs: c.at, UntilNs: after(c.at, command.ForNs), Scope: j.Scope,
+			Kinds: command.Kinds, Note: command.Note, Who: c.Author.GetWho(), AtNs: c.At, UntilNs: after(c.At, command.ForNs), Scope: j.Scope,
 		}
 	}
 	c.saveJob(j)

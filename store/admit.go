@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -54,14 +55,14 @@ func (c *transaction) shed(j *job, x *execution) bool {
 		return false
 	case source == gate.Chain:
 		return c.shedChained(j, x)
-	case source != gate.DueTime, !x.usesResources(), c.s.knobs["pile-up"]:
+	case source != gate.DueTime, !x.usesResources(), c.Knob("pile-up"):
 		return false
 	}
 	limit := c.lineLimit(j)
 	if j.Open-j.Waiting < uint64(limit) {
 		return false
 	}
-	inLine := slices.DeleteFunc(openIDs(c.t, j.Uid), func(id uint64) bool {
+	inLine := slices.DeleteFunc(openIDs(c.Tx, j.Uid), func(id uint64) bool {
 		other := c.execution(id)
 		return !other.Ready || sourceOf(other.ExecutionRecord) != gate.DueTime
 	})
@@ -76,7 +77,7 @@ func (c *transaction) shed(j *job, x *execution) bool {
 // lineLimit returns how many due times of a job may wait for resources.
 func (c *transaction) lineLimit(j *job) int {
 	const none = math.MaxInt
-	knowsRules := c.Has(feature.Rules) && !c.s.knobs["forget-rules"]
+	knowsRules := c.Has(feature.Rules) && !c.Knob("forget-rules")
 	switch job := &j.def.Job; {
 	case knowsRules && job.ResourceQueue > 0:
 		return job.ResourceQueue
@@ -94,7 +95,7 @@ func (c *transaction) shedChained(j *job, x *execution) bool {
 	if h == nil {
 		return false
 	}
-	held := slices.DeleteFunc(records.AllIDs(c.t, records.Queued.Of(j.Uid, laneHeld)), func(id uint64) bool { return sourceOf(c.execution(id).ExecutionRecord) != gate.Chain })
+	held := slices.DeleteFunc(records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneHeld)), func(id uint64) bool { return sourceOf(c.execution(id).ExecutionRecord) != gate.Chain })
 	switch orrery.Missed(h.Missed) {
 	case orrery.MissedSkip:
 		c.skipPaused(x, h)
@@ -117,14 +118,29 @@ func (c *transaction) skipPaused(x *execution, h *orrerypb.Hold) {
 	c.skip(x, orrery.ReasonPaused, 0)
 }
 
+var releaseCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Release]{
+	Since: feature.Holds,
+	Permit: func(c *transaction, command *orrerypb.Release) error {
+		if x := c.execution(command.Execution); x != nil {
+			return c.CheckRole(orrery.RoleRun, x.Scope, noExecution(x.Id))
+		}
+		return nil
+	},
+	Apply: (*transaction).force,
+	Audit: func(c *transaction, _ *orrerypb.Release, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		x := c.executions[answer.Execution]
+		return &orrerypb.AuditRecord{Action: ActionReleaseExecution, Job: x.JobName, Execution: x.Id}
+	},
+})
+
 // force lets an execution that waits for other jobs, or is held, go on.
 func (c *transaction) force(command *orrerypb.Release) *orrerypb.Answer {
 	x := c.execution(command.Execution)
 	if x == nil {
-		return refusal(noExecution(command.Execution))
+		return apply.Refusal(noExecution(command.Execution))
 	}
 	if wait := gate.WaitOf(x.ExecutionRecord); wait != gate.ForJobs && !wait.Held() && !slotsHeld(x.ExecutionRecord) {
-		return refuse(orrery.Conflict, "execution %d does not wait for other jobs, a pause or its job to be enabled; only those waits can be released", x.Id)
+		return apply.Refuse(orrery.Conflict, "execution %d does not wait for other jobs, a pause or its job to be enabled; only those waits can be released", x.Id)
 	}
 	j := c.job(x.Uid)
 	x.Forced = true

@@ -2,18 +2,28 @@ package store
 
 import (
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // attemptsKept is how many attempts of a slot its record contains: the newest. A job may retry
 // a thousand times; the spools have the rest.
 const attemptsKept = 10
 
+var assignCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Assign]{
+	Since:     feature.Basics,
+	AdminOnly: true,
+	Basis:     func(*orrerypb.Assign) apply.Basis { return apply.MemberDefinitions },
+	Apply:     (*transaction).assign,
+	NoAudit:   apply.Internal,
+})
+
 // assign assigns slots to members: all slots of an execution that may start, or single ones after
 // their back-off. An item without slots reports that no member was found in time. An item whose
 // slots name no members reports that the members of all remaining slots are absent.
 func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
-	answer := unchanged()
+	answer := apply.Unchanged()
 	for _, item := range command.Items {
 		x := c.execution(item.Execution)
 		if x == nil || x.closed() {
@@ -111,7 +121,7 @@ func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
 
 // markStarted records the start of an execution, once its first attempts are assigned.
 func (c *transaction) markStarted(x *execution) {
-	x.StartedNs = c.at
+	x.StartedNs = c.At
 	c.startSlowTimer(x)
 	c.notifyStart(x)
 }
@@ -124,7 +134,7 @@ func (c *transaction) pinSlots(x *execution) {
 	} else {
 		for i, member := range x.Members {
 			x.Slots = append(x.Slots, &orrerypb.SlotRecord{
-				State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.at, BackoffTerm: c.s.term, Item: rerunAt(x, i),
+				State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.At, BackoffTerm: c.s.term, Item: rerunAt(x, i),
 			})
 		}
 		x.Rerun = nil
@@ -143,7 +153,7 @@ func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 	slot.State, slot.Orphaned = uint32(orrery.StateRunning), false
 	slot.Member, slot.Incarnation, slot.Fence = place.Member, place.Incarnation, c.nextFence(slot)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = 0, 0, 0
-	attempt := &orrerypb.AttemptRecord{N: slot.N, Member: slot.Member, Admission: place.Admission, Fence: slot.Fence, AssignedNs: c.at}
+	attempt := &orrerypb.AttemptRecord{N: slot.N, Member: slot.Member, Admission: place.Admission, Fence: slot.Fence, AssignedNs: c.At}
 	slot.Attempts = append(slot.Attempts, attempt)
 	if surplus := len(slot.Attempts) - attemptsKept; surplus > 0 {
 		slot.Attempts = slot.Attempts[surplus:]
@@ -156,11 +166,11 @@ func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 
 func (c *transaction) nextFence(slot *orrerypb.SlotRecord) uint64 {
 	switch {
-	case c.s.knobs["fence-reuse"]:
+	case c.Knob("fence-reuse"):
 		return uint64(slot.N)
-	case c.s.knobs["diverge"]:
-		c.meta.LastFence = max(c.meta.LastFence, c.s.applied)
+	case c.Knob("diverge"):
+		c.Meta.LastFence = max(c.Meta.LastFence, c.s.applied)
 	}
-	c.meta.LastFence++
-	return c.meta.LastFence
+	c.Meta.LastFence++
+	return c.Meta.LastFence
 }

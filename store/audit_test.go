@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func noteCommand(at time.Duration, about string) *orrerypb.Command {
+func noting(at time.Duration, about string) *orrerypb.Command {
 	return &orrerypb.Command{AtNs: ns(at), Author: &orrerypb.Author{Who: "ann"}, Body: &orrerypb.Command_Note{Note: &orrerypb.Note{Action: ActionLeave, About: about}}}
 }
 
@@ -20,7 +20,7 @@ func TestAuditLogIsBounded(t *testing.T) {
 	s.Apply(1, 1, entryOf(raising(Version)))
 	notes := make([]*orrerypb.Command, auditKept+2)
 	for i := range notes {
-		notes[i] = noteCommand(time.Duration(i), "")
+		notes[i] = noting(time.Duration(i), "")
 	}
 	s.Apply(2, 1, entryOf(notes...))
 	rows := s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true, Limit: 1}}})
@@ -76,7 +76,7 @@ func TestAuditLogSurvivesRestore(t *testing.T) {
 			if err := got.CheckInvariants(); err != nil {
 				t.Error(err)
 			}
-			got.Apply(51, 2, &orrerypb.Entry{Term: 2, Commands: []*orrerypb.Command{raising(Version), noteCommand(time.Minute, "next")}})
+			got.Apply(51, 2, &orrerypb.Entry{Term: 2, Commands: []*orrerypb.Command{raising(Version), noting(time.Minute, "next")}})
 			var about []string
 			ids := map[uint64]bool{}
 			for _, row := range got.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true}}}).Audit {

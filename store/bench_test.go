@@ -47,8 +47,8 @@ func filled(b *testing.B, jobs int) *State {
 	return s
 }
 
-// fireCommand fires the job that is due next, an hour after it fired before.
-func fireCommand(s *State) *orrerypb.Command {
+// firing fires the job that is due next, an hour after it fired before.
+func firing(s *State) *orrerypb.Command {
 	due, _ := s.Due(epoch.Add(1000*time.Hour), 1)
 	head, record := due[0].Head, due[0].Record
 	return &orrerypb.Command{AtNs: head.UnixNano(), Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
@@ -119,7 +119,7 @@ func BenchmarkApplyFinish(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		b.StopTimer()
-		s.Apply(s.Index()+1, 1, entryOf(fireCommand(s)))
+		s.Apply(s.Index()+1, 1, entryOf(firing(s)))
 		meta := s.Meta()
 		e := entryOf(&orrerypb.Command{AtNs: meta.LastAtNs + 1e9, Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{
 			Attempt: &orrerypb.AttemptRef{Execution: meta.LastExecution, N: 1, Fence: meta.LastFence},
@@ -146,7 +146,7 @@ func BenchmarkPut(b *testing.B) {
 func BenchmarkTakeover(b *testing.B) {
 	s := filled(b, fleet)
 	for range 1000 {
-		s.Apply(s.Index()+1, 1, entryOf(fireCommand(s)))
+		s.Apply(s.Index()+1, 1, entryOf(firing(s)))
 	}
 	b.ReportAllocs()
 	now := epoch.Add(60 * time.Second)

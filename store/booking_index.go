@@ -32,7 +32,7 @@ func bookingIndexKey(uid uint64, key string, b *orrerypb.Booking) string {
 // setBooking replaces a booking, with its index keys and counters. nil deletes it.
 func (c *transaction) setBooking(j *job, key string, b *orrerypb.Booking) {
 	count := func(b *orrerypb.Booking, value string, by uint64) {
-		c.meta.BookingBytes += by * bookingSize(key, value)
+		c.Meta.BookingBytes += by * bookingSize(key, value)
 		if isWaiting(b) {
 			j.Bookings += by
 		} else if b.Outcome != 0 {
@@ -43,25 +43,25 @@ func (c *transaction) setBooking(j *job, key string, b *orrerypb.Booking) {
 		}
 	}
 	row := records.Bookings.Key(j.Uid, key)
-	if value, had := c.t.Get(row); had {
-		former := loadBooking(c.t, j.Uid, key)
-		c.t.Del(bookingIndexKey(j.Uid, key, former))
-		if c.t.Del(row); c.listsAsFailed(former) {
-			c.t.Del(failedKey(j.Uid, key, former))
+	if value, had := c.Tx.Get(row); had {
+		former := loadBooking(c.Tx, j.Uid, key)
+		c.Tx.Del(bookingIndexKey(j.Uid, key, former))
+		if c.Tx.Del(row); c.listsAsFailed(former) {
+			c.Tx.Del(failedKey(j.Uid, key, former))
 		}
 		count(former, value, math.MaxUint64) // minus one
 	}
 	if b != nil {
 		value := records.Encode(b)
-		if c.t.Put(row, value); bookingIndexKey(j.Uid, key, b) != "" {
-			c.t.Put(bookingIndexKey(j.Uid, key, b), "")
+		if c.Tx.Put(row, value); bookingIndexKey(j.Uid, key, b) != "" {
+			c.Tx.Put(bookingIndexKey(j.Uid, key, b), "")
 		}
 		if c.listsAsFailed(b) {
-			c.t.Put(failedKey(j.Uid, key, b), "")
+			c.Tx.Put(failedKey(j.Uid, key, b), "")
 		}
 		count(b, value, 1)
 	}
-	j.BookedNs, _ = firstBooking(c.t, records.WaitingBookings, j.Uid)
+	j.BookedNs, _ = firstBooking(c.Tx, records.WaitingBookings, j.Uid)
 	c.saveJob(j)
 }
 
@@ -100,11 +100,11 @@ func marksOf(t *tx, j *orrerypb.JobState, def *Definition) (m bookingMarks) {
 
 // markBookings updates the positions of a job, and wakes the Scheduler if a booking can start earlier.
 func (c *transaction) markBookings(j *job) {
-	from, to := j.marks, marksOf(c.t, j.JobState, j.def)
-	if to.wake == 0 && j.BookedNs != 0 && c.s.knobs["book-without-room"] && enabled(j.JobState) {
+	from, to := j.marks, marksOf(c.Tx, j.JobState, j.def)
+	if to.wake == 0 && j.BookedNs != 0 && c.Knob("book-without-room") && enabled(j.JobState) {
 		to.wake = max(j.BookedNs, j.PausedUntilNs)
 	}
-	if to.wake > 1 && j.PausedBy == "" && c.s.knobs["book-early"] {
+	if to.wake > 1 && j.PausedBy == "" && c.Knob("book-early") {
 		to.wake = 1
 	}
 	c.moveInIndex(records.BookingWakes, j.Uid, from.wake, to.wake)
@@ -118,8 +118,8 @@ func (c *transaction) markBookings(j *job) {
 
 // dropBooking forgets a job's oldest done booking or, if there is none, its first waiting one.
 func (c *transaction) dropBooking(j *job) {
-	_, done := firstBooking(c.t, records.DoneBookings, j.Uid)
-	_, waiting := firstBooking(c.t, records.WaitingBookings, j.Uid)
+	_, done := firstBooking(c.Tx, records.DoneBookings, j.Uid)
+	_, waiting := firstBooking(c.Tx, records.WaitingBookings, j.Uid)
 	c.setBooking(j, cmp.Or(done, waiting), nil)
 	c.markBookings(j)
 	c.releaseJob(j)
@@ -127,7 +127,7 @@ func (c *transaction) dropBooking(j *job) {
 
 // makeSpaceForBooking drops done bookings, from the jobs that have the most, until another booking fits.
 func (c *transaction) makeSpaceForBooking() bool {
-	for c.t.Count(records.Bookings.Prefix) >= c.s.maxBookings || c.meta.BookingBytes >= bookingBytesKept {
+	for c.Tx.Count(records.Bookings.Prefix) >= c.s.maxBookings || c.Meta.BookingBytes >= bookingBytesKept {
 		uid, some := c.mostDone()
 		if !some {
 			return false

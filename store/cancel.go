@@ -4,34 +4,53 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
+
+var cancelCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Cancel]{
+	Since: feature.Basics,
+	Permit: func(c *transaction, command *orrerypb.Cancel) error {
+		if x := c.execution(command.Execution); x != nil {
+			return c.CheckRole(orrery.RoleRun, x.Scope, orrery.Errorf(orrery.NotFound, "no execution %d", x.Id))
+		}
+		return nil
+	},
+	Apply: (*transaction).cancel,
+	Audit: func(c *transaction, command *orrerypb.Cancel, _ *orrerypb.Answer) *orrerypb.AuditRecord {
+		x := c.executions[command.Execution] // it may have left the history already
+		if x.gone && !c.s.has(feature.Ungated) {
+			return &orrerypb.AuditRecord{Action: ActionCancelExecution, Execution: x.Id}
+		}
+		return &orrerypb.AuditRecord{Action: ActionCancelExecution, Job: x.JobName, Execution: x.Id}
+	},
+})
 
 // cancel prevents further attempts of an execution, on request or because one of its deadlines
 // has passed by the leader's clock.
 func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 	x := c.execution(command.Execution)
 	if x == nil {
-		return refuse(orrery.NotFound, "no execution %d", command.Execution)
+		return apply.Refuse(orrery.NotFound, "no execution %d", command.Execution)
 	}
 	if x.closed() {
-		return refuse(orrery.Conflict, "execution %d is closed", x.Id)
+		return apply.Refuse(orrery.Conflict, "execution %d is closed", x.Id)
 	}
 	reason := orrery.Reason(command.Reason)
 	if reason != orrery.ReasonUser && command.Revision != x.Revision {
-		return unchanged() // it has other timers now
+		return apply.Unchanged() // it has other timers now
 	}
 	switch reason {
 	case orrery.ReasonUser, orrery.ReasonDeadline:
 	case orrery.ReasonStartDeadline:
 		if hasSlots(x.ExecutionRecord) {
-			return unchanged() // it started in time
+			return apply.Unchanged() // it started in time
 		}
 		if c.Has(feature.StartDeadline) {
 			c.skipLate(x)
 			return &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id, Changed: true}
 		}
 	default:
-		return refuse(orrery.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted", command.Reason)
+		return apply.Refuse(orrery.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted", command.Reason)
 	}
 	answer := &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id}
 	answer.Changed = c.stopAttempts(x, reason)

@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // checkNeeds rejects a definition whose needs or waits name no job or form a cycle, or whose needs
@@ -40,12 +41,12 @@ func (c *transaction) stored(name string) *orrerypb.Job {
 func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {
 	for _, need := range job.GetNeeds() {
 		if after(need.Job) == nil {
-			return refuse(orrery.NotFound, "specified parent job not found: %q", need.Job)
+			return apply.Refuse(orrery.NotFound, "specified parent job not found: %q", need.Job)
 		}
 	}
 	for _, need := range job.GetWaitFor() {
 		if after(need.Job) == nil {
-			return refuse(orrery.NotFound, "wait_for: no job %q; write it first, or in the same list", need.Job)
+			return apply.Refuse(orrery.NotFound, "wait_for: no job %q; write it first, or in the same list", need.Job)
 		}
 	}
 	return nil
@@ -53,13 +54,13 @@ func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {
 
 func (c *transaction) checkCycle(name string, after afterWrite) *orrerypb.Answer {
 	if cycle := orrery.FindCycle(name, after.needs); cycle != nil {
-		return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, c.joinShown(cycle, " needs "))
+		return apply.Refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, c.joinShown(cycle, " needs "))
 	}
 	both := func(name string) []string {
 		return append(after.needs(name), namesOfNeeds(after(name).GetWaitFor())...)
 	}
 	if cycle := orrery.FindCycle(name, both); cycle != nil {
-		return refuse(orrery.Invalid, "job %q would wait for itself: %s", name, c.joinShown(cycle, " after "))
+		return apply.Refuse(orrery.Invalid, "job %q would wait for itself: %s", name, c.joinShown(cycle, " after "))
 	}
 	return nil
 }
@@ -74,9 +75,9 @@ func (c *transaction) checkRoots(names []string, after afterWrite) *orrerypb.Ans
 		}
 		seen[name] = true
 		if parents := after.needs(name); len(parents) > 1 && !orrery.HaveCommonRoot(parents, after.needs) {
-			return refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", c.shownName(name), c.joinShown(parents, ", "))
+			return apply.Refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", c.shownName(name), c.joinShown(parents, ", "))
 		}
-		for _, uid := range dependentIDs(c.t, name) {
+		for _, uid := range dependentIDs(c.Tx, name) {
 			names = append(names, c.job(uid).Name)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -11,19 +12,26 @@ import (
 // clocks are corrected, the leader's time steps. The functions below keep that step from ending a
 // wait early or late, and undo decisions about due times that are now in the future.
 
+var setClockCommand = apply.Declare(apply.Command[*transaction, *orrerypb.SetClock]{
+	Since:     feature.SetClock,
+	AdminOnly: true,
+	Apply:     (*transaction).setClock,
+	NoAudit:   apply.Internal,
+})
+
 // setClock shifts the start of every timer, so that its remaining time is unchanged. No start
 // ends up in the future.
 func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
-	if command.ClockSet != c.meta.ClockSet {
-		return unchanged()
+	if command.ClockSet != c.Meta.ClockSet {
+		return apply.Unchanged()
 	}
-	by, now := command.ByNs, c.at+command.ByNs
+	by, now := command.ByNs, c.At+command.ByNs
 	move := func(ns *int64) {
 		if *ns != 0 {
 			*ns = min(*ns+by, now)
 		}
 	}
-	for _, id := range records.AllIDs(c.t, records.Open.Prefix) {
+	for _, id := range records.AllIDs(c.Tx, records.Open.Prefix) {
 		x := c.execution(id)
 		move(&x.CreatedNs)
 		move(&x.ReleasedNs)
@@ -46,17 +54,17 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		}
 		c.save(x)
 	}
-	if c.meta.FormerUntilNs != 0 {
-		c.meta.FormerUntilNs = min(c.meta.FormerUntilNs+by, now+c.meta.FormerLostAfterNs)
+	if c.Meta.FormerUntilNs != 0 {
+		c.Meta.FormerUntilNs = min(c.Meta.FormerUntilNs+by, now+c.Meta.FormerLostAfterNs)
 	}
-	if c.meta.LastAtNs-now > int64(c.s.Config().MisfireAfter) {
-		c.meta.Zones = "" // make the leader search for decided due times that are now in the future
+	if c.Meta.LastAtNs-now > int64(c.s.Config().MisfireAfter) {
+		c.Meta.Zones = "" // make the leader search for decided due times that are now in the future
 	}
 	c.dismissEarly(now)
-	c.redateBookings(now, c.meta.LastAtNs)
-	c.meta.LastAtNs, c.meta.ClockSet = now, c.s.index
+	c.redateBookings(now, c.Meta.LastAtNs)
+	c.Meta.LastAtNs, c.Meta.ClockSet = now, c.Index
 	c.redateNamed(now)
-	c.emit(&orrerypb.Event{Kind: EventClockSet, ForNs: by})
-	c.checkAll(min(now, c.at))
-	return &orrerypb.Answer{Changed: true}
+	c.Emit(&orrerypb.Event{Kind: EventClockSet, ForNs: by})
+	c.checkAll(min(now, c.At))
+	return apply.Changed()
 }

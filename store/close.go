@@ -69,12 +69,12 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	j := c.job(x.Uid)
 	c.setSkipsApart(j)
 	x.Outcome, x.Reason = uint32(outcome), string(reason)
-	x.ClosedNs, x.ClosedIndex, x.Ready, x.ReadyNs = c.at, c.s.index, false, 0
+	x.ClosedNs, x.ClosedIndex, x.Ready, x.ReadyNs = c.At, c.Index, false, 0
 	if c.Has(feature.RunTime) {
 		x.TookNs = took(x.ExecutionRecord)
 	}
 	if x.Progress.GetStarted() > 0 && x.Repairs == 0 { // slow alerts and finish_by are about the whole run
-		c.keepSpan(x, outcome, &orrerypb.Result{StartedNs: c.at - x.TookNs, FinishedNs: c.at})
+		c.keepSpan(x, outcome, &orrerypb.Result{StartedNs: c.At - x.TookNs, FinishedNs: c.At})
 		c.keepUsualItems(j, x)
 	}
 	if outcome == orrery.OutcomeSkipped {
@@ -95,7 +95,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	end := c.endOf(j, x)
 	c.countEnd(j, x)
 	c.countDay(outcome)
-	c.s.endCounts.add(c.at, endKind{x.Scope, outcome})
+	c.s.endCounts.add(c.At, endKind{x.Scope, outcome})
 	c.emitClosed(x)
 	c.countInBackfill(j, x)
 	if x.SkippedToNs == 0 { // a gap of due times is not an end
@@ -141,17 +141,17 @@ func (c *transaction) countEnd(j *job, x *execution) {
 		return
 	}
 	if isFailure(x.Outcome) {
-		c.s.jobIndex.streaks.add(failure{uid: j.Uid, at: c.at, first: !isFailure(j.LastOutcome)})
+		c.s.jobIndex.streaks.add(failure{uid: j.Uid, at: c.At, first: !isFailure(j.LastOutcome)})
 	}
 	successes, errors := c.counterIncrements(x)
 	j.LastOutcome, j.Partly = uint32(outcome), successes > 0 && errors > 0
 	j.SuccessCount += successes
 	j.ErrorCount += errors
 	if successes > 0 {
-		j.LastSuccessNs = c.at
+		j.LastSuccessNs = c.At
 	}
 	if errors > 0 {
-		j.LastErrorNs = c.at
+		j.LastErrorNs = c.At
 	}
 	if errors > 0 && outcome != orrery.OutcomeSucceeded && c.Has(feature.SkipsApart) {
 		j.LastFailure = x.Id

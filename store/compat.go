@@ -6,6 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // Rules of jobs with orrery.CompatDkron that no job setting can express.
@@ -53,7 +54,7 @@ func bypassesOverlap(j *job, x *execution) bool {
 // refuseDisabled refuses a manual run of a disabled job. Dkron only does so if the job has a schedule.
 func refuseDisabled(j *job) *orrerypb.Answer {
 	if j.def.asDkron() && j.Disabled && len(j.def.Job.Needs) == 0 {
-		return refuse(orrery.NotFound, "job %q is disabled; with compat: dkron it must be enabled to run", j.Name)
+		return apply.Refuse(orrery.NotFound, "job %q is disabled; with compat: dkron it must be enabled to run", j.Name)
 	}
 	return nil
 }

@@ -3,27 +3,43 @@ package store
 import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
+var setClusterConfigCommand = apply.Declare(apply.Command[*transaction, *orrerypb.SetClusterConfig]{
+	Since: feature.Basics,
+	Fields: func(command *orrerypb.SetClusterConfig) feature.Feature {
+		if command.GetConfig().GetCompat() != 0 {
+			return feature.Compat
+		}
+		return 0
+	},
+	AdminOnly: true,
+	Apply:     (*transaction).setClusterConfig,
+	Audit: func(*transaction, *orrerypb.SetClusterConfig, *orrerypb.Answer) *orrerypb.AuditRecord {
+		return &orrerypb.AuditRecord{Action: ActionSetConfig}
+	},
+})
+
 func (c *transaction) setClusterConfig(command *orrerypb.SetClusterConfig) *orrerypb.Answer {
-	former, until := int64(c.s.Config().LostAfter), c.meta.FormerUntilNs
-	if c.at < until {
-		former = max(former, c.meta.FormerLostAfterNs)
+	former, until := int64(c.s.Config().LostAfter), c.Meta.FormerUntilNs
+	if c.At < until {
+		former = max(former, c.Meta.FormerLostAfterNs)
 	}
-	c.meta.FormerLostAfterNs, c.meta.FormerUntilNs = former, max(until, c.at+former)
-	otherRules := c.meta.Config.GetCompat() != command.Config.GetCompat()
+	c.Meta.FormerLostAfterNs, c.Meta.FormerUntilNs = former, max(until, c.At+former)
+	otherRules := c.Meta.Config.GetCompat() != command.Config.GetCompat()
 	if otherRules {
 		c.s.versions.clear()
 	}
-	otherTimes := otherRules || c.meta.Config.GetZone() != command.Config.GetZone()
-	c.meta.Config = command.Config
+	otherTimes := otherRules || c.Meta.Config.GetZone() != command.Config.GetZone()
+	c.Meta.Config = command.Config
 	if otherTimes {
-		c.meta.Zones = "" // affects jobs that use the cluster's setting
+		c.Meta.Zones = "" // affects jobs that use the cluster's setting
 		if c.Has(feature.MoveDue) {
-			c.meta.ZoneSet = c.s.index
+			c.Meta.ZoneSet = c.Index
 		}
 		c.reviseAll()
 	}
-	c.emit(&orrerypb.Event{Kind: EventConfigSet})
-	return &orrerypb.Answer{Changed: true}
+	c.Emit(&orrerypb.Event{Kind: EventConfigSet})
+	return apply.Changed()
 }

@@ -24,6 +24,6 @@ func (c *Catalog) Placement(job *orrery.Job, cfg orrery.ClusterConfig) orrery.Pl
 // scope's user, so they continue to, and the status warns of it.
 func (c *transaction) migrateUsers(former uint32) {
 	if former > feature.Basics.Version() && !feature.Has(former, feature.ReservedUsers) && c.Has(feature.ReservedUsers) {
-		c.meta.SharesUsers = true
+		c.Meta.SharesUsers = true
 	}
 }

@@ -29,12 +29,12 @@ func (c *transaction) countDay(outcome orrery.Outcome) {
 
 // today returns the count for the day of the current command.
 func (c *transaction) today() *orrerypb.DayCount {
-	start := records.DayOf(c.at)
+	start := records.DayOf(c.At)
 	if c.day != nil && c.day.DayNs == start {
 		return c.day
 	}
 	c.flushDay()
-	c.day = cmp.Or(records.Load[orrerypb.DayCount](c.t, records.Days.Key(start)), &orrerypb.DayCount{DayNs: start})
+	c.day = cmp.Or(records.Load[orrerypb.DayCount](c.Tx, records.Days.Key(start)), &orrerypb.DayCount{DayNs: start})
 	return c.day
 }
 
@@ -43,9 +43,9 @@ func (c *transaction) flushDay() {
 	if c.day == nil {
 		return
 	}
-	c.t.Put(records.Days.Key(c.day.DayNs), records.Encode(c.day))
+	c.Tx.Put(records.Days.Key(c.day.DayNs), records.Encode(c.day))
 	c.day = nil
-	if c.t.Count(records.Days.Prefix) > daysKept {
-		c.t.Del(records.FirstKey(c.t, records.Days.Prefix))
+	if c.Tx.Count(records.Days.Prefix) > daysKept {
+		c.Tx.Del(records.FirstKey(c.Tx, records.Days.Prefix))
 	}
 }

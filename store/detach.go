@@ -7,27 +7,38 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
+
+var detachCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Detach]{
+	Since: feature.Detach,
+	Permit: func(c *transaction, command *orrerypb.Detach) error {
+		return c.checkRoleOnJob(orrery.RoleWrite, command.Job)
+	},
+	Apply:   (*transaction).detach,
+	NoAudit: apply.WritesOwnRows,
+})
 
 // detach ends the dependencies of other scopes' jobs on a job. It is the one command that changes jobs of a scope in which
 // its author has no role: otherwise a team could never delete the job, nor keep its output to itself.
 func (c *transaction) detach(command *orrerypb.Detach) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
 	if j == nil {
-		return refusal(noJob(command.Job))
+		return apply.Refusal(noJob(command.Job))
 	}
 	if c.writesPaused() {
 		return refusedByPause()
 	}
-	uids := slices.DeleteFunc(linkedIDs(c.t, j.Name, edgeAny), func(uid uint64) bool {
+	uids := slices.DeleteFunc(linkedIDs(c.Tx, j.Name, edgeAny), func(uid uint64) bool {
 		scope := c.scopeOf(uid)
 		return scope == j.Scope || command.Scope != "" && scope != command.Scope
 	})
 	if len(uids) == 0 {
-		return refuse(orrery.Conflict, "no job of %s depends on job %q", ifElse(command.Scope == "" || command.Scope == j.Scope, "another scope", "scope "+command.Scope), j.Name)
+		return apply.Refuse(orrery.Conflict, "no job of %s depends on job %q", ifElse(command.Scope == "" || command.Scope == j.Scope, "another scope", "scope "+command.Scope), j.Name)
 	}
 	c.addAudit(&orrerypb.AuditRecord{Action: ActionDetachJob, Job: j.Name, Version: j.Version, Scope: j.Scope, About: "from " + c.scopesOf(uids)})
 	for _, uid := range uids {
@@ -55,12 +66,12 @@ func (c *transaction) dropParent(j *job, parent string) {
 	was := j.def.Record.Job
 	optional := j.def.Job.Join == orrery.JoinAny && len(was.Needs) > 1 && !slices.Contains(namesOfNeeds(was.WaitFor), parent)
 	if !optional {
-		for _, id := range records.AllIDs(c.t, records.Queued.Of(j.Uid, laneAwaiting)) {
+		for _, id := range records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneAwaiting)) {
 			if x := c.execution(id); x != nil && !x.closed() {
 				c.skip(x, orrery.ReasonDisabled, 0)
 			}
 		}
-		if head := wire.Time(dueOf(j.JobState)); !head.IsZero() && wire.Nanos(head) <= c.at {
+		if head := wire.Time(dueOf(j.JobState)); !head.IsZero() && wire.Nanos(head) <= c.At {
 			c.settle(j, wire.FromDecision(orrery.Decision{Due: head, Skipped: orrery.Span{From: head, To: head, Reason: orrery.ReasonDisabled}}))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // A run is early if its due time is ahead again after the cluster's time has stepped back. It does not
@@ -41,12 +42,12 @@ func (c *transaction) noteEarly(j *job) bool {
 	}
 	c.knowFired(j)
 	c.saveJob(j)
-	passed, known := firedSpans(j.Early).split(c.at)
-	_, ahead := firedSpans(j.Fired).split(c.at)
+	passed, known := firedSpans(j.Early).split(c.At)
+	_, ahead := firedSpans(j.Fired).split(c.At)
 	if len(ahead) == 0 || len(known) > 0 && known[0].FromNs == ahead[0].FromNs && known.last() == ahead.last() {
 		return false
 	}
-	j.Early = passed.with(c.at, ahead...)
+	j.Early = passed.with(c.At, ahead...)
 	c.markEarly(j)
 	c.emitJob(j, &orrerypb.Event{Kind: EventRanEarly, DueNs: ahead[0].FromNs, SkippedToNs: ahead.last()})
 	return true
@@ -54,8 +55,8 @@ func (c *transaction) noteEarly(j *job) bool {
 
 // markEarly marks the executions of a job whose due times are ahead.
 func (c *transaction) markEarly(j *job) {
-	for _, id := range append(openIDs(c.t, j.Uid), keptIDs(c.t, j.Uid)...) {
-		if x := c.execution(id); hasDueTime(x) && max(x.DueNs, x.SkippedToNs) > c.at {
+	for _, id := range append(openIDs(c.Tx, j.Uid), keptIDs(c.Tx, j.Uid)...) {
+		if x := c.execution(id); hasDueTime(x) && max(x.DueNs, x.SkippedToNs) > c.At {
 			x.Early = true
 			c.save(x)
 		}
@@ -64,12 +65,12 @@ func (c *transaction) markEarly(j *job) {
 
 // undecide makes a job's future due times undecided again, if next is a decided due time in the future.
 func (c *transaction) undecide(j *job, next int64) bool {
-	if !c.Has(feature.SetClock) || next <= c.at || next > j.LastDecidedNs {
+	if !c.Has(feature.SetClock) || next <= c.At || next > j.LastDecidedNs {
 		return false
 	}
 	c.noteEarly(j) // the last chance: a stamp from before the step may have hidden that they are ahead
 	c.markEarly(j)
-	j.LastDecidedNs = c.at
+	j.LastDecidedNs = c.At
 	return true
 }
 
@@ -77,7 +78,7 @@ func (c *transaction) undecide(j *job, next int64) bool {
 func (c *transaction) dismissEarly(now int64) {
 	for _, uid := range c.s.jobIndex.early.Keys() {
 		if j := c.job(uid); j != nil {
-			if last := firedSpans(j.Early).last(); c.at < last && last <= now {
+			if last := firedSpans(j.Early).last(); c.At < last && last <= now {
 				j.Early = nil
 				c.saveJob(j)
 			}
@@ -119,35 +120,46 @@ func PlanRerun(def *Definition, j *orrerypb.JobState, now time.Time) (*orrerypb.
 	return command, nil
 }
 
+var rerunEarlyCommand = apply.Declare(apply.Command[*transaction, *orrerypb.RerunEarly]{
+	Since: feature.FiredOnce,
+	Permit: func(c *transaction, command *orrerypb.RerunEarly) error {
+		return c.checkRoleOnJob(orrery.RoleRun, command.Job)
+	},
+	Apply: (*transaction).rerunEarly,
+	Audit: func(_ *transaction, command *orrerypb.RerunEarly, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		return &orrerypb.AuditRecord{Action: ActionRerunEarly, Job: command.Job, Version: answer.Version, Execution: answer.Execution}
+	},
+})
+
 // rerunEarly repeats the early runs of a job. Due times that are ahead fire again when they come, and those that
 // have passed run as a backfill, whose id is the answer's execution.
-func (c *transaction) rerunEarly(command *orrerypb.RerunEarly, request string) *orrerypb.Answer {
+func (c *transaction) rerunEarly(command *orrerypb.RerunEarly) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
 	if j == nil {
-		return refuse(orrery.NotFound, "no job %q", command.Job)
+		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
 	}
 	if refused := c.checkJobVersion(command.Job, j, 0, command.Base); refused != nil {
 		return refused
 	}
-	if !recentlyEarly(j.JobState, c.at) {
-		return refuse(orrery.Conflict, "job %q has no early runs to repeat", j.Name)
+	if !recentlyEarly(j.JobState, c.At) {
+		return apply.Refuse(orrery.Conflict, "job %q has no early runs to repeat", j.Name)
 	}
-	_, ahead := firedSpans(j.Early).split(c.at)
-	if len(ahead) > 0 && (ahead[0].FromNs <= c.meta.LastAtNs || c.revised) {
-		return outdated("job %q: a due time passed, or a calendar changed, while its rerun was computed", j.Name)
+	_, ahead := firedSpans(j.Early).split(c.At)
+	if len(ahead) > 0 && (ahead[0].FromNs <= c.Meta.LastAtNs || c.revised) {
+		return apply.Outdated("job %q: a due time passed, or a calendar changed, while its rerun was computed", j.Name)
 	}
 	answer := changedJob(j)
 	if command.Passed != nil {
-		if answer = c.startBackfill(command.Passed, request); answer.Code != "" {
+		if answer = c.startBackfill(command.Passed); answer.Code != "" {
 			return answer
 		}
 	}
 	j.Early = nil
 	if len(ahead) > 0 {
-		j.Fired, _ = firedSpans(j.Fired).split(c.at)
+		j.Fired, _ = firedSpans(j.Fired).split(c.At)
 		c.markEarly(j)
-		j.LastDecidedNs = min(j.LastDecidedNs, c.at)
-		if head := j.NextNs; enabled(j.JobState) && command.NextNs > c.at && (head == 0 || command.NextNs < head) {
+		j.LastDecidedNs = min(j.LastDecidedNs, c.At)
+		if head := j.NextNs; enabled(j.JobState) && command.NextNs > c.At && (head == 0 || command.NextNs < head) {
 			c.setHead(j, command.NextNs)
 			c.emitJob(j, &orrerypb.Event{Kind: EventDueAgain, DueNs: head, NextNs: command.NextNs})
 			c.checkSoon(j, 0)
@@ -162,7 +174,7 @@ func (c *transaction) keepEarly(early map[string]firedSpans) {
 	for _, name := range slices.Sorted(maps.Keys(early)) {
 		if j := c.jobNamed(name); j != nil && c.Has(feature.FiredOnce) {
 			c.knowFired(j)
-			j.Fired, j.Early = firedSpans(j.Fired).with(c.at, early[name]...), slices.Clone(early[name])
+			j.Fired, j.Early = firedSpans(j.Fired).with(c.At, early[name]...), slices.Clone(early[name])
 			c.saveJob(j)
 		}
 	}

@@ -103,19 +103,10 @@ const (
 	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and its job or execution
 )
 
-// emit adds an event.
-func (c *transaction) emit(e *orrerypb.Event) {
-	if c.s.bug != nil {
-		c.s.bug(e)
-	}
-	e.Index, e.Nth, e.AtNs = c.s.index, uint32(len(c.events)), c.at
-	c.events = append(c.events, e)
-}
-
 // emitJob adds an event about a job.
 func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
 	e.Job, e.Uid, e.Version, e.Scope = j.Name, j.Uid, j.Version, j.Scope
-	c.emit(e)
+	c.Emit(e)
 }
 
 // emitExecution adds an event about an execution, with its cause, under the version it fired
@@ -123,7 +114,7 @@ func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
 func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
 	e.Job, e.Uid, e.Version, e.Execution, e.Cause = x.JobName, x.Uid, x.JobVersion, x.Id, x.Cause
 	e.Backfill, e.Scope = x.Backfill, x.Scope
-	c.emit(e)
+	c.Emit(e)
 }
 
 func (c *transaction) emitCreated(x *execution) {
@@ -133,7 +124,7 @@ func (c *transaction) emitCreated(x *execution) {
 // emitReady begins the wait of a saved execution for members.
 func (c *transaction) emitReady(x *execution) {
 	if c.Has(feature.ReadyStamp) {
-		x.ReadyNs = c.at
+		x.ReadyNs = c.At
 	}
 	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: x.usesResources(), Call: x.isCall()})
 }

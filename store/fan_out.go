@@ -54,7 +54,7 @@ func (c *transaction) endWithoutItems(x *execution) {
 		c.close(x, orrery.OutcomeFailed, orrery.ReasonParameters)
 		return
 	}
-	x.Progress, x.StartedNs = &orrerypb.Progress{Items: true}, c.at
+	x.Progress, x.StartedNs = &orrerypb.Progress{Items: true}, c.At
 	c.close(x, orrery.OutcomeSucceeded, orrery.ReasonNone)
 }
 
@@ -83,7 +83,7 @@ func (c *transaction) lineUp(x *execution, members []string) {
 	}
 	x.Rerun, x.Total = nil, uint32(total)
 	x.Progress = &orrerypb.Progress{Items: !job.Each.IsZero(), Parallel: uint32(job.Parallel.Of(total))}
-	if c.s.knobs["too-many-items"] {
+	if c.Knob("too-many-items") {
 		x.Progress.Parallel++
 	}
 	for _, carried := range x.Carried {
@@ -140,13 +140,13 @@ func (c *transaction) advanceSlots(x *execution) {
 
 func (c *transaction) failedTooOften(x *execution) bool {
 	limit := x.def.Job.StopAfter
-	return limit > 0 && int(x.Progress.Failed) >= limit && !c.s.knobs["ignore-stop-after"]
+	return limit > 0 && int(x.Progress.Failed) >= limit && !c.Knob("ignore-stop-after")
 }
 
 // makeDue gives a slot its turn.
 func (c *transaction) makeDue(x *execution, i int) {
 	slot := c.slot(x, i)
-	slot.State, slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = uint32(orrery.StateBackoff), c.at, 0, c.s.term
+	slot.State, slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = uint32(orrery.StateBackoff), c.At, 0, c.s.term
 	c.saveSlot(x, i)
 	c.emitAttempt(x, i, &orrerypb.AttemptRecord{Member: slot.Member}, &orrerypb.Event{Kind: EventSlotDue})
 }
@@ -200,7 +200,7 @@ func (c *transaction) passOver(x *execution, slots []*orrerypb.SlotAssignment) (
 func (c *transaction) holdSlots(j *job, x *execution) {
 	p := x.Progress
 	wait, pause := c.holdOf(j, x)
-	if p.Held == string(wait) && p.HeldBy == pause || c.s.knobs["items-in-pause"] {
+	if p.Held == string(wait) && p.HeldBy == pause || c.Knob("items-in-pause") {
 		return
 	}
 	if p.Held, p.HeldBy = string(wait), pause; p.Waiting+p.Due > 0 {
@@ -228,14 +228,14 @@ func slotsLeft(p *orrerypb.Progress) bool { return p.Waiting+p.Due+p.Running+p.B
 // plantSlotBugs breaks, as the knobs say, what follows the end of a slot that takes turns.
 func (c *transaction) plantSlotBugs(x *execution, i int) {
 	switch slot := c.slot(x, i); {
-	case c.s.knobs["item-twice"] && slot.N == 1 && slot.Outcome == uint32(orrery.OutcomeSucceeded) && x.Cancelling == "":
+	case c.Knob("item-twice") && slot.N == 1 && slot.Outcome == uint32(orrery.OutcomeSucceeded) && x.Cancelling == "":
 		slot.Outcome = 0
 		c.backOff(x, i)
-	case c.s.knobs["close-before-items"] && x.Progress.Running == 0:
+	case c.Knob("close-before-items") && x.Progress.Running == 0:
 		c.closeWaiting(x, orrery.OutcomeSkipped)
-	case c.s.knobs["chain-per-item"] && slotsLeft(x.Progress) && x.Root == x.Id:
+	case c.Knob("chain-per-item") && slotsLeft(x.Progress) && x.Root == x.Id:
 		early := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: slot.Outcome}
-		for _, uid := range dependentIDs(c.t, x.JobName) {
+		for _, uid := range dependentIDs(c.Tx, x.JobName) {
 			child := c.newExecution(c.job(uid), orrery.CauseChain)
 			child.Parent, child.Parents, child.Date = x.Id, []*orrerypb.Parent{early}, x.Date
 			c.admit(c.job(uid), child, nil)

@@ -4,12 +4,21 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
+
+var finishCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Finish]{
+	Since:     feature.Basics,
+	AdminOnly: true,
+	Apply:     (*transaction).finish,
+	NoAudit:   apply.Internal,
+})
 
 // finish records the results of attempts, and decides what follows.
 func (c *transaction) finish(command *orrerypb.Finish) *orrerypb.Answer {
-	answer := unchanged()
+	answer := apply.Unchanged()
 	for _, item := range command.Items {
 		x, i, attempt := c.attempt(item.Attempt)
 		if attempt == nil || !c.isOwnResult(item, attempt) {
@@ -49,7 +58,7 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 		how = orrery.OutcomeSkipped
 		c.reportMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
 	}
-	a.EndedNs, a.Outcome, a.Reason, a.Result = c.at, uint32(how), result.GetReason(), withTail(result)
+	a.EndedNs, a.Outcome, a.Reason, a.Result = c.At, uint32(how), result.GetReason(), withTail(result)
 	if i == 0 && a.N == 1 && result.GetStartedNs() != 0 && x.Progress == nil {
 		x.StartedNs = result.StartedNs
 	}
@@ -69,7 +78,7 @@ func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord,
 	if a.Result == nil {
 		a.Result = &orrerypb.Result{}
 	}
-	if c.s.knobs["late-counts"] {
+	if c.Knob("late-counts") {
 		c.job(x.Uid).SuccessCount++
 		c.saveJob(c.job(x.Uid))
 	}
@@ -108,9 +117,16 @@ func withTail(result *orrerypb.Result) *orrerypb.Result {
 	return short
 }
 
+var lostCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Lost]{
+	Since:     feature.Basics,
+	AdminOnly: true,
+	Apply:     (*transaction).lost,
+	NoAudit:   apply.Internal,
+})
+
 // lost gives up attempts whose member is silent, or will never finish them.
 func (c *transaction) lost(command *orrerypb.Lost) *orrerypb.Answer {
-	answer := unchanged()
+	answer := apply.Unchanged()
 	for _, item := range command.Items {
 		x, i, attempt := c.attempt(item.Attempt)
 		if attempt == nil || attempt.Outcome != uint32(orrery.OutcomeNone) {
@@ -133,7 +149,7 @@ func (c *transaction) lost(command *orrerypb.Lost) *orrerypb.Answer {
 // lose declares the running attempt of a slot lost.
 func (c *transaction) lose(x *execution, i int, reason string) {
 	a := lastAttempt(c.slot(x, i))
-	a.EndedNs, a.Outcome, a.Reason = c.at, uint32(orrery.OutcomeLost), reason
+	a.EndedNs, a.Outcome, a.Reason = c.At, uint32(orrery.OutcomeLost), reason
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: c.slot(x, i).Incarnation})
 	c.afterAttempt(x, i, orrery.OutcomeLost)
 }

@@ -4,28 +4,37 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
+
+var fireCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Fire]{
+	Since:     feature.Basics,
+	AdminOnly: true,
+	Basis:     func(*orrerypb.Fire) apply.Basis { return apply.AllDefinitions },
+	Apply:     (*transaction).fire,
+	NoAudit:   apply.Internal,
+})
 
 // fire decides due times of jobs. Each item applies only if its job is as the leader saw it,
 // independently of the others.
 func (c *transaction) fire(command *orrerypb.Fire) *orrerypb.Answer {
-	if c.meta.Paused && !c.s.knobs["ignore-pause"] {
-		return outdated("the scheduler is paused: due times are not fired")
+	if c.Meta.Paused && !c.Knob("ignore-pause") {
+		return apply.Outdated("the scheduler is paused: due times are not fired")
 	}
-	answer := outdated("no due time was decided: the jobs changed meanwhile")
+	answer := apply.Outdated("no due time was decided: the jobs changed meanwhile")
 	for _, item := range command.Items {
 		j := c.job(item.Uid)
 		if j != nil && item.Bookings > 0 && c.isCurrent(j, item) && c.startBookings(j, item.Bookings) {
 			c.hold(j, "", 0) // its pause is over
 			c.saveJob(j)
-			answer = &orrerypb.Answer{Changed: true}
+			answer = apply.Changed()
 		}
 		if j == nil || !decides(item.Decision) || !c.isCurrent(j, item) {
 			continue
 		}
-		if checkDecision(j, item.Decision) == nil || c.s.knobs["fire-without-check"] {
+		if checkDecision(j, item.Decision) == nil || c.Knob("fire-without-check") {
 			c.decide(j, item.Decision, item.Members)
-			answer = &orrerypb.Answer{Changed: true}
+			answer = apply.Changed()
 		}
 	}
 	return answer
@@ -36,7 +45,7 @@ func (c *transaction) isCurrent(j *job, item *orrerypb.FireItem) bool {
 	if j.Deleted || j.Disabled {
 		return false
 	}
-	return j.Version == item.Version || c.s.knobs["fire-without-check"]
+	return j.Version == item.Version || c.Knob("fire-without-check")
 }
 
 // checkSettle rejects a write that would lose due times: it must decide those that have passed
@@ -50,19 +59,19 @@ func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBe
 		if refused := checkDecision(j, settle); refused != nil {
 			return refused
 		}
-		if len(settle.Fires) > 0 && c.meta.Paused {
-			return outdated("job %q: the scheduler was paused while the write was computed", j.Name)
+		if len(settle.Fires) > 0 && c.Meta.Paused {
+			return apply.Outdated("job %q: the scheduler was paused while the write was computed", j.Name)
 		}
-		if c.Has(feature.Resumed) && settle.SkippedReason == string(orrery.ReasonPaused) && settle.SkippedPause == "" && !c.meta.Paused {
-			return outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
+		if c.Has(feature.Resumed) && settle.SkippedReason == string(orrery.ReasonPaused) && settle.SkippedPause == "" && !c.Meta.Paused {
+			return apply.Outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
 		}
 		head, decided = settle.NextNs, max(decided, lastOf(settle))
 	}
 	switch {
-	case head != 0 && head <= c.at:
-		return outdated("job %q has due times that are to be decided before it is written", j.Name)
+	case head != 0 && head <= c.At:
+		return apply.Outdated("job %q has due times that are to be decided before it is written", j.Name)
 	case next != 0 && next <= decided:
-		return outdated("job %q was decided up to a later time than the next due time of the write", j.Name)
+		return apply.Outdated("job %q was decided up to a later time than the next due time of the write", j.Name)
 	}
 	return nil
 }
@@ -124,7 +133,7 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 // must be in order, after all decided ones and before the next head.
 func checkDecision(j *job, d *orrerypb.Decision) *orrerypb.Answer {
 	if !decides(d) || d.DueNs != dueOf(j.JobState) {
-		return outdated("job %q: its next due time is not the one that was decided", j.Name)
+		return apply.Outdated("job %q: its next due time is not the one that was decided", j.Name)
 	}
 	last := j.LastDecidedNs
 	inOrder := d.DueNs > last
@@ -137,7 +146,7 @@ func checkDecision(j *job, d *orrerypb.Decision) *orrerypb.Answer {
 		last = fire.DueNs
 	}
 	if !inOrder || (d.NextNs != 0 && d.NextNs <= max(last, d.DueNs)) {
-		return outdated("job %q: the decision is not in the order of due times", j.Name)
+		return apply.Outdated("job %q: the decision is not in the order of due times", j.Name)
 	}
 	return nil
 }
@@ -164,10 +173,10 @@ func (c *transaction) recordSkipped(j *job, d *orrerypb.Decision) {
 // newExecution returns an execution under the current version of a job. It is its own root
 // unless changed.
 func (c *transaction) newExecution(j *job, cause orrery.CauseKind) *execution {
-	c.meta.LastExecution++
+	c.Meta.LastExecution++
 	x := &execution{def: j.def, ExecutionRecord: &orrerypb.ExecutionRecord{
-		Id: c.meta.LastExecution, Uid: j.Uid, JobVersion: j.Version, JobName: j.Name,
-		Cause: uint32(cause), CreatedNs: c.at, CreatedTerm: c.s.term, Root: c.meta.LastExecution, Scope: j.Scope,
+		Id: c.Meta.LastExecution, Uid: j.Uid, JobVersion: j.Version, JobName: j.Name,
+		Cause: uint32(cause), CreatedNs: c.At, CreatedTerm: c.s.term, Root: c.Meta.LastExecution, Scope: j.Scope,
 	}}
 	if c.Has(feature.Priority) && j.def != nil { // a deleted job may have none, and runs no more
 		x.Rank = rankOf(j.def.Job.Priority)

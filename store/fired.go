@@ -119,9 +119,9 @@ func (c *transaction) knowFired(j *job) {
 	}
 	first := min(j.def.Record.CreatedNs, j.LastDecidedNs) // only a single due time can be before its job
 	fired := firedSpans{newSpan(first, j.LastDecidedNs, everyTime)}
-	for _, id := range records.AllIDs(c.t, records.Skips.Of(j.Uid)) {
+	for _, id := range records.AllIDs(c.Tx, records.Skips.Of(j.Uid)) {
 		if x := c.execution(id); hasDueTime(x) && !x.Early && !hasStarted(x.ExecutionRecord) {
-			fired = fired.without(c.at, x.DueNs, max(x.DueNs, x.SkippedToNs))
+			fired = fired.without(c.At, x.DueNs, max(x.DueNs, x.SkippedToNs))
 		}
 	}
 	j.Fired = fired
@@ -133,7 +133,7 @@ func (c *transaction) beginDecision(j *job) {
 		return
 	}
 	c.knowFired(j)
-	if !recentlyEarly(j.JobState, c.at) {
+	if !recentlyEarly(j.JobState, c.At) {
 		j.Early = nil
 	}
 }
@@ -142,7 +142,7 @@ func (c *transaction) beginDecision(j *job) {
 // decided before it.
 func (c *transaction) takeFire(j *job, previous, due int64) bool {
 	if HasFired(j.JobState, due) {
-		return c.s.knobs["fire-again"] || c.s.knobs["fire-without-check"]
+		return c.Knob("fire-again") || c.Knob("fire-without-check")
 	}
 	if c.Has(feature.FiredOnce) {
 		c.addFired(j, previous, due)
@@ -160,7 +160,7 @@ func (c *transaction) addFired(j *job, previous, due int64) {
 			return
 		}
 	}
-	j.Fired = firedSpans(j.Fired).with(c.at, point)
+	j.Fired = firedSpans(j.Fired).with(c.At, point)
 }
 
 // unfire takes back the record of a due time whose execution was skipped without an attempt.
@@ -168,7 +168,7 @@ func (c *transaction) unfire(j *job, x *execution) {
 	if !hasDueTime(x) || x.SkippedToNs != 0 || x.Early || hasStarted(x.ExecutionRecord) || !HasFired(j.JobState, x.DueNs) {
 		return
 	}
-	j.Fired = firedSpans(j.Fired).without(c.at, x.DueNs, x.DueNs)
+	j.Fired = firedSpans(j.Fired).without(c.At, x.DueNs, x.DueNs)
 	c.saveJob(j)
 }
 

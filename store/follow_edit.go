@@ -11,7 +11,7 @@ func (c *transaction) followEdit(j *job) {
 	if !c.Has(feature.Holds) {
 		return
 	}
-	for _, id := range openIDs(c.t, j.Uid) {
+	for _, id := range openIDs(c.Tx, j.Uid) {
 		if x := c.execution(id); c.update(j, x) && x.Ready {
 			c.emitReady(x)
 		}
@@ -23,10 +23,10 @@ func (c *transaction) followEdit(j *job) {
 // It keeps its due time, its date and its values, and its version if those values would not fit.
 func (c *transaction) update(j *job, x *execution) bool {
 	former := x.JobVersion
-	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere || j.def.Job.Elsewhere() || c.s.knobs["keep-old-version"] {
+	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere || j.def.Job.Elsewhere() || c.Knob("keep-old-version") {
 		return false
 	}
-	if c.Has(feature.KeptFits) && isUnfit(x, j.def) && !c.s.knobs["follow-unfit-edit"] {
+	if c.Has(feature.KeptFits) && isUnfit(x, j.def) && !c.Knob("follow-unfit-edit") {
 		return false
 	}
 	c.leaveLine(x)

@@ -24,7 +24,7 @@ func (c *transaction) handOver(x *execution) *orrerypb.HandOver {
 		return nil
 	}
 	var children []*job
-	for _, uid := range dependentIDs(c.t, x.JobName) {
+	for _, uid := range dependentIDs(c.Tx, x.JobName) {
 		children = append(children, c.job(uid))
 	}
 	return c.s.handOverTo(children, x)

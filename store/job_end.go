@@ -26,7 +26,7 @@ const ReasonOver = orrery.ReasonOver
 
 // completesEphemeral reports whether a successful execution completes its ephemeral job.
 func (c *transaction) completesEphemeral(j *job, x *execution) bool {
-	return c.Has(feature.JobEnds) && !j.Deleted && j.def.Record.Job.Ephemeral && !c.s.knobs["ephemeral-goes-on"] &&
+	return c.Has(feature.JobEnds) && !j.Deleted && j.def.Record.Job.Ephemeral && !c.Knob("ephemeral-goes-on") &&
 		x.def.Job.SameWork(j.def.Job)
 }
 
@@ -39,7 +39,7 @@ func staysOver(former, next *Definition) bool {
 
 // retire ends an ephemeral job.
 func (c *transaction) retire(j *job) {
-	if _, needed := records.FirstID(c.t, records.Edges.Of(j.Name)); !needed {
+	if _, needed := records.FirstID(c.Tx, records.Edges.Of(j.Name)); !needed {
 		c.remove(j, orrery.ReasonOver)
 		return
 	}
@@ -48,7 +48,7 @@ func (c *transaction) retire(j *job) {
 	}
 	j.Over, j.NextNs, j.blocked = true, 0, true
 	c.saveJob(j)
-	for _, id := range openIDs(c.t, j.Uid) {
+	for _, id := range openIDs(c.Tx, j.Uid) {
 		if x := c.execution(id); x != nil && !x.closed() && !isRunning(x.ExecutionRecord) {
 			c.stopAttempts(x, orrery.ReasonOver)
 		}
@@ -68,7 +68,7 @@ func (c *transaction) deleteUnneeded(needs []orrery.Need) {
 		if j == nil || !j.Over {
 			continue
 		}
-		if _, needed := records.FirstID(c.t, records.Edges.Of(j.Name)); !needed {
+		if _, needed := records.FirstID(c.Tx, records.Edges.Of(j.Name)); !needed {
 			c.remove(j, orrery.ReasonOver)
 		}
 	}
@@ -76,13 +76,13 @@ func (c *transaction) deleteUnneeded(needs []orrery.Need) {
 
 // keepsExpired reports whether expired jobs are kept.
 func (c *transaction) keepsExpired() bool {
-	return c.Has(feature.JobEnds) && !c.s.knobs["expiry-deletes"]
+	return c.Has(feature.JobEnds) && !c.Knob("expiry-deletes")
 }
 
 // isOver reports whether a job is over, and so no longer runs after others.
 func (c *transaction) isOver(j *job) bool {
 	expires := j.def.Record.Job.ExpiresAtNs
-	return c.Has(feature.JobEnds) && (j.Over || expires != 0 && expires <= c.at)
+	return c.Has(feature.JobEnds) && (j.Over || expires != 0 && expires <= c.At)
 }
 
 // overlapOf returns the overlap policy of a job, which depends on the state's version.
@@ -98,13 +98,13 @@ func overlapOf(def *Definition, hasJobEnds bool) orrery.Overlap {
 func (c *transaction) migrateExpiries() {
 	var rows []string
 	var done []*job
-	c.t.Scan(records.Expiries.Prefix, "", func(key, _ string) bool {
+	c.Tx.Scan(records.Expiries.Prefix, "", func(key, _ string) bool {
 		rows = append(rows, key)
 		return true
 	})
 	for _, key := range rows {
-		c.t.Del(key)
-		if records.Expiries.Time(key) > c.at {
+		c.Tx.Del(key)
+		if records.Expiries.Time(key) > c.At {
 			continue // not an ephemeral job that has succeeded: the key of such a job has the time of that success
 		}
 		if j := c.job(records.LastNumber(key)); j.def.Record.Job.Ephemeral && j.LastSuccessNs > j.def.Record.UpdatedNs {

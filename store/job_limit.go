@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // MaxJobs is how many jobs a cluster can have. Every server holds them in memory, and this is the largest number with
@@ -21,7 +22,7 @@ func (c *transaction) checkJobLimit(created int64, added map[string]int64) *orre
 		return nil
 	}
 	if created > 0 && all > c.s.maxJobs {
-		return refuse(orrery.Conflict, "the cluster would have %d jobs, and may have %d; delete some, or use bookings for work that runs once", all, c.s.maxJobs)
+		return apply.Refuse(orrery.Conflict, "the cluster would have %d jobs, and may have %d; delete some, or use bookings for work that runs once", all, c.s.maxJobs)
 	}
 	if !c.s.hasTeams() {
 		return nil

@@ -6,9 +6,21 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
+
+var writeJobsCommand = apply.Declare(apply.Command[*transaction, *orrerypb.WriteJobs]{
+	Since:    feature.Lists,
+	Fields:   listNeeds(putFieldsNeed),
+	Texts:    listNeeds(putTextsNeed),
+	PassedOn: listNeeds(putRulesNeed),
+	Permit:   (*transaction).permitList,
+	Apply:    (*transaction).writeJobs,
+	NoAudit:  apply.WritesOwnRows,
+})
 
 // writeJobs writes and deletes jobs, all or none. Only the result must be valid: some chains cannot
 // be reached by single writes in any order.
@@ -21,7 +33,8 @@ func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 	answer := &orrerypb.Answer{Changed: len(command.Puts) > 0, Memo: command.Memo}
 	c.deferDeletes = true
 	for _, put := range command.Puts {
-		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_PutJob{PutJob: put}}, changedJob(c.write(put)))
+		j := c.write(put)
+		c.audit(c.auditPut(put, changedJob(j)))
 	}
 	for _, d := range command.Deletes {
 		j := c.jobNamed(d.Name)
@@ -31,7 +44,7 @@ func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		answer.Changed = true
 		c.settle(j, d.Settle)
 		c.remove(j, orrery.ReasonDeleted)
-		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, changedJob(j))
+		c.audit(c.auditDelete(d, changedJob(j)))
 	}
 	c.deferDeletes = false
 	for _, put := range command.Puts { // only now do all jobs that they wait for exist
@@ -44,18 +57,28 @@ func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 	return answer
 }
 
+func (c *transaction) permitList(command *orrerypb.WriteJobs) (err error) {
+	for _, put := range command.Puts {
+		err = cmp.Or(err, c.permitPut(put))
+	}
+	for _, d := range command.Deletes {
+		err = cmp.Or(err, c.checkRoleOnJob(orrery.RoleWrite, d.Name))
+	}
+	return err
+}
+
 // checkList rejects a list if any of its changes must not be made.
 func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 	if len(command.Puts) > 0 && c.writesPaused() {
 		return refusedByPause()
 	}
 	if name, twice := duplicateIn(command); twice {
-		return refuse(orrery.Invalid, "job %q is listed twice", name)
+		return apply.Refuse(orrery.Invalid, "job %q is listed twice", name)
 	}
 	for _, put := range command.Puts {
 		j := c.jobNamed(put.Job.GetName())
 		if j != nil && put.CheckVersion == wire.NoJob {
-			return refuse(orrery.Conflict, "job %q was created concurrently", j.Name)
+			return apply.Refuse(orrery.Conflict, "job %q was created concurrently", j.Name)
 		}
 		if refused := c.checkJobVersion(put.Job.GetName(), j, put.CheckVersion, put.Base); refused != nil {
 			return refused
@@ -127,9 +150,9 @@ func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer 
 		}
 	}
 	for _, d := range command.Deletes {
-		dependents := slices.DeleteFunc(c.shownNames(linkedIDs(c.t, d.Name, edgeAny)), func(name string) bool { _, ok := listed[name]; return ok })
+		dependents := slices.DeleteFunc(c.shownNames(linkedIDs(c.Tx, d.Name, edgeAny)), func(name string) bool { _, ok := listed[name]; return ok })
 		if len(dependents) > 0 {
-			return refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
+			return apply.Refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
 		}
 	}
 	return c.checkRoots(names, after)

@@ -9,8 +9,19 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
+
+var putJobCommand = apply.Declare(apply.Command[*transaction, *orrerypb.PutJob]{
+	Since:    feature.Basics,
+	Fields:   putFieldsNeed,
+	Texts:    putTextsNeed,
+	PassedOn: putRulesNeed,
+	Permit:   (*transaction).permitPut,
+	Apply:    (*transaction).putJob,
+	Audit:    (*transaction).auditPut,
+})
 
 // putJob writes a version of a job. Due times before it are decided first, under the old
 // version.
@@ -38,6 +49,11 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 	return changedJob(c.write(command))
 }
 
+func (c *transaction) auditPut(put *orrerypb.PutJob, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+	action := ifElse(answer.Version == 1, ActionCreateJob, ActionUpdateJob)
+	return &orrerypb.AuditRecord{Action: action, Job: put.Job.GetName(), Version: answer.Version, Scope: c.jobs[answer.Uid].Scope}
+}
+
 // checkPut rejects a version of a job for what does not depend on other jobs. j is nil for a new job.
 func (c *transaction) checkPut(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
 	return cmp.Or(c.checkSecrets(put), c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job))
@@ -51,9 +67,9 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 		c.importTally(j, command.Tally)
 	}
 	c.settle(j, command.Settle)
-	c.noteMove(j.Scope, scopeOfJob(command.Job))
+	c.NoteMove("", j.Scope, scopeOfJob(command.Job))
 	c.setVersion(j, &orrerypb.JobRecord{
-		Job: command.Job, Secrets: command.Secrets, Admin: c.Has(feature.Secrets) && c.author.GetAdmin(), LegacyKnown: c.writesLegacyKnown(),
+		Job: command.Job, Secrets: command.Secrets, Admin: c.Has(feature.Secrets) && c.Author.GetAdmin(), LegacyKnown: c.writesLegacyKnown(),
 		Rules: c.rulesOfWrite(),
 	}, command.NextNs)
 	c.emitWritten(j, EventJobPut)
@@ -76,43 +92,43 @@ func (c *transaction) checkJobVersion(name string, j *job, want uint64, base *or
 	}
 	switch {
 	case want != 0 && j == nil:
-		return refuse(orrery.Conflict, "job %q is gone; the write asked for its version %d", name, want)
+		return apply.Refuse(orrery.Conflict, "job %q is gone; the write asked for its version %d", name, want)
 	case want != 0 && want != version:
-		return refuse(orrery.Conflict, "job %q is at version %d; the write asked for version %d", name, version, want)
+		return apply.Refuse(orrery.Conflict, "job %q is at version %d; the write asked for version %d", name, version, want)
 	case base.GetUid() != uid || base.GetVersion() != version:
-		return outdated("job %q changed while it was being written: it is at version %d now", name, version)
+		return apply.Outdated("job %q changed while it was being written: it is at version %d now", name, version)
 	}
 	return nil
 }
 
 // newJob returns a job without a version.
 func (c *transaction) newJob(name string) *job {
-	c.meta.LastUid++
-	j := &job{JobState: &orrerypb.JobState{Uid: c.meta.LastUid, Name: name}}
+	c.Meta.LastUid++
+	j := &job{JobState: &orrerypb.JobState{Uid: c.Meta.LastUid, Name: name}}
 	if c.Has(feature.ClearHistory) {
-		j.CountsSinceNs = c.at
+		j.CountsSinceNs = c.At
 	}
 	if c.Has(feature.KeptByAge) {
 		j.Cut = new(orrerypb.HistoryCut)
 	}
 	j.SkipsApart = c.Has(feature.SkipsApart)
 	c.jobs[j.Uid] = j
-	c.t.Put(records.Names.Key(name), records.Number(j.Uid))
+	c.Tx.Put(records.Names.Key(name), records.Number(j.Uid))
 	return j
 }
 
 // setVersion makes a new version of a job current. record has the definition and its author.
 func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64) {
 	record.Uid, record.Version = j.Uid, j.Version+1
-	record.CreatedNs, record.UpdatedNs, record.Index = c.at, c.at, c.s.index
+	record.CreatedNs, record.UpdatedNs, record.Index = c.At, c.At, c.Index
 	if c.Has(feature.FormerVersions) {
-		record.Author = c.author
+		record.Author = c.Author
 	}
 	former := j.def
 	if former != nil {
 		record.CreatedNs = former.Record.CreatedNs
 	}
-	j.def, j.Version = c.s.define(c.s.shown(c.t, record)), record.Version
+	j.def, j.Version = c.s.define(c.s.shown(c.Tx, record)), record.Version
 	record.TriggersSinceNs, record.FormerTriggers = c.triggersSince(j.def, former)
 	j.def.Record.TriggersSinceNs, j.def.Record.FormerTriggers = record.TriggersSinceNs, record.FormerTriggers // it may be a copy
 	j.Disabled = record.Job.Disabled
@@ -127,11 +143,11 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	if j.Disabled || j.Over {
 		j.NextNs = 0
 	}
-	if c.Has(feature.SetClock) && j.LastDecidedNs-c.at > int64(c.s.Config().MisfireAfter) {
-		c.meta.Zones = "" // the job was disabled when the time stepped back: have the leader examine all due times again
+	if c.Has(feature.SetClock) && j.LastDecidedNs-c.At > int64(c.s.Config().MisfireAfter) {
+		c.Meta.Zones = "" // the job was disabled when the time stepped back: have the leader examine all due times again
 	}
 	c.setEdges(j, former)
-	c.t.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
+	c.Tx.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
 	c.saveJob(j)
 	c.renewCheck(j)
 	if former != nil {
@@ -146,10 +162,10 @@ func (c *transaction) setEdges(j *job, former *Definition) {
 	c.setWatches(j, former)
 	if former != nil {
 		for _, edge := range edgesOf(former) {
-			c.t.Del(edge.key)
+			c.Tx.Del(edge.key)
 		}
 		for _, secret := range former.Record.Secrets {
-			c.t.Del(records.SecretUsers.Key(secret, j.Uid))
+			c.Tx.Del(records.SecretUsers.Key(secret, j.Uid))
 		}
 		for _, ref := range former.refs {
 			c.setUser(ref, j.Uid, false)
@@ -159,22 +175,34 @@ func (c *transaction) setEdges(j *job, former *Definition) {
 		return
 	}
 	for _, edge := range edgesOf(j.def) {
-		c.t.Put(edge.key, edge.value)
+		c.Tx.Put(edge.key, edge.value)
 	}
 	for _, secret := range j.def.Record.Secrets {
-		c.t.Put(records.SecretUsers.Key(secret, j.Uid), "")
+		c.Tx.Put(records.SecretUsers.Key(secret, j.Uid), "")
 	}
 	for _, ref := range j.def.refs {
 		c.setUser(ref, j.Uid, true)
 	}
 }
 
+var setEnabledCommand = apply.Declare(apply.Command[*transaction, *orrerypb.SetEnabled]{
+	Since: feature.Basics,
+	Permit: func(c *transaction, command *orrerypb.SetEnabled) error {
+		return c.checkRoleOnJob(orrery.RoleWrite, command.Name)
+	},
+	Apply: (*transaction).setEnabled,
+	Audit: func(_ *transaction, command *orrerypb.SetEnabled, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		action := ifElse(command.Enabled, ActionEnableJob, ActionDisableJob)
+		return &orrerypb.AuditRecord{Action: action, Job: command.Name, Version: answer.Version}
+	},
+})
+
 // setEnabled enables or disables a job, as a new version of it. Before it is disabled, its past
 // due times are decided; after it is enabled, none are caught up.
 func (c *transaction) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer {
 	j := c.jobNamed(command.Name)
 	if j == nil {
-		return refuse(orrery.NotFound, "no job %q", command.Name)
+		return apply.Refuse(orrery.NotFound, "no job %q", command.Name)
 	}
 	if refused := c.checkJobVersion(command.Name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
@@ -186,7 +214,7 @@ func (c *transaction) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer 
 	if !command.Enabled {
 		next, kind = 0, EventJobDisabled
 	}
-	if refused := c.checkSettle(j, command.Settle, next, c.at); refused != nil {
+	if refused := c.checkSettle(j, command.Settle, next, c.At); refused != nil {
 		return refused
 	}
 	c.settle(j, command.Settle)
@@ -223,7 +251,7 @@ func (c *transaction) keepFormer(j *job, former uint64) {
 	}
 	oldest, bytes := former, 0
 	for version := j.Version; version >= kept; version-- {
-		record, _ := c.t.Get(records.Definitions.Key(j.Uid, version))
+		record, _ := c.Tx.Get(records.Definitions.Key(j.Uid, version))
 		if bytes += len(record); version < former && (bytes > versionBytesKept || j.Version-version >= versionsKept) {
 			break
 		}
@@ -263,4 +291,9 @@ func withDisabled(definition *orrerypb.Job, disabled bool) *orrerypb.Job {
 	changed := proto.CloneOf(definition)
 	changed.Disabled = disabled
 	return changed
+}
+
+// changedJob answers a command that changed a job.
+func changedJob(j *job) *orrerypb.Answer {
+	return &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Changed: true}
 }

@@ -78,22 +78,22 @@ func hasOlderAudit(t *tx) bool {
 // migrateLegacy keeps what the inference needs to know about the version that the state was raised from.
 func (c *transaction) migrateLegacy(former uint32) {
 	if former == feature.Scopes.Version() && c.Has(feature.Legacy) {
-		c.meta.BeganAtSix = !hasOlderAudit(c.t)
+		c.Meta.BeganAtSix = !hasOlderAudit(c.Tx)
 	}
 }
 
 // writesLegacyKnown reports whether the job of a write says for itself if it is legacy. Members of older releases
 // may still accept writes.
 func (c *transaction) writesLegacyKnown() bool {
-	return c.Has(feature.Legacy) && (c.author == nil || c.author.Way != "")
+	return c.Has(feature.Legacy) && (c.Author == nil || c.Author.Way != "")
 }
 
 // toggled returns the record of the version that enables or disables a job.
 func (c *transaction) toggled(j *job, disabled bool) *orrerypb.JobRecord {
-	stored := loadDefinition(c.t, j.Uid, j.Version) // j.def has it as it is shown
+	stored := loadDefinition(c.Tx, j.Uid, j.Version) // j.def has it as it is shown
 	record := &orrerypb.JobRecord{Job: withDisabled(stored.Job, disabled), Secrets: stored.Secrets, Admin: stored.Admin}
 	if c.Has(feature.Legacy) {
-		record.LegacyKnown, record.LegacyKept = true, c.s.isLegacy(c.t, stored)
+		record.LegacyKnown, record.LegacyKept = true, c.s.isLegacy(c.Tx, stored)
 	}
 	if c.Has(feature.Rules) {
 		record.Rules = uint32(c.s.rulesOf(stored))

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -27,25 +28,55 @@ var namedKept = map[string]int{
 	wire.KindCalendar: orrery.MaxCalendars, wire.KindPause: orrery.MaxPauses, wire.KindResource: orrery.MaxResources, wire.KindScope: orrery.MaxScopes,
 }
 
+var writeNamedCommand = apply.Declare(apply.Command[*transaction, *orrerypb.WriteNamed]{
+	Since: feature.Named,
+	Fields: func(command *orrerypb.WriteNamed) feature.Feature {
+		switch named := command.GetNamed(); {
+		case admitsPrograms(named.GetTeam()):
+			return feature.Pipelines
+		case len(named.GetTeam().GetQuotas()) > 0, named.GetKind() == wire.KindResource && named.GetScope() != "":
+			return feature.Quotas
+		}
+		return 0
+	},
+	PassedOn: func(command *orrerypb.WriteNamed) feature.Feature {
+		if command.GetNamed().GetPause().GetHolds() != 0 {
+			return feature.Rules
+		}
+		return 0
+	},
+	Permit: (*transaction).permitNamed,
+	Apply:  (*transaction).writeNamed,
+	Audit: func(_ *transaction, command *orrerypb.WriteNamed, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		verb := "put_"
+		if command.Delete {
+			verb = "delete_"
+		} else if command.Resume {
+			verb = "resume_"
+		}
+		return &orrerypb.AuditRecord{Action: verb + command.Named.Kind, About: command.Named.Name, Version: answer.Version}
+	},
+})
+
 // writeNamed writes or deletes a named definition. Writing what is stored changes nothing.
 func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer {
 	kind, name := command.Named.GetKind(), command.Named.GetName()
 	former := c.s.catalog.current(refOf(kind, name))
 	switch want := command.CheckVersion; {
 	case former == nil && (command.Delete || command.Resume):
-		return refuse(orrery.NotFound, "no %s %q", kind, name)
+		return apply.Refuse(orrery.NotFound, "no %s %q", kind, name)
 	case former == nil && want != 0 && want != wire.NoJob:
-		return refuse(orrery.Conflict, "%s %q does not exist, but the write expects it to", kind, name)
+		return apply.Refuse(orrery.Conflict, "%s %q does not exist, but the write expects it to", kind, name)
 	case former != nil && want == wire.NoJob:
-		return refuse(orrery.Conflict, "%s %q already exists", kind, name)
+		return apply.Refuse(orrery.Conflict, "%s %q already exists", kind, name)
 	case former != nil && want != 0 && want != wire.AnyJob && want != former.Version:
-		return refuse(orrery.Conflict, "%s %q is at version %d; the write asked for version %d", kind, name, former.Version, want)
+		return apply.Refuse(orrery.Conflict, "%s %q is at version %d; the write asked for version %d", kind, name, former.Version, want)
 	case command.Delete:
 		return c.deleteNamed(former, orrery.ReasonNone)
 	case command.Resume:
-		return c.putVersion(resumed(former.Named, c.at, command.Named.Pause.GetMissed()), former, nil, former.Rules)
+		return c.putVersion(resumed(former.Named, c.At, command.Named.Pause.GetMissed()), former, nil, former.Rules)
 	case former == nil && len(c.s.catalog.refs(kind)) >= namedKept[kind]:
-		return refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first", kind, name, namedKept[kind])
+		return apply.Refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first", kind, name, namedKept[kind])
 	}
 	if refused := cmp.Or(c.checkCalendars(command.Named.Pause.GetDays(), command.Named.Pause.GetScope()), c.checkContents(command.Named, former.GetNamed())); refused != nil {
 		return refused
@@ -62,7 +93,7 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	if was.GetSchedule() == "" || named.Pause.GetSchedule() == "" {
 		named = command.Named
 	}
-	c.noteMove(wire.ScopeOf(former.GetNamed()), wire.ScopeOf(named))
+	c.NoteMove(kind, wire.ScopeOf(former.GetNamed()), wire.ScopeOf(named))
 	return c.putNamed(named, former)
 }
 
@@ -89,9 +120,9 @@ func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedReco
 // putVersion is putNamed with given NamedRecord.addresses and NamedRecord.rules.
 func (c *transaction) putVersion(named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string, rules uint32) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
-		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.meta.LastAtNs, Author: c.author, Revision: c.nextRevision(),
+		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.Meta.LastAtNs, Author: c.Author, Revision: c.nextRevision(),
 		Addresses: addresses, Rules: rules,
-		ReservesUsers: named.Kind == wire.KindScope && c.Has(feature.ReservedUsers) && !c.meta.SharesUsers,
+		ReservesUsers: named.Kind == wire.KindScope && c.Has(feature.ReservedUsers) && !c.Meta.SharesUsers,
 	}
 	if c.trial {
 		return c.suppose(record)
@@ -109,7 +140,7 @@ func (c *transaction) putVersion(named *orrerypb.Named, former *orrerypb.NamedRe
 	if named.Kind == wire.KindScope {
 		c.renewWatches() // their members and secrets may have changed
 	}
-	c.emit(&orrerypb.Event{Kind: named.Kind + "_put", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version})
+	c.Emit(&orrerypb.Event{Kind: named.Kind + "_put", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version})
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
@@ -121,17 +152,17 @@ func (c *transaction) deleteNamed(record *orrerypb.NamedRecord, reason orrery.Re
 			return refused
 		}
 	} else if named.Kind != wire.KindPause {
-		view := query{c.s, c.t, c.rights}.namedView(refOf(named.Kind, named.Name))
+		view := query{c.s, c.Tx, c.Rights}.namedView(refOf(named.Kind, named.Name))
 		for _, pause := range view.Pauses {
 			view.Jobs = append(view.Jobs, "pause "+pause)
 		}
 		if len(view.Jobs) > 0 {
-			return refuse(orrery.Conflict, "%s %q is used by %s; remove it from their %s first",
-				named.Kind, named.Name, joinNames(view.Jobs), ifElse(named.Kind == wire.KindCalendar, "days", "uses"))
+			return apply.Refuse(orrery.Conflict, "%s %q is used by %s; remove it from their %s first",
+				named.Kind, named.Name, apply.JoinNames(view.Jobs), ifElse(named.Kind == wire.KindCalendar, "days", "uses"))
 		}
 	}
 	c.revise(named, nil)
-	c.emit(&orrerypb.Event{Kind: named.Kind + "_deleted", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version, Reason: string(reason)})
+	c.Emit(&orrerypb.Event{Kind: named.Kind + "_deleted", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version, Reason: string(reason)})
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
@@ -140,38 +171,38 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 	ref, before := refOf(named.Kind, named.Name), c.s.catalog.orEmpty()
 	for _, v := range before.versions[ref] {
 		if !slices.Contains(versions, v) {
-			c.t.Del(records.Named.Key(ref, v.Version))
+			c.Tx.Del(records.Named.Key(ref, v.Version))
 		}
 	}
 	for _, v := range versions {
 		if !slices.Contains(before.versions[ref], v) {
-			c.t.Put(records.Named.Key(ref, v.Version), records.Encode(v.NamedRecord))
+			c.Tx.Put(records.Named.Key(ref, v.Version), records.Encode(v.NamedRecord))
 		}
 	}
-	c.meta.Revision = c.nextRevision()
-	c.s.catalog = c.s.catalog.with(c.meta, named.Kind, named.Name, versions)
+	c.Meta.Revision = c.nextRevision()
+	c.s.catalog = c.s.catalog.with(c.Meta, named.Kind, named.Name, versions)
 	if named.Kind == wire.KindScope && before.limitsRuns(named.Name) != c.s.catalog.limitsRuns(named.Name) {
 		c.followQuota(named.Name)
 	}
 	for _, affected := range before.affectedBy(ref) {
-		if countUsers(c.t, affected) > 0 && named.Kind != wire.KindResource && !(named.Kind == wire.KindPause && c.s.knobs["hold-after-pause"]) {
-			c.t.Put(records.Walks.Key(affected), records.Number(0))
+		if countUsers(c.Tx, affected) > 0 && named.Kind != wire.KindResource && !(named.Kind == wire.KindPause && c.Knob("hold-after-pause")) {
+			c.Tx.Put(records.Walks.Key(affected), records.Number(0))
 		}
 		if named.Kind == wire.KindScope || len(named.Pause.GetMembers()) > 0 || len(before.current(affected).GetNamed().GetPause().GetMembers()) > 0 {
-			c.meta.MembersRevision = c.meta.Revision
+			c.Meta.MembersRevision = c.Meta.Revision
 		}
 	}
 }
 
 // nextRevision follows the log's index, so that a revision is not used again after a backup is restored.
-func (c *transaction) nextRevision() uint64 { return max(c.meta.Revision+1, c.s.index) }
+func (c *transaction) nextRevision() uint64 { return max(c.Meta.Revision+1, c.Index) }
 
 // reviseAll parses all definitions again, after a change of the cluster's zone or a migration.
 func (c *transaction) reviseAll() {
-	if c.meta.Revision != 0 {
-		c.meta.Revision = c.nextRevision()
-		c.meta.MembersRevision = c.meta.Revision
-		c.s.catalog = loadCatalog(c.t, c.meta)
+	if c.Meta.Revision != 0 {
+		c.Meta.Revision = c.nextRevision()
+		c.Meta.MembersRevision = c.Meta.Revision
+		c.s.catalog = loadCatalog(c.Tx, c.Meta)
 	}
 }
 
@@ -200,29 +231,17 @@ func (c *transaction) redateNamed(now int64) {
 func (c *transaction) checkCalendars(days *orrerypb.Days, scope string) *orrerypb.Answer {
 	for _, name := range calendarsOf(days) {
 		switch calendar := c.s.catalog.current(refOf(wire.KindCalendar, name)).GetNamed(); {
-		case !Shows(c.rights, calendar):
-			return refuse(orrery.Invalid, "days: no calendar %q: expected dates, or the name of a calendar that was written before", name)
+		case !Shows(c.Rights, calendar):
+			return apply.Refuse(orrery.Invalid, "days: no calendar %q: expected dates, or the name of a calendar that was written before", name)
 		case calendar.Scope != "" && calendar.Scope != scope:
-			return refuse(orrery.Invalid, "days: calendar %q is only for scope %s; without a scope it would be for everyone", name, calendar.Scope)
+			return apply.Refuse(orrery.Invalid, "days: calendar %q is only for scope %s; without a scope it would be for everyone", name, calendar.Scope)
 		}
 	}
 	return nil
 }
 
 func outdatedByRevision() *orrerypb.Answer {
-	return outdated("a calendar, pause or resource changed while the command was computed")
-}
-
-// checkRevision rejects a leader's command that was computed from other definitions. Writes of jobs
-// are checked separately, as most depend on no definition.
-func (c *transaction) checkRevision(command *orrerypb.Command) *orrerypb.Answer {
-	c.revised = command.Revision != c.meta.Revision
-	decides := command.GetFire() != nil || command.GetMoveDue() != nil || command.GetStartBackfill() != nil || command.GetHolds() != nil
-	places := command.GetAssign() != nil || command.GetTrigger().GetBoot() != nil
-	if decides && c.revised || places && command.Revision < c.meta.MembersRevision {
-		return outdatedByRevision()
-	}
-	return nil
+	return apply.Outdated("a calendar, pause or resource changed while the command was computed")
 }
 
 // checkDues rejects a version of a job whose due times are not those that the leader computed. j is nil
@@ -242,7 +261,7 @@ func (c *transaction) checkDues(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
 
 // forgetPauses deletes ended pauses, unless a definition has changed since the leader found them.
 func (c *transaction) forgetPauses(command *orrerypb.Forget) (n uint32) {
-	if command.Revision != c.meta.Revision {
+	if command.Revision != c.Meta.Revision {
 		return 0
 	}
 	for _, name := range command.EndedPauses {

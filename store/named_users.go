@@ -13,7 +13,7 @@ import (
 func (c *transaction) setHead(j *job, next int64) {
 	j.NextNs = next
 	if len(j.def.calendars) > 0 {
-		j.Revision = c.meta.Revision
+		j.Revision = c.Meta.Revision
 	}
 	c.hold(j, "", 0)
 }
@@ -34,7 +34,7 @@ func (c *transaction) hold(j *job, pause string, until int64) {
 
 // releaseAll releases all jobs from their pauses. The Scheduler holds them again if need be.
 func (c *transaction) releaseAll() {
-	for _, uid := range records.AllIDs(c.t, records.Users.Of(wire.KindPause)) {
+	for _, uid := range records.AllIDs(c.Tx, records.Users.Of(wire.KindPause)) {
 		c.hold(c.job(uid), "", 0)
 		c.saveJob(c.job(uid))
 	}
@@ -42,18 +42,18 @@ func (c *transaction) releaseAll() {
 
 // setUser adds a job to the index of a definition, or removes it.
 func (c *transaction) setUser(ref string, uid uint64, uses bool) {
-	n := countUsers(c.t, ref)
+	n := countUsers(c.Tx, ref)
 	if uses {
-		c.t.Put(records.Users.Key(ref, uid), "")
+		c.Tx.Put(records.Users.Key(ref, uid), "")
 		n++
 	} else {
-		c.t.Del(records.Users.Key(ref, uid))
+		c.Tx.Del(records.Users.Key(ref, uid))
 		n--
 	}
 	if n == 0 {
-		c.t.Del(records.UserCounts.Key(ref))
+		c.Tx.Del(records.UserCounts.Key(ref))
 	} else {
-		c.t.Put(records.UserCounts.Key(ref), records.Number(n))
+		c.Tx.Put(records.UserCounts.Key(ref), records.Number(n))
 	}
 }
 
@@ -65,11 +65,11 @@ func countUsers(t *tx, ref string) uint64 {
 
 // advanceWalk records the progress of a walk, and reports whether that walk was in progress.
 func (c *transaction) advanceWalk(command *orrerypb.MoveDue) bool {
-	_, walking := c.t.Get(records.Walks.Key(command.Walk))
+	_, walking := c.Tx.Get(records.Walks.Key(command.Walk))
 	if walking && command.Walked != 0 {
-		c.t.Put(records.Walks.Key(command.Walk), records.Number(command.Walked))
+		c.Tx.Put(records.Walks.Key(command.Walk), records.Number(command.Walked))
 	} else {
-		c.t.Del(records.Walks.Key(command.Walk))
+		c.Tx.Del(records.Walks.Key(command.Walk))
 	}
 	return walking
 }

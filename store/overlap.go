@@ -30,7 +30,7 @@ func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) boo
 		return c.start(x, members)
 	case lane == laneSerial, x.Booking != "" && x.WasHeld: // no policy drops a booking
 		c.save(x)
-	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !c.s.knobs["backfill-before-tonight"]:
+	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !c.Knob("backfill-before-tonight"):
 		c.save(x)
 	case policy == orrery.OverlapSkip:
 		c.skip(x, orrery.ReasonOverlap, c.oldestOpen(j))
@@ -49,7 +49,7 @@ func (c *transaction) makeWay(j *job, lane string) {
 	if j.Backfills == j.BackfillsWaiting || c.mayStartAnother(j, laneCurrent) || lane == laneSerial && j.Serial > j.SerialWaiting {
 		return
 	}
-	for _, id := range slices.Backward(openIDs(c.t, j.Uid)) {
+	for _, id := range slices.Backward(openIDs(c.Tx, j.Uid)) {
 		if x := c.execution(id); x.Backfill != 0 && x.Ready {
 			c.holdBack(x)
 			return
@@ -79,7 +79,7 @@ func onlyBackfillsAhead(j *job) bool { return j.Open == beforeOverlap(j)+j.Backf
 
 // mayStartAnother reports whether another execution in a lane may start now.
 func (c *transaction) mayStartAnother(j *job, lane string) bool {
-	return mayStart(j.JobState, j.def, overlapOf(j.def, c.Has(feature.JobEnds)), lane) || c.s.knobs["no-overlap-check"]
+	return mayStart(j.JobState, j.def, overlapOf(j.def, c.Has(feature.JobEnds)), lane) || c.Knob("no-overlap-check")
 }
 
 // mayStart implements the overlap policy: it reports whether another execution in a lane may
@@ -135,7 +135,7 @@ func (c *transaction) enqueue(j *job, x *execution) {
 			c.skip(x, orrery.ReasonQueueFull, c.oldestOpen(j))
 			return
 		}
-		oldest, _ := records.FirstID(c.t, records.Queued.Of(j.Uid, laneCurrent))
+		oldest, _ := records.FirstID(c.Tx, records.Queued.Of(j.Uid, laneCurrent))
 		c.skip(c.execution(oldest), orrery.ReasonQueueFull, x.Id)
 	}
 	c.save(x)
@@ -144,11 +144,11 @@ func (c *transaction) enqueue(j *job, x *execution) {
 // replace cancels the executions that occupy the job, and makes the new one wait for them to end.
 // Other waiting executions are skipped. Waiting catch-ups keep their turn, and backfills finish.
 func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) bool {
-	for _, id := range records.AllIDs(c.t, records.Queued.Of(j.Uid, laneCurrent)) {
+	for _, id := range records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneCurrent)) {
 		c.skip(c.execution(id), orrery.ReasonReplaced, x.Id)
 	}
 	j.blocked = c.Has(feature.KeptWaiters) // or the end of one would let the next start, only to be cancelled too
-	for _, id := range openIDs(c.t, j.Uid) {
+	for _, id := range openIDs(c.Tx, j.Uid) {
 		if other := c.execution(id); !waitsInLane(other.ExecutionRecord) && other.Backfill == 0 {
 			c.stopAttempts(other, orrery.ReasonReplaced)
 		}
@@ -188,7 +188,7 @@ func (c *transaction) release(j *job) {
 func (c *transaction) nextWaiting(j *job) *execution {
 	var next uint64
 	for _, lane := range []string{laneCurrent, laneSerial} {
-		id, ok := records.FirstID(c.t, records.Queued.Of(j.Uid, lane))
+		id, ok := records.FirstID(c.Tx, records.Queued.Of(j.Uid, lane))
 		if ok && (next == 0 || id < next) && c.mayStartAnother(j, lane) {
 			next = id
 		}
@@ -199,12 +199,12 @@ func (c *transaction) nextWaiting(j *job) *execution {
 	if j.BackfillsWaiting == 0 || !c.mayStartAnother(j, laneBackfill) {
 		return nil
 	}
-	next, _ = records.FirstID(c.t, records.Queued.Of(j.Uid, laneBackfill))
-	if c.s.knobs["backfill-any-order"] {
-		next, _ = records.LastID(c.t, records.Queued.Of(j.Uid, laneBackfill))
+	next, _ = records.FirstID(c.Tx, records.Queued.Of(j.Uid, laneBackfill))
+	if c.Knob("backfill-any-order") {
+		next, _ = records.LastID(c.Tx, records.Queued.Of(j.Uid, laneBackfill))
 	}
 	x := c.execution(next)
-	if x.Backfill == c.stopping || j.Backfills-j.BackfillsWaiting >= uint64(x.Parallel) && !c.s.knobs["backfill-all-at-once"] {
+	if x.Backfill == c.stopping || j.Backfills-j.BackfillsWaiting >= uint64(x.Parallel) && !c.Knob("backfill-all-at-once") {
 		return nil
 	}
 	return x
@@ -212,7 +212,7 @@ func (c *transaction) nextWaiting(j *job) *execution {
 
 // oldestOpen returns the execution to report as the blocker, or 0.
 func (c *transaction) oldestOpen(j *job) (id uint64) {
-	c.t.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
+	c.Tx.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
 		id = records.LastNumber(key)
 		return beforeOverlap(j)+j.BackfillsWaiting > 0 && waitsAside(c.execution(id).ExecutionRecord)
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // A panic in a command is a bug that every server hits at the same entry, and again at each start.
@@ -18,7 +19,7 @@ import (
 //
 // If a command covers many executions, only the executions on which it panics fail.
 //
-// A server that cannot apply its log still stops: see TooOld and unknownPanic.
+// A server that cannot apply its log still stops: see TooOld and apply.UnknownCommand.
 
 // fault describes a panic while an entry was applied.
 type fault struct {
@@ -33,7 +34,7 @@ func (s *State) execute(commands []*orrerypb.Command) ([]*orrerypb.Answer, []*or
 	if f := c.execute(commands, answers, false); f != nil {
 		return s.executeAround(commands, f)
 	}
-	return answers, c.events
+	return answers, c.Events
 }
 
 // execute executes and saves commands. If one of them panics, the state is unchanged. With saveEach
@@ -45,7 +46,7 @@ func (c *transaction) execute(commands []*orrerypb.Command, answers []*orrerypb.
 		defer func() {
 			switch reason := recover().(type) {
 			case nil:
-			case TooOld, unknownPanic:
+			case TooOld, apply.UnknownCommand:
 				panic(reason)
 			default:
 				c.s.applied = applied
@@ -55,7 +56,7 @@ func (c *transaction) execute(commands []*orrerypb.Command, answers []*orrerypb.
 		}()
 	}
 	c.s.kv.Update(func(t *tx) {
-		c.t = t
+		c.Tx = t
 		for at = range commands {
 			answers[at] = c.command(commands[at])
 			if saveEach {
@@ -93,7 +94,7 @@ func (s *State) executeAround(commands []*orrerypb.Command, f *fault) ([]*orrery
 			failed := parts[i]
 			smaller := split(failed)
 			if smaller == nil {
-				answers[failed.of] = refuse(orrery.Internal, "the command hit a bug and had no effect: %s", f.reason)
+				answers[failed.of] = apply.Refuse(orrery.Internal, "the command hit a bug and had no effect: %s", f.reason)
 				faults = append(faults, s.panicEvent(failed.command, f.reason))
 			}
 			parts = slices.Replace(parts, i, i+1, smaller...)
@@ -131,7 +132,7 @@ func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, saveEach 
 			answers[p.of] = each[i]
 		}
 	}
-	return nil, c.events
+	return nil, c.Events
 }
 
 // split returns one command for each item of a leader's command, or nil if there is at most one.

@@ -4,6 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // There are two independent pauses. Pausing the schedule stops the firing of due times. Pausing
@@ -24,11 +25,28 @@ func refusedByPause() *orrerypb.Answer {
 }
 
 func (c *transaction) writesPaused() bool {
-	return c.meta.WritesPaused && !c.s.knobs["ignore-writes-paused"]
+	return c.Meta.WritesPaused && !c.Knob("ignore-writes-paused")
 }
 
+var setPausedCommand = apply.Declare(apply.Command[*transaction, *orrerypb.SetPaused]{
+	Since: feature.Basics,
+	Fields: func(command *orrerypb.SetPaused) feature.Feature {
+		if command.GetWrites() {
+			return feature.PauseWrites
+		}
+		return 0
+	},
+	Permit: func(c *transaction, _ *orrerypb.SetPaused) error {
+		return c.CheckRole(orrery.RoleWrite, "", nil)
+	},
+	Apply: (*transaction).setPaused,
+	Audit: func(_ *transaction, command *orrerypb.SetPaused, _ *orrerypb.Answer) *orrerypb.AuditRecord {
+		return &orrerypb.AuditRecord{Action: PauseAction(command.Paused, command.Writes || command.ForWrites)}
+	},
+})
+
 func (c *transaction) setPaused(command *orrerypb.SetPaused) *orrerypb.Answer {
-	m := c.meta
+	m := c.Meta
 	schedule, writes, one := m.Paused, m.WritesPaused, m.OnePause
 	switch {
 	case one && !command.Paused:
@@ -39,12 +57,12 @@ func (c *transaction) setPaused(command *orrerypb.SetPaused) *orrerypb.Answer {
 		schedule, one = command.Paused, false
 	}
 	if schedule == m.Paused && writes == m.WritesPaused && one == m.OnePause {
-		return unchanged()
+		return apply.Unchanged()
 	}
 	c.pause(schedule, writes)
 	m.OnePause = one
 	c.reviewAllHolds()
-	return &orrerypb.Answer{Changed: true}
+	return apply.Changed()
 }
 
 // pause sets both pauses, and emits events for what changes.
@@ -52,20 +70,20 @@ func (c *transaction) pause(schedule, writes bool) {
 	emit := func(former, now bool, paused, unpaused string) {
 		switch {
 		case now && !former:
-			c.emit(&orrerypb.Event{Kind: paused})
+			c.Emit(&orrerypb.Event{Kind: paused})
 		case former && !now:
-			c.emit(&orrerypb.Event{Kind: unpaused})
+			c.Emit(&orrerypb.Event{Kind: unpaused})
 		}
 	}
-	emit(c.meta.Paused, schedule, EventPaused, EventUnpaused)
-	emit(c.meta.WritesPaused, writes, EventWritesPaused, EventWritesUnpaused)
-	c.meta.Paused, c.meta.WritesPaused = schedule, writes
+	emit(c.Meta.Paused, schedule, EventPaused, EventUnpaused)
+	emit(c.Meta.WritesPaused, writes, EventWritesPaused, EventWritesUnpaused)
+	c.Meta.Paused, c.Meta.WritesPaused = schedule, writes
 }
 
 // migratePause converts the single pause of version 2.
 func (c *transaction) migratePause() {
-	if c.meta.Paused {
+	if c.Meta.Paused {
 		c.pause(true, true)
-		c.meta.OnePause = true
+		c.Meta.OnePause = true
 	}
 }

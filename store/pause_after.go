@@ -29,7 +29,7 @@ func (c *transaction) countFailures(j *job, x *execution) {
 		if j.Failures = 0; !beganBefore(x, j.PausedAfterFence) {
 			c.endFailurePause(j)
 		}
-	case !isFailure(x.Outcome) || j.def.Job.PauseAfter == 0 || c.s.knobs["never-pause-after"]:
+	case !isFailure(x.Outcome) || j.def.Job.PauseAfter == 0 || c.Knob("never-pause-after"):
 	case !byHand(x) && x.Backfill == 0:
 		if j.Failures++; j.Failures >= uint64(j.def.Job.PauseAfter) {
 			c.beginFailurePause(j, x)
@@ -53,15 +53,15 @@ func (c *transaction) beginFailurePause(j *job, x *execution) {
 	if former != nil && former.Named.Pause.GetResumedNs() == 0 || former == nil && !c.hasRoomForPause(j.Scope) {
 		return
 	}
-	author := c.author
-	c.author = nil // not the client whose command ended the execution
+	author := c.Author
+	c.Author = nil // not the client whose command ended the execution
 	c.putNamed(wire.FromPause(orrery.Pause{
-		Name: name, Description: fmt.Sprintf("failures in a row: %d", j.Failures), Jobs: []string{j.Name}, Scope: j.Scope, From: wire.Time(c.at),
+		Name: name, Description: fmt.Sprintf("failures in a row: %d", j.Failures), Jobs: []string{j.Name}, Scope: j.Scope, From: wire.Time(c.At),
 	}), former)
-	c.author, j.Failures, j.PausedAfter, x.Pause = author, 0, true, name
+	c.Author, j.Failures, j.PausedAfter, x.Pause = author, 0, true, name
 	j.FailurePause = ifElse(name == usual, "", name)
 	if c.Has(feature.Holds) {
-		j.PausedAfterFence, j.justPaused = c.meta.LastFence, true
+		j.PausedAfterFence, j.justPaused = c.Meta.LastFence, true
 	}
 }
 

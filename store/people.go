@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 )
 
@@ -84,10 +85,10 @@ func bareAddresses(named *orrerypb.Named) (entries []string) {
 
 // personOfAuthor returns the person behind a command, which for a login is in the state.
 func (c *transaction) personOfAuthor() string {
-	if c.author.Way == WayLogin && c.Has(feature.People) {
-		return loadToken(c.t, c.author.Token).GetAuthor().GetPerson()
+	if c.Author.Way == WayLogin && c.Has(feature.People) {
+		return loadToken(c.Tx, c.Author.Token).GetAuthor().GetPerson()
 	}
-	return c.author.Person
+	return c.Author.Person
 }
 
 // isOwnLogin reports whether a stored record is a login of the person who is logging in under a name.
@@ -96,18 +97,18 @@ func (c *transaction) isOwnLogin(record, name string) bool {
 		return false
 	}
 	if person := peek.Bytes(peek.Bytes(record, tokenAuthor), authorPerson); person != "" && c.Has(feature.People) {
-		return person == c.author.GetPerson()
+		return person == c.Author.GetPerson()
 	}
 	return peek.Bytes(record, tokenName) == name
 }
 
 // followLogin brings a person's records up to date with a new login: what the provider says now counts for all.
 func (c *transaction) followLogin(login *orrerypb.TokenRecord) {
-	person := c.author.GetPerson()
+	person := c.Author.GetPerson()
 	if login.Scope != "" || person == "" || !c.Has(feature.People) {
 		return
 	}
-	for _, token := range findTokens(c.t, func(record string) bool {
+	for _, token := range findTokens(c.Tx, func(record string) bool {
 		return peek.Bytes(peek.Bytes(record, tokenAuthor), authorPerson) == person || c.isOwnLogin(record, login.Name)
 	}) {
 		if !slices.Contains(authorNames(token), orrery.FoldGroup(login.Name)) {
@@ -120,18 +121,18 @@ func (c *transaction) followLogin(login *orrerypb.TokenRecord) {
 		default:
 			token.Groups = slices.DeleteFunc(token.Groups, func(group string) bool { return !slices.Contains(login.Groups, group) })
 		}
-		putToken(c.t, token)
+		putToken(c.Tx, token)
 	}
 }
 
 // endLogins ends the logins of the author, whose new login was refused.
 func (c *transaction) endLogins() *orrerypb.Answer {
-	if c.author.GetWay() != "" {
-		return refuse(orrery.Forbidden, "only members end the logins of a person who was refused")
+	if c.Author.GetWay() != "" {
+		return apply.Refuse(orrery.Forbidden, "only members end the logins of a person who was refused")
 	}
-	logins := findTokens(c.t, func(record string) bool { return c.isOwnLogin(record, c.author.GetWho()) })
+	logins := findTokens(c.Tx, func(record string) bool { return c.isOwnLogin(record, c.Author.GetWho()) })
 	if len(logins) == 0 {
-		return unchanged()
+		return apply.Unchanged()
 	}
 	return c.revoke(logins...)
 }
@@ -177,14 +178,14 @@ func recordsOf(t *tx, who string) []*orrerypb.TokenRecord {
 func (c *transaction) revokePerson(who string) *orrerypb.Answer {
 	var revoked []*orrerypb.TokenRecord
 	var left uint32
-	for _, token := range recordsOf(c.t, who) {
+	for _, token := range recordsOf(c.Tx, who) {
 		switch {
 		case who == "":
 		case c.administers(token):
 			revoked = append(revoked, token)
-		case token.Scope == "" && token.ExpiresNs > c.at:
+		case token.Scope == "" && token.ExpiresNs > c.At:
 			theirs := wire.ToRights(c.s.grantsOfPerson(token.Name, token.Groups))
-			if slices.ContainsFunc(c.rights.Where(orrery.RoleAdmin), func(scope string) bool { return theirs.May(orrery.RoleRead, scope) }) {
+			if slices.ContainsFunc(c.Rights.Where(orrery.RoleAdmin), func(scope string) bool { return theirs.May(orrery.RoleRead, scope) }) {
 				left++
 			}
 		}
@@ -195,9 +196,9 @@ func (c *transaction) revokePerson(who string) *orrerypb.Answer {
 		answer.LoginsLeft = left
 		return answer
 	case left > 0:
-		return refuse(orrery.Forbidden, "nothing was revoked: %s", DescribeLoginLeft(who))
+		return apply.Refuse(orrery.Forbidden, "nothing was revoked: %s", DescribeLoginLeft(who))
 	}
-	return refuse(orrery.NotFound, "no token or login of %q", who)
+	return apply.Refuse(orrery.NotFound, "no token or login of %q", who)
 }
 
 // DescribeLoginLeft tells the admin of a scope that a person's login was not ended, and what to do.

@@ -86,7 +86,7 @@ func homesOf(t *tx, author *orrerypb.Author) (scopes []string) {
 func (c *transaction) checkIssuers(next, former *orrerypb.Scope) error {
 	for _, p := range next.GetPipelines() {
 		known := slices.ContainsFunc(former.GetPipelines(), func(other *orrerypb.Pipeline) bool { return other.Issuer == p.Issuer })
-		if err := c.rights.Check(orrery.RoleAdmin, orrery.AllScopes); !known && err != nil && c.Has(feature.Pipelines) {
+		if err := c.Rights.Check(orrery.RoleAdmin, orrery.AllScopes); !known && err != nil && c.Has(feature.Pipelines) {
 			return orrery.Errorf(orrery.Forbidden, "pipelines: members would fetch keys from %s, which is new to this scope: %v", p.Issuer, err)
 		}
 	}

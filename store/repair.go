@@ -6,15 +6,40 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // A repair is a new execution in the place of one that did not succeed. It joins the old one's tree,
 // where its end replaces the old end, so the jobs that waited for a success follow. A closed tree
 // is kept for that as long as the history has one of its unsuccessful executions.
 
+var repairCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Repair]{
+	Since: feature.Values,
+	Fields: func(command *orrerypb.Repair) feature.Feature {
+		switch {
+		case command.GetBooking() != "", command.GetValues() != nil:
+			return feature.BookingRetries
+		case len(command.GetSealed()) > 0:
+			return feature.HandOver
+		}
+		return 0
+	},
+	Permit: (*transaction).permitRepair,
+	Apply:  (*transaction).repair,
+	Audit: func(c *transaction, command *orrerypb.Repair, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		if command.Booking != "" {
+			repaired := c.executions[answer.Execution].Repairs
+			return &orrerypb.AuditRecord{Action: ActionRetryExecution, Job: command.Job, Execution: repaired, About: command.Booking}
+		}
+		x := c.executions[command.Execution] // it may have left the history already
+		action := ifElse(command.Done, ActionMarkDone, ActionRetryExecution)
+		return &orrerypb.AuditRecord{Action: action, Job: x.JobName, Execution: x.Id}
+	},
+})
+
 // repair runs an execution again, or marks it as done. If the execution succeeded, repair runs its
 // unsuccessful descendants instead.
-func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb.Answer {
+func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 	x := c.execution(command.Execution)
 	if command.Booking != "" {
 		var refused *orrerypb.Answer
@@ -24,33 +49,33 @@ func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb
 	}
 	switch {
 	case x == nil:
-		return refuse(orrery.NotFound, "no execution %d; it never existed or is no longer kept", command.Execution)
+		return apply.Refuse(orrery.NotFound, "no execution %d; it never existed or is no longer kept", command.Execution)
 	case c.job(x.Uid).Deleted:
-		return refuse(orrery.NotFound, "the job %q of execution %d was deleted", x.JobName, x.Id)
+		return apply.Refuse(orrery.NotFound, "the job %q of execution %d was deleted", x.JobName, x.Id)
 	case !command.Done && x.Outcome != uint32(orrery.OutcomeSucceeded) && c.job(x.Uid).def.Job.Elsewhere():
 		return refuseElsewhere(c.job(x.Uid))
 	case !x.closed():
-		return refuse(orrery.Conflict, "execution %d has not ended; wait for it, or cancel it first", x.Id)
+		return apply.Refuse(orrery.Conflict, "execution %d has not ended; wait for it, or cancel it first", x.Id)
 	case x.SkippedToNs != 0:
-		return refuse(orrery.Conflict, "execution %d stands for a span of skipped due times; backfill them instead", x.Id)
+		return apply.Refuse(orrery.Conflict, "execution %d stands for a span of skipped due times; backfill them instead", x.Id)
 	case x.RepairedBy != 0:
-		return refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
+		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
 	}
 	broken := []*execution{x}
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
 		if broken = c.brokenAfter(x); command.Done {
-			return refuse(orrery.Conflict, "execution %d has succeeded", x.Id)
+			return apply.Refuse(orrery.Conflict, "execution %d has succeeded", x.Id)
 		}
 		if command.Values != nil {
-			return refuse(orrery.Conflict, "execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
+			return apply.Refuse(orrery.Conflict, "execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
 		}
 		if len(broken) == 0 {
-			return refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair", x.Id)
+			return apply.Refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair", x.Id)
 		}
 	}
 	var repairs []*execution
 	for _, old := range broken { // all join the tree first, so that it stays open until the last has ended
-		repairs = append(repairs, c.newRepair(old, request))
+		repairs = append(repairs, c.newRepair(old))
 	}
 	for i, repair := range repairs {
 		if c.touch(broken[i]); command.Values != nil {
@@ -68,14 +93,14 @@ func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb
 // brokenAfter returns the unsuccessful executions of a tree whose jobs run after that of x. A disabled job
 // only runs if it is asked for.
 func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
-	tree := loadTree(c.t, x.Root)
+	tree := loadTree(c.Tx, x.Root)
 	if tree == nil {
 		return nil
 	}
 	after := c.descendants(c.job(x.Uid), edgeNeeds)[1:]
 	for _, id := range tree.Broken {
 		old := c.execution(id)
-		if slices.Contains(after, old.Uid) && enabled(c.job(old.Uid).JobState) && c.rights.May(orrery.RoleRun, old.Scope) && c.rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
+		if slices.Contains(after, old.Uid) && enabled(c.job(old.Uid).JobState) && c.Rights.May(orrery.RoleRun, old.Scope) && c.Rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
 			broken = append(broken, old)
 		}
 	}
@@ -84,9 +109,9 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 
 // newRepair returns an execution in the place of another, and reopens its tree. Executions of
 // earlier releases, and executions without dependents, get a new tree.
-func (c *transaction) newRepair(old *execution, request string) *execution {
+func (c *transaction) newRepair(old *execution) *execution {
 	x := c.newExecution(c.job(old.Uid), orrery.CauseRepair)
-	x.Repairs, x.Author, x.RequestId, x.DueNs, x.Date = old.Id, c.author, request, old.DueNs, old.Date
+	x.Repairs, x.Author, x.RequestId, x.DueNs, x.Date = old.Id, c.Author, c.Request, old.DueNs, old.Date
 	x.Root, x.Parent, x.Parents, x.Given, x.Inherited = old.Root, old.Parent, c.currentParents(c.job(old.Uid), old.Parents), old.Given, old.Inherited
 	x.Members, x.ByMember, x.Carried = old.Members, old.ByMember, old.Carried
 	x.Rerun, x.ByIndex = old.Rerun, old.ByIndex
@@ -97,7 +122,7 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 		x.Prefers, x.SeenBy = old.Prefers, old.SeenBy
 	}
 	pinned := len(old.Members) > 0 || runsOnSeveral(x.def, old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
-	if pinned && len(old.Slots) > 0 && !c.s.knobs["repair-reruns-all"] {
+	if pinned && len(old.Slots) > 0 && !c.Knob("repair-reruns-all") {
 		c.rerunFailed(x, old.ExecutionRecord)
 	}
 	c.followRepair(old, x)
@@ -105,8 +130,8 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 		c.save(old)
 		c.archive(old)
 	}
-	tree := loadTree(c.t, x.Root)
-	if tree == nil || c.s.knobs["repair-forgets-tree"] && tree.Open == 0 {
+	tree := loadTree(c.Tx, x.Root)
+	if tree == nil || c.Knob("repair-forgets-tree") && tree.Open == 0 {
 		tree = &orrerypb.TreeRecord{Root: x.Root}
 	}
 	tree.Open, tree.Repaired = tree.Open+1, true
@@ -148,7 +173,7 @@ func (c *transaction) forgetBroken(x *execution) {
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) || !c.Has(feature.Values) {
 		return
 	}
-	if tree := loadTree(c.t, x.Root); slices.Contains(tree.GetBroken(), x.Id) {
+	if tree := loadTree(c.Tx, x.Root); slices.Contains(tree.GetBroken(), x.Id) {
 		tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == x.Id })
 		c.saveTree(tree)
 	}

@@ -39,10 +39,10 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 	if how == orrery.OutcomeSucceeded || lastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
 		return false
 	}
-	if c.s.knobs["retry-for-ever"] {
+	if c.Knob("retry-for-ever") {
 		return true
 	}
-	stopped := x.Cancelling != "" && !c.s.knobs["ignore-cancel"]
+	stopped := x.Cancelling != "" && !c.Knob("ignore-cancel")
 	if stopped || c.job(x.Uid).Deleted || c.bootedSince(x) {
 		return false
 	}
@@ -57,8 +57,8 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 func (c *transaction) backOff(x *execution, i int) {
 	slot := c.slot(x, i)
 	slot.State = uint32(orrery.StateBackoff)
-	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, backoffFor(x.def, x.Id, i, slot.N), c.s.term
-	if c.s.knobs["no-backoff"] {
+	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.At, backoffFor(x.def, x.Id, i, slot.N), c.s.term
+	if c.Knob("no-backoff") {
 		slot.BackoffForNs = 0
 	}
 	c.saveSlot(x, i)

@@ -77,7 +77,7 @@ func (c *transaction) rulesOfWrite() uint32 {
 // migrateRules records the rules of the calendars and pauses of a state that had a former version. A pause of release 1.0.0
 // held no executions.
 func (c *transaction) migrateRules(former uint32) {
-	c.meta.SkippedSeven = !feature.Has(former, feature.Legacy)
+	c.Meta.SkippedSeven = !feature.Has(former, feature.Legacy)
 	migrated := false
 	for _, ref := range c.s.catalog.refs("") {
 		for _, v := range c.s.catalog.versions[ref] {
@@ -89,7 +89,7 @@ func (c *transaction) migrateRules(former uint32) {
 			if p := record.Named.Pause; !feature.Has(former, feature.Holds) && p != nil && len(p.Members) == 0 && p.Holds == 0 {
 				p.Holds = uint32(orrery.HoldsDue)
 			}
-			c.t.Put(records.Named.Key(ref, v.Version), records.Encode(record))
+			c.Tx.Put(records.Named.Key(ref, v.Version), records.Encode(record))
 			migrated = true
 		}
 	}

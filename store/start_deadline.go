@@ -13,7 +13,7 @@ import (
 // tooLate reports whether a due time has passed for so long that its execution may not start.
 func (c *transaction) tooLate(x *execution) bool {
 	limit := int64(x.def.Job.StartDeadline)
-	return c.Has(feature.StartDeadline) && limit > 0 && (hasDueTime(x) || x.Booking != "") && c.at > after(x.DueNs, limit)
+	return c.Has(feature.StartDeadline) && limit > 0 && (hasDueTime(x) || x.Booking != "") && c.At > after(x.DueNs, limit)
 }
 
 // skipLate closes an execution that did not start in time.

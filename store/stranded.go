@@ -21,7 +21,7 @@ func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment, pau
 	if !c.Has(feature.Stranding) || !namesOpenSlots(x, slots) {
 		return false
 	}
-	if j := c.job(x.Uid); j.Waiting > beforeOverlap(j) || !paused && c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
+	if j := c.job(x.Uid); j.Waiting > beforeOverlap(j) || !paused && c.At >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
 		c.giveUp(x)
 		return true
 	}
@@ -99,7 +99,7 @@ func (c *transaction) endStranded(j *job, lane string) {
 	if !c.Has(feature.Stranding) || c.mayStartAnother(j, lane) {
 		return
 	}
-	for _, id := range openIDs(c.t, j.Uid) {
+	for _, id := range openIDs(c.Tx, j.Uid) {
 		if x := c.execution(id); x != nil && !x.closed() && isStranded(x) {
 			c.giveUp(x)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
 // A trial answers whether writes would be refused, by the very checks that Apply makes, so a plan cannot disagree with
@@ -21,13 +22,14 @@ const maxObjections = 100
 func (q query) trial(req *orrerypb.TrialRequest, author *orrerypb.Author) (all []*orrerypb.Objection) {
 	defer func(stored *Catalog) { q.s.catalog = stored }(q.s.catalog)
 	c := newTransaction(q.s, q.t)
-	c.trial, c.meta = true, proto.CloneOf(c.meta)
-	c.meta.WritesPaused = false
+	c.trial, c.Meta = true, proto.CloneOf(c.Meta)
+	c.Meta.WritesPaused = false
 	try := func(kind, name string, command *orrerypb.Command, check func() *orrerypb.Answer) {
-		c.author = author
-		answer := c.authorize(command)
+		c.Author = author
+		row, body := commands.Find(command)
+		answer := c.authorize(row, body)
 		if req.ForWriter {
-			answer = c.authorizeWriter(command, homesOf(q.t, author))
+			answer = c.authorizeWriter(row, body, homesOf(q.t, author))
 		}
 		if answer == nil {
 			answer = check()
@@ -49,7 +51,7 @@ func (q query) trial(req *orrerypb.TrialRequest, author *orrerypb.Author) (all [
 		try("", name, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: put}}, func() *orrerypb.Answer { return c.checkPut(c.jobNamed(name), put) })
 	}
 	for _, d := range list.Deletes {
-		try("", d.Name, &orrerypb.Command{Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, unchanged)
+		try("", d.Name, &orrerypb.Command{Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, apply.Unchanged)
 	}
 	if all == nil && !req.Partial {
 		try("", "", &orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}, func() *orrerypb.Answer { return c.checkList(list) })
@@ -68,18 +70,18 @@ func (q query) trial(req *orrerypb.TrialRequest, author *orrerypb.Author) (all [
 }
 
 // authorizeWriter repeats authorize as if the author were an admin in its homes or, without any, wherever it may read.
-func (c *transaction) authorizeWriter(command *orrerypb.Command, homes []string) *orrerypb.Answer {
-	if c.author.GetWay() == "" {
+func (c *transaction) authorizeWriter(row *commandRow, body proto.Message, homes []string) *orrerypb.Answer {
+	if c.Author.GetWay() == "" {
 		return nil
 	}
-	c.rights, c.author = maps.Clone(c.rights), proto.CloneOf(c.author)
-	for _, scope := range c.rights.Where(orrery.RoleRead) {
+	c.Rights, c.Author = maps.Clone(c.Rights), proto.CloneOf(c.Author)
+	for _, scope := range c.Rights.Where(orrery.RoleRead) {
 		if homes == nil || slices.Contains(homes, scope) {
-			c.rights[scope] = orrery.RoleAdmin
+			c.Rights[scope] = orrery.RoleAdmin
 		}
 	}
-	c.author.Admin = true // such a writer may be one
-	return refusal(c.permit(command))
+	c.Author.Admin = true // such a writer may be one
+	return apply.Refusal(row.Permit(c, body))
 }
 
 // based returns a list as the leader would compute it from the current jobs.
@@ -102,6 +104,6 @@ func (c *transaction) based(list *orrerypb.WriteJobs) *orrerypb.WriteJobs {
 
 // suppose makes a definition current for the rest of a trial.
 func (c *transaction) suppose(record *orrerypb.NamedRecord) *orrerypb.Answer {
-	c.s.catalog = c.s.catalog.with(c.meta, record.Named.Kind, record.Named.Name, []namedVersion{parseVersion(record)})
-	return unchanged()
+	c.s.catalog = c.s.catalog.with(c.Meta, record.Named.Kind, record.Named.Name, []namedVersion{parseVersion(record)})
+	return apply.Unchanged()
 }

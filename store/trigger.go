@@ -6,17 +6,53 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
+var triggerCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Trigger]{
+	Since: feature.Basics,
+	Fields: func(command *orrerypb.Trigger) feature.Feature {
+		if command.GetBoot() != nil {
+			return feature.Boot
+		}
+		return 0
+	},
+	Permit: func(c *transaction, command *orrerypb.Trigger) error {
+		switch cause := command.GetCause().(type) {
+		case *orrerypb.Trigger_Manual:
+			return c.checkRoleOnJob(orrery.RoleRun, cause.Manual.GetJob())
+		case *orrerypb.Trigger_Backfill:
+			return c.checkRoleOnJob(orrery.RoleRun, cause.Backfill.GetJob())
+		}
+		return c.CheckAdmin()
+	},
+	Basis: func(command *orrerypb.Trigger) apply.Basis {
+		return ifElse(command.GetBoot() != nil, apply.MemberDefinitions, apply.NoDefinitions)
+	},
+	Apply: (*transaction).trigger,
+	Audit: func(_ *transaction, command *orrerypb.Trigger, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		row := &orrerypb.AuditRecord{Version: answer.Version, Execution: answer.Execution}
+		switch cause := command.Cause.(type) {
+		case *orrerypb.Trigger_Manual:
+			row.Action, row.Job = ActionRunJob, cause.Manual.Job
+		case *orrerypb.Trigger_Backfill:
+			row.Action, row.Job = ActionBackfillJob, cause.Backfill.Job
+		default:
+			return nil
+		}
+		return row
+	},
+})
+
 // trigger creates an execution without a due time.
-func (c *transaction) trigger(command *orrerypb.Trigger, request string) *orrerypb.Answer {
+func (c *transaction) trigger(command *orrerypb.Trigger) *orrerypb.Answer {
 	switch cause := command.Cause.(type) {
 	case *orrerypb.Trigger_Manual:
-		return c.runManually(cause.Manual, request)
+		return c.runManually(cause.Manual)
 	case *orrerypb.Trigger_Chain:
 		return c.runAfter(cause.Chain)
 	case *orrerypb.Trigger_Backfill:
-		return c.startBackfill(&orrerypb.StartBackfill{Jobs: []*orrerypb.Backfill{cause.Backfill}}, request)
+		return c.startBackfill(&orrerypb.StartBackfill{Jobs: []*orrerypb.Backfill{cause.Backfill}})
 	case *orrerypb.Trigger_Boot:
 		return c.recordBoot(cause.Boot)
 	}
@@ -24,19 +60,19 @@ func (c *transaction) trigger(command *orrerypb.Trigger, request string) *orrery
 }
 
 // runManually applies the overlap policy as for a due time. Disabled jobs can be run manually.
-func (c *transaction) runManually(command *orrerypb.Manual, request string) *orrerypb.Answer {
+func (c *transaction) runManually(command *orrerypb.Manual) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
 	if j == nil {
-		return refuse(orrery.NotFound, "no job %q", command.Job)
+		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
 	}
 	if command.Unknown && c.Has(feature.Values) {
-		return outdated("job %q was created while its run was computed", j.Name)
+		return apply.Outdated("job %q was created while its run was computed", j.Name)
 	}
 	if refused := cmp.Or(refuseElsewhere(j), refuseDisabled(j)); refused != nil {
 		return refused
 	}
 	x := c.newExecution(j, orrery.CauseManual)
-	x.RequestId, x.Date, x.Given, x.Author = request, c.dateToStore(command.Date), command.Values, c.starter()
+	x.RequestId, x.Date, x.Given, x.Author = c.Request, c.dateToStore(command.Date), command.Values, c.starter()
 	c.admit(j, x, nil)
 	return createdExecution(j, x)
 }
@@ -44,10 +80,10 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 // starter returns whom an execution records as having started it, or nil. It has only the name, since a backfill
 // repeats it in each run; the audit log has the rest.
 func (c *transaction) starter() *orrerypb.Author {
-	if c.author.GetWho() == "" || c.author.Way == WayAnonymous || !c.Has(feature.Starter) {
+	if c.Author.GetWho() == "" || c.Author.Way == WayAnonymous || !c.Has(feature.Starter) {
 		return nil
 	}
-	return &orrerypb.Author{Who: c.author.Who}
+	return &orrerypb.Author{Who: c.Author.Who}
 }
 
 // createdExecution answers a command that created an execution.

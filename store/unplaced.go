@@ -57,7 +57,7 @@ func hasDueTime(x *execution) bool {
 
 // tooOld reports whether a missed due time is too old to catch up.
 func (c *transaction) tooOld(x *execution, p orrery.MisfirePolicy) bool {
-	return c.at-x.DueNs > int64(p.Window)
+	return c.At-x.DueNs > int64(p.Window)
 }
 
 // miss applies the current misfire policy to a due time without a member. It is skipped, or
@@ -99,7 +99,7 @@ func (c *transaction) splitMissed(missed []*execution, p orrery.MisfirePolicy) (
 // pendingCatchUps returns x, which is about to become a catch-up, and the job's catch-ups that have not started, by id.
 func (c *transaction) pendingCatchUps(j *job, x *execution) []*execution {
 	all := []*execution{x}
-	for _, id := range records.AllIDs(c.t, records.Queued.Of(j.Uid, laneSerial)) {
+	for _, id := range records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneSerial)) {
 		if other := c.execution(id); other != x && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
 			all = append(all, other)
 		}
@@ -116,7 +116,7 @@ func (c *transaction) activeSerial(j *job) (found *execution) {
 	if j.Serial == j.SerialWaiting {
 		return nil
 	}
-	c.t.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
+	c.Tx.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
 		if x := c.execution(records.LastNumber(key)); laneOf(x.ExecutionRecord) == laneSerial && !waitsInLane(x.ExecutionRecord) {
 			found = x
 		}
@@ -136,7 +136,7 @@ func (c *transaction) unplacedBlocker(j *job, due *execution) (oldest *execution
 		return nil
 	}
 	left := j.Open - j.Waiting
-	c.t.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
+	c.Tx.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
 		x := c.execution(records.LastNumber(key))
 		switch {
 		case waitsInLane(x.ExecutionRecord):

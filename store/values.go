@@ -191,7 +191,7 @@ func (c *transaction) keepResults(x *execution, slot *orrerypb.SlotRecord) {
 	for _, a := range slot.Attempts {
 		if results := a.Result.GetResults(); a != last && len(results) > 0 {
 			a.Result = withResults(a.Result, nil)
-			if c.s.knobs["results-of-first-attempt"] {
+			if c.Knob("results-of-first-attempt") {
 				last.Result = withResults(last.Result, results)
 			}
 		}

@@ -18,7 +18,7 @@ import (
 // run waits in a lane of its own, where the overlap policy does not see it.
 
 // date returns the date of the current command, in UTC.
-func (c *transaction) date() orrery.Date { return orrery.DateOf(wire.Time(c.at), time.UTC) }
+func (c *transaction) date() orrery.Date { return orrery.DateOf(wire.Time(c.At), time.UTC) }
 
 // dateToStore returns the date to store with an execution.
 func (c *transaction) dateToStore(date int32) int32 {
@@ -89,7 +89,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 	if x.Outcome == uint32(orrery.OutcomeSkipped) || c.droppedWithBackfill(x) {
 		return
 	}
-	waiters, kept := linkedIDs(c.t, j.Name, edgeWaits), fewDatesKept
+	waiters, kept := linkedIDs(c.Tx, j.Name, edgeWaits), fewDatesKept
 	if len(waiters) > 0 {
 		kept = datesKept
 	}
@@ -102,7 +102,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 		}
 	}
 	c.saveJob(j)
-	if c.s.knobs["never-release"] || c.Has(feature.Holds) {
+	if c.Knob("never-release") || c.Has(feature.Holds) {
 		return
 	}
 	for _, uid := range waiters {
@@ -113,12 +113,12 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 // reviewWaitersOf examines the executions that wait for a job, or for one that runs after it: those for a date, or all if
 // date is 0.
 func (c *transaction) reviewWaitersOf(j *job, date int32) {
-	if c.meta.Awaiting == 0 || !c.Has(feature.Holds) || j.Deleted || c.s.knobs["never-release"] {
+	if c.Meta.Awaiting == 0 || !c.Has(feature.Holds) || j.Deleted || c.Knob("never-release") {
 		return
 	}
 	for _, uid := range c.descendants(j, edgeNeeds) {
 		if awaited := c.job(uid); awaited != nil {
-			for _, waiter := range linkedIDs(c.t, awaited.Name, edgeWaits) {
+			for _, waiter := range linkedIDs(c.Tx, awaited.Name, edgeWaits) {
 				c.reviewWaits(waiter, ifElse(date == 0, records.Queued.Of(waiter, laneAwaiting), records.Queued.OfDate(waiter, laneAwaiting, date)))
 			}
 		}
@@ -147,10 +147,10 @@ func (c *transaction) reviewWaitsAfterEdit(j *job) {
 // unmetWaits returns the jobs that have not ended as the current wait_for of a job requires, on the
 // date of an execution. A backfill only counts its own jobs and its own ends.
 func (c *transaction) unmetWaits(j *job, x *execution) (names []string) {
-	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 || gate.Of(sourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || c.s.knobs["ignore-wait-for"] {
+	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 || gate.Of(sourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || c.Knob("ignore-wait-for") {
 		return nil
 	}
-	backfill := loadBackfill(c.t, x.Backfill)
+	backfill := loadBackfill(c.Tx, x.Backfill)
 	for _, need := range j.def.Job.WaitFor {
 		awaited := c.jobNamed(need.Job)
 		if awaited == nil { // a list is being written, which creates it
@@ -166,7 +166,7 @@ func (c *transaction) unmetWaits(j *job, x *execution) (names []string) {
 			ends = part.Ends
 		}
 		end := EndOn(ends, orrery.Date(x.Date))
-		if c.s.knobs["wait-for-any-date"] {
+		if c.Knob("wait-for-any-date") {
 			end = orrery.Outcome(awaited.LastOutcome)
 		}
 		if end == orrery.OutcomeNone || !need.On.Matches(end) || c.isDateOpen(awaited, x) {
@@ -179,7 +179,7 @@ func (c *transaction) unmetWaits(j *job, x *execution) (names []string) {
 // isDateOpen reports whether a job will run again for the date of a waiter: it, or a job that it runs after, has a run
 // that was due by the waiter's time and has not ended.
 func (c *transaction) isDateOpen(awaited *job, waiter *execution) bool {
-	if !c.Has(feature.Holds) || c.s.knobs["first-end-closes-date"] {
+	if !c.Has(feature.Holds) || c.Knob("first-end-closes-date") {
 		return false
 	}
 	due := cmp.Or(waiter.DueNs, waiter.CreatedNs)
@@ -191,12 +191,12 @@ func (c *transaction) isDateOpen(awaited *job, waiter *execution) bool {
 			j.reviewAfter = j.admitting > 0
 			return true
 		}
-		for _, id := range openIDs(c.t, j.Uid) {
+		for _, id := range openIDs(c.Tx, j.Uid) {
 			if x := c.execution(id); counts(x.Date, x.Backfill) && (isDue(x.DueNs, due) || len(x.Parents) > 0 && chained(x.Root)) {
 				return true
 			}
 		}
-		if j.Outbox > 0 && slices.ContainsFunc(outboxOf(c.t, j.Uid), func(row *orrerypb.OutboxRow) bool { return counts(row.Date, row.Backfill) && chained(row.Root) }) {
+		if j.Outbox > 0 && slices.ContainsFunc(outboxOf(c.Tx, j.Uid), func(row *orrerypb.OutboxRow) bool { return counts(row.Date, row.Backfill) && chained(row.Root) }) {
 			return true
 		}
 		for _, need := range j.def.Job.Needs {
@@ -222,7 +222,7 @@ func (c *transaction) await(j *job, x *execution) bool {
 		return false
 	}
 	if x.Backfill == 0 {
-		for _, id := range records.AllIDs(c.t, records.Queued.OfDate(j.Uid, laneAwaiting, x.Date)) {
+		for _, id := range records.AllIDs(c.Tx, records.Queued.OfDate(j.Uid, laneAwaiting, x.Date)) {
 			if other := c.execution(id); other.Backfill == 0 {
 				c.skip(other, orrery.ReasonReplaced, x.Id)
 			}
@@ -237,7 +237,7 @@ func (c *transaction) await(j *job, x *execution) bool {
 // reviewWaits examines a job's waiting executions under a key prefix, and releases those whose
 // wait_for is now satisfied.
 func (c *transaction) reviewWaits(uid uint64, prefix string) {
-	ids := records.AllIDs(c.t, prefix)
+	ids := records.AllIDs(c.Tx, prefix)
 	if c.Has(feature.Holds) {
 		slices.Sort(ids) // by age, not by date
 	}
@@ -269,7 +269,7 @@ func (c *transaction) endWait(j *job, x *execution) {
 
 // markReleased records the end of a wait that does not count against an execution's deadline.
 func (c *transaction) markReleased(x *execution) {
-	x.ReleasedNs, x.ReleasedTerm = c.at, c.s.term
+	x.ReleasedNs, x.ReleasedTerm = c.At, c.s.term
 	c.emitExecution(x, &orrerypb.Event{Kind: EventReleased, DueNs: x.DueNs, Date: x.Date})
 }
 

@@ -14,7 +14,7 @@ import (
 // neverStarted reports whether a lost attempt certainly never started. An attempt from a restored
 // backup may have started, whatever its member says: its result may be in the replaced state.
 func (c *transaction) neverStarted(item *orrerypb.LostItem) bool {
-	return c.Has(feature.Withdrawals) && item.Unstarted && item.Attempt.GetFence()/restoreGap == c.meta.LastFence/restoreGap
+	return c.Has(feature.Withdrawals) && item.Unstarted && item.Attempt.GetFence()/restoreGap == c.Meta.LastFence/restoreGap
 }
 
 // withdraw takes back the newest attempt of a slot.
@@ -30,7 +30,7 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 		slot.Member, slot.Fence = former.Member, former.Fence
 	}
 	slot.State = uint32(orrery.StateBackoff)
-	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, 0, c.s.term
+	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.At, 0, c.s.term
 	c.saveSlot(x, i)
 	since := c.lacksMemberSince(x)
 	if !hasStarted(x.ExecutionRecord) {
@@ -64,7 +64,7 @@ func hasStarted(x *orrerypb.ExecutionRecord) bool {
 func (c *transaction) lacksMemberSince(x *execution) int64 {
 	switch {
 	case !c.Has(feature.Holds) && x.usesResources():
-		return c.at
+		return c.At
 	case !c.Has(feature.Holds):
 		return max(x.DueNs, x.ReleasedNs)
 	case orrery.CauseKind(x.Cause) == orrery.CauseScheduled && x.StartedNs == x.CreatedNs:
@@ -89,7 +89,7 @@ func (c *transaction) requeue(x *execution, since int64) {
 		return
 	}
 	c.save(x)
-	if hasDueTime(x) && x.def.Job.StartDeadline == 0 && c.at-since >= int64(c.s.Config().MisfireAfter) {
+	if hasDueTime(x) && x.def.Job.StartDeadline == 0 && c.At-since >= int64(c.s.Config().MisfireAfter) {
 		c.miss(j, x, 0)
 		return
 	}

@@ -52,8 +52,9 @@ var mayImport = map[string][]string{
 	"store/internal/kv":      {"internal/snapshotfile"},
 	"store/internal/peek":    {},
 	"store/internal/records": {"internal/snapshotfile", "proto/orrerypb", "store/internal/kv"},
+	"store/internal/apply":   {".", "internal/feature", "proto/orrerypb", "store/internal/kv"},
 	"store": {
-		".", "store/internal/kv", "store/internal/peek", "store/internal/records",
+		".", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply",
 		"internal/attention", "internal/feature", "internal/gate", "internal/job",
 		"internal/placement", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb",
 	},

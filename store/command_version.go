@@ -1,0 +1,86 @@
+package store
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+)
+
+// NeedsVersion returns the version that the state must have for a command to take effect. It is for the proposer, which
+// writes it into the entry. Apply relies on the entry: a text to which this release gives a meaning may have had none
+// for the release that accepted it.
+func NeedsVersion(c *orrerypb.Command) uint32 {
+	row, body := commands.Find(c)
+	return max(row.Since, row.Fields(body), row.Texts(body), row.PassedOn(body)).Version()
+}
+
+// needs returns the feature that a command of the current entry needs. The command's texts count only up to the version
+// that the proposer declared. Every release declares one; an entry without it was built by a program from this
+// release's commands.
+func (s *State) needs(row *commandRow, body proto.Message) feature.Feature {
+	needs := max(row.Since, row.Fields(body))
+	if texts := row.Texts(body); s.declaredVersion == 0 || s.isTwin || feature.Has(s.declaredVersion, texts) {
+		return max(needs, texts)
+	}
+	return needs
+}
+
+// checkRaised rejects a command that needs a feature that the state lacks. The command of a version that this server
+// does not offer would have arrived without a body.
+func (c *transaction) checkRaised(needs feature.Feature) *orrerypb.Answer {
+	if c.Has(needs) {
+		return nil
+	}
+	if !feature.Has(c.s.offers, needs) {
+		panic(apply.UnknownCommand{})
+	}
+	err := checkVersion(needs.Version(), c.Meta.Version)
+	return &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}
+}
+
+// CheckRaised rejects a command that needs a later version than the state has. The code is
+// Conflict, not Unavailable: retrying only helps once the last server runs the newer release,
+// which may be next week.
+func CheckRaised(c *orrerypb.Command, raised uint32) error {
+	return checkVersion(NeedsVersion(c), raised)
+}
+
+func checkVersion(needs, raised uint32) error {
+	if needs > raised {
+		return orrery.Errorf(orrery.Conflict,
+			"the command needs version %d of apply and the cluster is at %d; it is raised once all servers run a release that offers it", needs, raised)
+	}
+	return nil
+}
+
+// asProposed returns a command of the current entry as its proposer understood it. A leader passes on
+// fields that it does not know, if a member of a later release has accepted the request.
+func (s *State) asProposed(command *orrerypb.Command) *orrerypb.Command {
+	if !s.hasLaterFields(command) {
+		return command
+	}
+	command = proto.CloneOf(command) // the entry must not be modified
+	switch body := command.Body.(type) {
+	case *orrerypb.Command_PutJob:
+		j := body.PutJob.Job
+		j.Compat, j.Days, j.ForDate, j.WaitFor, j.FinishBy = 0, nil, 0, nil, ""
+		j.Params, j.Triggers, j.Uses, j.PauseAfter = nil, nil, nil, 0
+	case *orrerypb.Command_PutSecret:
+		body.PutSecret.Scope = ""
+	case *orrerypb.Command_SetClusterConfig:
+		body.SetClusterConfig.Config.Compat = 0
+	}
+	return command
+}
+
+// hasLaterFields reports whether a command of the current entry has fields of version 6 that its proposer did not know.
+func (s *State) hasLaterFields(command *orrerypb.Command) bool {
+	if s.declaredVersion == 0 || feature.Has(s.declaredVersion, feature.Ungated) || s.has(feature.Ungated) {
+		return false
+	}
+	row, body := commands.Find(command)
+	return max(row.Since, row.Fields(body)).Version() == feature.Ungated.Version()
+}

@@ -1,0 +1,53 @@
+package store
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+)
+
+var exemptions = map[apply.Exemption]string{
+	0:                   "audited",
+	apply.Internal:      "not audited: internal",
+	apply.WritesOwnRows: "writes its own rows",
+	apply.Routine:       "not audited: routine",
+}
+
+// Every command of the protocol has a row. What the rows say is kept as text, so that a change is reviewed.
+func TestEveryCommandIsDeclared(t *testing.T) {
+	var text strings.Builder
+	fields := (*orrerypb.Command)(nil).ProtoReflect().Descriptor().Oneofs().ByName("body").Fields()
+	for i := range fields.Len() {
+		field, command := fields.Get(i), new(orrerypb.Command)
+		command.ProtoReflect().Mutable(field)
+		if !commands.Declares(command) {
+			t.Errorf("%s has no row: declare it with apply.Declare, and add it to commands", field.Name())
+			continue
+		}
+		row, _ := commands.Find(command)
+		if got := NeedsVersion(command); got != row.Since.Version() || got > Version {
+			t.Errorf("%s without fields needs version %d, and its row says %d", field.Name(), got, row.Since.Version())
+		}
+		sender := ifElse(row.AdminOnly, "admin", "by role")
+		fmt.Fprintf(&text, "%-20s version %d   %-9s %s\n", field.Name(), row.Since.Version(), sender, exemptions[row.NoAudit])
+	}
+	const path = "testdata/commands.golden"
+	if *update {
+		if err := os.WriteFile(path, []byte(text.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(string(want), text.String()); diff != "" {
+		t.Errorf("the rows differ from %s; review them, and run the test with -update:\n%s", path, diff)
+	}
+}
