@@ -103,7 +103,7 @@ var mayImport = map[string][]string{
 		"sim/raft",
 	},
 	"sim/simtest": {".", "proto", "proto/orrerypb", "sim", "sim/scenario", "sim/promise"},
-	"sim/report":  {".", "proto", "proto/orrerypb", "store", "sim", "sim/scenario", "sim/promise"},
+	"sim/report":  {".", "proto", "proto/orrerypb", "store", "sim", "sim/scenario", "sim/promise", "sim/raft"},
 }
 
 // forbiddenImports touch the world, or chance that no seed controls. A prefix that ends in

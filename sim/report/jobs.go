@@ -51,6 +51,8 @@ type bar struct {
 	Started   int64  `json:"started"`  // of the process; -1: never
 	Ended     int64  `json:"ended"`    // -1: still running at the end
 	Exit      int    `json:"exit"`     // a reason: how the process ended; -1: no process
+
+	Rows []int `json:"rows,omitempty"` // the records of the start and the end of the process, if they were kept
 }
 
 // jobReader collects due times and attempts from the log and the processes.

@@ -156,6 +156,8 @@ func payload(p *picture, run Run) (plain []byte, left []string, err error) {
 	p.addFaults(h, laneOf)
 	p.addEvidence(run.Result.Verdicts)
 	left = p.addJobs(h, laneOf)
+	p.addMarks(records)
+	p.addProcessRows(records, laneOf)
 
 	texts, omitted := messages(records, maxText)
 	if omitted > 0 {
@@ -191,6 +193,7 @@ type picture struct {
 	Leaders  []leadership `json:"leaders"`
 	Down     []absence    `json:"down"`
 	Faults   []fault      `json:"faults"`
+	Marks    []mark       `json:"marks"`
 	Evidence []evidence   `json:"evidence"`
 	Jobs     []jobRow     `json:"jobs"`
 	Dues     []due        `json:"dues"`
@@ -205,7 +208,7 @@ func newPicture(run Run) *picture {
 		Scenario: run.Title, Seed: strconv.FormatUint(run.Result.Seed, 10),
 		Start: h.Start.UnixMilli(), Begin: micros(run.Begin), End: micros(run.Result.Virtual), Healed: micros(h.Healed),
 		Window:  micros(h.Config.WithDefaults().MisfireAfter),
-		Leaders: []leadership{}, Down: []absence{}, Faults: []fault{}, Evidence: []evidence{},
+		Leaders: []leadership{}, Down: []absence{}, Faults: []fault{}, Marks: []mark{}, Evidence: []evidence{},
 		Jobs: []jobRow{}, Dues: []due{}, Bars: []bar{}, Reasons: []string{},
 	}
 }
@@ -235,12 +238,13 @@ type absence struct {
 
 // fault is an injected fault.
 type fault struct {
-	Verb  string `json:"verb"`
-	Text  string `json:"text"`
-	Lanes []int  `json:"lanes"`
-	Side  []int  `json:"side,omitempty"` // for a partition or clog: the lanes of the first side
-	From  int64  `json:"from"`
-	To    int64  `json:"to"`
+	Verb   string `json:"verb"`
+	Text   string `json:"text"`
+	Lanes  []int  `json:"lanes"`
+	Side   []int  `json:"side,omitempty"`   // for a partition or clog: the lanes of the first side
+	OneWay bool   `json:"oneWay,omitempty"` // only the first side does not reach the other
+	From   int64  `json:"from"`
+	To     int64  `json:"to"`
 }
 
 // evidence is one violation of a promise.
@@ -334,14 +338,15 @@ func (p *picture) addAbsences(h *promise.History, laneOf map[string]int, starts 
 func (p *picture) addFaults(h *promise.History, laneOf map[string]int) {
 	for _, f := range h.Faults {
 		x := fault{Verb: f.Verb, Text: f.Text, Lanes: []int{}, From: micros(f.From), To: until(f.To)}
-		first, _, isCut := cutSides(f.Text)
+		first, oneWay := firstSide(f.Text)
+		x.OneWay = oneWay
 		for _, name := range f.Members {
 			n, known := laneOf[name]
 			if !known {
 				continue
 			}
 			x.Lanes = append(x.Lanes, n)
-			if isCut && slices.Contains(first, name) {
+			if slices.Contains(first, name) {
 				x.Side = append(x.Side, n)
 			}
 		}
@@ -349,15 +354,16 @@ func (p *picture) addFaults(h *promise.History, laneOf map[string]int) {
 	}
 }
 
-// cutSides reads the two sides of "partition m1 | m2, m3".
-func cutSides(text string) (one, other []string, ok bool) {
+// firstSide reads a line of a scenario such as "partition m1 | m2, m3" or "partition m1 > m2". It returns nil for a
+// fault without sides.
+func firstSide(text string) (members []string, oneWay bool) {
 	_, sides, _ := strings.Cut(text, " ")
 	for _, sign := range []string{" | ", " > "} {
-		if left, right, found := strings.Cut(sides, sign); found {
-			return strings.Split(left, ", "), strings.Split(right, ", "), true
+		if left, _, found := strings.Cut(sides, sign); found {
+			return strings.Split(left, ", "), sign == " > "
 		}
 	}
-	return nil, nil, false
+	return nil, false
 }
 
 func (p *picture) addEvidence(verdicts []promise.Verdict) {

@@ -33,7 +33,7 @@ func NewRecorder() *Recorder {
 
 // Take adds the next record.
 func (c *Recorder) Take(r sim.Record) {
-	if r.Kind == sim.Noted && r.Actor == "" && strings.HasPrefix(r.What, "started") {
+	if r.Kind == sim.Noted && r.Actor == "" && strings.HasPrefix(r.What, startedPhrase) {
 		c.starts[r.Member] = append(c.starts[r.Member], r.At)
 	}
 	w := priorityOf(r)

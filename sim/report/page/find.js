@@ -50,17 +50,6 @@ function attemptIn(run, text) {
   return m ? run.bars.findIndex((b) => b.exec === +m[1] && b.slot === +m[2] && b.n === +m[3]) : -1;
 }
 
-// processRow returns the event for the start or end of an attempt's process.
-function processRow(run, bar, verb) {
-  const t = verb === "started" ? bar.started : bar.ended;
-  const begin = `${run.jobs[bar.job].name} ${bar.exec}.${bar.slot}.${bar.n} ${verb}`;
-  const rows = run.rowsOfLane(bar.lane);
-  for (let k = run.firstOfLane(rows, t - 1); k < rows.length && run.at[rows[k]] <= t + 1; k++) {
-    if (run.title(rows[k]).startsWith(begin)) return rows[k];
-  }
-  return -1;
-}
-
 // stateRow returns the state's event about an attempt at a given time.
 function stateRow(run, bar, t) {
   const about = `attempt={execution=${bar.exec} `;

@@ -21,14 +21,8 @@ class Lanes {
 
   // marksOf lists the events of a lane that are drawn even in density mode.
   marksOf(lane) {
-    const marks = [];
-    for (const row of this.run.rowsOfLane(lane)) {
-      const kind = this.run.kind[row];
-      if (kind !== KIND.noted && kind !== KIND.faulted) continue;
-      const sign = signOf(this.run.title(row));
-      if (sign) marks.push({ row, ...sign });
-    }
-    return marks;
+    const marks = this.run.marks.filter(({ row }) => this.run.lane[row] === lane);
+    return marks.map(({ row, kind }) => ({ row, ...SIGNS[kind] }));
   }
 
   draw(canvas) {
@@ -330,20 +324,20 @@ function cutWords(run, f, lane) {
   const first = !f.side || f.side.includes(lane);
   const others = f.lanes.filter((l) => (f.side || []).includes(l) !== first).map((l) => run.lanes[l].name);
   const whom = others.length > 3 ? `${others.length} others` : others.join(", ");
-  if (f.text.includes(" > ")) return first ? `does not reach ${whom}` : `not reached by ${whom}`;
+  if (f.oneWay) return first ? `does not reach ${whom}` : `not reached by ${whom}`;
   return `${f.verb === "clog" ? "clogged" : "cut off"} from ${whom}`;
 }
 
-// signOf returns the symbol for an event of a member; undefined for a plain dot.
-function signOf(text) {
-  if (text.startsWith("became candidate")) return { sign: "△", colour: "accent" };
-  if (text.startsWith("became leader")) return { sign: "★", colour: "leader" };
-  if (text.startsWith("stepped down")) return { sign: "▽", colour: "accent" };
-  if (text.startsWith("panicked")) return { sign: "✖", colour: "bad" };
-  if (text === "crashed" || text === "lost power") return { sign: "✕", colour: "down" };
-  if (text.startsWith("started, incarnation")) return { sign: "▸", colour: "good" };
-  if (text.startsWith("snapshot taken")) return { sign: "◫", colour: "soft" };
-}
+// SIGNS has the symbol for each kind of mark. Other events are plain dots.
+const SIGNS = {
+  candidate: { sign: "△", colour: "accent" },
+  leader: { sign: "★", colour: "leader" },
+  steppedDown: { sign: "▽", colour: "accent" },
+  panicked: { sign: "✖", colour: "bad" },
+  down: { sign: "✕", colour: "down" },
+  started: { sign: "▸", colour: "good" },
+  snapshot: { sign: "◫", colour: "soft" },
+};
 
 // dot draws one event. Its shape shows its kind.
 function dot(ctx, kind, x, y, size) {

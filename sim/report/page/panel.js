@@ -100,7 +100,7 @@ class Panel {
     const due = this.view.dueOfExecution.get(b.exec);
     const length = b.started < 0 || b.ended < 0 ? "" : ` (${span(b.ended - b.started)})`;
     const steps = [
-      b.started >= 0 ? processRow(run, b, "started") : -1, b.ended >= 0 ? processRow(run, b, "ended") : -1,
+      ...(b.rows ?? []),
       b.assigned >= 0 ? stateRow(run, b, b.assigned) : -1, b.over >= 0 ? stateRow(run, b, b.over) : -1,
     ].filter((row, k, all) => row >= 0 && all.indexOf(row) === k).sort((x, y) => x - y);
     return {
