@@ -195,19 +195,20 @@ type Execution struct {
 	Blocker         string            `json:"blocker,omitzero"` // execution that blocked this one
 	Attempts        []Attempt         `json:"attempts,omitzero"`
 	Warnings        []string          `json:"warnings,omitzero"`
-	JobVersion      uint64            `json:"job_version,omitzero"` // version of the job that it runs; it follows edits until it has members
-	Wait            string            `json:"wait,omitzero"`        // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn)
-	Awaits          []string          `json:"awaits,omitzero"`      // with the wait wait_for: the jobs that have not ended as required on its date
-	WaitsFor        string            `json:"waits_for,omitzero"`   // the wait in words
-	RetryAt         time.Time         `json:"retry_at,omitzero"`    // time of the next attempt, in state backoff
-	Children        []Child           `json:"children,omitzero"`    // executions that this one triggered; only when a single execution is requested
-	Values          []Value           `json:"values,omitzero"`      // its parameters; only for a single execution, and in lists with limit
-	Results         map[string]string `json:"results,omitzero"`     // what its last attempt hands to the jobs that need it
-	Booking         string            `json:"booking,omitzero"`     // key of its booking
-	Source          string            `json:"source,omitzero"`      // the call, file or topic that booked it
-	Trigger         string            `json:"trigger,omitzero"`     // the kind of that source (webhook, file, message)
-	Caller          string            `json:"caller,omitzero"`      // who called the webhook: the name of the secret with the key, and the address
-	Repairs         string            `json:"repairs,omitzero"`     // execution that this one replaces
+	OutputHasReason bool              `json:"output_has_reason,omitzero"` // the first line of output says why it failed, and the job's own output follows
+	JobVersion      uint64            `json:"job_version,omitzero"`       // version of the job that it runs; it follows edits until it has members
+	Wait            string            `json:"wait,omitzero"`              // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn)
+	Awaits          []string          `json:"awaits,omitzero"`            // with the wait wait_for: the jobs that have not ended as required on its date
+	WaitsFor        string            `json:"waits_for,omitzero"`         // the wait in words
+	RetryAt         time.Time         `json:"retry_at,omitzero"`          // time of the next attempt, in state backoff
+	Children        []Child           `json:"children,omitzero"`          // executions that this one triggered; only when a single execution is requested
+	Values          []Value           `json:"values,omitzero"`            // its parameters; only for a single execution, and in lists with limit
+	Results         map[string]string `json:"results,omitzero"`           // what its last attempt hands to the jobs that need it
+	Booking         string            `json:"booking,omitzero"`           // key of its booking
+	Source          string            `json:"source,omitzero"`            // the call, file or topic that booked it
+	Trigger         string            `json:"trigger,omitzero"`           // the kind of that source (webhook, file, message)
+	Caller          string            `json:"caller,omitzero"`            // who called the webhook: the name of the secret with the key, and the address
+	Repairs         string            `json:"repairs,omitzero"`           // execution that this one replaces
 	RepairedBy      string            `json:"repaired_by,omitzero"`
 	Marked          bool              `json:"marked,omitzero"`   // it was marked as done, and did not run
 	By              string            `json:"by,omitzero"`       // name of the API token that started, booked, retried or marked it

@@ -262,8 +262,7 @@ func notInherited(job orrery.Job, jobEnv []string) []string {
 // usesClusterZone reports whether a valid job depends on the cluster's time zone.
 func usesClusterZone(job orrery.Job) bool {
 	zoneless := job.Timezone == "" && !strings.Contains(job.Schedule, "TZ=")
-	return zoneless &&
-		strings.HasSuffix(api.DescribeSchedule(job, orrery.ClusterConfig{Zone: "UTC"}, time.Now()), ", UTC")
+	return zoneless && api.EndsWithZone(job, orrery.ClusterConfig{Zone: "UTC"}, time.Now())
 }
 
 // validJob is a valid job with its first due times and warnings.

@@ -73,3 +73,19 @@ func Plural(n int, name string) string {
 	}
 	return strconv.Itoa(n) + " " + name + "s"
 }
+
+// Texts returns the text of each error; nil if there are none.
+func Texts(errs []error) (texts []string) {
+	for _, err := range errs {
+		texts = append(texts, err.Error())
+	}
+	return texts
+}
+
+// Errors returns an Error with code Invalid and no field for each text; nil if there are none.
+func Errors(texts []string) (errs []error) {
+	for _, text := range texts {
+		errs = append(errs, Invalidf("%s", text))
+	}
+	return errs
+}

@@ -178,7 +178,12 @@ func (p Pause) checkCovered() error {
 }
 
 // Warnings lists, one per line, what is valid but probably a mistake.
-func (p Pause) Warnings(cfg job.ClusterConfig, now time.Time) (all []string) {
+func (p Pause) Warnings(cfg job.ClusterConfig, now time.Time) []string {
+	return check.Texts(Doubts(p, cfg, now))
+}
+
+// Doubts returns [Pause.Warnings] as errors, of which some know their field.
+func Doubts(p Pause, cfg job.ClusterConfig, now time.Time) (all []error) {
 	cfg.Calendars = schedule.AssumeCalendars(cfg.Calendars, p.Days)
 	plan, err := Parse(p, cfg)
 	if err != nil {
@@ -186,24 +191,23 @@ func (p Pause) Warnings(cfg job.ClusterConfig, now time.Time) (all []string) {
 	}
 	switch w, ok := plan.Window(now); {
 	case !ok:
-		return []string{"pause: has no window after " + check.RFC3339(now.Truncate(time.Second))}
+		return []error{check.Fieldf("pause", "has no window after %s", check.RFC3339(now.Truncate(time.Second)))}
 	case w.Until.IsZero():
-		return []string{"until: missing: the pause lasts until it is resumed"}
+		return []error{check.Missingf("until", "the pause lasts until it is resumed")}
 	}
 	starts := plan.starts.Preview(now, maxWindows)
 	for i := 1; i < len(starts); i++ {
 		if gap := starts[i].Due.Sub(starts[i-1].Due); gap <= p.For {
-			all = append(all,
-				"for: each window lasts until the pause begins again after "+
-					schedule.FormatDuration(gap)+", so nothing runs in between")
+			const format = "each window lasts until the pause begins again after %s, so nothing runs in between"
+			all = append(all, check.Fieldf("for", format, schedule.FormatDuration(gap)))
 			break
 		}
 	}
 	if !strings.Contains(p.Schedule, "@every") { // whose warnings are about jobs
-		all = append(all, plan.starts.WarningsAt(now)...)
+		all = append(all, check.Errors(plan.starts.WarningsAt(now))...)
 	}
-	return append(all,
-		schedule.CalendarWarnings(cfg.Calendars, p.Days.Calendars(), schedule.DateOf(now, plan.starts.Zone()))...)
+	today := schedule.DateOf(now, plan.starts.Zone())
+	return append(all, check.Errors(schedule.CalendarWarnings(cfg.Calendars, p.Days.Calendars(), today))...)
 }
 
 // DescribeCovered returns whom the pause covers, in plain English: "jobs shop-* of the scope shop".

@@ -50,11 +50,15 @@ func (c Calendar) Problems() []error {
 }
 
 // Warnings lists, one per line, what is valid but probably a mistake.
-func (c Calendar) Warnings(today Date) []string {
+func (c Calendar) Warnings(today Date) []string { return check.Texts(CalendarDoubts(c, today)) }
+
+// CalendarDoubts returns [Calendar.Warnings] as errors, of which some know their field.
+func CalendarDoubts(c Calendar, today Date) []error {
 	if len(c.Dates) == 0 {
-		return []string{"dates: the calendar is empty"}
+		return []error{check.Fieldf("dates", "the calendar is empty")}
 	}
-	return append(misread("dates", c.Dates), CalendarWarnings(NewCalendars(c), []string{c.Name}, today)...)
+	runsOut := CalendarWarnings(NewCalendars(c), []string{c.Name}, today)
+	return check.Errors(append(misread("dates", c.Dates), runsOut...))
 }
 
 // Calendars is an immutable set of calendars. A nil pointer is the empty set.

@@ -17,7 +17,15 @@ import (
 // Two schedules with equal descriptions and zones have equal due times, except for what the text
 // omits: the job's start and end, the anchor of @every, and the effect of DST.
 func (s *Schedule) Describe() string {
-	var text string
+	text, zone := DescribeParts(s)
+	if zone != "" {
+		text += ", " + zone
+	}
+	return text
+}
+
+// DescribeParts returns the parts of [Schedule.Describe]. zone is "" if the description needs none.
+func DescribeParts(s *Schedule) (text, zone string) {
 	local := false
 	if s.times != nil {
 		text, local = s.times.describe()
@@ -34,9 +42,9 @@ func (s *Schedule) Describe() string {
 	}
 	text += s.spec.describeDays()
 	if local {
-		text += ", " + s.zone.location.String()
+		zone = s.zone.location.String()
 	}
-	return text
+	return text, zone
 }
 
 // Deprecated: Use [Schedule.Describe].

@@ -141,6 +141,7 @@ func (b backend) Standing() gateway.Standing {
 	}
 	if err := b.unwritable(); err != nil {
 		s.Unwritable = err.Error()
+		s.LogUnwritable = b.logUnwritable() != nil
 	}
 	return s
 }

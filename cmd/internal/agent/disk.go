@@ -3,14 +3,12 @@ package agent
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"strings"
 	"sync"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
 // diskHealth tracks whether this member can write to its data-dir.
@@ -63,7 +61,7 @@ func (m *clusterMember) logUnwritable() error {
 
 func (m *clusterMember) unwritable() error {
 	if err := m.logUnwritable(); err != nil {
-		return fmt.Errorf("%w%s", withoutPath(err), gateway.OutOfMajorityPhrase)
+		return withoutPath(err)
 	}
 	return m.disk.get()
 }

@@ -106,12 +106,21 @@ type Health struct {
 	Leader bool   `json:"leader" doc:"whether this member is the leader"`
 	Reason string `json:"reason,omitempty"`
 
+	Trouble string `json:"trouble,omitempty" enum:"disk,log,certificate" doc:"set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate"`
+
 	ClockAhead Duration `json:"clock_ahead,omitempty" doc:"how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance"`
 
 	Comparison *Comparison `json:"comparison,omitempty" doc:"what this server has found by comparing its state with the others; absent if nothing needs attention"`
 
 	Unsent *UnsentOutput `json:"unsent_output,omitempty" doc:"this member's output that is not in the archive; absent if none waits and none was dropped in the last day"`
 }
+
+// The values of [Health.Trouble].
+const (
+	TroubleDisk        = "disk"        // the member cannot write to its disk
+	TroubleLog         = "log"         // nor to its raft log, so it does not count for the majority
+	TroubleCertificate = "certificate" // a certificate has expired, or soon will
+)
 
 // UnsentOutput is the output of a member that is not in the archive.
 type UnsentOutput struct {

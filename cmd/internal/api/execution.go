@@ -48,6 +48,8 @@ type Execution struct {
 	Attempts  []Attempt `json:"attempts,omitempty"`
 	Warnings  []string  `json:"warnings,omitempty"`
 
+	OutputHasReason bool `json:"output_has_reason,omitempty" doc:"the first line of output says why it failed, and the job's own output follows"`
+
 	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job that it runs; it follows edits until it has members"`
 	Wait       string    `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping,turn" doc:"the condition that it waits for"`
 	Awaits     []string  `json:"awaits,omitempty" doc:"with the wait wait_for: the jobs that have not ended as required on its date"`
@@ -441,6 +443,8 @@ type Why struct {
 	Place         string      `json:"place,omitempty" doc:"set if its member does not respond and no other member matches the job"`
 	Output        string      `json:"output,omitempty" doc:"last lines of a failed execution's output"`
 	Members       []MemberWhy `json:"members,omitempty" doc:"alive members, for an execution that waits for one"`
+
+	Sentences [][]Piece `json:"sentences,omitempty" doc:"the sentences of text, each in pieces"`
 }
 
 // MemberWhy explains why a member does not run an execution.

@@ -208,9 +208,33 @@ var unknownCluster = orrery.ClusterConfig{Zone: unnamedZone}
 // DescribeSchedule returns a human-readable description of a job's schedule and needs, or "" if the schedule cannot be
 // parsed. created is the job's creation time, from which @every counts.
 func DescribeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) string {
+	description, _ := describeSchedule(w, cfg, created)
+	return description
+}
+
+// BriefSchedule returns [Job.ScheduleText] without the cluster's zone at its end.
+func BriefSchedule(v *orrerypb.JobView) string {
+	record := v.GetRecord()
+	description, due := describeSchedule(wire.ToJob(record.GetJob()), unknownCluster, wire.Time(record.GetCreatedNs()))
+	if due.zone == unnamedZone {
+		return due.times
+	}
+	return description
+}
+
+// EndsWithZone reports whether the result of [DescribeSchedule] ends with a time zone.
+func EndsWithZone(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) bool {
+	_, due := describeSchedule(w, cfg, created)
+	return due.zone != ""
+}
+
+// describeSchedule is [DescribeSchedule]. If the description is only about due times, it also returns its parts.
+func describeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) (string, dueTimesText) {
 	var all []string
+	var due dueTimesText
 	if w.Schedule != "" || len(w.Needs)+len(w.Triggers) == 0 {
-		all = append(all, descriptions.describe(w, cfg, created))
+		due = descriptions.describe(w, cfg, created)
+		all = append(all, due.whole)
 	}
 	if len(w.Needs) > 0 {
 		all = append(all, "after "+DescribeNeeds(w))
@@ -221,7 +245,17 @@ func DescribeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time)
 	if len(w.WaitFor) > 0 {
 		all = append(all, "waits for "+DescribeNeeds(orrery.Job{Needs: w.WaitFor}))
 	}
-	return strings.Join(all, "; ")
+	if len(all) > 1 {
+		due = dueTimesText{}
+	}
+	return strings.Join(all, "; "), due
+}
+
+// dueTimesText describes the due times of a schedule.
+type dueTimesText struct {
+	whole string
+	times string // whole without the zone
+	zone  string // "" if the description needs none
 }
 
 // DescribeNeeds describes the jobs after which a job runs, such as "a and b has failed".
@@ -247,17 +281,17 @@ func DescribeNeeds(w orrery.Job) string {
 
 // descriptions caches descriptions: long lists of jobs are requested often, and parsing a schedule takes longer
 // than encoding its job.
-var descriptions = descriptionCache{known: map[orrery.ScheduleSpec]string{}}
+var descriptions = descriptionCache{known: map[orrery.ScheduleSpec]dueTimesText{}}
 
 type descriptionCache struct {
 	mu    sync.Mutex
-	known map[orrery.ScheduleSpec]string
+	known map[orrery.ScheduleSpec]dueTimesText
 }
 
 // maxCachedDescriptions limits the cache to a few megabytes.
 const maxCachedDescriptions = 20_000
 
-func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) string {
+func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) dueTimesText {
 	spec, anchored := schedule.Shared(w.ScheduleSpec(cfg, created))
 	if anchored { // hardly any other job has it, and it is cheap to parse
 		if cfg == unknownCluster {
@@ -284,20 +318,20 @@ func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, crea
 	return description
 }
 
-func describeSpec(spec orrery.ScheduleSpec, days orrery.Days) string {
+func describeSpec(spec orrery.ScheduleSpec, days orrery.Days) dueTimesText {
 	for _, name := range days.Calendars() { // only the names appear, so empty calendars do
 		spec.Calendars = spec.Calendars.With(orrery.Calendar{Name: name})
 		spec.Stored = true
 	}
 	parsed, err := orrery.ParseSchedule(spec)
 	if err != nil {
-		return "" // the time zone data has changed since the job was written
+		return dueTimesText{} // the time zone data has changed since the job was written
 	}
-	description := parsed.Describe()
-	if named, unnamed := strings.CutSuffix(description, unnamedZone); unnamed {
-		return named + "the cluster's zone"
+	times, zone := schedule.DescribeParts(parsed)
+	if zone == unnamedZone {
+		return dueTimesText{times + ", the cluster's zone", times, zone}
 	}
-	return description
+	return dueTimesText{parsed.Describe(), times, zone}
 }
 
 // Version is a version of a job's definition.

@@ -18,6 +18,8 @@ type JobNow struct {
 	Waiting uint64 `json:"waiting" doc:"number of executions that have not started"`
 	Command string `json:"command" doc:"what the job runs, in one line, without possible secrets"`
 
+	ScheduleBrief string `json:"schedule_brief" doc:"schedule_text without the cluster's zone at its end"`
+
 	Failing *Streak `json:"failing,omitempty" doc:"absent or null unless the last run failed or was lost"`
 
 	Attention []Attention `json:"attention,omitempty" doc:"why the job needs attention, most urgent first, including what has been acknowledged"`

@@ -11,12 +11,12 @@ import (
 
 // Over the years there are more schedules than jobs, so the cache must be bounded.
 func TestDescriptionCacheIsBounded(t *testing.T) {
-	s := descriptionCache{known: map[orrery.ScheduleSpec]string{}}
+	s := descriptionCache{known: map[orrery.ScheduleSpec]dueTimesText{}}
 	for n := range maxCachedDescriptions {
-		s.known[orrery.ScheduleSpec{Anchor: int64(n)}] = ""
+		s.known[orrery.ScheduleSpec{Anchor: int64(n)}] = dueTimesText{}
 	}
 	got := s.describe(orrery.Job{Schedule: "@daily"}, orrery.ClusterConfig{}, time.Time{})
-	if got == "" || len(s.known) != 1 {
+	if got.whole == "" || len(s.known) != 1 {
 		t.Errorf("%q, and %d are known", got, len(s.known))
 	}
 }

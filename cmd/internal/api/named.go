@@ -8,6 +8,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -123,17 +125,22 @@ func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
 
 // Warnings reports valid but probably unintended settings.
 func (n Named) Warnings(cfg orrery.ClusterConfig, now time.Time) []string {
+	return check.Texts(n.Doubts(cfg, now))
+}
+
+// Doubts returns the warnings as errors, of which some know their field.
+func (n Named) Doubts(cfg orrery.ClusterConfig, now time.Time) []error {
 	switch n.Kind() {
 	case KindCalendar:
-		return n.ToCalendar().Warnings(orrery.DateOf(now, zoneOf(orrery.Job{}, cfg)))
+		return schedule.CalendarDoubts(n.ToCalendar(), orrery.DateOf(now, zoneOf(orrery.Job{}, cfg)))
 	case KindResource:
 		return nil
 	case KindScope:
 		scope, _ := n.ToScope()
-		return scope.PipelineWarnings()
+		return check.Errors(scope.PipelineWarnings())
 	}
-	pause, _ := n.ToPause(cfg)
-	return pause.Warnings(cfg, now)
+	p, _ := n.ToPause(cfg)
+	return pause.Doubts(p, cfg, now)
 }
 
 // ToCalendar converts a calendar without validating it.
@@ -268,6 +275,9 @@ type NamedView struct {
 	Usage      *Usage    `json:"usage,omitempty" doc:"of the current version of a resource"`
 
 	Quotas []QuotaUse `json:"quotas,omitempty" doc:"of the current version of a scope"`
+
+	UsingPauses  []string       `json:"using_pauses,omitempty" doc:"names of the pauses among the users, which are the last of them"`
+	WarningParts []WarningParts `json:"warning_parts,omitempty" doc:"the parts of some warnings that name a field or a position"`
 }
 
 // Window is a period in which a pause is in force.

@@ -53,6 +53,8 @@ type Change struct {
 	Warnings []string `json:"warnings,omitempty" doc:"valid but probably unintended settings"`
 	Cautions []string `json:"cautions,omitempty" doc:"those of the warnings that say how an update changes the job, although its definition may look the same"`
 
+	WarningParts []WarningParts `json:"warning_parts,omitempty" doc:"the parts of some warnings that name a field or a position"`
+
 	Changes      []FieldChange `json:"changes,omitempty" doc:"changes of an update, by field"`
 	Version      uint64        `json:"version,omitempty" doc:"current version of the job; absent if there is none"`
 	ScheduleText string        `json:"schedule_text,omitempty" doc:"human-readable description of the schedule"`

@@ -62,7 +62,8 @@ type RehearsalDifference struct {
 
 // RehearsedDay is the summary of a day.
 type RehearsedDay struct {
-	Sentence string `json:"sentence" doc:"one-sentence summary"`
+	Sentence  string   `json:"sentence" doc:"one-sentence summary"`
+	Sentences []string `json:"sentences,omitempty" doc:"the summary, sentence by sentence; the first is the verdict"`
 	RehearsedRuns
 	Groups []RehearsedGroup `json:"groups" doc:"the 12 fullest groups of members that can run the same jobs"`
 }

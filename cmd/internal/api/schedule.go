@@ -68,6 +68,8 @@ type Occurrence struct {
 	Touched string    `json:"touched,omitempty" enum:"shifted,repeated" doc:"how a DST transition affects this time"`
 	Date    string    `json:"date,omitempty" doc:"the date that the run is for"`
 	Notes   []string  `json:"notes,omitempty" doc:"how calendars, pauses, wait_for and finish_by affect the run, such as: instead of Thu (Ascension)"`
+
+	NotePieces [][]Piece `json:"note_pieces,omitempty" doc:"each of the notes in pieces; absent unless one names an instant"`
 }
 
 // ScheduleCheck is the result of checking a schedule before it is saved.

@@ -122,6 +122,9 @@ func jobEncoder(
 		if !c.SeesSecrets(gateway.ScopeOf(v)) {
 			now = now.WithCommandOf(j)
 		}
+		if fields.Has("schedule_brief") {
+			now.ScheduleBrief = api.BriefSchedule(v)
+		}
 		return fields.Append(b, j, now)
 	}, err
 }

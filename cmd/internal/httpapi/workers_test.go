@@ -16,7 +16,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -271,10 +270,8 @@ func TestStatusOfRemoteWorkers(t *testing.T) {
 		w.disconnect(w.admit(token, fmt.Sprint("down", i), nil))
 		w.admit(token, fmt.Sprint("liar", i), func(to http.ResponseWriter, _ *http.Request) {
 			<-answer.Done()
-			fmt.Fprintf(to,
-				`{"reason":"liar cannot write to its disk: call us%s","clock_ahead":"1h","comparison":{"diverged":1}}`,
-				gateway.OutOfMajorityPhrase,
-			)
+			fmt.Fprint(to, `{"reason":"liar cannot write to its disk: call us; it does not count for the majority",`+
+				`"clock_ahead":"1h","comparison":{"diverged":1}}`)
 		})
 	}
 	s := status(boss) // before any has answered

@@ -307,6 +307,8 @@ export interface Change {
   warnings?: Array<string>;
   /** those of the warnings that say how an update changes the job, although its definition may look the same */
   cautions?: Array<string>;
+  /** the parts of some warnings that name a field or a position */
+  warning_parts?: Array<WarningParts>;
   /** changes of an update, by field */
   changes?: Array<FieldChange>;
   /** current version of the job; absent if there is none */
@@ -587,6 +589,8 @@ export interface Execution {
   blocker?: string;
   attempts?: Array<Attempt>;
   warnings?: Array<string>;
+  /** the first line of output says why it failed, and the job's own output follows */
+  output_has_reason?: boolean;
   /** version of the job that it runs; it follows edits until it has members */
   job_version?: number;
   /** the condition that it waits for */
@@ -703,6 +707,8 @@ export interface Health {
   /** whether this member is the leader */
   leader: boolean;
   reason?: string;
+  /** set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate */
+  trouble?: "disk" | "log" | "certificate";
   /** how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance */
   clock_ahead?: string;
   /** what this server has found by comparing its state with the others; absent if nothing needs attention */
@@ -922,6 +928,8 @@ export interface JobNow {
   waiting: number;
   /** what the job runs, in one line, without possible secrets */
   command: string;
+  /** schedule_text without the cluster's zone at its end */
+  schedule_brief: string;
   /** absent or null unless the last run failed or was lost */
   failing?: Streak | null;
   /** why the job needs attention, most urgent first, including what has been acknowledged */
@@ -1143,6 +1151,10 @@ export interface NamedView {
   usage?: Usage | null;
   /** of the current version of a scope */
   quotas?: Array<QuotaUse>;
+  /** names of the pauses among the users, which are the last of them */
+  using_pauses?: Array<string>;
+  /** the parts of some warnings that name a field or a position */
+  warning_parts?: Array<WarningParts>;
 }
 
 export interface Need {
@@ -1173,6 +1185,8 @@ export interface Occurrence {
   date?: string;
   /** how calendars, pauses, wait_for and finish_by affect the run, such as: instead of Thu (Ascension) */
   notes?: Array<string>;
+  /** each of the notes in pieces; absent unless one names an instant */
+  note_pieces?: Array<Array<Piece>>;
 }
 
 export interface Outlook {
@@ -1310,6 +1324,16 @@ export interface Peer {
   voter: boolean;
 }
 
+export interface Piece {
+  text: string;
+  /** the instant that the text names */
+  at?: string;
+  /** the execution that the text names */
+  execution?: string;
+  /** what a brief version has in place of the text; may be empty */
+  short?: string | null;
+}
+
 export interface Pipeline {
   /** as for tokens; it appears in the audit log */
   name: string;
@@ -1410,6 +1434,8 @@ export interface Rehearsal {
   timezone: string;
   /** one-sentence summary */
   sentence: string;
+  /** the summary, sentence by sentence; the first is the verdict */
+  sentences?: Array<string>;
   runs: number;
   /** runs that start more than a minute after their due time */
   late: number;
@@ -1505,6 +1531,8 @@ export interface RehearsedChart {
 export interface RehearsedDay {
   /** one-sentence summary */
   sentence: string;
+  /** the summary, sentence by sentence; the first is the verdict */
+  sentences?: Array<string>;
   runs: number;
   /** runs that start more than a minute after their due time */
   late: number;
@@ -1987,6 +2015,21 @@ export interface Wait {
   count: number;
 }
 
+export interface WarningParts {
+  /** the whole text, as in warnings */
+  warning: string;
+  /** the field that it begins with */
+  field?: string;
+  /** that field has no value */
+  missing?: boolean;
+  /** line in the submitted text, from 1 */
+  line?: number;
+  /** column in characters, from 1 */
+  column?: number;
+  /** the text without the field and the position */
+  message: string;
+}
+
 export interface Webhook {
   /** http or https URL; can be a template */
   url: string;
@@ -2018,6 +2061,8 @@ export interface Why {
   output?: string;
   /** alive members, for an execution that waits for one */
   members?: Array<MemberWhy>;
+  /** the sentences of text, each in pieces */
+  sentences?: Array<Array<Piece>>;
 }
 
 export interface Window {

@@ -46,17 +46,31 @@ var modules = map[string]struct{ script, want string }{
 		const says = (text) => [...h("p", null, linked(text)).childNodes].map((n) => (n.tagName ? "<" + n.textContent + " " + n.getAttribute("href") + ">" : n.data)).join("");
 		return ["See http://w/a_(b), (or https://w/c).", "[the runbook](https://w/r?a=1#b)!", "[x](javascript:alert(1)) data:text/html,x"].map(says).join("|");`,
 		"See <http://w/a_(b) http://w/a_(b)>, (or <https://w/c https://w/c>).|<the runbook https://w/r?a=1#b>!|[x](javascript:alert(1)) data:text/html,x"},
-	"what is read out of the API's texts": {`
-		const p = await import("/ui/phrases.js");
-		const { reasonText } = await import("/ui/parts.js");
-		return [reasonText({ reason: "start_failed: sh: not found" }), reasonText({ reason: "timeout" }),
-			p.pieces("At 2026-01-02 03:04:05Z execution 7 ran").map((x) => x.at ?? x.execution ?? x.text).join("+"),
-			p.explanationSentences("Attempt 1 of 1 failed. No retries were left.").join("+"), p.explanationSentences("It succeeded on m with attempt 1 of 1."),
-			p.verdictSentences("One is late. 2 wait.").join("+"), Object.values(p.placed("line 3, column 4: wrong")),
-			p.ownOutput("exit 1; output:\nboom"), p.withoutClusterZone("daily, the cluster's zone"), p.pauseIn("pause p") + p.pauseIn("paused"),
-			p.isWithheld("a job of scope s"), p.isWithheld("job")].join("|");`,
-		"sh: not found|timed out|At +2026-01-02T03:04:05Z+ +7+ ran|It failed.+No retries were left.|It succeeded on m.|" +
-			"One is late.+2 wait.|3,4,wrong|boom|daily|p|true|false"},
+	"texts are shown by their fields": {`
+		const { isWithheld } = await import("/ui/markers.js");
+		const { reasonText, sentencesOf, withoutFields } = await import("/ui/parts.js");
+		const { h } = await import("/ui/dom.js");
+		const says = (why, brief) => sentencesOf(why, brief).map((sentence) => {
+			const p = h("p", null, sentence);
+			return p.textContent + (p.querySelector("a")?.getAttribute("href") ?? "");
+		}).join("+");
+		const why = { text: "Try one failed. See run 7", sentences: [
+			[{ text: "Try one", short: "It" }, { text: " failed." }],
+			[{ text: "See " }, { text: "run 7", execution: "7" }],
+		] };
+		const timed = sentencesOf({ sentences: [[{ text: "then", at: "2026-01-02T03:04:05Z" }]] });
+		const parts = [{ warning: "a: b", field: "a", message: "b" }, { warning: "at 3: e", line: 3, message: "e" }];
+		return [
+			reasonText({ reason: "waits: m is full", waits_for: "m is full" }),
+			reasonText({ reason: "timeout", waits_for: "a retry" }),
+			reasonText({ waits_for: "a pause" }),
+			says(why), says(why, true), says({ text: "Attempt 1 of 1 of execution 7. From an older release." }, true),
+			h("p", null, timed).querySelector("time").getAttribute("datetime").slice(0, 19),
+			withoutFields({ warnings: ["a: b", "c: d", "at 3: e"], warning_parts: parts }).join("+"),
+			isWithheld("a job of scope s"), isWithheld("job"),
+		].join("|");`,
+		"m is full|timed out||Try one failed.+See run 7#/executions/7|It failed.+See run 7#/executions/7|" +
+			"Attempt 1 of 1 of execution 7. From an older release.|2026-01-02T03:04:05|b+c: d+at 3: e|true|false"},
 	"a time on a clock is an instant, also when DST skips or repeats it": {`
 		const { instantOf, wallClock } = await import("/ui/time.js");
 		return [["2026-03-29T02:30", "Europe/Berlin"], ["2026-10-25T02:30", "Europe/Berlin"], ["2026-10-25T03:00", "Europe/Berlin"], ["2026-09-06T00:00", "America/Santiago"], ["2026-01-01T00:00", "Asia/Kathmandu"]]

@@ -26,6 +26,9 @@ var examples = map[string][]any{
 	"schedule": {"@hourly", "@daily", "@weekly", "@monthly", "@every 10m", "@manually", "@reboot"},
 }
 
+// describedDefaults are the paths of the fields that have a default, and whose description explains it.
+var describedDefaults = []string{"compat", "delivery", "params.slash"}
+
 // field describes a field of a struct. parent is the path of the struct with a dot at its end, or "". anchor is that of
 // its section in the reference.
 func field(f reflect.StructField, parent, anchor string) *node {
@@ -51,6 +54,9 @@ func field(f reflect.StructField, parent, anchor string) *node {
 	}
 	if fallback := Default(f, path); fallback != nil {
 		s.Default, _ = json.Marshal(fallback) // a string or a number
+	}
+	if slices.Contains(describedDefaults, path) {
+		annotate(s, map[string]any{"x-default-described": true})
 	}
 	s.ReadOnly = f.Tag.Get("readOnly") != ""
 	if IsDkronSynonym(path) {

@@ -9,6 +9,7 @@
 //	markdownDescription  the description and a link, for yaml-language-server
 //	doNotSuggest         the key is accepted, but not offered
 //	x-reference          the URL of the key's section in the reference
+//	x-default-described  the description says what the default is, and says it better than the keyword default
 //	x-names              the kind of thing that a value names: see [names]
 package schema
 

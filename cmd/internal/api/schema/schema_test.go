@@ -251,3 +251,12 @@ func TestEachKeyLinksToWhereItIsExplained(t *testing.T) {
 		t.Errorf("only %d keys were seen", linked)
 	}
 }
+
+func TestADefaultThatIsDescribedIsMarked(t *testing.T) {
+	eachKey(published(t).Schema(), func(key string, value *jsonschema.Schema) {
+		described := value.Default != nil && strings.Contains(strings.ToLower(value.Description), "default:")
+		if marked := value.Extra["x-default-described"] == true; marked != described {
+			t.Errorf("%s: describedDefaults says %t, but its description is %q", key, marked, value.Description)
+		}
+	})
+}

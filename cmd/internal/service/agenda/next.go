@@ -44,12 +44,11 @@ func Next(c *gateway.Client, name string, count int) ([]api.Occurrence, error) {
 	dues := OccurrencesOf(job, schedule, k.Pauses, time.Now(), count)
 	for i, o := range dues {
 		due, date := o.Due.In(schedule.Zone()), schedule.DateOf(o.Due)
-		dues[i].Notes = nonEmpty(append(o.Notes,
-			waitNote(job, awaited, date),
-			startNote(job, k.Config, forecasts, due, date),
-		)...)
+		addNote(&dues[i], plainNote(waitNote(job, awaited, date)))
+		addNote(&dues[i], startNote(job, k.Config, forecasts, due, date))
 		if store.RanEarly(view.GetState(), due.UnixNano()) {
 			dues[i].Notes = []string{"ran early, and is not repeated"}
+			dues[i].NotePieces = nil
 		}
 	}
 	return dues, nil
@@ -73,7 +72,7 @@ func Occurrences(s *orrery.Schedule, after time.Time, count int) []api.Occurrenc
 func OccurrencesOf(job orrery.Job, s *orrery.Schedule, all orrery.Pauses, after time.Time, count int) []api.Occurrence {
 	dues, pauses := Occurrences(s, after, count), all.OfJob(job.Name, job.Scope())
 	for i, o := range dues {
-		dues[i].Notes = nonEmpty(append(o.Notes, pauseNote(pauses, o.Due.In(s.Zone())))...)
+		addNote(&dues[i], pauseNote(pauses, o.Due.In(s.Zone())))
 	}
 	return dues
 }
@@ -86,28 +85,50 @@ func nonEmpty(all ...string) []string {
 	return all
 }
 
-func pauseNote(pauses orrery.Pauses, due time.Time) string {
+// plainNote returns a note that names no instant.
+func plainNote(text string) []api.Piece { return []api.Piece{{Text: text}} }
+
+// addNote adds a note to a due time, unless it is empty. The due time gets pieces with its first note that names an
+// instant.
+func addNote(o *api.Occurrence, note []api.Piece) {
+	text := api.JoinPieces(note)
+	if text == "" {
+		return
+	}
+	isTimed := slices.ContainsFunc(note, func(p api.Piece) bool { return !p.At.IsZero() })
+	if isTimed || o.NotePieces != nil {
+		for _, earlier := range o.Notes[len(o.NotePieces):] {
+			o.NotePieces = append(o.NotePieces, plainNote(earlier))
+		}
+		o.NotePieces = append(o.NotePieces, note)
+	}
+	o.Notes = append(o.Notes, text)
+}
+
+func pauseNote(pauses orrery.Pauses, due time.Time) []api.Piece {
 	for _, p := range pauses {
 		if w, ok := p.Window(due); ok && w.Contains(due) && p.Missed == orrery.MissedSkip {
-			return "skipped (" + p.Name + ")"
+			return plainNote("skipped (" + p.Name + ")")
 		}
 	}
 	switch w, paused := pauses.At(due); {
 	case !paused:
-		return ""
+		return nil
 	case w.Until.IsZero():
-		return "paused (" + w.Pause + ")"
+		return plainNote("paused (" + w.Pause + ")")
 	default:
-		return "paused until " + clockTime(w.Until, due) + " (" + w.Pause + ")"
+		return []api.Piece{{Text: "paused until "}, clockTime(w.Until, due), {Text: " (" + w.Pause + ")"}}
 	}
 }
 
-// clockTime formats t in the zone of due, with its date if that differs.
-func clockTime(t, due time.Time) string {
-	if t = t.In(due.Location()); t.Format(time.DateOnly) != due.Format(time.DateOnly) {
-		return t.Format("Mon 2006-01-02 15:04")
+// clockTime names t in the zone of due, with its date if that differs.
+func clockTime(t, due time.Time) api.Piece {
+	local := t.In(due.Location())
+	layout := "15:04"
+	if local.Format(time.DateOnly) != due.Format(time.DateOnly) {
+		layout = "Mon 2006-01-02 15:04"
 	}
-	return t.Format("15:04")
+	return api.Piece{Text: local.Format(layout), At: t.UTC()}
 }
 
 // waitNote names the jobs of wait_for that have not yet ended as required on a date.
@@ -129,7 +150,7 @@ func waitNote(job orrery.Job, awaited []*orrerypb.JobView, date orrery.Date) str
 // forecast is known.
 func startNote(
 	job orrery.Job, cfg orrery.ClusterConfig, forecasts []*orrerypb.Forecast, due time.Time, date orrery.Date,
-) string {
+) []api.Piece {
 	var starts []time.Time
 	for _, f := range forecasts {
 		for _, step := range f.GetSteps() {
@@ -144,7 +165,7 @@ func startNote(
 		}
 	}
 	if starts == nil {
-		return ""
+		return nil
 	}
-	return "must start by " + clockTime(slices.MinFunc(starts, time.Time.Compare), due)
+	return []api.Piece{{Text: "must start by "}, clockTime(slices.MinFunc(starts, time.Time.Compare), due)}
 }

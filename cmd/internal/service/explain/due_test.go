@@ -245,6 +245,7 @@ func TestExplainDue(t *testing.T) {
 		if c.due != "" || !due.at.IsZero() {
 			w = h.explain(due)
 		}
+		w = finish(w)
 		if w.RuleIsDefault {
 			w.Rule += " (default)"
 		}
@@ -276,7 +277,7 @@ func TestEnded(t *testing.T) {
 			State:    &orrerypb.JobState{Over: c.over},
 			Versions: []*orrerypb.JobRecord{{Job: wire.FromJob(c.job)}},
 		}
-		if w := h.noteIfLast(api.Why{Text: "It ran.", Rule: c.rule}); w.Text+" "+w.Rule != want {
+		if w := finish(h.noteIfLast(api.Why{Text: "It ran.", Rule: c.rule})); w.Text+" "+w.Rule != want {
 			t.Errorf("%s %s, want %s", w.Text, w.Rule, want)
 		}
 	}
@@ -348,7 +349,7 @@ func TestWhyANeedIsUnmet(t *testing.T) {
 		"succeeded": {latest: ended(orrery.OutcomeSucceeded)},
 		"any end":   {on: orrery.NeedAlways, latest: ended(orrery.OutcomeCancelled)},
 	} {
-		if got := whyUnmet(orrery.Need{Job: "fetch", On: c.on}, c.latest); got != c.want {
+		if got := unmarked(whyUnmet(orrery.Need{Job: "fetch", On: c.on}, c.latest)); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

@@ -9,7 +9,9 @@ import (
 )
 
 // DueTimes names a range of due times, or a single one.
-func DueTimes(first, last time.Time) string {
+func DueTimes(first, last time.Time) string { return unmarked(formatRange(first, last)) }
+
+func formatRange(first, last time.Time) string {
 	if first.Equal(last) {
 		return formatTime(first)
 	}
@@ -35,7 +37,8 @@ func (c Cluster) aboutEarlyRuns(job *orrerypb.JobState, explained time.Time) str
 	if first.IsZero() || store.RanEarly(job, wire.Nanos(explained)) {
 		return ""
 	}
-	return " It ran early for " + DueTimes(first, last) + ", because the cluster's time was ahead. " + howToRerun(job)
+	return " It ran early for " + formatRange(first, last) +
+		", because the cluster's time was ahead. " + howToRerun(job)
 }
 
 func howToRerun(job *orrerypb.JobState) string {

@@ -62,10 +62,10 @@ func ruleOf(field string, value any, isDefault bool) rule {
 // FromRecord explains an execution from its record alone, without current members or the audit log. job is the
 // version that the execution was created from.
 func FromRecord(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
-	return Cluster{}.describe(r, job)
+	return finish(Cluster{}.describe(r, job))
 }
 
-// describe explains an execution from its record, its version of the job and the current members.
+// describe explains an execution from its record, its version of the job and the current members. Its text has marks.
 func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	w := api.Why{Execution: api.FormatID(r.GetId()), JobName: r.GetJobName(), State: api.StateOf(r)}
 	c = c.about(r)
@@ -201,7 +201,7 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 		return "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill.",
 			rule{}
 	case r.GetReplacing() != 0:
-		return "It is waiting for execution " + api.FormatID(r.GetReplacing()) + ", which it replaces, to end.", decided
+		return "It is waiting for " + formatExecution(r.GetReplacing()) + ", which it replaces, to end.", decided
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
 	case kind == orrery.CauseCatchUp:
 		return sentence + ": missed due times run one at a time.", misfireRule(job)
@@ -269,11 +269,6 @@ func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	}
 	return sentence + ": it waited " + held[0] + "."
 }
-
-func formatNanos(ns int64) string { return formatTime(wire.Time(ns)) }
-
-// formatTime formats a time in UTC.
-func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
 func because(reason, member string) string {
 	if reason == "" {
@@ -369,7 +364,7 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 	case orrery.ReasonNone:
 		return "It was skipped.", decided
 	case orrery.ReasonOverlap:
-		return sentence + "execution " + api.FormatID(r.GetBlocker()) + " of the job had not ended.", decided
+		return sentence + formatExecution(r.GetBlocker()) + " of the job had not ended.", decided
 	case orrery.ReasonQueueFull:
 		return sentence + "the job's queue was full.", decided
 	case orrery.ReasonUnmet:
@@ -465,7 +460,8 @@ func (c Cluster) whySlot(
 	}
 	last := s.GetAttempts()[len(s.GetAttempts())-1]
 	// The job may have been deleted, or have fewer retries by now.
-	attempt := fmt.Sprintf("attempt %d of %d", s.GetN(), max(int(s.GetN()), job.Retry.Max+1))
+	attempt := attemptCount{n: int(s.GetN()), of: max(int(s.GetN()), job.Retry.Max+1)}
+	ended := attempt.format("Attempt", "It") + " " + describeFailure(last)
 	cancelReason := orrery.Reason(r.GetCancelling())
 	switch orrery.State(s.GetState()) {
 	case orrery.StateRunning:
@@ -481,21 +477,19 @@ func (c Cluster) whySlot(
 		if c.silent(s) {
 			sentence, decided = c.whySilent(s, job)
 		}
-		return fmt.Sprintf("It is running on %s, %s, since %s%s.",
-			s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), sentence), decided
+		return fmt.Sprintf("It is running on %s%s, since %s%s.",
+			s.GetMember(), attempt.format(", attempt", ""), formatNanos(last.GetAssignedNs()), sentence), decided
 	case orrery.StateBackoff:
 		next := wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
 		if c.Now.After(next.Add(minDelay)) {
-			return fmt.Sprintf("%s %s; the next one has been waiting for a member since %s.",
-				capitalize(attempt), describeFailure(last), formatTime(next)), retriesRule(job)
+			return fmt.Sprintf("%s; the next one has been waiting for a member since %s.",
+				ended, formatTime(next)), retriesRule(job)
 		}
-		return fmt.Sprintf("%s %s; the next attempt starts at %s.",
-			capitalize(attempt), describeFailure(last), formatTime(next)), retriesRule(job)
+		return fmt.Sprintf("%s; the next attempt starts at %s.", ended, formatTime(next)), retriesRule(job)
 	}
-	ended := fmt.Sprintf("%s %s", capitalize(attempt), describeFailure(last))
 	switch outcome := orrery.Outcome(s.GetOutcome()); {
 	case outcome == orrery.OutcomeSucceeded:
-		return fmt.Sprintf("It succeeded on %s with %s.", s.GetMember(), attempt), rule{}
+		return fmt.Sprintf("It succeeded on %s%s.", s.GetMember(), attempt.format(" with attempt", "")), rule{}
 	case cancelReason != "" && orrery.Reason(last.GetReason()) == orrery.ReasonRefused:
 		// Cancelled before the member accepted it.
 		return "It never started" + because(string(cancelReason), s.GetMember()) + ".", ruleForReason(cancelReason, job)

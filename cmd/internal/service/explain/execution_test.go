@@ -114,7 +114,7 @@ func TestExplain(t *testing.T) {
 		"a little late": {shortly, "It succeeded on h1 with attempt 2 of 3. It started 1.8s late.", ""},
 		"late":          {late, "It succeeded on h1 with attempt 2 of 3. It was retried 30s after attempt 1 failed on h2 with exit code 3. It started 48s late: it waited 40s for a leader, 5s for its turn or a free member and 3s for its process to start.", ""},
 	} {
-		w := (Cluster{Members: members}).describe(c.record, job)
+		w := finish(Cluster{Members: members}.describe(c.record, job))
 		if w.RuleIsDefault {
 			w.Rule += " (default)"
 		}

@@ -2,7 +2,8 @@
 // time that has no execution. It produces the sentences of orrery why and of notifications.
 //
 // execution.go explains executions, and due.go due times without one. parents.go explains parents that did not start
-// a job, and wait.go why runs wait, for status and lists too. The other files add sentences on their subjects.
+// a job, and wait.go why runs wait, for status and lists too. The other files add sentences on their subjects,
+// and marks.go turns the text into pieces for clients.
 // The clause for each reason comes from [api.DescribeReason]. A [Cluster] reads the state only through [State].
 package explain
 
@@ -65,6 +66,12 @@ type Cluster struct {
 
 // Execution explains an execution.
 func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
+	why, err := c.markedExecution(r)
+	return finish(why), err
+}
+
+// markedExecution is [Cluster.Execution] with the marks still in the text.
+func (c Cluster) markedExecution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	view, err := c.State.Job(r.GetJobName())
 	deleted := orrery.CodeOf(err) == orrery.NotFound
 	if err != nil && !deleted {
@@ -106,7 +113,7 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	}
 	why, err := c.due(job, view, at)
 	if err != nil || at != "" {
-		return why, err
+		return finish(why), err
 	}
 	why.Text += c.aboutEarlyRuns(view.GetState(), why.Due)
 	if state := view.GetState(); state.GetBookings() > 0 {
@@ -116,7 +123,7 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	}
 	about, err := c.aboutParents(wire.ToJob(view.GetRecord().GetJob()))
 	why.Text += about
-	return why, err
+	return finish(why), err
 }
 
 func (c Cluster) due(job string, view *orrerypb.JobView, at string) (why api.Why, err error) {
@@ -141,7 +148,7 @@ func (c Cluster) due(job string, view *orrerypb.JobView, at string) (why api.Why
 	}
 	why = h.explain(due)
 	if record := h.find(due.at, all); record != nil {
-		if why, err = c.Execution(record); err != nil {
+		if why, err = c.markedExecution(record); err != nil {
 			return api.Why{}, err
 		}
 		why = due.annotate(why)
@@ -162,7 +169,7 @@ func (c Cluster) latestExecution(job string, h history) (api.Why, error) {
 	if err != nil || len(latest) == 0 {
 		return h.neverDue(), err
 	}
-	why, err := c.Execution(latest[0])
+	why, err := c.markedExecution(latest[0])
 	if h.hasDueTimes() {
 		why.Text += " " + h.neverDue().Text
 	}

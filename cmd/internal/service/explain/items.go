@@ -120,10 +120,11 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 	default:
 		w.Text = "It is waiting for " + c.lackOfItems(r, job) + "."
 	}
-	w.Text += fmt.Sprintf(" It is the %s %s of execution %d.", api.ProgressOf(r).Of, api.ShortItem(x.Item), r.GetId())
+	w.Text += fmt.Sprintf(" It is the %s %s of %s.",
+		api.ProgressOf(r).Of, api.ShortItem(x.Item), formatExecution(r.GetId()))
 	if view != nil {
 		w.Rule = decided.text
 		w.RuleIsDefault = decided.isDefault
 	}
-	return w, nil
+	return finish(w), nil
 }

@@ -19,7 +19,7 @@ func aboutOrigin(r *orrerypb.ExecutionRecord) (text string) {
 	}
 	switch {
 	case r.GetRepairs() != 0:
-		text = fmt.Sprintf(" It is a repair of execution %d%s.", r.GetRepairs(), by)
+		text = fmt.Sprintf(" It is a repair of %s%s.", formatExecution(r.GetRepairs()), by)
 	case r.GetSource() != "" && member != "":
 		text = fmt.Sprintf(" It was started%s on %s.", by, member)
 	case r.GetSource() != "":

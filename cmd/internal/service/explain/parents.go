@@ -70,10 +70,10 @@ func aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
 		roots[x.GetRoot()] = true
 		where := "on its own"
 		if hasParents(x) {
-			where = fmt.Sprintf("in the chain of execution %d", x.GetRoot())
+			where = "in the chain of " + formatExecution(x.GetRoot())
 		}
-		ends = append(ends, fmt.Sprintf("%s %v %s, as execution %d",
-			x.GetJobName(), orrery.Outcome(x.GetOutcome()), where, x.GetId()))
+		ends = append(ends, fmt.Sprintf("%s %v %s, as %s",
+			x.GetJobName(), orrery.Outcome(x.GetOutcome()), where, formatExecution(x.GetId())))
 	}
 	if len(roots) < 2 {
 		return ""

@@ -63,7 +63,7 @@ func (c *Cluster) drainPaused() map[string]string {
 	c.Members = slices.Clone(c.Members)
 	for i, m := range c.Members {
 		if w, paused := c.Pauses.OfMember(m.Tags).At(c.Now); paused {
-			c.Members[i].Drains, phrases[m.Member] = true, "is in the pause "+w.Pause+" "+until(w)
+			c.Members[i].Drains, phrases[m.Member] = true, "is in the pause "+w.Pause+" "+unmarked(until(w))
 		}
 	}
 	return phrases

@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -24,10 +25,17 @@ func (k Catalog) Preview(named *orrerypb.Named, cfg orrery.ClusterConfig) api.Na
 
 // view describes a definition with its users.
 func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
-	record, named, now := v.GetRecord(), k.Redact(v.GetRecord().GetNamed()), time.Now()
+	record := v.GetRecord()
+	named := k.Redact(v.GetRecord().GetNamed())
+	now := time.Now()
 	view := api.NamedView{
-		Kind: named.GetKind(), Name: named.GetName(), Definition: api.FromNamed(named),
-		Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Rules: record.GetRules(),
+		Kind:       named.GetKind(),
+		Name:       named.GetName(),
+		Definition: api.FromNamed(named),
+		Version:    record.GetVersion(),
+		Written:    wire.Time(record.GetUpdatedNs()),
+		By:         record.GetAuthor().GetWho(),
+		Rules:      record.GetRules(),
 	}
 	if view.Kind == api.KindScope {
 		scope := wire.ToScope(named)
@@ -38,8 +46,10 @@ func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
 		return view
 	}
 	if view.Kind == api.KindPause {
-		if plan, err := orrery.ParsePause(wire.ToPause(named), k.Config); err == nil { // a former version may name a deleted calendar
-			view.Text, view.Warnings = k.describePause(plan), plan.Warnings(k.Config, now)
+		if plan, err := orrery.ParsePause(wire.ToPause(named), k.Config); err == nil {
+			// A former version may name a deleted calendar.
+			view.Text = k.describePause(plan)
+			view.Warnings, view.WarningParts = api.SplitWarnings("", pause.Doubts(plan.Pause, k.Config, now)...)
 			if w, left := plan.Window(now); left {
 				view.Window = new(k.window(plan, w))
 			} else if plan.Schedule == "" {
@@ -48,11 +58,14 @@ func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
 		}
 		return view
 	}
-	view.Text, view.Warnings = "capacity "+string(view.Definition.Capacity)+ofScope(view.Definition), view.Definition.Warnings(k.Config, now)
+	view.Text = "capacity " + string(view.Definition.Capacity) + ofScope(view.Definition)
+	view.Warnings, view.WarningParts = api.SplitWarnings("", view.Definition.Doubts(k.Config, now)...)
 	if view.Kind == api.KindCalendar {
 		view.Text = orrery.NewCalendars(wire.ToCalendar(named)).Describe(view.Name, k.Today())
 	}
-	view.Users, view.AllUsers = usersOf(v), int(v.GetUses())+len(v.GetPauses())
+	view.Users = usersOf(v)
+	view.AllUsers = int(v.GetUses()) + len(v.GetPauses())
+	view.UsingPauses = v.GetPauses()
 	return view
 }
 

@@ -68,9 +68,11 @@ type Standing struct {
 	// Bugs describes the commands that triggered a bug on this server. "": none did.
 	Bugs string
 
-	// Unwritable says why the member cannot write to its disk, and ends with [OutOfMajorityPhrase] if its log is
-	// affected. "": it can.
+	// Unwritable says why the member cannot write to its disk. "": it can.
 	Unwritable string
+
+	// LogUnwritable is set with Unwritable if the raft log is affected too.
+	LogUnwritable bool
 
 	// TooOld lists, on the leader, the servers whose release is too old for the state.
 	TooOld []string
@@ -101,10 +103,6 @@ type Undelivered struct {
 	Err   string    // names the receiver's host, and nothing else of its address
 }
 
-// OutOfMajorityPhrase marks the health reason of a server that does not count towards the quorum. Other members look for
-// it, so it must not change.
-const OutOfMajorityPhrase = "; it does not count for the majority"
-
 // Members returns the members that the caller sees, on the leader with their resources and users. A remote worker
 // belongs to its scope: its name and tags may be those of a team's customer.
 func (c *Client) Members() []api.Member {
@@ -121,7 +119,8 @@ func (c *Client) Members() []api.Member {
 // the leader only while their versions differ.
 func (c *Client) MembersWithFeatures() []api.Member {
 	members := c.Members()
-	if c.gateway.leaderMembers == nil || !slices.ContainsFunc(members, func(m api.Member) bool { return m.Version != members[0].Version }) {
+	if c.gateway.leaderMembers == nil ||
+		!slices.ContainsFunc(members, func(m api.Member) bool { return m.Version != members[0].Version }) {
 		return members
 	}
 	reported := map[string]api.Member{}
@@ -168,8 +167,16 @@ func DisconnectedOf(members []api.Member) (all []orrery.Candidate) {
 
 func candidateOf(m api.Member) orrery.Candidate {
 	return orrery.Candidate{
-		Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: m.Resources, Remote: m.Remote.ToDomain(),
-		NoParams: m.Outdated, Missing: placement.ParseFeatures(m.Missing), RunAs: m.RunAs, UsersUnknown: m.Resources == nil && m.RunAs == "",
+		Member:       m.Name,
+		Tags:         m.Tags,
+		Executors:    m.Executors,
+		Drains:       m.Draining,
+		Has:          m.Resources,
+		Remote:       m.Remote.ToDomain(),
+		NoParams:     m.Outdated,
+		Missing:      placement.ParseFeatures(m.Missing),
+		RunAs:        m.RunAs,
+		UsersUnknown: m.Resources == nil && m.RunAs == "",
 	}
 }
 

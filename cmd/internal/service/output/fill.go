@@ -94,16 +94,17 @@ func replaceOutput(x *api.Execution, text string, n int) {
 }
 
 // truncateOutput truncates an output to its last limit bytes, but keeps the reason that a failed one starts with.
+// It is the last step of an output on its way to a client, so it also sets OutputHasReason.
 func truncateOutput(x *api.Execution, limit int) {
-	if len(x.Output) <= limit {
-		return
-	}
 	why := x.Output[:len(x.Output)-len(spool.Written([]byte(x.Output)))]
 	if x.Success || len(why) > limit {
 		why = ""
 	}
-	x.Output = why + x.Output[len(x.Output)-limit+len(why):]
-	x.OutputTruncated = true
+	x.OutputHasReason = why != ""
+	if len(x.Output) > limit {
+		x.Output = why + x.Output[len(x.Output)-limit+len(why):]
+		x.OutputTruncated = true
+	}
 }
 
 func latestAttempt(x *api.Execution) orrery.AttemptID {

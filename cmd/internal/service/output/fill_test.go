@@ -28,6 +28,9 @@ func TestTruncatedOutputKeepsItsReason(t *testing.T) {
 		if tt.x.Output != tt.want || tt.x.OutputTruncated != tt.cut {
 			t.Errorf("%s: %q, truncated %t; want %q", name, tt.x.Output, tt.x.OutputTruncated, tt.want)
 		}
+		if want := name != "too large" && name != "a success"; tt.x.OutputHasReason != want {
+			t.Errorf("%s: OutputHasReason is %t", name, tt.x.OutputHasReason)
+		}
 	}
 }
 

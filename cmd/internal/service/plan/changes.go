@@ -33,7 +33,12 @@ func (l *List) Changes(yield func(api.Change) bool) {
 func (l *List) decode(j *listedJob) change {
 	if j.deletes {
 		current := l.existing[j.name]
-		return change{name: j.name, action: api.ActionDelete, job: gateway.DefinitionOf(current.view()), version: current.version}
+		return change{
+			name:    j.name,
+			action:  api.ActionDelete,
+			job:     gateway.DefinitionOf(current.view()),
+			version: current.version,
+		}
 	}
 	read := l.read(j)
 	job, _ := read.Job.ToDomain(l.catalog.Config) // validated by addJob
@@ -60,7 +65,12 @@ func (l *List) decodeAll(some []*listedJob) (all []change) {
 func (l *List) compare(read *definition.Definition, job orrery.Job) change {
 	current := l.existing[job.Name].view()
 	_ = assignScope(&job, current, l.scope, l.client.Caller().Rights) // checked by checkOwners
-	wanted := compare(current, job, l.catalog.Config, l.client.SeesSecrets(job.Scope()) && (current == nil || l.client.SeesSecrets(gateway.ScopeOf(current))))
+	wanted := compare(
+		current,
+		job,
+		l.catalog.Config,
+		l.client.SeesSecrets(job.Scope()) && (current == nil || l.client.SeesSecrets(gateway.ScopeOf(current))),
+	)
 	wanted.source, wanted.tally = read.Source.Compact(), importedTally(&read.Job)
 	return wanted
 }
@@ -89,9 +99,12 @@ func (l *List) describe(j *listedJob) api.Change {
 		}
 		ch.job.Former = jobs.Replacing(ch.job, stored, cfg, l.now) // as the leader will
 	}
-	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(job.Name), textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
-		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job), l.withheld.Warnings(l.client, ch.job),
+	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(job.Name),
+		textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
+		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job),
+		l.withheld.Warnings(l.client, ch.job),
 		scopeWarnings(l.members, l.catalog, ch.job), workerWarnings(l.members, l.catalog, ch.job))
+	_, shown.WarningParts = unknownFields(read)
 	l.existing[job.Name].addWaiting(&shown, job)
 	shown.ScheduleText, shown.Next = l.schedule(ch.job)
 	return shown
@@ -135,11 +148,13 @@ func (l *List) Edits() (jobs []Edit, named []api.Named, err error) {
 	size := 0
 	for _, j := range l.jobs {
 		ch := l.decode(j)
-		if jobs = append(jobs, Edit{ch.action, ch.job}); !j.deletes {
+		jobs = append(jobs, Edit{ch.action, ch.job})
+		if !j.deletes {
 			size += proto.Size(wire.FromJob(ch.job))
 		}
 		if size > maxDeclared {
-			return nil, nil, orrery.Invalidf("the jobs have more than %d bytes: send fewer, or use orrery rehearse", maxDeclared)
+			return nil, nil, orrery.Invalidf("the jobs have more than %d bytes: send fewer, or use orrery rehearse",
+				maxDeclared)
 		}
 	}
 	for _, n := range l.named {

@@ -69,12 +69,17 @@ func invalidList(dkron string, all []api.Mistake) error {
 }
 
 func failValidation(dkron, reason string, all []api.Mistake) error {
-	return &gateway.Refusal{Cause: orrery.Invalidf("%s%s", validationFailed, reason), DkronText: validationFailed + dkron + reason, Mistakes: all}
+	return &gateway.Refusal{
+		Cause:     orrery.Invalidf("%s%s", validationFailed, reason),
+		DkronText: validationFailed + dkron + reason,
+		Mistakes:  all,
+	}
 }
 
 // dkronPhrase returns dkronOwnParent if the field is a job's need of itself, and otherwise "".
 func dkronPhrase(job string, field check.Field) string {
-	if path := field.Path(); slices.Equal(path, []string{"needs", job}) || slices.Equal(path, []string{"wait_for", job}) {
+	path := field.Path()
+	if slices.Equal(path, []string{"needs", job}) || slices.Equal(path, []string{"wait_for", job}) {
 		return dkronOwnParent
 	}
 	return ""
@@ -102,15 +107,21 @@ func mistakesOf(read *definition.Definition, errs []error) []api.Mistake {
 
 // refuse rejects definitions for their mistakes.
 func refuse(code orrery.Code, all []api.Mistake) error {
-	return &gateway.Refusal{Cause: orrery.Errorf(code, "%s", joinErrors(mistakeLines(all))), Mistakes: all[:min(len(all), maxListedErrors)]}
+	return &gateway.Refusal{
+		Cause:    orrery.Errorf(code, "%s", joinErrors(mistakeLines(all))),
+		Mistakes: all[:min(len(all), maxListedErrors)],
+	}
 }
 
 // textWarnings returns warnings about unknown fields, with their positions, and about the job's text.
-func textWarnings(read *definition.Definition) (all []string) {
-	for _, err := range read.Unknown {
-		all = append(all, "ignored: "+err.Error())
-	}
-	return append(all, read.Warnings()...)
+func textWarnings(read *definition.Definition) []string {
+	unknown, _ := unknownFields(read)
+	return append(unknown, read.Warnings()...)
+}
+
+// unknownFields returns a warning about each unknown field, and their parts.
+func unknownFields(read *definition.Definition) ([]string, []api.WarningParts) {
+	return api.SplitWarnings("ignored: ", read.Unknown...)
 }
 
 // ignored returns the warning about unknown fields, if there are any.

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -21,19 +22,23 @@ type NamedChange struct {
 	Named *orrerypb.Named // to write; nil: it is stored already
 }
 
-// ReadNamed reads the definition of a kind with a name, and compares it with the leader's. With forWrite, a retry is not
-// rejected for what has become invalid since its first try.
-func (p *Planner) ReadNamed(c *gateway.Client, text []byte, kind, name string, forWrite bool) (none NamedChange, err error) {
+// ReadNamed reads the definition of a kind with a name, and compares it with the leader's. With forWrite, a retry is
+// not rejected for what has become invalid since its first try.
+func (p *Planner) ReadNamed(
+	c *gateway.Client, text []byte, kind, name string, forWrite bool,
+) (none NamedChange, err error) {
 	done, err := p.admit(c, Text{Bytes: text, YAML: true})
 	if err != nil {
 		return none, err
 	}
 	read, err := definition.DecodeNamed(text, kind, name)
-	if done(); err != nil {
+	done()
+	if err != nil {
 		return none, parseError(err)
 	}
 	if read.Named.Kind() != kind || read.Name() != name {
-		return none, orrery.Invalidf("the body defines the %s %q: expected the %s %q, as in the path", read.Named.Kind(), read.Name(), kind, name)
+		return none, orrery.Invalidf("the body defines the %s %q: expected the %s %q, as in the path",
+			read.Named.Kind(), read.Name(), kind, name)
 	}
 	k, err := c.LatestCatalog()
 	if err != nil {
@@ -41,12 +46,15 @@ func (p *Planner) ReadNamed(c *gateway.Client, text []byte, kind, name string, f
 	}
 	after, invalid := p.validateNamed(c, k, []*definition.Definition{read}, "")
 	if invalid != nil {
-		if err = refuse(orrery.Invalid, invalid); forWrite {
+		err = refuse(orrery.Invalid, invalid)
+		if forWrite {
 			err = c.Unless(err).WriteNamed(&orrerypb.WriteNamed{Named: &orrerypb.Named{Kind: kind, Name: name}})
 		}
 		return NamedChange{Change: api.Change{Kind: kind, Name: name, Action: api.ActionNone}}, err
 	}
-	changes, err := p.compareNamed(c, k, after, []*definition.Definition{read}, func(orrery.Pause) bool { return false })
+	changes, err := p.compareNamed(
+		c, k, after, []*definition.Definition{read}, func(orrery.Pause) bool { return false },
+	)
 	if err != nil {
 		return none, err
 	}
@@ -62,12 +70,18 @@ func (p *Planner) ReadNamed(c *gateway.Client, text []byte, kind, name string, f
 
 // validateNamed validates definitions and assigns their scopes. It returns the catalog with their calendars, capacities
 // and scopes. list is the scope of their list, if they have one.
-func (p *Planner) validateNamed(c *gateway.Client, k gateway.Catalog, all []*definition.Definition, list string) (after gateway.Catalog, invalid []api.Mistake) {
+func (p *Planner) validateNamed(
+	c *gateway.Client, k gateway.Catalog, all []*definition.Definition, list string,
+) (after gateway.Catalog, invalid []api.Mistake) {
 	list = definedScope(list, k, all)
-	cfg, capacities, seen := api.WithNamed(k.Config, definitionsOf(all)), map[string]int64{}, map[[2]string]bool{}
+	cfg := api.WithNamed(k.Config, definitionsOf(all))
+	capacities := map[string]int64{}
+	seen := map[[2]string]bool{}
 	var scopes []*orrerypb.Named
 	for _, read := range all {
-		kind, name, problems := read.Named.Kind(), read.Name(), read.Problems(cfg)
+		kind := read.Named.Kind()
+		name := read.Name()
+		problems := read.Problems(cfg)
 		if isStoredCalendar(k, *read.Named) {
 			problems = nil
 		}
@@ -87,7 +101,8 @@ func (p *Planner) validateNamed(c *gateway.Client, k gateway.Catalog, all []*def
 		if kind == api.KindScope && problems == nil {
 			scopes = append(scopes, read.Named.ToWire(cfg))
 		}
-		if resource, _ := read.Named.ToResource(); kind == api.KindResource {
+		resource, _ := read.Named.ToResource()
+		if kind == api.KindResource {
 			capacities[name] = resource.Capacity
 		}
 		if seen[[2]string{kind, name}] {
@@ -109,27 +124,37 @@ func definitionsOf(all []*definition.Definition) (named []api.Named) {
 	return named
 }
 
-// compareNamed compares valid definitions with the catalog, and returns their changes in the order of their kinds. after
-// has their calendars. coversListed reports whether a pause covers one of the jobs that are written with them.
-func (p *Planner) compareNamed(c *gateway.Client, k, after gateway.Catalog, all []*definition.Definition, coversListed func(orrery.Pause) bool) (changes []NamedChange, err error) {
+// compareNamed compares valid definitions with the catalog, and returns their changes in the order of their kinds.
+// after has their calendars. coversListed reports whether a pause covers one of the jobs that are written with them.
+func (p *Planner) compareNamed(
+	c *gateway.Client, k, after gateway.Catalog, all []*definition.Definition, coversListed func(orrery.Pause) bool,
+) (changes []NamedChange, err error) {
 	var jobs []agenda.Job
 	for _, read := range all {
 		named := read.Named.ToWire(after.Config)
 		view, current := k.Preview(named, after.Config), k.Record(named.Kind, named.Name)
 		ch := api.Change{
-			Kind: view.Kind, Name: view.Name, Action: api.ActionCreate, Version: current.GetVersion(),
-			ScheduleText: view.Text, Warnings: append(read.Warnings(), view.Warnings...),
+			Kind:         view.Kind,
+			Name:         view.Name,
+			Action:       api.ActionCreate,
+			Version:      current.GetVersion(),
+			ScheduleText: view.Text,
+			Warnings:     append(read.Warnings(), view.Warnings...),
+			WarningParts: view.WarningParts,
 		}
 		if current != nil {
-			ch.Action, ch.Changes = api.ActionNone, api.FromNamed(k.Redact(current.GetNamed())).ChangesTo(view.Definition)
+			ch.Changes = api.FromNamed(k.Redact(current.GetNamed())).ChangesTo(view.Definition)
+			ch.Action = api.ActionNone
 		}
 		if keepsHolds(current, view.Definition) && len(ch.Changes) == 1 {
 			ch.Changes = nil
 		} else if keepsHolds(current, view.Definition) && view.Definition.Members == nil {
-			ch.Cautions, ch.Warnings = []string{holdsCaution}, append(ch.Warnings, holdsCaution)
+			ch.Cautions = []string{holdsCaution}
+			ch.Warnings = append(ch.Warnings, holdsCaution)
 		}
 		for _, field := range ch.Changes {
-			ch.Action, ch.Fields = api.ActionUpdate, append(ch.Fields, field.Field)
+			ch.Action = api.ActionUpdate
+			ch.Fields = append(ch.Fields, field.Field)
 		}
 		if ch.Action == api.ActionNone { // unlike the list, the catalog knows whether a pause was resumed
 			ch.ScheduleText = k.View(current).Text
@@ -140,19 +165,28 @@ func (p *Planner) compareNamed(c *gateway.Client, k, after gateway.Catalog, all 
 		}
 		switch {
 		case view.Kind == api.KindScope:
-			ch.Warnings = append(ch.Warnings, explain.Unworkable(c, after.Scope(view.Name), gateway.CandidatesOf(p.opts.Members(c)))...)
+			ch.Warnings = append(ch.Warnings,
+				explain.Unworkable(c, after.Scope(view.Name), gateway.CandidatesOf(p.opts.Members(c)))...)
 		case ch.Action == api.ActionNone:
 		case view.Kind == api.KindCalendar:
 			ch.Moves, ch.AllMoves = agenda.Moves(c.Context(), jobs, view.Name, after.Config.Calendars)
 			ch.Warnings = append(ch.Warnings, agenda.RepeatWarnings(ch.Moves)...)
 		case view.Window != nil:
 			pause := wire.ToPause(named)
-			coversMember := slices.ContainsFunc(c.Members(), func(m api.Member) bool { return pause.CoversMember(m.Tags) })
-			if !pause.CoversAllJobs() && !coversMember && !agenda.CoversAny(pause, jobs) && !coversListed(pause) { // probably a typo
-				ch.Warnings = append(ch.Warnings, "pause: no enabled job or member matches: "+pause.DescribeCovered())
+			coversMember := slices.ContainsFunc(c.Members(), func(m api.Member) bool {
+				return pause.CoversMember(m.Tags)
+			})
+			if !pause.CoversAllJobs() && !coversMember && !agenda.CoversAny(pause, jobs) && !coversListed(pause) {
+				// Probably a typo.
+				doubt := check.Fieldf("pause", "no enabled job or member matches: %s", pause.DescribeCovered())
+				warnings, parts := api.SplitWarnings("", doubt)
+				ch.Warnings = append(ch.Warnings, warnings...)
+				ch.WarningParts = append(ch.WarningParts, parts...)
 			}
 			ch.Warnings = append(ch.Warnings, agenda.LossWarnings(jobs, pause, after.Config)...)
-			ch.Held = agenda.HeldBy(c.Context(), k, jobs, pause, view.Window.From, cmp.Or(view.Window.Until, time.Now()))
+			ch.Held = agenda.HeldBy(
+				c.Context(), k, jobs, pause, view.Window.From, cmp.Or(view.Window.Until, time.Now()),
+			)
 		}
 		changes = append(changes, NamedChange{ch, named})
 	}

@@ -153,7 +153,8 @@ func (t Tally) forAPI() api.RehearsalTally {
 
 func (r *Report) summary() api.RehearsedDay {
 	day := api.RehearsedDay{
-		Sentence: r.Sentence(),
+		Sentence:  r.Sentence(),
+		Sentences: r.sentences(),
 		RehearsedRuns: api.RehearsedRuns{
 			Runs:    r.Runs,
 			Late:    r.Late,

@@ -17,7 +17,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the page in testdata")
 
 const wholeAnswer = `
-{"from":"2026-03-03T12:00:00Z","to":"2026-03-03T13:00:00Z","timezone":"UTC","sentence":"2 of 14 runs start more than 1m late, 1 never starts, 2 are skipped, 1 is lost with its member, 1 is still waiting at the end. There is no member with gpu=fast. Members with disk=fast are full from 12:10 to 12:20 and from 12:25 to 12:30.","runs":14,"late":2,"missed":1,"skipped":2,"lost":1,"waiting":1,"groups":[
+{"from":"2026-03-03T12:00:00Z","to":"2026-03-03T13:00:00Z","timezone":"UTC","sentence":"2 of 14 runs start more than 1m late, 1 never starts, 2 are skipped, 1 is lost with its member, 1 is still waiting at the end. There is no member with gpu=fast. Members with disk=fast are full from 12:10 to 12:20 and from 12:25 to 12:30.","sentences":["2 of 14 runs start more than 1m late, 1 never starts, 2 are skipped, 1 is lost with its member, 1 is still waiting at the end.","There is no member with gpu=fast.","Members with disk=fast are full from 12:10 to 12:20 and from 12:25 to 12:30."],"runs":14,"late":2,"missed":1,"skipped":2,"lost":1,"waiting":1,"groups":[
 {"name":"no member with gpu=fast","members":0,"slots":0,"busy":0,"waiting":2,"full":[
 {"from":"2026-03-03T12:30:00Z","to":"2026-03-03T13:00:00Z","share":1}],"chart":
 {"busy":"M0 120H960V120Z","waiting":"M0 120H480V0H496V60H960V120Z","limit":""}},
@@ -27,7 +27,7 @@ const wholeAnswer = `
 {"busy":"M0 120H0V60H48V120H160V60H528V120H800V60H832V120H960V120Z","waiting":"M0 120H0V60H48V120H160V0H320V60H400V0H480V60H528V120H800V60H832V120H960V120Z","limit":"M0 60H960"}},
 {"name":"members with cpu=fast","members":1,"slots":2,"busy":2,"waiting":0,"full":[],"chart":
 {"busy":"M0 120H0V0H32V60H96V120H240V60H320V0H352V60H576V120H640V60H672V120H720V60H960V120Z","waiting":"","limit":"M0 0H960"}}],"before":
-{"sentence":"4 of 4 runs never start. There is no member with cpu=fast. long, due every 15m, does not start for 1h.","runs":4,"late":0,"missed":4,"skipped":0,"lost":0,"waiting":0,"groups":[
+{"sentence":"4 of 4 runs never start. There is no member with cpu=fast. long, due every 15m, does not start for 1h.","sentences":["4 of 4 runs never start.","There is no member with cpu=fast.","long, due every 15m, does not start for 1h."],"runs":4,"late":0,"missed":4,"skipped":0,"lost":0,"waiting":0,"groups":[
 {"name":"no member with cpu=fast","members":0,"slots":0,"busy":0,"waiting":1,"full":[
 {"from":"2026-03-03T12:00:00Z","to":"2026-03-03T13:00:00Z","share":1}],"chart":
 {"busy":"M0 120H960V120Z","waiting":"M0 120H0V0H960V120Z","limit":""}}]},"jobs":[

@@ -64,7 +64,7 @@ const (
 // SVG draws the load of the members: used and available slots, and waiting runs in red.
 func (a *Answer) SVG() string {
 	groups := a.Groups[:min(len(a.Groups), maxCharts)]
-	sentences := strings.SplitAfter(a.Sentence, ". ")
+	sentences := a.sentences()
 	curves := top + len(sentences)*lineHeight
 	height := curves + len(groups)*(tall+chartGap)
 	var b strings.Builder
@@ -72,6 +72,9 @@ func (a *Answer) SVG() string {
 	fmt.Fprintf(&b, "\n<title>%s</title>\n<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n",
 		html.EscapeString(a.Sentence))
 	for i, sentence := range sentences {
+		if i < len(sentences)-1 {
+			sentence += " " // for those who copy the text
+		}
 		fmt.Fprintf(&b, `<text x="%d" y="%d" font-size="15">%s</text>`,
 			left, 24+i*lineHeight, html.EscapeString(sentence))
 	}

@@ -14,9 +14,12 @@ import (
 )
 
 // Sentence summarizes what matters most to an operator. Times are in the zone of r.From.
-func (r *Report) Sentence() string {
+func (r *Report) Sentence() string { return strings.Join(r.sentences(), " ") }
+
+// sentences returns the sentences of the summary. The first is the verdict.
+func (r *Report) sentences() []string {
 	if r.Runs+r.Overdue+r.Backfill.Runs == 0 {
-		return "Nothing is due."
+		return []string{"Nothing is due."}
 	}
 	var troubles []string
 	add := func(n int, one, many string) {
@@ -38,10 +41,12 @@ func (r *Report) Sentence() string {
 	add(r.Lost, "is lost with its member", "are lost with their member")
 	add(r.Waiting, "is still waiting at the end", "are still waiting at the end")
 	add(r.Overdue, "misses its finish_by", "miss their finish_by")
-	text := fmt.Sprintf("All %s runs start within %s.", Count(r.Runs-r.Paused), formatDuration(r.LateAfter))
+	verdict := fmt.Sprintf("All %s runs start within %s.", Count(r.Runs-r.Paused), formatDuration(r.LateAfter))
 	if troubles != nil {
-		text = strings.Join(troubles, ", ") + "."
+		verdict = strings.Join(troubles, ", ") + "."
 	}
+	all := []string{verdict}
+	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	scarce := ""
 	for _, name := range slices.Sorted(maps.Keys(r.Resources)) {
 		if r.Resources[name] > r.Resources[scarce] {
@@ -49,27 +54,29 @@ func (r *Report) Sentence() string {
 		}
 	}
 	if n := r.Resources[scarce]; n > 0 {
-		text += fmt.Sprintf(" %s of them %s %s.", Count(n), plural(n, "uses", "use"), scarce)
+		say("%s of them %s %s.", Count(n), plural(n, "uses", "use"), scarce)
 	}
 	if r.Paused > 0 {
-		text += fmt.Sprintf(" Pauses skip %s due %s.", Count(r.Paused), plural(r.Paused, "time", "times"))
+		say("Pauses skip %s due %s.", Count(r.Paused), plural(r.Paused, "time", "times"))
 	}
 	if b := r.Backfill; !b.Ended.IsZero() {
-		text += fmt.Sprintf(" The backfill ends at %s, after %s %s.",
-			r.Clock(b.Ended), Count(b.Runs), plural(b.Runs, "run", "runs"))
+		say("The backfill ends at %s, after %s %s.", r.Clock(b.Ended), Count(b.Runs), plural(b.Runs, "run", "runs"))
 	} else if b.Runs > 0 {
-		text += " The backfill does not end in this period."
+		say("The backfill does not end in this period.")
 	}
 	for _, g := range r.Groups {
 		full := g.fullest()
 		if len(full) > 0 && len(g.Members) == 0 {
-			text += fmt.Sprintf(" There is %s.", g.Name)
+			say("There is %s.", g.Name)
 		} else if len(full) > 0 {
-			text += fmt.Sprintf(" %s are full %s.", strings.ToUpper(g.Name[:1])+g.Name[1:], r.spans(full))
+			say("%s are full %s.", strings.ToUpper(g.Name[:1])+g.Name[1:], r.spans(full))
 			break
 		}
 	}
-	return text + r.longestGap()
+	if gap := r.longestGap(); gap != "" {
+		all = append(all, gap)
+	}
+	return all
 }
 
 // longestGap names the job with the longest gap relative to its usual interval.
@@ -88,7 +95,7 @@ func (r *Report) longestGap() string {
 	if others == 0 {
 		return ""
 	}
-	text := fmt.Sprintf(" %s, due every %s, does not start for %s",
+	text := fmt.Sprintf("%s, due every %s, does not start for %s",
 		worst.Name, formatDuration(worst.Usual), formatDuration(worst.Gap.Round(time.Minute)))
 	if others > 1 {
 		text += fmt.Sprintf("; %d more %s a similar gap", others-1, plural(others-1, "job has", "jobs have"))

@@ -1,22 +1,34 @@
 package status
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
 // Health returns whether this member is ready to serve. Its Reason is "" if it is.
 func (r *Reporter) Health() api.Health {
 	standing := r.member.Standing()
-	h := api.Health{Status: "healthy", Leader: r.member.Leader() == r.self, Comparison: standing.Comparison, Unsent: standing.Unsent}
-	if err := r.member.Ready(); standing.Unwritable != "" {
-		h.Status, h.Reason = "unhealthy", r.self+unwritablePhrase+standing.Unwritable
-	} else if err != nil {
-		h.Status, h.Reason = "unhealthy", err.Error()
+	h := api.Health{
+		Status:     "healthy",
+		Leader:     r.member.Leader() == r.self,
+		Comparison: standing.Comparison,
+		Unsent:     standing.Unsent,
+	}
+	switch err := r.member.Ready(); {
+	case standing.LogUnwritable:
+		h = withTrouble(h, api.TroubleLog, r.self, standing.Unwritable)
+	case standing.Unwritable != "":
+		h = withTrouble(h, api.TroubleDisk, r.self, standing.Unwritable)
+	case err != nil:
+		h.Reason = err.Error()
+	}
+	if h.Reason != "" {
+		h.Status = "unhealthy"
 	}
 	if standing.ClockAhead.Abs() > (orrery.ClusterConfig{}).WithDefaults().MaxClockSkew {
 		h.ClockAhead = api.Duration(standing.ClockAhead.Round(time.Second))
@@ -28,26 +40,62 @@ func (r *Reporter) Health() api.Health {
 func (r *Reporter) Liveness() api.Health {
 	h := r.Health()
 	if why := r.member.Standing().Certificate; why != "" && !needsOperator(h) {
-		h.Reason = r.self + certificatePhrase + why
+		h = withTrouble(h, api.TroubleCertificate, r.self, why)
 	}
 	h.Status = "healthy"
 	return h
 }
 
-// Members of all releases look for these phrases in each other's health, so they must not change.
-const (
-	unwritablePhrase  = " cannot write to its disk: "
-	certificatePhrase = " needs a new certificate: "
-)
-
-// needsOperator reports whether a member has a local problem that only an operator can fix.
-func needsOperator(h api.Health) bool {
-	return cannotWrite(h) || strings.Contains(h.Reason, certificatePhrase)
+// livenessOf asks another member for its Liveness. The result may have a Trouble even with an error.
+func (r *Reporter) livenessOf(ctx context.Context, member string) (api.Health, error) {
+	h, err := r.peers.Liveness(ctx, member)
+	if errors.Is(err, ErrExpired) {
+		return withTrouble(h, api.TroubleCertificate, member, "other members reject its expired one"), err
+	}
+	if h.Trouble == "" {
+		h.Trouble = troubleOfOlderRelease(h.Reason)
+	}
+	return h, err
 }
 
-func cannotWrite(h api.Health) bool { return strings.Contains(h.Reason, unwritablePhrase) }
+// needsOperator reports whether a member has a local problem that only an operator can fix.
+func needsOperator(h api.Health) bool { return h.Trouble != "" }
 
-// isOutOfMajority reports whether a server cannot even write to its log.
-func isOutOfMajority(h api.Health) bool {
-	return strings.HasSuffix(h.Reason, gateway.OutOfMajorityPhrase)
+func cannotWrite(h api.Health) bool {
+	return h.Trouble == api.TroubleDisk || h.Trouble == api.TroubleLog
+}
+
+// Releases up to 1.1.0 have no field Trouble. They write these phrases into the reason, and look for them in that of
+// other members, so the phrases must not change.
+const (
+	unwritablePhrase    = " cannot write to its disk: "
+	outOfMajorityPhrase = "; it does not count for the majority"
+	certificatePhrase   = " needs a new certificate: "
+)
+
+// withTrouble returns h with a trouble of a member, and with the reason that describes it.
+func withTrouble(h api.Health, trouble, member, cause string) api.Health {
+	h.Trouble = trouble
+	switch trouble {
+	case api.TroubleDisk:
+		h.Reason = member + unwritablePhrase + cause
+	case api.TroubleLog:
+		h.Reason = member + unwritablePhrase + cause + outOfMajorityPhrase
+	case api.TroubleCertificate:
+		h.Reason = member + certificatePhrase + cause
+	}
+	return h
+}
+
+// troubleOfOlderRelease is the inverse of [withTrouble]. It returns "" for any other reason.
+func troubleOfOlderRelease(reason string) string {
+	switch unwritable := strings.Contains(reason, unwritablePhrase); {
+	case unwritable && strings.HasSuffix(reason, outOfMajorityPhrase):
+		return api.TroubleLog
+	case unwritable:
+		return api.TroubleDisk
+	case strings.Contains(reason, certificatePhrase):
+		return api.TroubleCertificate
+	}
+	return ""
 }

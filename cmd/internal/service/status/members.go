@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -18,21 +17,25 @@ const lagThreshold = 5000
 
 // addMembers adds the members other than remote workers.
 func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string) {
-	members := slices.DeleteFunc(slices.Clone(r.member.Members()), func(m api.Member) bool { return m.Status == api.MemberLeft || m.Remote != nil })
+	members := slices.DeleteFunc(slices.Clone(r.member.Members()), func(m api.Member) bool {
+		return m.Status == api.MemberLeft || m.Remote != nil
+	})
 	silent, health := r.probeMembers(c, members)
 	servers := map[string]bool{} // whether each server responds
 	var full, out []string       // servers that cannot write to their disk, and those among them whose log is full too
 	lags := r.member.Lags()
 	for i, m := range members {
 		if m.Foreign {
-			s.Problem("server %s belongs to another cluster: to make it join this one, start it with an empty data-dir", m.Name)
+			s.Problem("server %s belongs to another cluster: to make it join this one, start it with an empty data-dir",
+				m.Name)
 			continue
 		}
 		s.Members++
 		role := "member"
 		if m.Server {
 			s.Servers++
-			role, servers[m.Name] = "server", !silent[i]
+			role = "server"
+			servers[m.Name] = !silent[i]
 		}
 		_, votes := lags[m.Name]
 		switch {
@@ -41,15 +44,19 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 		case silent[i] && needsOperator(health[i]):
 			s.Problem("%s %s", role, health[i].Reason)
 		case silent[i] && m.Name == s.Leader:
-			s.WorstProblem("%s %s was the leader and does not answer: no job starts until a new leader is elected", role, m.Name)
+			s.WorstProblem("%s %s was the leader and does not answer: no job starts until a new leader is elected",
+				role, m.Name)
 		case silent[i]:
 			s.Problem("%s %s does not answer", role, m.Name)
 		case m.Draining && r.member.Leaves(m.Name):
-			s.Problem("%s %s will leave the cluster when its jobs have ended: to keep it, run orrery member join on it", role, m.Name)
+			s.Problem("%s %s will leave the cluster when its jobs have ended: to keep it, run orrery member join on it",
+				role, m.Name)
 		case m.Draining:
-			s.Problem("%s %s is drained and gets no new work: to undo, run orrery member drain --undo %s", role, m.Name, m.Name)
+			s.Problem("%s %s is drained and gets no new work: to undo, run orrery member drain --undo %s",
+				role, m.Name, m.Name)
 		case m.Server && lags != nil && !votes && m.Name != s.Member && !needsOperator(health[i]):
-			s.Problem("server %s is not a voter: %s", m.Name, cmp.Or(health[i].Reason, "it becomes one when it has caught up"))
+			s.Problem("server %s is not a voter: %s",
+				m.Name, cmp.Or(health[i].Reason, "it becomes one when it has caught up"))
 		}
 		if silent[i] {
 			s.Failed = append(s.Failed, m.Name)
@@ -58,7 +65,7 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 			if m.Server && cannotWrite(health[i]) {
 				full = append(full, m.Name)
 			}
-			if isOutOfMajority(health[i]) {
+			if health[i].Trouble == api.TroubleLog {
 				out = append(out, m.Name)
 			}
 		}
@@ -123,7 +130,7 @@ func checkLags(s *api.Status, servers map[string]bool, lags map[string]uint64) {
 		n := lags[name]
 		servers[name] = n != Silent && !slices.Contains(s.Failed, name)
 		switch {
-		case slices.Contains(s.Failed, name) || n != Silent && n < lagThreshold:
+		case slices.Contains(s.Failed, name) || (n != Silent && n < lagThreshold):
 		case n == Silent:
 			s.Behind = append(s.Behind, api.Lag{Member: name})
 			s.Problem("server %s is not accepting log entries from the leader", name)
@@ -139,8 +146,8 @@ const (
 	probeTimeout = time.Second // time after which a member counts as unresponsive
 )
 
-// probeMembers returns for each member whether it is unresponsive, and its health. Gossip takes a few seconds to detect a
-// failure, so it probes the members that gossip considers alive.
+// probeMembers returns for each member whether it is unresponsive, and its health. Gossip takes a few seconds to detect
+// a failure, so it probes the members that gossip considers alive.
 func (r *Reporter) probeMembers(c *gateway.Client, members []api.Member) (silent []bool, health []api.Health) {
 	silent, health = make([]bool, len(members)), make([]api.Health, len(members))
 	var ask []int
@@ -166,11 +173,9 @@ func (r *Reporter) probeMembers(c *gateway.Client, members []api.Member) (silent
 	var all sync.WaitGroup
 	for _, i := range ask[:min(len(ask), maxProbed)] {
 		all.Go(func() {
-			h, err := r.peers.Liveness(ctx, members[i].Name)
-			if errors.Is(err, ErrExpired) {
-				h.Reason = members[i].Name + certificatePhrase + "other members reject its expired one"
-			}
-			silent[i], health[i] = err != nil, h
+			h, err := r.livenessOf(ctx, members[i].Name)
+			silent[i] = err != nil
+			health[i] = h
 		})
 	}
 	all.Wait()

@@ -10,13 +10,15 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
-// Remote workers are many, far away and not trusted. Only the servers' word that one is not connected is a problem. What a
-// worker says about itself is at most a warning, in our words.
+// Remote workers are many, far away and not trusted. Only the servers' word that one is not connected is a problem.
+// What a worker says about itself is at most a warning, in our words.
 
 const (
-	complaintsWait = 300 * time.Millisecond // how long a status waits for all workers together: a round trip to another continent
-	complaintsLast = 10 * time.Minute       // older answers are not shown
-	fewWorkers     = 10                     // so many are asked for each status, while they answer in time
+	// How long a status waits for all workers together: a round trip to another continent.
+	complaintsWait = 300 * time.Millisecond
+
+	complaintsLast = 10 * time.Minute // older answers are not shown
+	fewWorkers     = 10               // so many are asked for each status, while they answer in time
 )
 
 // troubles are what the health of a remote worker can say. Each warning takes a list of names.
@@ -45,12 +47,14 @@ type complaint struct {
 
 // askWorkers asks the connected remote workers for their health. It is a scan of [sharedScan].
 func (r *Reporter) askWorkers(ctx context.Context) (all []complaint, reuse bool, err error) {
-	workers := slices.DeleteFunc(slices.Clone(r.member.Members()), func(m api.Member) bool { return m.Remote == nil || m.Status != api.MemberAlive })
+	workers := slices.DeleteFunc(slices.Clone(r.member.Members()), func(m api.Member) bool {
+		return m.Remote == nil || m.Status != api.MemberAlive
+	})
 	found, began := make([][]complaint, len(workers)), time.Now()
 	gateway.InParallel(workers, func(i int, m api.Member) error {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		health, _ := r.peers.Liveness(ctx, m.Name) // its link shows whether it is alive
+		health, _ := r.livenessOf(ctx, m.Name) // its link shows whether it is alive
 		for k, trouble := range troubles {
 			if trouble.has(health) {
 				found[i] = append(found[i], complaint{m.Remote.Admission, k, began})
@@ -58,7 +62,8 @@ func (r *Reporter) askWorkers(ctx context.Context) (all []complaint, reuse bool,
 		}
 		return nil
 	})
-	return slices.Concat(found...), len(workers) > fewWorkers || len(workers) > 0 && time.Since(began) > complaintsWait, nil
+	return slices.Concat(found...), len(workers) > fewWorkers ||
+		(len(workers) > 0 && time.Since(began) > complaintsWait), nil
 }
 
 // addWorkers adds the remote workers among some members, in a few sentences however many they are.
@@ -69,13 +74,18 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 		if m.Remote == nil || m.Status == api.MemberLeft {
 			continue
 		}
-		if s.Members++; m.Status == api.MemberFailed {
+		s.Members++
+		if m.Status == api.MemberFailed {
 			down = append(down, m.Name)
-		} else if connected[m.Remote.Admission] = m.Name; m.Draining {
-			drained = append(drained, m.Name)
+		} else {
+			connected[m.Remote.Admission] = m.Name
+			if m.Draining {
+				drained = append(drained, m.Name)
+			}
 		}
 	}
-	if s.Failed = append(s.Failed, down...); len(down) == 1 {
+	s.Failed = append(s.Failed, down...)
+	if len(down) == 1 {
 		s.ProblemOf(api.KindWorker, "remote worker %s is not connected: check its agent, whose log has the cause; if it is gone for good, run orrery member delete %[1]s", down[0])
 	} else if len(down) > 1 {
 		s.ProblemOf(api.KindWorker, "remote workers %s are not connected: check their agents, whose logs have the cause, and the address in their connect; "+
@@ -86,7 +96,8 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 			s.Warnings = append(s.Warnings, fmt.Sprintf(format, api.ListNames(names)))
 		}
 	}
-	warn("remote workers that are drained and get no new work: %s; to undo, run orrery member drain --undo NAME", drained)
+	warn("remote workers that are drained and get no new work: %s; to undo, run orrery member drain --undo NAME",
+		drained)
 	names := make([][]string, len(troubles))
 	for _, c := range complaints {
 		if name, ok := connected[c.admission]; ok && time.Since(c.at) < complaintsLast {

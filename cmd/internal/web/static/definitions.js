@@ -5,8 +5,7 @@ import { get } from "./api.js";
 import { h } from "./dom.js";
 import { team } from "./navigation.js";
 import { panel } from "./panel.js";
-import { action, editAddress, empty, executionAddress, forWriters, jobLink, newAddress, time } from "./parts.js";
-import { pauseIn, withoutField } from "./phrases.js";
+import { action, editAddress, empty, executionAddress, forWriters, jobLink, newAddress, time, withoutFields } from "./parts.js";
 import { plural } from "./time.js";
 
 /** @typedef {import("../api").NamedView} NamedView */
@@ -56,9 +55,11 @@ const claim = ({ job, execution, amount, test }) => (test
   : h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`, amount > 1 && ` (${amount})`));
 
 /** @param {NamedView} view */
-function row({ kind, name, definition, text, warnings, users = [], all_users: all = 0, usage, by }) {
-  /** @param {string} user a job, or "pause NAME" */
-  const link = (user) => (pauseIn(user) ? h("a", { href: editAddress("pause", pauseIn(user)) }, user) : jobLink(user));
+function row(view) {
+  const { kind, name, definition, text, users = [], using_pauses: pauses = [], all_users: all = 0, usage, by } = view;
+  const jobs = users.length - pauses.length; // they come first
+  /** @param {string} user @param {number} i */
+  const link = (user, i) => (i < jobs ? jobLink(user) : h("a", { href: editAddress("pause", pauses[i - jobs]) }, user));
   return h("li", { "data-key": name, "data-row": true },
     h("a", { href: editAddress(kind, name) }, name),
     h("div", { class: "why" },
@@ -66,7 +67,7 @@ function row({ kind, name, definition, text, warnings, users = [], all_users: al
       h("p", null, text, author(by)),
       usage && [some("Held by ", usage.holders.map(claim), usage.holders.length), some("Waiting: ", usage.waiting.map(claim), usage.all_waiting)],
       some("Used by ", users.map(link), all) || h("p", null, "Not used"),
-      warnings?.map(warning)));
+      warningsOf(view)));
 }
 
 /**
@@ -74,7 +75,8 @@ function row({ kind, name, definition, text, warnings, users = [], all_users: al
  * describes how one repeats. That a pause has no end, or has ended, needs no warning: the row says so.
  * @param {NamedView} view
  */
-function pauseRow({ name, definition, text, warnings, window, ended, by }) {
+function pauseRow(view) {
+  const { name, definition, text, window, ended, by } = view;
   const { job, whom } = window ?? ended ?? {};
   const repeats = definition.schedule || !whom; // or it cannot be read
   return h("li", { "data-key": name, "data-row": true },
@@ -85,11 +87,11 @@ function pauseRow({ name, definition, text, warnings, window, ended, by }) {
         !repeats && [": ", job ? jobLink(job) : whom, author(by)]),
       repeats && h("p", null, text, author(by)),
       definition.description && h("p", null, definition.description),
-      window?.until && warnings?.map(warning)));
+      window?.until && warningsOf(view)));
 }
 
 /** @param {string | undefined} by */
 const author = (by) => by && by !== "anonymous" && ` · by ${by}`;
 
-/** @param {string} text */
-const warning = (text) => h("p", { class: "amber" }, withoutField(text));
+/** @param {NamedView} view */
+const warningsOf = (view) => withoutFields(view).map((text) => h("p", { class: "amber" }, text));

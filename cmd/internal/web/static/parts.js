@@ -2,7 +2,7 @@
 
 import { toast } from "./dialog.js";
 import { escaped, h, s } from "./dom.js";
-import { isWithheld, pieces, reasonParts } from "./phrases.js";
+import { isWithheld } from "./markers.js";
 import { hindrance, identified, may, me } from "./state.js";
 import { ago, digits, full, instant, lasted, span, until, when, zone } from "./time.js";
 
@@ -73,25 +73,45 @@ const reasons = /** @type {Record<string, string>} */ ({
 
 /**
  * reasonText says why an execution ended as it did, or returns "".
- * @param {{reason?: string, exit_code?: number, progress?: {text: string} | null}} execution
+ * @param {{reason?: string, waits_for?: string, exit_code?: number, progress?: {text: string} | null}} execution
  */
-export function reasonText({ reason = "", exit_code, progress }) {
+export function reasonText({ reason, waits_for, exit_code, progress }) {
   if (progress) return progress.text;
-  const { code, words: detail } = reasonParts(reason);
-  if (detail) return detail;
-  if (code === "exit") return exit_code === undefined ? "an exit code" : `exit code ${exit_code}`;
-  return reasons[code] ?? code;
+  if (!reason) return "";
+  if (reason === "exit") return exit_code === undefined ? "an exit code" : `exit code ${exit_code}`;
+  return reasons[reason] ?? waits_for ?? reason; // the reason of one that waits for a member is no code
 }
 
 /**
- * timed shows the instants in a text in the display zone, and links the executions that it names.
- * @param {string} text
- * @returns {Child}
+ * sentencesOf returns the sentences of an explanation, with instants in the display zone and links to executions.
+ * That of an older release is one plain text.
+ * @param {import("../api").Why} why
+ * @param {boolean} [brief] leaves out what goes without saying
+ * @returns {Child[]}
  */
-export const timed = (text) => pieces(text).map((piece) => {
-  if (piece.at) return time(piece.at);
-  return piece.execution ? h("a", { href: `#/executions/${piece.execution}` }, piece.text) : piece.text;
-});
+export function sentencesOf({ text, sentences }, brief) {
+  /** @param {import("../api").Piece} piece */
+  function shown(piece) {
+    if (piece.at) return time(piece.at);
+    if (piece.execution) return h("a", { href: `#/executions/${piece.execution}` }, piece.text);
+    return brief ? piece.short ?? piece.text : piece.text;
+  }
+  return sentences?.map((pieces) => pieces.map(shown)) ?? [text];
+}
+
+/**
+ * spaced puts spaces between sentences.
+ * @param {readonly Child[]} sentences
+ */
+export const spaced = (sentences) => sentences.map((sentence, i) => [i > 0 && " ", sentence]);
+
+/**
+ * withoutFields returns warnings without the fields that they begin with, for readers who do not see the definition.
+ * @param {{warnings?: readonly string[], warning_parts?: readonly import("../api").WarningParts[]}} answer
+ */
+export function withoutFields({ warnings = [], warning_parts: all = [] }) {
+  return warnings.map((warning) => all.find((parts) => parts.warning === warning && parts.field)?.message ?? warning);
+}
 
 /**
  * badge is a state in a word and a sign.

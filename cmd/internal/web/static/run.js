@@ -8,7 +8,7 @@ import { zoneOf } from "./job/due.js";
 import { subscribe } from "./live.js";
 import { paramFields } from "./params.js";
 import { action, executionAddress, isBad, isOpen, linked, reasonText, time } from "./parts.js";
-import { isRedacted } from "./phrases.js";
+import { isRedacted } from "./markers.js";
 import { plural } from "./time.js";
 
 /** @typedef {import("../api").Execution} Execution */

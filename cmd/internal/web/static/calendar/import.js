@@ -4,8 +4,7 @@ import { get, pathOf, request } from "../api.js";
 import { h } from "../dom.js";
 import { ask, labelled, mistakes, segments } from "../form.js";
 import { team } from "../navigation.js";
-import { jobTable, time, undoable } from "../parts.js";
-import { withoutField } from "../phrases.js";
+import { jobTable, time, undoable, withoutFields } from "../parts.js";
 import { may, me } from "../state.js";
 import { digits, instant, plural } from "../time.js";
 
@@ -113,7 +112,8 @@ function union(kept, imported) {
  * @param {string[]} dates
  * @param {NamedView} [former]
  */
-function effect({ name, warnings = [], moves = [], all_moves: moved = 0 }, dates, former) {
+function effect(change, dates, former) {
+  const { name, moves = [], all_moves: moved = 0 } = change;
   const [before, after] = [new Set(former?.definition.dates), new Set(dates)];
   const [added, removed] = [dates.filter((entry) => !before.has(entry)), [...before].filter((entry) => !after.has(entry))];
   const entries = (/** @type {string[]} */ some) => plural(some.length, "entry", "entries");
@@ -124,7 +124,7 @@ function effect({ name, warnings = [], moves = [], all_moves: moved = 0 }, dates
         [...removed.map((entry) => h("del", null, entry)), ...added]),
     moved > 0 && h("details", null, h("summary", null, `Moves due times of ${plural(moved, "job")}.`),
       jobTable(["Job", "Was due", "Will be due"], moves.map((move) => [move.job, at(move.before), at(move.after)]), moved)),
-    mistakes([...warnings.map(withoutField), ...moves.filter((move) => instant(move.past)).map((move) => [`${move.job} would have been due at `, at(move.past), ", which has passed and does not run."])], "odd"),
+    mistakes([...withoutFields(change), ...moves.filter((move) => instant(move.past)).map((move) => [`${move.job} would have been due at `, at(move.past), ", which has passed and does not run."])], "odd"),
   ];
 }
 

@@ -5,8 +5,7 @@ import { pathOf, request } from "../api.js";
 import { h } from "../dom.js";
 import { ask, labelled, mistakes, segments } from "../form.js";
 import { team } from "../navigation.js";
-import { newAddress, undoable } from "../parts.js";
-import { isAboutNoEnd, withoutField } from "../phrases.js";
+import { newAddress, undoable, withoutFields } from "../parts.js";
 import { heldJobs, heldWarnings } from "../resume.js";
 import { loadOverview, may, me } from "../state.js";
 import { addDays, digits, fields, hour, instantOf, plural, wallClock, zone, zoneName } from "../time.js";
@@ -125,7 +124,10 @@ export function planPause() {
 async function preview(answers, inZone) {
   const definition = { ...definitionOf(answers, inZone), pause: `draft-${Date.now()}` }; // not compared with a namesake
   /** @type {{data: import("../../api").Change}} */
-  const { data: { held, warnings = [] } } = await request("PUT", pathOf("pause", definition.pause), { query: { dry_run: true }, body: definition });
+  const { data } = await request("PUT", pathOf("pause", definition.pause), { query: { dry_run: true }, body: definition });
+  const { held, warning_parts } = data;
+  const noEnd = warning_parts?.find(({ field, missing }) => field === "until" && missing); // the preview says so itself
+  const warnings = data.warnings?.filter((warning) => warning !== noEnd?.warning);
   const { from, until, whom, repeat } = answers;
   const window = { pause: "", whom: "", from: from.toISOString(), until: until?.toISOString(), active: from.getTime() <= Date.now() };
   return h("div", { class: "pause-effect" },
@@ -133,7 +135,7 @@ async function preview(answers, inZone) {
       whom === "members" ? "Nothing starts on these members meanwhile." : !until ? "Nothing of these jobs starts until somebody resumes it." : !held?.due && "No due time falls into it."),
     held && held.due > 0 && h("details", null,
       h("summary", null, `Holds back ${plural(held.due, "due time")} of ${plural(held.all_jobs, "job")}; ${held.runs ? digits(held.runs) : "none"} will run afterwards.`), heldJobs(held)),
-    held && heldWarnings(held), mistakes(warnings.filter((warning) => !isAboutNoEnd(warning)).map(withoutField), "odd"));
+    held && heldWarnings(held), mistakes(withoutFields({ warnings, warning_parts }), "odd"));
 }
 
 /**

@@ -154,6 +154,6 @@ function explanation(root, entry) {
   return [
     h("a", { href: schema["x-reference"], target: "_blank", rel: "noopener noreferrer", title: "Open the reference" }, h("code", null, path.join(".")), " ↗"), " ",
     schema.description.split("`").map((/** @type {string} */ part, /** @type {number} */ i) => (i % 2 ? h("code", null, part) : part)), ".",
-    h("span", { class: "soft" }, values.length > 0 && ` Values: ${values.join(", ")}.`, schema.default !== undefined && !/default:/i.test(schema.description) && ` Default: ${schema.default}.`),
+    h("span", { class: "soft" }, values.length > 0 && ` Values: ${values.join(", ")}.`, schema.default !== undefined && !schema["x-default-described"] && ` Default: ${schema.default}.`),
   ];
 }

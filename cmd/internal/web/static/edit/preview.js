@@ -5,7 +5,6 @@ import { changes } from "../diff.js";
 import { h, show } from "../dom.js";
 import { dueTimes, zoneOf } from "../job/due.js";
 import { editAddress, jobTable, time } from "../parts.js";
-import { placed } from "../phrases.js";
 import { heldRuns } from "../resume.js";
 import { clock, instant, plural } from "../time.js";
 
@@ -77,7 +76,7 @@ export function preview(o) {
    * @param {string} text
    */
   function draw(all, text) {
-    const warnings = all.flatMap((change) => (change.warnings ?? []).map(placed));
+    const warnings = all.flatMap(warningsOf);
     o.mark(new Map(warnings.flatMap((warning) => (warning.line ? [[warning.line, "odd"]] : []))));
     show(body,
       all.length === 0 && h("h2", null, "No definition found"),
@@ -147,7 +146,16 @@ function moves({ moves: listed = [], all_moves: all = 0 }) {
  * @param {Problem} problem
  * @returns {Mistake[]}
  */
-export const mistakesOf = (problem) => (problem.more.errors?.length ? problem.more.errors : problem.message.split("\n").map(placed));
+export const mistakesOf = (problem) => (problem.more.errors?.length ? problem.more.errors : problem.message.split("\n").map((message) => ({ message })));
+
+/**
+ * warningsOf returns the warnings of a change, with their positions if they have any.
+ * @param {Change} change
+ * @returns {Mistake[]}
+ */
+function warningsOf({ warnings = [], warning_parts: all = [] }) {
+  return warnings.map((warning) => all.find((parts) => parts.warning === warning && parts.line) ?? { message: warning });
+}
 
 /** @typedef {import("../../api").Crowd} Crowd */
 

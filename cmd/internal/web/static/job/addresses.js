@@ -3,7 +3,7 @@
 import { address, jobPath } from "../api.js";
 import { h } from "../dom.js";
 import { copy, scopeOf } from "../parts.js";
-import { isRedacted } from "../phrases.js";
+import { isRedacted } from "../markers.js";
 
 /** @typedef {import("../../api").Job} Job */
 /** @typedef {import("../dom.js").Child} Child */

@@ -4,9 +4,8 @@ import { get, jobPath } from "../api.js";
 import { h } from "../dom.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
-import { dueIn, executionAddress, timed } from "../parts.js";
-import { notePieces } from "../phrases.js";
-import { clock, day, fields, instantOf, zone, zoneName } from "../time.js";
+import { dueIn, executionAddress, sentencesOf, spaced } from "../parts.js";
+import { clock, day, zone, zoneName } from "../time.js";
 
 /** @typedef {import("../../api").Occurrence} Occurrence */
 
@@ -24,7 +23,7 @@ export const zoneOf = (job) => job.timezone || /^(?:CRON_)?TZ=(\S+)/.exec(job.sc
  */
 export function dueTimes(all, ofJob) {
   const inZone = zone.of();
-  const dues = all.map(({ due, touched, notes = [] }) => ({ at: new Date(due), touched, notes: notes.map((note) => noteIn(inZone, note, new Date(due), ofJob)) }));
+  const dues = all.map((one) => ({ at: new Date(one.due), touched: one.touched, notes: notesIn(inZone, one) }));
   const common = dues.length > 1 ? dues[0].notes.filter((note) => dues.every(({ notes }) => notes.includes(note))) : [];
   const seconds = dues.some(({ at }) => at.getUTCSeconds() !== 0);
   const other = dues.some(({ at }) => clock(at, ofJob) !== clock(at, inZone));
@@ -45,17 +44,19 @@ export function dueTimes(all, ofJob) {
 }
 
 /**
- * noteIn returns a note on a due time with its time in another zone than the job's.
+ * notesIn returns the notes on a due time, with their times in another zone than the job's.
  * @param {string} inZone
- * @param {string} note
- * @param {Date} due
- * @param {string} ofJob
+ * @param {Occurrence} occurrence
  */
-function noteIn(inZone, note, due, ofJob) {
-  const { before, date, time, after } = notePieces(note);
-  if (!time) return note;
-  const at = instantOf(`${date ?? fields(due, ofJob).date}T${time}`, ofJob);
-  return `${before}${day(at, inZone) === day(due, inZone) ? "" : `${day(at, inZone)} `}${clock(at, inZone, false)}${after}`;
+function notesIn(inZone, { due, notes = [], note_pieces: pieces }) {
+  /** @param {import("../../api").Piece} piece */
+  function shown(piece) {
+    if (!piece.at) return piece.text;
+    const at = new Date(piece.at);
+    const time = clock(at, inZone, false);
+    return day(at, inZone) === day(new Date(due), inZone) ? time : `${day(at, inZone)} ${time}`;
+  }
+  return pieces?.map((note) => note.map(shown).join("")) ?? notes;
 }
 
 /**
@@ -94,7 +95,7 @@ export function why(page, job) {
       return explanation;
     },
     view: (/** @type {Why} */ explanation) => [
-      h("p", null, timed(explanation.text)),
+      h("p", null, spaced(sentencesOf(explanation))),
       explanation.rule && h("p", { class: "soft" }, explanation.unsaid ? "The default is " : "The job sets ", h("code", null, explanation.rule), "."),
       explanation.execution && h("p", null, h("a", { href: executionAddress(job, explanation.execution) }, `See execution ${explanation.execution}`)),
     ],

@@ -9,7 +9,7 @@ import { go, stays } from "../navigation.js";
 import { describeNotify } from "../notifications.js";
 import { plain } from "../output/ansi.js";
 import { action, dueIn, executionAddress, forWriters, isBad, isOpen, jobAddress, jobLink, lasting, linked, notStartable, reasonText, scopeOf, streak, time, undoable } from "../parts.js";
-import { isRedacted, ownOutput } from "../phrases.js";
+import { isRedacted } from "../markers.js";
 import { instant, schedule } from "../time.js";
 import { addresses } from "./addresses.js";
 import { attentionNotices } from "./attention.js";
@@ -78,7 +78,8 @@ export function head(summary, refresh) {
  * @param {Summary["failing"]} failing
  */
 function lastOutput(x, failing) {
-  const lines = ownOutput(x.output).split("\n").map((line) => plain(line).slice(0, lineLength)).filter((line) => line.trim()).slice(-lastLines);
+  const own = x.output.split("\n").slice(x.output_has_reason ? 1 : 0);
+  const lines = own.map((line) => plain(line).slice(0, lineLength)).filter((line) => line.trim()).slice(-lastLines);
   return h("section", { class: "failure", "data-key": "failure", "aria-label": "The latest failure" },
     h("header", null, h("b", null, failing ? ["Failing ", streak(failing)] : "The latest failure"), h("a", { class: "button small", href: executionAddress(x.job_name, x.id) }, "Full log")),
     lines.length ? h("pre", null, lines.join("\n")) : h("p", { class: "soft" }, "No output."));

@@ -17,9 +17,9 @@ const firstPage = 10, pageSize = 50;
 /** filtering are the parameters of the page's query that the API gets. */
 const filtering = ["search", "state", "cause", "member"];
 
-const filters = /** @type {[string, string, [string, string][]][]} */ ([
-  ["state", "Any state", [["succeeded", "Succeeded"], ["failed,lost", "Failed"], ["running,cancelling", "Running"], ["queued,backoff", "Waiting"], ["cancelled", "Cancelled"], ["skipped", "Skipped"]]],
-  ["cause", "Any cause", causeChoices.map(([cause, text]) => [cause, text[0].toUpperCase() + text.slice(1)])],
+const filters = /** @type {[string, [string, string][]][]} */ ([
+  ["state", [["succeeded", "Succeeded"], ["failed,lost", "Failed"], ["running,cancelling", "Running"], ["queued,backoff", "Waiting"], ["cancelled", "Cancelled"], ["skipped", "Skipped"]]],
+  ["cause", causeChoices.map(([cause, text]) => [cause, text[0].toUpperCase() + text.slice(1)])],
 ]);
 
 /**
@@ -102,7 +102,7 @@ export function history(page, job) {
 
   const bar = h("div", { class: "bar history-filter" });
   const drawBar = () => {
-    bar.replaceChildren(text("search", "Find a run", "Find a run", "By a value, the key of its booking, or who started it"), ...filters.map(([name, any, choices]) => select(name, any, choices)), text("member", "Member", "Any member"),
+    bar.replaceChildren(text("search", "Find a run", "Find a run", "By a value, the key of its booking, or who started it"), ...filters.map(([name, choices]) => select(name, choices)), text("member", "Member", "Any member"),
       h("a", { href: `#/executions?job=${encodeURIComponent(job)}` }, "More filters"));
   };
   /** @param {string} name @param {string} label @param {string} placeholder @param {string} [title] */
@@ -110,10 +110,10 @@ export function history(page, job) {
     type: "search", name, placeholder, title, "aria-label": label, value: query.get(name) ?? "", spellcheck: "false", autocomplete: "off",
     onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: /** @type {HTMLInputElement} */ (event.target).value.trim() }),
   });
-  /** @param {string} name @param {string} any @param {[string, string][]} choices */
-  const select = (name, any, choices) => h("select", {
-    "aria-label": any.replace("Any ", ""), onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: /** @type {HTMLSelectElement} */ (event.target).value }),
-  }, [["", any], ...choices].map(([value, text]) => h("option", { value, selected: value === (query.get(name) ?? "") }, text)));
+  /** @param {string} name @param {[string, string][]} choices */
+  const select = (name, choices) => h("select", {
+    "aria-label": name, onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: /** @type {HTMLSelectElement} */ (event.target).value }),
+  }, [["", `Any ${name}`], ...choices].map(([value, text]) => h("option", { value, selected: value === (query.get(name) ?? "") }, text)));
   drawBar();
   return {
     node: h("div", null, bar, list.node),

@@ -6,7 +6,6 @@ import { cureButton, kindBadge, mostUrgent, sentence } from "../attention.js";
 import { h } from "../dom.js";
 import { team } from "../navigation.js";
 import { action, badge, dueIn, executionAddress, forWriters, jobAddress, notStartable, scopeOf, strip, time } from "../parts.js";
-import { withoutClusterZone } from "../phrases.js";
 
 /** @typedef {{name: string, gone?: boolean}} Row gone: it was deleted */
 
@@ -121,7 +120,7 @@ export function listing(read, readOne) {
   };
 }
 
-/** @typedef {import("../../api").Job & {gone?: boolean, recent?: import("../parts.js").Recent[], running?: number, waiting?: number, attention?: import("../../api").Attention[] | null}} JobRow */
+/** @typedef {import("../../api").Job & {gone?: boolean, schedule_brief?: string, recent?: import("../parts.js").Recent[], running?: number, waiting?: number, attention?: import("../../api").Attention[] | null}} JobRow */
 
 /** labelled is how many labels a row shows. */
 const labelled = 3;
@@ -138,7 +137,7 @@ export const jobRow = (job, on, select) => [
     onclick: (/** @type {MouseEvent} */ event) => select(job.name, /** @type {HTMLInputElement} */ (event.target).checked, event.shiftKey),
   })),
   h("div", { class: "name" }, h("a", { href: jobAddress(job.name) }, job.name), about(job)),
-  h("div", { class: "when", title: [job.schedule, job.timezone].filter(Boolean).join(" ") || null }, withoutClusterZone(job.schedule_text ?? "") || job.schedule || (job.parent_job ? `after ${job.parent_job}` : "only by hand")),
+  h("div", { class: "when", title: [job.schedule, job.timezone].filter(Boolean).join(" ") || null }, job.schedule_brief || job.schedule || (job.parent_job ? `after ${job.parent_job}` : "only by hand")),
   h("div", { class: "latest" }, strip(job.recent, job.name)),
   h("div", { class: "last" }, last(job)),
   h("div", { class: "next" }, next(job)),

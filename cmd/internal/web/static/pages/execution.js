@@ -11,8 +11,7 @@ import { go } from "../navigation.js";
 import { plain } from "../output/ansi.js";
 import { outputPanel } from "../output/panel.js";
 import { panel } from "../panel.js";
-import { action, badge, editAddress, empty, executionAddress, isBad, isOpen, jobAddress, lasting, strip, time, timed, took } from "../parts.js";
-import { explanationSentences } from "../phrases.js";
+import { action, badge, editAddress, empty, executionAddress, isBad, isOpen, jobAddress, lasting, sentencesOf, spaced, strip, time, took } from "../parts.js";
 import { subject } from "../state.js";
 import { instant, plural, span } from "../time.js";
 
@@ -131,8 +130,8 @@ function sentence({ parts, why, part }) {
     const of = `of ${parts.length} members`;
     return [failed ? `Failed on ${failed} ${of}.` : running ? `Running on ${running} ${of}.` : cancelled ? `Cancelled on ${cancelled} ${of}.` : `Succeeded on all ${parts.length} members.`, null];
   }
-  const [first = `It is ${part.state}.`, ...more] = explanationSentences(why?.text ?? "");
-  return [timed(first), more.length > 0 && timed(more.join(" "))];
+  const [first = `It is ${part.state}.`, ...more] = why?.text ? sentencesOf(why, true) : [];
+  return [first, more.length > 0 && spaced(more)];
 }
 
 /** releasable lists the waits that a person can end. */

@@ -5,7 +5,6 @@ import { axis, scale } from "../axis.js";
 import { cautions, move } from "../calendar/move.js";
 import { h, s, show } from "../dom.js";
 import { action, jobAddress, reasonText } from "../parts.js";
-import { verdictSentences } from "../phrases.js";
 import { clock, day, plural, span, when } from "../time.js";
 
 /** @typedef {import("../../api").Rehearsal} Rehearsal */
@@ -32,7 +31,7 @@ const count = (runs) => kinds.flatMap(([kind, word]) => (runs[kind] ? [`${runs[k
  */
 export function result(answer, what, advice) {
   const { before, jobs } = answer;
-  const [first, ...more] = verdictSentences(answer.sentence);
+  const [first, ...more] = answer.sentences ?? [answer.sentence];
   const worse = before ? trouble(answer) - trouble(before) : 0;
   return [
     h("section", { class: "verdict found" },
