@@ -180,7 +180,8 @@ func (d *Dispatcher) adoptTime(h *orrerypb.Heartbeat) {
 // clocks, the last stamp in the log decides: a clock that is behind that stamp is wrong, and if
 // only one clock is shortly after it, that clock is right. Otherwise the longer uptime decides.
 func (d *Dispatcher) findTime() {
-	if d.raiseEmptyState() || !d.heardMajority() {
+	raising := d.raiseEmptyState()
+	if raising || !d.heardMajority() {
 		return
 	}
 	all := slices.DeleteFunc(d.clocks(), func(r reading) bool { return r.unsynced(d.lastAt, d.config.MaxClockSkew) })

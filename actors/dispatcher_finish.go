@@ -69,11 +69,21 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 		d.setHeld(a, true)
 		p := a.execution.GetProgress()
 		d.finishes.urgent = d.finishes.urgent || p.GetWaiting()+p.GetDue() > 0
-	} else if sender := d.members[m.GetMember()]; fromRemote(m) &&
-		(sender == nil || !sender.mayClaim() || len(d.finishes.known) >= maxItems) {
-		return // it is repeated; results that are known to be due come first
-	} else if d.mirrored {
-		d.env.Emit(ProbeResultLate)
+	} else {
+		if fromRemote(m) {
+			// A result that is dropped here is repeated. Results that are known to be due come first.
+			sender := d.members[m.GetMember()]
+			if sender == nil {
+				return
+			}
+			allowed := sender.mayClaim()
+			if !allowed || len(d.finishes.known) >= maxItems {
+				return
+			}
+		}
+		if d.mirrored {
+			d.env.Emit(ProbeResultLate)
+		}
 	}
 	key := report{m.GetMember(), fence}
 	if d.finishes.known[key] || len(d.finishes.known) >= maxFinishes {

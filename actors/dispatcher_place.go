@@ -259,7 +259,10 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 	for _, je := range m.Executions {
 		r.after = turnOf(je.Execution)
 		round.serve(r.after)
-		if !r.placed[r.after.Execution()] && !d.placeReady(je, candidates) {
+		if r.placed[r.after.Execution()] {
+			continue
+		}
+		if !d.placeReady(je, candidates) {
 			r.firstUnplaced = earlier(r.firstUnplaced, r.after)
 		}
 	}

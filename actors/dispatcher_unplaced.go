@@ -100,7 +100,10 @@ func (d *Dispatcher) checkUnplaced() {
 func (d *Dispatcher) unplacedRead(id orrery.ExecutionID, je store.JobExecution) {
 	x := je.Execution
 	_, waits := d.unplaced.checkAt[id]
-	if !waits || !d.unplaced.expired[id] || d.ready.placed[id] || !d.takeOverdue(id) {
+	if !waits || !d.unplaced.expired[id] || d.ready.placed[id] {
+		return
+	}
+	if !d.takeOverdue(id) {
 		return
 	}
 	if !x.GetReady() {

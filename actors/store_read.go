@@ -57,7 +57,10 @@ func (s *Store) readForClient(m Read) {
 	s.beginRead(m.ReplyTo, m.Ref, func(state *store.State) any {
 		return ReadDone{Ref: m.Ref, Response: state.Answer(m.Request)}
 	})
-	if len(s.reads) > maxReadings && s.abandonRead(AbandonRead{m.ReplyTo, m.Ref}) {
+	if len(s.reads) <= maxReadings {
+		return
+	}
+	if s.abandonRead(AbandonRead{m.ReplyTo, m.Ref}) {
 		refuse("%d long reads are in progress at %s; try again", maxReadings, s.env.Self())
 	}
 }

@@ -311,7 +311,13 @@ func (l *Live) Finish() *Result { return l.finish(l.end()) }
 
 func (l *Live) finish(end time.Duration) *Result {
 	l.finishedAt = end
-	completed := !l.over && l.until(end) && l.world.healAndSettle(l.stop)
+	completed := !l.over
+	if completed {
+		completed = l.until(end)
+	}
+	if completed {
+		completed = l.world.healAndSettle(l.stop)
+	}
 	l.over = true
 	return l.world.result(!completed)
 }

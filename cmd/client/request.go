@@ -89,8 +89,10 @@ func (c *Client) Open(ctx context.Context, r Request) (*http.Response, error) {
 		if err.Code == Unknown {
 			uncertain = err
 		}
-		if !r.Once && retry.wait(ctx, err) {
-			continue
+		if !r.Once {
+			if retry.wait(ctx, err) {
+				continue
+			}
 		}
 		if uncertain != nil && err.Code == Unavailable { // that only speaks for the last try
 			err = uncertain

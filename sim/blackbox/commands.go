@@ -18,7 +18,8 @@ func (j *judge) commit(c *promise.Commit) {
 	}
 	e := j.effectsOf(c)
 	for i, command := range c.Entry.GetCommands() {
-		if !j.accepted(command, c.Answers[i]) || !j.going() {
+		accepted := j.accepted(command, c.Answers[i])
+		if !accepted || !j.going() {
 			continue
 		}
 		j.ref.Now = j.time(command.GetAtNs())

@@ -48,7 +48,8 @@ func (j *judge) recallCommit(c *promise.Commit) bool {
 		return false
 	}
 	for i, command := range c.Entry.GetCommands() {
-		if j.accepted(command, c.Answers[i]) && j.going() {
+		accepted := j.accepted(command, c.Answers[i])
+		if accepted && j.going() {
 			j.ref.Now = j.time(command.GetAtNs())
 			j.clock.note(j.ref.Now, c.At)
 			j.request(command, c.Answers[i])

@@ -137,7 +137,10 @@ func (r *reader) missed(e *orrerypb.Event) {
 		x.missedUnasked = list != 0 && list&orrery.NewsMissed == 0
 	}
 	reported := x.job.missed != 0 && r.stamp-x.job.missed < int64(store.MissedAgain)
-	if !reported && r.requireNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed}) {
+	if reported {
+		return
+	}
+	if r.requireNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed}) {
 		x.job.missed = r.stamp
 	}
 }

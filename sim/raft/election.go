@@ -40,7 +40,10 @@ func (n *Node) campaign(forced bool) {
 	n.note(Event{Kind: BecameCandidate})
 	term := n.term
 	n.whenDurable(func() {
-		if n.term == term && n.role == candidate && !n.won() {
+		if n.term != term || n.role != candidate {
+			return
+		}
+		if !n.won() {
 			n.askForVotes(vote, n.term)
 		}
 	})

@@ -227,7 +227,10 @@ func (m *mutator) crossFaults() string {
 	}
 	taken := 0
 	for _, f := range other.Scenario.Faults {
-		if !f.Core && m.half() && m.insert(f) != "" {
+		if f.Core || !m.half() {
+			continue
+		}
+		if m.insert(f) != "" {
 			taken++
 		}
 	}

@@ -50,8 +50,9 @@ func Faultless(salt uint64, check func(*scenario.Scenario) error) *scenario.Scen
 		members = scenario.Members{Servers: 3, Agents: m.below(2)}
 	}
 	for {
-		if m.parse(salt, m.drawWorkload(members, time.Duration(2+m.below(4))*time.Minute, 100)+m.settings()) &&
-			check(m.s) == nil {
+		workload := m.drawWorkload(members, time.Duration(2+m.below(4))*time.Minute, 100)
+		parsed := m.parse(salt, workload+m.settings())
+		if parsed && check(m.s) == nil {
 			return m.s
 		}
 	}

@@ -261,7 +261,10 @@ func editsOf[T any](best *scenario.Scenario, list func(*scenario.Scenario) []T, 
 	for i := range list(best) {
 		for _, change := range changes {
 			edits = append(edits, func(s *scenario.Scenario) bool {
-				return i < len(list(s)) && changed(&list(s)[i], change)
+				if i >= len(list(s)) {
+					return false
+				}
+				return changed(&list(s)[i], change)
 			})
 		}
 	}
@@ -394,7 +397,10 @@ var rates = []scenario.Rate{
 func clientEdits(i int, ops []scenario.Op) []edit {
 	at := func(change func(*scenario.Clients)) edit {
 		return func(s *scenario.Scenario) bool {
-			return i < len(s.Clients) && changed(&s.Clients[i], change)
+			if i >= len(s.Clients) {
+				return false
+			}
+			return changed(&s.Clients[i], change)
 		}
 	}
 	edits := []edit{
@@ -447,7 +453,10 @@ func (k *shrinker) weakenFaults() {
 		for _, change := range whenChanges {
 			edits = append(edits, func(s *scenario.Scenario) bool {
 				all := whens(s)
-				return i < len(all) && changed(all[i], change)
+				if i >= len(all) {
+					return false
+				}
+				return changed(all[i], change)
 			})
 		}
 	}
@@ -455,7 +464,12 @@ func (k *shrinker) weakenFaults() {
 }
 
 func faultEdit(i int, change func(*scenario.Fault)) edit {
-	return func(s *scenario.Scenario) bool { return i < len(s.Faults) && changed(&s.Faults[i], change) }
+	return func(s *scenario.Scenario) bool {
+		if i >= len(s.Faults) {
+			return false
+		}
+		return changed(&s.Faults[i], change)
+	}
 }
 
 // allBut returns all elements except one.

@@ -85,7 +85,10 @@ func (k *shrinker) begin(s *scenario.Scenario) bool {
 // shrinkOther continues with another failing scenario in the remaining time.
 func (k *shrinker) shrinkOther(s *scenario.Scenario) *scenario.Scenario {
 	other := &shrinker{judge: k.judge, progress: func(Step) {}, tried: k.tried, timedOut: k.timedOut, keepFaults: true}
-	if other.timedOut || !other.begin(s) {
+	if other.timedOut {
+		return s
+	}
+	if !other.begin(s) {
 		return s
 	}
 	other.fixpoint()

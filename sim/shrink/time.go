@@ -155,14 +155,19 @@ func spans(s *scenario.Scenario) []*scenario.Range {
 func roundAll(s *scenario.Scenario, unit time.Duration) bool {
 	changed := false
 	for _, r := range slices.Concat(moments(s), spans(s)) {
-		changed = roundBoth(r, unit, truncate) || changed
+		if roundBoth(r, unit, truncate) {
+			changed = true
+		}
 	}
 	return changed
 }
 
 // roundNth rounds the n-th range, if it still exists.
 func roundNth(all []*scenario.Range, n int, unit time.Duration, round func(d, unit time.Duration) time.Duration) bool {
-	return n < len(all) && roundBoth(all[n], unit, round)
+	if n >= len(all) {
+		return false
+	}
+	return roundBoth(all[n], unit, round)
 }
 
 // roundBoth rounds both ends of a range.

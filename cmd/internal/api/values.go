@@ -227,7 +227,11 @@ func (w *Words) UnmarshalJSON(data []byte) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	*w = nil
-	if d.Decode(&value) != nil || value == "" || !w.add(value) {
+	ok := d.Decode(&value) == nil && value != ""
+	if ok {
+		ok = w.add(value)
+	}
+	if !ok {
 		return orrery.Invalidf("%s: expected a string or a list of strings", excerpt(data))
 	}
 	return nil

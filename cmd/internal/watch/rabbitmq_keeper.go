@@ -165,7 +165,10 @@ func (k *keeper) connect() error {
 
 // giveBack returns the consumer's message, and drops a consumer that has ended.
 func (k *keeper) giveBack() {
-	if k.consumer != nil && k.consumer.giveBack() != nil {
+	if k.consumer == nil {
+		return
+	}
+	if k.consumer.giveBack() != nil {
 		k.hangUp()
 		k.consumer = nil
 	}

@@ -300,8 +300,11 @@ func (s *Scheduler) Withdraw(p *Part) {
 		s.followEdit(r)
 		if (r.hasDueTime() || r.Cause == Booked) && s.Now > s.expiry(r) {
 			s.expire(r)
-		} else if !s.hold(r) && r.followsMisfire() && s.Now-since >= s.misfireAfter() {
-			s.miss(r)
+		} else {
+			held := s.hold(r)
+			if !held && r.followsMisfire() && s.Now-since >= s.misfireAfter() {
+				s.miss(r)
+			}
 		}
 	}
 }

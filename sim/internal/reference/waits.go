@@ -220,9 +220,16 @@ func (s *Scheduler) reviewHolds(jobs ...*Job) {
 		return
 	}
 	for _, j := range slices.Clone(jobs) {
-		free := where(j.open, func(r *Run) bool {
-			return Held <= r.Phase && r.Phase <= Ready && !s.hold(r) && r.Phase == Held
-		})
+		var free []*Run
+		for _, r := range j.open {
+			if r.Phase < Held || r.Phase > Ready {
+				continue
+			}
+			held := s.hold(r)
+			if !held && r.Phase == Held {
+				free = append(free, r)
+			}
+		}
 		s.promote(j)
 		for _, r := range free {
 			if r.Phase == Held {

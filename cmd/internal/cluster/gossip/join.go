@@ -305,7 +305,10 @@ func (g *Gossip) verifyName() {
 	if err := g.claim.settle(v, g.cfg.Incarnation, g.cfg.Claim); err != nil {
 		g.cfg.Failed(err)
 	}
-	if !g.claim.unsettled() && g.tags.take(tagNew) {
+	if g.claim.unsettled() {
+		return
+	}
+	if g.tags.take(tagNew) {
 		g.introduce(heard)
 	}
 }

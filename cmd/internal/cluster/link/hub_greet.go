@@ -73,7 +73,10 @@ func (h *Hub) greet(w http.ResponseWriter, r *http.Request) *refusal {
 		OnPingReceived: func(ctx context.Context, _ []byte) bool { s.budget.spend(ctx, costFrame); return true },
 		OnPongReceived: func(ctx context.Context, _ []byte) { s.budget.spend(ctx, costFrame) },
 	})
-	if err == nil && !h.open(s, who, key, ws) { // after an error, Accept has responded
+	if err != nil {
+		return nil // Accept has responded
+	}
+	if !h.open(s, who, key, ws) {
 		_ = ws.CloseNow()
 	}
 	return nil

@@ -46,8 +46,14 @@ func (p *Relay) Pass(w http.ResponseWriter, r *http.Request, server http.RoundTr
 			"the member at this address passes on %d links, the maximum: spread the workers over more members",
 			maxRelayed,
 		).send(w)
-	case server == nil || !p.forward(w, r, server):
-		refuse(ReasonLater, "the member at this address cannot reach the server: see orrery status").send(w)
+	default:
+		answered := false
+		if server != nil {
+			answered = p.forward(w, r, server)
+		}
+		if !answered {
+			refuse(ReasonLater, "the member at this address cannot reach the server: see orrery status").send(w)
+		}
 	}
 }
 

@@ -187,7 +187,10 @@ func (p *peer) run() {
 	pause, reached := minBackoff, true
 	for p.t.ctx.Err() == nil {
 		if !p.waiting() {
-			if p.wait(nil) == errIdle && p.retire() {
+			if p.wait(nil) != errIdle {
+				continue
+			}
+			if p.retire() {
 				return
 			}
 			continue

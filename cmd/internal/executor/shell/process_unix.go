@@ -219,7 +219,9 @@ func killGroups(r *reaper, groups []*supervisorpb.Group, session int) (left []pl
 		r.each(func(m platform.Process) {
 			if recorded[m.PGID] && m.Session == session {
 				left = append(left, m)
-				killed = unix.Kill(m.PID, unix.SIGKILL) == nil || killed
+				if err := unix.Kill(m.PID, unix.SIGKILL); err == nil {
+					killed = true
+				}
 			}
 		})
 		if !killed || time.Now().After(deadline) {

@@ -143,7 +143,8 @@ func (j *job) Term() bool {
 func (j *job) Kill() {
 	j.killed.Store(true)
 	alive, err := j.reaper.signal(j.group, unix.SIGKILL)
-	if !j.cgroup.kill() && alive && errors.Is(err, unix.EPERM) {
+	cgroupKilled := j.cgroup.kill()
+	if !cgroupKilled && alive && errors.Is(err, unix.EPERM) {
 		select {
 		case j.unkillable <- struct{}{}:
 		default:
@@ -295,8 +296,12 @@ func (j *job) cleanUp() (r leftovers) {
 			break
 		}
 	}
+	nothingLeft := false
+	if !j.reaper.hasOthers(j.group) {
+		nothingLeft = j.cgroup.removeIfEmpty()
+	}
 	switch {
-	case !j.reaper.hasOthers(j.group) && j.cgroup.removeIfEmpty(): // nothing is left, as after most commands
+	case nothingLeft: // as after most commands
 	case j.group.signalled.Load(), j.killed.Load():
 		j.Kill()
 	case j.keep:

@@ -194,7 +194,11 @@ func (w *Writer) Write(stream Stream, p []byte) {
 	defer w.mu.Unlock()
 	for len(p) > 0 && !w.truncated && !w.closed {
 		n := min(int64(len(p)), maxRecord, w.limit-w.size)
-		if n <= 0 || !w.append(stream, p[:n]) {
+		if n <= 0 {
+			w.truncated = true
+			return
+		}
+		if !w.append(stream, p[:n]) {
 			w.truncated = true
 			return
 		}

@@ -381,7 +381,11 @@ func (j *journal) sync() {
 		j.waiting = nil
 		j.processesWaiting = 0
 		var err error
-		if j.size <= rewriteAt || j.size <= 4*j.rewrittenSize || j.rewrite() != nil {
+		rewritten := false
+		if j.size > rewriteAt && j.size > 4*j.rewrittenSize {
+			rewritten = j.rewrite() == nil
+		}
+		if !rewritten {
 			// If the disk is full, keep using the old file.
 			file := j.file
 			j.mu.Unlock()

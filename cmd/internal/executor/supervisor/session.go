@@ -179,7 +179,10 @@ func (s *Supervisor) detach(a *session) {
 func (s *Supervisor) read(a *session, r *bufio.Reader) {
 	for {
 		var o supervisorpb.Order
-		if err := Delimited.UnmarshalFrom(r, &o); err != nil || !s.handle(a, &o) {
+		if err := Delimited.UnmarshalFrom(r, &o); err != nil {
+			return
+		}
+		if !s.handle(a, &o) {
 			return
 		}
 	}

@@ -402,8 +402,9 @@ func (r *release) do(s step) {
 			job, _ := r.body(name, s.List[name])
 			list, older = append(list, job), append(older, withoutNewKeys(job))
 		}
-		_ = r.send("POST", "/v1/jobs:apply", text(map[string]any{"jobs": list})) ||
+		if !r.send("POST", "/v1/jobs:apply", text(map[string]any{"jobs": list})) {
 			r.send("POST", "/v1/jobs:apply", text(map[string]any{"jobs": older}))
+		}
 	case "delete":
 		r.send("DELETE", path, "")
 	case "run", "enable", "disable", "toggle":

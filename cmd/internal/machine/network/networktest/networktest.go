@@ -202,8 +202,10 @@ func Address(t testing.TB) string {
 	t.Helper()
 	own.Lock()
 	defer own.Unlock()
-	if own.mark == nil && !takeShare() {
-		t.Fatal("all ports for tests are taken by other processes")
+	if own.mark == nil {
+		if !takeShare() {
+			t.Fatal("all ports for tests are taken by other processes")
+		}
 	}
 	for range share {
 		own.last = own.last%(share-1) + 1
