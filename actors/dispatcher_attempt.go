@@ -364,13 +364,23 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 		return
 	}
 	a.refused = true
-	if m := d.member(a.member); a.cancelling == "" &&
-		(a.job == nil || (d.catalog.Confinement(a.job).Admits(m.candidate()) && d.takes(m, a.job) && !d.tooOld(m, a))) {
-		// In any other case the refusal was justified.
+	if m := d.member(a.member); !d.refusalJustified(m, a) {
 		m.refused = true
 		m.refusedAt = d.env.Boot()
 	}
 	d.markLost(a, orrery.ReasonRefused)
+}
+
+// refusalJustified reports whether a member had a reason to refuse an attempt: the attempt is being cancelled, or the
+// member may not or cannot run its job.
+func (d *Dispatcher) refusalJustified(m *member, a *attempt) bool {
+	if a.cancelling != "" {
+		return true
+	}
+	if a.job == nil {
+		return false
+	}
+	return !d.catalog.Confinement(a.job).Admits(m.candidate()) || !d.takes(m, a.job) || d.tooOld(m, a)
 }
 
 // aboutAttempt is a member's message about an attempt.

@@ -380,20 +380,21 @@ func (r *round) offer(h head) bool {
 	overdue := starved || (d.lines.starved == 0 && d.clock.now().Sub(h.since) >= overtakenFor)
 	var members []string
 	fits := false
-	if keeps && (overdue || len(lacks) == 0 || (len(lacks) == 1 && r.someFree(lacks[0]))) {
-		// Only then is there something to keep.
+	somethingToKeep := keeps && (overdue || len(lacks) == 0 || (len(lacks) == 1 && r.someFree(lacks[0])))
+	if somethingToKeep {
 		members, fits = r.choose(h)
 	}
 	if starved {
 		d.lines.starved = 0
 	}
+	lacksSeveral := len(lacks) > 1 || (len(lacks) == 1 && !fits) // room on its members counts as one
 	switch {
 	case members == nil:
 	case fits && len(lacks) == 0:
 		r.place(h, members)
 		return true
 	case d.env.Knob(KnobOvertakeInLine):
-	case starved || (overdue && (len(lacks) > 1 || (len(lacks) == 1 && !fits))):
+	case starved || (overdue && lacksSeveral):
 		d.env.Emit(ProbeKeptSeveral)
 		d.lines.starved = id
 		r.hold(id, &h.line.def.Job, uses)

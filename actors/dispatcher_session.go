@@ -337,8 +337,9 @@ func (d *Dispatcher) allConfirmed() bool {
 func (d *Dispatcher) othersConfirmed() bool {
 	for _, m := range d.members {
 		heard := m.session != 0 || (d.earlyTerm == d.term && d.heardEarly[m.name])
-		if m.known && !m.remote() && !m.confirmed && m.roster.Status <= MemberSuspect &&
-			(m.name != d.prevLeader || heard) && m.name != d.env.Self() {
+		present := m.known && !m.remote() && m.roster.Status <= MemberSuspect
+		awaited := present && (m.name != d.prevLeader || heard)
+		if awaited && !m.confirmed && m.name != d.env.Self() {
 			return false
 		}
 	}
@@ -470,10 +471,15 @@ func (d *Dispatcher) closeSession(m *member, heard bool) {
 	}
 	d.endSession(m)
 	for _, a := range m.byFence() {
-		if a.job != nil && !a.orphan && (left || a.job.OnLost != orrery.OnLostWait) && !(heard && a.held) {
+		if a.job == nil {
+			continue
+		}
+		waits := a.job.OnLost == orrery.OnLostWait
+		stillHeld := heard && a.held
+		if !a.orphan && !stillHeld && (left || !waits) {
 			d.env.Emit(ProbeMemberSilent)
 			d.markLost(a, reason)
-		} else if a.job != nil && a.job.OnLost == orrery.OnLostWait && !heard {
+		} else if waits && !heard {
 			d.env.Emit(ProbeMemberAwaited)
 		}
 	}

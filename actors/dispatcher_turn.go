@@ -89,8 +89,11 @@ func (d *Dispatcher) placeItems(candidates []orrery.Candidate, round *round, swe
 // members get their turn. A retry waits longer, as its member may be rebooting.
 func (d *Dispatcher) passOverAbsent() {
 	for _, r := range d.retries {
-		if !d.placeable(r) || r.read.Execution.GetProgress() == nil || !d.pinned(r) || !d.waitedTooLong(r) ||
-			(r.n > 0 && d.env.Boot()-r.since < r.read.Definition.Job.Retry.Patience()) {
+		if !d.placeable(r) || r.read.Execution.GetProgress() == nil || !d.pinned(r) || !d.waitedTooLong(r) {
+			continue
+		}
+		isRetry := r.n > 0
+		if isRetry && d.env.Boot()-r.since < r.read.Definition.Job.Retry.Patience() {
 			continue
 		}
 		r.placed = true

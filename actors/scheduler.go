@@ -633,8 +633,11 @@ func offsetIn(zone *time.Location, at time.Time) int {
 // mayStart reports whether a new execution could start next to those that are open. Apply
 // decides; a wrong guess only costs an Assign, or an unused choice of members.
 func mayStart(job *orrery.Job, open int) bool {
-	return open == 0 ||
-		(job.Overlap == orrery.OverlapAllow && !job.Ephemeral && (job.MaxParallel == 0 || open < job.MaxParallel))
+	if open == 0 {
+		return true
+	}
+	belowLimit := job.MaxParallel == 0 || open < job.MaxParallel
+	return job.Overlap == orrery.OverlapAllow && !job.Ephemeral && belowLimit
 }
 
 // decisionOrNil encodes a decision for the log, or returns nil if it decides nothing.

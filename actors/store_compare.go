@@ -76,8 +76,11 @@ func (s *Store) decline(term uint64) {
 func (s *Store) withPlantedBug(e *orrerypb.Entry) *orrerypb.Entry {
 	skips := func(c *orrerypb.Command) bool {
 		name := c.GetPutJob().GetJob().GetName()
-		return name != "" && (name == "skipped-by-"+s.env.Self() || (name == "skipped-by-leader" && s.term != 0)) &&
-			s.env.Knob(KnobSkipWrite)
+		if name == "" {
+			return false
+		}
+		namesThisServer := name == "skipped-by-"+s.env.Self() || (name == "skipped-by-leader" && s.term != 0)
+		return namesThisServer && s.env.Knob(KnobSkipWrite)
 	}
 	i := slices.IndexFunc(e.GetCommands(), skips)
 	if i < 0 {

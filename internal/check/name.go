@@ -45,8 +45,9 @@ func Name(field, name string) error {
 
 // IsNameByte reports whether an ASCII character may appear in a name.
 func IsNameByte(b byte) bool {
-	return ('a' <= b && b <= 'z') || ('A' <= b && b <= 'Z') ||
-		('0' <= b && b <= '9') || b == '_' || b == '-' || b == '.'
+	letter := ('a' <= b && b <= 'z') || ('A' <= b && b <= 'Z')
+	digit := '0' <= b && b <= '9'
+	return letter || digit || b == '_' || b == '-' || b == '.'
 }
 
 // nameRune accepts letters and digits of any script, and combining marks after a letter. Blank
@@ -127,8 +128,7 @@ func MemberName(name string) error {
 		return Invalidf("expected 1 to %d letters, digits, '-', '.' and '_'", maxMemberName)
 	}
 	for i, r := range name {
-		if !(('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') ||
-			('0' <= r && r <= '9') || strings.ContainsRune("-._", r)) {
+		if r > unicode.MaxASCII || !IsNameByte(byte(r)) {
 			return Invalidf("%q at byte %d: expected letters, digits, '-', '.' and '_'", r, i)
 		}
 	}

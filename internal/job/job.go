@@ -287,8 +287,8 @@ func (j Job) Placement(cfg ClusterConfig) placement.Placement {
 		Items:    !j.Each.IsZero(),
 		Scope:    j.Scope(),
 	}
-	if !p.Items && placement.AskedCount(p.Tags) == 0 &&
-		((cfg.DkronPlacement && j.Compat != schedule.CompatNone) || j.asDkron(cfg)) {
+	placedAsInDkron := (cfg.DkronPlacement && j.Compat != schedule.CompatNone) || j.asDkron(cfg)
+	if placedAsInDkron && !p.Items && placement.AskedCount(p.Tags) == 0 {
 		p.Targets = placement.TargetsAll
 	}
 	return p

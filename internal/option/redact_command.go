@@ -178,8 +178,8 @@ func (c *simpleCommand) take(word string, at int) int {
 		}
 		return -1
 	}
-	c.asks = c.asks || LooksSecret(word) ||
-		(slices.Contains(c.words, "sudo") && word[1:] != "" && word[1] != '-' && strings.Contains(word, "S"))
+	sudoReadsStdin := slices.Contains(c.words, "sudo") && len(word) > 1 && word[1] != '-' && strings.Contains(word, "S")
+	c.asks = c.asks || LooksSecret(word) || sudoReadsStdin
 	t, known := secretPrograms[c.name]
 	if !known || (t.after != "" && !slices.Contains(c.words, t.after)) {
 		return -1

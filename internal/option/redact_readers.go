@@ -50,8 +50,9 @@ func HideArguments(option, value string) string {
 		if ends {
 			shown.WriteByte(';')
 		}
-		program = (ends && !strings.HasSuffix(word, `\`)) || separators[word] ||
-			(program && (wrappers[word] || variableSet.MatchString(word)))
+		endsCommand := (ends && !strings.HasSuffix(word, `\`)) || separators[word]
+		precedesProgram := program && (wrappers[word] || variableSet.MatchString(word))
+		program = endsCommand || precedesProgram
 	}
 	return shown.String()
 }
@@ -121,8 +122,11 @@ var (
 
 // safeWord returns the harmless part of a word, and the marker for the rest.
 func safeWord(word string, program bool) string {
-	if word == "" || separators[word] || commonWords[word] ||
-		(program && (wrappers[word] || (programName.MatchString(word) && word[0] != '-' && word != ProbeMarker))) {
+	if word == "" || separators[word] || commonWords[word] {
+		return word
+	}
+	namesProgram := program && programName.MatchString(word) && word[0] != '-' && word != ProbeMarker
+	if namesProgram || (program && wrappers[word]) {
 		return word
 	}
 	head := redirection.FindString(word) + longOption.FindString(word)

@@ -366,10 +366,11 @@ func checkArguments(v *Values) error {
 // checkSecure rejects TLS options that the address would make ineffective.
 func checkSecure(v *Values) error {
 	scheme, _, known := strings.Cut(v.Text("url"), "://") // unknown if it is a secret
-	if known &&
-		strings.EqualFold(scheme, "amqp") &&
-		((v.Has("tlsNoVerifyPeer") && v.Switch("tlsNoVerifyPeer")) ||
-			v.Has("tlsCertificateFile") || v.Has("tlsRootCAsFile")) {
+	if !known || !strings.EqualFold(scheme, "amqp") {
+		return nil
+	}
+	skipsVerification := v.Has("tlsNoVerifyPeer") && v.Switch("tlsNoVerifyPeer")
+	if skipsVerification || v.Has("tlsCertificateFile") || v.Has("tlsRootCAsFile") {
 		return check.Fieldf("url", "amqp:// does not use TLS; write amqps:// or remove the TLS options")
 	}
 	return nil

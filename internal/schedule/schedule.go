@@ -271,9 +271,10 @@ func (s *Schedule) next(after time.Time) (moment, bool) {
 
 // allows reports whether a due time is within the horizon and between StartsAt and ExpiresAt.
 func (s *Schedule) allows(due moment) bool {
-	return horizonFrom*nanosPerSecond <= due.unix && due.unix < horizonUntil*nanosPerSecond &&
-		(s.spec.StartsAt == 0 || due.unix >= s.spec.StartsAt) &&
-		(s.spec.ExpiresAt == 0 || due.unix < s.spec.ExpiresAt)
+	inHorizon := horizonFrom*nanosPerSecond <= due.unix && due.unix < horizonUntil*nanosPerSecond
+	started := s.spec.StartsAt == 0 || due.unix >= s.spec.StartsAt
+	expired := s.spec.ExpiresAt != 0 && due.unix >= s.spec.ExpiresAt
+	return inHorizon && started && !expired
 }
 
 // horizonNanos returns unix nanoseconds for a time before the horizon's end; times before its

@@ -175,9 +175,9 @@ func hourlyByMistake(texts []string) bool {
 	}
 	hours := !slices.ContainsFunc(strings.FieldsFunc(texts[1], func(r rune) bool { return r == ',' || r == '-' }),
 		func(text string) bool { return !check.IsNumber(text) || check.Number(text) > hourField.max })
-	return texts[2] == "*" && (check.IsNumber(texts[0]) || strings.ContainsAny(texts[0], "/,")) && hours &&
-		(texts[5] == "*" || check.IsNumber(texts[5])) &&
-		strings.Join(texts, " ") != descriptors["@hourly"]
+	firstFits := check.IsNumber(texts[0]) || strings.ContainsAny(texts[0], "/,")
+	lastFits := texts[5] == "*" || check.IsNumber(texts[5])
+	return texts[2] == "*" && firstFits && hours && lastFits && strings.Join(texts, " ") != descriptors["@hourly"]
 }
 
 // otherOrder warns that the fields may be shifted by one, and says when the schedule that its
