@@ -41,7 +41,7 @@ func TestRecentExecutions(t *testing.T) {
 		}
 	}
 	s.run("delete c")
-	all := s.state.Answer(listing(&orrerypb.ListExecutionsRequest{})).GetExecutions()
+	all := s.state.Answer(listingOf(&orrerypb.ListExecutionsRequest{})).GetExecutions()
 	if len(all) < 50 {
 		t.Fatalf("there are %d executions", len(all))
 	}
@@ -65,7 +65,7 @@ func TestRecentExecutions(t *testing.T) {
 			}
 		}
 		for {
-			r := s.state.Answer(listing(req))
+			r := s.state.Answer(listingOf(req))
 			if r.GetAnswer().GetCode() != "" || req.Limit > 0 && len(r.GetExecutions()) > int(req.Limit) {
 				t.Fatalf("answered %v", r)
 			}
@@ -97,13 +97,13 @@ func TestRecentExecutionsOfALeaderWithAnotherClock(t *testing.T) {
 	for _, line := range []string{"put a", "at 9000s", "run a", "at 10s", "run a", "at 9010s", "run a"} {
 		s.run(line)
 	}
-	found := s.state.Answer(listing(&orrerypb.ListExecutionsRequest{Looks: 10, FromNs: epoch.Add(s.now - time.Minute).UnixNano()})).GetExecutions()
+	found := s.state.Answer(listingOf(&orrerypb.ListExecutionsRequest{Looks: 10, FromNs: epoch.Add(s.now - time.Minute).UnixNano()})).GetExecutions()
 	if len(found) != 2 || found[1].Id != 1 {
 		t.Errorf("of the last minute are %v", found)
 	}
 }
 
-func listing(req *orrerypb.ListExecutionsRequest) *orrerypb.Request {
+func listingOf(req *orrerypb.ListExecutionsRequest) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: req}}
 }
 

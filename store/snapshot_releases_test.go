@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/snapshot"
 )
 
 // stateOfRecords returns a state of today's version with some audit rows and many other records.
@@ -53,7 +54,7 @@ func TestTheFormForOldClientsRestoresWhole(t *testing.T) {
 	for _, c := range []struct {
 		count uint64
 		piece int
-	}{{10, 1}, {10, pieceWritten}, {packedFrom, pieceWritten}} {
+	}{{10, 1}, {10, pieceWritten}, {snapshot.PackedFrom, pieceWritten}} {
 		s := stateOfRecords(t, c.count)
 		var old bytes.Buffer
 		if err := snapshotfile.ForOldClients(&old, bytes.NewReader(written(s, c.piece))); err != nil {
