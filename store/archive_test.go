@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -119,7 +120,7 @@ func TestArchiveDropsOnlyWhatWasWritten(t *testing.T) {
 	s.report("runs/another", "s3://one", "")
 	s.report(name, "s3://former", "")
 	s.report(name, "s3://one", strings.Repeat("ü", 1000))
-	if a := s.state.Meta().Archive; a.Rows != 2 || a.Failures != 1 || a.FailingNs != ns(90*time.Second) || len(a.Error) != maxArchiveError {
+	if a := s.state.Meta().Archive; a.Rows != 2 || a.Failures != 1 || a.FailingNs != ns(90*time.Second) || len(a.Error) != archive.MaxErrorBytes {
 		t.Errorf("after a failure and two stale reports: %v", a)
 	}
 	s.report(name, "s3://one", "")
@@ -201,7 +202,7 @@ func TestSettingAnArchiveCopiesTheHistory(t *testing.T) {
 }
 
 func TestCopyingALongHistoryMakesNoGap(t *testing.T) {
-	const runs = copyBatch + 50
+	const runs = archive.CopyBatch + 50
 	s := newArchiving(t, fmt.Sprintf("put a history=%d", runs))
 	for range runs {
 		s.succeed("a")

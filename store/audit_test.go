@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
 
 func noting(at time.Duration, about string) *orrerypb.Command {
@@ -18,14 +20,14 @@ func noting(at time.Duration, about string) *orrerypb.Command {
 func TestAuditLogIsBounded(t *testing.T) {
 	s := newState(t)
 	s.Apply(1, 1, entryOf(raising(Version)))
-	notes := make([]*orrerypb.Command, auditKept+2)
+	notes := make([]*orrerypb.Command, audit.MaxRows+2)
 	for i := range notes {
 		notes[i] = noting(time.Duration(i), "")
 	}
 	s.Apply(2, 1, entryOf(notes...))
 	rows := s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true, Limit: 1}}})
-	if rows.Total != auditKept || rows.Audit[0].Id != 3 {
-		t.Errorf("%d rows are kept from %v on, want %d from 3 on", rows.Total, rows.Audit, auditKept)
+	if rows.Total != audit.MaxRows || rows.Audit[0].Id != 3 {
+		t.Errorf("%d rows are kept from %v on, want %d from 3 on", rows.Total, rows.Audit, audit.MaxRows)
 	}
 	if f := s.Retention(epoch.Add(AuditMaxAge)); f != nil {
 		t.Errorf("in time is forgotten: %v", f)
@@ -112,12 +114,12 @@ func TestSecretsAreBounded(t *testing.T) {
 		answers, _ := s.Apply(s.Index()+1, 1, entryOf(&orrerypb.Command{Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: fmt.Sprint(i), Sealed: []byte{1}}}}))
 		return answers[0]
 	}
-	for i := range secretsKept {
+	for i := range secrets.MaxSecrets {
 		if a := set(i); a.Code != "" {
 			t.Fatal(a)
 		}
 	}
-	if a := set(secretsKept); a.Code != "conflict" {
+	if a := set(secrets.MaxSecrets); a.Code != "conflict" {
 		t.Errorf("one more is answered %v", a)
 	}
 	if a := set(0); a.Code != "" {

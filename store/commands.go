@@ -6,7 +6,11 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/archive"
+	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
 
 type commandRow = apply.Row[*transaction]
@@ -36,10 +40,10 @@ var commands = apply.NewTable(
 		// The cluster.
 		setClusterConfigCommand, raiseVersionCommand, setClockCommand, moveDueCommand,
 	},
-	[]commandRow{
-		putSecretCommand, removeSecretCommand, writeTokenCommand, writeWorkerCommand, noteCommand,
-		setArchiveCommand, flushArchiveCommand, copyHistoryCommand, sealCommand, archivedCommand,
-	},
+	apply.Through((*transaction).accessWriter, access.Commands...),
+	apply.Through((*transaction).secretsWriter, secrets.Commands...),
+	apply.Through((*transaction).auditLog, audit.Commands...),
+	apply.Through((*transaction).archiveWriter, archive.Commands...),
 )
 
 // command executes a command, at most once per request id.

@@ -7,11 +7,11 @@ import (
 
 // Confinement returns where and as whom a job may run, or nil if nothing restricts that.
 func (c *Catalog) Confinement(job *orrery.Job) *orrery.Confinement {
-	return c.orEmpty().confining.Confine(job)
+	return c.Scopes().Confine(job)
 }
 
 // Scopes returns the scopes that confine jobs.
-func (c *Catalog) Scopes() orrery.Scopes { return c.orEmpty().confining }
+func (c *Catalog) Scopes() orrery.Scopes { return c.definedScopes().Confining() }
 
 // Placement is [orrery.Job.Placement] within the job's scope.
 func (c *Catalog) Placement(job *orrery.Job, cfg orrery.ClusterConfig) orrery.Placement {

@@ -40,11 +40,11 @@ func (c *transaction) detach(command *orrerypb.Detach) *orrerypb.Answer {
 	if len(uids) == 0 {
 		return apply.Refuse(orrery.Conflict, "no job of %s depends on job %q", ifElse(command.Scope == "" || command.Scope == j.Scope, "another scope", "scope "+command.Scope), j.Name)
 	}
-	c.addAudit(&orrerypb.AuditRecord{Action: ActionDetachJob, Job: j.Name, Version: j.Version, Scope: j.Scope, About: "from " + c.scopesOf(uids)})
+	c.auditLog().Add(&orrerypb.AuditRecord{Action: ActionDetachJob, Job: j.Name, Version: j.Version, Scope: j.Scope, About: "from " + c.scopesOf(uids)})
 	for _, uid := range uids {
 		if child := c.job(uid); child != nil && !child.Deleted {
 			c.dropParent(child, j.Name)
-			c.addAudit(&orrerypb.AuditRecord{Action: ActionDetachJob, Job: child.Name, Version: child.Version, Scope: child.Scope, About: "from job " + j.Name})
+			c.auditLog().Add(&orrerypb.AuditRecord{Action: ActionDetachJob, Job: child.Name, Version: child.Version, Scope: child.Scope, About: "from job " + j.Name})
 		}
 	}
 	return changedJob(j)

@@ -4,6 +4,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
 
 // The kinds of events, a closed list. Besides the fields listed here, each event has an index, its
@@ -90,15 +92,15 @@ const (
 	EventWritesPaused     = "writes_paused"   // jobs are neither created nor changed
 	EventWritesUnpaused   = "writes_unpaused" //
 	EventConfigSet        = "config_set"
-	EventClockSet         = "clock_set"         // the leader's time was set forward by for_ns, or back
-	EventVersionRaised    = "version_raised"    // version
-	EventHistoryForgotten = "history_forgotten" // count
-	EventHistoryCleared   = "history_cleared"   // count
-	EventSecretSet        = "secret_set"        // or replaced
-	EventSecretRemoved    = "secret_removed"    //
-	EventTokensRevoked    = "tokens_revoked"    // or logins: count
-	EventWorkerAdmitted   = "worker_admitted"   // member, admission
-	EventWorkerRemoved    = "worker_removed"    // likewise
+	EventClockSet         = "clock_set"                // the leader's time was set forward by for_ns, or back
+	EventVersionRaised    = "version_raised"           // version
+	EventHistoryForgotten = "history_forgotten"        // count
+	EventHistoryCleared   = "history_cleared"          // count
+	EventSecretSet        = secrets.EventSet           // or replaced
+	EventSecretRemoved    = secrets.EventRemoved       //
+	EventTokensRevoked    = access.EventTokensRevoked  // or logins: count
+	EventWorkerAdmitted   = access.EventWorkerAdmitted // member, admission
+	EventWorkerRemoved    = access.EventWorkerRemoved  // likewise
 
 	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and its job or execution
 )

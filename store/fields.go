@@ -63,5 +63,6 @@ var (
 	executionDate           = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "date")
 	executionBooking        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "booking")
 	executionRepairsBooking = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "repairs_booking")
+	authorWho               = peek.FieldOf((*orrerypb.Author)(nil), "who")
 	executionAuthor         = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "author")
 )

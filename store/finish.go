@@ -161,3 +161,12 @@ func lastAttempt(slot *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
 	}
 	return nil
 }
+
+// isOwnResult reports whether a result comes from the member that its attempt was assigned to. The fence does not
+// show that: fences are consecutive, so any member can guess one.
+func (c *transaction) isOwnResult(item *orrerypb.FinishItem, a *orrerypb.AttemptRecord) bool {
+	if item.Member == "" || !c.Has(feature.Workers) || c.Knob("result-of-any-member") {
+		return true
+	}
+	return item.Member == a.Member && item.Admission == a.Admission
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
 
 var putJobCommand = apply.Declare(apply.Command[*transaction, *orrerypb.PutJob]{
@@ -56,7 +57,7 @@ func (c *transaction) auditPut(put *orrerypb.PutJob, answer *orrerypb.Answer) *o
 
 // checkPut rejects a version of a job for what does not depend on other jobs. j is nil for a new job.
 func (c *transaction) checkPut(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
-	return cmp.Or(c.checkSecrets(put), c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job))
+	return cmp.Or(secrets.CheckAuthor(&c.Context, put.Secrets), c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job))
 }
 
 // write writes a version of a job after all checks.

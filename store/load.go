@@ -66,3 +66,10 @@ func must(err error) {
 
 // tx is a transaction of the records.
 type tx = kv.Tx
+
+func ifElse[T any](first bool, yes, no T) T {
+	if first {
+		return yes
+	}
+	return no
+}

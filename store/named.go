@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
@@ -32,7 +33,7 @@ var writeNamedCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Writ
 	Since: feature.Named,
 	Fields: func(command *orrerypb.WriteNamed) feature.Feature {
 		switch named := command.GetNamed(); {
-		case admitsPrograms(named.GetTeam()):
+		case access.AdmitsPrograms(named.GetTeam()):
 			return feature.Pipelines
 		case len(named.GetTeam().GetQuotas()) > 0, named.GetKind() == wire.KindResource && named.GetScope() != "":
 			return feature.Quotas
@@ -114,7 +115,7 @@ func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedReco
 	if hasRules(named) {
 		rules = c.rulesOfWrite()
 	}
-	return c.putVersion(named, former, c.addressesOf(named, former), rules)
+	return c.putVersion(named, former, access.Addresses(&c.Context, named, former), rules)
 }
 
 // putVersion is putNamed with given NamedRecord.addresses and NamedRecord.rules.

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
 )
 
 // logIn stores a login as a member does, and returns its holder. One of an earlier release has no person.
@@ -108,7 +109,7 @@ func TestANamesakeDisplacesNoLogin(t *testing.T) {
 	s := scripted(t, "put a scope=shop")
 	s.define("shop", orrery.Everyone)
 	ann, first := s.logIn("i#1", "ann"), s.logIn("i#2", "ann")
-	for i := range loginsKept {
+	for i := range access.LoginsKept {
 		s.logIn("i#2", ifElse(i%2 == 0, "ann", fmt.Sprint("name", i)))
 	}
 	begins(t, s.as(ann, "run a"), "done")

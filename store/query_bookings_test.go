@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
 )
 
 func TestBookingsAreFoundByPartOfTheirKey(t *testing.T) {
@@ -23,7 +24,7 @@ func TestBookingsAreFoundByPartOfTheirKey(t *testing.T) {
 	} {
 		r, got := &orrerypb.Response{}, ""
 		s.state.kv.View(func(t *tx) {
-			query{s.state, t, allRights}.searchBookings(&orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r)
+			query{s.state, t, access.AllRights}.searchBookings(&orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r)
 		})
 		for _, b := range r.Bookings {
 			got += b.Job + "/" + b.Key + " "

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/audit"
 )
 
 type quotas = map[orrery.Quota]int64
@@ -175,8 +176,8 @@ func TestAFullTableIsReportedToThoseItAffects(t *testing.T) {
 	s.wantFills(t, nil, "")
 	s.addTokens("busy", 1)
 	s.within(func(c *transaction) {
-		for range auditKept {
-			c.addAudit(&orrerypb.AuditRecord{Action: ActionRunJob, Scope: "busy"})
+		for range audit.MaxRows {
+			c.auditLog().Add(&orrerypb.AuditRecord{Action: ActionRunJob, Scope: "busy"})
 		}
 	})
 	s.wantFills(t, busy, "busy tokens 8999/10000, busy audit 100000/100000")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
@@ -29,7 +30,7 @@ func (q query) trial(req *orrerypb.TrialRequest, author *orrerypb.Author) (all [
 		row, body := commands.Find(command)
 		answer := c.authorize(row, body)
 		if req.ForWriter {
-			answer = c.authorizeWriter(row, body, homesOf(q.t, author))
+			answer = c.authorizeWriter(row, body, access.Homes(q.t, author))
 		}
 		if answer == nil {
 			answer = check()

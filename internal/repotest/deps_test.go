@@ -56,8 +56,12 @@ var mayImport = map[string][]string{
 	"store/internal/snapshot": {"internal/feature", "internal/snapshotfile", "proto", "proto/orrerypb", "store/internal/kv", "store/internal/records"},
 	"store/internal/listing":  {".", "proto/orrerypb", "store/internal/kv"},
 	"store/internal/teams":    {".", "internal/feature", "proto/orrerypb", "store/internal/kv", "store/internal/records", "store/internal/apply"},
+	"store/internal/archive":  {".", "internal/feature", "proto/orrerypb", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply"},
+	"store/internal/audit":    {".", "internal/feature", "proto/orrerypb", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/listing", "store/internal/teams", "store/internal/archive"},
+	"store/internal/access":   {".", "internal/feature", "proto", "proto/orrerypb", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/teams", "store/internal/audit"},
+	"store/internal/secrets":  {".", "internal/feature", "proto/orrerypb", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/teams", "store/internal/access"},
 	"store": {
-		".", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/snapshot", "store/internal/listing", "store/internal/teams",
+		".", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/snapshot", "store/internal/listing", "store/internal/teams", "store/internal/archive", "store/internal/audit", "store/internal/access", "store/internal/secrets",
 		"internal/attention", "internal/feature", "internal/gate", "internal/job",
 		"internal/placement", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb",
 	},

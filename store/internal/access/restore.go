@@ -1,0 +1,66 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// Kept is the tokens, logins and remote workers of a state that a backup replaces. They stay, so that a restore does not
+// bring back what was revoked. The zero value is those of an empty state.
+type Kept struct {
+	tokens    []*orrerypb.TokenRecord
+	workers   []*orrerypb.WorkerRecord
+	lastToken uint64
+}
+
+// Keep returns those of a state.
+func Keep(t *kv.Tx, meta *orrerypb.StateMeta) Kept {
+	return Kept{tokens: allTokens(t), workers: FindWorkers(t, ""), lastToken: meta.LastToken}
+}
+
+// IsEmpty reports whether the state never had any of them.
+func (k Kept) IsEmpty() bool { return k.lastToken == 0 }
+
+// HasTokens reports whether it has a token or login.
+func (k Kept) HasTokens() bool { return len(k.tokens) > 0 }
+
+// HasWorkers reports whether it has a remote worker, or a token that admits them.
+func (k Kept) HasWorkers() bool {
+	return len(k.workers) > 0 || slices.ContainsFunc(k.tokens, (*orrerypb.TokenRecord).GetWorker)
+}
+
+// Replace writes them over those of a backup.
+func (k Kept) Replace(t *kv.Tx, meta *orrerypb.StateMeta) {
+	dropTokens(t, allTokens(t)...)
+	for _, w := range FindWorkers(t, "") {
+		t.Del(records.Workers.Key(w.Name))
+	}
+	meta.LastToken = max(meta.LastToken, k.lastToken)
+	for _, token := range k.tokens {
+		PutToken(t, token)
+	}
+	for _, w := range k.workers {
+		PutWorker(t, w)
+	}
+}
+
+// Revive is for a backup that is restored into an empty cluster at a time, in Unix nanoseconds. It drops the logins and
+// the expired tokens. It returns the tokens that are valid again, as scope/name, and the workers whose keys are.
+func Revive(t *kv.Tx, at int64) (tokens, workers []string) {
+	for _, token := range allTokens(t) {
+		if token.Scope != "" && token.ExpiresNs > at {
+			tokens = append(tokens, token.Scope+"/"+token.Name)
+		} else {
+			dropTokens(t, token)
+		}
+	}
+	for _, w := range FindWorkers(t, "") {
+		if IsMember(w) {
+			workers = append(workers, w.Name)
+		}
+	}
+	return tokens, workers
+}

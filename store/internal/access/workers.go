@@ -1,0 +1,186 @@
+package access
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/teams"
+)
+
+// A token admits remote workers. Each then has a key of its own, which outlives the token.
+//
+//	unknown ──admit──▶ member ──remove──▶ removed ──admit, with another key──▶ member, under a new admission
+
+// RemovedKept is how many removed workers are remembered, the latest ones. The key of an earlier one is merely unknown.
+const RemovedKept = orrery.MaxRemoteWorkers
+
+// LoadWorker returns a remote worker, even if it was removed, or nil.
+func LoadWorker(t *kv.Tx, name string) *orrerypb.WorkerRecord {
+	return records.Load[orrerypb.WorkerRecord](t, records.Workers.Key(name))
+}
+
+// FindWorkers returns the remote worker with a name, or all by name if that is "". Removed ones are included.
+func FindWorkers(t *kv.Tx, name string) (found []*orrerypb.WorkerRecord) {
+	if name != "" {
+		if w := LoadWorker(t, name); w != nil {
+			found = append(found, w)
+		}
+		return found
+	}
+	t.Scan(records.Workers.Prefix, "", func(_, value string) bool {
+		w := new(orrerypb.WorkerRecord)
+		records.Decode(value, w)
+		found = append(found, w)
+		return true
+	})
+	return found
+}
+
+// PutWorker stores a remote worker as it is, without any check.
+func PutWorker(t *kv.Tx, w *orrerypb.WorkerRecord) {
+	t.Put(records.Workers.Key(w.Name), records.Encode(w))
+}
+
+// IsMember reports whether a worker exists and was not removed.
+func IsMember(w *orrerypb.WorkerRecord) bool { return w != nil && w.RemovedNs == 0 }
+
+var writeWorkerCommand = apply.Declare(apply.Command[Writer, *orrerypb.WriteWorker]{
+	Since: feature.Workers,
+	Permit: func(w Writer, command *orrerypb.WriteWorker) error {
+		if command.GetAdmit() != nil {
+			return nil // it needs a token without a role, and checks that itself
+		}
+		return w.CheckAdmin()
+	},
+	Apply: func(w Writer, command *orrerypb.WriteWorker) *orrerypb.Answer {
+		if request := command.GetAdmit(); request != nil {
+			return w.admitWorker(request)
+		}
+		return w.removeWorker(command.GetRemove())
+	},
+	NoAudit: apply.WritesOwnRows,
+})
+
+func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
+	token := loadToken(w.Tx, w.Author.GetToken())
+	if w.Author.GetWay() != WayToken || !token.GetWorker() {
+		return apply.Refuse(orrery.Forbidden,
+			"this token admits no workers: create one with orrery token create NAME --role worker --tag KEY=VALUE")
+	}
+	if err := orrery.CheckMemberName(request.Name); err != nil {
+		return apply.Refuse(orrery.Invalid, "node-name %.130q: %v", request.Name, err)
+	}
+	if len(request.KeyHash) != sha256.Size {
+		return apply.Refuse(orrery.Invalid, "key: expected the SHA-256 of the worker's key")
+	}
+	found := surveyWorkers(w.Tx, request)
+	f := teams.FillOf(found.byScope, token.Scope, orrery.MaxRemoteWorkers)
+	switch owner := found.keyOwner; {
+	case owner != nil && !IsMember(owner):
+		return apply.Refuse(orrery.Forbidden,
+			"worker %s was removed, and its key is void: to admit this machine again, empty its data-dir", owner.Name)
+	case owner != nil && owner.Name == request.Name:
+		return &orrerypb.Answer{Uid: owner.Admission}
+	case owner != nil:
+		return apply.Refuse(orrery.Conflict,
+			"this key belongs to worker %s: use that node-name, or an empty data-dir", owner.Name)
+	case found.nameTaken || request.NameTaken:
+		return apply.Refuse(orrery.Conflict,
+			"the name %[1]s is taken: choose another node-name, or free it with orrery member delete %[1]s", request.Name)
+	case f.IsFull():
+		return apply.Refuse(orrery.Conflict,
+			"the cluster has %d remote workers, which is the most it admits; remove one first", f.Limit)
+	}
+	if refused := w.Teams.CheckShare(token.Scope, f, 1, "remote workers", "remove one first"); refused != nil {
+		return refused
+	}
+	w.Meta.LastToken++
+	worker := &orrerypb.WorkerRecord{
+		Admission:  w.Meta.LastToken,
+		Name:       request.Name,
+		KeyHash:    request.KeyHash,
+		AdmittedNs: w.At,
+		Scope:      token.Scope,
+		Tags:       token.Tags,
+		Token:      token.Id,
+		TokenName:  token.Name,
+	}
+	return w.saveWorker(worker, EventWorkerAdmitted, ActionAdmitWorker)
+}
+
+var (
+	workerKeyHash = peek.FieldOf((*orrerypb.WorkerRecord)(nil), "key_hash")
+	workerScope   = peek.FieldOf((*orrerypb.WorkerRecord)(nil), "scope")
+	workerRemoved = peek.FieldOf((*orrerypb.WorkerRecord)(nil), "removed_ns")
+)
+
+// survey is what the admission of a worker depends on.
+type survey struct {
+	keyOwner  *orrerypb.WorkerRecord // nil: the key is new
+	nameTaken bool
+	byScope   map[string]int64 // the number of members
+}
+
+// surveyWorkers decodes only the owner of the key, as a thousand workers may apply at once.
+func surveyWorkers(t *kv.Tx, request *orrerypb.AdmitWorker) survey {
+	found := survey{byScope: map[string]int64{}}
+	t.Scan(records.Workers.Prefix, "", func(key, record string) bool {
+		name := records.Workers.Name(key)
+		if peek.Bytes(record, workerKeyHash) == string(request.KeyHash) {
+			found.keyOwner = LoadWorker(t, name)
+		}
+		if peek.Number(record, workerRemoved) != 0 {
+			return true
+		}
+		if strings.EqualFold(name, request.Name) { // names become folders of the archive
+			found.nameTaken = true
+		}
+		found.byScope[peek.Bytes(record, workerScope)]++
+		return true
+	})
+	return found
+}
+
+func (w Writer) removeWorker(name string) *orrerypb.Answer {
+	worker := LoadWorker(w.Tx, name)
+	if !IsMember(worker) {
+		return apply.Refuse(orrery.NotFound, "no remote worker %q", name)
+	}
+	if removed := slices.DeleteFunc(FindWorkers(w.Tx, ""), IsMember); len(removed) >= RemovedKept {
+		byRemoval := func(a, b *orrerypb.WorkerRecord) int { return cmp.Compare(a.RemovedNs, b.RemovedNs) }
+		w.Tx.Del(records.Workers.Key(slices.MinFunc(removed, byRemoval).Name))
+	}
+	worker.RemovedNs = max(w.At, 1)
+	return w.saveWorker(worker, EventWorkerRemoved, ActionRemoveMember)
+}
+
+func (w Writer) saveWorker(worker *orrerypb.WorkerRecord, event, action string) *orrerypb.Answer {
+	PutWorker(w.Tx, worker)
+	w.Emit(&orrerypb.Event{Kind: event, Member: worker.Name, Admission: worker.Admission, Scope: worker.Scope})
+	w.Log.Add(&orrerypb.AuditRecord{Action: action, About: worker.Name, Scope: worker.Scope})
+	return &orrerypb.Answer{Changed: true, Uid: worker.Admission}
+}
+
+// ListWorkers returns what [FindWorkers] does, as far as a reader may see it: the workers of the reader's scopes, and
+// those of the whole cluster. Only members, which have no author, get the hashes of the keys.
+func ListWorkers(t *kv.Tx, reader orrery.Rights, author *orrerypb.Author, name string) (seen []*orrerypb.WorkerRecord) {
+	readsSomewhere := len(reader.Where(orrery.RoleRead)) > 0
+	for _, w := range FindWorkers(t, name) {
+		if author != nil {
+			w.KeyHash = nil
+		}
+		if reader.May(orrery.RoleRead, w.Scope) || (w.Scope == orrery.AllScopes && readsSomewhere) {
+			seen = append(seen, w)
+		}
+	}
+	return seen
+}

@@ -1,0 +1,176 @@
+// Package archive is the outbox of the history's archive. While an archive is set, each end of an execution and each
+// audit entry adds a row. The leader takes the rows out in files:
+//
+//	row ──Seal──▶ in the sealed file ──Archived──▶ gone
+//	 └──the outbox is full──▶ counted in a gap, which is a row
+//
+// A file's range and name are committed before it is written, and its rows no longer change. So every leader writes the
+// same rows under that name, and a late or repeated write does no harm. The package writes no file itself.
+package archive
+
+import (
+	"cmp"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+const (
+	// FileBytes is the size of the rows that fill a file. Reading or dropping them takes some 20 ms.
+	FileBytes = 4 << 20
+
+	// OutboxBytes bounds the outbox, which every server holds in memory: about a week of 100,000 runs a day.
+	OutboxBytes = 256 << 20
+)
+
+// Limits replace [FileBytes] and [OutboxBytes], unless they are 0. All servers must have the same.
+type Limits struct{ File, Outbox int64 }
+
+func (l Limits) file() int64   { return cmp.Or(l.File, FileBytes) }
+func (l Limits) outbox() int64 { return cmp.Or(l.Outbox, OutboxBytes) }
+
+// FillsFile reports whether the rows of an archive are enough for a file.
+func (l Limits) FillsFile(a *orrerypb.ArchiveState) bool { return a.GetBytes() >= l.file() }
+
+// MayCopy reports whether history remains to be copied, and the outbox has room for it: copying must never make a gap.
+func (l Limits) MayCopy(a *orrerypb.ArchiveState) bool {
+	return a.GetCopy() != nil && a.Bytes < l.outbox()/2
+}
+
+var (
+	rowAt        = peek.FieldOf((*orrerypb.ArchiveRow)(nil), "at_ns")
+	rowAdded     = peek.FieldOf((*orrerypb.ArchiveRow)(nil), "added_ns")
+	rowExecution = peek.FieldOf((*orrerypb.ArchiveRow)(nil), "execution")
+	rowAudit     = peek.FieldOf((*orrerypb.ArchiveRow)(nil), "audit")
+	executionID  = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "id")
+)
+
+// Outbox adds rows within a command.
+type Outbox struct {
+	*apply.Context
+	Limits Limits
+}
+
+// IsOn reports whether an archive is set.
+func (o Outbox) IsOn() bool { return o.Meta.Archive.GetLocation() != nil }
+
+// AddExecution adds a closed execution, and returns the number of its row. It replaces the row x.ArchiveRow unless that
+// is sealed: a job that is skipped each second extends one record. The archive must be on.
+func (o Outbox) AddExecution(x *orrerypb.ExecutionRecord) uint64 {
+	row := &orrerypb.ArchiveRow{AtNs: x.ClosedNs, Body: &orrerypb.ArchiveRow_Execution{Execution: x}}
+	if x.ArchiveRow > o.Meta.Archive.Sealed.GetLast() {
+		former, _ := o.Tx.Get(records.Archive.Key(x.ArchiveRow))
+		if peek.Number(peek.Bytes(former, rowExecution), executionID) == x.Id {
+			row.Number = x.ArchiveRow
+			row.AddedNs = int64(peek.Number(former, rowAdded))
+		}
+	}
+	return o.add(row)
+}
+
+// AddAudit adds an audit entry if the archive is on, and sets the entry's ArchiveRow.
+func (o Outbox) AddAudit(entry *orrerypb.AuditRecord) {
+	if !o.IsOn() {
+		return
+	}
+	entry.ArchiveRow = o.add(&orrerypb.ArchiveRow{AtNs: entry.AtNs, Body: &orrerypb.ArchiveRow_Audit{Audit: entry}})
+	if entry.Action == ActionSet || entry.Action == ActionFlush { // they include their own entry
+		o.Meta.Archive.Flush = entry.ArchiveRow
+	}
+}
+
+// add stores a row, as the last unless it has a number, and returns its number.
+func (o Outbox) add(row *orrerypb.ArchiveRow) uint64 {
+	a := o.Meta.Archive
+	if row.Number == 0 {
+		a.LastRow++
+		row.Number = a.LastRow
+		row.AddedNs = o.At
+	}
+	o.put(row)
+	for a.Bytes > o.Limits.outbox() {
+		if !o.moveOldestToGap() {
+			break
+		}
+	}
+	return row.Number
+}
+
+func (o Outbox) put(row *orrerypb.ArchiveRow) {
+	key := records.Archive.Key(row.Number)
+	value := records.Encode(row)
+	former, had := o.Tx.Get(key)
+	if !had {
+		o.Meta.Archive.Rows++
+	}
+	o.Meta.Archive.Bytes += int64(len(value) - len(former))
+	o.Tx.Put(key, value)
+}
+
+func (o Outbox) drop(n uint64) {
+	key := records.Archive.Key(n)
+	value, _ := o.Tx.Get(key)
+	o.Meta.Archive.Rows--
+	o.Meta.Archive.Bytes -= int64(len(value))
+	o.Tx.Del(key)
+}
+
+// dropUpTo drops the rows up to and including a number.
+func (o Outbox) dropUpTo(last uint64) {
+	var numbers []uint64
+	o.Tx.Scan(records.Archive.Prefix, "", func(key, _ string) bool {
+		n := records.LastNumber(key)
+		if n <= last {
+			numbers = append(numbers, n)
+		}
+		return n < last
+	})
+	for _, n := range numbers {
+		o.drop(n)
+	}
+}
+
+// moveOldestToGap drops the oldest row that is neither sealed nor a gap, and counts it in the gap of its day. It
+// reports whether there was such a row.
+func (o Outbox) moveOldestToGap() bool {
+	a := o.Meta.Archive
+	var oldest string
+	var n uint64
+	from := records.Archive.Key(max(a.Gap, a.Sealed.GetLast()) + 1)
+	o.Tx.Scan(records.Archive.Prefix, from, func(key, value string) bool {
+		oldest = value
+		n = records.LastNumber(key)
+		return false
+	})
+	if n == 0 {
+		return false
+	}
+	at := int64(peek.Number(oldest, rowAt))
+	row := records.Load[orrerypb.ArchiveRow](o.Tx, records.Archive.Key(a.Gap))
+	if row != nil && a.Gap > a.Sealed.GetLast() && records.DayOf(row.AtNs) == records.DayOf(at) {
+		o.drop(n)
+	} else { // a new gap takes the place of the row
+		a.Gap = n
+		row = &orrerypb.ArchiveRow{
+			Number:  n,
+			AddedNs: int64(peek.Number(oldest, rowAdded)),
+			Body:    &orrerypb.ArchiveRow_Gap{Gap: &orrerypb.ArchiveGap{}},
+		}
+	}
+	a.Dropped = cmp.Or(a.Dropped, &orrerypb.ArchiveGap{})
+	a.DroppedNs = o.At
+	for _, gap := range []*orrerypb.ArchiveGap{row.GetGap(), a.Dropped} {
+		gap.FromNs = min(cmp.Or(gap.FromNs, at), at)
+		gap.ToNs = max(gap.ToNs, at)
+		if peek.Bytes(oldest, rowAudit) != "" {
+			gap.AuditEntries++
+		} else {
+			gap.Executions++
+		}
+	}
+	row.AtNs = row.GetGap().FromNs
+	o.put(row)
+	return true
+}
