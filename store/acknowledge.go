@@ -42,12 +42,19 @@ func (c *transaction) acknowledge(command *orrerypb.Acknowledge) *orrerypb.Answe
 	case len(command.Kinds) == 0:
 		j.Acknowledgement = nil
 	case len(command.Note) > attention.MaxNote || !utf8.ValidString(command.Note):
-		return apply.Refuse(orrery.Invalid, "note of %d bytes: expected a text of at most %d", len(command.Note), attention.MaxNote)
+		return apply.Refuse(orrery.Invalid, "note of %d bytes: expected a text of at most %d",
+			len(command.Note), attention.MaxNote)
 	case span <= 0 || span > attention.MaxAcknowledgedFor:
-		return apply.Refuse(orrery.Invalid, "for %v: expected a positive duration of at most %d days", span, attention.MaxAcknowledgedFor/(24*time.Hour))
+		return apply.Refuse(orrery.Invalid, "for %v: expected a positive duration of at most %d days",
+			span, attention.MaxAcknowledgedFor/(24*time.Hour))
 	default:
 		j.Acknowledgement = &orrerypb.Acknowledgement{
-			Kinds: command.Kinds, Note: command.Note, Who: c.Author.GetWho(), AtNs: c.At, UntilNs: after(c.At, command.ForNs), Scope: j.Scope,
+			Kinds:   command.Kinds,
+			Note:    command.Note,
+			Who:     c.Author.GetWho(),
+			AtNs:    c.At,
+			UntilNs: after(c.At, command.ForNs),
+			Scope:   j.Scope,
 		}
 	}
 	c.saveJob(j)
@@ -61,14 +68,16 @@ func unacknowledge(j *job, cured func(attention.Kind) bool) {
 	if a == nil {
 		return
 	}
-	if a.Kinds = slices.DeleteFunc(slices.Clone(a.Kinds), cured); len(a.Kinds) == 0 {
+	a.Kinds = slices.DeleteFunc(slices.Clone(a.Kinds), cured)
+	if len(a.Kinds) == 0 {
 		j.Acknowledgement = nil
 	}
 }
 
 // curedBySuccess reports whether a successful run of the job ends a problem of a kind.
 func (j *job) curedBySuccess(kind attention.Kind) bool {
-	return kind != attention.Trigger && kind != attention.Notification && (kind != attention.Failed || j.BookingsFailed == 0)
+	return kind != attention.Trigger && kind != attention.Notification &&
+		(kind != attention.Failed || j.BookingsFailed == 0)
 }
 
 // acknowledgementOf returns the acknowledgement of a job, unless another scope gave it.
@@ -81,5 +90,13 @@ func acknowledgementOf(j *orrerypb.JobState) *orrerypb.Acknowledgement {
 
 // ConcernOf returns a concern about a job that goes on, with only what all kinds have.
 func ConcernOf(j *orrerypb.JobState, kind attention.Kind, now time.Time) *orrerypb.Concern {
-	return &orrerypb.Concern{Job: j.Name, Uid: j.Uid, Scope: j.Scope, Kind: kind, AtNs: now.UnixNano(), Culprit: j.Name, Acknowledgement: acknowledgementOf(j)}
+	return &orrerypb.Concern{
+		Job:             j.Name,
+		Uid:             j.Uid,
+		Scope:           j.Scope,
+		Kind:            kind,
+		AtNs:            now.UnixNano(),
+		Culprit:         j.Name,
+		Acknowledgement: acknowledgementOf(j),
+	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// Every execution passes the conditions of package gate in one order. Where it stands is in its record, and [gate.WaitOf]
-// reads it there.
+// Every execution passes the conditions of package gate in one order. Where it stands is in its record, and
+// [gate.WaitOf] reads it there.
 //
 //	admit ──▶ wait_for ──▶ pause, disabled ──▶ overlap ──▶ resources, scope, member ──▶ first attempt
 //	          wait.go      hold.go ◀──────────────┴───────────────┘ a hold takes it back
@@ -95,7 +95,9 @@ func (c *transaction) shedChained(j *job, x *execution) bool {
 	if h == nil {
 		return false
 	}
-	held := slices.DeleteFunc(records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneHeld)), func(id uint64) bool { return sourceOf(c.execution(id).ExecutionRecord) != gate.Chain })
+	held := slices.DeleteFunc(records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneHeld)), func(id uint64) bool {
+		return sourceOf(c.execution(id).ExecutionRecord) != gate.Chain
+	})
 	switch orrery.Missed(h.Missed) {
 	case orrery.MissedSkip:
 		c.skipPaused(x, h)

@@ -55,7 +55,9 @@ func (s archiving) seal() (name string) {
 }
 
 func (s archiving) report(name, url, err string) {
-	s.apply(&orrerypb.Command{Body: &orrerypb.Command_Archived{Archived: &orrerypb.Archived{Name: name, Url: url, Error: err}}})
+	s.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_Archived{Archived: &orrerypb.Archived{Name: name, Url: url, Error: err}},
+	})
 }
 
 // succeed runs a job to its end.
@@ -88,7 +90,10 @@ func (s archiving) wantFiles(want ...string) {
 }
 
 func (s archiving) list(author *orrerypb.Author, list *orrerypb.ListArchiveRowsRequest) *orrerypb.Response {
-	return s.state.Answer(&orrerypb.Request{Author: author, Body: &orrerypb.Request_ListArchiveRows{ListArchiveRows: list}})
+	return s.state.Answer(&orrerypb.Request{
+		Author: author,
+		Body:   &orrerypb.Request_ListArchiveRows{ListArchiveRows: list},
+	})
 }
 
 func describeRows(rows []*orrerypb.ArchiveRow) string {
@@ -120,7 +125,8 @@ func TestArchiveDropsOnlyWhatWasWritten(t *testing.T) {
 	s.report("runs/another", "s3://one", "")
 	s.report(name, "s3://former", "")
 	s.report(name, "s3://one", strings.Repeat("ü", 1000))
-	if a := s.state.Meta().Archive; a.Rows != 2 || a.Failures != 1 || a.FailingNs != ns(90*time.Second) || len(a.Error) != archive.MaxErrorBytes {
+	a := s.state.Meta().Archive
+	if a.Rows != 2 || a.Failures != 1 || a.FailingNs != ns(90*time.Second) || len(a.Error) != archive.MaxErrorBytes {
 		t.Errorf("after a failure and two stale reports: %v", a)
 	}
 	s.report(name, "s3://one", "")
@@ -164,16 +170,20 @@ func TestAFullOutboxNamesItsGaps(t *testing.T) {
 	s.seal()
 	for i := range 40 {
 		s.now = time.Duration(i/10) * 24 * time.Hour
-		if s.succeed("a"); s.state.Meta().Archive.Bytes > limit {
+		s.succeed("a")
+		if s.state.Meta().Archive.Bytes > limit {
 			t.Fatalf("the outbox has %d bytes", s.state.Meta().Archive.Bytes)
 		}
 	}
 	dropped, files := s.state.Meta().Archive.Dropped, s.drain()
-	if want := []string{"01/01: a 1 succeeded", "01/01: gap of 10", "01/02: gap of 10", "01/03: gap of 10"}; len(files) != 5 || !slices.Equal(files[:4], want) {
+	want := []string{"01/01: a 1 succeeded", "01/01: gap of 10", "01/02: gap of 10", "01/03: gap of 10"}
+	if len(files) != 5 || !slices.Equal(files[:4], want) {
 		t.Fatalf("the files are %q", files)
 	}
 	kept := strings.Count(files[4], "succeeded")
-	if !strings.HasPrefix(files[4], fmt.Sprintf("01/04: gap of %d, ", 10-kept)) || !strings.HasSuffix(files[4], "a 41 succeeded") || dropped.Executions != uint64(40-kept) {
+	if !strings.HasPrefix(files[4], fmt.Sprintf("01/04: gap of %d, ", 10-kept)) ||
+		!strings.HasSuffix(files[4], "a 41 succeeded") ||
+		dropped.Executions != uint64(40-kept) {
 		t.Errorf("the last file is %q, and %v were dropped", files[4], dropped)
 	}
 }
@@ -198,7 +208,12 @@ func TestSettingAnArchiveCopiesTheHistory(t *testing.T) {
 	s.succeed("a")
 	s.seal()
 	s.set("s3://two")
-	s.wantFiles("01/02: a 6 succeeded", "01/01: a 1 succeeded", "01/02: a 2 succeeded, a 3 succeeded, a 4 succeeded, a 5 succeeded", "01/01: create_job")
+	s.wantFiles(
+		"01/02: a 6 succeeded",
+		"01/01: a 1 succeeded",
+		"01/02: a 2 succeeded, a 3 succeeded, a 4 succeeded, a 5 succeeded",
+		"01/01: create_job",
+	)
 }
 
 func TestCopyingALongHistoryMakesNoGap(t *testing.T) {
@@ -210,8 +225,10 @@ func TestCopyingALongHistoryMakesNoGap(t *testing.T) {
 	for i, outbox := range []int64{0, 10_000} {
 		s.state.LimitArchive(2000, outbox)
 		s.set(fmt.Sprint("s3://", i))
-		if files := strings.Join(s.drain(), " "); strings.Count(files, "succeeded") != runs || strings.Contains(files, "gap") {
-			t.Errorf("with an outbox of %d bytes, %d of %d runs were copied", outbox, strings.Count(files, "succeeded"), runs)
+		files := strings.Join(s.drain(), " ")
+		if strings.Count(files, "succeeded") != runs || strings.Contains(files, "gap") {
+			t.Errorf("with an outbox of %d bytes, %d of %d runs were copied",
+				outbox, strings.Count(files, "succeeded"), runs)
 		}
 	}
 }
@@ -219,10 +236,25 @@ func TestCopyingALongHistoryMakesNoGap(t *testing.T) {
 func TestTheArchiveGetsNoSecretsAndNoJobWithoutHistory(t *testing.T) {
 	s := newArchiving(t, "put a params=customer:0,pin:0")
 	s.set("s3://one")
-	s.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: &orrerypb.Job{Name: "none", Schedule: "@manually", Executor: "shell", History: orrery.NoHistory}}}})
+	s.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_PutJob{
+			PutJob: &orrerypb.PutJob{
+				Job: &orrerypb.Job{Name: "none", Schedule: "@manually", Executor: "shell", History: orrery.NoHistory},
+			},
+		},
+	})
 	s.succeed("none")
-	given := &orrerypb.Values{Plain: map[string]string{"customer": "42"}, Sealed: map[string][]byte{"pin": []byte("ciphertext")}}
-	s.apply(&orrerypb.Command{Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: "a", Values: given}}}}})
+	given := &orrerypb.Values{
+		Plain:  map[string]string{"customer": "42"},
+		Sealed: map[string][]byte{"pin": []byte("ciphertext")},
+	}
+	s.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_Trigger{
+			Trigger: &orrerypb.Trigger{
+				Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: "a", Values: given}},
+			},
+		},
+	})
 	s.do(t, "work 2 ok")
 	rows := s.list(nil, &orrerypb.ListArchiveRowsRequest{}).ArchiveRows
 	if describeRows(rows) != "a 2 succeeded" || strings.Contains(records.Encode(rows[0]), "ciphertext") {
@@ -231,7 +263,8 @@ func TestTheArchiveGetsNoSecretsAndNoJobWithoutHistory(t *testing.T) {
 	if values := rows[0].GetExecution().Values; len(values) != 2 || values[0].Value != "42" || values[1].Name != "pin" {
 		t.Errorf("the values are %v", values)
 	}
-	if kept := s.state.Executions([]orrery.ExecutionID{2}); string(kept[0].Execution.Given.Sealed["pin"]) != "ciphertext" {
+	kept := s.state.Executions([]orrery.ExecutionID{2})
+	if string(kept[0].Execution.Given.Sealed["pin"]) != "ciphertext" {
 		t.Error("the state has lost the value that a retry needs")
 	}
 }
@@ -290,7 +323,8 @@ func TestRestoreKeepsTheArchive(t *testing.T) {
 		t.Errorf("a new cluster has taken over the backup's archive: %+v", w)
 	}
 	fresh.set("s3://one")
-	if files := strings.Join(fresh.drain(), " "); strings.Contains(files, "a 1 ") || strings.Contains(files, "a 3 ") || !strings.Contains(files, "a 2 succeeded") {
+	files := strings.Join(fresh.drain(), " ")
+	if strings.Contains(files, "a 1 ") || strings.Contains(files, "a 3 ") || !strings.Contains(files, "a 2 succeeded") {
 		t.Errorf("a new cluster continues the archive with %q", files)
 	}
 }
@@ -303,9 +337,14 @@ func TestAnArchiveNeedsVersion7AndAnAdmin(t *testing.T) {
 		t.Errorf("at version 6: %v", answer)
 	}
 	s := newArchiving(t)
-	set := &orrerypb.Command_SetArchive{SetArchive: &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "s3://one"}}}
+	set := &orrerypb.Command_SetArchive{
+		SetArchive: &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "s3://one"}},
+	}
 	for _, role := range []orrery.Role{orrery.RoleWrite, orrery.RoleAdmin} {
-		answer := s.apply(&orrerypb.Command{Author: &orrerypb.Author{Who: "x", Way: WayConfiguration, Role: uint32(role)}, Body: set})
+		answer := s.apply(&orrerypb.Command{
+			Author: &orrerypb.Author{Who: "x", Way: WayConfiguration, Role: uint32(role)},
+			Body:   set,
+		})
 		if answer.Changed != (role == orrery.RoleAdmin) {
 			t.Errorf("with the role %v: %v", role, answer)
 		}

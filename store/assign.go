@@ -33,7 +33,8 @@ func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 			answer.Stale = true
 			continue
 		}
-		if len(item.Slots) == 0 && c.handleUnplaced(x) || c.assignExecution(x, item.Slots) || c.passOver(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
+		if (len(item.Slots) == 0 && c.handleUnplaced(x)) || c.assignExecution(x, item.Slots) ||
+			c.passOver(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
 			answer.Changed = true
 		}
 	}
@@ -70,7 +71,8 @@ func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssign
 			continue // a repeated choice of its first members, which may differ
 		}
 		c.beginAttempt(x, int(s.Slot), s.Place)
-		if changed = true; x.Progress != nil {
+		changed = true
+		if x.Progress != nil {
 			c.save(x) // for what the next item may use
 		}
 	}
@@ -108,7 +110,10 @@ func firstPlaces(slots []*orrerypb.SlotAssignment) (places []*orrerypb.Place, wh
 
 // createSlots creates the slots of an execution, and starts their first attempts as far as it is their turn.
 func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
-	if x.Ready, x.ReadyNs, x.HandOver = false, 0, c.handOver(x); x.fansOut() {
+	x.HandOver = c.handOver(x)
+	x.Ready = false
+	x.ReadyNs = 0
+	if x.fansOut() {
 		c.startFanOut(x, places)
 	} else {
 		for i, place := range places {
@@ -129,12 +134,17 @@ func (c *transaction) markStarted(x *execution) {
 // pinSlots creates the slots of an execution whose members are given. Each slot begins with an
 // expired back-off, so it is placed like a retry: when its member is present and has capacity.
 func (c *transaction) pinSlots(x *execution) {
-	if x.HandOver = c.handOver(x); x.fansOut() {
+	x.HandOver = c.handOver(x)
+	if x.fansOut() {
 		c.lineUp(x, x.Members)
 	} else {
 		for i, member := range x.Members {
 			x.Slots = append(x.Slots, &orrerypb.SlotRecord{
-				State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.At, BackoffTerm: c.s.term, Item: rerunAt(x, i),
+				State:        uint32(orrery.StateBackoff),
+				Member:       member,
+				BackoffSetNs: c.At,
+				BackoffTerm:  c.s.term,
+				Item:         rerunAt(x, i),
 			})
 		}
 		x.Rerun = nil
@@ -149,11 +159,23 @@ func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 	slot := c.slot(x, i)
 	x.Reason = ""
 	slot.N++
-	slot.Handed, slot.ResultsCut = nil, false
-	slot.State, slot.Orphaned = uint32(orrery.StateRunning), false
-	slot.Member, slot.Incarnation, slot.Fence = place.Member, place.Incarnation, c.nextFence(slot)
-	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = 0, 0, 0
-	attempt := &orrerypb.AttemptRecord{N: slot.N, Member: slot.Member, Admission: place.Admission, Fence: slot.Fence, AssignedNs: c.At}
+	slot.Handed = nil
+	slot.ResultsCut = false
+	slot.State = uint32(orrery.StateRunning)
+	slot.Orphaned = false
+	slot.Fence = c.nextFence(slot)
+	slot.Member = place.Member
+	slot.Incarnation = place.Incarnation
+	slot.BackoffSetNs = 0
+	slot.BackoffForNs = 0
+	slot.BackoffTerm = 0
+	attempt := &orrerypb.AttemptRecord{
+		N:          slot.N,
+		Member:     slot.Member,
+		Admission:  place.Admission,
+		Fence:      slot.Fence,
+		AssignedNs: c.At,
+	}
 	slot.Attempts = append(slot.Attempts, attempt)
 	if surplus := len(slot.Attempts) - attemptsKept; surplus > 0 {
 		slot.Attempts = slot.Attempts[surplus:]

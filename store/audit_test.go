@@ -13,7 +13,11 @@ import (
 )
 
 func noting(at time.Duration, about string) *orrerypb.Command {
-	return &orrerypb.Command{AtNs: ns(at), Author: &orrerypb.Author{Who: "ann"}, Body: &orrerypb.Command_Note{Note: &orrerypb.Note{Action: ActionLeave, About: about}}}
+	return &orrerypb.Command{
+		AtNs:   ns(at),
+		Author: &orrerypb.Author{Who: "ann"},
+		Body:   &orrerypb.Command_Note{Note: &orrerypb.Note{Action: ActionLeave, About: about}},
+	}
 }
 
 // The number of rows is bounded immediately, and their age by retention.
@@ -25,7 +29,9 @@ func TestAuditLogIsBounded(t *testing.T) {
 		notes[i] = noting(time.Duration(i), "")
 	}
 	s.Apply(2, 1, entryOf(notes...))
-	rows := s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true, Limit: 1}}})
+	rows := s.Answer(&orrerypb.Request{
+		Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true, Limit: 1}},
+	})
 	if rows.Total != audit.MaxRows || rows.Audit[0].Id != 3 {
 		t.Errorf("%d rows are kept from %v on, want %d from 3 on", rows.Total, rows.Audit, audit.MaxRows)
 	}
@@ -68,7 +74,12 @@ func TestAuditLogSurvivesRestore(t *testing.T) {
 				t.Fatal(err)
 			}
 			var raised bytes.Buffer
-			if err := Raise(&raised, bytes.NewReader(test.from), Raised{Index: 50, Term: 2, Above: replaced.Counters, Audit: replaced.Audit}); err != nil {
+			if err := Raise(&raised, bytes.NewReader(test.from), Raised{
+				Index: 50,
+				Term:  2,
+				Above: replaced.Counters,
+				Audit: replaced.Audit,
+			}); err != nil {
 				t.Fatal(err)
 			}
 			got := newState(t)
@@ -78,10 +89,15 @@ func TestAuditLogSurvivesRestore(t *testing.T) {
 			if err := got.CheckInvariants(); err != nil {
 				t.Error(err)
 			}
-			got.Apply(51, 2, &orrerypb.Entry{Term: 2, Commands: []*orrerypb.Command{raising(Version), noting(time.Minute, "next")}})
+			got.Apply(51, 2, &orrerypb.Entry{
+				Term:     2,
+				Commands: []*orrerypb.Command{raising(Version), noting(time.Minute, "next")},
+			})
 			var about []string
 			ids := map[uint64]bool{}
-			for _, row := range got.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true}}}).Audit {
+			for _, row := range got.Answer(&orrerypb.Request{
+				Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true}},
+			}).Audit {
 				about = append(about, row.About)
 				ids[row.Id] = true
 			}
@@ -111,7 +127,9 @@ func TestSecretsAreBounded(t *testing.T) {
 	s := newState(t)
 	s.Apply(1, 1, entryOf(raising(Version)))
 	set := func(i int) *orrerypb.Answer {
-		answers, _ := s.Apply(s.Index()+1, 1, entryOf(&orrerypb.Command{Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: fmt.Sprint(i), Sealed: []byte{1}}}}))
+		answers, _ := s.Apply(s.Index()+1, 1, entryOf(&orrerypb.Command{
+			Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: fmt.Sprint(i), Sealed: []byte{1}}},
+		}))
 		return answers[0]
 	}
 	for i := range secrets.MaxSecrets {

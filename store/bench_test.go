@@ -51,14 +51,17 @@ func filled(b *testing.B, jobs int) *State {
 func firing(s *State) *orrerypb.Command {
 	due, _ := s.Due(epoch.Add(1000*time.Hour), 1)
 	head, record := due[0].Head, due[0].Record
-	return &orrerypb.Command{AtNs: head.UnixNano(), Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
-		Uid: record.Uid, Version: record.Version,
-		Decision: &orrerypb.Decision{
-			DueNs: head.UnixNano(), NextNs: head.Add(time.Hour).UnixNano(),
-			Fires: []*orrerypb.FireTime{{DueNs: head.UnixNano()}},
-		},
-		Members: []*orrerypb.Place{{Member: "m1", Incarnation: 7}},
-	}}}}}
+	return &orrerypb.Command{
+		AtNs: head.UnixNano(),
+		Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
+			Uid: record.Uid, Version: record.Version,
+			Decision: &orrerypb.Decision{
+				DueNs: head.UnixNano(), NextNs: head.Add(time.Hour).UnixNano(),
+				Fires: []*orrerypb.FireTime{{DueNs: head.UnixNano()}},
+			},
+			Members: []*orrerypb.Place{{Member: "m1", Incarnation: 7}},
+		}}}},
+	}
 }
 
 // BenchmarkApplyFire is an entry that fires one job on a member. The goal is 25 µs. The
@@ -72,7 +75,8 @@ func BenchmarkApplyFire(b *testing.B) {
 			b.StopTimer()
 			for _, item := range batchCommand(s, 1000).GetFire().Items {
 				entries = append(entries, entryOf(&orrerypb.Command{
-					AtNs: item.Decision.DueNs, Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{item}}},
+					AtNs: item.Decision.DueNs,
+					Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{item}}},
 				}))
 			}
 			b.StartTimer()
@@ -121,10 +125,18 @@ func BenchmarkApplyFinish(b *testing.B) {
 		b.StopTimer()
 		s.Apply(s.Index()+1, 1, entryOf(firing(s)))
 		meta := s.Meta()
-		e := entryOf(&orrerypb.Command{AtNs: meta.LastAtNs + 1e9, Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{
-			Attempt: &orrerypb.AttemptRef{Execution: meta.LastExecution, N: 1, Fence: meta.LastFence},
-			Result:  &orrerypb.Result{Succeeded: true, StartedNs: meta.LastAtNs, FinishedNs: meta.LastAtNs + 1e9, Output: []byte("42 reports written\n")},
-		}}}}})
+		e := entryOf(&orrerypb.Command{
+			AtNs: meta.LastAtNs + 1e9,
+			Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{
+				Attempt: &orrerypb.AttemptRef{Execution: meta.LastExecution, N: 1, Fence: meta.LastFence},
+				Result: &orrerypb.Result{
+					Succeeded:  true,
+					StartedNs:  meta.LastAtNs,
+					FinishedNs: meta.LastAtNs + 1e9,
+					Output:     []byte("42 reports written\n"),
+				},
+			}}}},
+		})
 		b.StartTimer()
 		s.Apply(s.Index()+1, 1, e)
 	}

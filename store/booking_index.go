@@ -46,14 +46,16 @@ func (c *transaction) setBooking(j *job, key string, b *orrerypb.Booking) {
 	if value, had := c.Tx.Get(row); had {
 		former := loadBooking(c.Tx, j.Uid, key)
 		c.Tx.Del(bookingIndexKey(j.Uid, key, former))
-		if c.Tx.Del(row); c.listsAsFailed(former) {
+		c.Tx.Del(row)
+		if c.listsAsFailed(former) {
 			c.Tx.Del(failedKey(j.Uid, key, former))
 		}
 		count(former, value, math.MaxUint64) // minus one
 	}
 	if b != nil {
 		value := records.Encode(b)
-		if c.Tx.Put(row, value); bookingIndexKey(j.Uid, key, b) != "" {
+		c.Tx.Put(row, value)
+		if bookingIndexKey(j.Uid, key, b) != "" {
 			c.Tx.Put(bookingIndexKey(j.Uid, key, b), "")
 		}
 		if c.listsAsFailed(b) {
@@ -83,7 +85,8 @@ func storedMarks(j *orrerypb.JobState) bookingMarks {
 
 // marksOf returns the positions that a job should have.
 func marksOf(t *tx, j *orrerypb.JobState, def *Definition) (m bookingMarks) {
-	if m.done = int64(j.BookingsDone); j.Deleted && j.Bookings+j.BookingsDone > 0 {
+	m.done = int64(j.BookingsDone)
+	if j.Deleted && j.Bookings+j.BookingsDone > 0 {
 		m.forget = 1
 	} else if m.done > 0 {
 		m.forget, _ = firstBooking(t, records.DoneBookings, j.Uid)
@@ -110,7 +113,9 @@ func (c *transaction) markBookings(j *job) {
 	c.moveInIndex(records.BookingWakes, j.Uid, from.wake, to.wake)
 	c.moveInIndex(records.OldestDone, j.Uid, from.forget, to.forget)
 	c.moveInIndex(records.DoneCounts, j.Uid, from.done, to.done)
-	j.marks, j.BookedWakeNs, j.SpentNs = to, to.wake, to.forget
+	j.marks = to
+	j.BookedWakeNs = to.wake
+	j.SpentNs = to.forget
 	if to.wake != 0 && (from.wake == 0 || to.wake < from.wake) {
 		c.emitJob(j, &orrerypb.Event{Kind: EventBookingsDue, NextNs: to.wake})
 	}

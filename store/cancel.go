@@ -50,7 +50,8 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 			return &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id, Changed: true}
 		}
 	default:
-		return apply.Refuse(orrery.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted", command.Reason)
+		return apply.Refuse(orrery.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted",
+			command.Reason)
 	}
 	answer := &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id}
 	answer.Changed = c.stopAttempts(x, reason)

@@ -75,7 +75,8 @@ func (c *transaction) checkRoots(names []string, after afterWrite) *orrerypb.Ans
 		}
 		seen[name] = true
 		if parents := after.needs(name); len(parents) > 1 && !orrery.HaveCommonRoot(parents, after.needs) {
-			return apply.Refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", c.shownName(name), c.joinShown(parents, ", "))
+			return apply.Refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s",
+				c.shownName(name), c.joinShown(parents, ", "))
 		}
 		for _, uid := range dependentIDs(c.Tx, name) {
 			names = append(names, c.job(uid).Name)

@@ -12,7 +12,12 @@ func TestChainOfAJob(t *testing.T) {
 	c := &clients{s: openState(t)}
 	defer func() { _ = c.s.Close() }()
 	put := func(name string, needs ...string) {
-		job := &orrerypb.Job{Name: name, Executor: "shell", ExecutorConfig: map[string]string{"command": "true"}, History: 10}
+		job := &orrerypb.Job{
+			Name:           name,
+			Executor:       "shell",
+			ExecutorConfig: map[string]string{"command": "true"},
+			History:        10,
+		}
 		for _, need := range needs {
 			job.Needs = append(job.Needs, &orrerypb.Need{Job: need})
 		}
@@ -30,7 +35,9 @@ func TestChainOfAJob(t *testing.T) {
 		put(fmt.Sprintf("fan-%03d", n), "end")
 	}
 	chain := func(name string, limit uint64) (string, bool) {
-		r := c.s.Answer(&orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: name, Limit: limit}}})
+		r := c.s.Answer(&orrerypb.Request{
+			Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: name, Limit: limit}},
+		})
 		var names []string
 		for _, v := range r.GetJobs() {
 			names = append(names, v.GetRecord().GetJob().GetName())
@@ -53,7 +60,8 @@ func TestChainOfAJob(t *testing.T) {
 			t.Errorf("chain of %s up to %d: %q, cut %t", test.name, test.limit, got, cut)
 		}
 	}
-	if got, cut := chain("fan-050", 500); cut || len(strings.Fields(got)) != 105 || !strings.HasPrefix(got, "fan-050 end join fan-000") {
+	got, cut := chain("fan-050", 500)
+	if cut || len(strings.Fields(got)) != 105 || !strings.HasPrefix(got, "fan-050 end join fan-000") {
 		t.Errorf("chain of a job in a crowd: %q, cut %t", got, cut)
 	}
 }
@@ -62,7 +70,9 @@ func TestChainOfAJob(t *testing.T) {
 func TestADeletedJobHasNoChildren(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	for _, line := range []string{"raise-version 6", "put a", "run a", "assign 1 on=m1", "delete a", "put a", "put b needs=a", "done 1 ok"} {
+	for _, line := range []string{
+		"raise-version 6", "put a", "run a", "assign 1 on=m1", "delete a", "put a", "put b needs=a", "done 1 ok",
+	} {
 		s.run(line)
 	}
 	if owed := s.run("outbox"); owed != "" {

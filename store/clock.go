@@ -47,7 +47,8 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		}
 		for i, slot := range c.slots(x) {
 			move(&slot.BackoffSetNs)
-			if a := lastAttempt(slot); a != nil && c.Has(feature.FiredOnce) && slot.State == uint32(orrery.StateRunning) && x.Elsewhere {
+			a := lastAttempt(slot)
+			if a != nil && c.Has(feature.FiredOnce) && slot.State == uint32(orrery.StateRunning) && x.Elsewhere {
 				move(&a.Result.StartedNs) // its run time is the difference of two stamps
 			}
 			c.saveSlot(x, i)
@@ -62,7 +63,8 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 	}
 	c.dismissEarly(now)
 	c.redateBookings(now, c.Meta.LastAtNs)
-	c.Meta.LastAtNs, c.Meta.ClockSet = now, c.Index
+	c.Meta.LastAtNs = now
+	c.Meta.ClockSet = c.Index
 	c.redateNamed(now)
 	c.Emit(&orrerypb.Event{Kind: EventClockSet, ForNs: by})
 	c.checkAll(min(now, c.At))

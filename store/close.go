@@ -9,7 +9,8 @@ import (
 // closeIfDone closes an execution if all its slots have ended, and saves it otherwise. The outcome
 // is the first that applies: cancelled, failed, lost, succeeded.
 func (c *transaction) closeIfDone(x *execution) {
-	if c.advanceSlots(x); x.Progress != nil {
+	c.advanceSlots(x)
+	if x.Progress != nil {
 		if slotsLeft(x.Progress) {
 			c.save(x)
 			return
@@ -68,8 +69,12 @@ func (c *transaction) closeReason(x *execution, slot *orrerypb.SlotRecord) orrer
 func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.Reason) {
 	j := c.job(x.Uid)
 	c.setSkipsApart(j)
-	x.Outcome, x.Reason = uint32(outcome), string(reason)
-	x.ClosedNs, x.ClosedIndex, x.Ready, x.ReadyNs = c.At, c.Index, false, 0
+	x.Outcome = uint32(outcome)
+	x.Reason = string(reason)
+	x.ClosedNs = c.At
+	x.ClosedIndex = c.Index
+	x.Ready = false
+	x.ReadyNs = 0
 	if c.Has(feature.RunTime) {
 		x.TookNs = took(x.ExecutionRecord)
 	}
@@ -144,7 +149,8 @@ func (c *transaction) countEnd(j *job, x *execution) {
 		c.s.jobIndex.streaks.add(failure{uid: j.Uid, at: c.At, first: !isFailure(j.LastOutcome)})
 	}
 	successes, errors := c.counterIncrements(x)
-	j.LastOutcome, j.Partly = uint32(outcome), successes > 0 && errors > 0
+	j.LastOutcome = uint32(outcome)
+	j.Partly = successes > 0 && errors > 0
 	j.SuccessCount += successes
 	j.ErrorCount += errors
 	if successes > 0 {

@@ -66,8 +66,15 @@ func (s *State) asProposed(command *orrerypb.Command) *orrerypb.Command {
 	switch body := command.Body.(type) {
 	case *orrerypb.Command_PutJob:
 		j := body.PutJob.Job
-		j.Compat, j.Days, j.ForDate, j.WaitFor, j.FinishBy = 0, nil, 0, nil, ""
-		j.Params, j.Triggers, j.Uses, j.PauseAfter = nil, nil, nil, 0
+		j.Compat = 0
+		j.Days = nil
+		j.ForDate = 0
+		j.WaitFor = nil
+		j.FinishBy = ""
+		j.Params = nil
+		j.Triggers = nil
+		j.Uses = nil
+		j.PauseAfter = 0
 	case *orrerypb.Command_PutSecret:
 		body.PutSecret.Scope = ""
 	case *orrerypb.Command_SetClusterConfig:

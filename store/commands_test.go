@@ -35,7 +35,8 @@ func TestEveryCommandIsDeclared(t *testing.T) {
 			t.Errorf("%s without fields needs version %d, and its row says %d", field.Name(), got, row.Since.Version())
 		}
 		sender := ifElse(row.AdminOnly, "admin", "by role")
-		fmt.Fprintf(&text, "%-20s version %d   %-9s %s\n", field.Name(), row.Since.Version(), sender, exemptions[row.NoAudit])
+		fmt.Fprintf(&text, "%-20s version %d   %-9s %s\n",
+			field.Name(), row.Since.Version(), sender, exemptions[row.NoAudit])
 	}
 	const path = "testdata/commands.golden"
 	if *update {

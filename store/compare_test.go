@@ -16,7 +16,12 @@ func TestHashAtKnowsTheLatestEntries(t *testing.T) {
 	const term, last = 3, hashesKept + 100
 	hashes := map[uint64]uint64{}
 	for index := uint64(1); index <= last; index++ {
-		s.Apply(index, term, &orrerypb.Entry{Term: term, Commands: []*orrerypb.Command{{AtNs: int64(index), Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{}}}}})
+		s.Apply(index, term, &orrerypb.Entry{
+			Term: term,
+			Commands: []*orrerypb.Command{
+				{AtNs: int64(index), Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{}}},
+			},
+		})
 		s.NoteHash()
 		hashes[index] = s.Hash()
 	}
@@ -25,7 +30,7 @@ func TestHashAtKnowsTheLatestEntries(t *testing.T) {
 	}
 	for index := uint64(0); index <= last+1; index++ {
 		hash, known := s.HashAt(index, term)
-		if want := index > 100 && index <= last; known != want || known && hash != hashes[index] {
+		if want := index > 100 && index <= last; known != want || (known && hash != hashes[index]) {
 			t.Fatalf("at %d: %x, %v, want %x, %v", index, hash, known, hashes[index], want)
 		}
 	}

@@ -26,7 +26,8 @@ func (c *transaction) setClusterConfig(command *orrerypb.SetClusterConfig) *orre
 	if c.At < until {
 		former = max(former, c.Meta.FormerLostAfterNs)
 	}
-	c.Meta.FormerLostAfterNs, c.Meta.FormerUntilNs = former, max(until, c.At+former)
+	c.Meta.FormerLostAfterNs = former
+	c.Meta.FormerUntilNs = max(until, c.At+former)
 	otherRules := c.Meta.Config.GetCompat() != command.Config.GetCompat()
 	if otherRules {
 		c.s.versions.clear()

@@ -23,7 +23,9 @@ func (c *Catalog) Placement(job *orrery.Job, cfg orrery.ClusterConfig) orrery.Pl
 // migrateUsers notes that a cluster comes from an earlier release. Its jobs without a scope may depend on running as a
 // scope's user, so they continue to, and the status warns of it.
 func (c *transaction) migrateUsers(former uint32) {
-	if former > feature.Basics.Version() && !feature.Has(former, feature.ReservedUsers) && c.Has(feature.ReservedUsers) {
+	if former > feature.Basics.Version() &&
+		!feature.Has(former, feature.ReservedUsers) &&
+		c.Has(feature.ReservedUsers) {
 		c.Meta.SharesUsers = true
 	}
 }

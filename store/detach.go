@@ -23,8 +23,8 @@ var detachCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Detach]{
 	NoAudit: apply.WritesOwnRows,
 })
 
-// detach ends the dependencies of other scopes' jobs on a job. It is the one command that changes jobs of a scope in which
-// its author has no role: otherwise a team could never delete the job, nor keep its output to itself.
+// detach ends the dependencies of other scopes' jobs on a job. It is the one command that changes jobs of a scope in
+// which its author has no role: otherwise a team could never delete the job, nor keep its output to itself.
 func (c *transaction) detach(command *orrerypb.Detach) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
 	if j == nil {
@@ -35,16 +35,29 @@ func (c *transaction) detach(command *orrerypb.Detach) *orrerypb.Answer {
 	}
 	uids := slices.DeleteFunc(linkedIDs(c.Tx, j.Name, edgeAny), func(uid uint64) bool {
 		scope := c.scopeOf(uid)
-		return scope == j.Scope || command.Scope != "" && scope != command.Scope
+		return scope == j.Scope || (command.Scope != "" && scope != command.Scope)
 	})
 	if len(uids) == 0 {
-		return apply.Refuse(orrery.Conflict, "no job of %s depends on job %q", ifElse(command.Scope == "" || command.Scope == j.Scope, "another scope", "scope "+command.Scope), j.Name)
+		return apply.Refuse(orrery.Conflict, "no job of %s depends on job %q",
+			ifElse(command.Scope == "" || command.Scope == j.Scope, "another scope", "scope "+command.Scope), j.Name)
 	}
-	c.auditLog().Add(&orrerypb.AuditRecord{Action: ActionDetachJob, Job: j.Name, Version: j.Version, Scope: j.Scope, About: "from " + c.scopesOf(uids)})
+	c.auditLog().Add(&orrerypb.AuditRecord{
+		Action:  ActionDetachJob,
+		Job:     j.Name,
+		Version: j.Version,
+		Scope:   j.Scope,
+		About:   "from " + c.scopesOf(uids),
+	})
 	for _, uid := range uids {
 		if child := c.job(uid); child != nil && !child.Deleted {
 			c.dropParent(child, j.Name)
-			c.auditLog().Add(&orrerypb.AuditRecord{Action: ActionDetachJob, Job: child.Name, Version: child.Version, Scope: child.Scope, About: "from job " + j.Name})
+			c.auditLog().Add(&orrerypb.AuditRecord{
+				Action:  ActionDetachJob,
+				Job:     child.Name,
+				Version: child.Version,
+				Scope:   child.Scope,
+				About:   "from job " + j.Name,
+			})
 		}
 	}
 	return changedJob(j)
@@ -64,7 +77,8 @@ func (c *transaction) scopesOf(uids []uint64) string {
 // not run without it, so it is disabled, and its runs that wait are skipped.
 func (c *transaction) dropParent(j *job, parent string) {
 	was := j.def.Record.Job
-	optional := j.def.Job.Join == orrery.JoinAny && len(was.Needs) > 1 && !slices.Contains(namesOfNeeds(was.WaitFor), parent)
+	optional := j.def.Job.Join == orrery.JoinAny && len(was.Needs) > 1 &&
+		!slices.Contains(namesOfNeeds(was.WaitFor), parent)
 	if !optional {
 		for _, id := range records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneAwaiting)) {
 			if x := c.execution(id); x != nil && !x.closed() {
@@ -72,7 +86,10 @@ func (c *transaction) dropParent(j *job, parent string) {
 			}
 		}
 		if head := wire.Time(dueOf(j.JobState)); !head.IsZero() && wire.Nanos(head) <= c.At {
-			c.settle(j, wire.FromDecision(orrery.Decision{Due: head, Skipped: orrery.Span{From: head, To: head, Reason: orrery.ReasonDisabled}}))
+			c.settle(j, wire.FromDecision(orrery.Decision{
+				Due:     head,
+				Skipped: orrery.Span{From: head, To: head, Reason: orrery.ReasonDisabled},
+			}))
 		}
 	}
 	record := c.toggled(j, j.Disabled || !optional)

@@ -44,7 +44,7 @@ func (c *transaction) noteEarly(j *job) bool {
 	c.saveJob(j)
 	passed, known := firedSpans(j.Early).split(c.At)
 	_, ahead := firedSpans(j.Fired).split(c.At)
-	if len(ahead) == 0 || len(known) > 0 && known[0].FromNs == ahead[0].FromNs && known.last() == ahead.last() {
+	if len(ahead) == 0 || (len(known) > 0 && known[0].FromNs == ahead[0].FromNs && known.last() == ahead.last()) {
 		return false
 	}
 	j.Early = passed.with(c.At, ahead...)
@@ -86,7 +86,8 @@ func (c *transaction) dismissEarly(now int64) {
 	}
 }
 
-// maxExamined bounds the due times that PlanRerun compares with the early ones: a day of seconds, in tens of milliseconds.
+// maxExamined bounds the due times that PlanRerun compares with the early ones: a day of seconds, in
+// tens of milliseconds.
 const maxExamined = 100_000
 
 // PlanRerun returns the command that repeats the early runs of a job. Of the due times that have passed, it
@@ -106,7 +107,8 @@ func PlanRerun(def *Definition, j *orrerypb.JobState, now time.Time) (*orrerypb.
 	}
 	part := &orrerypb.Backfill{Job: def.Job.Name}
 	due := schedule.Prev(last)
-	for n := 0; n < maxExamined && !due.Before(first) && len(part.DueNs) < backfillMax; n, due = n+1, schedule.Prev(due.Add(-1)) {
+	for n := 0; n < maxExamined && !due.Before(first) &&
+		len(part.DueNs) < backfillMax; n, due = n+1, schedule.Prev(due.Add(-1)) {
 		if RanEarly(j, due.UnixNano()) {
 			part.DueNs, part.Dates = append(part.DueNs, due.UnixNano()), append(part.Dates, int32(schedule.DateOf(due)))
 		}
@@ -114,7 +116,11 @@ func PlanRerun(def *Definition, j *orrerypb.JobState, now time.Time) (*orrerypb.
 	if n := len(part.DueNs); n > 0 {
 		slices.Reverse(part.DueNs)
 		slices.Reverse(part.Dates)
-		request := &orrerypb.StartBackfillRequest{Names: []string{part.Job}, FromDate: part.Dates[0], ToDate: part.Dates[n-1]}
+		request := &orrerypb.StartBackfillRequest{
+			Names:    []string{part.Job},
+			FromDate: part.Dates[0],
+			ToDate:   part.Dates[n-1],
+		}
 		command.Passed = &orrerypb.StartBackfill{Jobs: []*orrerypb.Backfill{part}, Request: request}
 	}
 	return command, nil
@@ -127,7 +133,12 @@ var rerunEarlyCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Reru
 	},
 	Apply: (*transaction).rerunEarly,
 	Audit: func(_ *transaction, command *orrerypb.RerunEarly, answer *orrerypb.Answer) *orrerypb.AuditRecord {
-		return &orrerypb.AuditRecord{Action: ActionRerunEarly, Job: command.Job, Version: answer.Version, Execution: answer.Execution}
+		return &orrerypb.AuditRecord{
+			Action:    ActionRerunEarly,
+			Job:       command.Job,
+			Version:   answer.Version,
+			Execution: answer.Execution,
+		}
 	},
 })
 
@@ -174,13 +185,15 @@ func (c *transaction) keepEarly(early map[string]firedSpans) {
 	for _, name := range slices.Sorted(maps.Keys(early)) {
 		if j := c.jobNamed(name); j != nil && c.Has(feature.FiredOnce) {
 			c.knowFired(j)
-			j.Fired, j.Early = firedSpans(j.Fired).with(c.At, early[name]...), slices.Clone(early[name])
+			j.Fired = firedSpans(j.Fired).with(c.At, early[name]...)
+			j.Early = slices.Clone(early[name])
 			c.saveJob(j)
 		}
 	}
 }
 
-// claimedByPing reports whether the last decided due time of a job is ahead only because a ping may come a minute early.
+// claimedByPing reports whether the last decided due time of a job is ahead only because a ping may come
+// a minute early.
 func claimedByPing(j *job, now int64) bool {
 	return j.def.Job.Elsewhere() && j.LastDecidedNs-now <= int64(time.Minute)
 }

@@ -65,9 +65,14 @@ func (e *endCounts) count(one end) {
 
 // recall adds the ends in the histories of a state that was restored from a snapshot.
 func (e *endCounts) recall(execution string, last int64) {
-	outcome, closed := orrery.Outcome(peek.Number(execution, executionOutcome)), int64(peek.Number(execution, executionClosed))
+	outcome := orrery.Outcome(peek.Number(execution, executionOutcome))
+	closed := int64(peek.Number(execution, executionClosed))
 	if outcome != orrery.OutcomeNone && closed > last-(endMinutes+1)*minute {
-		e.count(end{closed, endKind{strings.Clone(peek.Bytes(execution, executionScope)), outcome}, max(1, peek.Number(execution, executionSkips))})
+		e.count(end{
+			closed,
+			endKind{strings.Clone(peek.Bytes(execution, executionScope)), outcome},
+			max(1, peek.Number(execution, executionSkips)),
+		})
 	}
 }
 

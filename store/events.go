@@ -21,13 +21,20 @@ const (
 
 	EventAcknowledged = "acknowledged" // a person knows of the job's problems, or has withdrawn that
 
-	EventDecided = "decided" // the head due was decided; next, number of fires, and skips: due to skipped_to, reason, name of the pause
+	// The head due was decided; next, number of fires, and skips: due to skipped_to, reason, name of the pause.
+	EventDecided = "decided"
 
-	EventDueMoved   = "due_moved"   // the head moved from due to next, because of newer zone data, a new zone of the cluster, or a calendar
-	EventPassedOver = "passed_over" // part of a decision that had fired early: due and cause, or due, skipped_to and reason
-	EventRanEarly   = "ran_early"   // the due times from due to skipped_to have fired, and are ahead again after a step of the time
-	EventDueAgain   = "due_again"   // on request, the head moved from due back to next, and early runs are repeated
-	EventJobHeld    = "job_held"    // the head due waits until next, for the pause name
+	// The head moved from due to next, because of newer zone data, a new zone of the cluster, or a calendar.
+	EventDueMoved = "due_moved"
+
+	// Part of a decision that had fired early: due and cause, or due, skipped_to and reason.
+	EventPassedOver = "passed_over"
+
+	// The due times from due to skipped_to have fired, and are ahead again after a step of the time.
+	EventRanEarly = "ran_early"
+
+	EventDueAgain = "due_again" // on request, the head moved from due back to next, and early runs are repeated
+	EventJobHeld  = "job_held"  // the head due waits until next, for the pause name
 
 	EventCalendarPut     = "calendar_put"     // name, version
 	EventCalendarDeleted = "calendar_deleted" // name, version
@@ -48,16 +55,21 @@ const (
 	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank; lined, if it uses resources
 	EventLeftLine         = "left_line"         // it no longer waits for resources, or for other ones
 	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
-	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause, lined
-	EventCancelling       = "cancelling"        // no further attempts: reason
-	EventMissed           = "missed"            // it did not start in time, and still may: reason, due, skipped_to
-	EventWatched          = "watched"           // it started, and is reported if it takes longer than for_ns
-	EventSlow             = "slow"              // it takes longer than for_ns
+
+	// Closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause, lined.
+	EventSkipped = "skipped"
+
+	EventCancelling = "cancelling" // no further attempts: reason
+	EventMissed     = "missed"     // it did not start in time, and still may: reason, due, skipped_to
+	EventWatched    = "watched"    // it started, and is reported if it takes longer than for_ns
+	EventSlow       = "slow"       // it takes longer than for_ns
 
 	EventWaiting  = "waiting"  // it waits for other jobs: due, date
 	EventReleased = "released" // that wait, or the one for its turn in a backfill, is over: due, date
 
-	EventHeld             = "held"              // it does not start while its job is paused or disabled: reason, name of the pause
+	// It does not start while its job is paused or disabled: reason, name of the pause.
+	EventHeld = "held"
+
 	EventHoldEnded        = "hold_ended"        //
 	EventForced           = "forced"            // a person has released it; the end of its wait follows
 	EventExecutionUpdated = "execution_updated" // it has no members yet, and follows an edit of its job: version
@@ -67,15 +79,20 @@ const (
 	EventBackfillEnded     = "backfill_ended"     // likewise; all its executions are closed
 
 	EventFinishWatched = "finish_watched" // the job's finish_by is checked at next, or never: date
-	EventLate          = "late"           // it cannot hold: date, due: the promised time, next: the expected end, reason: the culprit
+
+	// It cannot hold: date, due: the promised time, next: the expected end, reason: the culprit.
+	EventLate = "late"
 
 	EventAttemptAssigned = "attempt_assigned" // attempt, member, incarnation
 	EventAttemptEnded    = "attempt_ended"    // outcome, reason; late: without any other effect
 	EventAttemptLost     = "attempt_lost"     // reason
 	EventBackoffSet      = "backoff_set"      // for_ns, of the attempt that ended
 
-	EventSlotDue      = "slot_due"      // the turn of an item or member has come: attempt, with the number 0
-	EventSlotsHeld    = "slots_held"    // no further item or member starts: reason, name of the pause; without a reason, they do again
+	EventSlotDue = "slot_due" // the turn of an item or member has come: attempt, with the number 0
+
+	// No further item or member starts: reason, name of the pause; without a reason, they do again.
+	EventSlotsHeld = "slots_held"
+
 	EventSlotsStopped = "slots_stopped" // stop_after has ended those that had not started
 
 	EventAttemptWithdrawn = "attempt_withdrawn" // it never started, and its slot is placed again: reason
@@ -107,20 +124,36 @@ const (
 
 // emitJob adds an event about a job.
 func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
-	e.Job, e.Uid, e.Version, e.Scope = j.Name, j.Uid, j.Version, j.Scope
+	e.Job = j.Name
+	e.Uid = j.Uid
+	e.Version = j.Version
+	e.Scope = j.Scope
 	c.Emit(e)
 }
 
 // emitExecution adds an event about an execution, with its cause, under the version it fired
 // under.
 func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
-	e.Job, e.Uid, e.Version, e.Execution, e.Cause = x.JobName, x.Uid, x.JobVersion, x.Id, x.Cause
-	e.Backfill, e.Scope = x.Backfill, x.Scope
+	e.Job = x.JobName
+	e.Uid = x.Uid
+	e.Version = x.JobVersion
+	e.Execution = x.Id
+	e.Cause = x.Cause
+	e.Backfill = x.Backfill
+	e.Scope = x.Scope
 	c.Emit(e)
 }
 
 func (c *transaction) emitCreated(x *execution) {
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root, Repairs: x.Repairs, Name: x.Booking})
+	c.emitExecution(x, &orrerypb.Event{
+		Kind:    EventExecutionCreated,
+		DueNs:   x.DueNs,
+		Date:    x.Date,
+		Parent:  x.Parent,
+		Root:    x.Root,
+		Repairs: x.Repairs,
+		Name:    x.Booking,
+	})
 }
 
 // emitReady begins the wait of a saved execution for members.
@@ -128,7 +161,12 @@ func (c *transaction) emitReady(x *execution) {
 	if c.Has(feature.ReadyStamp) {
 		x.ReadyNs = c.At
 	}
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: x.usesResources(), Call: x.isCall()})
+	c.emitExecution(x, &orrerypb.Event{
+		Kind:  EventExecutionReady,
+		Rank:  x.Rank,
+		Lined: x.usesResources(),
+		Call:  x.isCall(),
+	})
 }
 
 func (x *execution) isCall() bool { return x.def != nil && orrery.IsCall(x.def.Job.Executor) }
@@ -136,14 +174,27 @@ func (x *execution) isCall() bool { return x.def != nil && orrery.IsCall(x.def.J
 // emitAttempt adds an event about the current or an earlier attempt of a slot.
 func (c *transaction) emitAttempt(x *execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
 	e.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(slot), N: a.N, Fence: a.Fence}
-	e.Member, e.Admission, e.Outcome, e.Reason = a.Member, a.Admission, a.Outcome, a.Reason
+	e.Member = a.Member
+	e.Admission = a.Admission
+	e.Outcome = a.Outcome
+	e.Reason = a.Reason
 	c.emitExecution(x, e)
 }
 
 func (c *transaction) emitClosed(x *execution) {
-	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Date: x.Date, Root: x.Root}
+	e := &orrerypb.Event{
+		Kind:    EventExecutionClosed,
+		Outcome: x.Outcome,
+		Reason:  x.Reason,
+		DueNs:   x.DueNs,
+		Date:    x.Date,
+		Root:    x.Root,
+	}
 	if x.Outcome == uint32(orrery.OutcomeSkipped) {
-		e.Kind, e.SkippedToNs, e.Parent, e.Name = EventSkipped, x.SkippedToNs, x.Blocker, x.Pause
+		e.Kind = EventSkipped
+		e.SkippedToNs = x.SkippedToNs
+		e.Parent = x.Blocker
+		e.Name = x.Pause
 		e.Lined = x.usesResources()
 	}
 	c.emitExecution(x, e)

@@ -92,7 +92,9 @@ func snapshotWith(names ...string) *bytes.Buffer {
 	entry := &orrerypb.Entry{Term: 1}
 	for _, name := range names {
 		job := wire.FromJob(orrery.Job{Name: name, Schedule: "@manually", Executor: orrery.ExecutorShell})
-		entry.Commands = append(entry.Commands, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job}}})
+		entry.Commands = append(entry.Commands, &orrerypb.Command{
+			Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job}},
+		})
 	}
 	state.Apply(1, 1, entry)
 

@@ -8,23 +8,23 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// The slots of a job with each, parallel or stop_after take turns. The state decides whose turn it is, and the leader places
-// a slot that is due as it places a retry.
+// The slots of a job with each, parallel or stop_after take turns. The state decides whose turn it is, and the leader
+// places a slot that is due as it places a retry.
 //
 //	waiting ──its turn──▶ due ──Assign──▶ running ◀──▶ back-off
 //	   ▲                   │                 │
 //	   └────── a pause ────┘                 ▼
 //	   └──▶ stop_after, cancel ──────────▶ closed
 
-// maxDue bounds the slots of an execution that the leader is asked to place, so that its work does not grow with a long list.
-// Each Assign makes room for as many more.
+// maxDue bounds the slots of an execution that the leader is asked to place, so that its work does not grow with a long
+// list. Each Assign makes room for as many more.
 const maxDue = 64
 
 // fansOut reports whether the slots of an execution will take turns.
 func (x *execution) fansOut() bool { return x.def.Job.FansOut() }
 
-// itemsOf returns the items that an execution without slots is to run, and how many the first run had. The error says what
-// is wrong with its values or its list.
+// itemsOf returns the items that an execution without slots is to run, and how many the first run had. The error says
+// what is wrong with its values or its list.
 func itemsOf(x *execution) (items []*orrerypb.Item, total int, byIndex bool, err error) {
 	job := &x.def.Job
 	values, err := ValuesOf(job, x.ExecutionRecord)
@@ -54,7 +54,8 @@ func (c *transaction) endWithoutItems(x *execution) {
 		c.close(x, orrery.OutcomeFailed, orrery.ReasonParameters)
 		return
 	}
-	x.Progress, x.StartedNs = &orrerypb.Progress{Items: true}, c.At
+	x.Progress = &orrerypb.Progress{Items: true}
+	x.StartedNs = c.At
 	c.close(x, orrery.OutcomeSucceeded, orrery.ReasonNone)
 }
 
@@ -62,17 +63,26 @@ func (c *transaction) endWithoutItems(x *execution) {
 func followEach(x *execution) {
 	hadItems, hasItems := len(x.Rerun) > 0 && len(x.Members) == 0, !x.def.Job.Each.IsZero()
 	if hadItems != hasItems {
-		x.Members, x.Rerun, x.Total, x.Carried, x.ByMember, x.ByIndex = nil, nil, 0, nil, false, false
+		x.Members = nil
+		x.Rerun = nil
+		x.Total = 0
+		x.Carried = nil
+		x.ByMember = false
+		x.ByIndex = false
 	}
 }
 
-// lineUp creates the slots of an execution that fans out: one for each item, or else for each member. All wait for their turn.
+// lineUp creates the slots of an execution that fans out: one for each item, or else for each member. All wait for
+// their turn.
 func (c *transaction) lineUp(x *execution, members []string) {
 	job, total := &x.def.Job, cmp.Or(int(x.Total), len(members))
 	var slots []*orrerypb.SlotRecord
 	if job.Each.IsZero() {
 		for i, member := range members {
-			slots = append(slots, &orrerypb.SlotRecord{Member: member, Item: cmp.Or(rerunAt(x, i), &orrerypb.Item{Index: uint32(i)})})
+			slots = append(slots, &orrerypb.SlotRecord{
+				Member: member,
+				Item:   cmp.Or(rerunAt(x, i), &orrerypb.Item{Index: uint32(i)}),
+			})
 		}
 	} else {
 		var items []*orrerypb.Item
@@ -81,7 +91,8 @@ func (c *transaction) lineUp(x *execution, members []string) {
 			slots = append(slots, &orrerypb.SlotRecord{Item: item})
 		}
 	}
-	x.Rerun, x.Total = nil, uint32(total)
+	x.Rerun = nil
+	x.Total = uint32(total)
 	x.Progress = &orrerypb.Progress{Items: !job.Each.IsZero(), Parallel: uint32(job.Parallel.Of(total))}
 	if c.Knob("too-many-items") {
 		x.Progress.Parallel++
@@ -106,7 +117,8 @@ func (c *transaction) startFanOut(x *execution, places []*orrerypb.Place) {
 	for i, place := range places {
 		members[i] = place.Member
 	}
-	if c.lineUp(x, members); x.Progress.Items {
+	c.lineUp(x, members)
+	if x.Progress.Items {
 		places = places[:1]
 	}
 	for i, place := range places[:min(len(places), int(x.Progress.Parallel))] {
@@ -115,8 +127,8 @@ func (c *transaction) startFanOut(x *execution, places []*orrerypb.Place) {
 	c.advanceSlots(x)
 }
 
-// advanceSlots makes slots due, as far as parallel allows, or ends those that stop_after keeps from starting. It does nothing
-// for an execution whose slots take no turns.
+// advanceSlots makes slots due, as far as parallel allows, or ends those that stop_after keeps from starting. It does
+// nothing for an execution whose slots take no turns.
 func (c *transaction) advanceSlots(x *execution) {
 	p := x.Progress
 	if p == nil {
@@ -146,7 +158,10 @@ func (c *transaction) failedTooOften(x *execution) bool {
 // makeDue gives a slot its turn.
 func (c *transaction) makeDue(x *execution, i int) {
 	slot := c.slot(x, i)
-	slot.State, slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = uint32(orrery.StateBackoff), c.At, 0, c.s.term
+	slot.State = uint32(orrery.StateBackoff)
+	slot.BackoffSetNs = c.At
+	slot.BackoffForNs = 0
+	slot.BackoffTerm = c.s.term
 	c.saveSlot(x, i)
 	c.emitAttempt(x, i, &orrerypb.AttemptRecord{Member: slot.Member}, &orrerypb.Event{Kind: EventSlotDue})
 }
@@ -154,7 +169,9 @@ func (c *transaction) makeDue(x *execution, i int) {
 // deferSlot makes a slot without an attempt wait for its turn again.
 func (c *transaction) deferSlot(x *execution, i int) {
 	slot := c.slot(x, i)
-	slot.State, slot.BackoffSetNs, slot.BackoffTerm = uint32(orrery.StateQueued), 0, 0
+	slot.State = uint32(orrery.StateQueued)
+	slot.BackoffSetNs = 0
+	slot.BackoffTerm = 0
 	x.Progress.Next = min(x.Progress.Next, uint32(i))
 	c.saveSlot(x, i)
 }
@@ -196,14 +213,17 @@ func (c *transaction) passOver(x *execution, slots []*orrerypb.SlotAssignment) (
 	return changed
 }
 
-// holdSlots keeps further slots of an execution from starting while its job is paused or disabled, and frees them afterwards.
+// holdSlots keeps further slots of an execution from starting while its job is paused or disabled, and
+// frees them afterwards.
 func (c *transaction) holdSlots(j *job, x *execution) {
 	p := x.Progress
 	wait, pause := c.holdOf(j, x)
-	if p.Held == string(wait) && p.HeldBy == pause || c.Knob("items-in-pause") {
+	if (p.Held == string(wait) && p.HeldBy == pause) || c.Knob("items-in-pause") {
 		return
 	}
-	if p.Held, p.HeldBy = string(wait), pause; p.Waiting+p.Due > 0 {
+	p.Held = string(wait)
+	p.HeldBy = pause
+	if p.Waiting+p.Due > 0 {
 		c.emitExecution(x, &orrerypb.Event{Kind: EventSlotsHeld, Reason: p.Held, Name: pause})
 	}
 	if wait != "" && p.Due > 0 {
@@ -237,7 +257,9 @@ func (c *transaction) plantSlotBugs(x *execution, i int) {
 		early := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: slot.Outcome}
 		for _, uid := range dependentIDs(c.Tx, x.JobName) {
 			child := c.newExecution(c.job(uid), orrery.CauseChain)
-			child.Parent, child.Parents, child.Date = x.Id, []*orrerypb.Parent{early}, x.Date
+			child.Parents = []*orrerypb.Parent{early}
+			child.Parent = x.Id
+			child.Date = x.Date
 			c.admit(c.job(uid), child, nil)
 		}
 	}

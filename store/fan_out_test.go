@@ -42,7 +42,10 @@ func (s *script) workSlot(id uint64, slot, n int, result *orrerypb.Result) {
 	s.run(fmt.Sprintf("assign %d on=m1 slot=%d n=%d", id, slot, n))
 	ref := &orrerypb.AttemptRef{Execution: id, Slot: uint32(slot), N: uint32(n), Fence: s.state.Meta().LastFence}
 	finish := &orrerypb.Finish{Items: []*orrerypb.FinishItem{{Attempt: ref, Result: result}}}
-	s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{{AtNs: ns(s.now), Body: &orrerypb.Command_Finish{Finish: finish}}}})
+	s.propose(&orrerypb.Entry{
+		Term:     s.term,
+		Commands: []*orrerypb.Command{{AtNs: ns(s.now), Body: &orrerypb.Command_Finish{Finish: finish}}},
+	})
 }
 
 // written returns how many bytes of records differ after fn.
@@ -82,14 +85,16 @@ func TestTheEndOfAnItemWritesNoOther(t *testing.T) {
 		}
 		s.run("retry 2")
 		s.workSlot(3, 0, 1, ok)
-		if x := s.wholeExecution(3); len(x.Carried) != items/2 || len(x.Slots) != items/2 || len(x.Parents[0].Results["ids"]) < 60*items {
+		x := s.wholeExecution(3)
+		if len(x.Carried) != items/2 || len(x.Slots) != items/2 || len(x.Parents[0].Results["ids"]) < 60*items {
 			t.Errorf("the repair of %d items has %d slots and carries %d results", items, len(x.Slots), len(x.Carried))
 		}
 		return first, s.written(func() { s.workSlot(3, 1, 1, ok) })
 	}
 	few, fewRepair := cost(200)
 	if many, manyRepair := cost(1000); many > few+32 || manyRepair > fewRepair+32 {
-		t.Errorf("one of 200 items writes %d bytes and %d in a repair, one of 1000 writes %d and %d", few, fewRepair, many, manyRepair)
+		t.Errorf("one of 200 items writes %d bytes and %d in a repair, one of 1000 writes %d and %d",
+			few, fewRepair, many, manyRepair)
 	}
 }
 
@@ -103,20 +108,29 @@ func TestTheRecordOfARunIsBounded(t *testing.T) {
 			}
 		}
 		for n := 1; n <= 3; n++ {
-			s.workSlot(1, i, n, &orrerypb.Result{Succeeded: n == 3, Output: long, Handed: &orrerypb.Handed{Stdout: long}, Results: map[string]string{"r": string(long[:2000])}})
+			s.workSlot(1, i, n, &orrerypb.Result{
+				Succeeded: n == 3,
+				Output:    long,
+				Handed:    &orrerypb.Handed{Stdout: long},
+				Results:   map[string]string{"r": string(long[:2000])},
+			})
 		}
 	}
 	x := s.wholeExecution(1)
 	if size := proto.Size(x); size > wire.MaxMessage/2 || x.Progress.Succeeded != orrery.MaxItems {
 		t.Errorf("the execution has %d bytes and %v", size, x.Progress)
 	}
-	if last := lastAttempt(x.Slots[1000]); last.N != 3 || len(last.Result.Output) < 512 || !last.Result.Truncated || !x.Slots[1000].ResultsCut {
+	last := lastAttempt(x.Slots[1000])
+	if last.N != 3 || len(last.Result.Output) < 512 || !last.Result.Truncated || !x.Slots[1000].ResultsCut {
 		t.Errorf("a late slot is %v", x.Slots[1000])
 	}
-	if p := s.state.Outbox(1)[0].Parents[0]; len(p.LeftOut) != orrery.MaxItems-2 || wire.ToParent(p).ItemsLeftOut != len(p.LeftOut) {
+	p := s.state.Outbox(1)[0].Parents[0]
+	if len(p.LeftOut) != orrery.MaxItems-2 || wire.ToParent(p).ItemsLeftOut != len(p.LeftOut) {
 		t.Errorf("the next job lacks the results of %d items, want all but two", len(p.LeftOut))
 	}
-	list := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}}})
+	list := s.state.Answer(&orrerypb.Request{
+		Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}},
+	})
 	if size := proto.Size(list); size > 1<<10 || list.Executions[0].Progress.Slots != orrery.MaxItems {
 		t.Errorf("a list has %d bytes", size)
 	}
@@ -125,25 +139,34 @@ func TestTheRecordOfARunIsBounded(t *testing.T) {
 func TestSealedResultsGoByItem(t *testing.T) {
 	s := turnsScript(t, "put a each=x,y", "put b needs=a", "run a")
 	secret := func(sealed string) *orrerypb.Result {
-		return &orrerypb.Result{Succeeded: true, Results: map[string]string{"key": "[redacted]"}, Handed: &orrerypb.Handed{Sealed: map[string][]byte{"key": []byte(sealed)}}}
+		return &orrerypb.Result{
+			Succeeded: true,
+			Results:   map[string]string{"key": "[redacted]"},
+			Handed:    &orrerypb.Handed{Sealed: map[string][]byte{"key": []byte(sealed)}},
+		}
 	}
 	s.workSlot(1, 0, 1, secret("of x"))
 	s.workSlot(1, 1, 1, &orrerypb.Result{})
 	s.run("retry 1")
 	s.workSlot(2, 0, 1, secret("of y"))
-	if got := fmt.Sprintf("%s", s.state.Outbox(1)[0].Parents[0].Sealed.GetSealed()); got != "map[key.x:of x key.y:of y]" {
+	got := fmt.Sprintf("%s", s.state.Outbox(1)[0].Parents[0].Sealed.GetSealed())
+	if got != "map[key.x:of x key.y:of y]" {
 		t.Errorf("the next job gets %s", got)
 	}
 }
 
 // A run from a backup goes on, unless the replaced state has run it further: its items must not run twice.
 func TestARestoredRunGoesOnUnlessItHasSince(t *testing.T) {
-	for since, want := range map[string]orrery.Outcome{"jobs": orrery.OutcomeNone, "done 1 ok": orrery.OutcomeCancelled} {
+	for since, want := range map[string]orrery.Outcome{
+		"jobs":      orrery.OutcomeNone,
+		"done 1 ok": orrery.OutcomeCancelled,
+	} {
 		s := turnsScript(t, "put a shards=3 parallel=1", "run a", "assign 1 on=m1")
 		backup := written(s.state, 100)
 		s.run(since)
 		var raised bytes.Buffer
-		if err := Raise(&raised, bytes.NewReader(backup), Raised{Index: 500, Term: 2, Work: s.state.work(), Floor: epoch}); err != nil {
+		err := Raise(&raised, bytes.NewReader(backup), Raised{Index: 500, Term: 2, Work: s.state.work(), Floor: epoch})
+		if err != nil {
 			t.Fatal(err)
 		}
 		if err := s.state.Restore(&raised); err != nil {
@@ -163,19 +186,33 @@ func TestAnySequenceOfTurnsKeepsTheInvariants(t *testing.T) {
 		pick := func(from ...string) string { return rapid.SampledFrom(from).Draw(t, "word") }
 		put := func() string {
 			return strings.Join([]string{
-				"put a", pick("shards=4", "each=x,y,x", "each_from=ids params=ids:[]", "each_from=ids params=ids:7", "everywhere", "everywhere"),
-				pick("", "parallel=1", "parallel=2", "parallel=50%"), pick("", "stop_after=1", "stop_after=2"), pick("", "retries=1"),
-				pick("", "", "overlap=queue", "overlap=replace", "overlap=skip"), pick("", "", "", "uses=db:1", "forgetful", "ephemeral", "history=1", "deadline=1h", "on_lost=wait overlap=allow"),
+				"put a",
+				pick(
+					"shards=4", "each=x,y,x", "each_from=ids params=ids:[]",
+					"each_from=ids params=ids:7", "everywhere", "everywhere",
+				),
+				pick("", "parallel=1", "parallel=2", "parallel=50%"),
+				pick("", "stop_after=1", "stop_after=2"),
+				pick("", "retries=1"),
+				pick("", "", "overlap=queue", "overlap=replace", "overlap=skip"),
+				pick(
+					"", "", "", "uses=db:1", "forgetful", "ephemeral", "history=1",
+					"deadline=1h", "on_lost=wait overlap=allow",
+				),
 			}, " ")
 		}
 		s.runAll("raise-version 7", "resource db 2", "put root", put()+" needs=root", "put b needs=a:always")
 		succeeded := map[string]bool{}
 		for range 60 {
-			id, slot := max(1, int(s.state.Meta().LastExecution)-rapid.IntRange(0, 1).Draw(t, "older")), rapid.IntRange(0, 3).Draw(t, "slot")
-			line := pick("assign %d on=m1,m2,m3", "assign %d slot=%d on=M", "assign %d slot=%d on=M", "assign %d slot=%d on=M n=2", "assign %d gone=%d.1",
-				"done %d ok slot=%d results=n:1", "done %d ok slot=%d", "done %d fail slot=%d", "lost %d slot=%d", "lost %d unstarted slot=%d", "orphan %d slot=%d", "", "")
+			id := max(1, int(s.state.Meta().LastExecution)-rapid.IntRange(0, 1).Draw(t, "older"))
+			slot := rapid.IntRange(0, 3).Draw(t, "slot")
+			line := pick("assign %d on=m1,m2,m3", "assign %d slot=%d on=M",
+				"assign %d slot=%d on=M", "assign %d slot=%d on=M n=2", "assign %d gone=%d.1",
+				"done %d ok slot=%d results=n:1", "done %d ok slot=%d", "done %d fail slot=%d",
+				"lost %d slot=%d", "lost %d unstarted slot=%d", "orphan %d slot=%d", "", "")
 			if line == "" {
-				line = pick("run a", "chained", "chained", "retry %d", "retry %d", "mark-done %d", "cancel %d", "cancel %d reason=deadline", "release %d",
+				line = pick("run a", "chained", "chained", "retry %d", "retry %d",
+					"mark-done %d", "cancel %d", "cancel %d reason=deadline", "release %d",
 					"disable a", "enable a", "edit", "delete a", "set-clock by=1h")
 			}
 			switch line {
@@ -187,7 +224,10 @@ func TestAnySequenceOfTurnsKeepsTheInvariants(t *testing.T) {
 				s.run(fmt.Sprintf("work %d ok", root))
 				line = fmt.Sprintf("chain %d a", root)
 			default:
-				line = fmt.Sprintf(strings.Replace(line, "M", fmt.Sprint("m", slot+1), 1), []any{id, slot}[:strings.Count(line, "%d")]...)
+				line = fmt.Sprintf(
+					strings.Replace(line, "M", fmt.Sprint("m", slot+1), 1),
+					[]any{id, slot}[:strings.Count(line, "%d")]...,
+				)
 			}
 			printed := s.run(line)
 			if err := s.state.CheckInvariants(); err != nil || strings.Contains(printed, EventCommandPanicked) {
@@ -209,7 +249,11 @@ func TestAnySequenceOfTurnsKeepsTheInvariants(t *testing.T) {
 func TestAnOpenRunIsListedForTheMembersOfItsItems(t *testing.T) {
 	s := turnsScript(t, "put a each=x,y,z", "run a", "assign 1 on=m1", "assign 1 on=m2 slot=1")
 	for member, want := range map[string]int{"m1": 1, "m2": 1, "m3": 0} {
-		list := &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Member: member, Looks: 10}}}
+		list := &orrerypb.Request{
+			Body: &orrerypb.Request_ListExecutions{
+				ListExecutions: &orrerypb.ListExecutionsRequest{Member: member, Looks: 10},
+			},
+		}
 		if got := len(s.state.Answer(list).GetExecutions()); got != want {
 			t.Errorf("%s has %d executions, want %d", member, got, want)
 		}

@@ -24,8 +24,13 @@ func TestPeekAgreesWithDecode(t *testing.T) {
 	number := rapid.OneOf(rapid.Int64(), rapid.Int64Range(-2, 200))
 	rapid.Check(t, func(t *rapid.T) {
 		x := &orrerypb.ExecutionRecord{
-			Id: 7, JobName: "name", DueNs: number.Draw(t, "due"), CreatedNs: number.Draw(t, "created"),
-			Outcome: rapid.Uint32().Draw(t, "outcome"), StartedNs: number.Draw(t, "started"), ClosedNs: number.Draw(t, "closed"),
+			Id:        7,
+			JobName:   "name",
+			DueNs:     number.Draw(t, "due"),
+			CreatedNs: number.Draw(t, "created"),
+			Outcome:   rapid.Uint32().Draw(t, "outcome"),
+			StartedNs: number.Draw(t, "started"),
+			ClosedNs:  number.Draw(t, "closed"),
 		}
 		var most uint64
 		for _, n := range rapid.SliceOfN(rapid.Uint32(), 0, 4).Draw(t, "slots") {
@@ -54,7 +59,11 @@ func TestPeekSeesTextsAndMaps(t *testing.T) {
 	text := rapid.SampledFrom([]string{"", "a", "b", strings.Repeat("long", 100)})
 	rapid.Check(t, func(t *rapid.T) {
 		metadata := rapid.MapOf(text, text).Draw(t, "metadata")
-		job := &orrerypb.Job{DisplayName: text.Draw(t, "display name"), Schedule: text.Draw(t, "schedule"), Metadata: metadata}
+		job := &orrerypb.Job{
+			DisplayName: text.Draw(t, "display name"),
+			Schedule:    text.Draw(t, "schedule"),
+			Metadata:    metadata,
+		}
 		record := records.Encode(&orrerypb.JobRecord{Uid: 1, Job: job})
 		inner := peek.Bytes(record, recordJob)
 		if got := peek.Bytes(inner, jobDisplayName); got != job.DisplayName {

@@ -58,7 +58,10 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 		how = orrery.OutcomeSkipped
 		c.reportMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
 	}
-	a.EndedNs, a.Outcome, a.Reason, a.Result = c.At, uint32(how), result.GetReason(), withTail(result)
+	a.EndedNs = c.At
+	a.Outcome = uint32(how)
+	a.Reason = result.GetReason()
+	a.Result = withTail(result)
 	if i == 0 && a.N == 1 && result.GetStartedNs() != 0 && x.Progress == nil {
 		x.StartedNs = result.StartedNs
 	}
@@ -74,7 +77,8 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 // attachLate records the result of an attempt that was declared lost. It changes no outcome,
 // counter or chain.
 func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
-	a.Result, a.Late = withTail(result), true
+	a.Result = withTail(result)
+	a.Late = true
 	if a.Result == nil {
 		a.Result = &orrerypb.Result{}
 	}
@@ -111,8 +115,10 @@ func withTail(result *orrerypb.Result) *orrerypb.Result {
 		return result
 	}
 	short := proto.CloneOf(result) // the entry must not be modified
-	if short.Handed = nil; surplus > 0 {
-		short.Output, short.Truncated = result.Output[surplus:], true
+	short.Handed = nil
+	if surplus > 0 {
+		short.Output = result.Output[surplus:]
+		short.Truncated = true
 	}
 	return short
 }
@@ -149,7 +155,9 @@ func (c *transaction) lost(command *orrerypb.Lost) *orrerypb.Answer {
 // lose declares the running attempt of a slot lost.
 func (c *transaction) lose(x *execution, i int, reason string) {
 	a := lastAttempt(c.slot(x, i))
-	a.EndedNs, a.Outcome, a.Reason = c.At, uint32(orrery.OutcomeLost), reason
+	a.EndedNs = c.At
+	a.Outcome = uint32(orrery.OutcomeLost)
+	a.Reason = reason
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: c.slot(x, i).Incarnation})
 	c.afterAttempt(x, i, orrery.OutcomeLost)
 }

@@ -62,7 +62,8 @@ func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBe
 		if len(settle.Fires) > 0 && c.Meta.Paused {
 			return apply.Outdated("job %q: the scheduler was paused while the write was computed", j.Name)
 		}
-		if c.Has(feature.Resumed) && settle.SkippedReason == string(orrery.ReasonPaused) && settle.SkippedPause == "" && !c.Meta.Paused {
+		if c.Has(feature.Resumed) && settle.SkippedReason == string(orrery.ReasonPaused) &&
+			settle.SkippedPause == "" && !c.Meta.Paused {
 			return apply.Outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
 		}
 		head, decided = settle.NextNs, max(decided, lastOf(settle))
@@ -102,14 +103,20 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 		SkippedToNs: d.SkippedToNs, Reason: d.SkippedReason, Name: d.SkippedPause, Count: uint64(len(d.Fires)),
 	})
 	if skipsFired(j, d) {
-		c.emitJob(j, &orrerypb.Event{Kind: EventPassedOver, DueNs: d.SkippedFromNs, SkippedToNs: d.SkippedToNs, Reason: d.SkippedReason})
+		c.emitJob(j, &orrerypb.Event{
+			Kind:        EventPassedOver,
+			DueNs:       d.SkippedFromNs,
+			SkippedToNs: d.SkippedToNs,
+			Reason:      d.SkippedReason,
+		})
 	} else if d.SkippedToNs != 0 {
 		c.recordSkipped(j, d)
 		c.checkSoon(j, 0)
 	}
 	for _, fire := range d.Fires {
 		cause, isNew := orrery.CauseScheduled, c.takeFire(j, previous, fire.DueNs)
-		if previous = fire.DueNs; fire.CatchUp {
+		previous = fire.DueNs
+		if fire.CatchUp {
 			cause = orrery.CauseCatchUp
 		}
 		if !isNew {
@@ -163,7 +170,9 @@ func lastOf(d *orrerypb.Decision) int64 {
 // recordSkipped records a gap of due times in a single record. No job runs after it.
 func (c *transaction) recordSkipped(j *job, d *orrerypb.Decision) {
 	x := c.newExecution(j, orrery.CauseScheduled)
-	x.DueNs, x.SkippedToNs, x.Pause = d.SkippedFromNs, d.SkippedToNs, d.SkippedPause
+	x.DueNs = d.SkippedFromNs
+	x.SkippedToNs = d.SkippedToNs
+	x.Pause = d.SkippedPause
 	if !makesUp(j, d) && !x.Elsewhere && x.Pause == "" && d.SkippedReason != string(orrery.ReasonRestored) {
 		c.reportMissed(j, x, orrery.Reason(d.SkippedReason))
 	}

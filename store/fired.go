@@ -51,7 +51,8 @@ func (all firedSpans) split(at int64) (upTo, after firedSpans) {
 			after = append(after, newSpan(s.FromNs, s.ToNs, s.StepNs))
 		default:
 			last := at - (at-s.FromNs)%s.StepNs
-			upTo, after = append(upTo, newSpan(s.FromNs, last, s.StepNs)), append(after, newSpan(last+s.StepNs, s.ToNs, s.StepNs))
+			upTo = append(upTo, newSpan(s.FromNs, last, s.StepNs))
+			after = append(after, newSpan(last+s.StepNs, s.ToNs, s.StepNs))
 		}
 	}
 	return upTo, after.with(at)
@@ -155,7 +156,8 @@ func (c *transaction) takeFire(j *job, previous, due int64) bool {
 func (c *transaction) addFired(j *job, previous, due int64) {
 	point, written := newSpan(due, due, 0), j.def.Record.UpdatedNs
 	for i, s := range slices.Backward(j.Fired) {
-		if s.ToNs == previous && s.StepNs != everyTime && (due-previous == s.StepNs || written < previous || written > due) {
+		if s.ToNs == previous && s.StepNs != everyTime &&
+			(due-previous == s.StepNs || written < previous || written > due) {
 			j.Fired[i] = spanOfBoth(s, point)
 			return
 		}
@@ -165,7 +167,8 @@ func (c *transaction) addFired(j *job, previous, due int64) {
 
 // unfire takes back the record of a due time whose execution was skipped without an attempt.
 func (c *transaction) unfire(j *job, x *execution) {
-	if !hasDueTime(x) || x.SkippedToNs != 0 || x.Early || hasStarted(x.ExecutionRecord) || !HasFired(j.JobState, x.DueNs) {
+	if !hasDueTime(x) || x.SkippedToNs != 0 || x.Early ||
+		hasStarted(x.ExecutionRecord) || !HasFired(j.JobState, x.DueNs) {
 		return
 	}
 	j.Fired = firedSpans(j.Fired).without(c.At, x.DueNs, x.DueNs)

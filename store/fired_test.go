@@ -16,7 +16,9 @@ func TestFiredSpansContainWhatWasAdded(t *testing.T) {
 		var all firedSpans
 		added, exact := map[int64]bool{}, true
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
-			from, step, n := rapid.Int64Range(1, 300).Draw(t, "from"), rapid.Int64Range(1, 12).Draw(t, "step"), rapid.Int64Range(0, 5).Draw(t, "n")
+			from := rapid.Int64Range(1, 300).Draw(t, "from")
+			step := rapid.Int64Range(1, 12).Draw(t, "step")
+			n := rapid.Int64Range(0, 5).Draw(t, "n")
 			exact = exact && len(all) <= maxFiredSpans/2
 			if rapid.Bool().Draw(t, "remove") && exact {
 				all = all.without(150, from, from+n)
@@ -31,7 +33,7 @@ func TestFiredSpansContainWhatWasAdded(t *testing.T) {
 			}
 		}
 		for at := range int64(400) {
-			if has := all.has(at); added[at] && !has || exact && has && !added[at] {
+			if has := all.has(at); (added[at] && !has) || (exact && has && !added[at]) {
 				t.Fatalf("has(%d) is %t in %v", at, has, all)
 			}
 		}
@@ -52,7 +54,9 @@ func TestAJumpOutlivesOtherGaps(t *testing.T) {
 	for i := range time.Duration(100) { // an hour ahead, and every other due time is skipped
 		add(today + time.Hour + 20*i*time.Second)
 	}
-	if slices.ContainsFunc(all, func(s *orrerypb.FiredSpan) bool { return s.FromNs <= ns(today) && s.ToNs > ns(today) }) {
+	if slices.ContainsFunc(all, func(s *orrerypb.FiredSpan) bool {
+		return s.FromNs <= ns(today) && s.ToNs > ns(today)
+	}) {
 		t.Errorf("the skipped hour counts as fired: %v", all)
 	}
 }
@@ -66,7 +70,8 @@ func TestTheFiresOfAnOlderVersionAreKnown(t *testing.T) {
 	} {
 		s.run(line)
 	}
-	if _, j := s.state.InForce("a"); !HasFired(j, ns(time.Hour)) || HasFired(j, ns(10*time.Second)) || j.GetNextNs() != ns(10*time.Second) {
+	_, j := s.state.InForce("a")
+	if !HasFired(j, ns(time.Hour)) || HasFired(j, ns(10*time.Second)) || j.GetNextNs() != ns(10*time.Second) {
 		t.Errorf("the job is %v", j)
 	}
 }
@@ -76,9 +81,11 @@ func TestARestoreKeepsEarlyRuns(t *testing.T) {
 	defer backup.state.Close()
 	defer replaced.state.Close()
 	for i, line := range []string{
-		"raise-version 7", "put a schedule=@hourly next=1h", "at 1h", "fire a fires=1h next=2h", "set-clock by=-30m", "at 30m", "move a due=2h next=2h",
+		"raise-version 7", "put a schedule=@hourly next=1h", "at 1h",
+		"fire a fires=1h next=2h", "set-clock by=-30m", "at 30m", "move a due=2h next=2h",
 	} {
-		if replaced.run(line); i < 2 {
+		replaced.run(line)
+		if i < 2 {
 			backup.run(line)
 		}
 	}

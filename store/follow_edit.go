@@ -23,17 +23,22 @@ func (c *transaction) followEdit(j *job) {
 // It keeps its due time, its date and its values, and its version if those values would not fit.
 func (c *transaction) update(j *job, x *execution) bool {
 	former := x.JobVersion
-	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere || j.def.Job.Elsewhere() || c.Knob("keep-old-version") {
+	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere ||
+		j.def.Job.Elsewhere() || c.Knob("keep-old-version") {
 		return false
 	}
 	if c.Has(feature.KeptFits) && isUnfit(x, j.def) && !c.Knob("follow-unfit-edit") {
 		return false
 	}
 	c.leaveLine(x)
-	x.def, x.JobVersion, x.Scope, x.Inherited = j.def, j.Version, j.Scope, c.inherit(j, x.Inherited)
+	x.Inherited = c.inherit(j, x.Inherited)
+	x.def = j.def
+	x.JobVersion = j.Version
+	x.Scope = j.Scope
 	x.Parents, x.UnderQuota = c.receive(j, x.Parents), c.isUnderQuota(x)
 	followEach(x)
-	if x.Revision++; x.Backfill == 0 {
+	x.Revision++
+	if x.Backfill == 0 {
 		x.Rank = rankOf(j.def.Job.Priority)
 	}
 	c.save(x)
@@ -42,8 +47,8 @@ func (c *transaction) update(j *job, x *execution) bool {
 	return true
 }
 
-// isUnfit reports whether an edit would make an execution fail by the names of its values: it removes a parameter that the
-// execution was given a value for, or requires a new one that no other job can supply.
+// isUnfit reports whether an edit would make an execution fail by the names of its values: it removes a parameter that
+// the execution was given a value for, or requires a new one that no other job can supply.
 func isUnfit(x *execution, next *Definition) bool {
 	given := wire.ToGiven(x.Given)
 	if next.Job.Params.CheckDeclared(given) != nil {

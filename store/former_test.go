@@ -178,7 +178,10 @@ func raiseVersion5(t *testing.T, s *script) {
 		{"at 60s", ""},
 		{"raise-version 6", "done\n  version_raised v6\n"},
 		{"chain 7 both", "done uid 7 v1 execution 13\n  outbox_settled both 13 after 7 root 7\n  execution_created both 13 chain after 10 root 7\n  execution_ready both 13\n"},
-		{"done 8 ok", "done\n  attempt_ended line 8.0.1 fence 7 on m1 succeeded\n  execution_closed line 8 succeeded\n"},
+		{
+			"done 8 ok",
+			"done\n  attempt_ended line 8.0.1 fence 7 on m1 succeeded\n  execution_closed line 8 succeeded\n",
+		},
 		{"remove-secret key by=ann", "conflict: secret \"key\": jobs refer to it, and would fail without: keyed\n"},
 		{"run parent request=r1", "done uid 4 v1 execution 6\n"},
 	})
@@ -215,7 +218,9 @@ func TestFormerVersionsAreKept(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
 	look := func() *orrerypb.JobView {
-		r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a", Former: true}}})
+		r := s.state.Answer(&orrerypb.Request{
+			Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a", Former: true}},
+		})
 		if len(r.GetJobs()) != 1 {
 			t.Fatalf("the state answers %v", r)
 		}
@@ -236,20 +241,28 @@ func TestFormerVersionsAreKept(t *testing.T) {
 	}
 	s.run("disable a by=bob")
 	v := look()
-	if n := len(v.GetFormer()); n != versionsKept-1 || v.GetFormer()[0].GetVersion() != 32 || v.GetFormer()[n-1].GetVersion() != 14 {
+	n := len(v.GetFormer())
+	if n != versionsKept-1 || v.GetFormer()[0].GetVersion() != 32 || v.GetFormer()[n-1].GetVersion() != 14 {
 		t.Fatalf("%d former versions of %d are kept: %v", n, v.GetState().GetVersion(), v.GetFormer())
 	}
-	if who := v.GetRecord().GetAuthor().GetWho() + " after " + v.GetFormer()[0].GetAuthor().GetWho(); who != "bob after ann" {
+	who := v.GetRecord().GetAuthor().GetWho() + " after " + v.GetFormer()[0].GetAuthor().GetWho()
+	if who != "bob after ann" {
 		t.Errorf("written by %s", who)
 	}
 
-	large := &orrerypb.Job{Name: "a", Schedule: "@manually", Executor: "shell", Description: strings.Repeat("x", versionBytesKept)}
+	large := &orrerypb.Job{
+		Name:        "a",
+		Schedule:    "@manually",
+		Executor:    "shell",
+		Description: strings.Repeat("x", versionBytesKept),
+	}
 	for range 3 {
 		_, state := s.state.InForce("a")
 		command := &orrerypb.Command{AtNs: s.now.Nanoseconds(), Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 			Job: large, Base: &orrerypb.JobBase{Uid: state.Uid, Version: state.Version},
 		}}}
-		if output := s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{command}}); !strings.HasPrefix(output, "done") {
+		output := s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{command}})
+		if !strings.HasPrefix(output, "done") {
 			t.Fatal(output)
 		}
 	}
@@ -262,7 +275,8 @@ func TestFormerVersionsAreKept(t *testing.T) {
 	if err := s.state.CheckInvariants(); err != nil {
 		t.Error(err)
 	}
-	if r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a"}}}); orrery.Code(r.GetAnswer().GetCode()) != orrery.NotFound {
+	r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a"}}})
+	if orrery.Code(r.GetAnswer().GetCode()) != orrery.NotFound {
 		t.Errorf("the deleted job is %v", r)
 	}
 }

@@ -51,7 +51,8 @@ func testScript(t *testing.T, path string) {
 		return
 	}
 	if got.String() != string(data) {
-		t.Errorf("%s: printed\n%s\nrun with -update and look at the difference", path, firstDifference(got.String(), string(data)))
+		t.Errorf("%s: printed\n%s\nrun with -update and look at the difference",
+			path, firstDifference(got.String(), string(data)))
 	}
 }
 

@@ -34,7 +34,8 @@ func (c *transaction) handOver(x *execution) *orrerypb.HandOver {
 func (s *State) handOverTo(children []*job, x *execution) (h *orrerypb.HandOver) {
 	for _, child := range children {
 		h = cmp.Or(h, &orrerypb.HandOver{})
-		h.List = h.List || orrery.TakesList(child.def.Job, x.JobName) && !x.fansOut() && !runsOnSeveral(x.def, x.ExecutionRecord)
+		h.List = h.List ||
+			(orrery.TakesList(child.def.Job, x.JobName) && !x.fansOut() && !runsOnSeveral(x.def, x.ExecutionRecord))
 		if s.getsSecretsOf(child, x.Scope) {
 			h.Secret = append(h.Secret, child.def.Job.SecretResults(x.JobName)...)
 		}
@@ -85,15 +86,19 @@ func (s *State) nextNeeds(t *tx, j *orrerypb.JobState) orrery.Features {
 	if s.kv.Count(records.Edges.Prefix) == 0 {
 		return 0
 	}
-	return s.chainNeeds(t, &orrerypb.ExecutionRecord{JobName: j.Name, Scope: j.Scope, Ready: true}, s.definition(t, j.Uid, j.Version))
+	return s.chainNeeds(t,
+		&orrerypb.ExecutionRecord{JobName: j.Name, Scope: j.Scope, Ready: true},
+		s.definition(t, j.Uid, j.Version),
+	)
 }
 
 // keepHanded keeps what the result of a slot's attempt has for the jobs after it.
 func keepHanded(x *execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
-	if x.HandOver == nil || result.GetHanded() == nil && len(result.GetOutput()) <= orrery.MaxOutputTail {
+	if x.HandOver == nil || (result.GetHanded() == nil && len(result.GetOutput()) <= orrery.MaxOutputTail) {
 		return
 	}
-	slot.Handed = cmp.Or(proto.CloneOf(result.Handed), &orrerypb.Handed{Cut: result.Truncated}) // an earlier release sends none
+	// An earlier release sends none.
+	slot.Handed = cmp.Or(proto.CloneOf(result.Handed), &orrerypb.Handed{Cut: result.Truncated})
 	if len(slot.Handed.Output) == 0 && len(result.Output) > orrery.MaxOutputTail {
 		slot.Handed.Output = result.Output
 	}
@@ -107,8 +112,9 @@ func takeHanded(x *execution) *orrerypb.Handed {
 		result, h := lastAttempt(slot).GetResult(), slot.Handed
 		own := firstOf(h.GetOutput(), result.GetOutput())
 		output, stdout = append(output, own...), append(stdout, firstOf(h.GetStdout(), own)...)
-		cut = cut || h.GetCut() || h == nil && result.GetTruncated()
-		if slot.Handed = nil; len(h.GetSealed()) > 0 {
+		cut = cut || h.GetCut() || (h == nil && result.GetTruncated())
+		slot.Handed = nil
+		if len(h.GetSealed()) > 0 {
 			slot.Handed = &orrerypb.Handed{Sealed: h.Sealed} // for a repair
 		}
 	}
@@ -136,11 +142,13 @@ func (c *transaction) asParent(x *execution, handed *orrerypb.Handed) *orrerypb.
 	for _, slot := range x.Slots { // the first that is not 0
 		p.ExitCode = cmp.Or(p.ExitCode, lastAttempt(slot).GetResult().GetExitCode())
 	}
-	if p.Results, p.LeftOut = ResultsOf(x.ExecutionRecord); x.Progress.GetItems() {
+	p.Results, p.LeftOut = ResultsOf(x.ExecutionRecord)
+	if x.Progress.GetItems() {
 		p.ItemsLeftOut = uint32(len(p.LeftOut))
 	}
 	if c.Has(feature.HandOver) {
-		p.Stdout, p.Cut = handed.Stdout, handed.Cut
+		p.Stdout = handed.Stdout
+		p.Cut = handed.Cut
 		if sealed := sealedResults(x.ExecutionRecord, p.LeftOut); len(sealed) > 0 {
 			p.Sealed = &orrerypb.Values{Sealed: sealed, Scope: x.Scope}
 		}
@@ -158,7 +166,8 @@ func sealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]b
 	}
 	all, byMember := map[string][]byte{}, resultsByKey(x)
 	for _, member := range slices.Sorted(maps.Keys(byMember)) {
-		if own := byMember[member]; !slices.Contains(leftOut, member) {
+		own := byMember[member]
+		if !slices.Contains(leftOut, member) {
 			for path, sealed := range own.Sealed {
 				name, rest := orrery.Parent{Results: own.Plain}.ResultPath(path)
 				all[name+"."+member+rest] = sealed
@@ -170,7 +179,9 @@ func sealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]b
 
 // MarkedResults returns the results of a repair that is marked as done: those of the old execution, overridden by the
 // given ones.
-func MarkedResults(old *orrerypb.ExecutionRecord, given *orrerypb.Repair) (results map[string]string, sealed map[string][]byte) {
+func MarkedResults(
+	old *orrerypb.ExecutionRecord, given *orrerypb.Repair,
+) (results map[string]string, sealed map[string][]byte) {
 	former, leftOut := ResultsOf(old)
 	results, sealed = map[string]string{}, map[string][]byte{}
 	maps.Copy(results, former)

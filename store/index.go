@@ -84,9 +84,10 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 	return keys
 }
 
-// backoffTimer returns the timer of a slot, or the zero value. A slot whose turn has come needs none: the leader follows the events.
+// backoffTimer returns the timer of a slot, or the zero value. A slot whose turn has come needs none: the leader
+// follows the events.
 func backoffTimer(x *orrerypb.ExecutionRecord, i int, slot *orrerypb.SlotRecord) indexKey {
-	if slot.State != uint32(orrery.StateBackoff) || slot.N == 0 && x.Progress != nil {
+	if slot.State != uint32(orrery.StateBackoff) || (slot.N == 0 && x.Progress != nil) {
 		return indexKey{}
 	}
 	return timerOf(x.Id, TimerBackoff, uint32(i), slot.N, setAt{slot.BackoffSetNs, slot.BackoffTerm}, slot.BackoffForNs)
@@ -100,7 +101,8 @@ func startWithin(x *orrerypb.ExecutionRecord, limit int64) int64 {
 	if x.Revision > 0 && x.DueNs > x.CreatedNs {
 		return limit
 	}
-	if cause := orrery.CauseKind(x.Cause); cause != orrery.CauseScheduled && cause != orrery.CauseBooking && (cause != orrery.CauseCatchUp || x.Date == 0) {
+	cause := orrery.CauseKind(x.Cause)
+	if cause != orrery.CauseScheduled && cause != orrery.CauseBooking && (cause != orrery.CauseCatchUp || x.Date == 0) {
 		return limit
 	}
 	return max(0, after(x.DueNs, limit)-x.CreatedNs)
@@ -121,8 +123,9 @@ func timerIndexKey(x *orrerypb.ExecutionRecord, kind TimerKind, set setAt, span 
 // since other leaders wait at most that long.
 func timerOf(id uint64, kind TimerKind, slot, n uint32, set setAt, span int64) indexKey {
 	return indexKey{
-		key:   records.Timers.Key(after(set.stamp, span), id, uint64(kind), uint64(slot)),
-		value: records.Number(uint64(set.stamp)) + records.Number(uint64(span)) + records.Number(uint64(n)) + records.Number(set.term),
+		key: records.Timers.Key(after(set.stamp, span), id, uint64(kind), uint64(slot)),
+		value: records.Number(uint64(set.stamp)) + records.Number(uint64(span)) +
+			records.Number(uint64(n)) + records.Number(set.term),
 	}
 }
 
@@ -141,7 +144,8 @@ func countsOf(x *orrerypb.ExecutionRecord) counts {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
 		s := counts{kept: 1, skips: min(x.Skips, 1)}
 		if x.Aside {
-			s.runsAside, s.skipsAside = 1-s.skips, s.skips
+			s.runsAside = 1 - s.skips
+			s.skipsAside = s.skips
 		}
 		return s
 	}
@@ -158,9 +162,11 @@ func countsOf(x *orrerypb.ExecutionRecord) counts {
 	case laneHeld:
 		s.held = 1
 	case laneSerial:
-		s.serial, s.serialWaiting = s.open, s.waiting
+		s.serial = s.open
+		s.serialWaiting = s.waiting
 	case laneBackfill:
-		s.backfills, s.backfillsWaiting = s.open, s.waiting
+		s.backfills = s.open
+		s.backfillsWaiting = s.waiting
 	}
 	return s
 }
@@ -203,13 +209,15 @@ func waitsInLane(x *orrerypb.ExecutionRecord) bool { return !hasSlots(x) && !x.R
 // isRunning reports whether an open execution has a running attempt.
 func isRunning(x *orrerypb.ExecutionRecord) bool {
 	return x.Progress.GetRunning() > 0 ||
-		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.State == uint32(orrery.StateRunning) })
+		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
+			return slot.State == uint32(orrery.StateRunning)
+		})
 }
 
 // waitsAside reports whether an open execution waits for other jobs, is held, or waits for its turn in a backfill.
 // It then blocks nothing, and its deadline has not begun.
 func waitsAside(x *orrerypb.ExecutionRecord) bool {
-	return awaitsJobs(x) || isHeld(x) || x.Backfill != 0 && waitsInLane(x)
+	return awaitsJobs(x) || isHeld(x) || (x.Backfill != 0 && waitsInLane(x))
 }
 
 // laneOf returns the lane of an open execution. Backfills from before version 6 are serial.

@@ -14,19 +14,34 @@ import (
 // checkJob compares one job with its executions and indices.
 func (a *checker) checkJob(j *orrerypb.JobState) {
 	counted := counts{
-		open: j.Open, waiting: j.Waiting, awaiting: j.Awaiting, held: j.Held, serial: j.Serial, serialWaiting: j.SerialWaiting,
-		backfills: j.Backfills, backfillsWaiting: j.BackfillsWaiting, bookedAhead: j.BookedAhead, kept: j.Kept, skips: j.SkipsKept,
-		runsAside: j.RunsAside, skipsAside: j.SkipsAside,
+		open:             j.Open,
+		waiting:          j.Waiting,
+		awaiting:         j.Awaiting,
+		held:             j.Held,
+		serial:           j.Serial,
+		serialWaiting:    j.SerialWaiting,
+		backfills:        j.Backfills,
+		backfillsWaiting: j.BackfillsWaiting,
+		bookedAhead:      j.BookedAhead,
+		kept:             j.Kept,
+		skips:            j.SkipsKept,
+		runsAside:        j.RunsAside,
+		skipsAside:       j.SkipsAside,
 	}
 	a.must(counted == a.counts[j.Uid], "job %q counts %+v, and has %+v", j.Name, counted, a.counts[j.Uid])
 	a.must(j.Outbox == a.rows[j.Uid], "job %q counts %d chain decisions, and has %d", j.Name, j.Outbox, a.rows[j.Uid])
 	delete(a.counts, j.Uid)
 	delete(a.rows, j.Uid)
-	a.must(j.CountsSinceNs == 0 || a.s.has(feature.ClearHistory), "job %q has counts_since in a state of version %d", j.Name, a.s.meta.Version)
+	a.must(j.CountsSinceNs == 0 || a.s.has(feature.ClearHistory), "job %q has counts_since in a state of version %d",
+		j.Name, a.s.meta.Version)
 	a.must(j.Uid <= a.s.meta.LastUid, "job %q: uid %d was never issued", j.Name, j.Uid)
 	a.checkBookings(j)
 	if j.Deleted {
-		a.must(j.Open+j.Kept+j.Outbox+j.Bookings+j.BookingsDone > 0, "job %q is deleted and unreferenced but still has a record", j.Name)
+		a.must(
+			j.Open+j.Kept+j.Outbox+j.Bookings+j.BookingsDone > 0,
+			"job %q is deleted and unreferenced but still has a record",
+			j.Name,
+		)
 		a.must(j.Waiting == 0, "job %q is deleted but has waiting executions", j.Name)
 		return
 	}
@@ -35,14 +50,22 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 		a.fail("job %q: its current version %d is missing", j.Name, j.Version)
 		return
 	}
-	a.must(def.Record.Job.Name == j.Name && def.Record.Job.Disabled == j.Disabled, "job %q does not match its version %d", j.Name, j.Version)
+	a.must(
+		def.Record.Job.Name == j.Name && def.Record.Job.Disabled == j.Disabled, "job %q does not match its version %d",
+		j.Name, j.Version,
+	)
 	a.must(!j.Disabled || j.NextNs == 0, "job %q is disabled and has a next due time", j.Name)
 	a.checkHistory(j, def)
 	a.checkOverlap(j, def)
 	a.checkHolds(j, def)
 	_, needed := records.FirstID(a.t, records.Edges.Of(j.Name))
-	a.must(!j.Over || j.NextNs == 0 && needed && def.Record.Job.Ephemeral, "job %q is over but is due, not needed or not ephemeral", j.Name)
-	a.must(j.Version-j.Oldest < versionsKept || j.Oldest == 0, "job %q keeps its versions from %d to %d", j.Name, j.Oldest, j.Version)
+	a.must(
+		!j.Over || (j.NextNs == 0 && needed && def.Record.Job.Ephemeral),
+		"job %q is over but is due, not needed or not ephemeral",
+		j.Name,
+	)
+	a.must(j.Version-j.Oldest < versionsKept || j.Oldest == 0, "job %q keeps its versions from %d to %d",
+		j.Name, j.Oldest, j.Version)
 	for version := cmp.Or(j.Oldest, j.Version); version <= j.Version; version++ {
 		a.want[records.Definitions.Key(j.Uid, version)] = ""
 	}
@@ -50,7 +73,10 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 	for _, edge := range edgesOf(def) {
 		a.want[edge.key] = edge.value
 	}
-	a.must((j.Finish != nil) == (def.Job.FinishBy != "" && !j.Disabled), "job %q: its check does not match its finish_by", j.Name)
+	a.must(
+		(j.Finish != nil) == (def.Job.FinishBy != "" && !j.Disabled), "job %q: its check does not match its finish_by",
+		j.Name,
+	)
 	if j.Finish != nil {
 		a.want[checkTimer(j).key] = checkTimer(j).value
 		a.finishChecks++
@@ -72,33 +98,49 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
 	history := a.s.runsKept(def)
 	own := func(prefix string) []uint64 { // the limits are for these
-		return slices.DeleteFunc(records.AllIDs(a.t, prefix), func(id uint64) bool { return j.Moved && loadExecution(a.t, id).GetScope() != j.Scope })
+		return slices.DeleteFunc(records.AllIDs(a.t, prefix), func(id uint64) bool {
+			return j.Moved && loadExecution(a.t, id).GetScope() != j.Scope
+		})
 	}
 	runs, skips := own(records.Runs.Of(j.Uid)), own(records.Skips.Of(j.Uid))
 	a.must(uint64(len(skips)) <= min(history, skipsKept), "job %q keeps %d records of skips", j.Name, len(skips))
 	for _, id := range records.AllIDs(a.t, records.Runs.Of(j.Uid)) {
-		a.must(!j.SkipsApart || loadExecution(a.t, id).Outcome != uint32(orrery.OutcomeSkipped), "job %q: skip %d is stored among its runs", j.Name, id)
+		a.must(
+			!j.SkipsApart || loadExecution(a.t, id).Outcome != uint32(orrery.OutcomeSkipped),
+			"job %q: skip %d is stored among its runs",
+			j.Name,
+			id,
+		)
 	}
 	if len(runs) > 0 && runs[0] == j.LastFailure {
 		history++
 	}
 	a.must(uint64(len(runs)) <= history, "job %q keeps %d runs of %d", j.Name, len(runs), history)
 	for _, prefix := range []string{records.RunsAside.Of(j.Uid), records.SkipsAside.Of(j.Uid)} {
-		a.must(uint64(len(own(prefix))) <= a.s.asideLimit(def), "job %q has set too many executions aside in %s", j.Name, prefix)
+		a.must(uint64(len(own(prefix))) <= a.s.asideLimit(def), "job %q has set too many executions aside in %s",
+			j.Name, prefix)
 	}
 	a.must(j.SkipsKept <= j.SkipCount, "job %q keeps %d records of %d skips", j.Name, j.SkipsKept, j.SkipCount)
 	if j.LastFailure != 0 {
 		x := loadExecution(a.t, j.LastFailure)
-		a.must(x.GetUid() == j.Uid && (x.GetOutcome() == uint32(orrery.OutcomeFailed) || x.GetOutcome() == uint32(orrery.OutcomeLost)),
+		a.must(x.GetUid() == j.Uid &&
+			(x.GetOutcome() == uint32(orrery.OutcomeFailed) || x.GetOutcome() == uint32(orrery.OutcomeLost)),
 			"job %q: its last failure %d is not one of its failed executions", j.Name, j.LastFailure)
 	}
 	if j.LastSkip != 0 {
 		x := loadExecution(a.t, j.LastSkip)
-		a.must(x.GetUid() == j.Uid && x.GetSkips() > 0, "job %q: its last skip %d is not one of its skips", j.Name, j.LastSkip)
+		a.must(x.GetUid() == j.Uid && x.GetSkips() > 0, "job %q: its last skip %d is not one of its skips",
+			j.Name, j.LastSkip)
 		newest, _ := records.LastID(a.t, records.Open.Of(j.Uid))
-		a.must(newest < j.LastSkip, "job %q: execution %d came after the skip %d, which the next may join", j.Name, newest, j.LastSkip)
+		a.must(newest < j.LastSkip, "job %q: execution %d came after the skip %d, which the next may join",
+			j.Name, newest, j.LastSkip)
 	}
-	a.must(a.s.has(feature.SkipsApart) || j.SkipCount+j.SkipsKept+j.LastFailure+j.LastSkip == 0, "job %q counts skips in a state of version %d", j.Name, a.s.meta.Version)
+	a.must(
+		a.s.has(feature.SkipsApart) || j.SkipCount+j.SkipsKept+j.LastFailure+j.LastSkip == 0,
+		"job %q counts skips in a state of version %d",
+		j.Name,
+		a.s.meta.Version,
+	)
 }
 
 // checkOverlap checks that no execution waits that may start, and that the overlap policy is
@@ -107,14 +149,18 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	ends := a.s.has(feature.JobEnds)
 	for _, lane := range []string{laneCurrent, laneSerial} {
 		_, waiting := records.FirstID(a.t, records.Queued.Of(j.Uid, lane))
-		a.must(!waiting || !mayStart(j, def, overlapOf(def, ends), lane), "job %q: an execution waits that may start", j.Name)
+		a.must(!waiting || !mayStart(j, def, overlapOf(def, ends), lane), "job %q: an execution waits that may start",
+			j.Name)
 	}
 	if id, waiting := records.FirstID(a.t, records.Queued.Of(j.Uid, laneBackfill)); waiting {
 		full := j.Backfills-j.BackfillsWaiting >= uint64(loadExecution(a.t, id).Parallel)
-		a.must(full || !mayStart(j, def, overlapOf(def, ends), laneBackfill), "job %q: a backfill waits that may start", j.Name)
+		a.must(full || !mayStart(j, def, overlapOf(def, ends), laneBackfill), "job %q: a backfill waits that may start",
+			j.Name)
 	}
 	for _, id := range openIDs(a.t, j.Uid) {
-		if x := loadExecution(a.t, id); x.JobVersion != j.Version || x.Revision > 0 || def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual {
+		x := loadExecution(a.t, id)
+		if x.JobVersion != j.Version || x.Revision > 0 ||
+			(def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual) {
 			return
 		}
 	}
@@ -122,7 +168,8 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	if def.Job.Overlap != orrery.OverlapAllow {
 		limit = 1
 	}
-	a.must(limit == 0 || j.Open-j.Waiting <= limit, "job %q: %d executions run, its overlap policy allows %d", j.Name, j.Open-j.Waiting, limit)
+	a.must(limit == 0 || j.Open-j.Waiting <= limit, "job %q: %d executions run, its overlap policy allows %d",
+		j.Name, j.Open-j.Waiting, limit)
 	a.must(j.Serial-j.SerialWaiting <= 1, "job %q: %d catch-ups run at once", j.Name, j.Serial-j.SerialWaiting)
 }
 
@@ -131,10 +178,19 @@ func (a *checker) checkHolds(state *orrerypb.JobState, def *Definition) {
 	c, j := newTransaction(a.s, a.t), &job{JobState: state, def: def}
 	for _, id := range openIDs(a.t, j.Uid) {
 		x := c.execution(id)
-		if wait, pause := c.holdOf(j, x); x.Progress != nil {
-			a.must(x.Progress.Held == string(wait) && x.Progress.HeldBy == pause, "the slots of execution %d are held for %q, want %q %s", id, x.Progress.Held, wait, pause)
+		wait, pause := c.holdOf(j, x)
+		if x.Progress != nil {
+			a.must(
+				x.Progress.Held == string(wait) && x.Progress.HeldBy == pause,
+				"the slots of execution %d are held for %q, want %q %s",
+				id,
+				x.Progress.Held,
+				wait,
+				pause,
+			)
 		} else if len(x.Slots) == 0 && !awaitsJobs(x.ExecutionRecord) {
-			a.must(x.Held == string(wait) && x.HeldBy == pause, "execution %d is held for %q, want %q %s", id, x.Held, wait, pause)
+			a.must(x.Held == string(wait) && x.HeldBy == pause, "execution %d is held for %q, want %q %s",
+				id, x.Held, wait, pause)
 		}
 	}
 }
@@ -146,7 +202,8 @@ func (a *checker) checkUses(j *orrerypb.JobState, def *Definition) {
 		a.want[records.Users.Key(ref, j.Uid)] = ""
 		a.users[ref]++
 		walked, walking := a.t.Get(records.Walks.Key(ref))
-		a.must(current || walking && records.ParseNumber(walked) < j.Uid, "job %q has missed a change of %s", j.Name, ref)
+		a.must(current || (walking && records.ParseNumber(walked) < j.Uid), "job %q has missed a change of %s",
+			j.Name, ref)
 	}
 	for _, name := range def.calendars {
 		ref := refOf(wire.KindCalendar, name)
@@ -159,7 +216,8 @@ func (a *checker) checkUses(j *orrerypb.JobState, def *Definition) {
 	for _, key := range watchKeys(j.Uid, def.Record.Job) {
 		a.want[key] = ""
 	}
-	if ref := refOf(wire.KindPause, j.PausedBy); j.PausedBy != "" || j.PausedUntilNs != 0 {
+	ref := refOf(wire.KindPause, j.PausedBy)
+	if j.PausedBy != "" || j.PausedUntilNs != 0 {
 		a.must(holdable(j), "job %q is held without a due time or a booking", j.Name)
 		uses(ref, a.s.catalog.current(ref) != nil)
 	}
@@ -174,10 +232,13 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 		if key := bookingIndexKey(j.Uid, row[len(prefix):], b); key == "" {
 			x := loadExecution(a.t, b.Execution)
 			a.must(x != nil && x.Outcome == 0, "the booking %s is not done, but its execution is not open", row)
-		} else if a.want[key] = ""; isWaiting(b) {
-			waiting++
 		} else {
-			done++
+			a.want[key] = ""
+			if isWaiting(b) {
+				waiting++
+			} else {
+				done++
+			}
 		}
 		if isFailure(b.Outcome) && a.s.has(feature.BookingRetries) {
 			a.want[failedKey(j.Uid, row[len(prefix):], b)] = ""
@@ -186,11 +247,27 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 		return true
 	})
 	first, _ := firstBooking(a.t, records.WaitingBookings, j.Uid)
-	a.must(j.Bookings == waiting && j.BookingsDone == done && j.BookedNs == first, "job %q has %d waiting bookings from %d on, and %d done; it counts others", j.Name, waiting, first, done)
+	a.must(
+		j.Bookings == waiting && j.BookingsDone == done && j.BookedNs == first,
+		"job %q has %d waiting bookings from %d on, and %d done; it counts others",
+		j.Name,
+		waiting,
+		first,
+		done,
+	)
 	a.must(j.BookingsFailed == failed, "job %q has %d failed bookings, and counts %d", j.Name, failed, j.BookingsFailed)
 	m := storedMarks(j)
-	a.must(m == marksOf(a.t, j, a.s.definition(a.t, j.Uid, j.Version)), "job %q has the wrong positions for its bookings: %+v", j.Name, m)
-	for key, at := range map[string]int64{records.BookingWakes.Key(m.wake, j.Uid): m.wake, records.OldestDone.Key(m.forget, j.Uid): m.forget, records.DoneCounts.Key(m.done, j.Uid): m.done} {
+	a.must(
+		m == marksOf(a.t, j, a.s.definition(a.t, j.Uid, j.Version)),
+		"job %q has the wrong positions for its bookings: %+v",
+		j.Name,
+		m,
+	)
+	for key, at := range map[string]int64{
+		records.BookingWakes.Key(m.wake, j.Uid): m.wake,
+		records.OldestDone.Key(m.forget, j.Uid): m.forget,
+		records.DoneCounts.Key(m.done, j.Uid):   m.done,
+	} {
 		if at != 0 {
 			a.want[key] = ""
 		}
@@ -205,14 +282,21 @@ func (a *checker) checkJobIndex() {
 	}
 	is := &a.s.jobIndex
 	for name, sets := range map[string][2][]uint64{
-		"disabled": {is.disabled.Keys(), want.disabled.Keys()}, "failing": {is.failing.Keys(), want.failing.Keys()}, "unsure": {is.maybeUnplaced.Keys(), want.maybeUnplaced.Keys()},
+		"disabled": {is.disabled.Keys(), want.disabled.Keys()},
+		"failing":  {is.failing.Keys(), want.failing.Keys()},
+		"unsure":   {is.maybeUnplaced.Keys(), want.maybeUnplaced.Keys()},
 	} {
 		a.must(slices.Equal(sets[0], sets[1]), "the index of %s jobs has %v, want %v", name, sets[0], sets[1])
 	}
 	a.must(slices.Equal(is.onBoot.Keys(), want.onBoot.Keys()), "the index of jobs that run at boot is stale")
 	is.rows.each(false, func(uid uint64, row *jobRow) bool {
 		wanted := want.rows.get(uid)
-		a.must(row.state == wanted.state && row.definition == wanted.definition && row.timing == wanted.timing && row.scopeName() == wanted.scopeName(), "job %d has a stale row", uid)
+		a.must(
+			row.state == wanted.state && row.definition == wanted.definition &&
+				row.timing == wanted.timing && row.scopeName() == wanted.scopeName(),
+			"job %d has a stale row",
+			uid,
+		)
 		want.rows.set(uid, jobRow{})
 		return true
 	})

@@ -31,7 +31,8 @@ func (c *transaction) deleteJob(command *orrerypb.DeleteJob) *orrerypb.Answer {
 		return refused
 	}
 	if dependents := linkedIDs(c.Tx, j.Name, edgeAny); len(dependents) > 0 {
-		return apply.Refuse(orrery.Conflict, "job %q has dependents: %s", j.Name, strings.Join(c.shownNames(dependents), ", "))
+		return apply.Refuse(orrery.Conflict, "job %q has dependents: %s",
+			j.Name, strings.Join(c.shownNames(dependents), ", "))
 	}
 	if refused := c.checkSettle(j, command.Settle, 0, 0); refused != nil {
 		return refused
@@ -42,13 +43,19 @@ func (c *transaction) deleteJob(command *orrerypb.DeleteJob) *orrerypb.Answer {
 }
 
 func (c *transaction) auditDelete(command *orrerypb.DeleteJob, answer *orrerypb.Answer) *orrerypb.AuditRecord {
-	return &orrerypb.AuditRecord{Action: ActionDeleteJob, Job: command.Name, Version: answer.Version, Scope: c.jobs[answer.Uid].Scope}
+	return &orrerypb.AuditRecord{
+		Action:  ActionDeleteJob,
+		Job:     command.Name,
+		Version: answer.Version,
+		Scope:   c.jobs[answer.Uid].Scope,
+	}
 }
 
 // remove hides a job, and ends those of its executions that have not started or wait for
 // another attempt.
 func (c *transaction) remove(j *job, reason orrery.Reason) {
-	j.Deleted, j.NextNs = true, 0
+	j.Deleted = true
+	j.NextNs = 0
 	c.Tx.Del(records.Names.Key(j.Name))
 	c.setEdges(j, j.def)
 	c.endFailurePause(j)

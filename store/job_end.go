@@ -46,7 +46,9 @@ func (c *transaction) retire(j *job) {
 	if !j.Over {
 		c.emitJob(j, &orrerypb.Event{Kind: EventJobOver})
 	}
-	j.Over, j.NextNs, j.blocked = true, 0, true
+	j.Over = true
+	j.NextNs = 0
+	j.blocked = true
 	c.saveJob(j)
 	for _, id := range openIDs(c.Tx, j.Uid) {
 		if x := c.execution(id); x != nil && !x.closed() && !isRunning(x.ExecutionRecord) {
@@ -82,7 +84,7 @@ func (c *transaction) keepsExpired() bool {
 // isOver reports whether a job is over, and so no longer runs after others.
 func (c *transaction) isOver(j *job) bool {
 	expires := j.def.Record.Job.ExpiresAtNs
-	return c.Has(feature.JobEnds) && (j.Over || expires != 0 && expires <= c.At)
+	return c.Has(feature.JobEnds) && (j.Over || (expires != 0 && expires <= c.At))
 }
 
 // overlapOf returns the overlap policy of a job, which depends on the state's version.

@@ -23,7 +23,9 @@ func TestTheLimitOfJobsRefusesOnlyGrowth(t *testing.T) {
 	begins(t, s.run("put a retries=1"), "done")
 	s.wantFills(t, nil, " jobs 3/2 exhausted")
 	replace := func(old string, puts ...string) string {
-		write := &orrerypb.WriteJobs{Deletes: []*orrerypb.DeleteJob{s.command(parseLine("delete " + old)).GetDeleteJob()}}
+		write := &orrerypb.WriteJobs{
+			Deletes: []*orrerypb.DeleteJob{s.command(parseLine("delete " + old)).GetDeleteJob()},
+		}
 		for _, name := range puts {
 			write.Puts = append(write.Puts, s.command(parseLine("put "+name)).GetPutJob())
 		}
@@ -59,7 +61,10 @@ func TestATrialInPartsKnowsTheLimitOfJobs(t *testing.T) {
 	}{
 		{&orrerypb.TrialRequest{JobsCreated: 19}, ""},
 		{&orrerypb.TrialRequest{JobsCreated: 20}, "the cluster would have 22 jobs"},
-		{&orrerypb.TrialRequest{JobsCreated: 18, JobsAdded: map[string]int64{"busy": 18}}, "scope busy has 1 of the 21 jobs"},
+		{
+			&orrerypb.TrialRequest{JobsCreated: 18, JobsAdded: map[string]int64{"busy": 18}},
+			"scope busy has 1 of the 21 jobs",
+		},
 	} {
 		test.last.Partial = true
 		objections := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_Trial{Trial: test.last}}).GetObjections()

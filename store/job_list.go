@@ -99,7 +99,12 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 			return refused
 		}
 	}
-	return cmp.Or(c.checkWatches(command.Puts...), c.checkUUIDs(command.Puts, command.Deletes), c.checkChains(command), c.checkJobQuotas(command.Puts, command.Deletes))
+	return cmp.Or(
+		c.checkWatches(command.Puts...),
+		c.checkUUIDs(command.Puts, command.Deletes),
+		c.checkChains(command),
+		c.checkJobQuotas(command.Puts, command.Deletes),
+	)
 }
 
 func duplicateIn(command *orrerypb.WriteJobs) (name string, twice bool) {
@@ -130,7 +135,8 @@ func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer 
 	var names []string
 	listed := map[string]*orrerypb.Job{} // nil: deleted
 	for _, put := range command.Puts {
-		names, listed[put.Job.GetName()] = append(names, put.Job.GetName()), put.Job
+		names = append(names, put.Job.GetName())
+		listed[put.Job.GetName()] = put.Job
 	}
 	for _, d := range command.Deletes {
 		listed[d.Name] = nil
@@ -150,7 +156,10 @@ func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer 
 		}
 	}
 	for _, d := range command.Deletes {
-		dependents := slices.DeleteFunc(c.shownNames(linkedIDs(c.Tx, d.Name, edgeAny)), func(name string) bool { _, ok := listed[name]; return ok })
+		dependents := slices.DeleteFunc(c.shownNames(linkedIDs(c.Tx, d.Name, edgeAny)), func(name string) bool {
+			_, ok := listed[name]
+			return ok
+		})
 		if len(dependents) > 0 {
 			return apply.Refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
 		}

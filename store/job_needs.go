@@ -66,7 +66,8 @@ func textsNeed(j *orrerypb.Job) feature.Feature {
 	switch schedule := strings.ToUpper(j.Schedule); {
 	case orrery.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Legacy: j.Legacy}.HasArguments():
 		return feature.Arguments
-	case wire.ToWebhook(j.GetNotify().GetBefore()).NamesOrigin(), wire.ToWebhook(j.GetNotify().GetAfter()).NamesOrigin():
+	case wire.ToWebhook(j.GetNotify().GetBefore()).NamesOrigin(),
+		wire.ToWebhook(j.GetNotify().GetAfter()).NamesOrigin():
 		return feature.NoticeOrigin
 	case j.Executor == orrery.ExecutorElsewhere:
 		return feature.Pings

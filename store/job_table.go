@@ -49,7 +49,8 @@ func (t *jobTable) set(uid uint64, row jobRow) {
 		b = own
 		t.blocks.Set(uid/rowsPerBlock, b)
 	}
-	if b.rows[uid%rowsPerBlock] = row; row.state == "" && b.rows == [rowsPerBlock]jobRow{} {
+	b.rows[uid%rowsPerBlock] = row
+	if row.state == "" && b.rows == [rowsPerBlock]jobRow{} {
 		t.blocks.Delete(uid / rowsPerBlock)
 	}
 }

@@ -52,12 +52,19 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 
 func (c *transaction) auditPut(put *orrerypb.PutJob, answer *orrerypb.Answer) *orrerypb.AuditRecord {
 	action := ifElse(answer.Version == 1, ActionCreateJob, ActionUpdateJob)
-	return &orrerypb.AuditRecord{Action: action, Job: put.Job.GetName(), Version: answer.Version, Scope: c.jobs[answer.Uid].Scope}
+	return &orrerypb.AuditRecord{
+		Action:  action,
+		Job:     put.Job.GetName(),
+		Version: answer.Version,
+		Scope:   c.jobs[answer.Uid].Scope,
+	}
 }
 
 // checkPut rejects a version of a job for what does not depend on other jobs. j is nil for a new job.
 func (c *transaction) checkPut(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
-	return cmp.Or(secrets.CheckAuthor(&c.Context, put.Secrets), c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job))
+	return cmp.Or(
+		secrets.CheckAuthor(&c.Context, put.Secrets), c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job),
+	)
 }
 
 // write writes a version of a job after all checks.
@@ -70,8 +77,11 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 	c.settle(j, command.Settle)
 	c.NoteMove("", j.Scope, scopeOfJob(command.Job))
 	c.setVersion(j, &orrerypb.JobRecord{
-		Job: command.Job, Secrets: command.Secrets, Admin: c.Has(feature.Secrets) && c.Author.GetAdmin(), LegacyKnown: c.writesLegacyKnown(),
-		Rules: c.rulesOfWrite(),
+		Job:         command.Job,
+		Secrets:     command.Secrets,
+		Admin:       c.Has(feature.Secrets) && c.Author.GetAdmin(),
+		LegacyKnown: c.writesLegacyKnown(),
+		Rules:       c.rulesOfWrite(),
 	}, command.NextNs)
 	c.emitWritten(j, EventJobPut)
 	c.trim(j)
@@ -95,7 +105,8 @@ func (c *transaction) checkJobVersion(name string, j *job, want uint64, base *or
 	case want != 0 && j == nil:
 		return apply.Refuse(orrery.Conflict, "job %q is gone; the write asked for its version %d", name, want)
 	case want != 0 && want != version:
-		return apply.Refuse(orrery.Conflict, "job %q is at version %d; the write asked for version %d", name, version, want)
+		return apply.Refuse(orrery.Conflict, "job %q is at version %d; the write asked for version %d",
+			name, version, want)
 	case base.GetUid() != uid || base.GetVersion() != version:
 		return apply.Outdated("job %q changed while it was being written: it is at version %d now", name, version)
 	}
@@ -120,8 +131,11 @@ func (c *transaction) newJob(name string) *job {
 
 // setVersion makes a new version of a job current. record has the definition and its author.
 func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64) {
-	record.Uid, record.Version = j.Uid, j.Version+1
-	record.CreatedNs, record.UpdatedNs, record.Index = c.At, c.At, c.Index
+	record.Uid = j.Uid
+	record.Version = j.Version + 1
+	record.CreatedNs = c.At
+	record.UpdatedNs = c.At
+	record.Index = c.Index
 	if c.Has(feature.FormerVersions) {
 		record.Author = c.Author
 	}
@@ -129,9 +143,12 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	if former != nil {
 		record.CreatedNs = former.Record.CreatedNs
 	}
-	j.def, j.Version = c.s.define(c.s.shown(c.Tx, record)), record.Version
+	j.def = c.s.define(c.s.shown(c.Tx, record))
+	j.Version = record.Version
 	record.TriggersSinceNs, record.FormerTriggers = c.triggersSince(j.def, former)
-	j.def.Record.TriggersSinceNs, j.def.Record.FormerTriggers = record.TriggersSinceNs, record.FormerTriggers // it may be a copy
+	// It may be a copy.
+	j.def.Record.TriggersSinceNs = record.TriggersSinceNs
+	j.def.Record.FormerTriggers = record.FormerTriggers
 	j.Disabled = record.Job.Disabled
 	if c.Has(feature.Scopes) {
 		if former != nil && j.Scope != j.def.Job.Scope() {
@@ -145,7 +162,8 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 		j.NextNs = 0
 	}
 	if c.Has(feature.SetClock) && j.LastDecidedNs-c.At > int64(c.s.Config().MisfireAfter) {
-		c.Meta.Zones = "" // the job was disabled when the time stepped back: have the leader examine all due times again
+		// The job was disabled when the time stepped back: have the leader examine all due times again.
+		c.Meta.Zones = ""
 	}
 	c.setEdges(j, former)
 	c.Tx.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
@@ -271,8 +289,10 @@ func (c *transaction) importTally(j *job, t *orrerypb.Tally) {
 	if t == nil || !c.Has(feature.Tally) {
 		return
 	}
-	j.SuccessCount, j.ErrorCount = t.Successes, t.Errors
-	j.LastSuccessNs, j.LastErrorNs = t.LastSuccessNs, t.LastErrorNs
+	j.SuccessCount = t.Successes
+	j.ErrorCount = t.Errors
+	j.LastSuccessNs = t.LastSuccessNs
+	j.LastErrorNs = t.LastErrorNs
 	j.LastOutcome = uint32(latestOutcome(t))
 }
 

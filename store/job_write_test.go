@@ -54,19 +54,29 @@ func TestAListIsWrittenAsAWhole(t *testing.T) {
 			[]string{"put once ephemeral", "put b needs=once", "run once", "assign 1 on=m1", "done 1 ok"},
 			[]string{"put b", "put c needs=once"}, "job_put c v1",
 		},
-		"a ring":                    {[]string{"put a"}, []string{"put z", "put a needs=b", "put b needs=a"}, "lead back"},
-		"no common root":            {[]string{"put a"}, []string{"put z", "put b needs=a,z"}, "no common job"},
-		"of a job not in it":        {[]string{"put e", "put c needs=e", "put d needs=c,e"}, []string{"put z", "put c"}, "no common job"},
-		"a missing parent":          {nil, []string{"put z", "put b needs=a"}, "not found"},
-		"a deleted parent":          {[]string{"put a"}, []string{"put z", "put b needs=a", "delete a"}, "not found"},
-		"a child that stays":        {[]string{"put a", "put b needs=a"}, []string{"put z", "delete a"}, "has dependents: b"},
-		"a version that is gone":    {[]string{"put a"}, []string{"put z", "put a if-match=7"}, "at version 1"},
-		"a job that is there":       {[]string{"put a"}, []string{"put z", "put a base=0/0"}, "changed while"},
-		"a secret of admins":        {[]string{"set-secret s admin by=root!"}, []string{"put z", "put a secrets=s"}, "job a: secret"},
+		"a ring": {
+			[]string{"put a"}, []string{"put z", "put a needs=b", "put b needs=a"}, "lead back",
+		},
+		"no common root": {[]string{"put a"}, []string{"put z", "put b needs=a,z"}, "no common job"},
+		"of a job not in it": {
+			[]string{"put e", "put c needs=e", "put d needs=c,e"}, []string{"put z", "put c"}, "no common job",
+		},
+		"a missing parent": {nil, []string{"put z", "put b needs=a"}, "not found"},
+		"a deleted parent": {[]string{"put a"}, []string{"put z", "put b needs=a", "delete a"}, "not found"},
+		"a child that stays": {
+			[]string{"put a", "put b needs=a"}, []string{"put z", "delete a"}, "has dependents: b",
+		},
+		"a version that is gone": {[]string{"put a"}, []string{"put z", "put a if-match=7"}, "at version 1"},
+		"a job that is there":    {[]string{"put a"}, []string{"put z", "put a base=0/0"}, "changed while"},
+		"a secret of admins": {
+			[]string{"set-secret s admin by=root!"}, []string{"put z", "put a secrets=s"}, "job a: secret",
+		},
 		"a job that is in it twice": {nil, []string{"put z", "put a", "put a"}, "twice"},
 		"one to write and delete":   {[]string{"put a"}, []string{"put z", "put a", "delete a"}, "twice"},
-		"a due time not decided":    {[]string{"put a next=1m", "at 2m"}, []string{"put z", "put a next=3m"}, "due times"},
-		"a pause of writes":         {[]string{"pause writes"}, []string{"put z"}, "paused"},
+		"a due time not decided": {
+			[]string{"put a next=1m", "at 2m"}, []string{"put z", "put a next=3m"}, "due times",
+		},
+		"a pause of writes": {[]string{"pause writes"}, []string{"put z"}, "paused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScript()

@@ -28,17 +28,25 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		commands string
 		notices  string
 	}{
-		"fire-without-check":     {"put a next=10s\n fire a fires=10s next=20s\n fire a due=10s fires=10s next=20s", invariants},
-		"fire-again":             {"raise-version 7\n put a next=1h\n at 1h\n fire a fires=1h next=2h\n set-clock by=-1h\n at 0s\n move a due=2h next=1h\n at 1h\n fire a fires=1h next=2h", script},
-		"ignore-pause":           {"put a next=10s\n pause\n fire a fires=10s next=20s", script},
-		"forget-booking-key":     {"raise-version 6\n put a\n book a k\n book a k", script},
-		"lose-booking":           {"raise-version 6\n put a\n book a k at=1h", script},
-		"book-early":             {"raise-version 6\n put a\n book a k at=1h\n start a", script},
-		"book-without-room":      {"raise-version 6\n put a overlap=skip\n book a k\n book a l\n start a", script},
-		"ping-claims-nothing":    {"raise-version 6\n put a elsewhere next=10s\n fire a fires=10s\n ping a 0", script},
-		"count-repeated-pings":   {"raise-version 6\n put a elsewhere\n ping a 0\n ping a 0", script},
-		"ignore-capacity":        {"raise-version 6\n resource db 1\n put a uses=db:1\n run a\n run a\n assign 1 on=m1\n assign 2 on=m1", script},
-		"hold-after-pause":       {"raise-version 6\n put a next=10s\n blackout p\n move a due=10s next=10s held=p until=1h\n resume p\n walk", script},
+		"fire-without-check": {
+			"put a next=10s\n fire a fires=10s next=20s\n fire a due=10s fires=10s next=20s", invariants,
+		},
+		"fire-again":           {"raise-version 7\n put a next=1h\n at 1h\n fire a fires=1h next=2h\n set-clock by=-1h\n at 0s\n move a due=2h next=1h\n at 1h\n fire a fires=1h next=2h", script},
+		"ignore-pause":         {"put a next=10s\n pause\n fire a fires=10s next=20s", script},
+		"forget-booking-key":   {"raise-version 6\n put a\n book a k\n book a k", script},
+		"lose-booking":         {"raise-version 6\n put a\n book a k at=1h", script},
+		"book-early":           {"raise-version 6\n put a\n book a k at=1h\n start a", script},
+		"book-without-room":    {"raise-version 6\n put a overlap=skip\n book a k\n book a l\n start a", script},
+		"ping-claims-nothing":  {"raise-version 6\n put a elsewhere next=10s\n fire a fires=10s\n ping a 0", script},
+		"count-repeated-pings": {"raise-version 6\n put a elsewhere\n ping a 0\n ping a 0", script},
+		"ignore-capacity": {
+			"raise-version 6\n resource db 1\n put a uses=db:1\n run a\n run a\n assign 1 on=m1\n assign 2 on=m1",
+			script,
+		},
+		"hold-after-pause": {
+			"raise-version 6\n put a next=10s\n blackout p\n move a due=10s next=10s held=p until=1h\n resume p\n walk",
+			script,
+		},
 		"ignore-writes-paused":   {"raise-version 3\n pause writes\n put a", script},
 		"forget-starts":          {"raise-version 3\n put a\n boot m1 one a\n boot m1 one a", script},
 		"no-overlap-check":       {"put a overlap=skip\n run a\n run a", invariants},
@@ -46,23 +54,29 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"successes-push-failure": {"raise-version 3\n put a history=1\n run a\n assign 1 on=m1\n done 1 fail\n run a\n assign 2 on=m1\n done 2 ok\n executions", script},
 		"failures-not-set-aside": {displaced + "executions", script},
 		"forget-trouble":         {"raise-version 5\n put a when=failure,recovery after=http://h/a\n run a\n assign 1 on=m1\n done 1 fail\n run a\n assign 2 on=m1\n done 2 ok\n notes", script},
-		"ephemeral-goes-on":      {"raise-version 3\n put a ephemeral next=10s\n run a\n assign 1 on=m1\n done 1 ok\n jobs", script},
-		"expiry-deletes":         {"raise-version 3\n put a expires=10s\n at 1h\n forget expired=a", script},
-		"retry-for-ever":         {"put a\n run a\n assign 1 on=m1\n done 1 fail", invariants},
-		"no-backoff":             {"put a retries=1\n run a\n assign 1 on=m1\n done 1 fail", invariants},
-		"ignore-cancel":          {"put a retries=1\n run a\n assign 1 on=m1\n cancel 1\n done 1 fail", invariants},
-		"late-counts":            {"put a\n run a\n assign 1 on=m1\n lost 1\n done 1 ok\n jobs", script},
-		"fence-reuse":            {"put a\n run a\n assign 1 on=m1\n run a\n assign 2 on=m1", invariants},
-		"keep-outbox-row":        {"put a\n put b needs=a\n run a\n assign 1 on=m1\n done 1 ok\n chain 1 b\n chain 1 b", invariants},
-		"forget-outbox":          {"put a\n put b needs=a\n run a\n assign 1 on=m1\n done 1 ok", invariants},
-		"forget-requests":        {"put a\n run a request=r\n run a request=r", invariants},
-		"apply-panics":           {"put faulty\n run faulty", script},
-		"diverge":                {"put a\n run a\n put b\n assign 1 on=m1", script},
+		"ephemeral-goes-on": {
+			"raise-version 3\n put a ephemeral next=10s\n run a\n assign 1 on=m1\n done 1 ok\n jobs", script,
+		},
+		"expiry-deletes": {"raise-version 3\n put a expires=10s\n at 1h\n forget expired=a", script},
+		"retry-for-ever": {"put a\n run a\n assign 1 on=m1\n done 1 fail", invariants},
+		"no-backoff":     {"put a retries=1\n run a\n assign 1 on=m1\n done 1 fail", invariants},
+		"ignore-cancel":  {"put a retries=1\n run a\n assign 1 on=m1\n cancel 1\n done 1 fail", invariants},
+		"late-counts":    {"put a\n run a\n assign 1 on=m1\n lost 1\n done 1 ok\n jobs", script},
+		"fence-reuse":    {"put a\n run a\n assign 1 on=m1\n run a\n assign 2 on=m1", invariants},
+		"keep-outbox-row": {
+			"put a\n put b needs=a\n run a\n assign 1 on=m1\n done 1 ok\n chain 1 b\n chain 1 b", invariants,
+		},
+		"forget-outbox":   {"put a\n put b needs=a\n run a\n assign 1 on=m1\n done 1 ok", invariants},
+		"forget-requests": {"put a\n run a request=r\n run a request=r", invariants},
+		"apply-panics":    {"put faulty\n run faulty", script},
+		"diverge":         {"put a\n run a\n put b\n assign 1 on=m1", script},
 
-		"ignore-wait-for":         {waiting + "fire b fires=10s date=1", script},
-		"wait-for-any-date":       {waiting + "run a date=2\n work 1 ok\n fire b fires=10s date=1", script},
-		"never-release":           {waiting + "fire b fires=10s date=1\n run a date=1\n work 2 ok", script},
-		"chain-takes-today":       {"raise-version 6\n put a\n put b needs=a\n run a date=5\n work 1 ok\n chain 1 b", script},
+		"ignore-wait-for":   {waiting + "fire b fires=10s date=1", script},
+		"wait-for-any-date": {waiting + "run a date=2\n work 1 ok\n fire b fires=10s date=1", script},
+		"never-release":     {waiting + "fire b fires=10s date=1\n run a date=1\n work 2 ok", script},
+		"chain-takes-today": {
+			"raise-version 6\n put a\n put b needs=a\n run a date=5\n work 1 ok\n chain 1 b", script,
+		},
 		"backfill-before-tonight": {filling + "put a schedule=@daily overlap=skip\n assign 1 on=m1\n run a", script},
 		"backfill-all-at-once":    {filling, script},
 		"backfill-any-order":      {filling + "work 1 ok", script},
@@ -76,34 +90,61 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"start-in-pause":        {"raise-version 7\n put a next=10s\n fire a fires=10s\n pause", script},
 		"keep-old-version":      {"raise-version 7\n put a\n run a\n put a retries=1", script},
 		"follow-unfit-edit":     {"raise-version 8\n put a params=n:0\n run a p=n:1\n put a", script},
-		"forget-rules":          {"raise-version 6\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n raise-version 8\n" + piling, script},
-		"edit-restarts-trigger": {"raise-version 7\n put a files=/in/*\n at 1h\n put a files=/in/* settle=1m\n watches", script},
-		"pile-up":               {"raise-version 7\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n" + piling, script},
+		"forget-rules": {
+			"raise-version 6\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n raise-version 8\n" + piling,
+			script,
+		},
+		"edit-restarts-trigger": {
+			"raise-version 7\n put a files=/in/*\n at 1h\n put a files=/in/* settle=1m\n watches", script,
+		},
+		"pile-up": {
+			"raise-version 7\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n" + piling, script,
+		},
 
 		"results-of-first-attempt": {"raise-version 6\n put a retries=1\n put b needs=a params=n:0\n run a\n work 1 fail results=n:1\n assign 1 on=m1 n=2\n done 1 ok results=n:2\n chain 1 b\n values 2", script},
-		"chain-forgets-params":     {"raise-version 6\n put a params=n:1\n put b needs=a params=n:0\n run a\n work 1 ok\n chain 1 b\n values 2", script},
-		"repair-reruns-all":        {"raise-version 6\n put a everywhere\n run a\n assign 1 on=m1,m2\n done 1 ok\n done 1 fail slot=1\n retry 1", script},
-		"repair-forgets-tree":      {"raise-version 6\n put a\n put b needs=a\n put c needs=a,b\n run a\n work 1 ok\n chain 1 b\n work 2 fail\n mark-done 2", script},
-		"repair-runs-twice":        {"raise-version 6\n put a\n put b needs=a:always\n run a\n work 1 fail\n chain 1 b\n mark-done 1", script},
-		"never-pause-after":        {"raise-version 6\n put a pause_after=1 next=10s\n fire a fires=10s\n work 1 fail", script},
+		"chain-forgets-params": {
+			"raise-version 6\n put a params=n:1\n put b needs=a params=n:0\n run a\n work 1 ok\n chain 1 b\n values 2",
+			script,
+		},
+		"repair-reruns-all": {
+			"raise-version 6\n put a everywhere\n run a\n assign 1 on=m1,m2\n done 1 ok\n done 1 fail slot=1\n retry 1",
+			script,
+		},
+		"repair-forgets-tree": {"raise-version 6\n put a\n put b needs=a\n put c needs=a,b\n run a\n work 1 ok\n chain 1 b\n work 2 fail\n mark-done 2", script},
+		"repair-runs-twice": {
+			"raise-version 6\n put a\n put b needs=a:always\n run a\n work 1 fail\n chain 1 b\n mark-done 1", script,
+		},
+		"never-pause-after": {
+			"raise-version 6\n put a pause_after=1 next=10s\n fire a fires=10s\n work 1 fail", script,
+		},
 
 		"too-many-items":     {"raise-version 7\n put a shards=3 parallel=1\n run a\n assign 1 on=m1", invariants},
 		"item-twice":         {"raise-version 7\n put a shards=2\n run a\n work 1 ok", invariants},
 		"close-before-items": {"raise-version 7\n put a shards=2 parallel=1\n run a\n work 1 ok", script},
 		"chain-per-item":     {"raise-version 7\n put a shards=2\n put b needs=a\n run a\n work 1 ok", script},
 		"ignore-stop-after":  {"raise-version 7\n put a shards=3 stop_after=1\n run a\n work 1 fail", invariants},
-		"items-in-pause":     {"raise-version 7\n put a shards=2 next=10s\n fire a fires=10s on=m1\n pause", invariants},
+		"items-in-pause": {
+			"raise-version 7\n put a shards=2 next=10s\n fire a fires=10s on=m1\n pause", invariants,
+		},
 
-		"write-before-seal": {"raise-version 7\n set-archive s3://a\n put a by=anna\n seal\n put b by=anna\n sealed", script},
-		"seal-again":        {"raise-version 7\n set-archive s3://a\n put a by=anna\n seal\n at 1s\n seal\n sealed", script},
+		"write-before-seal": {
+			"raise-version 7\n set-archive s3://a\n put a by=anna\n seal\n put b by=anna\n sealed", script,
+		},
+		"seal-again": {
+			"raise-version 7\n set-archive s3://a\n put a by=anna\n seal\n at 1s\n seal\n sealed", script,
+		},
 
 		"result-of-any-member": {"raise-version 7\n put a\n run a\n assign 1 on=m1\n done 1 ok sender=m2", script},
-		"worker-books-any-job": {"raise-version 7\n put a\n worker-token berlin\n admit w1 k token=1\n book a k worker=w1", script},
+		"worker-books-any-job": {
+			"raise-version 7\n put a\n worker-token berlin\n admit w1 k token=1\n book a k worker=w1", script,
+		},
 
 		"apply-new-early":        {"put a", invariants},
 		"old-record-drops-field": {"put a next=10s\n raise-version 3\n run a\n jobs", script},
 
-		"snapshot-without-outbox":   {"put a\n put b needs=a\n run a\n assign 1 on=m1\n done 1 ok\n snapshot\n restore", invariants},
+		"snapshot-without-outbox": {
+			"put a\n put b needs=a\n run a\n assign 1 on=m1\n done 1 ok\n snapshot\n restore", invariants,
+		},
 		"snapshot-forgets-requests": {"put a\n run a request=r\n snapshot\n restore", invariants},
 		"snapshot-of-now":           {"put a\n snapshot\n put b\n restore\n jobs", script},
 		"restore-keeps-old-rows":    {"put a\n snapshot\n put b\n restore", invariants},

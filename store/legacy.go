@@ -22,7 +22,8 @@ import (
 // withLegacy returns a record with Legacy set if that applies and makes a difference. It does
 // not modify its argument.
 func (s *State) withLegacy(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
-	if record == nil || record.LegacyKnown && !record.LegacyKept || record.Job.GetLegacy() || !dependsOnLegacy(record.Job) || !s.isLegacy(t, record) {
+	if record == nil || (record.LegacyKnown && !record.LegacyKept) ||
+		record.Job.GetLegacy() || !dependsOnLegacy(record.Job) || !s.isLegacy(t, record) {
 		return record
 	}
 	record = proto.CloneOf(record)
@@ -104,5 +105,6 @@ func (c *transaction) toggled(j *job, disabled bool) *orrerypb.JobRecord {
 // PredatesRelease1 reports whether a record that a query returned was certainly written by 48d6b2b, or is legacy.
 // Unlike Legacy, it also holds for jobs to which that makes no difference.
 func PredatesRelease1(record *orrerypb.JobRecord) bool {
-	return record.GetJob().GetLegacy() || record.GetLegacyKept() || record.GetAuthor() != nil && record.Author.Way == "" && !record.LegacyKnown
+	return record.GetJob().GetLegacy() || record.GetLegacyKept() ||
+		(record.GetAuthor() != nil && record.Author.Way == "" && !record.LegacyKnown)
 }

@@ -12,7 +12,10 @@ import (
 
 // loadMeta returns the settings and counters of the whole state.
 func loadMeta(t *tx) *orrerypb.StateMeta {
-	return cmp.Or(records.Load[orrerypb.StateMeta](t, records.Meta.Key()), &orrerypb.StateMeta{Version: feature.Basics.Version()})
+	return cmp.Or(
+		records.Load[orrerypb.StateMeta](t, records.Meta.Key()),
+		&orrerypb.StateMeta{Version: feature.Basics.Version()},
+	)
 }
 
 // lookupName returns the uid of the job that currently has the name.
@@ -54,7 +57,11 @@ func pastIDs(t *tx, uid uint64) []uint64 {
 
 // keptIDs returns all closed executions of a job, in no order.
 func keptIDs(t *tx, uid uint64) []uint64 {
-	return slices.Concat(records.AllIDs(t, records.RunsAside.Of(uid)), records.AllIDs(t, records.SkipsAside.Of(uid)), pastIDs(t, uid))
+	return slices.Concat(
+		records.AllIDs(t, records.RunsAside.Of(uid)),
+		records.AllIDs(t, records.SkipsAside.Of(uid)),
+		pastIDs(t, uid),
+	)
 }
 
 // must panics on errors that only a bug in this package can cause.

@@ -42,7 +42,8 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 			continue
 		}
 		revised := len(j.def.calendars) > 0 && j.Revision != c.Meta.Revision // later due times may have moved
-		if c.setHead(j, moved.NextNs); moved.NextNs != moved.DueNs {
+		c.setHead(j, moved.NextNs)
+		if moved.NextNs != moved.DueNs {
 			j.MovedNs = moved.NextNs
 			c.emitJob(j, &orrerypb.Event{Kind: EventDueMoved, DueNs: moved.DueNs, NextNs: moved.NextNs})
 		} else {
@@ -68,7 +69,7 @@ func (c *transaction) mayMove(j *job, moved *orrerypb.MovedDue) bool {
 	switch next := moved.NextNs; {
 	case next == j.NextNs:
 		otherHold := j.PausedBy != moved.PausedBy || j.PausedUntilNs != moved.PausedUntilNs
-		return otherHold && holdable(j.JobState) || len(j.def.calendars) > 0 && j.Revision != c.Meta.Revision
+		return (otherHold && holdable(j.JobState)) || (len(j.def.calendars) > 0 && j.Revision != c.Meta.Revision)
 	case next != 0 && next <= j.LastDecidedNs:
 		return c.undecide(j, next)
 	case j.NextNs == 0 && len(j.def.calendars) == 0:

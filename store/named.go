@@ -26,7 +26,10 @@ import (
 
 // namedKept is the maximum number of definitions of each kind.
 var namedKept = map[string]int{
-	wire.KindCalendar: orrery.MaxCalendars, wire.KindPause: orrery.MaxPauses, wire.KindResource: orrery.MaxResources, wire.KindScope: orrery.MaxScopes,
+	wire.KindCalendar: orrery.MaxCalendars,
+	wire.KindPause:    orrery.MaxPauses,
+	wire.KindResource: orrery.MaxResources,
+	wire.KindScope:    orrery.MaxScopes,
 }
 
 var writeNamedCommand = apply.Declare(apply.Command[*transaction, *orrerypb.WriteNamed]{
@@ -55,7 +58,11 @@ var writeNamedCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Writ
 		} else if command.Resume {
 			verb = "resume_"
 		}
-		return &orrerypb.AuditRecord{Action: verb + command.Named.Kind, About: command.Named.Name, Version: answer.Version}
+		return &orrerypb.AuditRecord{
+			Action:  verb + command.Named.Kind,
+			About:   command.Named.Name,
+			Version: answer.Version,
+		}
 	},
 })
 
@@ -71,15 +78,21 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	case former != nil && want == wire.NoJob:
 		return apply.Refuse(orrery.Conflict, "%s %q already exists", kind, name)
 	case former != nil && want != 0 && want != wire.AnyJob && want != former.Version:
-		return apply.Refuse(orrery.Conflict, "%s %q is at version %d; the write asked for version %d", kind, name, former.Version, want)
+		return apply.Refuse(orrery.Conflict, "%s %q is at version %d; the write asked for version %d",
+			kind, name, former.Version, want)
 	case command.Delete:
 		return c.deleteNamed(former, orrery.ReasonNone)
 	case command.Resume:
 		return c.putVersion(resumed(former.Named, c.At, command.Named.Pause.GetMissed()), former, nil, former.Rules)
 	case former == nil && len(c.s.catalog.refs(kind)) >= namedKept[kind]:
-		return apply.Refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first", kind, name, namedKept[kind])
+		return apply.Refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first",
+			kind, name, namedKept[kind])
 	}
-	if refused := cmp.Or(c.checkCalendars(command.Named.Pause.GetDays(), command.Named.Pause.GetScope()), c.checkContents(command.Named, former.GetNamed())); refused != nil {
+	refused := cmp.Or(
+		c.checkCalendars(command.Named.Pause.GetDays(), command.Named.Pause.GetScope()),
+		c.checkContents(command.Named, former.GetNamed()),
+	)
+	if refused != nil {
 		return refused
 	}
 	if refused := c.checkNamedShare(command.Named, former.GetNamed()); refused != nil {
@@ -103,7 +116,8 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 func resumed(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
 	if named.Pause != nil {
 		named = proto.CloneOf(named)
-		named.Pause.ResumedNs, named.Pause.ResumedMissed = at, missed
+		named.Pause.ResumedNs = at
+		named.Pause.ResumedMissed = missed
 	}
 	return named
 }
@@ -119,21 +133,29 @@ func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedReco
 }
 
 // putVersion is putNamed with given NamedRecord.addresses and NamedRecord.rules.
-func (c *transaction) putVersion(named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string, rules uint32) *orrerypb.Answer {
+func (c *transaction) putVersion(
+	named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string, rules uint32,
+) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
-		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.Meta.LastAtNs, Author: c.Author, Revision: c.nextRevision(),
-		Addresses: addresses, Rules: rules,
+		Named:         named,
+		Version:       former.GetVersion() + 1,
+		UpdatedNs:     c.Meta.LastAtNs,
+		Author:        c.Author,
+		Revision:      c.nextRevision(),
+		Addresses:     addresses,
+		Rules:         rules,
 		ReservesUsers: named.Kind == wire.KindScope && c.Has(feature.ReservedUsers) && !c.Meta.SharesUsers,
 	}
 	if c.trial {
 		return c.suppose(record)
 	}
-	versions := append(slices.Clone(c.s.catalog.orEmpty().versions[refOf(named.Kind, named.Name)]), parseVersion(record))
+	versions := append(slices.Clone(c.s.catalog.orEmpty().versions[refOf(named.Kind, named.Name)]),
+		parseVersion(record))
 	bytes := 0
 	for _, v := range versions {
 		bytes += proto.Size(v.NamedRecord)
 	}
-	for len(versions) > versionsKept || len(versions) > 2 && bytes > versionBytesKept {
+	for len(versions) > versionsKept || (len(versions) > 2 && bytes > versionBytesKept) {
 		bytes -= proto.Size(versions[0].NamedRecord)
 		versions = slices.Delete(versions, 0, 1)
 	}
@@ -141,7 +163,12 @@ func (c *transaction) putVersion(named *orrerypb.Named, former *orrerypb.NamedRe
 	if named.Kind == wire.KindScope {
 		c.renewWatches() // their members and secrets may have changed
 	}
-	c.Emit(&orrerypb.Event{Kind: named.Kind + "_put", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version})
+	c.Emit(&orrerypb.Event{
+		Kind:    named.Kind + "_put",
+		Name:    named.Name,
+		Scope:   wire.ScopeOf(named),
+		Version: record.Version,
+	})
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
@@ -159,11 +186,18 @@ func (c *transaction) deleteNamed(record *orrerypb.NamedRecord, reason orrery.Re
 		}
 		if len(view.Jobs) > 0 {
 			return apply.Refuse(orrery.Conflict, "%s %q is used by %s; remove it from their %s first",
-				named.Kind, named.Name, apply.JoinNames(view.Jobs), ifElse(named.Kind == wire.KindCalendar, "days", "uses"))
+				named.Kind, named.Name, apply.JoinNames(view.Jobs),
+				ifElse(named.Kind == wire.KindCalendar, "days", "uses"))
 		}
 	}
 	c.revise(named, nil)
-	c.Emit(&orrerypb.Event{Kind: named.Kind + "_deleted", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version, Reason: string(reason)})
+	c.Emit(&orrerypb.Event{
+		Kind:    named.Kind + "_deleted",
+		Name:    named.Name,
+		Scope:   wire.ScopeOf(named),
+		Version: record.Version,
+		Reason:  string(reason),
+	})
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
@@ -186,10 +220,14 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 		c.followQuota(named.Name)
 	}
 	for _, affected := range before.affectedBy(ref) {
-		if countUsers(c.Tx, affected) > 0 && named.Kind != wire.KindResource && !(named.Kind == wire.KindPause && c.Knob("hold-after-pause")) {
+		if countUsers(c.Tx, affected) > 0 &&
+			named.Kind != wire.KindResource &&
+			!(named.Kind == wire.KindPause && c.Knob("hold-after-pause")) {
 			c.Tx.Put(records.Walks.Key(affected), records.Number(0))
 		}
-		if named.Kind == wire.KindScope || len(named.Pause.GetMembers()) > 0 || len(before.current(affected).GetNamed().GetPause().GetMembers()) > 0 {
+		if named.Kind == wire.KindScope ||
+			len(named.Pause.GetMembers()) > 0 ||
+			len(before.current(affected).GetNamed().GetPause().GetMembers()) > 0 {
 			c.Meta.MembersRevision = c.Meta.Revision
 		}
 	}
@@ -216,11 +254,17 @@ func (c *transaction) redateNamed(now int64) {
 		}
 		versions := slices.Clone(c.s.catalog.versions[ref])
 		for i, v := range versions {
-			if pause := v.Named.Pause; v.UpdatedNs > now {
+			pause := v.Named.Pause
+			if v.UpdatedNs > now {
 				versions[i].NamedRecord = &orrerypb.NamedRecord{
-					Named:   resumed(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
-					Version: v.Version, UpdatedNs: now, Author: v.Author, Revision: c.nextRevision(), Addresses: v.Addresses, ReservesUsers: v.ReservesUsers,
-					Rules: v.Rules,
+					Named:         resumed(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
+					Version:       v.Version,
+					UpdatedNs:     now,
+					Author:        v.Author,
+					Revision:      c.nextRevision(),
+					Addresses:     v.Addresses,
+					ReservesUsers: v.ReservesUsers,
+					Rules:         v.Rules,
 				}
 			}
 		}
@@ -233,9 +277,16 @@ func (c *transaction) checkCalendars(days *orrerypb.Days, scope string) *orreryp
 	for _, name := range calendarsOf(days) {
 		switch calendar := c.s.catalog.current(refOf(wire.KindCalendar, name)).GetNamed(); {
 		case !Shows(c.Rights, calendar):
-			return apply.Refuse(orrery.Invalid, "days: no calendar %q: expected dates, or the name of a calendar that was written before", name)
+			return apply.Refuse(
+				orrery.Invalid,
+				"days: no calendar %q: expected dates, or the name of a calendar that was written before",
+				name,
+			)
 		case calendar.Scope != "" && calendar.Scope != scope:
-			return apply.Refuse(orrery.Invalid, "days: calendar %q is only for scope %s; without a scope it would be for everyone", name, calendar.Scope)
+			return apply.Refuse(
+				orrery.Invalid, "days: calendar %q is only for scope %s; without a scope it would be for everyone",
+				name, calendar.Scope,
+			)
 		}
 	}
 	return nil
@@ -282,7 +333,8 @@ const endedBatch = 4
 func (c *Catalog) endedPauses(now time.Time) (names []string) {
 	before := now.Add(-orrery.PauseKept)
 	for _, pause := range c.Pauses() {
-		if _, left := pause.Window(before); !left && c.current(refOf(wire.KindPause, pause.Name)).UpdatedNs < before.UnixNano() {
+		_, left := pause.Window(before)
+		if !left && c.current(refOf(wire.KindPause, pause.Name)).UpdatedNs < before.UnixNano() {
 			names = append(names, pause.Name)
 		}
 	}

@@ -38,9 +38,14 @@ func TestNamedVersionsAreBounded(t *testing.T) {
 		s.run(fmt.Sprintf("calendar large %d-12-25%s", 2000+i, strings.Repeat(" 2027-01-01", 5000)))
 	}
 	for name, want := range map[string]int{"small": versionsKept, "large": 4} {
-		view := listNamed(s.state, &orrerypb.ListNamedRequest{Kind: wire.KindCalendar, Name: name, Former: true}).Named[0]
+		view := listNamed(s.state, &orrerypb.ListNamedRequest{
+			Kind:   wire.KindCalendar,
+			Name:   name,
+			Former: true,
+		}).Named[0]
 		if len(view.Former) != want-1 || view.Record.Version != 30 || view.Former[0].Version != 29 {
-			t.Errorf("%s is at version %d with %d former ones, want %d", name, view.Record.Version, len(view.Former), want-1)
+			t.Errorf("%s is at version %d with %d former ones, want %d",
+				name, view.Record.Version, len(view.Former), want-1)
 		}
 	}
 }
@@ -50,17 +55,26 @@ func TestNamedDefinitionsAreBoundedAndPaged(t *testing.T) {
 	for i := range orrery.MaxCalendars {
 		s.run(fmt.Sprintf("calendar c%04d %s", i, strings.Repeat(" 2027-01-01", 100)))
 	}
-	for line, want := range map[string]string{"calendar more": "conflict: ", "calendar c0000": "done", "blackout p": "done"} {
+	for line, want := range map[string]string{
+		"calendar more":  "conflict: ",
+		"calendar c0000": "done",
+		"blackout p":     "done",
+	} {
 		if got := s.run(line); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %s", line, got)
 		}
 	}
 	first := listNamed(s.state, &orrerypb.ListNamedRequest{})
-	rest := listNamed(s.state, &orrerypb.ListNamedRequest{After: "calendar/" + first.Named[len(first.Named)-1].Record.Named.Name})
+	rest := listNamed(s.state, &orrerypb.ListNamedRequest{
+		After: "calendar/" + first.Named[len(first.Named)-1].Record.Named.Name,
+	})
 	if !first.Cut || rest.Cut || len(first.Named)+len(rest.Named) != orrery.MaxCalendars+1 {
 		t.Errorf("pages of %d (cut: %t) and %d (cut: %t)", len(first.Named), first.Cut, len(rest.Named), rest.Cut)
 	}
-	for code, req := range map[orrery.Code]*orrerypb.ListNamedRequest{orrery.NotFound: {Kind: wire.KindPause, Name: "c0000"}, orrery.Invalid: {Kind: "job"}} {
+	for code, req := range map[orrery.Code]*orrerypb.ListNamedRequest{
+		orrery.NotFound: {Kind: wire.KindPause, Name: "c0000"},
+		orrery.Invalid:  {Kind: "job"},
+	} {
 		if got := listNamed(s.state, req).Answer; got.Code != string(code) {
 			t.Errorf("%v: %v, want %s", req, got, code)
 		}
@@ -71,7 +85,8 @@ func TestAPanicUndoesTheCatalog(t *testing.T) {
 	s := scripted(t, "calendar holidays 12-25", "put a except=holidays")
 	s.state.bug = func(*orrerypb.Event) { panic("a planted bug") }
 	s.run("calendar holidays 12-26")
-	s.state.bug, s.state.faults = nil, nil
+	s.state.bug = nil
+	s.state.faults = nil
 	if c, _ := s.state.Config().Calendars.Get("holidays"); c.Dates[0] != "12-25" || s.state.Walk(1) != nil {
 		t.Errorf("the calendar is %v, and the walk at %v", c, s.state.Walk(1))
 	}
@@ -81,7 +96,10 @@ func TestAPauseThatIsWrittenAgainIsNotForgotten(t *testing.T) {
 	s := scripted(t, "blackout p", "resume p", "at 200h")
 	forget := s.state.Retention(epoch.Add(s.now))
 	s.run("blackout p members=web")
-	s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{{AtNs: ns(s.now), Body: &orrerypb.Command_Forget{Forget: forget}}}})
+	s.propose(&orrerypb.Entry{
+		Term:     s.term,
+		Commands: []*orrerypb.Command{{AtNs: ns(s.now), Body: &orrerypb.Command_Forget{Forget: forget}}},
+	})
 	if len(forget.EndedPauses) != 1 || len(s.state.Catalog().Pauses()) != 1 {
 		t.Errorf("%v were found ended, and %v are left", forget.EndedPauses, s.state.Catalog().Pauses())
 	}
@@ -90,18 +108,26 @@ func TestAPauseThatIsWrittenAgainIsNotForgotten(t *testing.T) {
 // The replaced state may have resumed the pause, and run what the backup still holds.
 func TestARestoreDropsHeldDueTimesThatHaveRun(t *testing.T) {
 	s := scripted(t, "put a next=10s", "blackout p", "at 10s", "move a due=10s next=10s held=p until=1h")
-	s.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: Work{lastRun: map[string]int64{"a": ns(10 * time.Second)}}})
+	s.state.Adapt(Raised{
+		Index: 100,
+		Term:  1,
+		Floor: epoch.Add(time.Minute),
+		Work:  Work{lastRun: map[string]int64{"a": ns(10 * time.Second)}},
+	})
 	if _, j := s.state.InForce("a"); j.LastDecidedNs != ns(10*time.Second) || j.PausedBy != "" {
 		t.Errorf("the job is %v", j)
 	}
 }
 
 func TestARestoreKeepsNamedPauses(t *testing.T) {
-	replaced := scripted(t, "calendar holidays 12-25", "calendar unused 12-26", "blackout both except=holidays by=ann", "blackout now").state.work()
+	replaced := scripted(
+		t, "calendar holidays 12-25", "calendar unused 12-26", "blackout both except=holidays by=ann", "blackout now",
+	).state.work()
 	s := scripted(t, "blackout both members=web", "blackout old")
 	s.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: replaced})
 	both := s.state.catalog.current("pause/both")
-	if got := fmt.Sprint(s.state.catalog.refs("")); got != "[calendar/holidays pause/both pause/now pause/old]" || both.Author.GetWho() != "ann" {
+	got := fmt.Sprint(s.state.catalog.refs(""))
+	if got != "[calendar/holidays pause/both pause/now pause/old]" || both.Author.GetWho() != "ann" {
 		t.Errorf("there are %s, and %v", got, both)
 	}
 	old := newScript()

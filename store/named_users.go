@@ -26,7 +26,9 @@ func (c *transaction) hold(j *job, pause string, until int64) {
 	if j.PausedBy != "" {
 		c.setUser(refOf(wire.KindPause, j.PausedBy), j.Uid, false)
 	}
-	if j.PausedBy, j.PausedUntilNs = pause, until; pause != "" {
+	j.PausedBy = pause
+	j.PausedUntilNs = until
+	if pause != "" {
 		c.setUser(refOf(wire.KindPause, pause), j.Uid, true)
 		c.emitJob(j, &orrerypb.Event{Kind: EventJobHeld, Name: pause, DueNs: j.NextNs, NextNs: until})
 	}

@@ -46,7 +46,9 @@ func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) boo
 // end, and a backfill's execution that has no member yet returns to its lane.
 func (c *transaction) makeWay(j *job, lane string) {
 	c.endStranded(j, lane)
-	if j.Backfills == j.BackfillsWaiting || c.mayStartAnother(j, laneCurrent) || lane == laneSerial && j.Serial > j.SerialWaiting {
+	if j.Backfills == j.BackfillsWaiting ||
+		c.mayStartAnother(j, laneCurrent) ||
+		(lane == laneSerial && j.Serial > j.SerialWaiting) {
 		return
 	}
 	for _, id := range slices.Backward(openIDs(c.Tx, j.Uid)) {
@@ -60,7 +62,8 @@ func (c *transaction) makeWay(j *job, lane string) {
 // holdBack returns an execution that has no member yet to its lane.
 func (c *transaction) holdBack(x *execution) {
 	c.leaveLine(x)
-	x.Ready, x.Reason = false, ""
+	x.Ready = false
+	x.Reason = ""
 	c.save(x)
 }
 
@@ -97,15 +100,18 @@ func mayStart(j *orrerypb.JobState, def *Definition, policy orrery.Overlap, lane
 
 // start lets an execution run on the chosen members, or once some are found.
 func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
-	if followEach(x); len(x.Members) > 0 {
+	followEach(x)
+	if len(x.Members) > 0 {
 		c.pinSlots(x)
 		return false
 	}
-	if x.Ready = true; x.UnderQuota {
+	x.Ready = true
+	if x.UnderQuota {
 		members = nil // only the line gives out the quota
 	}
 	if len(members) > 0 && lacksItems(x) {
-		members = nil // an Assign ends it: a success or a failure has consequences that a decision must not meet halfway
+		// An Assign ends it: a success or a failure has consequences that a decision must not meet halfway.
+		members = nil
 	}
 	if c.job(x.Uid).noMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
 		x.Reason = string(orrery.ReasonUnplaced) // it waits for the same reason as the previous one
@@ -204,7 +210,8 @@ func (c *transaction) nextWaiting(j *job) *execution {
 		next, _ = records.LastID(c.Tx, records.Queued.Of(j.Uid, laneBackfill))
 	}
 	x := c.execution(next)
-	if x.Backfill == c.stopping || j.Backfills-j.BackfillsWaiting >= uint64(x.Parallel) && !c.Knob("backfill-all-at-once") {
+	if x.Backfill == c.stopping ||
+		(j.Backfills-j.BackfillsWaiting >= uint64(x.Parallel) && !c.Knob("backfill-all-at-once")) {
 		return nil
 	}
 	return x

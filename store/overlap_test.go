@@ -104,7 +104,9 @@ func TestAJobIsUnplacedUntilItRuns(t *testing.T) {
 
 // listedAsUnplaced reports whether the script's job is among those that found no member last.
 func (s *script) listedAsUnplaced() bool {
-	r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Status: statusUnplaced}}})
+	r := s.state.Answer(&orrerypb.Request{
+		Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Status: statusUnplaced}},
+	})
 	return r.GetTotal() == 1
 }
 
@@ -113,17 +115,28 @@ func waiting(t *testing.T, job orrery.Job) *script {
 	s := newScript()
 	t.Cleanup(func() { _ = s.state.Close() })
 	s.run("raise-version 3")
-	job.Name, job.Executor = "job", "shell"
-	s.propose(&orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
-		Job: wire.FromJob(job), Base: &orrerypb.JobBase{}, NextNs: ns(10 * time.Second),
-	}}}}})
+	job.Name = "job"
+	job.Executor = "shell"
+	s.propose(&orrerypb.Entry{
+		Term: 1,
+		Commands: []*orrerypb.Command{{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
+			Job: wire.FromJob(job), Base: &orrerypb.JobBase{}, NextNs: ns(10 * time.Second),
+		}}}},
+	})
 	return s
 }
 
 // When the window ends, it is skipped together with older ones, and the next one takes its turn.
 func TestUnplacedWaitsForMisfireWindow(t *testing.T) {
 	s := waiting(t, orrery.Job{Schedule: "@manually", Misfire: orrery.MisfireAll, MisfireWindow: time.Minute})
-	for _, line := range []string{"at 40s", "fire job fires=10s,15s,40s next=10h", "assign 1", "assign 2", "assign 3", "at 70s"} {
+	for _, line := range []string{
+		"at 40s",
+		"fire job fires=10s,15s,40s next=10h",
+		"assign 1",
+		"assign 2",
+		"assign 3",
+		"at 70s",
+	} {
 		s.run(line)
 	}
 	if got := s.run("assign 1"); got != "unchanged\n" {
@@ -163,7 +176,9 @@ func TestUnplacedWaitsForScheduleGrace(t *testing.T) {
 // The order of the leader's reports does not matter.
 func TestTheLatestOfMissedDueTimesWaits(t *testing.T) {
 	s := waiting(t, orrery.Job{Schedule: "@every 10s"})
-	for _, line := range []string{"at 30s", "fire job fires=10s next=20s", "fire job fires=20s next=40s", "assign 2", "assign 1"} {
+	for _, line := range []string{
+		"at 30s", "fire job fires=10s next=20s", "fire job fires=20s next=40s", "assign 2", "assign 1",
+	} {
 		s.run(line)
 	}
 	const want = "1 job v1 scheduled due 10s closed skipped (unplaced) because of 2\n" +

@@ -94,7 +94,8 @@ func (s *State) executeAround(commands []*orrerypb.Command, f *fault) ([]*orrery
 			failed := parts[i]
 			smaller := split(failed)
 			if smaller == nil {
-				answers[failed.of] = apply.Refuse(orrery.Internal, "the command hit a bug and had no effect: %s", f.reason)
+				answers[failed.of] = apply.Refuse(orrery.Internal, "the command hit a bug and had no effect: %s",
+					f.reason)
 				faults = append(faults, s.panicEvent(failed.command, f.reason))
 			}
 			parts = slices.Replace(parts, i, i+1, smaller...)
@@ -138,7 +139,12 @@ func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, saveEach 
 // split returns one command for each item of a leader's command, or nil if there is at most one.
 func split(whole part) (parts []part) {
 	add := func() *orrerypb.Command {
-		c := &orrerypb.Command{AtNs: whole.command.AtNs, IssuedNs: whole.command.IssuedNs, Author: whole.command.Author, Revision: whole.command.Revision}
+		c := &orrerypb.Command{
+			AtNs:     whole.command.AtNs,
+			IssuedNs: whole.command.IssuedNs,
+			Author:   whole.command.Author,
+			Revision: whole.command.Revision,
+		}
 		parts = append(parts, part{whole.of, c})
 		return c
 	}
@@ -174,14 +180,23 @@ func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 	e := &orrerypb.Event{
 		Kind: EventCommandPanicked, Index: s.index, AtNs: c.AtNs, Reason: fmt.Sprintf("%s: %s", kind, reason),
 		Job: cmp.Or(c.GetPutJob().GetJob().GetName(), c.GetDeleteJob().GetName(), c.GetSetEnabled().GetName(),
-			c.GetClearHistory().GetJob(), c.GetRenameJob().GetJob(), c.GetBook().GetRequest().GetName(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
-		Uid: cmp.Or(first(c.GetFire().GetItems()).GetUid(), run.GetChain().GetChild(), c.GetCheckFinish().GetUid(), c.GetPing().GetBase().GetUid()),
-		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetRepair().GetExecution(), c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
-			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(), first(c.GetLost().GetItems()).GetAttempt().GetExecution()),
+			c.GetClearHistory().GetJob(), c.GetRenameJob().GetJob(), c.GetBook().GetRequest().GetName(),
+			run.GetManual().GetJob(), run.GetBackfill().GetJob()),
+		Uid: cmp.Or(
+			first(c.GetFire().GetItems()).GetUid(),
+			run.GetChain().GetChild(),
+			c.GetCheckFinish().GetUid(),
+			c.GetPing().GetBase().GetUid(),
+		),
+		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetRepair().GetExecution(),
+			c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
+			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(),
+			first(c.GetLost().GetItems()).GetAttempt().GetExecution()),
 	}
 	s.kv.View(func(t *tx) {
 		if x := loadExecution(t, e.Execution); x != nil {
-			e.Job, e.Uid = x.JobName, x.Uid
+			e.Job = x.JobName
+			e.Uid = x.Uid
 		} else if j := loadJob(t, e.Uid); j != nil {
 			e.Job = j.Name
 		}

@@ -100,9 +100,11 @@ func (o *ordinary) run(t *rapid.T) {
 func (o *ordinary) work(t *rapid.T) {
 	for _, ready := range o.servers[0].Ready(0, 2) {
 		id := ready.Execution.Id
-		o.apply(t, o.of(&orrerypb.Command{Body: &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{{
-			Execution: id, Slots: []*orrerypb.SlotAssignment{{N: 1, Place: placesOn("m1")[0]}},
-		}}}}}))
+		o.apply(t, o.of(&orrerypb.Command{
+			Body: &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{{
+				Execution: id, Slots: []*orrerypb.SlotAssignment{{N: 1, Place: placesOn("m1")[0]}},
+			}}}},
+		}))
 	}
 	finish := &orrerypb.Finish{}
 	for _, x := range o.servers[0].Assigned(0, 2) {
@@ -125,7 +127,10 @@ func (o *ordinary) end(t *rapid.T) {
 		return
 	}
 	for range rapid.IntRange(1, 3).Draw(t, "cancelled") {
-		o.apply(t, o.of(&orrerypb.Command{Author: ann, Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: id, Reason: "user"}}}))
+		o.apply(t, o.of(&orrerypb.Command{
+			Author: ann,
+			Body:   &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: id, Reason: "user"}},
+		}))
 		id--
 	}
 }
@@ -170,8 +175,14 @@ func (o *ordinary) restore(t *rapid.T) {
 	var raised strings.Builder
 	o.index++
 	if err := Raise(&raised, bytes.NewReader(o.backup), Raised{
-		Index: o.index, Term: o.term, Above: replaced.Counters, Audit: replaced.Audit, Floor: epoch.Add(time.Duration(o.now) * time.Second),
-		Pauses: replaced.Pauses, Work: replaced.Work, SkipMissed: rapid.Bool().Draw(t, "skip missed"),
+		Index:      o.index,
+		Term:       o.term,
+		Above:      replaced.Counters,
+		Audit:      replaced.Audit,
+		Floor:      epoch.Add(time.Duration(o.now) * time.Second),
+		Pauses:     replaced.Pauses,
+		Work:       replaced.Work,
+		SkipMissed: rapid.Bool().Draw(t, "skip missed"),
 	}); err != nil {
 		t.Fatal(err)
 	}

@@ -47,10 +47,14 @@ var setPausedCommand = apply.Declare(apply.Command[*transaction, *orrerypb.SetPa
 
 func (c *transaction) setPaused(command *orrerypb.SetPaused) *orrerypb.Answer {
 	m := c.Meta
-	schedule, writes, one := m.Paused, m.WritesPaused, m.OnePause
+	schedule := m.Paused
+	writes := m.WritesPaused
+	one := m.OnePause
 	switch {
 	case one && !command.Paused:
-		schedule, writes, one = false, false, false
+		schedule = false
+		writes = false
+		one = false
 	case command.Writes, command.ForWrites && c.Has(feature.PauseWrites):
 		writes = command.Paused
 	default:
@@ -77,7 +81,8 @@ func (c *transaction) pause(schedule, writes bool) {
 	}
 	emit(c.Meta.Paused, schedule, EventPaused, EventUnpaused)
 	emit(c.Meta.WritesPaused, writes, EventWritesPaused, EventWritesUnpaused)
-	c.Meta.Paused, c.Meta.WritesPaused = schedule, writes
+	c.Meta.Paused = schedule
+	c.Meta.WritesPaused = writes
 }
 
 // migratePause converts the single pause of version 2.

@@ -26,12 +26,14 @@ func (c *transaction) countFailures(j *job, x *execution) {
 	switch {
 	case j.Deleted:
 	case x.Outcome == uint32(orrery.OutcomeSucceeded):
-		if j.Failures = 0; !beganBefore(x, j.PausedAfterFence) {
+		j.Failures = 0
+		if !beganBefore(x, j.PausedAfterFence) {
 			c.endFailurePause(j)
 		}
 	case !isFailure(x.Outcome) || j.def.Job.PauseAfter == 0 || c.Knob("never-pause-after"):
 	case !byHand(x) && x.Backfill == 0:
-		if j.Failures++; j.Failures >= uint64(j.def.Job.PauseAfter) {
+		j.Failures++
+		if j.Failures >= uint64(j.def.Job.PauseAfter) {
 			c.beginFailurePause(j, x)
 		}
 	}
@@ -39,7 +41,9 @@ func (c *transaction) countFailures(j *job, x *execution) {
 
 // beganBefore reports whether an execution had started when a fence was the last one.
 func beganBefore(x *execution, fence uint64) bool {
-	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return len(slot.Attempts) > 0 && slot.Attempts[0].Fence <= fence })
+	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
+		return len(slot.Attempts) > 0 && slot.Attempts[0].Fence <= fence
+	})
 }
 
 // beginFailurePause pauses a job, unless that pause is in force or the cluster has too many.
@@ -47,21 +51,31 @@ func (c *transaction) beginFailurePause(j *job, x *execution) {
 	usual := FailurePause(&orrerypb.JobState{Uid: j.Uid, Name: j.Name})
 	name := FailurePause(j.JobState)
 	if c.isForeignPause(j, name) {
-		name = orrery.FreePauseName(usual, func(name string) bool { return c.s.catalog.current(refOf(wire.KindPause, name)) != nil })
+		name = orrery.FreePauseName(usual, func(name string) bool {
+			return c.s.catalog.current(refOf(wire.KindPause, name)) != nil
+		})
 	}
 	former := c.s.catalog.current(refOf(wire.KindPause, name))
-	if former != nil && former.Named.Pause.GetResumedNs() == 0 || former == nil && !c.hasRoomForPause(j.Scope) {
+	if (former != nil && former.Named.Pause.GetResumedNs() == 0) || (former == nil && !c.hasRoomForPause(j.Scope)) {
 		return
 	}
 	author := c.Author
 	c.Author = nil // not the client whose command ended the execution
 	c.putNamed(wire.FromPause(orrery.Pause{
-		Name: name, Description: fmt.Sprintf("failures in a row: %d", j.Failures), Jobs: []string{j.Name}, Scope: j.Scope, From: wire.Time(c.At),
+		Name:        name,
+		Description: fmt.Sprintf("failures in a row: %d", j.Failures),
+		Jobs:        []string{j.Name},
+		Scope:       j.Scope,
+		From:        wire.Time(c.At),
 	}), former)
-	c.Author, j.Failures, j.PausedAfter, x.Pause = author, 0, true, name
+	c.Author = author
+	j.Failures = 0
+	j.PausedAfter = true
+	x.Pause = name
 	j.FailurePause = ifElse(name == usual, "", name)
 	if c.Has(feature.Holds) {
-		j.PausedAfterFence, j.justPaused = c.Meta.LastFence, true
+		j.PausedAfterFence = c.Meta.LastFence
+		j.justPaused = true
 	}
 }
 
@@ -71,7 +85,9 @@ func (c *transaction) endFailurePause(j *job) {
 		return
 	}
 	name := FailurePause(j.JobState)
-	j.PausedAfter, j.PausedAfterFence, j.FailurePause = false, 0, ""
+	j.PausedAfter = false
+	j.PausedAfterFence = 0
+	j.FailurePause = ""
 	if record := c.s.catalog.current(refOf(wire.KindPause, name)); record != nil && !c.isForeignPause(j, name) {
 		c.deleteNamed(record, orrery.ReasonOver)
 	}

@@ -20,7 +20,9 @@ func TestThePauseOfVersion2IsTakenOver(t *testing.T) {
 		"writes are paused again":              {[]string{"pause writes"}, true, true},
 		"and that is ended":                    {[]string{"pause writes", "unpause writes"}, false, false},
 		"the schedule is stopped by its name":  {[]string{"pause", "unpause writes"}, true, false},
-		"once ended it is forgotten":           {[]string{"unpause", "pause", "pause writes", "unpause writes"}, true, false},
+		"once ended it is forgotten": {
+			[]string{"unpause", "pause", "pause writes", "unpause writes"}, true, false,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScript()
@@ -28,9 +30,12 @@ func TestThePauseOfVersion2IsTakenOver(t *testing.T) {
 			for _, line := range append([]string{"raise-version 2", "pause", "raise-version 3"}, test.lines...) {
 				s.run(line)
 			}
-			status := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
+			status := s.state.Answer(&orrerypb.Request{
+				Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}},
+			})
 			if status.Paused != test.schedule || status.WritesPaused != test.writes {
-				t.Errorf("schedule paused: %t, writes paused: %t; want %t, %t", status.Paused, status.WritesPaused, test.schedule, test.writes)
+				t.Errorf("schedule paused: %t, writes paused: %t; want %t, %t",
+					status.Paused, status.WritesPaused, test.schedule, test.writes)
 			}
 			if got := s.run("put a"); strings.Contains(got, WritesPausedText) != test.writes {
 				t.Errorf("a write got %q", got)

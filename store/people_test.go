@@ -47,7 +47,10 @@ func TestWhatAnEntryWithAnAtSignMatches(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := released(t)
 			s.define("shop", slices.DeleteFunc([]string{c.before}, func(e string) bool { return e == "" })...)
-			holders := map[*orrerypb.Author]bool{s.logIn("", x, x): c.person, s.logIn("", "eve@example.com", x, "eve@example.com"): c.group}
+			holders := map[*orrerypb.Author]bool{
+				s.logIn("", x, x): c.person,
+				s.logIn("", "eve@example.com", x, "eve@example.com"): c.group,
+			}
 			s.run(fmt.Sprint("raise-version ", Version))
 			if c.after != "" {
 				s.define("shop", c.after, "others")
@@ -62,7 +65,8 @@ func TestWhatAnEntryWithAnAtSignMatches(t *testing.T) {
 					t.Errorf("%v: %s", holder, got)
 				}
 			}
-			if got := AmbiguousEntries(s.state.catalog.current(refOf(wire.KindScope, "shop"))); (len(got) > 0) != (c.person && c.group) {
+			got := AmbiguousEntries(s.state.catalog.current(refOf(wire.KindScope, "shop")))
+			if (len(got) > 0) != (c.person && c.group) {
 				t.Errorf("ambiguous: %q", got)
 			}
 		})
@@ -119,8 +123,14 @@ func TestANamesakeDisplacesNoLogin(t *testing.T) {
 func TestAnyNameOfAPersonRevokesAll(t *testing.T) {
 	for _, who := range []string{"Old@example.com", "between", "between (account 1)", "new@example.com", "i#1"} {
 		s := scripted(t, "put a scope=shop")
-		s.send(nil, writeNamed(options{}, wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{"shop"}, Roles: map[orrery.Role][]string{orrery.RoleAdmin: {"*"}}}), &orrerypb.WriteNamed{}))
-		ofRelease, old, other := s.logIn("", "old@example.com"), s.logIn("i#1", "old@example.com"), s.logIn("i#2", "bob")
+		s.send(nil, writeNamed(options{}, wire.FromScope(orrery.Scope{
+			Name:  "shop",
+			RunAs: []string{"shop"},
+			Roles: map[orrery.Role][]string{orrery.RoleAdmin: {"*"}},
+		}), &orrerypb.WriteNamed{}))
+		ofRelease := s.logIn("", "old@example.com")
+		old := s.logIn("i#1", "old@example.com")
+		other := s.logIn("i#2", "bob")
 		ci := s.admitBy(old, &orrerypb.TokenRecord{Name: "ci", Scope: "shop", Role: uint32(orrery.RoleRun)})
 		s.revoke(old)
 		s.revoke(s.logIn("i#1", "between (account 1)"))
@@ -138,7 +148,12 @@ func TestAnyNameOfAPersonRevokesAll(t *testing.T) {
 func TestAProxyVouchesWhileItsTokenIsValid(t *testing.T) {
 	s := scripted(t, "put a scope=shop")
 	s.define("shop", "devs")
-	proxy := s.admit(&orrerypb.TokenRecord{Name: "gate", Scope: orrery.AllScopes, Role: uint32(orrery.RoleAdmin), Proxy: true})
+	proxy := s.admit(&orrerypb.TokenRecord{
+		Name:  "gate",
+		Scope: orrery.AllScopes,
+		Role:  uint32(orrery.RoleAdmin),
+		Proxy: true,
+	})
 	bob := &orrerypb.Author{Way: WayProxy, Who: "bob", Groups: []string{"devs"}, Proxy: proxy.Token}
 	begins(t, s.as(bob, "run a"), "done")
 	s.revoke(proxy)

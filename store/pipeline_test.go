@@ -12,9 +12,18 @@ import (
 
 // trust writes a scope with a pipeline that may write, and returns a run of it with the answer.
 func (s *script) trust(scope string) (run *orrerypb.Author, answer string) {
-	p := orrery.Pipeline{Name: "deploy", Issuer: "https://ci.invalid", Audience: "a", Claims: map[string]string{"repository": "a/b"}, Role: orrery.RoleWrite}
+	p := orrery.Pipeline{
+		Name:     "deploy",
+		Issuer:   "https://ci.invalid",
+		Audience: "a",
+		Claims:   map[string]string{"repository": "a/b"},
+		Role:     orrery.RoleWrite,
+	}
 	named := wire.FromScope(orrery.Scope{Name: scope, RunAs: []string{scope}, Pipelines: []orrery.Pipeline{p}})
-	return &orrerypb.Author{Way: WayPipeline, Pipelines: []string{p.Reference(scope)}}, s.send(nil, writeNamed(options{}, named, &orrerypb.WriteNamed{}))
+	return &orrerypb.Author{
+		Way:       WayPipeline,
+		Pipelines: []string{p.Reference(scope)},
+	}, s.send(nil, writeNamed(options{}, named, &orrerypb.WriteNamed{}))
 }
 
 func detach(job string) *orrerypb.Command {
@@ -38,7 +47,11 @@ func TestARestoreRevivesNoPipeline(t *testing.T) {
 func TestVersion6KnowsNeitherPipelinesNorKeptNeeds(t *testing.T) {
 	s := newScript()
 	defer s.state.Close()
-	s.do(t, fmt.Sprint("raise-version ", feature.Scopes.Version()), "put parent scope=shop", "put child scope=data needs=parent")
+	s.do(t,
+		fmt.Sprint("raise-version ", feature.Scopes.Version()),
+		"put parent scope=shop",
+		"put child scope=data needs=parent",
+	)
 	s.define("data")
 	ci := s.writer("ci", "data")
 	_, answer := s.trust("shop")
@@ -50,7 +63,14 @@ func TestVersion6KnowsNeitherPipelinesNorKeptNeeds(t *testing.T) {
 }
 
 func TestDetachStartsNothingThatReliedOnTheParent(t *testing.T) {
-	s := scripted(t, "put parent scope=shop", "put chained scope=data needs=parent", "put late scope=data waits=parent next=1m", "run parent", "work 1 ok", "at 2m")
+	s := scripted(t,
+		"put parent scope=shop",
+		"put chained scope=data needs=parent",
+		"put late scope=data waits=parent next=1m",
+		"run parent",
+		"work 1 ok",
+		"at 2m",
+	)
 	s.define("shop")
 	begins(t, s.send(s.writer("ci", "shop"), detach("parent")), "done")
 	s.run("chain 1 chained") // it was decided before

@@ -30,19 +30,40 @@ func BenchmarkPages(b *testing.B) {
 		name string
 		req  *orrerypb.Request
 	}{
-		{"the latest 20 runs of 100 jobs", &orrerypb.Request{Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: uids, Latest: 20}}}},
+		{
+			"the latest 20 runs of 100 jobs",
+			&orrerypb.Request{
+				Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: uids, Latest: 20}},
+			},
+		},
 		{"50 jobs by name", find(&orrerypb.ListJobsRequest{})},
 		{"search for a name", find(&orrerypb.ListJobsRequest{Search: "report-00123"})},
 		{"search for a command", find(&orrerypb.ListJobsRequest{Search: "--team 7 ", Masked: true})},
 		{"search for what is nowhere", find(&orrerypb.ListJobsRequest{Search: "nowhere"})},
 		{"of an owner", find(&orrerypb.ListJobsRequest{Owner: "team 7"})},
 		{"that run", find(&orrerypb.ListJobsRequest{Running: true})},
-		{"that failed last", find(&orrerypb.ListJobsRequest{Status: "failed", Disabled: 2, Sort: "last_error", Descending: true})},
+		{
+			"that failed last",
+			find(&orrerypb.ListJobsRequest{Status: "failed", Disabled: 2, Sort: "last_error", Descending: true}),
+		},
 		{"that found no member", find(&orrerypb.ListJobsRequest{Status: "unplaced", Disabled: 2})},
 		{"by next due time", find(&orrerypb.ListJobsRequest{Sort: "next"})},
-		{"what needs attention", &orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{NowNs: wire.Nanos(now)}}}},
-		{"counts", &orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: wire.Nanos(now)}}}},
-		{"a chain of 100", &orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: "chain-050", Limit: 500}}}},
+		{
+			"what needs attention",
+			&orrerypb.Request{
+				Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{NowNs: wire.Nanos(now)}},
+			},
+		},
+		{
+			"counts",
+			&orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: wire.Nanos(now)}}},
+		},
+		{
+			"a chain of 100",
+			&orrerypb.Request{
+				Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: "chain-050", Limit: 500}},
+			},
+		},
 	} {
 		b.Run(bench.name, func(b *testing.B) {
 			b.ReportAllocs()

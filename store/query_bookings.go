@@ -67,12 +67,15 @@ func (q query) bookings(req *orrerypb.ListBookingsRequest, r *orrerypb.Response)
 	r.Total = j.Bookings
 	switch {
 	case req.Failed:
-		index, r.Total = records.FailedBookings, j.BookingsFailed
+		index = records.FailedBookings
+		r.Total = j.BookingsFailed
 	case req.Done:
-		index, r.Total = records.DoneBookings, j.BookingsDone
+		index = records.DoneBookings
+		r.Total = j.BookingsDone
 	}
 	q.t.Scan(index.Of(uid), index.Key(uid, req.AfterNs, req.AfterKey)+"\x00", func(row, _ string) bool {
-		if r.Cut = len(r.Bookings) == limit; !r.Cut {
+		r.Cut = len(r.Bookings) == limit
+		if !r.Cut {
 			_, _, key := index.Split(row)
 			show(key)
 		}
@@ -81,11 +84,14 @@ func (q query) bookings(req *orrerypb.ListBookingsRequest, r *orrerypb.Response)
 	return nil
 }
 
-// booking returns a booking that exists. Its key moves with its job, but what a run was given stays in that run's scope.
+// booking returns a booking that exists. Its key moves with its job, but what a run was given stays in
+// that run's scope.
 func (q query) booking(uid uint64, key string) *orrerypb.Booking {
 	b := loadBooking(q.t, uid, key)
 	if b.DueNs != 0 && !q.sees(b.Scope) {
-		b.Values, b.Body, b.Author = nil, nil, nil
+		b.Values = nil
+		b.Body = nil
+		b.Author = nil
 	}
 	return b
 }
@@ -102,9 +108,12 @@ const keysSearched = 100_000
 func (q query) searchBookings(req *orrerypb.ListBookingsRequest, budget int, r *orrerypb.Response) {
 	limit, lower := int(min(cmp.Or(req.Limit, bookingsListed), bookingsListed)), strings.ToLower(req.Search)
 	found := func(uid uint64, key string) {
-		if r.Total++; len(r.Bookings) < limit {
+		r.Total++
+		if len(r.Bookings) < limit {
 			b := q.booking(uid, key)
-			b.Job, b.Key, b.Body = (&lazyJob{q: q, uid: uid}).name(), key, nil
+			b.Job = (&lazyJob{q: q, uid: uid}).name()
+			b.Key = key
+			b.Body = nil
 			r.Bookings = append(r.Bookings, b)
 		}
 	}
@@ -117,7 +126,8 @@ func (q query) searchBookings(req *orrerypb.ListBookingsRequest, budget int, r *
 	for _, uid := range uids {
 		prefix := records.Bookings.Of(uid)
 		q.t.Scan(prefix, "", func(row, _ string) bool {
-			if r.Cut = budget == 0; r.Cut {
+			r.Cut = budget == 0
+			if r.Cut {
 				return false
 			}
 			budget--
@@ -141,7 +151,8 @@ func (q query) bookedJobs() (uids []uint64) {
 		if !more {
 			return uids
 		}
-		if next = uid + 1; !q.hidesJob(uid) && (&lazyJob{q: q, uid: uid}).number(stateDeleted) == 0 {
+		next = uid + 1
+		if !q.hidesJob(uid) && (&lazyJob{q: q, uid: uid}).number(stateDeleted) == 0 {
 			uids = append(uids, uid)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 
 func TestBookingsAreFoundByPartOfTheirKey(t *testing.T) {
 	s := scripted(t, "put a", "put gone", "put idle", "put b",
-		"book a Ticket-55 at=1h", "book a other at=1h", "book gone 55 at=1h", "book b 55 at=1h", "book b ticket-5512", "cancel 1", "delete gone")
+		"book a Ticket-55 at=1h", "book a other at=1h", "book gone 55 at=1h",
+		"book b 55 at=1h", "book b ticket-5512", "cancel 1", "delete gone")
 	for name, c := range map[string]struct {
 		search        string
 		limit, budget int
@@ -24,7 +25,9 @@ func TestBookingsAreFoundByPartOfTheirKey(t *testing.T) {
 	} {
 		r, got := &orrerypb.Response{}, ""
 		s.state.kv.View(func(t *tx) {
-			query{s.state, t, access.AllRights}.searchBookings(&orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r)
+			query{s.state, t, access.AllRights}.searchBookings(
+				&orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r,
+			)
 		})
 		for _, b := range r.Bookings {
 			got += b.Job + "/" + b.Key + " "

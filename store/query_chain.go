@@ -29,7 +29,8 @@ func (q query) chain(req *orrerypb.ChainRequest, r *orrerypb.Response) error {
 		case uint64(len(all)) == req.Limit:
 			r.Cut = true
 		default:
-			all, known[uid] = append(all, uid), true
+			all = append(all, uid)
+			known[uid] = true
 		}
 	}
 	for i := 0; i < len(all); i++ {
@@ -55,7 +56,9 @@ func (j *lazyJob) linked() *orrerypb.JobRecord {
 	job, record := new(orrerypb.Job), new(orrerypb.JobRecord)
 	records.Decode(j.job(), job)
 	created := int64(peek.Number(j.definition, recordCreated))
-	record.Uid, record.Version, record.CreatedNs = j.uid, j.version(), created
+	record.Version = j.version()
+	record.Uid = j.uid
+	record.CreatedNs = created
 	record.Job = &orrerypb.Job{
 		Name: job.Name, Schedule: job.Schedule, Timezone: job.Timezone, Gap: job.Gap, Repeat: job.Repeat,
 		StartsAtNs: job.StartsAtNs, ExpiresAtNs: job.ExpiresAtNs, Needs: job.Needs, Join: job.Join,

@@ -47,32 +47,39 @@ func TestRecentExecutions(t *testing.T) {
 	}
 	check := func(t *rapid.T) {
 		req := &orrerypb.ListExecutionsRequest{
-			Job: rapid.SampledFrom([]string{"", "", "a", "b"}).Draw(t, "job"), Open: rapid.IntRange(0, 4).Draw(t, "open") == 0,
+			Job:      rapid.SampledFrom([]string{"", "", "a", "b"}).Draw(t, "job"),
+			Open:     rapid.IntRange(0, 4).Draw(t, "open") == 0,
 			Outcomes: rapid.SliceOfDistinct(rapid.Uint32Range(1, 5), rapid.ID).Draw(t, "outcomes"),
 			Member:   rapid.SampledFrom([]string{"", "", "m1", "m9"}).Draw(t, "member"),
 			Reasons:  rapid.SampledFrom([][]string{nil, nil, {"silent"}, {"silent", "user"}}).Draw(t, "reasons"),
 			FromNs:   rapid.SampledFrom([]int64{0, all[len(all)/3].CreatedNs}).Draw(t, "from"),
-			Looks:    rapid.Uint64Range(1, 30).Draw(t, "looks"), Limit: rapid.Uint64Range(0, 5).Draw(t, "limit"),
+			Looks:    rapid.Uint64Range(1, 30).Draw(t, "looks"),
+			Limit:    rapid.Uint64Range(0, 5).Draw(t, "limit"),
 		}
 		var want, got []uint64
 		for _, x := range all {
 			ran := slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
-				return slices.ContainsFunc(slot.Attempts, func(a *orrerypb.AttemptRecord) bool { return a.Member == req.Member })
+				return slices.ContainsFunc(slot.Attempts, func(a *orrerypb.AttemptRecord) bool {
+					return a.Member == req.Member
+				})
 			})
-			if (req.Job == "" || x.JobName == req.Job) && (!req.Open || x.Outcome == 0) && (len(req.Outcomes) == 0 || slices.Contains(req.Outcomes, x.Outcome)) &&
-				(req.Member == "" || ran) && (len(req.Reasons) == 0 || slices.Contains(req.Reasons, x.Reason)) && x.CreatedNs >= req.FromNs {
+			if (req.Job == "" || x.JobName == req.Job) && (!req.Open || x.Outcome == 0) &&
+				(len(req.Outcomes) == 0 || slices.Contains(req.Outcomes, x.Outcome)) &&
+				(req.Member == "" || ran) && (len(req.Reasons) == 0 || slices.Contains(req.Reasons, x.Reason)) &&
+				x.CreatedNs >= req.FromNs {
 				want = append(want, x.Id)
 			}
 		}
 		for {
 			r := s.state.Answer(listingOf(req))
-			if r.GetAnswer().GetCode() != "" || req.Limit > 0 && len(r.GetExecutions()) > int(req.Limit) {
+			if r.GetAnswer().GetCode() != "" || (req.Limit > 0 && len(r.GetExecutions()) > int(req.Limit)) {
 				t.Fatalf("answered %v", r)
 			}
 			for _, x := range r.GetExecutions() {
 				got = append(got, x.Id)
 			}
-			if req.Before = r.GetMore(); req.Before == 0 {
+			req.Before = r.GetMore()
+			if req.Before == 0 {
 				break
 			}
 		}
@@ -97,7 +104,10 @@ func TestRecentExecutionsOfALeaderWithAnotherClock(t *testing.T) {
 	for _, line := range []string{"put a", "at 9000s", "run a", "at 10s", "run a", "at 9010s", "run a"} {
 		s.run(line)
 	}
-	found := s.state.Answer(listingOf(&orrerypb.ListExecutionsRequest{Looks: 10, FromNs: epoch.Add(s.now - time.Minute).UnixNano()})).GetExecutions()
+	found := s.state.Answer(listingOf(&orrerypb.ListExecutionsRequest{
+		Looks:  10,
+		FromNs: epoch.Add(s.now - time.Minute).UnixNano(),
+	})).GetExecutions()
 	if len(found) != 2 || found[1].Id != 1 {
 		t.Errorf("of the last minute are %v", found)
 	}
@@ -137,17 +147,24 @@ func TestRunsOfJobs(t *testing.T) {
 	s.run("run b")
 	s.run("run c")
 	ask := func(latest uint32, uids ...uint64) *orrerypb.Response {
-		return s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: uids, Latest: latest}}})
+		return s.state.Answer(&orrerypb.Request{
+			Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: uids, Latest: latest}},
+		})
 	}
 	r := ask(20, 1, 99, 2, 3).GetRuns()
 	if len(r) != 3 {
 		t.Fatalf("answered %v", r)
 	}
-	if a := r[0]; len(a.Runs) != 20 || a.Running+a.Waiting != 0 || !slices.IsSortedFunc(a.Runs, func(x, y *orrerypb.Run) int { return int(y.Id) - int(x.Id) }) ||
-		orrery.Outcome(a.Runs[0].Outcome) != orrery.OutcomeFailed || a.Runs[0].ClosedNs == 0 || a.Runs[0].StartedNs == 0 || a.Runs[0].Reason == "" {
+	a := r[0]
+	if len(a.Runs) != 20 || a.Running+a.Waiting != 0 ||
+		!slices.IsSortedFunc(a.Runs, func(x, y *orrerypb.Run) int { return int(y.Id) - int(x.Id) }) ||
+		orrery.Outcome(a.Runs[0].Outcome) != orrery.OutcomeFailed ||
+		a.Runs[0].ClosedNs == 0 || a.Runs[0].StartedNs == 0 || a.Runs[0].Reason == "" {
 		t.Errorf("of a: %v", a)
 	}
-	if b := r[1]; b.Running != 1 || b.Waiting != 2 || len(b.Runs) != 1 || b.Runs[0].Id != first || orrery.State(b.Runs[0].State) != orrery.StateRunning {
+	b := r[1]
+	if b.Running != 1 || b.Waiting != 2 || len(b.Runs) != 1 || b.Runs[0].Id != first ||
+		orrery.State(b.Runs[0].State) != orrery.StateRunning {
 		t.Errorf("of b: %v", b)
 	}
 	if c := r[2]; c.Running != 0 || c.Waiting != 1 || len(c.Runs) != 0 {
@@ -162,11 +179,29 @@ func TestFindJobs(t *testing.T) {
 	c := &clients{s: openState(t)}
 	defer func() { _ = c.s.Close() }()
 	for _, job := range []*orrerypb.Job{
-		{Name: "Backup-db", Owner: "Anna", Executor: "shell", ExecutorConfig: map[string]string{"command": "pg_dump --password=hunter2 main"}},
-		{Name: "report", DisplayName: "Täglich", Owner: "ben", Executor: "http", ExecutorConfig: map[string]string{"url": "https://example.org/report"}},
-		{Name: "clean", Owner: "ben", Disabled: true, Executor: "shell", ExecutorConfig: map[string]string{"command": "rm -r /tmp/x", "cwd": "/hidden"}},
+		{
+			Name:           "Backup-db",
+			Owner:          "Anna",
+			Executor:       "shell",
+			ExecutorConfig: map[string]string{"command": "pg_dump --password=hunter2 main"},
+		},
+		{
+			Name:           "report",
+			DisplayName:    "Täglich",
+			Owner:          "ben",
+			Executor:       "http",
+			ExecutorConfig: map[string]string{"url": "https://example.org/report"},
+		},
+		{
+			Name:           "clean",
+			Owner:          "ben",
+			Disabled:       true,
+			Executor:       "shell",
+			ExecutorConfig: map[string]string{"command": "rm -r /tmp/x", "cwd": "/hidden"},
+		},
 	} {
-		job.Schedule, job.History = "@manually", 10
+		job.Schedule = "@manually"
+		job.History = 10
 		c.put(job, 0)
 	}
 	c.finish(c.assign(c.run("report")), false)
@@ -190,7 +225,9 @@ func TestFindJobs(t *testing.T) {
 		"that run":                {&orrerypb.ListJobsRequest{Running: true}, "clean"},
 		"that failed":             {&orrerypb.ListJobsRequest{Status: "failed"}, "report"},
 		"that are disabled":       {&orrerypb.ListJobsRequest{Disabled: onlyDisabled, Search: "c"}, "clean"},
-		"that are not disabled":   {&orrerypb.ListJobsRequest{Disabled: onlyEnabled, Descending: true}, "report Backup-db"},
+		"that are not disabled": {
+			&orrerypb.ListJobsRequest{Disabled: onlyEnabled, Descending: true}, "report Backup-db",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := c.s.Answer(&orrerypb.Request{Body: &orrerypb.Request_FindJobs{FindJobs: test.req}})
@@ -207,16 +244,21 @@ func TestFindJobs(t *testing.T) {
 
 // Counts are the same after a snapshot restore, except for ends that left the history.
 func TestCounts(t *testing.T) {
-	s := play(t, "raise-version 3", "put a history=2 retries=1", "put b overlap=queue queue_limit=9", "put c disabled", "put d", "delete d",
+	s := play(t, "raise-version 3", "put a history=2 retries=1",
+		"put b overlap=queue queue_limit=9", "put c disabled", "put d", "delete d",
 		"at 10s", "run a", "assign 1 on=m1", "done 1 ok",
-		"at 3000s", "run a", "assign 2 on=m1", "done 2 ok", "run a", "assign 3 on=m1", "done 3 ok", "run a", "assign 4 on=m1", "done 4 ok",
+		"at 3000s", "run a", "assign 2 on=m1", "done 2 ok", "run a",
+		"assign 3 on=m1", "done 3 ok", "run a", "assign 4 on=m1", "done 4 ok",
 		"run a", "assign 5 on=m1", "done 5 fail", "run b", "assign 6 on=m1", "run b", "run a")
 	count := func(seconds int64) *orrerypb.Count {
-		return s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: epoch.UnixNano() + seconds*1e9}}}).GetCount()
+		return s.state.Answer(&orrerypb.Request{
+			Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: epoch.UnixNano() + seconds*1e9}},
+		}).GetCount()
 	}
 	check := func(c *orrerypb.Count, succeeded uint64, cut bool) {
 		t.Helper()
-		if c.Jobs != 3 || c.Disabled != 1 || c.Running != 1 || c.Retrying != 1 || c.Held != 1 || c.Ready != 1 || c.Ends[orrery.OutcomeSucceeded] != succeeded || c.Cut != cut {
+		if c.Jobs != 3 || c.Disabled != 1 || c.Running != 1 || c.Retrying != 1 || c.Held != 1 ||
+			c.Ready != 1 || c.Ends[orrery.OutcomeSucceeded] != succeeded || c.Cut != cut {
 			t.Errorf("counted %v, want %d that succeeded, cut %t", c, succeeded, cut)
 		}
 	}

@@ -25,10 +25,15 @@ func (s *script) limit(author *orrerypb.Author, all quotas) string {
 
 // fills returns the quotas and full tables that an author sees.
 func (s *script) fills(author *orrerypb.Author) string {
-	r := s.state.Answer(&orrerypb.Request{Author: author, Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{FillsAtNs: ns(s.now)}}})
+	r := s.state.Answer(&orrerypb.Request{
+		Author: author,
+		Body:   &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{FillsAtNs: ns(s.now)}},
+	})
 	var all []string
 	for _, f := range slices.Concat(r.Quotas, r.Full) {
-		all = append(all, fmt.Sprintf("%s %s %d/%d", f.Scope, f.Of, f.Used, f.Limit)+ifElse(f.Waiting > 0, fmt.Sprint("+", f.Waiting), "")+ifElse(f.Exhausted, " exhausted", ""))
+		all = append(all,
+			fmt.Sprintf("%s %s %d/%d", f.Scope, f.Of, f.Used, f.Limit)+
+				ifElse(f.Waiting > 0, fmt.Sprint("+", f.Waiting), "")+ifElse(f.Exhausted, " exhausted", ""))
 	}
 	return strings.Join(all, ", ")
 }
@@ -58,7 +63,12 @@ func TestQuotasWaitForTheUpgrade(t *testing.T) {
 	s.run(fmt.Sprint("raise-version ", feature.Quotas.Version()-1))
 	s.define("busy")
 	begins(t, s.limit(nil, quotas{orrery.QuotaJobs: 1}), "conflict: the command needs version 7")
-	begins(t, s.send(nil, writeNamed(options{}, wire.FromResource(orrery.Resource{Name: "db", Scope: "busy"}), &orrerypb.WriteNamed{})), "conflict: the command needs version 7")
+	begins(t,
+		s.send(nil, writeNamed(
+			options{}, wire.FromResource(orrery.Resource{Name: "db", Scope: "busy"}), &orrerypb.WriteNamed{},
+		)),
+		"conflict: the command needs version 7",
+	)
 }
 
 func TestTheQuotaOfJobsRefusesOnlyGrowth(t *testing.T) {
@@ -108,7 +118,9 @@ func TestTheQuotaOfTokensCountsValidOnes(t *testing.T) {
 
 func TestTheStateAssignsNoRunBeyondTheQuota(t *testing.T) {
 	s := twoTeams(t)
-	for _, line := range []string{"put b scope=busy", "put c scope=busy next=10s", "run busy", "assign 1 on=m1", "run b"} {
+	for _, line := range []string{
+		"put b scope=busy", "put c scope=busy next=10s", "run busy", "assign 1 on=m1", "run b",
+	} {
 		s.run(line)
 	}
 	s.limit(nil, quotas{orrery.QuotaRuns: 1})
@@ -132,7 +144,12 @@ func TestARestoreKeepsTheQuotas(t *testing.T) {
 	now.limit(nil, quotas{orrery.QuotaJobs: 1, orrery.QuotaRuns: 0})
 	backup := newScript()
 	defer backup.state.Close()
-	for _, line := range []string{fmt.Sprint("raise-version ", feature.Quotas.Version()-1), "put a scope=busy", "put b scope=busy", "run a"} {
+	for _, line := range []string{
+		fmt.Sprint("raise-version ", feature.Quotas.Version()-1),
+		"put a scope=busy",
+		"put b scope=busy",
+		"run a",
+	} {
 		backup.run(line)
 	}
 	backup.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch, Above: Counters{UID: 2}, Work: now.state.work()})
@@ -146,7 +163,11 @@ func TestAResourceOfAScopeIsOnlyForItsJobs(t *testing.T) {
 	s := twoTeams(t)
 	busy, quiet := s.writer("ci", "busy"), s.writer("cd", "quiet")
 	put := func(author *orrerypb.Author, name, scope string) string {
-		return s.send(author, writeNamed(options{}, wire.FromResource(orrery.Resource{Name: name, Scope: scope, Capacity: 1}), &orrerypb.WriteNamed{}))
+		return s.send(author, writeNamed(
+			options{},
+			wire.FromResource(orrery.Resource{Name: name, Scope: scope, Capacity: 1}),
+			&orrerypb.WriteNamed{},
+		))
 	}
 	begins(t, put(busy, "db", "busy"), "done")
 	begins(t, put(busy, "all", ""), "forbidden")

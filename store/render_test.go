@@ -89,7 +89,8 @@ func renderJob(j *orrerypb.JobState) string {
 	fact(&b, j.LastFailure != 0, "after the failure of %d", j.LastFailure)
 	fact(&b, j.CountsSinceNs != 0, "since %s", since(j.CountsSinceNs))
 	if succeeded, failed := Ran(j); succeeded+failed > 0 {
-		fact(&b, true, "ran %d and failed %d times, half within %s and %s", succeeded, failed, Quantile(j.Succeeded, 50), Quantile(j.Failed, 50))
+		fact(&b, true, "ran %d and failed %d times, half within %s and %s",
+			succeeded, failed, Quantile(j.Succeeded, 50), Quantile(j.Failed, 50))
 	}
 	b.WriteString("\n")
 	return b.String()
@@ -158,7 +159,8 @@ func renderNotification(n *orrerypb.Notification) string {
 
 func renderForecast(f *orrerypb.Forecast) string {
 	return fmt.Sprintf("%s for %v by %s: expected %s, late %t, path %v, unmeasured %v",
-		f.GetJob(), orrery.Date(f.GetDate()), since(f.GetByNs()), since(f.GetExpectedNs()), f.GetLate(), f.GetPath(), f.GetUnmeasured())
+		f.GetJob(), orrery.Date(f.GetDate()), since(f.GetByNs()),
+		since(f.GetExpectedNs()), f.GetLate(), f.GetPath(), f.GetUnmeasured())
 }
 
 func renderParents(parents []*orrerypb.Parent) string {

@@ -29,7 +29,12 @@ var repairCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Repair]{
 	Audit: func(c *transaction, command *orrerypb.Repair, answer *orrerypb.Answer) *orrerypb.AuditRecord {
 		if command.Booking != "" {
 			repaired := c.executions[answer.Execution].Repairs
-			return &orrerypb.AuditRecord{Action: ActionRetryExecution, Job: command.Job, Execution: repaired, About: command.Booking}
+			return &orrerypb.AuditRecord{
+				Action:    ActionRetryExecution,
+				Job:       command.Job,
+				Execution: repaired,
+				About:     command.Booking,
+			}
 		}
 		x := c.executions[command.Execution] // it may have left the history already
 		action := ifElse(command.Done, ActionMarkDone, ActionRetryExecution)
@@ -49,7 +54,8 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 	}
 	switch {
 	case x == nil:
-		return apply.Refuse(orrery.NotFound, "no execution %d; it never existed or is no longer kept", command.Execution)
+		return apply.Refuse(orrery.NotFound, "no execution %d; it never existed or is no longer kept",
+			command.Execution)
 	case c.job(x.Uid).Deleted:
 		return apply.Refuse(orrery.NotFound, "the job %q of execution %d was deleted", x.JobName, x.Id)
 	case !command.Done && x.Outcome != uint32(orrery.OutcomeSucceeded) && c.job(x.Uid).def.Job.Elsewhere():
@@ -57,20 +63,28 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 	case !x.closed():
 		return apply.Refuse(orrery.Conflict, "execution %d has not ended; wait for it, or cancel it first", x.Id)
 	case x.SkippedToNs != 0:
-		return apply.Refuse(orrery.Conflict, "execution %d stands for a span of skipped due times; backfill them instead", x.Id)
+		return apply.Refuse(
+			orrery.Conflict, "execution %d stands for a span of skipped due times; backfill them instead",
+			x.Id,
+		)
 	case x.RepairedBy != 0:
 		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
 	}
 	broken := []*execution{x}
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
-		if broken = c.brokenAfter(x); command.Done {
+		broken = c.brokenAfter(x)
+		if command.Done {
 			return apply.Refuse(orrery.Conflict, "execution %d has succeeded", x.Id)
 		}
 		if command.Values != nil {
-			return apply.Refuse(orrery.Conflict, "execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
+			return apply.Refuse(
+				orrery.Conflict, "execution %d has succeeded; give values to the retry of the execution that has not",
+				x.Id,
+			)
 		}
 		if len(broken) == 0 {
-			return apply.Refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair", x.Id)
+			return apply.Refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair",
+				x.Id)
 		}
 	}
 	var repairs []*execution
@@ -78,16 +92,23 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 		repairs = append(repairs, c.newRepair(old))
 	}
 	for i, repair := range repairs {
-		if c.touch(broken[i]); command.Values != nil {
+		c.touch(broken[i])
+		if command.Values != nil {
 			repair.Given = command.Values
 		}
-		if c.touch(repair); command.Done {
+		c.touch(repair)
+		if command.Done {
 			c.markDone(repair, broken[i], command)
 		} else {
 			c.admit(c.job(repair.Uid), repair, nil)
 		}
 	}
-	return &orrerypb.Answer{Uid: repairs[0].Uid, Version: repairs[0].JobVersion, Execution: repairs[0].Id, Changed: true}
+	return &orrerypb.Answer{
+		Uid:       repairs[0].Uid,
+		Version:   repairs[0].JobVersion,
+		Execution: repairs[0].Id,
+		Changed:   true,
+	}
 }
 
 // brokenAfter returns the unsuccessful executions of a tree whose jobs run after that of x. A disabled job
@@ -100,7 +121,10 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 	after := c.descendants(c.job(x.Uid), edgeNeeds)[1:]
 	for _, id := range tree.Broken {
 		old := c.execution(id)
-		if slices.Contains(after, old.Uid) && enabled(c.job(old.Uid).JobState) && c.Rights.May(orrery.RoleRun, old.Scope) && c.Rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
+		if slices.Contains(after, old.Uid) &&
+			enabled(c.job(old.Uid).JobState) &&
+			c.Rights.May(orrery.RoleRun, old.Scope) &&
+			c.Rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
 			broken = append(broken, old)
 		}
 	}
@@ -111,38 +135,56 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 // earlier releases, and executions without dependents, get a new tree.
 func (c *transaction) newRepair(old *execution) *execution {
 	x := c.newExecution(c.job(old.Uid), orrery.CauseRepair)
-	x.Repairs, x.Author, x.RequestId, x.DueNs, x.Date = old.Id, c.Author, c.Request, old.DueNs, old.Date
-	x.Root, x.Parent, x.Parents, x.Given, x.Inherited = old.Root, old.Parent, c.currentParents(c.job(old.Uid), old.Parents), old.Given, old.Inherited
-	x.Members, x.ByMember, x.Carried = old.Members, old.ByMember, old.Carried
-	x.Rerun, x.ByIndex = old.Rerun, old.ByIndex
+	x.Repairs = old.Id
+	x.Author = c.Author
+	x.RequestId = c.Request
+	x.DueNs = old.DueNs
+	x.Date = old.Date
+	x.Parents = c.currentParents(c.job(old.Uid), old.Parents)
+	x.Root = old.Root
+	x.Parent = old.Parent
+	x.Given = old.Given
+	x.Inherited = old.Inherited
+	x.Members = old.Members
+	x.ByMember = old.ByMember
+	x.Carried = old.Carried
+	x.Rerun = old.Rerun
+	x.ByIndex = old.ByIndex
 	if len(x.Rerun) > 0 {
 		x.Total = old.Total
 	}
 	if c.Has(feature.RepairPrefers) {
-		x.Prefers, x.SeenBy = old.Prefers, old.SeenBy
+		x.Prefers = old.Prefers
+		x.SeenBy = old.SeenBy
 	}
-	pinned := len(old.Members) > 0 || runsOnSeveral(x.def, old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
+	pinned := len(old.Members) > 0 || runsOnSeveral(x.def, old.ExecutionRecord) ||
+		orrery.CauseKind(old.Cause) == orrery.CauseBoot
 	if pinned && len(old.Slots) > 0 && !c.Knob("repair-reruns-all") {
 		c.rerunFailed(x, old.ExecutionRecord)
 	}
 	c.followRepair(old, x)
-	if old.RepairedBy = x.Id; !old.gone {
+	old.RepairedBy = x.Id
+	if !old.gone {
 		c.save(old)
 		c.archive(old)
 	}
 	tree := loadTree(c.Tx, x.Root)
-	if tree == nil || c.Knob("repair-forgets-tree") && tree.Open == 0 {
+	if tree == nil || (c.Knob("repair-forgets-tree") && tree.Open == 0) {
 		tree = &orrerypb.TreeRecord{Root: x.Root}
 	}
-	tree.Open, tree.Repaired = tree.Open+1, true
+	tree.Open = tree.Open + 1
+	tree.Repaired = true
 	tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == old.Id })
 	c.saveTree(tree)
 	return x
 }
 
-// rerunFailed limits a repair to the members or items that have not succeeded, and carries the results of the others over.
+// rerunFailed limits a repair to the members or items that have not succeeded, and carries the results of
+// the others over.
 func (c *transaction) rerunFailed(x *execution, old *orrerypb.ExecutionRecord) {
-	x.Members, x.Rerun, x.Carried = nil, nil, resultsByKey(old)
+	x.Carried = resultsByKey(old)
+	x.Members = nil
+	x.Rerun = nil
 	again := map[string]bool{}
 	for i, slot := range old.Slots {
 		key := KeyOf(old, slot)
@@ -155,14 +197,18 @@ func (c *transaction) rerunFailed(x *execution, old *orrerypb.ExecutionRecord) {
 			x.Members = append(x.Members, slot.Member)
 		}
 		if index, total := PositionOf(old, i, slot.Item); c.Has(feature.FanOut) && (total > 1 || slot.Item != nil) {
-			x.Rerun, x.Total = append(x.Rerun, &orrerypb.Item{Index: index, Text: slot.Item.GetText()}), total
+			x.Rerun = append(x.Rerun, &orrerypb.Item{Index: index, Text: slot.Item.GetText()})
+			x.Total = total
 		}
 	}
 }
 
 // markDone closes a repair as succeeded.
 func (c *transaction) markDone(x, old *execution, command *orrerypb.Repair) {
-	x.Marked, x.Members, x.Rerun, x.Carried = true, nil, nil, nil
+	x.Marked = true
+	x.Members = nil
+	x.Rerun = nil
+	x.Carried = nil
 	x.Results, x.SealedResults = MarkedResults(old.ExecutionRecord, command)
 	c.emitCreated(x)
 	c.close(x, orrery.OutcomeSucceeded, orrery.ReasonNone)

@@ -50,7 +50,8 @@ func TestElsewhereWasAnExecutorLikeAnyOther(t *testing.T) {
 	defer func() { _ = s.state.Close() }()
 	s.do(t, "raise-version 5")
 	for _, name := range []string{"a", "b"} {
-		if got := s.putAs(1, "put "+name+" elsewhere uuid=5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278", func(*orrerypb.Job) {}); !strings.HasPrefix(got, "done") {
+		got := s.putAs(1, "put "+name+" elsewhere uuid=5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278", func(*orrerypb.Job) {})
+		if !strings.HasPrefix(got, "done") {
 			t.Fatalf("put %s: %s", name, got)
 		}
 	}
@@ -68,7 +69,14 @@ func TestElsewhereWasAnExecutorLikeAnyOther(t *testing.T) {
 func TestAStartDeadlineJoinsTheMisfireWindowInVersion6(t *testing.T) {
 	for version, skips := range map[string]bool{"5": false, "6": true} {
 		s := newScript()
-		s.do(t, "raise-version "+version, "put a misfire=once next=10s", "at 10s", "fire a fires=10s next=1h", "put a misfire=once start_deadline=5s next=1h", "at 30s")
+		s.do(t,
+			"raise-version "+version,
+			"put a misfire=once next=10s",
+			"at 10s",
+			"fire a fires=10s next=1h",
+			"put a misfire=once start_deadline=5s next=1h",
+			"at 30s",
+		)
 		if got := s.run("assign 1"); strings.Contains(got, "skipped") != skips {
 			t.Errorf("version %s: %s", version, got)
 		}
@@ -81,7 +89,9 @@ func TestTheAuditRowOfACancelIsThatOfItsVersion(t *testing.T) {
 	for version, want := range map[string]string{"5": "", "6": "a"} {
 		s := newScript()
 		s.do(t, "raise-version "+version, "put a history=1", "run a", "run a", "work 2 ok", "cancel 1 by=ann")
-		rows := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Limit: 1}}}).Audit
+		rows := s.state.Answer(&orrerypb.Request{
+			Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Limit: 1}},
+		}).Audit
 		if len(rows) != 1 || rows[0].Job != want {
 			t.Errorf("version %s: %v, want the job %q", version, rows, want)
 		}

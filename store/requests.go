@@ -15,7 +15,11 @@ func (c *transaction) answered(command *orrerypb.Command) *orrerypb.Answer {
 		return record.Answer
 	}
 	if command.IssuedNs < c.Meta.RequestFloorNs {
-		return apply.Refuse(orrery.Unknown, "request %q was first sent so long ago that its answer may be forgotten; read what became of it", command.RequestId)
+		return apply.Refuse(
+			orrery.Unknown,
+			"request %q was first sent so long ago that its answer may be forgotten; read what became of it",
+			command.RequestId,
+		)
 	}
 	return nil
 }
@@ -27,7 +31,12 @@ func (c *transaction) remember(command *orrerypb.Command, answer *orrerypb.Answe
 		return
 	}
 	c.Tx.Put(records.Requests.Key(command.RequestId), records.Encode(&orrerypb.RequestRecord{
-		RequestId: command.RequestId, Answer: answer, AtNs: command.AtNs, IssuedNs: command.IssuedNs, Index: c.Index, Scope: c.askingTeam(),
+		RequestId: command.RequestId,
+		Answer:    answer,
+		AtNs:      command.AtNs,
+		IssuedNs:  command.IssuedNs,
+		Index:     c.Index,
+		Scope:     c.askingTeam(),
 	}))
 	c.Tx.Put(records.RequestAges.Key(command.IssuedNs, command.RequestId), "")
 	c.Meta.Requests++

@@ -21,7 +21,8 @@ func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 	if how != orrery.OutcomeSucceeded && x.Cancelling != "" {
 		how = stoppedOutcome(x.Cancelling)
 	}
-	if c.closeSlot(x, i, how); x.Progress != nil && c.s.knobs != nil {
+	c.closeSlot(x, i, how)
+	if x.Progress != nil && c.s.knobs != nil {
 		c.plantSlotBugs(x, i)
 	}
 	c.closeIfDone(x)
@@ -30,7 +31,8 @@ func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 // closeSlot ends a slot. [transaction.closeIfDone] must follow.
 func (c *transaction) closeSlot(x *execution, i int, outcome orrery.Outcome) {
 	slot := c.slot(x, i)
-	slot.State, slot.Outcome = uint32(orrery.StateClosed), uint32(outcome)
+	slot.State = uint32(orrery.StateClosed)
+	slot.Outcome = uint32(outcome)
 	c.saveSlot(x, i)
 }
 
@@ -57,7 +59,9 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 func (c *transaction) backOff(x *execution, i int) {
 	slot := c.slot(x, i)
 	slot.State = uint32(orrery.StateBackoff)
-	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.At, backoffFor(x.def, x.Id, i, slot.N), c.s.term
+	slot.BackoffForNs = backoffFor(x.def, x.Id, i, slot.N)
+	slot.BackoffSetNs = c.At
+	slot.BackoffTerm = c.s.term
 	if c.Knob("no-backoff") {
 		slot.BackoffForNs = 0
 	}

@@ -31,7 +31,8 @@ func (c *transaction) authorize(row *commandRow, body proto.Message) *orrerypb.A
 	return apply.Refusal(row.Permit(c, body))
 }
 
-// checkRoleOnJob checks a role in the scope of a job. If there is no such job, it returns nil: the command itself reports that.
+// checkRoleOnJob checks a role in the scope of a job. If there is no such job, it returns nil: the command itself
+// reports that.
 func (c *transaction) checkRoleOnJob(role orrery.Role, name string) error {
 	if j := c.jobNamed(name); j != nil {
 		return c.CheckRole(role, j.Scope, noJob(name))
@@ -95,12 +96,17 @@ func (c *transaction) addedNeeds(job *orrerypb.Job) []*orrerypb.Need {
 	if !c.Has(feature.KeptNeeds) || scopeOfJob(stored) != scopeOfJob(job) {
 		stored = nil
 	}
-	return slices.Concat(without(job.GetNeeds(), namesOfNeeds(stored.GetNeeds())...), without(job.GetWaitFor(), namesOfNeeds(stored.GetWaitFor())...))
+	return slices.Concat(
+		without(job.GetNeeds(), namesOfNeeds(stored.GetNeeds())...),
+		without(job.GetWaitFor(), namesOfNeeds(stored.GetWaitFor())...),
+	)
 }
 
 // without returns a copy of needs without those of some jobs.
 func without(needs []*orrerypb.Need, jobs ...string) []*orrerypb.Need {
-	return slices.DeleteFunc(slices.Clone(needs), func(need *orrerypb.Need) bool { return slices.Contains(jobs, need.Job) })
+	return slices.DeleteFunc(slices.Clone(needs), func(need *orrerypb.Need) bool {
+		return slices.Contains(jobs, need.Job)
+	})
 }
 
 // permitWorker lets a remote worker book a file that matches a trigger of a job that is meant for it, and nothing else.
@@ -110,7 +116,8 @@ func (c *transaction) permitWorker(body proto.Message) error {
 	watches := func(t orrery.Trigger) bool { return t.Kind == orrery.TriggerFile && t.Selects(request.GetSource()) }
 	j := c.jobNamed(request.GetName())
 	if j != nil && (c.Knob("worker-books-any-job") ||
-		slices.ContainsFunc(j.def.Job.Triggers, watches) && wire.ToRemote(w).Takes(c.s.catalog.Placement(&j.def.Job, c.s.Config()))) {
+		(slices.ContainsFunc(j.def.Job.Triggers, watches) &&
+			wire.ToRemote(w).Takes(c.s.catalog.Placement(&j.def.Job, c.s.Config())))) {
 		return nil
 	}
 	return orrery.Errorf(orrery.NotFound, "no job %q watches this file on worker %s", request.GetName(), w.Name)

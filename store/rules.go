@@ -21,7 +21,8 @@ import (
 //
 //   - In a state that never had version 7, they are those of release 1.0.0.
 //   - Otherwise a record says whether it was written under version 7: see legacy.go.
-//   - Release 1.1.0 counted W by its own rules in all jobs. Their dates must not move a second time, so they keep these.
+//   - Release 1.1.0 counted W by its own rules in all jobs. Their dates must not move a second time, so
+//     they keep these.
 
 // rulesOf returns the rules of a version of a job. Apply stores the result.
 func (s *State) rulesOf(record *orrerypb.JobRecord) orrery.Rules {
@@ -38,14 +39,15 @@ func (s *State) hadVersion7() bool { return s.has(feature.Legacy) && !s.meta.Ski
 
 // hasMovedDates reports whether release 1.1.0 has changed how W counts in a job that 1.0.0 wrote.
 func (s *State) hasMovedDates(record *orrerypb.JobRecord) bool {
-	if !s.hadVersion7() || record.LegacyKnown || record.Rules != 0 || record.Job.GetRules() != 0 || record.Job.GetForDate() == 0 {
+	if !s.hadVersion7() || record.LegacyKnown || record.Rules != 0 ||
+		record.Job.GetRules() != 0 || record.Job.GetForDate() == 0 {
 		return false
 	}
 	return jobs.CountsWorkingDates(wire.ToJob(record.Job))
 }
 
-// shown returns a record as readers get it: its job has the rules that it keeps, where those make a difference. It does not
-// modify its argument.
+// shown returns a record as readers get it: its job has the rules that it keeps, where those make a difference. It does
+// not modify its argument.
 func (s *State) shown(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
 	record = s.withLegacy(t, record)
 	if record == nil || record.Job.GetRules() != 0 || !mayDependOnRules(record.Job) {
@@ -57,7 +59,8 @@ func (s *State) shown(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
 	}
 	moved := s.hasMovedDates(record)
 	record = proto.CloneOf(record)
-	record.Job.Rules, record.DatesMoved = uint32(rules), moved
+	record.Job.Rules = uint32(rules)
+	record.DatesMoved = moved
 	return record
 }
 
@@ -74,8 +77,8 @@ func (c *transaction) rulesOfWrite() uint32 {
 	return uint32(schedule.Rules8)
 }
 
-// migrateRules records the rules of the calendars and pauses of a state that had a former version. A pause of release 1.0.0
-// held no executions.
+// migrateRules records the rules of the calendars and pauses of a state that had a former version. A pause of release
+// 1.0.0 held no executions.
 func (c *transaction) migrateRules(former uint32) {
 	c.Meta.SkippedSeven = !feature.Has(former, feature.Legacy)
 	migrated := false
@@ -86,7 +89,8 @@ func (c *transaction) migrateRules(former uint32) {
 			}
 			record := proto.CloneOf(v.NamedRecord)
 			record.Rules = former
-			if p := record.Named.Pause; !feature.Has(former, feature.Holds) && p != nil && len(p.Members) == 0 && p.Holds == 0 {
+			p := record.Named.Pause
+			if !feature.Has(former, feature.Holds) && p != nil && len(p.Members) == 0 && p.Holds == 0 {
 				p.Holds = uint32(orrery.HoldsDue)
 			}
 			c.Tx.Put(records.Named.Key(ref, v.Version), records.Encode(record))
@@ -112,22 +116,24 @@ func asWritten(record *orrerypb.NamedRecord) *orrerypb.Named {
 	return named
 }
 
-// finishingMonth returns a job whose dates release 1.1.0 has moved, with the rules of 1.0.0 up to the end of a month that has
-// begun under them. 1.1.0 left the next due time as it was, so that month's run would come a second time. For other jobs
-// it returns def.
+// finishingMonth returns a job whose dates release 1.1.0 has moved, with the rules of 1.0.0 up to the end of a month
+// that has begun under them. 1.1.0 left the next due time as it was, so that month's run would come a second time. For
+// other jobs it returns def.
 func (c *Catalog) finishingMonth(def *Definition, j *orrerypb.JobState) *Definition {
 	if !def.Record.DatesMoved || def.Schedule == nil {
 		return def
 	}
 	config := c.orEmpty().config(def.Calendars)
-	config.Zone, config.Compat = def.Zone, def.Compat
+	config.Zone = def.Zone
+	config.Compat = def.Compat
 	for _, due := range []time.Time{wire.Time(dueOf(j)), wire.Time(j.LastDecidedNs)} {
 		if due.IsZero() || def.Schedule.Prev(due).Equal(due) {
 			continue
 		}
 		until := schedule.MonthAfter(orrery.DateOf(due, def.Schedule.Zone()), 1)
 		record := proto.CloneOf(def.Record)
-		record.Job.FormerRules, record.Job.FormerUntil = uint32(schedule.Rules6), int32(until)
+		record.Job.FormerRules = uint32(schedule.Rules6)
+		record.Job.FormerUntil = int32(until)
 		finishing := Define(record, config)
 		if finishing.Schedule != nil && finishing.Schedule.Prev(due).Equal(due) {
 			return finishing

@@ -28,7 +28,8 @@ func stateOfRecords(t *testing.T, count uint64) *State {
 	return s
 }
 
-// versionForOldClient reads the version as the old releases do: from a plain snapshot, whose records it takes as they are.
+// versionForOldClient reads the version as the old releases do: from a plain snapshot, whose records it takes
+// as they are.
 func versionForOldClient(t *testing.T, snapshot []byte) uint32 {
 	r := snapshotfile.NewReader(bytes.NewReader(snapshot))
 	var header orrerypb.SnapshotHeader
@@ -64,8 +65,10 @@ func TestTheFormForOldClientsRestoresWhole(t *testing.T) {
 			t.Errorf("%v: an old client sees version %d", c, version)
 		}
 		restored := newState(t)
-		if err := restored.Restore(bytes.NewReader(old.Bytes())); err != nil || restored.Hash() != s.Hash() || restored.Meta().Version != Version {
-			t.Errorf("%v: restored with hash %x and version %d, want %x: %v", c, restored.Hash(), restored.Meta().Version, s.Hash(), err)
+		err := restored.Restore(bytes.NewReader(old.Bytes()))
+		if err != nil || restored.Hash() != s.Hash() || restored.Meta().Version != Version {
+			t.Errorf("%v: restored with hash %x and version %d, want %x: %v",
+				c, restored.Hash(), restored.Meta().Version, s.Hash(), err)
 		}
 		restored.offers = Version - 1
 		if _, newer := errors.AsType[*snapshotfile.Newer](restored.Restore(&old)); !newer {
@@ -75,7 +78,9 @@ func TestTheFormForOldClientsRestoresWhole(t *testing.T) {
 }
 
 func TestOnlyAnIntactSnapshotCountsAsNewer(t *testing.T) {
-	format := snapshotfile.AppendFrame(nil, snapshotfile.Header, marshal(&orrerypb.SnapshotHeader{Format: snapshotfile.Packed + 1}))
+	format := snapshotfile.AppendFrame(
+		nil, snapshotfile.Header, marshal(&orrerypb.SnapshotHeader{Format: snapshotfile.Packed + 1}),
+	)
 	format = snapshotfile.AppendFrame(format, 9, []byte("a frame of a new kind"))
 	format = snapshotfile.AppendFrame(format, snapshotfile.Trailer, marshal(&orrerypb.SnapshotTrailer{Records: 1}))
 	older := newState(t)
@@ -88,7 +93,10 @@ func TestOnlyAnIntactSnapshotCountsAsNewer(t *testing.T) {
 		_, is := errors.AsType[*snapshotfile.Newer](err)
 		return is
 	}
-	for what, snapshot := range map[string][]byte{"format": format, "version": written(stateOfRecords(t, 1), pieceWritten)} {
+	for what, snapshot := range map[string][]byte{
+		"format":  format,
+		"version": written(stateOfRecords(t, 1), pieceWritten),
+	} {
 		if !isNewer(snapshot) || isNewer(append(bytes.Clone(snapshot), 0)) {
 			t.Errorf("a newer %s: want it recognized, unless something follows", what)
 		}

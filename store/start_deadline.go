@@ -13,7 +13,8 @@ import (
 // tooLate reports whether a due time has passed for so long that its execution may not start.
 func (c *transaction) tooLate(x *execution) bool {
 	limit := int64(x.def.Job.StartDeadline)
-	return c.Has(feature.StartDeadline) && limit > 0 && (hasDueTime(x) || x.Booking != "") && c.At > after(x.DueNs, limit)
+	return c.Has(feature.StartDeadline) && limit > 0 &&
+		(hasDueTime(x) || x.Booking != "") && c.At > after(x.DueNs, limit)
 }
 
 // skipLate closes an execution that did not start in time.
@@ -31,5 +32,6 @@ func (c *transaction) skipLate(x *execution) {
 
 // missedStart reports whether a member did not start an attempt because it was too late.
 func (c *transaction) missedStart(result *orrerypb.Result) bool {
-	return c.Has(feature.StartDeadline) && result.GetReason() == string(orrery.ReasonStartDeadline) && result.GetStartedNs() == 0
+	return c.Has(feature.StartDeadline) &&
+		result.GetReason() == string(orrery.ReasonStartDeadline) && result.GetStartedNs() == 0
 }

@@ -18,10 +18,17 @@ func TestApplyPanicsOnUnusableEntry(t *testing.T) {
 		index uint64
 		entry *orrerypb.Entry
 	}{
-		"an entry that needs a later version":       {2, &orrerypb.Entry{NeedsVersion: Version + 1}},
-		"an index that was applied":                 {1, &orrerypb.Entry{}},
-		"a command without a body":                  {2, &orrerypb.Entry{Commands: []*orrerypb.Command{put, {}}}},
-		"a version that this server does not offer": {2, &orrerypb.Entry{Commands: []*orrerypb.Command{{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: Version + 1}}}}}},
+		"an entry that needs a later version": {2, &orrerypb.Entry{NeedsVersion: Version + 1}},
+		"an index that was applied":           {1, &orrerypb.Entry{}},
+		"a command without a body":            {2, &orrerypb.Entry{Commands: []*orrerypb.Command{put, {}}}},
+		"a version that this server does not offer": {
+			2,
+			&orrerypb.Entry{
+				Commands: []*orrerypb.Command{
+					{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: Version + 1}}},
+				},
+			},
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +62,12 @@ func TestAnEntryOfTheLogItselfMovesTheIndexOnly(t *testing.T) {
 func TestApplyDoesNotChangeTheEntry(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	for _, line := range []string{"put a retries=1", "run a", "assign 1 on=m1", "done 1 fail output=" + strings.Repeat("x", 2000)} {
+	for _, line := range []string{
+		"put a retries=1",
+		"run a",
+		"assign 1 on=m1",
+		"done 1 fail output=" + strings.Repeat("x", 2000),
+	} {
 		verb, o := parseLine(line)
 		e := &orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{s.command(verb, o)}}
 		before := proto.CloneOf(e)
@@ -112,10 +124,12 @@ func TestTheOutboxOfNotificationsIsBounded(t *testing.T) {
 		s.run("run a")
 		dropped = s.run(fmt.Sprintf("cancel %d", id+1))
 	}
-	if want := fmt.Sprintf("  notification_dropped a %d notification %d\n", more, more); !strings.HasSuffix(dropped, want) {
+	want := fmt.Sprintf("  notification_dropped a %d notification %d\n", more, more)
+	if !strings.HasSuffix(dropped, want) {
 		t.Errorf("got %q, want at its end %q", dropped, want)
 	}
-	if oldest := s.state.Notifications(0, 1)[0].Id; oldest != more+1 || s.state.Meta().Notifications != notificationsKept {
+	oldest := s.state.Notifications(0, 1)[0].Id
+	if oldest != more+1 || s.state.Meta().Notifications != notificationsKept {
 		t.Errorf("the oldest is %d of %d", oldest, s.state.Meta().Notifications)
 	}
 }
@@ -145,7 +159,10 @@ func TestTheDaysAreBounded(t *testing.T) {
 	if oldest := days[0].DayNs; len(days) != daysKept || oldest != ns(5*24*time.Hour) {
 		t.Errorf("%d days are kept, the oldest is %s", len(days), since(oldest))
 	}
-	if r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{Days: daysKept + 1}}}); r.Answer.Code != string(orrery.Invalid) {
+	r := s.state.Answer(&orrerypb.Request{
+		Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{Days: daysKept + 1}},
+	})
+	if r.Answer.Code != string(orrery.Invalid) {
 		t.Errorf("more than a year was asked for: %v", r.Answer)
 	}
 }
@@ -185,7 +202,8 @@ func TestParsedScheduleIsShared(t *testing.T) {
 		t.Errorf("%p and %p, with the schedule %p; want one with a schedule", first, again, first.Schedule)
 	}
 	s.state.meta.Config = &orrerypb.ClusterConfig{Zone: "Asia/Tokyo"}
-	if moved, _ := s.state.InForce("a"); moved.Schedule.Zone().String() != "Asia/Tokyo" || first.Schedule.Zone().String() != "UTC" {
+	moved, _ := s.state.InForce("a")
+	if moved.Schedule.Zone().String() != "Asia/Tokyo" || first.Schedule.Zone().String() != "UTC" {
 		t.Errorf("in %s; before in %s", moved.Schedule.Zone(), first.Schedule.Zone())
 	}
 }
@@ -202,8 +220,10 @@ func TestTimersExpireInLeaderTime(t *testing.T) {
 		timer Timer
 		want  time.Duration // after gained
 	}{
-		"its own, at its time":                           {set(7, time.Second, 5*time.Second), 6 * time.Second},
-		"its own, however long it leads":                 {set(7, 10*time.Minute, 5*time.Second), 10*time.Minute + 5*time.Second},
+		"its own, at its time": {set(7, time.Second, 5*time.Second), 6 * time.Second},
+		"its own, however long it leads": {
+			set(7, 10*time.Minute, 5*time.Second), 10*time.Minute + 5*time.Second,
+		},
 		"another's, by a clock that agreed":              {set(6, -2*time.Second, 5*time.Second), 3 * time.Second},
 		"another's, by a clock that was ahead":           {set(6, 19*time.Minute, 5*time.Second), 5 * time.Second},
 		"another's, by a clock that was ahead by little": {set(6, time.Second, time.Minute), time.Minute},

@@ -21,7 +21,9 @@ func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment, pau
 	if !c.Has(feature.Stranding) || !namesOpenSlots(x, slots) {
 		return false
 	}
-	if j := c.job(x.Uid); j.Waiting > beforeOverlap(j) || !paused && c.At >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
+	j := c.job(x.Uid)
+	if j.Waiting > beforeOverlap(j) ||
+		(!paused && c.At >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience()))) {
 		c.giveUp(x)
 		return true
 	}

@@ -13,7 +13,12 @@ import (
 func runsAt(runs ...string) (script []string) {
 	for i, run := range runs {
 		f := strings.Fields(run)
-		script = append(script, "at "+f[0], "run "+f[1], fmt.Sprintf("assign %d on=m1", i+1), fmt.Sprintf("done %d %s", i+1, f[2]))
+		script = append(script,
+			"at "+f[0],
+			"run "+f[1],
+			fmt.Sprintf("assign %d on=m1", i+1),
+			fmt.Sprintf("done %d %s", i+1, f[2]),
+		)
 	}
 	return script
 }
@@ -23,9 +28,12 @@ func failingJobs(s *State) string {
 	list := &orrerypb.ListJobsRequest{Status: statusFailed, Sort: "failing_since", Descending: true}
 	var all []string
 	for _, v := range s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: list}}).GetJobs() {
-		runs := s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: []uint64{v.State.Uid}}}})
+		runs := s.Answer(&orrerypb.Request{
+			Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: []uint64{v.State.Uid}}},
+		})
 		streak := runs.GetRuns()[0].GetStreak()
-		all = append(all, fmt.Sprintf("%s: %d since %ds, cut %t", v.State.Name, streak.Failures, (streak.SinceNs-epoch.UnixNano())/1e9, streak.Cut))
+		all = append(all, fmt.Sprintf("%s: %d since %ds, cut %t",
+			v.State.Name, streak.Failures, (streak.SinceNs-epoch.UnixNano())/1e9, streak.Cut))
 	}
 	return strings.Join(all, "; ")
 }
@@ -35,9 +43,15 @@ func TestStreaks(t *testing.T) {
 		runs           []string
 		want, restored string // restored: after a snapshot, if that differs
 	}{
-		"a success ends it":        {runs: []string{"10s a fail", "20s a ok"}},
-		"a success resets it":      {runs: []string{"10s a fail", "20s a ok", "30s a fail", "40s a fail"}, want: "a: 2 since 30s, cut false"},
-		"a further failure counts": {runs: []string{"10s a fail", "20s b fail", "30s a fail"}, want: "b: 1 since 20s, cut false; a: 2 since 10s, cut false"},
+		"a success ends it": {runs: []string{"10s a fail", "20s a ok"}},
+		"a success resets it": {
+			runs: []string{"10s a fail", "20s a ok", "30s a fail", "40s a fail"},
+			want: "a: 2 since 30s, cut false",
+		},
+		"a further failure counts": {
+			runs: []string{"10s a fail", "20s b fail", "30s a fail"},
+			want: "b: 1 since 20s, cut false; a: 2 since 10s, cut false",
+		},
 		"it outlasts the history": {
 			runs: []string{"10s b fail", "20s b fail", "30s b fail", "40s b fail"},
 			want: "b: 4 since 10s, cut false", restored: "b: 2 since 30s, cut true",

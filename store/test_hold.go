@@ -14,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
 
-// A test run has no execution, so what it holds of the cluster's resources is a record of its own. Its member renews and
-// releases it. The leader lets it expire by its boot-time clock, so that no step of the time ends it early.
+// A test run has no execution, so what it holds of the cluster's resources is a record of its own. Its member renews
+// and releases it. The leader lets it expire by its boot-time clock, so that no step of the time ends it early.
 
 var holdForTestCommand = apply.Declare(apply.Command[*transaction, *orrerypb.HoldForTest]{
 	Since:     feature.TestHolds,
@@ -51,12 +51,22 @@ func (c *transaction) holdForTest(command *orrerypb.HoldForTest) *orrerypb.Answe
 // checkTestHold refuses a hold unless all that it asks for is free, and open to its scope.
 func (c *transaction) checkTestHold(h *orrerypb.TestHold) *orrerypb.Answer {
 	for _, name := range slices.Sorted(maps.Keys(h.Uses)) {
-		if refused := apply.Refusal(checkResourceScope(c.s.catalog.current(refOf(wire.KindResource, name)).GetNamed(), h.Scope)); refused != nil {
+		refused := apply.Refusal(checkResourceScope(
+			c.s.catalog.current(refOf(wire.KindResource, name)).GetNamed(), h.Scope,
+		))
+		if refused != nil {
 			return refused
 		}
 		capacity, ok := c.s.catalog.Capacity(name)
 		if ok && h.Uses[name] > capacity {
-			return apply.Refuse(orrery.Conflict, "job %q uses %d of %s, but its capacity is %d: use less, or raise that with orrery resource set %[3]s", h.Job, h.Uses[name], name, capacity)
+			return apply.Refuse(
+				orrery.Conflict,
+				"job %q uses %d of %s, but its capacity is %d: use less, or raise that with orrery resource set %[3]s",
+				h.Job,
+				h.Uses[name],
+				name,
+				capacity,
+			)
 		}
 		if used := inUse(c.Tx, c.Meta, name); ok && used+h.Uses[name] > capacity {
 			return apply.Refuse(orrery.Conflict, "job %q uses %d of %s, and %d of %d are in use: test it when that is free; orrery resource queue %[3]s shows the holders",
@@ -64,10 +74,14 @@ func (c *transaction) checkTestHold(h *orrerypb.TestHold) *orrerypb.Answer {
 		}
 	}
 	others := slices.DeleteFunc(slices.Clone(c.Meta.TestHolds), func(other *orrerypb.TestHold) bool {
-		return c.s.catalog.Scope(other.Scope) != c.s.catalog.Scope(h.Scope) // the scopes that are not defined count as one
+		// The scopes that are not defined count as one.
+		return c.s.catalog.Scope(other.Scope) != c.s.catalog.Scope(h.Scope)
 	})
 	if len(others) >= placement.MaxTestHolds {
-		return apply.Refuse(orrery.Conflict, "%d test runs already hold resources, the maximum: retry when one has ended", len(others))
+		return apply.Refuse(
+			orrery.Conflict, "%d test runs already hold resources, the maximum: retry when one has ended",
+			len(others),
+		)
 	}
 	return nil
 }
@@ -106,9 +120,11 @@ func (q query) addTestHolders(use *orrerypb.ResourceUse) {
 		}
 		user := &orrerypb.ResourceUser{Job: foreignJob(h.Scope), Amount: h.Uses[use.Name], Test: true}
 		if q.sees(h.Scope) {
-			user.Job, user.Members = h.Job, []string{h.Member}
+			user.Job = h.Job
+			user.Members = []string{h.Member}
 		}
-		if use.Holding++; use.Holding <= jobsShown {
+		use.Holding++
+		if use.Holding <= jobsShown {
 			use.Holders = append(use.Holders, user)
 		}
 	}

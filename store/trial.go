@@ -41,7 +41,12 @@ func (q query) trial(req *orrerypb.TrialRequest, author *orrerypb.Author) (all [
 	}
 	for _, named := range req.Named {
 		write := &orrerypb.WriteNamed{Named: named}
-		try(named.Kind, named.Name, &orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}, func() *orrerypb.Answer { return c.writeNamed(write) })
+		try(
+			named.Kind,
+			named.Name,
+			&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}},
+			func() *orrerypb.Answer { return c.writeNamed(write) },
+		)
 	}
 	if all != nil {
 		return all
@@ -49,13 +54,23 @@ func (q query) trial(req *orrerypb.TrialRequest, author *orrerypb.Author) (all [
 	list := c.based(req.Jobs)
 	for _, put := range list.Puts {
 		name := put.Job.GetName()
-		try("", name, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: put}}, func() *orrerypb.Answer { return c.checkPut(c.jobNamed(name), put) })
+		try(
+			"",
+			name,
+			&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: put}},
+			func() *orrerypb.Answer { return c.checkPut(c.jobNamed(name), put) },
+		)
 	}
 	for _, d := range list.Deletes {
 		try("", d.Name, &orrerypb.Command{Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, apply.Unchanged)
 	}
 	if all == nil && !req.Partial {
-		try("", "", &orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}, func() *orrerypb.Answer { return c.checkList(list) })
+		try(
+			"",
+			"",
+			&orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}},
+			func() *orrerypb.Answer { return c.checkList(list) },
+		)
 	}
 	added := maps.Clone(req.JobsAdded)
 	maps.DeleteFunc(added, func(scope string, _ int64) bool { return !q.sees(scope) })
@@ -95,7 +110,11 @@ func (c *transaction) based(list *orrerypb.WriteJobs) *orrerypb.WriteJobs {
 	}
 	based := new(orrerypb.WriteJobs)
 	for _, put := range list.GetPuts() {
-		based.Puts = append(based.Puts, &orrerypb.PutJob{Job: put.Job, Secrets: put.Secrets, Base: base(put.Job.GetName())})
+		based.Puts = append(based.Puts, &orrerypb.PutJob{
+			Job:     put.Job,
+			Secrets: put.Secrets,
+			Base:    base(put.Job.GetName()),
+		})
 	}
 	for _, d := range list.GetDeletes() {
 		based.Deletes = append(based.Deletes, &orrerypb.DeleteJob{Name: d.Name, Base: base(d.Name)})

@@ -34,9 +34,11 @@ var triggerCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Trigger
 		row := &orrerypb.AuditRecord{Version: answer.Version, Execution: answer.Execution}
 		switch cause := command.Cause.(type) {
 		case *orrerypb.Trigger_Manual:
-			row.Action, row.Job = ActionRunJob, cause.Manual.Job
+			row.Action = ActionRunJob
+			row.Job = cause.Manual.Job
 		case *orrerypb.Trigger_Backfill:
-			row.Action, row.Job = ActionBackfillJob, cause.Backfill.Job
+			row.Action = ActionBackfillJob
+			row.Job = cause.Backfill.Job
 		default:
 			return nil
 		}
@@ -72,7 +74,10 @@ func (c *transaction) runManually(command *orrerypb.Manual) *orrerypb.Answer {
 		return refused
 	}
 	x := c.newExecution(j, orrery.CauseManual)
-	x.RequestId, x.Date, x.Given, x.Author = c.Request, c.dateToStore(command.Date), command.Values, c.starter()
+	x.RequestId = c.Request
+	x.Date = c.dateToStore(command.Date)
+	x.Given = command.Values
+	x.Author = c.starter()
 	c.admit(j, x, nil)
 	return createdExecution(j, x)
 }

@@ -39,7 +39,8 @@ func (c *transaction) handleUnplaced(x *execution) bool {
 func (c *transaction) unplacedPolicy(j *job) orrery.MisfirePolicy {
 	job := j.def.Job
 	if !c.s.has(feature.Ungated) {
-		job.StartDeadline, job.Executor = 0, ""
+		job.StartDeadline = 0
+		job.Executor = ""
 	}
 	return job.UnplacedPolicy(c.s.Config())
 }
@@ -82,7 +83,8 @@ func (c *transaction) miss(j *job, x *execution, blocker uint64) {
 		x.Cause = uint32(orrery.CauseCatchUp)
 		c.holdBack(x)
 	}
-	j.blocked, j.noMember = false, true
+	j.blocked = false
+	j.noMember = true
 	c.release(j)
 	j.noMember = false
 }
@@ -104,7 +106,8 @@ func (c *transaction) pendingCatchUps(j *job, x *execution) []*execution {
 			all = append(all, other)
 		}
 	}
-	if other := c.activeSerial(j); other != nil && other != x && isUnplaced(other) && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
+	other := c.activeSerial(j)
+	if other != nil && other != x && isUnplaced(other) && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
 		all = append(all, other)
 	}
 	slices.SortFunc(all, func(a, b *execution) int { return cmp.Compare(a.Id, b.Id) })
@@ -117,7 +120,8 @@ func (c *transaction) activeSerial(j *job) (found *execution) {
 		return nil
 	}
 	c.Tx.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
-		if x := c.execution(records.LastNumber(key)); laneOf(x.ExecutionRecord) == laneSerial && !waitsInLane(x.ExecutionRecord) {
+		x := c.execution(records.LastNumber(key))
+		if laneOf(x.ExecutionRecord) == laneSerial && !waitsInLane(x.ExecutionRecord) {
 			found = x
 		}
 		return found == nil
@@ -132,7 +136,8 @@ func (c *transaction) activeSerial(j *job) (found *execution) {
 // A due time behind such an execution is missed as well: otherwise the overlap policy would skip
 // it because of something that does not even run.
 func (c *transaction) unplacedBlocker(j *job, due *execution) (oldest *execution) {
-	if !c.Has(feature.Unplaced) || !hasDueTime(due) || j.def.Job.Overlap == orrery.OverlapReplace || c.mayStartAnother(j, laneOf(due.ExecutionRecord)) {
+	if !c.Has(feature.Unplaced) || !hasDueTime(due) || j.def.Job.Overlap == orrery.OverlapReplace ||
+		c.mayStartAnother(j, laneOf(due.ExecutionRecord)) {
 		return nil
 	}
 	left := j.Open - j.Waiting

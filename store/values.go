@@ -41,7 +41,9 @@ func ValuesOfSlot(job *orrery.Job, x *orrerypb.ExecutionRecord, item *orrerypb.I
 		return values, err
 	}
 	own, err := job.Each.Values(item.GetText())
-	return slices.SortedFunc(slices.Values(append(values, own...)), func(a, b orrery.Value) int { return cmp.Compare(a.Name, b.Name) }), err
+	return slices.SortedFunc(slices.Values(append(values, own...)), func(a, b orrery.Value) int {
+		return cmp.Compare(a.Name, b.Name)
+	}), err
 }
 
 // PositionOf returns the index of the item or member in a slot of an execution, and how many the run has. A repair has
@@ -95,7 +97,14 @@ func ShowValues(values orrery.Values) (shown []*orrerypb.Value) {
 		if v.Secret {
 			v.Text = ""
 		}
-		shown = append(shown, &orrerypb.Value{Name: v.Name, Value: v.Text, Secret: v.Secret, Source: string(v.Source), Job: v.Job, Execution: uint64(v.Execution)})
+		shown = append(shown, &orrerypb.Value{
+			Name:      v.Name,
+			Value:     v.Text,
+			Secret:    v.Secret,
+			Source:    string(v.Source),
+			Job:       v.Job,
+			Execution: uint64(v.Execution),
+		})
 	}
 	return shown
 }
@@ -145,7 +154,8 @@ func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut 
 		plain := map[string]map[string]string{}
 		var cut []string
 		for key, own := range resultsByKey(x) {
-			if plain[key] = own.Plain; len(own.Plain) == 0 {
+			plain[key] = own.Plain
+			if len(own.Plain) == 0 {
 				cut = append(cut, key)
 			}
 		}
@@ -196,7 +206,7 @@ func (c *transaction) keepResults(x *execution, slot *orrerypb.SlotRecord) {
 			}
 		}
 	}
-	x.ByMember = x.ByMember || len(last.Result.GetResults()) > 0 && runsOnSeveral(x.def, x.ExecutionRecord)
+	x.ByMember = x.ByMember || (len(last.Result.GetResults()) > 0 && runsOnSeveral(x.def, x.ExecutionRecord))
 }
 
 // withResults returns a copy of a result with other results.

@@ -47,7 +47,8 @@ func (t TooOld) Error() string { return string(t) }
 // as it did there, and stops at later versions. The error is Invalid for an unknown version.
 func OpenAs(version uint32) (*State, error) {
 	if !feature.Has(version, feature.Basics) || version > Version {
-		return nil, orrery.Invalidf("open the state: version %d of apply, want %d to %d", version, feature.Basics.Version(), Version)
+		return nil, orrery.Invalidf("open the state: version %d of apply, want %d to %d",
+			version, feature.Basics.Version(), Version)
 	}
 	content, err := records.NewMap()
 	if err != nil {
@@ -76,7 +77,10 @@ var raiseVersionCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Ra
 
 func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Answer {
 	if command.Version > c.s.offers {
-		panic(TooOld(fmt.Sprintf("store: the cluster was raised to version %d of apply, this server offers %d", command.Version, c.s.offers)))
+		panic(
+			TooOld(fmt.Sprintf("store: the cluster was raised to version %d of apply, this server offers %d",
+				command.Version, c.s.offers)),
+		)
 	}
 	if command.Version <= c.Meta.Version {
 		return apply.Unchanged()

@@ -31,9 +31,16 @@ func TestFormerReleaseStopsAtNewerEntry(t *testing.T) {
 		entry *orrerypb.Entry
 		want  string
 	}{
-		"an entry that says so":        {&orrerypb.Entry{NeedsVersion: 2}, "store: entry 2 needs version 2 of apply, this server offers 1"},
-		"a raise over its head":        {entryOf(raising(2)), "store: the cluster was raised to version 2 of apply, this server offers 1"},
-		"a command that it never knew": {entryOf(putCommand(2), clearing), "store: command has no body, or one that this version should know but does not"},
+		"an entry that says so": {
+			&orrerypb.Entry{NeedsVersion: 2}, "store: entry 2 needs version 2 of apply, this server offers 1",
+		},
+		"a raise over its head": {
+			entryOf(raising(2)), "store: the cluster was raised to version 2 of apply, this server offers 1",
+		},
+		"a command that it never knew": {
+			entryOf(putCommand(2), clearing),
+			"store: command has no body, or one that this version should know but does not",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openAs(t, 1)
@@ -54,7 +61,9 @@ func TestFormerReleaseStopsAtNewerEntry(t *testing.T) {
 }
 
 func raising(version uint32) *orrerypb.Command {
-	return &orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}}}
+	return &orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}},
+	}
 }
 
 // history is a script whose state has records of all kinds, by a release.
@@ -79,8 +88,11 @@ func TestTheStateOfAFormerReleaseIsTakenOver(t *testing.T) {
 	if err := upgraded.state.Restore(bytes.NewReader(written(former.state, 64))); err != nil {
 		t.Fatal(err)
 	}
-	upgraded.index, upgraded.now = former.index, former.now
-	for _, line := range []string{"clear a", "raise-version 2", "put c", "assign 2 slot=0 n=2 on=m2", "done 2 ok", "chain 1 b", "clear a", "jobs"} {
+	upgraded.index = former.index
+	upgraded.now = former.now
+	for _, line := range []string{
+		"clear a", "raise-version 2", "put c", "assign 2 slot=0 n=2 on=m2", "done 2 ok", "chain 1 b", "clear a", "jobs",
+	} {
 		if got, want := upgraded.run(line), now.run(line); got != want {
 			t.Errorf("%s: the upgraded server printed\n%s\nwant\n%s", line, got, want)
 		}
@@ -100,7 +112,8 @@ func TestARaisedStateIsRefusedByAFormerRelease(t *testing.T) {
 	now.run("raise-version 2")
 	before := former.state.Hash()
 	err := former.state.Restore(bytes.NewReader(written(now.state, 1<<20)))
-	if orrery.CodeOf(err) != orrery.Invalid || !strings.HasSuffix(err.Error(), "the state needs version 2 of apply, this server offers 1") {
+	if orrery.CodeOf(err) != orrery.Invalid ||
+		!strings.HasSuffix(err.Error(), "the state needs version 2 of apply, this server offers 1") {
 		t.Errorf("error %v, code %q", err, orrery.CodeOf(err))
 	}
 	if former.state.Hash() != before {

@@ -50,7 +50,9 @@ const (
 
 // findEnd returns the position of a date among ends, which are sorted by date.
 func findEnd(ends []uint32, date orrery.Date) (int, bool) {
-	return slices.BinarySearchFunc(ends, date, func(end uint32, date orrery.Date) int { return int(end>>outcomeBits) - int(date) })
+	return slices.BinarySearchFunc(ends, date, func(end uint32, date orrery.Date) int {
+		return int(end>>outcomeBits) - int(date)
+	})
 }
 
 // EndOn returns how a job last ended on a date, given the ends in its state or in a backfill. Skips
@@ -82,7 +84,8 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 	if x.Date == 0 || j.Deleted {
 		return
 	}
-	if x.Outcome != uint32(orrery.OutcomeSucceeded) || j.Finish != nil { // a skipped run can no longer make up for a failure
+	if x.Outcome != uint32(orrery.OutcomeSucceeded) || j.Finish != nil {
+		// A skipped run can no longer make up for a failure.
 		c.checkSoon(j, x.Date)
 	}
 	defer c.reviewWaitersOf(j, x.Date)
@@ -110,8 +113,8 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 	}
 }
 
-// reviewWaitersOf examines the executions that wait for a job, or for one that runs after it: those for a date, or all if
-// date is 0.
+// reviewWaitersOf examines the executions that wait for a job, or for one that runs after it: those for a date, or all
+// if date is 0.
 func (c *transaction) reviewWaitersOf(j *job, date int32) {
 	if c.Meta.Awaiting == 0 || !c.Has(feature.Holds) || j.Deleted || c.Knob("never-release") {
 		return
@@ -119,7 +122,11 @@ func (c *transaction) reviewWaitersOf(j *job, date int32) {
 	for _, uid := range c.descendants(j, edgeNeeds) {
 		if awaited := c.job(uid); awaited != nil {
 			for _, waiter := range linkedIDs(c.Tx, awaited.Name, edgeWaits) {
-				c.reviewWaits(waiter, ifElse(date == 0, records.Queued.Of(waiter, laneAwaiting), records.Queued.OfDate(waiter, laneAwaiting, date)))
+				c.reviewWaits(waiter, ifElse(
+					date == 0,
+					records.Queued.Of(waiter, laneAwaiting),
+					records.Queued.OfDate(waiter, laneAwaiting, date),
+				))
 			}
 		}
 	}
@@ -129,7 +136,8 @@ func (c *transaction) reviewWaitersOf(j *job, date int32) {
 func (c *transaction) admitting(j *job) (done func()) {
 	j.admitting++
 	return func() {
-		if j.admitting--; j.admitting == 0 && j.reviewAfter {
+		j.admitting--
+		if j.admitting == 0 && j.reviewAfter {
 			j.reviewAfter = false
 			c.reviewWaitersOf(j, 0)
 		}
@@ -147,7 +155,8 @@ func (c *transaction) reviewWaitsAfterEdit(j *job) {
 // unmetWaits returns the jobs that have not ended as the current wait_for of a job requires, on the
 // date of an execution. A backfill only counts its own jobs and its own ends.
 func (c *transaction) unmetWaits(j *job, x *execution) (names []string) {
-	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 || gate.Of(sourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || c.Knob("ignore-wait-for") {
+	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 ||
+		gate.Of(sourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || c.Knob("ignore-wait-for") {
 		return nil
 	}
 	backfill := loadBackfill(c.Tx, x.Backfill)
@@ -192,11 +201,15 @@ func (c *transaction) isDateOpen(awaited *job, waiter *execution) bool {
 			return true
 		}
 		for _, id := range openIDs(c.Tx, j.Uid) {
-			if x := c.execution(id); counts(x.Date, x.Backfill) && (isDue(x.DueNs, due) || len(x.Parents) > 0 && chained(x.Root)) {
+			x := c.execution(id)
+			if counts(x.Date, x.Backfill) && (isDue(x.DueNs, due) || (len(x.Parents) > 0 && chained(x.Root))) {
 				return true
 			}
 		}
-		if j.Outbox > 0 && slices.ContainsFunc(outboxOf(c.Tx, j.Uid), func(row *orrerypb.OutboxRow) bool { return counts(row.Date, row.Backfill) && chained(row.Root) }) {
+		if j.Outbox > 0 &&
+			slices.ContainsFunc(outboxOf(c.Tx, j.Uid), func(row *orrerypb.OutboxRow) bool {
+				return counts(row.Date, row.Backfill) && chained(row.Root)
+			}) {
 			return true
 		}
 		for _, need := range j.def.Job.Needs {
@@ -248,7 +261,8 @@ func (c *transaction) reviewWaits(uid uint64, prefix string) {
 		}
 		j := c.job(uid)
 		switch names := c.unmetWaits(j, x); {
-		case c.Has(feature.Holds) && (j.Deleted || j.Over || x.Backfill != 0 && x.Backfill == c.stopping): // it is about to be ended
+		case c.Has(feature.Holds) && (j.Deleted || j.Over || (x.Backfill != 0 && x.Backfill == c.stopping)):
+			// It is about to be ended.
 		case len(names) == 0:
 			c.endWait(j, x)
 		case !slices.Equal(names, x.WaitsFor):
@@ -269,7 +283,8 @@ func (c *transaction) endWait(j *job, x *execution) {
 
 // markReleased records the end of a wait that does not count against an execution's deadline.
 func (c *transaction) markReleased(x *execution) {
-	x.ReleasedNs, x.ReleasedTerm = c.At, c.s.term
+	x.ReleasedNs = c.At
+	x.ReleasedTerm = c.s.term
 	c.emitExecution(x, &orrerypb.Event{Kind: EventReleased, DueNs: x.DueNs, Date: x.Date})
 }
 

@@ -14,7 +14,8 @@ import (
 // neverStarted reports whether a lost attempt certainly never started. An attempt from a restored
 // backup may have started, whatever its member says: its result may be in the replaced state.
 func (c *transaction) neverStarted(item *orrerypb.LostItem) bool {
-	return c.Has(feature.Withdrawals) && item.Unstarted && item.Attempt.GetFence()/restoreGap == c.Meta.LastFence/restoreGap
+	return c.Has(feature.Withdrawals) && item.Unstarted &&
+		item.Attempt.GetFence()/restoreGap == c.Meta.LastFence/restoreGap
 }
 
 // withdraw takes back the newest attempt of a slot.
@@ -25,16 +26,22 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 	a.Reason = reason
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptWithdrawn, Incarnation: slot.Incarnation})
 	slot.Attempts = slot.Attempts[:last]
-	slot.N, slot.Fence, slot.Incarnation = slot.N-1, 0, 0
+	slot.N = slot.N - 1
+	slot.Fence = 0
+	slot.Incarnation = 0
 	if former := lastAttempt(slot); former != nil {
-		slot.Member, slot.Fence = former.Member, former.Fence
+		slot.Member = former.Member
+		slot.Fence = former.Fence
 	}
 	slot.State = uint32(orrery.StateBackoff)
-	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.At, 0, c.s.term
+	slot.BackoffSetNs = c.At
+	slot.BackoffForNs = 0
+	slot.BackoffTerm = c.s.term
 	c.saveSlot(x, i)
 	since := c.lacksMemberSince(x)
 	if !hasStarted(x.ExecutionRecord) {
-		if x.StartedNs = 0; !x.Watch.GetSlow() { // a report stands until the execution ends
+		x.StartedNs = 0
+		if !x.Watch.GetSlow() { // a report stands until the execution ends
 			x.Watch = nil
 		}
 	}
@@ -56,7 +63,8 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 
 // hasStarted reports whether any attempt of an execution may have started.
 func hasStarted(x *orrerypb.ExecutionRecord) bool {
-	return x.Progress.GetStarted() > 0 || slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
+	return x.Progress.GetStarted() > 0 ||
+		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
 }
 
 // lacksMemberSince returns from when an execution whose first attempts are withdrawn has been without a member. Its
@@ -77,10 +85,12 @@ func (c *transaction) lacksMemberSince(x *execution) int64 {
 // one for too long, its due time counts as missed.
 func (c *transaction) requeue(x *execution, since int64) {
 	j := c.job(x.Uid)
-	if x.Slots = nil; c.Has(feature.Holds) {
+	x.Slots = nil
+	if c.Has(feature.Holds) {
 		c.update(j, x)
 	}
-	if x.Ready = true; c.tooLate(x) {
+	x.Ready = true
+	if c.tooLate(x) {
 		c.skipLate(x)
 		return
 	}

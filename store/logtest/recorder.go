@@ -161,14 +161,16 @@ func (r *Recorder) committed(server int, s *Server, m store.Committed) {
 func (r *Recorder) agree(server int, e Entry) {
 	r.t.Helper()
 	if e.Index != uint64(len(r.agreed))+1 {
-		r.t.Fatalf("server %d was given %+v, but no server got the entries before it: the log ends at %d", server, e, len(r.agreed))
+		r.t.Fatalf("server %d was given %+v, but no server got the entries before it: the log ends at %d",
+			server, e, len(r.agreed))
 	}
 	if len(r.agreed) > 0 && e.Term < r.agreed[len(r.agreed)-1].Term {
 		r.t.Fatalf("server %d was given %+v after %+v: terms do not go back", server, e, r.agreed[len(r.agreed)-1])
 	}
 	for _, g := range r.gains {
 		if g.term > e.Term && g.delivered < e.Index {
-			r.t.Fatalf("server %d gained leadership in term %d when it had been given %d entries, and there is %+v", g.server, g.term, g.delivered, e)
+			r.t.Fatalf("server %d gained leadership in term %d when it had been given %d entries, and there is %+v",
+				g.server, g.term, g.delivered, e)
 		}
 	}
 	r.agreed = append(r.agreed, e)
@@ -201,7 +203,8 @@ func (r *Recorder) gained(server int, s *Server, term uint64) {
 		return 1
 	})
 	if s.delivered < uint64(earlier) {
-		r.t.Fatalf("server %d gained leadership in term %d and was given %d of %d entries of earlier terms", server, term, s.delivered, earlier)
+		r.t.Fatalf("server %d gained leadership in term %d and was given %d of %d entries of earlier terms",
+			server, term, s.delivered, earlier)
 	}
 	s.Leading = term
 	r.gains = append(r.gains, gain{server, term, s.delivered})
@@ -210,7 +213,11 @@ func (r *Recorder) gained(server int, s *Server, term uint64) {
 // Propose proposes a unique entry.
 func (r *Recorder) Propose(server int, term uint64) *Proposal {
 	r.lastSeq++
-	p := &Proposal{Server: server, Term: term, Data: fmt.Sprintf("entry %d of server %d in term %d", r.lastSeq, server, term)}
+	p := &Proposal{
+		Server: server,
+		Term:   term,
+		Data:   fmt.Sprintf("entry %d of server %d in term %d", r.lastSeq, server, term),
+	}
 	r.proposals[r.lastSeq] = p
 	r.log(server).Propose(r.lastSeq, term, []byte(p.Data))
 	return p
@@ -299,10 +306,12 @@ func (r *Recorder) restore(i int, s *Server, m store.Restore) {
 	if err != nil {
 		r.t.Fatalf("server %d reads a snapshot: %v", i, err)
 	}
-	s.Applied, s.reported = decode(data), m.Index
+	s.Applied = decode(data)
+	s.reported = m.Index
 	s.Restores++
 	if n := len(s.Applied); n == 0 || s.Applied[n-1].Index != m.Index || s.Applied[n-1].Term != m.Term {
-		r.t.Fatalf("server %d restores a snapshot of %d entries that should end with index %d, term %d", i, n, m.Index, m.Term)
+		r.t.Fatalf("server %d restores a snapshot of %d entries that should end with index %d, term %d",
+			i, n, m.Index, m.Term)
 	}
 	if m.Index > uint64(len(r.agreed)) || !slices.Equal(s.Applied, r.agreed[:m.Index]) {
 		r.t.Fatalf("server %d restores %d entries that are not those of the log", i, m.Index)
@@ -329,12 +338,14 @@ func (r *Recorder) verified(i int, m store.Verified) {
 	r.t.Helper()
 	c := r.checks[m.Seq]
 	if c == nil || c.Server != i || c.Answered {
-		r.t.Fatalf("server %d is answered quorum check %d, which it did not begin or was answered before: %+v", i, m.Seq, c)
+		r.t.Fatalf("server %d is answered quorum check %d, which it did not begin or was answered before: %+v",
+			i, m.Seq, c)
 	}
 	if m.OK && c.outdated {
 		r.t.Fatalf("server %d was verified in term %d, although a later term had a leader before the check", i, c.Term)
 	}
-	c.Answered, c.OK = true, m.OK
+	c.Answered = true
+	c.OK = m.OK
 }
 
 // Committed returns the index of p in the log, if it was delivered to any server.
@@ -363,7 +374,8 @@ func decode(b []byte) (entries []Entry) {
 			if n <= 0 {
 				return entries
 			}
-			fields[i], b = v, b[n:]
+			fields[i] = v
+			b = b[n:]
 		}
 		size := min(fields[2], uint64(len(b)))
 		entries = append(entries, Entry{fields[0], fields[1], string(b[:size])})

@@ -61,13 +61,19 @@ func TestRecorderNotices(t *testing.T) {
 			r.Deliver(0, store.LeadershipLost{Term: 1})
 			r.Deliver(1, store.LeadershipGained{Term: 2})
 		}, "nothing to say"},
-		"a gap":          {func(r *Recorder) { r.Deliver(0, entry(2, 1, "a")) }, "was given index 2 after 0"},
-		"an index twice": {func(r *Recorder) { r.Deliver(0, entry(1, 1, "a")); r.Deliver(0, entry(1, 1, "a")) }, "was given index 1 after 1"},
+		"a gap": {func(r *Recorder) { r.Deliver(0, entry(2, 1, "a")) }, "was given index 2 after 0"},
+		"an index twice": {
+			func(r *Recorder) { r.Deliver(0, entry(1, 1, "a")); r.Deliver(0, entry(1, 1, "a")) },
+			"was given index 1 after 1",
+		},
 		"two logs": {func(r *Recorder) {
 			r.Deliver(0, entry(1, 1, "a"))
 			r.Deliver(1, entry(1, 1, "b"))
 		}, "another one"},
-		"terms that go back": {func(r *Recorder) { r.Deliver(0, entry(1, 2, "a")); r.Deliver(0, entry(2, 1, "b")) }, "terms do not go back"},
+		"terms that go back": {
+			func(r *Recorder) { r.Deliver(0, entry(1, 2, "a")); r.Deliver(0, entry(2, 1, "b")) },
+			"terms do not go back",
+		},
 		"an entry twice": {func(r *Recorder) {
 			r.Deliver(0, entry(1, 1, "a"))
 			r.Deliver(0, entry(2, 1, "a"))
@@ -104,7 +110,9 @@ func TestRecorderNotices(t *testing.T) {
 			r.Deliver(0, store.LeadershipGained{Term: 2})
 			r.Deliver(0, store.LeadershipGained{Term: 3})
 		}, "never lost it in 2"},
-		"lost and never had": {func(r *Recorder) { r.Deliver(0, store.LeadershipLost{Term: 2}) }, "lost leadership in term 2"},
+		"lost and never had": {
+			func(r *Recorder) { r.Deliver(0, store.LeadershipLost{Term: 2}) }, "lost leadership in term 2",
+		},
 		"an old leader after a new": {func(r *Recorder) {
 			r.Deliver(0, store.LeaderChanged{Term: 3, Leader: "b"})
 			r.Deliver(0, store.LeaderChanged{Term: 2, Leader: "a"})
@@ -131,10 +139,17 @@ func TestRecorderNotices(t *testing.T) {
 			r.Deliver(0, entry(2, 1, "b"))
 			r.Deliver(1, store.Restore{ID: 1, Index: 1, Term: 1, From: bytes.NewReader(encode([]Entry{{1, 1, "a"}}))})
 			r.React()
-			r.Deliver(1, store.Restore{ID: 1, Index: 2, Term: 1, From: bytes.NewReader(encode([]Entry{{1, 1, "a"}, {2, 1, "b"}}))})
+			r.Deliver(1, store.Restore{
+				ID:    1,
+				Index: 2,
+				Term:  1,
+				From:  bytes.NewReader(encode([]Entry{{1, 1, "a"}, {2, 1, "b"}})),
+			})
 		}, "with id 1, which is zero or was used before"},
-		"a message to a stopped server": {func(r *Recorder) { r.End(1); r.Deliver(1, entry(1, 1, "a")) }, "server 1 is down"},
-		"an unknown message":            {func(r *Recorder) { r.Deliver(1, "hello") }, "not a message of a log"},
+		"a message to a stopped server": {
+			func(r *Recorder) { r.End(1); r.Deliver(1, entry(1, 1, "a")) }, "server 1 is down",
+		},
+		"an unknown message": {func(r *Recorder) { r.Deliver(1, "hello") }, "not a message of a log"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -240,7 +240,8 @@ func testOneOrder(s *suite) {
 		p := s.proposals[seq+1]
 		if index, ok := s.Committed(p); ok {
 			if index <= before[p.Term] {
-				s.Fatalf("%q is at index %d, but an earlier proposal of its term is at %d", p.Data, index, before[p.Term])
+				s.Fatalf("%q is at index %d, but an earlier proposal of its term is at %d",
+					p.Data, index, before[p.Term])
 			}
 			before[p.Term] = index
 		}
@@ -496,7 +497,8 @@ func testFlow(s *suite) {
 	})
 	s.pass(time.Second)
 	if entries, snapshots := given(); entries > MaxAhead || snapshots > 1 {
-		s.Fatalf("a busy Store was given %d entries and %d snapshots, want at most %d and 1", entries, snapshots, MaxAhead)
+		s.Fatalf("a busy Store was given %d entries and %d snapshots, want at most %d and 1",
+			entries, snapshots, MaxAhead)
 	}
 	s.Server(busy).Hold = false
 	s.applied(proposals, busy)

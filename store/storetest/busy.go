@@ -26,9 +26,13 @@ func Busy(jobs, runs int, now time.Time) (*store.State, error) {
 		return nil, err
 	}
 	b := busy{state: s, at: now.Add(-time.Duration(runs+1) * time.Minute)}
-	b.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	b.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
 	keep := &orrerypb.ClusterConfig{HistoryMaxBytes: 1 << 40} // otherwise a leader would drop most of it
-	b.apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: keep}}})
+	b.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: keep}},
+	})
 	for i := range jobs {
 		b.put(job(i, runs), b.at.Add(time.Duration(i%60)*time.Second))
 	}
@@ -55,10 +59,16 @@ func Busy(jobs, runs int, now time.Time) (*store.State, error) {
 // job is a definition as users write them.
 func job(i, history int) *orrerypb.Job {
 	return &orrerypb.Job{
-		Name: fmt.Sprintf("team-%d.report-%06d", i%50, i), DisplayName: fmt.Sprintf("Report %d", i), Owner: fmt.Sprintf("team %d", i%50),
-		Schedule: "0 * * * * *", Timezone: "UTC", Tags: map[string]string{"role": "worker"}, History: int64(history),
-		Executor: orrery.ExecutorShell, ExecutorConfig: map[string]string{"command": fmt.Sprintf("/usr/local/bin/report --team %d --format csv", i%50)},
-		Retry: &orrerypb.Retry{InitialNs: 5e9, Factor: 2000, MaxNs: 300e9, Jitter: 100},
+		Name:           fmt.Sprintf("team-%d.report-%06d", i%50, i),
+		DisplayName:    fmt.Sprintf("Report %d", i),
+		Owner:          fmt.Sprintf("team %d", i%50),
+		Schedule:       "0 * * * * *",
+		Timezone:       "UTC",
+		Tags:           map[string]string{"role": "worker"},
+		History:        int64(history),
+		Executor:       orrery.ExecutorShell,
+		ExecutorConfig: map[string]string{"command": fmt.Sprintf("/usr/local/bin/report --team %d --format csv", i%50)},
+		Retry:          &orrerypb.Retry{InitialNs: 5e9, Factor: 2000, MaxNs: 300e9, Jitter: 100},
 	}
 }
 
@@ -69,14 +79,20 @@ type busy struct {
 
 func (b *busy) apply(c *orrerypb.Command) {
 	c.AtNs = wire.Nanos(b.at)
-	answers, _ := b.state.Apply(b.state.Index()+1, 1, &orrerypb.Entry{NeedsVersion: store.NeedsVersion(c), Term: 1, Commands: []*orrerypb.Command{c}})
+	answers, _ := b.state.Apply(b.state.Index()+1, 1, &orrerypb.Entry{
+		NeedsVersion: store.NeedsVersion(c),
+		Term:         1,
+		Commands:     []*orrerypb.Command{c},
+	})
 	if answers[0].Code != "" {
 		panic("storetest: " + answers[0].Text)
 	}
 }
 
 func (b *busy) put(j *orrerypb.Job, next time.Time) {
-	b.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: j, NextNs: wire.Nanos(next)}}})
+	b.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: j, NextNs: wire.Nanos(next)}},
+	})
 }
 
 var written = []byte(strings.Repeat("a line of what the report wrote\n", 8))
@@ -87,7 +103,11 @@ func (b *busy) run(due []store.DueJob) {
 	for _, d := range due {
 		fire.Items = append(fire.Items, &orrerypb.FireItem{
 			Uid: d.Record.Uid, Version: d.Record.Version, Members: []*orrerypb.Place{{Member: "m1", Incarnation: 1}},
-			Decision: &orrerypb.Decision{DueNs: wire.Nanos(d.Head), NextNs: wire.Nanos(d.Head.Add(time.Minute)), Fires: []*orrerypb.FireTime{{DueNs: wire.Nanos(d.Head)}}},
+			Decision: &orrerypb.Decision{
+				DueNs:  wire.Nanos(d.Head),
+				NextNs: wire.Nanos(d.Head.Add(time.Minute)),
+				Fires:  []*orrerypb.FireTime{{DueNs: wire.Nanos(d.Head)}},
+			},
 		})
 	}
 	b.apply(&orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: fire}})
@@ -99,8 +119,16 @@ func (b *busy) finish(n int) {
 	meta, finish := b.state.Meta(), &orrerypb.Finish{}
 	for i := range uint64(n) {
 		id := meta.LastExecution - i
-		result := &orrerypb.Result{Succeeded: id%10 != 0, StartedNs: wire.Nanos(b.at), FinishedNs: wire.Nanos(b.at.Add(time.Second)), Output: written}
-		finish.Items = append(finish.Items, &orrerypb.FinishItem{Attempt: &orrerypb.AttemptRef{Execution: id, N: 1, Fence: meta.LastFence - i}, Result: result})
+		result := &orrerypb.Result{
+			Succeeded:  id%10 != 0,
+			StartedNs:  wire.Nanos(b.at),
+			FinishedNs: wire.Nanos(b.at.Add(time.Second)),
+			Output:     written,
+		}
+		finish.Items = append(finish.Items, &orrerypb.FinishItem{
+			Attempt: &orrerypb.AttemptRef{Execution: id, N: 1, Fence: meta.LastFence - i},
+			Result:  result,
+		})
 	}
 	b.apply(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: finish}})
 }

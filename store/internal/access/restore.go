@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// Kept is the tokens, logins and remote workers of a state that a backup replaces. They stay, so that a restore does not
-// bring back what was revoked. The zero value is those of an empty state.
+// Kept is the tokens, logins and remote workers of a state that a backup replaces. They stay, so that a restore does
+// not bring back what was revoked. The zero value is those of an empty state.
 type Kept struct {
 	tokens    []*orrerypb.TokenRecord
 	workers   []*orrerypb.WorkerRecord

@@ -42,8 +42,8 @@ type Directory struct {
 	Scopes  *Scopes
 }
 
-// Rights returns the roles that an author has at a time, in Unix nanoseconds; 0 is any time. A nil author is the cluster
-// itself. The error is Forbidden if the author is no longer known.
+// Rights returns the roles that an author has at a time, in Unix nanoseconds; 0 is any time. A nil author is the
+// cluster itself. The error is Forbidden if the author is no longer known.
 func (d Directory) Rights(author *orrerypb.Author, at int64) (orrery.Rights, error) {
 	if author.GetWay() == "" {
 		return AllRights, nil
@@ -73,7 +73,8 @@ func (d Directory) grants(author *orrerypb.Author, at int64) ([]*orrerypb.Grant,
 		if !IsMember(w) || w.Admission != author.Token {
 			return nil, orrery.Errorf(orrery.Forbidden, "worker %s was removed", author.Who)
 		}
-		return []*orrerypb.Grant{{Scope: w.Scope, Role: uint32(orrery.RoleRun)}}, nil // the store lets it only book files
+		// The store lets it only book files.
+		return []*orrerypb.Grant{{Scope: w.Scope, Role: uint32(orrery.RoleRun)}}, nil
 	case WayPipeline:
 		return d.Scopes.grantsOfPipelines(author.Pipelines)
 	case WayToken, WayLogin:

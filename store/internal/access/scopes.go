@@ -82,7 +82,8 @@ func PermitScope(c *apply.Context, command *orrerypb.WriteNamed, former *orreryp
 		return orrery.Errorf(orrery.Forbidden, "once a scope is defined, every request needs a token: "+addAdminToken)
 	}
 	next := command.Named.Team
-	sameLimits := former != nil && SameConfinement(former.Team, next) && maps.Equal(former.Team.GetQuotas(), next.GetQuotas())
+	sameLimits := former != nil && SameConfinement(former.Team, next) &&
+		maps.Equal(former.Team.GetQuotas(), next.GetQuotas())
 	var ofCluster error
 	if command.Delete || !sameLimits {
 		ofCluster = c.Rights.Check(orrery.RoleAdmin, orrery.AllScopes)

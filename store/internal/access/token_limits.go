@@ -59,7 +59,8 @@ func (w Writer) makeRoom(scope string, replaced []*orrerypb.TokenRecord) *orrery
 func (w Writer) checkRoom(scope string) *orrerypb.Answer {
 	f := TokenFill(w.Tx, scope)
 	if f.IsFull() {
-		return apply.Refuse(orrery.Conflict, "the cluster has %d tokens, which is the most it keeps; revoke one first", f.Limit)
+		return apply.Refuse(orrery.Conflict, "the cluster has %d tokens, which is the most it keeps; revoke one first",
+			f.Limit)
 	}
 	return w.Teams.CheckShare(scope, f, 1, "tokens", "revoke one first")
 }

@@ -204,7 +204,8 @@ func (w Writer) replacedBy(request *orrerypb.TokenRecord) (replaced []*orrerypb.
 	})
 	if len(same) > 0 && same[0].ExpiresNs > w.At {
 		return nil, apply.Refuse(orrery.Conflict,
-			"scope %s already has a token %q: choose another name, or revoke that one first", request.Scope, request.Name)
+			"scope %s already has a token %q: choose another name, or revoke that one first",
+			request.Scope, request.Name)
 	}
 	return same, nil
 }
@@ -220,15 +221,18 @@ func (w Writer) checkToken(t *orrerypb.TokenRecord) error {
 	case forWorkers && (t.Scope == "" || t.Role != 0):
 		return orrery.Invalidf("token %q: for workers, expected a scope and no other role", t.Name)
 	case t.Scope == "" && (t.Name == "" || t.Role != 0 || t.Proxy || proto.Size(t) > maxTokenBytes):
-		return orrery.Invalidf("login: expected a person, without a role, and at most %d bytes of groups", maxTokenBytes)
+		return orrery.Invalidf("login: expected a person, without a role, and at most %d bytes of groups",
+			maxTokenBytes)
 	case t.Scope == "":
 		return nil
 	case t.Role == 0 && !forWorkers, t.Role > uint32(orrery.RoleAdmin), len(t.Groups) > 0:
 		return orrery.Invalidf("token %q: expected the role ping, read, run, write or admin, and no groups", t.Name)
 	case t.Proxy && (t.Scope != orrery.AllScopes || role != orrery.RoleAdmin):
-		return orrery.Invalidf("token %q: the role proxy is worth admin in the whole cluster, and takes no scope", t.Name)
+		return orrery.Invalidf("token %q: the role proxy is worth admin in the whole cluster, and takes no scope",
+			t.Name)
 	case t.Scope != orrery.AllScopes && w.Scopes.Scope(t.Scope) == nil:
-		return orrery.Invalidf("token %q: scope %q is not defined: define it first, with orrery job apply", t.Name, t.Scope)
+		return orrery.Invalidf("token %q: scope %q is not defined: define it first, with orrery job apply",
+			t.Name, t.Scope)
 	case forWorkers:
 		return cmp.Or(orrery.CheckTokenName(t.Name), orrery.CheckWorkerTags(t.Tags))
 	}

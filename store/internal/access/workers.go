@@ -95,7 +95,8 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 			"this key belongs to worker %s: use that node-name, or an empty data-dir", owner.Name)
 	case found.nameTaken || request.NameTaken:
 		return apply.Refuse(orrery.Conflict,
-			"the name %[1]s is taken: choose another node-name, or free it with orrery member delete %[1]s", request.Name)
+			"the name %[1]s is taken: choose another node-name, or free it with orrery member delete %[1]s",
+			request.Name)
 	case f.IsFull():
 		return apply.Refuse(orrery.Conflict,
 			"the cluster has %d remote workers, which is the most it admits; remove one first", f.Limit)

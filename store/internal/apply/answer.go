@@ -36,7 +36,8 @@ func Outdated(format string, args ...any) *orrerypb.Answer {
 
 // NameTaken returns the error, with code Conflict, for writing over something that the author may not see.
 func NameTaken(kind, name string) error {
-	return orrery.Errorf(orrery.Conflict, "%s %q: the name is taken, by one of another scope; choose another", kind, name)
+	return orrery.Errorf(orrery.Conflict, "%s %q: the name is taken, by one of another scope; choose another",
+		kind, name)
 }
 
 // namesListed is how many names a refusal lists.

@@ -30,10 +30,12 @@ func panicOf(do func()) (text string) {
 func TestADeclarationLeavesNothingToADefault(t *testing.T) {
 	permit := func(*Context, *orrerypb.Fire) error { return nil }
 	for want, breaks := range map[string][]func(*fire){
-		"has no Since":                     {func(c *fire) { c.Since = 0 }},
-		"has no Apply":                     {func(c *fire) { c.Apply = nil }},
-		"needs either Permit or AdminOnly": {func(c *fire) { c.AdminOnly = false }, func(c *fire) { c.Permit = permit }},
-		"needs either Audit or NoAudit":    {func(c *fire) { c.NoAudit = 0 }},
+		"has no Since": {func(c *fire) { c.Since = 0 }},
+		"has no Apply": {func(c *fire) { c.Apply = nil }},
+		"needs either Permit or AdminOnly": {
+			func(c *fire) { c.AdminOnly = false }, func(c *fire) { c.Permit = permit },
+		},
+		"needs either Audit or NoAudit": {func(c *fire) { c.NoAudit = 0 }},
 	} {
 		for _, breakIt := range breaks {
 			c := complete()
@@ -56,7 +58,8 @@ func TestACommandWithoutARowStopsTheServer(t *testing.T) {
 	table := NewTable([]Row[*Context]{Declare(complete())})
 	for _, command := range []*orrerypb.Command{nil, {}, {Body: &orrerypb.Command_Seal{}}} {
 		row, body := table.Find(command)
-		if got := panicOf(func() { row.Apply(nil, body) }); table.Declares(command) || got != (UnknownCommand{}).Error() {
+		got := panicOf(func() { row.Apply(nil, body) })
+		if table.Declares(command) || got != (UnknownCommand{}).Error() {
 			t.Errorf("%v: panic %q", command, got)
 		}
 	}

@@ -47,7 +47,8 @@ func (UnknownCommand) Error() string {
 // declared, the row's Apply panics with [UnknownCommand].
 func (t *Table[T]) Find(command *orrerypb.Command) (row *Row[T], body proto.Message) {
 	if command.GetBody() != nil {
-		body = reflect.ValueOf(command.Body).Elem().Field(0).Interface().(proto.Message) // the oneof's wrapper has one field
+		// The oneof's wrapper has one field.
+		body = reflect.ValueOf(command.Body).Elem().Field(0).Interface().(proto.Message)
 		if row = t.rows[reflect.TypeOf(body)]; row != nil {
 			return row, body
 		}

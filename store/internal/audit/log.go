@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// MaxRows is the maximum number of rows, in some 20 MB. It covers the largest list of jobs that can be written at once.
+	// MaxRows is the maximum number of rows, in some 20 MB. It covers the largest list of jobs that can be
+	// written at once.
 	MaxRows = 100_000
 
 	// MaxAge is how long a row is kept: three months.

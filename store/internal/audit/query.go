@@ -46,13 +46,17 @@ func (q Query) List(req *orrerypb.ListAuditRequest, r *orrerypb.Response) (err e
 		},
 	}
 	if !q.Rights.May(orrery.RoleRead, orrery.AllScopes) {
-		l.Keep = append(l.Keep, func(row string) bool { return q.Rights.May(orrery.RoleRead, peek.Bytes(row, rowScope)) })
+		l.Keep = append(l.Keep, func(row string) bool {
+			return q.Rights.May(orrery.RoleRead, peek.Bytes(row, rowScope))
+		})
 	}
 	if req.Job != "" {
 		l.Keep = append(l.Keep, isAbout(req.Job, q.FormerNames(req.Job)))
 	}
 	if req.Who != "" {
-		l.Keep = append(l.Keep, func(row string) bool { return peek.Bytes(peek.Bytes(row, rowAuthor), authorWho) == req.Who })
+		l.Keep = append(l.Keep, func(row string) bool {
+			return peek.Bytes(peek.Bytes(row, rowAuthor), authorWho) == req.Who
+		})
 	}
 	if req.FromNs != 0 || req.ToNs != 0 {
 		l.Keep = append(l.Keep, func(string) bool { return true }) // so that the total counts only the rows in the span

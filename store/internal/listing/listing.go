@@ -138,7 +138,8 @@ func (l *List[T]) runSorted() (n int) {
 		}
 		if at, full := l.positionOf(record), wanted.ends(n); !full || l.precedes(at, last) {
 			l.Tx.Spend(kv.WorkOfLookup)
-			if first.Load(at); full {
+			first.Load(at)
+			if full {
 				first.PopMax()
 			}
 			last, _ = first.Max()
@@ -148,7 +149,8 @@ func (l *List[T]) runSorted() (n int) {
 	})
 	i := 0
 	first.Scan(func(at Position) bool {
-		if l.Tx.Spend(1); l.Page.has(i) {
+		l.Tx.Spend(1)
+		if l.Page.has(i) {
 			record, _ := l.WithID(at.ID)
 			l.Show(record)
 		} else if wanted.has(i) {
@@ -189,7 +191,8 @@ func (l *List[T]) precedes(a, b Position) bool {
 
 func (l *List[T]) keeps(record T) bool {
 	for _, keep := range l.Keep {
-		if l.Tx.Spend(kv.WorkOfVisit); !keep(record) {
+		l.Tx.Spend(kv.WorkOfVisit)
+		if !keep(record) {
 			return false
 		}
 	}

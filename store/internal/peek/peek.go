@@ -46,7 +46,8 @@ func Next(record string) (f Field, rest string) {
 	case protowire.BytesType:
 		var length uint64
 		length, record = varint(record)
-		f.Bytes, record = record[:length], record[length:]
+		f.Bytes = record[:length]
+		record = record[length:]
 	case protowire.Fixed32Type: // unused today, but a later version may write it
 		record = record[4:]
 	case protowire.Fixed64Type:
@@ -59,7 +60,8 @@ func Next(record string) (f Field, rest string) {
 
 func varint(s string) (v uint64, rest string) {
 	for i := range min(len(s), binary.MaxVarintLen64) {
-		if v |= uint64(s[i]&0x7f) << (7 * uint(i) & 63); s[i] < 0x80 {
+		v |= uint64(s[i]&0x7f) << (7 * uint(i) & 63)
+		if s[i] < 0x80 {
 			return v, s[i+1:]
 		}
 	}

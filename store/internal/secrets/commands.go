@@ -96,7 +96,8 @@ func (w Writer) put(command *orrerypb.PutSecret) *orrerypb.Answer {
 // Jobs that the author cannot see do not block the change.
 func (w Writer) checkNewInScope(secret *orrerypb.SecretRecord) *orrerypb.Answer {
 	fill := Fill(w.Tx, secret.Scope)
-	if refused := w.Teams.CheckShare(secret.Scope, fill, 1, "secrets", "delete one that no job refers to"); refused != nil {
+	refused := w.Teams.CheckShare(secret.Scope, fill, 1, "secrets", "delete one that no job refers to")
+	if refused != nil {
 		return refused
 	}
 	excluded := slices.DeleteFunc(users(w.Tx, secret.Name), func(uid uint64) bool {
@@ -107,7 +108,8 @@ func (w Writer) checkNewInScope(secret *orrerypb.SecretRecord) *orrerypb.Answer 
 		return nil
 	}
 	return apply.Refuse(orrery.Conflict, "secret %q: these jobs refer to it, but could not use it: %s; "+
-		"give it their scope, or list it in the secrets of that scope", secret.Name, apply.JoinNames(w.JobNames(excluded)))
+		"give it their scope, or list it in the secrets of that scope",
+		secret.Name, apply.JoinNames(w.JobNames(excluded)))
 }
 
 // scopeAfter returns the scope that a secret has after it is set. The error says that the author must name one.

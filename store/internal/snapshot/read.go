@@ -58,7 +58,8 @@ func (in *reader) run() error {
 			in.undoChanges()
 			return in.checkVersion()
 		default:
-			return in.frames.Invalid("frame of kind %d, want a chunk (%d) or the trailer (%d)", kind, snapshotfile.Chunk, snapshotfile.Trailer)
+			return in.frames.Invalid("frame of kind %d, want a chunk (%d) or the trailer (%d)",
+				kind, snapshotfile.Chunk, snapshotfile.Trailer)
 		}
 	}
 }
@@ -120,8 +121,11 @@ func (in *reader) checkVersion() error {
 	}
 	if meta.Version > in.offers {
 		return &snapshotfile.Newer{
-			Cause:  in.frames.Invalid("the state needs version %d of apply, this server offers %d", meta.Version, in.offers),
-			Header: &in.header, Trailer: &orrerypb.SnapshotTrailer{Records: uint64(in.into.Len()), Hash: in.into.Hash()}, Meta: &meta,
+			Cause: in.frames.Invalid("the state needs version %d of apply, this server offers %d",
+				meta.Version, in.offers),
+			Header:  &in.header,
+			Trailer: &orrerypb.SnapshotTrailer{Records: uint64(in.into.Len()), Hash: in.into.Hash()},
+			Meta:    &meta,
 		}
 	}
 	return nil

@@ -61,8 +61,10 @@ func (c *Client) Archive() (*orrerypb.ArchiveState, error) {
 // reading the state. What the archive cannot provide is not an error, but in the page.
 func (c *Client) SearchArchive(q archive.Query) (archive.Page, error) {
 	matches := q.Match
-	q.Until, q.Match = time.Now().Add(archiveSearchFor), func(row *orrerypb.ArchiveRow) bool {
-		return c.Sees(cmp.Or(row.GetExecution().GetScope(), row.GetAudit().GetScope())) && (matches == nil || matches(row))
+	q.Until = time.Now().Add(archiveSearchFor)
+	q.Match = func(row *orrerypb.ArchiveRow) bool {
+		return c.Sees(cmp.Or(row.GetExecution().GetScope(), row.GetAudit().GetScope())) &&
+			(matches == nil || matches(row))
 	}
 	search, req := archive.NewSearch(q), &orrerypb.ListArchiveRowsRequest{Audit: q.Audit}
 	if !q.From.IsZero() {
@@ -108,7 +110,10 @@ func (c *Client) archivedExecution(id uint64, notFound error) (*orrerypb.Executi
 	case len(page.Rows) > 0 && page.Rows[0].GetExecution().GetId() == id:
 		return page.Rows[0].GetExecution(), nil
 	case page.Away != nil:
-		return nil, orrery.Errorf(orrery.Unavailable, "execution %d is not in the state, and the archive cannot be read: %v", id, page.Away)
+		return nil, orrery.Errorf(
+			orrery.Unavailable, "execution %d is not in the state, and the archive cannot be read: %v",
+			id, page.Away,
+		)
 	}
 	if warnings := page.Warnings(); len(warnings) > 0 {
 		return nil, orrery.Errorf(orrery.NotFound, "%v; %s", notFound, warnings[0])
@@ -126,9 +131,11 @@ type AuditPage struct {
 	More  uint64 // the value of before with which the archive continues; 0: it does not, or the state has more
 }
 
-// AuditPage is [Client.Audit] for entries whose ids are below before, unless that is 0. With archived, and in descending
-// order, it continues in the archive where the state ends, and warns of what cannot be read there.
-func (c *Client) AuditPage(r *orrerypb.ListAuditRequest, p Range, before uint64, archived bool) (page AuditPage, err error) {
+// AuditPage is [Client.Audit] for entries whose ids are below before, unless that is 0. With archived, and in
+// descending order, it continues in the archive where the state ends, and warns of what cannot be read there.
+func (c *Client) AuditPage(
+	r *orrerypb.ListAuditRequest, p Range, before uint64, archived bool,
+) (page AuditPage, err error) {
 	state, err := c.Archive()
 	if err != nil {
 		return page, err
@@ -140,7 +147,8 @@ func (c *Client) AuditPage(r *orrerypb.ListAuditRequest, p Range, before uint64,
 	} else if before == 0 {
 		read.End = p.End
 	}
-	if page.Rows, page.Total, err = c.Audit(r, read); err != nil {
+	page.Rows, page.Total, err = c.Audit(r, read)
+	if err != nil {
 		return page, err
 	}
 	if before != 0 {
@@ -171,10 +179,15 @@ func (c *Client) addArchivedAudit(page *AuditPage, r *orrerypb.ListAuditRequest,
 		known[key(a)] = true
 	}
 	found, err := c.SearchArchive(archive.Query{
-		Audit: true, From: wire.Time(r.FromNs), To: wire.Time(r.ToNs), Before: before, Limit: min(wanted-len(page.Rows), maxArchivedAudit) + 1,
+		Audit:  true,
+		From:   wire.Time(r.FromNs),
+		To:     wire.Time(r.ToNs),
+		Before: before,
+		Limit:  min(wanted-len(page.Rows), maxArchivedAudit) + 1,
 		Match: func(row *orrerypb.ArchiveRow) bool {
 			a := row.GetAudit()
-			return !known[key(a)] && (r.Job == "" || a.GetJob() == r.Job) && (r.Who == "" || a.GetAuthor().GetWho() == r.Who)
+			return !known[key(a)] && (r.Job == "" || a.GetJob() == r.Job) &&
+				(r.Who == "" || a.GetAuthor().GetWho() == r.Who)
 		},
 	})
 	c.Warn("", found.Warnings()...)
@@ -183,6 +196,7 @@ func (c *Client) addArchivedAudit(page *AuditPage, r *orrerypb.ListAuditRequest,
 	}
 	page.Rows = slices.DeleteFunc(page.Rows, func(a *orrerypb.AuditRecord) bool { return a.GetId() < found.More })
 	slices.SortStableFunc(page.Rows, func(a, b *orrerypb.AuditRecord) int { return cmp.Compare(b.GetId(), a.GetId()) })
-	page.Total, page.More = len(page.Rows), found.More
+	page.Total = len(page.Rows)
+	page.More = found.More
 	return err
 }

@@ -12,15 +12,22 @@ import (
 // Concerns returns what the state knows about jobs that need attention: about all, or about one and those before and
 // after it. cut reports that there are more. A server of an older release only tells which jobs have failed.
 func (c *Client) Concerns(job string, now time.Time) (all []*orrerypb.Concern, cut bool, err error) {
-	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{Job: job, NowNs: wire.Nanos(now)}}})
+	response, err := c.read(&orrerypb.Request{
+		Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{Job: job, NowNs: wire.Nanos(now)}},
+	})
 	if !isUnknownKind(err) {
 		return response.GetConcerns(), response.GetCut(), err
 	}
-	failed, total, err := c.FirstJobs(PageSize, &orrerypb.ListJobsRequest{Status: "failed", Disabled: OnlyEnabled, Query: job})
+	failed, total, err := c.FirstJobs(PageSize, &orrerypb.ListJobsRequest{
+		Status:   "failed",
+		Disabled: OnlyEnabled,
+		Query:    job,
+	})
 	for _, v := range failed {
 		j := v.GetState()
 		concern := store.ConcernOf(j, attention.Failed, wire.Time(j.GetLastErrorNs()))
-		concern.SinceNs, concern.Execution = concern.AtNs, j.GetLastFailure()
+		concern.SinceNs = concern.AtNs
+		concern.Execution = j.GetLastFailure()
 		all = append(all, concern)
 	}
 	return all, total > len(failed), err
@@ -32,7 +39,11 @@ func (c *Client) Acknowledge(a *orrerypb.Acknowledge) error {
 	if len(a.GetKinds()) == 0 {
 		action = store.ActionUnacknowledge
 	}
-	_, err := c.write(change{action: action, target: a.GetJob(), body: &orrerypb.Request{Body: &orrerypb.Request_Acknowledge{Acknowledge: a}}})
+	_, err := c.write(change{
+		action: action,
+		target: a.GetJob(),
+		body:   &orrerypb.Request{Body: &orrerypb.Request_Acknowledge{Acknowledge: a}},
+	})
 	if isUnknownKind(err) {
 		return ErrOlderRelease
 	}

@@ -42,12 +42,15 @@ func LoggedAction(action string) string { return cmp.Or(loggedActions[action], a
 
 // Note adds a row to the audit log, for an action outside the replicated state.
 func (c *Client) Note(action, about, scope string) error {
-	request := &orrerypb.Request{Body: &orrerypb.Request_Note{Note: &orrerypb.Note{Action: action, About: about, Scope: scope}}}
+	request := &orrerypb.Request{
+		Body: &orrerypb.Request_Note{Note: &orrerypb.Note{Action: action, About: about, Scope: scope}},
+	}
 	if err := c.Part("/note").sign(request); err != nil {
 		return err
 	}
 	c.request.Listener.Writing(action, about)
-	if _, err := c.commit(request); orrery.CodeOf(err) != orrery.Conflict { // servers of an older release have no audit log
+	if _, err := c.commit(request); orrery.CodeOf(err) != orrery.Conflict {
+		// Servers of an older release have no audit log.
 		return err
 	}
 	return nil
@@ -55,13 +58,19 @@ func (c *Client) Note(action, about, scope string) error {
 
 // Audit returns a range of the audit log, and its length.
 func (c *Client) Audit(r *orrerypb.ListAuditRequest, p Range) ([]*orrerypb.AuditRecord, int, error) {
-	return collect(p, true, (*orrerypb.AuditRecord).GetId, func(start, limit uint64) ([]*orrerypb.AuditRecord, uint64, error) {
-		page := proto.CloneOf(r) // the Gateway actor retains requests
-		page.Start, page.Limit = start, limit
-		response, err := c.read(auditRequest(page))
-		c.reflects(response.GetIndex())
-		return response.GetAudit(), response.GetTotal(), err
-	})
+	return collect(
+		p,
+		true,
+		(*orrerypb.AuditRecord).GetId,
+		func(start, limit uint64) ([]*orrerypb.AuditRecord, uint64, error) {
+			page := proto.CloneOf(r) // the Gateway actor retains requests
+			page.Start = start
+			page.Limit = limit
+			response, err := c.read(auditRequest(page))
+			c.reflects(response.GetIndex())
+			return response.GetAudit(), response.GetTotal(), err
+		},
+	)
 }
 
 // FirstAuditRows returns the start of the audit log, up to r.Limit rows.

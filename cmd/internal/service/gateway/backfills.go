@@ -10,7 +10,9 @@ import (
 
 // Backfills returns the backfills that a job is part of, latest first.
 func (c *Client) Backfills(job string) ([]*orrerypb.BackfillRecord, error) {
-	response, err := c.readUpgraded(&orrerypb.Request{Body: &orrerypb.Request_ListBackfills{ListBackfills: &orrerypb.ListBackfillsRequest{Job: job}}})
+	response, err := c.readUpgraded(&orrerypb.Request{
+		Body: &orrerypb.Request_ListBackfills{ListBackfills: &orrerypb.ListBackfillsRequest{Job: job}},
+	})
 	return response.GetBackfills(), err
 }
 
@@ -27,7 +29,9 @@ func (c *Client) StartBackfill(r *orrerypb.StartBackfillRequest) (Written, error
 func (c *Client) CancelBackfill(id uint64, running bool) error {
 	_, err := c.Part("/" + api.FormatID(id)).write(change{
 		action: store.ActionCancelBackfill, target: api.FormatID(id),
-		body: &orrerypb.Request{Body: &orrerypb.Request_CancelBackfill{CancelBackfill: &orrerypb.CancelBackfill{Id: id, Running: running}}},
+		body: &orrerypb.Request{
+			Body: &orrerypb.Request_CancelBackfill{CancelBackfill: &orrerypb.CancelBackfill{Id: id, Running: running}},
+		},
 	})
 	return err
 }

@@ -13,7 +13,9 @@ import (
 func (c *Client) Bookings(r *orrerypb.ListBookingsRequest) (page []*orrerypb.Booking, total int, cut bool, err error) {
 	if r.GetFailed() {
 		if s, err := c.Settings(); err != nil || !s.Has(feature.BookingRetries) {
-			return nil, 0, false, cmp.Or[error](err, orrery.Errorf(orrery.Conflict, "failed bookings are listed once all servers run this release"))
+			return nil, 0, false, cmp.Or[error](
+				err, orrery.Errorf(orrery.Conflict, "failed bookings are listed once all servers run this release"),
+			)
 		}
 	}
 	if r.GetSearch() != "" {
@@ -28,7 +30,11 @@ func (c *Client) Bookings(r *orrerypb.ListBookingsRequest) (page []*orrerypb.Boo
 
 // LatestBooking returns a booking from the leader, with its body.
 func (c *Client) LatestBooking(job, key string) (*orrerypb.Booking, error) {
-	response, err := c.readFromLeader(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: &orrerypb.ListBookingsRequest{Job: job, Key: key, Body: true}}})
+	response, err := c.readFromLeader(&orrerypb.Request{
+		Body: &orrerypb.Request_ListBookings{
+			ListBookings: &orrerypb.ListBookingsRequest{Job: job, Key: key, Body: true},
+		},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +62,9 @@ func (c *Client) Book(r *orrerypb.BookRequest) (Written, error) {
 func (c *Client) CancelBooking(job, key string) error {
 	_, err := c.write(change{
 		action: store.ActionCancelBooking, target: job,
-		body: &orrerypb.Request{Body: &orrerypb.Request_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: job, Key: key}}},
+		body: &orrerypb.Request{
+			Body: &orrerypb.Request_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: job, Key: key}},
+		},
 	})
 	return err
 }

@@ -78,7 +78,8 @@ func (c *Client) CheckKeys(job orrery.Job) error {
 	for _, secret := range secrets {
 		key, err := c.gateway.vault.Open(secret.GetName(), secret.GetSealed())
 		if flaw := keyFlaw(key); err == nil && flaw != "" {
-			if stored, _ := c.LatestJob(job.Name); !slices.Contains(DefinitionOf(stored).CallSecrets(), secret.GetName()) {
+			stored, _ := c.LatestJob(job.Name)
+			if !slices.Contains(DefinitionOf(stored).CallSecrets(), secret.GetName()) {
 				return flawedKey(secret.GetName(), job.Name, flaw)
 			}
 		}

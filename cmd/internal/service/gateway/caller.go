@@ -68,7 +68,16 @@ func (who Caller) keySpace() string {
 
 // author returns the caller as the state knows it.
 func (who Caller) author() *orrerypb.Author {
-	author := &orrerypb.Author{Who: who.Name, Way: who.Way, Token: who.ID, Person: who.Person, Groups: who.Groups, Proxy: who.Proxy, Pipelines: who.Pipelines, Admin: who.IsAdmin()}
+	author := &orrerypb.Author{
+		Who:       who.Name,
+		Way:       who.Way,
+		Token:     who.ID,
+		Person:    who.Person,
+		Groups:    who.Groups,
+		Proxy:     who.Proxy,
+		Pipelines: who.Pipelines,
+		Admin:     who.IsAdmin(),
+	}
 	if !who.FromState() {
 		author.Role = uint32(who.Rights[orrery.AllScopes])
 	}

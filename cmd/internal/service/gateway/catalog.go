@@ -60,15 +60,20 @@ func (c *Client) addDefinitions(k Catalog) (Catalog, error) {
 	if err != nil {
 		return k, err
 	}
-	k.records, k.Capacities = map[namedKey]*orrerypb.NamedRecord{}, map[string]int64{}
+	k.records = map[namedKey]*orrerypb.NamedRecord{}
+	k.Capacities = map[string]int64{}
 	for _, v := range views {
 		n := v.GetRecord().GetNamed()
-		if k.records[namedKey{n.GetKind(), n.GetName()}] = v.GetRecord(); n.GetKind() == api.KindResource {
+		k.records[namedKey{n.GetKind(), n.GetName()}] = v.GetRecord()
+		if n.GetKind() == api.KindResource {
 			k.Capacities[n.GetName()] = n.GetCapacity()
 		}
 	}
 	parsed := store.NewCatalog(&orrerypb.Catalog{Records: slices.Collect(maps.Values(k.records)), Config: k.stored})
-	k.Config.Calendars, k.Pauses, k.Unreadable, k.Scopes = parsed.Calendars(), parsed.Pauses(), parsed.Unreadable(), parsed.Scopes()
+	k.Config.Calendars = parsed.Calendars()
+	k.Pauses = parsed.Pauses()
+	k.Unreadable = parsed.Unreadable()
+	k.Scopes = parsed.Scopes()
 	if last != nil && last.Config.Calendars.Equal(k.Config.Calendars) {
 		k.Config.Calendars = last.Config.Calendars // keeps the cached schedules valid
 	}
@@ -79,16 +84,21 @@ func (c *Client) addDefinitions(k Catalog) (Catalog, error) {
 // shownTo returns the catalog without the definitions that a reader may not see. Pauses without a scope stay in
 // force, since they may hold the reader's jobs.
 func (k Catalog) shownTo(r reader) Catalog {
-	if k.rights, k.WholeConfig = r.rights, k.Config; r.rights.May(orrery.RoleRead, orrery.AllScopes) {
+	k.rights = r.rights
+	k.WholeConfig = k.Config
+	if r.rights.May(orrery.RoleRead, orrery.AllScopes) {
 		return k
 	}
-	k.records, k.Unreadable, k.Capacities = maps.Clone(k.records), maps.Clone(k.Unreadable), maps.Clone(k.Capacities)
+	k.records = maps.Clone(k.records)
+	k.Unreadable = maps.Clone(k.Unreadable)
+	k.Capacities = maps.Clone(k.Capacities)
 	var calendars []string
 	for key, record := range k.records {
 		if store.Shows(r.rights, record.GetNamed()) {
 			continue
 		}
-		switch delete(k.records, key); key.kind {
+		delete(k.records, key)
+		switch key.kind {
 		case api.KindCalendar:
 			calendars = append(calendars, key.name)
 		case api.KindPause:
@@ -100,14 +110,18 @@ func (k Catalog) shownTo(r reader) Catalog {
 	if calendars != nil {
 		k.Config.Calendars = k.Config.Calendars.Without(calendars...)
 	}
-	k.Pauses = slices.DeleteFunc(slices.Clone(k.Pauses), func(p *orrery.PausePlan) bool { return p.Scope != "" && !k.showsPause(p) })
+	k.Pauses = slices.DeleteFunc(slices.Clone(k.Pauses), func(p *orrery.PausePlan) bool {
+		return p.Scope != "" && !k.showsPause(p)
+	})
 	return k
 }
 
 // With returns the catalog as it will be with another configuration, and with more resources and scopes.
 func (k Catalog) With(cfg orrery.ClusterConfig, capacities map[string]int64, scopes []*orrerypb.Named) Catalog {
 	stored := k
-	k.Config, k.Capacities, k.records = cfg, map[string]int64{}, map[namedKey]*orrerypb.NamedRecord{}
+	k.records = map[namedKey]*orrerypb.NamedRecord{}
+	k.Config = cfg
+	k.Capacities = map[string]int64{}
 	maps.Copy(k.Capacities, stored.Capacities)
 	maps.Copy(k.Capacities, capacities)
 	maps.Copy(k.records, stored.records)
@@ -137,7 +151,8 @@ func (k Catalog) Schedule(v *orrerypb.JobView) (orrery.Job, *orrery.Schedule, er
 
 // Pause returns a pause by name, or nil.
 func (k Catalog) Pause(name string) *orrery.PausePlan {
-	if i := slices.IndexFunc(k.Pauses, func(p *orrery.PausePlan) bool { return p.Name == name && k.showsPause(p) }); i >= 0 {
+	i := slices.IndexFunc(k.Pauses, func(p *orrery.PausePlan) bool { return p.Name == name && k.showsPause(p) })
+	if i >= 0 {
 		return k.Pauses[i]
 	}
 	return nil
@@ -163,7 +178,8 @@ func (k Catalog) WithPause(j api.Job, now time.Time) api.Job {
 		w, _ = pauses.At(j.Next)
 		j.PausedFrom.Time = w.From.UTC()
 	}
-	j.PausedBy, j.PausedUntil.Time = w.Pause, w.Until.UTC()
+	j.PausedBy = w.Pause
+	j.PausedUntil.Time = w.Until.UTC()
 	if p := k.Pause(w.Pause); p != nil {
 		j.PauseCause = k.causeOf(p.Pause)
 	}
@@ -204,11 +220,12 @@ func (k Catalog) Placement(job *orrery.Job) orrery.Placement {
 	return p
 }
 
-// Intrusion returns a clause if a job outside the defined scopes would run as the user of one on some of the members, or
-// else "". That happens only in clusters that an earlier release created.
+// Intrusion returns a clause if a job outside the defined scopes would run as the user of one on some of the members,
+// or else "". That happens only in clusters that an earlier release created.
 func (k Catalog) Intrusion(job *orrery.Job, members []orrery.Candidate) string {
 	for _, m := range members {
-		if owner := k.Scopes.Intrusion(job, m); owner != nil && k.Scope(job.Scope()) == nil && m.Remote.Takes(k.Placement(job)) {
+		owner := k.Scopes.Intrusion(job, m)
+		if owner != nil && k.Scope(job.Scope()) == nil && m.Remote.Takes(k.Placement(job)) {
 			return fmt.Sprintf("has no defined scope, so on %s it runs as %s, and shares its files and secrets with the jobs of scope %s: "+
 				"give it a scope, or a user that no scope has", m.Member, owner.User, owner.Scope)
 		}

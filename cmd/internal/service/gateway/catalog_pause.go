@@ -10,8 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/pause"
 )
 
-// Windows returns the windows of pauses that overlap [from, to), at most limit for each pause. A zero to is no end. Pauses
-// that name jobs come last.
+// Windows returns the windows of pauses that overlap [from, to), at most limit for each pause. A zero to is no end.
+// Pauses that name jobs come last.
 func (k Catalog) Windows(pauses orrery.Pauses, from, to time.Time, limit int) (all []api.Window) {
 	namesJobs := func(x, y *orrery.PausePlan) int { return min(len(x.Jobs), 1) - min(len(y.Jobs), 1) }
 	for _, p := range slices.SortedStableFunc(slices.Values(pauses), namesJobs) {
@@ -35,8 +35,11 @@ func (k Catalog) window(p *orrery.PausePlan, w orrery.PauseWindow) api.Window {
 	}
 	if len(p.Jobs) > 0 && !k.rights.May(orrery.RoleRead, p.Scope) {
 		shown.Whom = "jobs of several scopes"
-	} else if shown.Cause = k.causeOf(p.Pause); shown.Cause != "" {
-		shown.Job = p.Jobs[0]
+	} else {
+		shown.Cause = k.causeOf(p.Pause)
+		if shown.Cause != "" {
+			shown.Job = p.Jobs[0]
+		}
 	}
 	if shown.Cause == api.PauseBySkip {
 		shown.Last = lastSkipped(p.Pause).UTC()
@@ -52,7 +55,8 @@ func (k Catalog) causeOf(p orrery.Pause) string {
 	}
 	named := func(prefix string) bool {
 		const maxName = 128 // a longer name is shortened
-		return pause.IsNamed(p.Name, prefix+p.Jobs[0]) || len(prefix+p.Jobs[0]) > maxName && strings.HasPrefix(p.Name, prefix)
+		return pause.IsNamed(p.Name, prefix+p.Jobs[0]) ||
+			(len(prefix+p.Jobs[0]) > maxName && strings.HasPrefix(p.Name, prefix))
 	}
 	record, skips := k.Record(api.KindPause, p.Name), p.Missed == orrery.MissedSkip && !p.Until.IsZero()
 	switch {

@@ -32,7 +32,8 @@ var (
 	// ErrClientGone ends work for a disconnected client.
 	ErrClientGone error = orrery.Errorf(orrery.Unavailable, "the client disconnected")
 
-	// ErrWritesPaused rejects a write during a pause. Only an operator ends it, so clients should not retry every second.
+	// ErrWritesPaused rejects a write during a pause. Only an operator ends it, so clients should not
+	// retry every second.
 	ErrWritesPaused error = &Refusal{
 		Cause:  orrery.Errorf(orrery.Unavailable, store.WritesPausedText),
 		Advice: ": run orrery resume --writes to allow them again", RetryAfter: time.Minute,

@@ -69,7 +69,9 @@ func (c *Client) Executions(r *orrerypb.ListExecutionsRequest, p Range) ([]*orre
 		id: (*orrerypb.ExecutionRecord).GetId, records: (*orrerypb.Response).GetExecutions,
 		read: func(start, limit uint64, part *orrerypb.ListPart) (*orrerypb.Response, error) {
 			page := proto.CloneOf(r) // the Gateway actor retains requests
-			page.Start, page.Limit, page.Part = start, limit, part
+			page.Start = start
+			page.Limit = limit
+			page.Part = part
 			response, err := c.read(executionsRequest(page))
 			c.reflects(response.GetIndex())
 			return response, err
@@ -88,7 +90,9 @@ const ScanPerRequest = 5_000
 
 // SearchExecutions searches the [ScanPerRequest] executions before r.Before for at most r.Limit that match, newest
 // first. It lowers r.Limit if they do not fit in a message. more is r.Before for the next search; 0: there is none.
-func (c *Client) SearchExecutions(r *orrerypb.ListExecutionsRequest) (found []*orrerypb.ExecutionRecord, more uint64, err error) {
+func (c *Client) SearchExecutions(
+	r *orrerypb.ListExecutionsRequest,
+) (found []*orrerypb.ExecutionRecord, more uint64, err error) {
 	for r.Looks = ScanPerRequest; ; r.Limit /= 2 {
 		response, err := c.untilUpgraded(func() (*orrerypb.Response, error) {
 			response, err := c.read(executionsRequest(r))
@@ -108,7 +112,14 @@ func (c *Client) SearchExecutions(r *orrerypb.ListExecutionsRequest) (found []*o
 // none has, and from a server of an older release. Call it after reading the list: the time never decreases.
 func (c *Client) CompleteSince(r *orrerypb.ListExecutionsRequest) (time.Time, error) {
 	r = proto.CloneOf(r)
-	r.Completeness, r.Looks, r.Limit, r.Start, r.Sort, r.Before, r.Values = true, 1, 1, 0, "", 1, false // no execution is before 1
+	// No execution is before 1.
+	r.Completeness = true
+	r.Looks = 1
+	r.Limit = 1
+	r.Start = 0
+	r.Sort = ""
+	r.Before = 1
+	r.Values = false
 	response, err := c.read(executionsRequest(r))
 	if orrery.CodeOf(err) == orrery.NotFound { // the job was deleted meanwhile
 		err = nil
@@ -174,8 +185,10 @@ func (c *Client) Release(execution uint64) error {
 // Repair runs again what did not succeed in an execution, or marks it as done. The answer has the first new execution.
 func (c *Client) Repair(r *orrerypb.Repair) (Written, error) {
 	return c.write(change{
-		action: store.ActionRetryExecution, target: cmp.Or(r.GetJob(), api.FormatID(r.GetExecution())), fits: hasExecution,
-		body: &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: r}},
+		action: store.ActionRetryExecution,
+		target: cmp.Or(r.GetJob(), api.FormatID(r.GetExecution())),
+		fits:   hasExecution,
+		body:   &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: r}},
 	})
 }
 

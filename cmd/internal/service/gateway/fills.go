@@ -10,10 +10,17 @@ import (
 // Fills returns the use of the quotas by scope, and the shared tables that are full for the reader. Servers of an
 // older release report neither.
 func (c *Client) Fills() (quotas map[string][]api.QuotaUse, full []*orrerypb.Fill, err error) {
-	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{FillsAtNs: time.Now().UnixNano()}}})
+	response, err := c.read(&orrerypb.Request{
+		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{FillsAtNs: time.Now().UnixNano()}},
+	})
 	quotas = map[string][]api.QuotaUse{}
 	for _, f := range response.GetQuotas() {
-		quotas[f.GetScope()] = append(quotas[f.GetScope()], api.QuotaUse{Quota: f.GetOf(), Limit: f.GetLimit(), Used: f.GetUsed(), Waiting: int(f.GetWaiting())})
+		quotas[f.GetScope()] = append(quotas[f.GetScope()], api.QuotaUse{
+			Quota:   f.GetOf(),
+			Limit:   f.GetLimit(),
+			Used:    f.GetUsed(),
+			Waiting: int(f.GetWaiting()),
+		})
 	}
 	return quotas, response.GetFull(), err
 }

@@ -51,7 +51,13 @@ type Options struct {
 
 // New returns the gateway of a member.
 func New(m Member, o Options) *Gateway {
-	g := &Gateway{member: m, self: m.Self().Name, vault: o.Vault, rightsChanged: o.RightsChanged, leaderMembers: o.LeaderMembers}
+	g := &Gateway{
+		member:        m,
+		self:          m.Self().Name,
+		vault:         o.Vault,
+		rightsChanged: o.RightsChanged,
+		leaderMembers: o.LeaderMembers,
+	}
 	g.archives.open = o.OpenArchive
 	if g.vault == nil {
 		g.vault = vault.New(nil)
@@ -73,7 +79,12 @@ func (g *Gateway) Client(ctx context.Context, r Request) *Client {
 	role := max(r.Role, orrery.RoleRead)
 	return &Client{
 		gateway: g, ctx: ctx, request: r,
-		reader: reader{author: r.Caller.author(), role: role, within: r.Caller.Within, rights: r.Caller.Rights.Narrow(role, r.Caller.Within)},
+		reader: reader{
+			author: r.Caller.author(),
+			role:   role,
+			within: r.Caller.Within,
+			rights: r.Caller.Rights.Narrow(role, r.Caller.Within),
+		},
 	}
 }
 

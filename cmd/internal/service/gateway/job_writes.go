@@ -13,27 +13,42 @@ func (c *Client) PutJob(r *orrerypb.PutJobRequest) (Written, error) {
 	if err := c.checkKeysOf(r); err != nil {
 		return Written{}, err
 	}
-	return c.write(change{action: store.ActionUpdateJob, target: r.GetJob().GetName(), body: &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: r}}})
+	return c.write(change{
+		action: store.ActionUpdateJob,
+		target: r.GetJob().GetName(),
+		body:   &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: r}},
+	})
 }
 
-// DeleteJob deletes a job. Unless version is 0, the job must have it. The error is Conflict if another job needs this one.
+// DeleteJob deletes a job. Unless version is 0, the job must have it. The error is Conflict if another job
+// needs this one.
 func (c *Client) DeleteJob(name string, version uint64) (Written, error) {
 	return c.write(change{
 		action: store.ActionDeleteJob, target: name,
-		body: &orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: name, CheckVersion: version}}},
+		body: &orrerypb.Request{
+			Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: name, CheckVersion: version}},
+		},
 	})
 }
 
 // Toggle enables or disables a job.
 func (c *Client) Toggle(r *orrerypb.ToggleRequest) (Written, error) {
-	return c.write(change{action: store.ActionEnableJob, target: r.GetName(), body: &orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: r}}})
+	return c.write(change{
+		action: store.ActionEnableJob,
+		target: r.GetName(),
+		body:   &orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: r}},
+	})
 }
 
 // RenameJob gives a job another name, if it is at a version; 0: any.
 func (c *Client) RenameJob(name, to string, version uint64) (Written, error) {
 	done, err := c.write(change{
 		action: store.ActionRenameJob, target: name,
-		body: &orrerypb.Request{Body: &orrerypb.Request_RenameJob{RenameJob: &orrerypb.RenameJobRequest{Name: name, To: to, CheckVersion: version}}},
+		body: &orrerypb.Request{
+			Body: &orrerypb.Request_RenameJob{
+				RenameJob: &orrerypb.RenameJobRequest{Name: name, To: to, CheckVersion: version},
+			},
+		},
 	})
 	if isUnknownKind(err) {
 		err = orrery.Errorf(orrery.Conflict, "jobs can be renamed once all servers run this release")
@@ -45,7 +60,9 @@ func (c *Client) RenameJob(name, to string, version uint64) (Written, error) {
 func (c *Client) ClearHistory(job string) (Written, error) {
 	return c.write(change{
 		action: store.ActionClearHistory, target: job,
-		body: &orrerypb.Request{Body: &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: job}}},
+		body: &orrerypb.Request{
+			Body: &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: job}},
+		},
 	})
 }
 
@@ -77,7 +94,11 @@ func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err err
 	}
 	each := func(log func(action, job, scope string)) {
 		for _, put := range all.Puts {
-			log(LoggedAction(store.ActionUpdateJob), put.GetJob().GetName(), put.GetJob().GetMetadata()[orrery.ScopeKey])
+			log(
+				LoggedAction(store.ActionUpdateJob),
+				put.GetJob().GetName(),
+				put.GetJob().GetMetadata()[orrery.ScopeKey],
+			)
 		}
 		for _, deleted := range all.Deletes {
 			log(LoggedAction(store.ActionDeleteJob), deleted.GetName(), "")
@@ -107,9 +128,9 @@ type NothingChanged struct{ Reason *orrery.Error }
 func (e NothingChanged) Error() string { return "nothing was changed: " + e.Reason.Text }
 func (e NothingChanged) Unwrap() error { return e.Reason }
 
-// JobAfter returns a job after its write. If the write does not have it, it reads the job again; if that is gone too, it
-// returns what the write itself determines of the definition job. The write has succeeded in any case, so the error is
-// Unknown.
+// JobAfter returns a job after its write. If the write does not have it, it reads the job again; if that is gone too,
+// it returns what the write itself determines of the definition job. The write has succeeded in any case, so the error
+// is Unknown.
 func (c *Client) JobAfter(w Written, job orrery.Job) (*orrerypb.JobView, error) {
 	if w.Job != nil {
 		return w.Job, nil
@@ -119,7 +140,8 @@ func (c *Client) JobAfter(w Written, job orrery.Job) (*orrerypb.JobView, error) 
 	case orrery.CodeOf(err) == orrery.NotFound:
 		return w.ViewOf(job), nil
 	case err != nil:
-		return nil, orrery.Errorf(orrery.Unknown, "the write succeeded, but job %q could not be read afterwards: %v", job.Name, err)
+		return nil, orrery.Errorf(orrery.Unknown, "the write succeeded, but job %q could not be read afterwards: %v",
+			job.Name, err)
 	}
 	return view, nil
 }

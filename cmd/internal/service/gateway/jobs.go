@@ -27,7 +27,9 @@ func (c *Client) Show(v *orrerypb.JobView) api.Job {
 }
 
 func jobRequest(name string, former bool) *orrerypb.Request {
-	return &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: name, Former: former}}}
+	return &orrerypb.Request{
+		Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: name, Former: former}},
+	}
 }
 
 func jobOf(response *orrerypb.Response, err error) (*orrerypb.JobView, error) {
@@ -89,9 +91,11 @@ func (c *Client) AllJobs() ([]*orrerypb.JobView, error) {
 }
 
 // JobPages gives a range of a list of jobs to read, page by page, until it returns false. Unless it fails there is at
-// least one page, and any may be empty. A job that is written meanwhile may be missed; none is given twice. total is the
-// length of the list at the beginning.
-func (c *Client) JobPages(r *orrerypb.ListJobsRequest, p Range, read func(page []*orrerypb.JobView, total int) (more bool)) error {
+// least one page, and any may be empty. A job that is written meanwhile may be missed; none is given twice. total is
+// the length of the list at the beginning.
+func (c *Client) JobPages(
+	r *orrerypb.ListJobsRequest, p Range, read func(page []*orrerypb.JobView, total int) (more bool),
+) error {
 	return c.jobList(r).pages(p, read)
 }
 
@@ -123,7 +127,9 @@ func (c *Client) jobList(r *orrerypb.ListJobsRequest) longList[*orrerypb.JobView
 // releases would ignore use a request type that those releases reject.
 func pageOfJobs(r *orrerypb.ListJobsRequest, start, limit uint64, part *orrerypb.ListPart) *orrerypb.Request {
 	page := proto.CloneOf(r)
-	page.Start, page.Limit, page.Part = start, limit, part
+	page.Start = start
+	page.Limit = limit
+	page.Part = part
 	if r.Search != "" || r.Owner != "" || r.Executor != "" || r.Running {
 		return &orrerypb.Request{Body: &orrerypb.Request_FindJobs{FindJobs: page}}
 	}
@@ -181,7 +187,9 @@ func (c *Client) Runs(jobs []*orrerypb.JobView, latest uint32) (map[uint64]*orre
 // Chain returns at most limit of the jobs that needs and wait_for connect to a job, nearest first. cut reports that
 // there are more.
 func (c *Client) Chain(job string, limit uint64) (jobs []*orrerypb.JobView, cut bool, err error) {
-	response, err := c.readUpgraded(&orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: job, Limit: limit}}})
+	response, err := c.readUpgraded(&orrerypb.Request{
+		Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: job, Limit: limit}},
+	})
 	if err == nil {
 		c.reflects(response.GetIndex())
 	}
@@ -190,6 +198,8 @@ func (c *Client) Chain(job string, limit uint64) (jobs []*orrerypb.JobView, cut 
 
 // Forecasts returns the forecast for each finish_by that depends on a job.
 func (c *Client) Forecasts(job string) ([]*orrerypb.Forecast, error) {
-	response, err := c.readIfKnown(&orrerypb.Request{Body: &orrerypb.Request_Forecast{Forecast: &orrerypb.ForecastRequest{Name: job, NowNs: wire.Nanos(time.Now())}}})
+	response, err := c.readIfKnown(&orrerypb.Request{
+		Body: &orrerypb.Request_Forecast{Forecast: &orrerypb.ForecastRequest{Name: job, NowNs: wire.Nanos(time.Now())}},
+	})
 	return response.GetForecasts(), err
 }

@@ -109,7 +109,9 @@ func (c *Client) Members() []api.Member {
 	members, reports := slices.Clone(c.gateway.member.Members()), c.gateway.member.Standing().Reports
 	for i, m := range members {
 		r := reports[m.Name]
-		members[i].Resources, members[i].RunAs, members[i].Outdated = r.Resources, r.RunAs, r.NoParams
+		members[i].Resources = r.Resources
+		members[i].RunAs = r.RunAs
+		members[i].Outdated = r.NoParams
 		members[i].Missing = placement.FeatureNames(r.Missing)
 	}
 	return slices.DeleteFunc(members, func(m api.Member) bool { return !c.SeesMember(m) })

@@ -11,7 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Named describes all definitions of a kind, or the one with a name. With former, its former versions follow, latest first.
+// Named describes all definitions of a kind, or the one with a name. With former, its former versions
+// follow, latest first.
 func (c *Client) Named(kind, name string, former bool) ([]api.NamedView, error) {
 	k, err := c.Catalog()
 	if err != nil {
@@ -23,7 +24,9 @@ func (c *Client) Named(kind, name string, former bool) ([]api.NamedView, error) 
 	}
 	var usages map[string]*api.Usage
 	if err == nil && kind == api.KindResource {
-		usages, err = c.Usages(slices.DeleteFunc(k.Resources(), func(resource string) bool { return name != "" && resource != name }))
+		usages, err = c.Usages(slices.DeleteFunc(k.Resources(), func(resource string) bool {
+			return name != "" && resource != name
+		}))
 	}
 	var quotas map[string][]api.QuotaUse
 	if err == nil && kind == api.KindScope && len(views) > 0 {
@@ -35,7 +38,9 @@ func (c *Client) Named(kind, name string, former bool) ([]api.NamedView, error) 
 		view := k.view(v)
 		view.Quotas = quotas[view.Name]
 		if u := usages[view.Name]; u != nil {
-			view.Usage, view.Text = u, fmt.Sprintf("%d of %d used, %d waiting", u.Used, u.Capacity, u.AllWaiting)+ofScope(view.Definition)
+			view.Text = fmt.Sprintf("%d of %d used, %d waiting", u.Used, u.Capacity, u.AllWaiting) +
+				ofScope(view.Definition)
+			view.Usage = u
 		}
 		all = append(all, view)
 		for _, record := range v.GetFormer() {
@@ -45,7 +50,8 @@ func (c *Client) Named(kind, name string, former bool) ([]api.NamedView, error) 
 	return all, err
 }
 
-// CalendarUser returns one of the jobs or pauses that use a calendar. used is false if there is none, or the calendar is gone.
+// CalendarUser returns one of the jobs or pauses that use a calendar. used is false if there is none, or the calendar
+// is gone.
 func (c *Client) CalendarUser(name string) (user string, used bool, err error) {
 	views, err := c.namedViews(&orrerypb.ListNamedRequest{Kind: api.KindCalendar, Name: name})
 	if orrery.CodeOf(err) == orrery.NotFound {
@@ -70,7 +76,8 @@ func usersOf(v *orrerypb.NamedView) []string {
 func (c *Client) namedViews(r *orrerypb.ListNamedRequest) (all []*orrerypb.NamedView, err error) {
 	for {
 		response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: r}})
-		if all = append(all, response.GetNamed()...); err != nil || !response.GetCut() {
+		all = append(all, response.GetNamed()...)
+		if err != nil || !response.GetCut() {
 			return all, err
 		}
 		last := all[len(all)-1].GetRecord().GetNamed()
@@ -103,7 +110,13 @@ func (c *Client) Usages(names []string) (map[string]*api.Usage, error) {
 			return nil, err
 		}
 		for _, r := range uses {
-			all[r.GetName()] = &api.Usage{Capacity: r.GetCapacity(), Used: r.GetUsed(), Holders: claims(r.GetHolders()), Waiting: claims(r.GetWaiters()), AllWaiting: int(r.GetWaiting())}
+			all[r.GetName()] = &api.Usage{
+				Capacity:   r.GetCapacity(),
+				Used:       r.GetUsed(),
+				Holders:    claims(r.GetHolders()),
+				Waiting:    claims(r.GetWaiters()),
+				AllWaiting: int(r.GetWaiting()),
+			}
 		}
 	}
 	return all, nil
@@ -112,7 +125,12 @@ func (c *Client) Usages(names []string) (map[string]*api.Usage, error) {
 func claims(of []*orrerypb.ResourceUser) []api.Claim {
 	all := make([]api.Claim, len(of))
 	for i, c := range of {
-		all[i] = api.Claim{Job: c.GetJob(), Execution: api.FormatID(c.GetExecution()), Amount: c.GetAmount(), Test: c.GetTest()}
+		all[i] = api.Claim{
+			Job:       c.GetJob(),
+			Execution: api.FormatID(c.GetExecution()),
+			Amount:    c.GetAmount(),
+			Test:      c.GetTest(),
+		}
 	}
 	return all
 }

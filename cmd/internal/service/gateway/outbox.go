@@ -7,7 +7,9 @@ import (
 
 // ArchiveRows returns a page of the rows that wait for the archive, the latest first. more is the next value of
 // req.Before, or 0 at the end. A row leaves the outbox only once its file is stored, so read the files afterwards.
-func (c *Client) ArchiveRows(req *orrerypb.ListArchiveRowsRequest) (rows []*orrerypb.ArchiveRow, more uint64, err error) {
+func (c *Client) ArchiveRows(
+	req *orrerypb.ListArchiveRowsRequest,
+) (rows []*orrerypb.ArchiveRow, more uint64, err error) {
 	response, err := c.readIfKnown(&orrerypb.Request{Body: &orrerypb.Request_ListArchiveRows{ListArchiveRows: req}})
 	return response.GetArchiveRows(), response.GetMore(), err
 }
@@ -19,13 +21,20 @@ func (c *Client) SetArchive(to *orrerypb.ArchiveLocation) (dropped uint64, err e
 	if to == nil {
 		action = store.ActionDeleteArchive
 	}
-	w, err := c.writeArchive(change{action: action, target: to.GetUrl(), body: &orrerypb.Request{Body: &orrerypb.Request_SetArchive{SetArchive: &orrerypb.SetArchive{Location: to}}}})
+	w, err := c.writeArchive(change{
+		action: action,
+		target: to.GetUrl(),
+		body:   &orrerypb.Request{Body: &orrerypb.Request_SetArchive{SetArchive: &orrerypb.SetArchive{Location: to}}},
+	})
 	return w.GetRows(), err
 }
 
 // FlushArchive has the leader write the rows that wait. It does not wait for that.
 func (c *Client) FlushArchive() error {
-	_, err := c.writeArchive(change{action: store.ActionFlushArchive, body: &orrerypb.Request{Body: &orrerypb.Request_FlushArchive{FlushArchive: &orrerypb.FlushArchive{}}}})
+	_, err := c.writeArchive(change{
+		action: store.ActionFlushArchive,
+		body:   &orrerypb.Request{Body: &orrerypb.Request_FlushArchive{FlushArchive: &orrerypb.FlushArchive{}}},
+	})
 	return err
 }
 

@@ -18,10 +18,11 @@ const PageSize = 1000
 // maxTries limits how often a list that changes during paging is read again.
 const maxTries = 5
 
-// collect reads a range of a list by offset, which costs the square of its length; see [longList]. Records that stay in the list are returned exactly once, even if
-// others are added or removed: each page repeats the last record of the previous one, and if they differ, the list
-// has changed and is read again. After maxTries the result is returned as it is. If ordered is false, each page costs
-// as much as the whole list, so the list is requested in one piece, unless that is too long for a message.
+// collect reads a range of a list by offset, which costs the square of its length; see [longList]. Records that stay in
+// the list are returned exactly once, even if others are added or removed: each page repeats the last record of the
+// previous one, and if they differ, the list has changed and is read again. After maxTries the result is returned as it
+// is. If ordered is false, each page costs as much as the whole list, so the list is requested in one piece, unless
+// that is too long for a message.
 func collect[T any](p Range, ordered bool, id func(T) uint64, fetch fetcher[T]) (all []T, total int, err error) {
 	size := math.MaxInt32
 	if ordered {
@@ -41,7 +42,9 @@ func collect[T any](p Range, ordered bool, id func(T) uint64, fetch fetcher[T]) 
 // fetcher requests a page. limit 0 means no limit. total is the length of the whole list.
 type fetcher[T any] func(start, limit uint64) (page []T, total uint64, err error)
 
-func collectOnce[T any](p Range, size int, id func(T) uint64, fetch fetcher[T], lastTry bool) (all []T, total int, moved bool, err error) {
+func collectOnce[T any](
+	p Range, size int, id func(T) uint64, fetch fetcher[T], lastTry bool,
+) (all []T, total int, moved bool, err error) {
 	seen := map[uint64]bool{}
 	wanted := p.End - p.Start
 	for next := p.Start; ; {

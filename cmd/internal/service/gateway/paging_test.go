@@ -38,7 +38,9 @@ func TestPagingAChangingList(t *testing.T) {
 			}
 			page := slices.Clone(list[start:min(start+limit, uint64(len(list)))])
 			if len(page) > fits+1 { // a page of one and its overlap always fit
-				return nil, 0, orrery.Invalidf("the answer is longer than a message between members; ask for a page of it")
+				return nil, 0, orrery.Invalidf(
+					"the answer is longer than a message between members; ask for a page of it",
+				)
 			}
 			total := uint64(len(list))
 			if moves > 0 && len(list) > 0 {
@@ -72,14 +74,19 @@ func TestPagingAChangingList(t *testing.T) {
 func TestStableListIsReadOnce(t *testing.T) {
 	for length, want := range map[int]int{0: 1, PageSize: 1, PageSize + 1: 2, 2*PageSize + 1: 3} {
 		request := 0
-		all, total, err := collect(All, true, func(n uint64) uint64 { return n }, func(start, limit uint64) ([]uint64, uint64, error) {
-			request++
-			var page []uint64
-			for n := start; n < min(start+limit, uint64(length)); n++ {
-				page = append(page, n)
-			}
-			return page, uint64(length), nil
-		})
+		all, total, err := collect(
+			All,
+			true,
+			func(n uint64) uint64 { return n },
+			func(start, limit uint64) ([]uint64, uint64, error) {
+				request++
+				var page []uint64
+				for n := start; n < min(start+limit, uint64(length)); n++ {
+					page = append(page, n)
+				}
+				return page, uint64(length), nil
+			},
+		)
 		if err != nil || len(all) != length || total != length || request != want {
 			t.Errorf("%d of %d and %d, %v, in %d requests, want %d", len(all), total, length, err, request, want)
 		}
@@ -89,13 +96,18 @@ func TestStableListIsReadOnce(t *testing.T) {
 // A list that shrinks is read again, even if nothing follows the page.
 func TestPagingAShrinkingList(t *testing.T) {
 	length := uint64(PageSize + 1)
-	all, _, err := collect(All, true, func(n uint64) uint64 { return n }, func(start, limit uint64) (page []uint64, total uint64, err error) {
-		for n := start; n < min(start+limit, length); n++ {
-			page = append(page, n)
-		}
-		total, length = length, PageSize-1
-		return page, total, nil
-	})
+	all, _, err := collect(
+		All,
+		true,
+		func(n uint64) uint64 { return n },
+		func(start, limit uint64) (page []uint64, total uint64, err error) {
+			for n := start; n < min(start+limit, length); n++ {
+				page = append(page, n)
+			}
+			total, length = length, PageSize-1
+			return page, total, nil
+		},
+	)
 	if err != nil || len(all) != PageSize-1 {
 		t.Errorf("%d are found, %v, want %d", len(all), err, PageSize-1)
 	}
@@ -109,7 +121,12 @@ type narrow struct {
 
 func (n narrow) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	if limit := r.GetListExecutions().GetLimit(); limit > n.fits {
-		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: "the answer is longer than a message between members"}}, nil
+		return &orrerypb.Response{
+			Answer: &orrerypb.Answer{
+				Code: string(orrery.Invalid),
+				Text: "the answer is longer than a message between members",
+			},
+		}, nil
 	}
 	return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Id: r.GetListExecutions().GetLimit()}}}, nil
 }
@@ -117,8 +134,9 @@ func (n narrow) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response,
 // A page that is too long is requested again with a smaller limit, down to one.
 func TestPagesThatAreTooLong(t *testing.T) {
 	for fits, want := range map[uint64]uint64{100: 100, 30: 25, 1: 1, 0: 0} {
-		got, _, err := New(narrow{fits: fits}, Options{}).AsMember(t.Context()).SearchExecutions(&orrerypb.ListExecutionsRequest{Limit: 100})
-		if (err == nil) != (want > 0) || err == nil && got[0].Id != want {
+		got, _, err := New(narrow{fits: fits}, Options{}).AsMember(t.Context()).
+			SearchExecutions(&orrerypb.ListExecutionsRequest{Limit: 100})
+		if (err == nil) != (want > 0) || (err == nil && got[0].Id != want) {
 			t.Errorf("%d fit: %v, %v, want %d", fits, got, err, want)
 		}
 	}

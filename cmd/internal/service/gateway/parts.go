@@ -43,7 +43,8 @@ func (l longList[T]) pages(p Range, yield func(page []T, total int) bool) error 
 	if err != nil {
 		return err
 	}
-	if r.total = int(first.GetTotal()); first.GetRest() == nil && p.Start+len(l.records(first)) < r.total {
+	r.total = int(first.GetTotal())
+	if first.GetRest() == nil && p.Start+len(l.records(first)) < r.total {
 		return l.byOffset(p, yield)
 	}
 	return r.readOn(first)

@@ -41,26 +41,35 @@ func (l *lister) apply(command *orrerypb.Command) {
 
 func (l *lister) put(name, owner string) {
 	def, _ := l.state.InForce(name)
-	l.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: &orrerypb.Job{Name: name, Owner: owner}, Base: def.Base()}}})
+	l.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_PutJob{
+			PutJob: &orrerypb.PutJob{Job: &orrerypb.Job{Name: name, Owner: owner}, Base: def.Base()},
+		},
+	})
 }
 
 func (l *lister) delete(name string) {
 	def, _ := l.state.InForce(name)
-	l.apply(&orrerypb.Command{Body: &orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{Name: name, Base: def.Base()}}})
+	l.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{Name: name, Base: def.Base()}},
+	})
 }
 
 func (l *lister) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	l.before()
 	r = proto.CloneOf(r)
 	list := r.GetListJobs()
-	if l.asked = append(l.asked, list); l.older {
+	l.asked = append(l.asked, list)
+	if l.older {
 		list.Part = nil
 	} else if list.Part != nil {
 		list.Part.Following = min(list.Part.Following, l.following)
 	}
 	response := l.state.Answer(r)
 	if len(response.Jobs) > l.fits {
-		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: "the answer is " + tooLongPhrase}}, nil
+		return &orrerypb.Response{
+			Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: "the answer is " + tooLongPhrase},
+		}, nil
 	}
 	return response, nil
 }
@@ -95,7 +104,8 @@ func TestAListInPartsLosesAndRepeatsNoJob(t *testing.T) {
 		before, written := l.whole(r), map[string]bool{}
 		l.before = func() {
 			name := fmt.Sprintf("job-%04d", rapid.IntRange(0, 70).Draw(t, "job"))
-			if written[name] = true; rapid.IntRange(0, 3).Draw(t, "deletes") == 0 {
+			written[name] = true
+			if rapid.IntRange(0, 3).Draw(t, "deletes") == 0 {
 				l.delete(name)
 			} else {
 				l.put(name, rapid.SampledFrom([]string{"", "1", "9"}).Draw(t, "owner"))
@@ -121,11 +131,15 @@ func TestAListInPartsLosesAndRepeatsNoJob(t *testing.T) {
 func TestRangesOfALongList(t *testing.T) {
 	l := newLister(t, 2500)
 	rapid.Check(t, func(t *rapid.T) {
-		l.following, l.older = rapid.SampledFrom([]uint64{100, 1500, 5000}).Draw(t, "following"), rapid.Bool().Draw(t, "older")
+		l.following, l.older = rapid.SampledFrom([]uint64{100, 1500, 5000}).
+			Draw(t, "following"), rapid.Bool().Draw(t, "older")
 		r := anyList(t)
 		all := l.whole(r)
 		start := rapid.IntRange(0, len(all)).Draw(t, "start")
-		p := Range{start, start + rapid.SampledFrom([]int{0, 1, PageSize, PageSize + 1, 2 * PageSize, 1 << 40}).Draw(t, "length")}
+		p := Range{
+			start,
+			start + rapid.SampledFrom([]int{0, 1, PageSize, PageSize + 1, 2 * PageSize, 1 << 40}).Draw(t, "length"),
+		}
 		got, total, err := l.names(r, p)
 		if want := all[start:min(p.End, len(all))]; err != nil || total != len(all) || !slices.Equal(got, want) {
 			t.Fatalf("%d of %d jobs, %v; want %d of %d", len(got), total, err, len(want), len(all))
@@ -136,7 +150,8 @@ func TestRangesOfALongList(t *testing.T) {
 // Only the first request examines the whole list.
 func TestALongListIsNotReadByOffset(t *testing.T) {
 	l := newLister(t, 3*PageSize)
-	if names, _, err := l.names(&orrerypb.ListJobsRequest{Sort: "owner"}, All); err != nil || len(names) != 3*PageSize || len(l.asked) != 3 {
+	names, _, err := l.names(&orrerypb.ListJobsRequest{Sort: "owner"}, All)
+	if err != nil || len(names) != 3*PageSize || len(l.asked) != 3 {
 		t.Fatalf("%d jobs in %d requests, %v", len(names), len(l.asked), err)
 	}
 	for _, r := range l.asked[1:] {

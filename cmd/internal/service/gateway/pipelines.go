@@ -26,7 +26,9 @@ func (c *Client) PipelinesExpecting(token orrery.IDToken) (all []Pipeline, err e
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b Pipeline) int { return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(all, func(a, b Pipeline) int {
+		return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Name, b.Name))
+	})
 	return all, err
 }
 
@@ -41,8 +43,8 @@ func (k Catalog) PipelineWarnings() (all []string) {
 	return all
 }
 
-// Detach ends the dependencies on a job of the jobs of another scope or, for "", of all others. The error is Conflict if
-// there are none.
+// Detach ends the dependencies on a job of the jobs of another scope or, for "", of all others. The error is Conflict
+// if there are none.
 func (c *Client) Detach(job, scope string) (Written, error) {
 	return c.write(change{
 		action: store.ActionDetachJob, target: job,

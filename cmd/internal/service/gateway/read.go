@@ -53,14 +53,15 @@ func (c *Client) reflects(index uint64) {
 func (c *Client) read(body *orrerypb.Request) (*orrerypb.Response, error) {
 	g := c.gateway
 	switch standing := g.member.Standing(); {
-	case !standing.CaughtUp && standing.Leader == "", c.isLinearizable() && standing.Leader == "" && time.Since(standing.Since) > ElectionWait:
+	case !standing.CaughtUp && standing.Leader == "",
+		c.isLinearizable() && standing.Leader == "" && time.Since(standing.Since) > ElectionWait:
 		return nil, orrery.Errorf(orrery.Unavailable, "%s may not have the latest state: %s", g.self, standing.Waits)
 	case !standing.CaughtUp, c.isLinearizable():
 		return c.readFromLeader(body)
 	}
 	response, err := c.send(body)
 	mayLackToken := orrery.CodeOf(err) == orrery.Forbidden && g.member.Leader() != ""
-	if response != nil && response.GetIndex() < max(c.MinIndex(), g.confirmedIndex.Load()) || mayLackToken {
+	if (response != nil && response.GetIndex() < max(c.MinIndex(), g.confirmedIndex.Load())) || mayLackToken {
 		return c.readFromLeader(body)
 	}
 	storeMax(&c.request.Freshness.MinIndex, response.GetIndex())

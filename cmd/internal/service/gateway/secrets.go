@@ -17,7 +17,9 @@ import (
 // contain them.
 
 func secretsRequest(names []string, sealed bool) *orrerypb.Request {
-	return &orrerypb.Request{Body: &orrerypb.Request_ListSecrets{ListSecrets: &orrerypb.ListSecretsRequest{Names: names, Sealed: sealed}}}
+	return &orrerypb.Request{
+		Body: &orrerypb.Request_ListSecrets{ListSecrets: &orrerypb.ListSecretsRequest{Names: names, Sealed: sealed}},
+	}
 }
 
 // Secrets describes those of the named secrets that are set or, without names, all.
@@ -38,7 +40,8 @@ func (c *Client) LatestSealedSecrets(names []string) ([]*orrerypb.SecretView, er
 	return response.GetSecrets(), err
 }
 
-// PutSecret creates or replaces a secret. One that is or becomes reserved for admins needs an admin of the whole cluster.
+// PutSecret creates or replaces a secret. One that is or becomes reserved for admins needs an admin of
+// the whole cluster.
 func (c *Client) PutSecret(name string, v api.SecretValue) error {
 	if err := c.mayChangeSecret(name, v.Admin); err != nil {
 		return err
@@ -52,7 +55,11 @@ func (c *Client) PutSecret(name string, v api.SecretValue) error {
 	}
 	_, err = c.write(change{
 		action: store.ActionSetSecret, target: name,
-		body: &orrerypb.Request{Body: &orrerypb.Request_PutSecret{PutSecret: &orrerypb.PutSecret{Name: name, Sealed: sealed, Admin: v.Admin, Scope: v.Scope}}},
+		body: &orrerypb.Request{
+			Body: &orrerypb.Request_PutSecret{
+				PutSecret: &orrerypb.PutSecret{Name: name, Sealed: sealed, Admin: v.Admin, Scope: v.Scope},
+			},
+		},
 	})
 	return err
 }
@@ -64,7 +71,9 @@ func (c *Client) RemoveSecret(name string, force bool) error {
 	}
 	_, err := c.write(change{
 		action: store.ActionRemoveSecret, target: name,
-		body: &orrerypb.Request{Body: &orrerypb.Request_RemoveSecret{RemoveSecret: &orrerypb.RemoveSecret{Name: name, Force: force}}},
+		body: &orrerypb.Request{
+			Body: &orrerypb.Request_RemoveSecret{RemoveSecret: &orrerypb.RemoveSecret{Name: name, Force: force}},
+		},
 	})
 	return err
 }
@@ -80,7 +89,12 @@ func (c *Client) mayChangeSecret(name string, admin bool) error {
 		return err
 	}
 	if admin || slices.ContainsFunc(known, (*orrerypb.SecretView).GetAdmin) {
-		return orrery.Errorf(orrery.Forbidden, "secret %q is reserved for jobs written by admins and needs the role admin in the whole cluster; %s", name, c.Caller().Describe())
+		return orrery.Errorf(
+			orrery.Forbidden,
+			"secret %q is reserved for jobs written by admins and needs the role admin in the whole cluster; %s",
+			name,
+			c.Caller().Describe(),
+		)
 	}
 	return nil
 }
@@ -101,7 +115,9 @@ func (c *Client) SealUnchecked(params orrery.Params, values map[string]string) (
 
 // SealResults hides the results at the secret paths, and returns their values sealed. A cluster without a key, or whose
 // state is not upgraded yet, keeps them as they are.
-func (c *Client) SealResults(results map[string]string, secret []string) (shown map[string]string, sealed map[string][]byte, err error) {
+func (c *Client) SealResults(
+	results map[string]string, secret []string,
+) (shown map[string]string, sealed map[string][]byte, err error) {
 	key := c.gateway.vault.ResultsKey()
 	s, err := c.Settings()
 	if err != nil || key == nil || !s.Has(feature.HandOver) {

@@ -36,8 +36,11 @@ func (c *Client) Select(filter string, find func() ([]string, error)) ([]string,
 	if err != nil {
 		return nil, err
 	}
-	for i, part := range slices.Backward(packSelection(selection{Filter: filter, Jobs: names})) { // the first part is written last, so it proves that all exist
-		request := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: &orrerypb.WriteJobsRequest{Memo: part}}}
+	// The first part is written last, so it proves that all exist.
+	for i, part := range slices.Backward(packSelection(selection{Filter: filter, Jobs: names})) {
+		request := &orrerypb.Request{
+			Body: &orrerypb.Request_WriteJobs{WriteJobs: &orrerypb.WriteJobsRequest{Memo: part}},
+		}
 		if err := c.Part(selectionKey(i)).sign(request); err != nil {
 			return nil, err
 		}
@@ -143,7 +146,8 @@ func (r *selectionCache) get(key, filter string, find func() ([]string, error)) 
 	}
 	names, err := find()
 	if err == nil {
-		r.latest = append(r.latest[max(0, len(r.latest)+1-maxCachedSelections):], cachedSelection{key, selection{filter, names}})
+		r.latest = append(r.latest[max(0, len(r.latest)+1-maxCachedSelections):],
+			cachedSelection{key, selection{filter, names}})
 	}
 	return names, err
 }

@@ -30,8 +30,15 @@ type Settings struct {
 
 func settingsOf(r *orrerypb.Response, err error) (Settings, error) {
 	s := Settings{
-		Index: r.GetIndex(), Config: wire.ToConfig(r.GetConfig()), SchedulePaused: r.GetPaused(), Scoped: r.GetScoped(), Revision: r.GetRevision(),
-		Archive: r.GetArchive(), version: r.GetVersion(), stored: r.GetConfig(), readAt: time.Now(),
+		Index:          r.GetIndex(),
+		Config:         wire.ToConfig(r.GetConfig()),
+		SchedulePaused: r.GetPaused(),
+		Scoped:         r.GetScoped(),
+		Revision:       r.GetRevision(),
+		Archive:        r.GetArchive(),
+		version:        r.GetVersion(),
+		stored:         r.GetConfig(),
+		readAt:         time.Now(),
 	}
 	s.WritesPaused = r.GetWritesPaused() || s.CheckUnenforcedPause() != nil
 	return s, err
@@ -61,7 +68,8 @@ func (c *Client) LatestSettings() (Settings, error) {
 // reflect what the client has seen and all changes to them that were made through this member.
 func (c *Client) recentSettings() (Settings, error) {
 	g := c.gateway
-	if s := g.lastSettings.Load(); s != nil && time.Since(s.readAt) < time.Second && !c.isLinearizable() && s.Index >= max(c.MinIndex(), g.settingsIndex.Load()) {
+	if s := g.lastSettings.Load(); s != nil && time.Since(s.readAt) < time.Second &&
+		!c.isLinearizable() && s.Index >= max(c.MinIndex(), g.settingsIndex.Load()) {
 		return *s, nil
 	}
 	s, err := c.Settings()
@@ -78,7 +86,9 @@ func (c *Client) SetConfig(cfg orrery.ClusterConfig) error {
 	}
 	_, err := c.write(change{
 		action: store.ActionSetConfig,
-		body:   &orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(cfg)}}},
+		body: &orrerypb.Request{
+			Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(cfg)}},
+		},
 	})
 	return err
 }
@@ -94,13 +104,18 @@ func (c *Client) PauseWrites(paused bool) error {
 }
 
 func (c *Client) pause(r *orrerypb.PauseRequest) error {
-	_, err := c.write(change{action: store.PauseAction(r.Paused, r.Writes), body: &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: r}}})
+	_, err := c.write(change{
+		action: store.PauseAction(r.Paused, r.Writes),
+		body:   &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: r}},
+	})
 	return err
 }
 
 // DroppedWrites returns the confirmed writes that an upgrade has dropped. Only callers who see all scopes get any.
 func (c *Client) DroppedWrites() ([]api.DroppedWrite, error) {
-	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Dropped: true}}})
+	response, err := c.read(&orrerypb.Request{
+		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Dropped: true}},
+	})
 	all := []api.DroppedWrite{}
 	for _, w := range response.GetDropped() {
 		all = append(all, api.FromDroppedWrite(w))

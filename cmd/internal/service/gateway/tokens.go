@@ -12,9 +12,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Identify returns the token or login of the state that has a hash, even an expired one, with the roles that it gives. It
-// is nil if there is none. With latest, the leader is asked about one that the local state lacks, which may be a moment
-// old.
+// Identify returns the token or login of the state that has a hash, even an expired one, with the roles that it gives.
+// It is nil if there is none. With latest, the leader is asked about one that the local state lacks, which may be a
+// moment old.
 func (c *Client) Identify(hash []byte, latest bool) (*orrerypb.TokenRecord, []*orrerypb.Grant, error) {
 	request := &orrerypb.Request{Body: &orrerypb.Request_Identify{Identify: &orrerypb.IdentifyRequest{Hash: hash}}}
 	response, err := c.read(request)
@@ -27,16 +27,22 @@ func (c *Client) Identify(hash []byte, latest bool) (*orrerypb.TokenRecord, []*o
 	return response.GetTokens()[0], response.GetGrants(), err
 }
 
-// GrantsOf returns the roles that the state gives a caller now. The error is Forbidden if it no longer knows the caller.
+// GrantsOf returns the roles that the state gives a caller now. The error is Forbidden if it no longer
+// knows the caller.
 func (c *Client) GrantsOf(who Caller) ([]*orrerypb.Grant, error) {
-	response, err := c.read(&orrerypb.Request{Author: who.author(), Body: &orrerypb.Request_Identify{Identify: &orrerypb.IdentifyRequest{}}})
+	response, err := c.read(&orrerypb.Request{
+		Author: who.author(),
+		Body:   &orrerypb.Request_Identify{Identify: &orrerypb.IdentifyRequest{}},
+	})
 	return response.GetGrants(), err
 }
 
 // Tokens returns the tokens and logins that the caller administers.
 func (c *Client) Tokens() (all []api.Token, err error) {
 	for after := uint64(0); ; {
-		response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_ListTokens{ListTokens: &orrerypb.ListTokensRequest{After: after}}})
+		response, err := c.read(&orrerypb.Request{
+			Body: &orrerypb.Request_ListTokens{ListTokens: &orrerypb.ListTokensRequest{After: after}},
+		})
 		for _, token := range response.GetTokens() {
 			all, after = append(all, api.FromToken(token)), token.GetId()
 		}
@@ -78,19 +84,22 @@ func (c *Client) CreateToken(token *orrerypb.TokenRecord) (api.Token, error) {
 	if err != nil {
 		return api.Token{}, err
 	}
-	token.Id, token.Author, token.CreatedNs = w.GetTokens()[0], c.Author(), wire.Nanos(time.Now())
+	token.Id = w.GetTokens()[0]
+	token.Author = c.Author()
+	token.CreatedNs = wire.Nanos(time.Now())
 	return api.FromToken(token), nil
 }
 
-// CreateLogin stores the login of a person whom the member has authenticated. Their other logins get its name and groups.
+// CreateLogin stores the login of a person whom the member has authenticated. Their other logins get its
+// name and groups.
 func (c *Client) CreateLogin(hash []byte, who Caller, until time.Time) error {
 	return c.commitFor(who, &orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: &orrerypb.TokenRecord{
 		Hash: hash, Name: who.Name, Groups: who.Groups, ExpiresNs: wire.Nanos(until),
 	}}})
 }
 
-// EndLogins ends the logins of a person whom the member has authenticated, and refused. It does nothing until all servers
-// are upgraded.
+// EndLogins ends the logins of a person whom the member has authenticated, and refused. It does nothing until all
+// servers are upgraded.
 func (c *Client) EndLogins(who Caller) error {
 	if s, err := c.AsMember().Settings(); err != nil || !s.Has(feature.People) {
 		return err
@@ -141,7 +150,11 @@ func (c *Client) revoke(target string, w *orrerypb.WriteToken) (api.Revoked, err
 		revoked.Workers = append(revoked.Workers, admitted[api.FormatID(id)]...)
 	}
 	if len(revoked.Workers) > 0 {
-		c.Warn("", "remote workers that are already admitted stay, and keep getting jobs: "+api.ListNames(revoked.Workers)+"; to remove one, run orrery member delete NAME")
+		c.Warn(
+			"",
+			"remote workers that are already admitted stay, and keep getting jobs: "+
+				api.ListNames(revoked.Workers)+"; to remove one, run orrery member delete NAME",
+		)
 	}
 	return revoked, nil
 }

@@ -15,7 +15,9 @@ import (
 // servers are upgraded. This file knows how either shows.
 
 // ErrOlderRelease means that the servers cannot answer a request until they are upgraded.
-var ErrOlderRelease error = orrery.Errorf(orrery.Unavailable, "the servers run an older release that does not support this: upgrade the cluster first")
+var ErrOlderRelease error = orrery.Errorf(
+	orrery.Unavailable, "the servers run an older release that does not support this: upgrade the cluster first",
+)
 
 // The Gateway actor of every release refuses with these phrases, and with the code Invalid.
 const (
@@ -64,7 +66,9 @@ func (c *Client) untilUpgraded(read func() (*orrerypb.Response, error)) (*orrery
 func (c *Client) checkSearches() error {
 	s, err := c.Settings()
 	if err == nil && !s.Has(feature.Searches) {
-		return orrery.Errorf(orrery.Conflict, "descriptions and the keys of bookings are searched once all servers run this release")
+		return orrery.Errorf(
+			orrery.Conflict, "descriptions and the keys of bookings are searched once all servers run this release",
+		)
 	}
 	return err
 }
@@ -91,8 +95,8 @@ func (c *Client) readIfKnown(body *orrerypb.Request) (*orrerypb.Response, error)
 // isUnknownFilter reports whether an older release has refused the status or the order of a valid list of jobs.
 func isUnknownFilter(err error) bool { return orrery.CodeOf(err) == orrery.Invalid }
 
-// checkFiltersApplied checks that the server applied the filters. An older release ignores them, and is recognized by returning a
-// total. Without filters, its response is still correct.
+// checkFiltersApplied checks that the server applied the filters. An older release ignores them, and is recognized by
+// returning a total. Without filters, its response is still correct.
 func checkFiltersApplied(req *orrerypb.ListExecutionsRequest, response *orrerypb.Response) error {
 	found := response.GetExecutions()
 	switch {
@@ -169,23 +173,28 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 		for _, put := range body.WriteJobs.GetPuts() {
 			list.Puts = append(list.Puts, &orrerypb.PutJob{Job: put.GetJob()})
 		}
-		if write := (&orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}); feature.Has(store.NeedsVersion(write), feature.FanOut) {
+		write := &orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}
+		if feature.Has(store.NeedsVersion(write), feature.FanOut) {
 			command = write
 		}
 	case *orrerypb.Request_PutSecret:
 		command.Body = &orrerypb.Command_PutSecret{PutSecret: body.PutSecret}
 	case *orrerypb.Request_WriteNamed:
-		if write := (&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: body.WriteNamed}}); feature.Has(store.NeedsVersion(write), feature.Pipelines) {
+		write := &orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: body.WriteNamed}}
+		if feature.Has(store.NeedsVersion(write), feature.Pipelines) {
 			command = write
 		}
 	case *orrerypb.Request_Repair:
-		if repair := (&orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: body.Repair}}); feature.Has(store.NeedsVersion(repair), feature.BookingRetries) {
+		repair := &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: body.Repair}}
+		if feature.Has(store.NeedsVersion(repair), feature.BookingRetries) {
 			command, code = repair, orrery.Conflict
 		}
 	case *orrerypb.Request_SetArchive:
-		command.Body, code = &orrerypb.Command_SetArchive{SetArchive: body.SetArchive}, orrery.Conflict
+		command.Body = &orrerypb.Command_SetArchive{SetArchive: body.SetArchive}
+		code = orrery.Conflict
 	case *orrerypb.Request_Config:
-		command.Body, code = &orrerypb.Command_SetClusterConfig{SetClusterConfig: body.Config}, orrery.Conflict
+		command.Body = &orrerypb.Command_SetClusterConfig{SetClusterConfig: body.Config}
+		code = orrery.Conflict
 	}
 	needs := store.NeedsVersion(command)
 	if !feature.Has(needs, feature.Scopes) {
@@ -202,10 +211,14 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 	return nil
 }
 
-// CheckSealed returns an error if a secret of [Client.LatestSealedSecrets] came without its value, as from an older release.
+// CheckSealed returns an error if a secret of [Client.LatestSealedSecrets] came without its value, as from
+// an older release.
 func CheckSealed(secret *orrerypb.SecretView) error {
 	if len(secret.GetSealed()) == 0 {
-		return orrery.Errorf(orrery.Unavailable, "the leader runs an older release that cannot test jobs with secrets: upgrade the cluster first")
+		return orrery.Errorf(
+			orrery.Unavailable,
+			"the leader runs an older release that cannot test jobs with secrets: upgrade the cluster first",
+		)
 	}
 	return nil
 }

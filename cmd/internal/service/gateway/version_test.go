@@ -19,11 +19,15 @@ func TestListsOfAnOlderRelease(t *testing.T) {
 		more  uint64
 		code  orrery.Code
 	}{
-		"a newer one": {&orrerypb.ListExecutionsRequest{Member: "m"}, 0, two, 0, ""}, "all": {&orrerypb.ListExecutionsRequest{}, 2, two, 0, ""},
-		"some": {&orrerypb.ListExecutionsRequest{}, 3, two, 8, ""}, "none of some": {&orrerypb.ListExecutionsRequest{}, 3, nil, 0, ""},
-		"before": {&orrerypb.ListExecutionsRequest{Before: 1}, 2, two, 0, orrery.Unavailable}, "outcomes": {&orrerypb.ListExecutionsRequest{Outcomes: []uint32{1}}, 2, two, 0, orrery.Unavailable},
-		"causes": {&orrerypb.ListExecutionsRequest{Causes: []uint32{1}}, 2, two, 0, orrery.Unavailable}, "reasons": {&orrerypb.ListExecutionsRequest{Reasons: []string{"exit"}}, 2, two, 0, orrery.Unavailable},
-		"members": {&orrerypb.ListExecutionsRequest{Member: "m"}, 2, two, 0, orrery.Unavailable},
+		"a newer one":  {&orrerypb.ListExecutionsRequest{Member: "m"}, 0, two, 0, ""},
+		"all":          {&orrerypb.ListExecutionsRequest{}, 2, two, 0, ""},
+		"some":         {&orrerypb.ListExecutionsRequest{}, 3, two, 8, ""},
+		"none of some": {&orrerypb.ListExecutionsRequest{}, 3, nil, 0, ""},
+		"before":       {&orrerypb.ListExecutionsRequest{Before: 1}, 2, two, 0, orrery.Unavailable},
+		"outcomes":     {&orrerypb.ListExecutionsRequest{Outcomes: []uint32{1}}, 2, two, 0, orrery.Unavailable},
+		"causes":       {&orrerypb.ListExecutionsRequest{Causes: []uint32{1}}, 2, two, 0, orrery.Unavailable},
+		"reasons":      {&orrerypb.ListExecutionsRequest{Reasons: []string{"exit"}}, 2, two, 0, orrery.Unavailable},
+		"members":      {&orrerypb.ListExecutionsRequest{Member: "m"}, 2, two, 0, orrery.Unavailable},
 	} {
 		response := &orrerypb.Response{Total: c.total, Executions: c.found}
 		if err := checkFiltersApplied(c.req, response); orrery.CodeOf(err) != c.code || response.GetMore() != c.more {
@@ -44,8 +48,12 @@ func (r refusing) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, e
 
 // A feature that an older server lacks is left out. Any other refusal is an error.
 func TestOnlyAnUnknownRequestMeansAnOlderRelease(t *testing.T) {
-	for text, want := range map[string]orrery.Code{"a request of a kind that this member does not know": "", "forecast: no name": orrery.Invalid} {
-		if _, err := New(refusing{text: text}, Options{}).AsMember(t.Context()).Forecasts("a"); orrery.CodeOf(err) != want {
+	for text, want := range map[string]orrery.Code{
+		"a request of a kind that this member does not know": "",
+		"forecast: no name": orrery.Invalid,
+	} {
+		_, err := New(refusing{text: text}, Options{}).AsMember(t.Context()).Forecasts("a")
+		if orrery.CodeOf(err) != want {
 			t.Errorf("refused with %q: %v, want the code %q", text, err, want)
 		}
 	}
@@ -66,12 +74,18 @@ func TestAListNeedsTheVersionOfItsJobs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, job := range []*orrerypb.Job{
 			{Each: &orrerypb.Each{Shards: 2}},
-			{Executor: orrery.ExecutorDocker, ExecutorConfig: map[string]string{"image": "busybox", "args": `["true"]`}},
+			{
+				Executor:       orrery.ExecutorDocker,
+				ExecutorConfig: map[string]string{"image": "busybox", "args": `["true"]`},
+			},
 		} {
 			puts := []*orrerypb.PutJobRequest{{Job: &orrerypb.Job{}}, {Job: job}}
-			list := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: &orrerypb.WriteJobsRequest{Puts: puts}}}
+			list := &orrerypb.Request{
+				Body: &orrerypb.Request_WriteJobs{WriteJobs: &orrerypb.WriteJobsRequest{Puts: puts}},
+			}
 			for version, want := range map[uint32]orrery.Code{6: orrery.Unavailable, 7: ""} {
-				if err := New(atVersion{version: version}, Options{}).AsMember(t.Context()).checkSupported(list); orrery.CodeOf(err) != want {
+				err := New(atVersion{version: version}, Options{}).AsMember(t.Context()).checkSupported(list)
+				if orrery.CodeOf(err) != want {
 					t.Errorf("%v at version %d: %v, want the code %q", job, version, err, want)
 				}
 			}

@@ -13,8 +13,12 @@ import (
 
 // Workers returns the remote workers that have not been removed, of all scopes: the one with a name or, for "", all.
 func (c *Client) Workers(name string) ([]*orrerypb.WorkerRecord, error) {
-	response, err := c.AsMember().readIfKnown(&orrerypb.Request{Body: &orrerypb.Request_ListWorkers{ListWorkers: &orrerypb.ListWorkersRequest{Name: name}}})
-	return slices.DeleteFunc(slices.Clone(response.GetWorkers()), func(w *orrerypb.WorkerRecord) bool { return w.GetRemovedNs() != 0 }), err
+	response, err := c.AsMember().readIfKnown(&orrerypb.Request{
+		Body: &orrerypb.Request_ListWorkers{ListWorkers: &orrerypb.ListWorkersRequest{Name: name}},
+	})
+	return slices.DeleteFunc(slices.Clone(response.GetWorkers()), func(w *orrerypb.WorkerRecord) bool {
+		return w.GetRemovedNs() != 0
+	}), err
 }
 
 // workersByToken returns the sorted names of the remote workers, by the id of the token that admitted them.
@@ -32,7 +36,11 @@ func (c *Client) workersByToken() (map[string][]string, error) {
 // RemoveWorker voids the key of a remote worker. It warns if the machine could get a new one with its token.
 func (c *Client) RemoveWorker(w *orrerypb.WorkerRecord) error {
 	remove := &orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Remove{Remove: w.GetName()}}
-	_, err := c.write(change{action: store.ActionRemoveMember, target: w.GetName(), body: &orrerypb.Request{Body: &orrerypb.Request_WriteWorker{WriteWorker: remove}}})
+	_, err := c.write(change{
+		action: store.ActionRemoveMember,
+		target: w.GetName(),
+		body:   &orrerypb.Request{Body: &orrerypb.Request_WriteWorker{WriteWorker: remove}},
+	})
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,8 @@ type change struct {
 	target string // for the log
 	body   *orrerypb.Request
 
-	// fits reports whether an answer can be one to this kind of request; if not, the key was used for another. nil: any can.
+	// fits reports whether an answer can be one to this kind of request; if not, the key was used for another.
+	// nil: any can.
 	fits func(*orrerypb.Answer) bool
 }
 
@@ -77,7 +78,8 @@ func (c *Client) submit(ch change) (w Written, err error) {
 	c.request.Listener.Writing(action, ch.target)
 	response, err := c.commit(ch.body)
 	c.request.Listener.Wrote(action, ch.target, response.GetAnswer().GetScope(), err)
-	if w.Answer = response.GetAnswer(); err == nil {
+	w.Answer = response.GetAnswer()
+	if err == nil {
 		storeMax(&c.request.Freshness.lastWrite, w.GetIndex())
 		c.reportWrites()
 	}
@@ -93,7 +95,8 @@ func (c *Client) reportWrites() { c.reflects(c.request.Freshness.lastWrite.Load(
 // Author returns the caller as the state stores it with a change.
 func (c *Client) Author() *orrerypb.Author {
 	author := c.Caller().author()
-	author.From, author.Member = c.request.From, c.gateway.self
+	author.From = c.request.From
+	author.Member = c.gateway.self
 	return author
 }
 
@@ -127,7 +130,8 @@ func (c *Client) commit(body *orrerypb.Request) (*orrerypb.Response, error) {
 	index := response.GetAnswer().GetIndex()
 	storeMax(&g.confirmedIndex, index)
 	storeMax(&c.request.Freshness.MinIndex, index)
-	if body.GetConfig() != nil || body.GetPause() != nil || body.GetSetArchive() != nil || body.GetWriteNamed() != nil || body.GetRenameJob() != nil {
+	if body.GetConfig() != nil || body.GetPause() != nil || body.GetSetArchive() != nil ||
+		body.GetWriteNamed() != nil || body.GetRenameJob() != nil {
 		storeMax(&g.settingsIndex, index)
 	}
 	if body.GetWriteToken() != nil || body.GetWriteNamed().GetNamed().GetKind() == api.KindScope {
@@ -151,13 +155,16 @@ func (c *Client) firstAnswer() (*orrerypb.Answer, error) {
 	return nil, c.rejection
 }
 
-// recall returns the stored answer for the idempotency key. The error has code NotFound if no earlier try has succeeded.
+// recall returns the stored answer for the idempotency key. The error has code NotFound if no earlier
+// try has succeeded.
 func (c *Client) recall() (*orrerypb.Answer, error) {
 	signed := &orrerypb.Request{}
 	if err := c.sign(signed); err != nil {
 		return nil, err
 	}
-	response, err := c.readFromLeader(&orrerypb.Request{Body: &orrerypb.Request_Recall{Recall: &orrerypb.RecallRequest{RequestId: signed.RequestId}}})
+	response, err := c.readFromLeader(&orrerypb.Request{
+		Body: &orrerypb.Request_Recall{Recall: &orrerypb.RecallRequest{RequestId: signed.RequestId}},
+	})
 	return response.GetAnswer(), err
 }
 

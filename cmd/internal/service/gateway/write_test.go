@@ -46,9 +46,10 @@ func TestARejectedRetryGetsItsFirstAnswer(t *testing.T) {
 		"the key of another kind": {"ci", "k", &orrerypb.Answer{Version: 2}, invalid, errKeyReused},
 	} {
 		writes := 0
-		c := New(remembering{id: "api/ci/k", answer: test.first, writes: &writes}, Options{}).Client(t.Context(), Request{Caller: Caller{Name: test.caller}, Key: test.key})
+		c := New(remembering{id: "api/ci/k", answer: test.first, writes: &writes}, Options{}).
+			Client(t.Context(), Request{Caller: Caller{Name: test.caller}, Key: test.key})
 		done, err := c.Unless(test.rejection).StartBackfill(nil)
-		if err != test.want || writes > 0 || err == nil && done.GetExecution() != 7 {
+		if err != test.want || writes > 0 || (err == nil && done.GetExecution() != 7) {
 			t.Errorf("%s: %v, %v after %d writes; want %v", name, done.Answer, err, writes, test.want)
 		}
 	}
@@ -95,7 +96,8 @@ func (l *lastIndex) Reflects(index uint64) { l.Store(index) }
 // A read with the index of a response reflects all of its writes, whichever was answered last.
 func TestTheIndexOfManyWritesIsTheHighest(t *testing.T) {
 	var heard lastIndex
-	c := New(repeating{indexes: map[string]uint64{"a": 9, "b": 8}}, Options{}).Client(t.Context(), Request{Listener: &heard})
+	c := New(repeating{indexes: map[string]uint64{"a": 9, "b": 8}}, Options{}).
+		Client(t.Context(), Request{Listener: &heard})
 	InSequence(c, []string{"a", "b"}, func(c *Client, _ int, name string) error {
 		_, err := c.DeleteJob(name, 0)
 		return err

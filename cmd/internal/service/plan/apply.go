@@ -22,9 +22,11 @@ import (
 //
 // The state stores the changes under the idempotency key, so a retry does not undo what others have changed since.
 func (p *Planner) Apply(c *gateway.Client, t Text, o ListOptions) (iter.Seq[api.Change], error) {
-	o.Latest, o.applies = true, true
+	o.Latest = true
+	o.applies = true
 	l, err := p.ReadList(c, t, o)
-	if err == nil && l.catalog.WritesPaused && slices.ContainsFunc(l.jobs, func(j *listedJob) bool { return l.decode(j).writes() }) {
+	if err == nil && l.catalog.WritesPaused &&
+		slices.ContainsFunc(l.jobs, func(j *listedJob) bool { return l.decode(j).writes() }) {
 		err = gateway.ErrWritesPaused // before the first change
 	}
 	if err == nil {
@@ -45,7 +47,8 @@ func (l *List) apply() (iter.Seq[api.Change], error) {
 	if err != nil {
 		return nil, err
 	}
-	if atomic := jobs.fits() && l.named == nil; !atomic && settings.Has(feature.Lists) { // otherwise the state recognizes a retry
+	if atomic := jobs.fits() && l.named == nil; !atomic && settings.Has(feature.Lists) {
+		// Otherwise the state recognizes a retry.
 		if first := c.StoredMemo(); first != nil {
 			return retried(l.jobs, first), nil
 		}
@@ -60,7 +63,8 @@ func (l *List) apply() (iter.Seq[api.Change], error) {
 	first, err := jobs.write(c, settings, memo, l.writeOneByOne)
 	switch refused, is := errors.AsType[gateway.NothingChanged](err); {
 	case is && written > 0:
-		return nil, orrery.Errorf(refused.Reason.Code, "the other definitions were written, but no job: %v", refused.Reason)
+		return nil, orrery.Errorf(refused.Reason.Code, "the other definitions were written, but no job: %v",
+			refused.Reason)
 	case err != nil:
 		return nil, err
 	case !bytes.Equal(first, memo):
@@ -76,16 +80,20 @@ func (l *List) writeNamed() (written int, err error) {
 		if n.Action == api.ActionNone {
 			continue
 		}
-		if err := l.client.WriteNamed(&orrerypb.WriteNamed{Named: n.Named, CheckVersion: cmp.Or(n.Version, wire.NoJob)}); err != nil {
-			return written, orrery.Errorf(orrery.CodeOf(err), "%s %s %q: %v; only the %d definitions before it were written", n.Action, n.Kind, n.Name, err, written)
+		err := l.client.WriteNamed(&orrerypb.WriteNamed{Named: n.Named, CheckVersion: cmp.Or(n.Version, wire.NoJob)})
+		if err != nil {
+			return written, orrery.Errorf(
+				orrery.CodeOf(err), "%s %s %q: %v; only the %d definitions before it were written",
+				n.Action, n.Kind, n.Name, err, written,
+			)
 		}
 		written++
 	}
 	return written, nil
 }
 
-// asEntry returns the changes of jobs as one entry. memo is the response to store for retries: the changes without their
-// values. If there are too many it is empty, and a retry correctly reports that nothing changes.
+// asEntry returns the changes of jobs as one entry. memo is the response to store for retries: the changes without
+// their values. If there are too many it is empty, and a retry correctly reports that nothing changes.
 func (l *List) asEntry() (jobs entry, memo []byte, err error) {
 	memo = []byte("[")
 	remember := func(ch api.Change) {
@@ -103,7 +111,8 @@ func (l *List) asEntry() (jobs entry, memo []byte, err error) {
 		if ch.action == api.ActionNone {
 			continue
 		}
-		if jobs.add(ch); len(memo) < gateway.MaxMemo {
+		jobs.add(ch)
+		if len(memo) < gateway.MaxMemo {
 			remember(api.Change{Name: ch.name, Action: ch.action, Fields: ch.fields})
 		} else if !jobs.fits() {
 			break
@@ -127,7 +136,8 @@ func (l *List) writeOneByOne() error {
 			case o.err == nil:
 				made++
 			default:
-				if failed++; failed <= maxListedErrors {
+				failed++
+				if failed <= maxListedErrors {
 					first = append(first, orrery.Errorf(orrery.CodeOf(o.err), "%s %q: %v", o.action, o.name, o.err))
 				}
 			}
@@ -139,7 +149,8 @@ func (l *List) writeOneByOne() error {
 	if failed > maxListedErrors {
 		first = append(first, fmt.Errorf("and %d more", failed-maxListedErrors))
 	}
-	return orrery.Errorf(orrery.CodeOf(first[0]), "%d of %d changes were made; these failed:\n%s", made, made+failed, joinErrors(first))
+	return orrery.Errorf(orrery.CodeOf(first[0]), "%d of %d changes were made; these failed:\n%s",
+		made, made+failed, joinErrors(first))
 }
 
 // retried returns the response to a retry: the changes that the first try made, and the other jobs of the list as
@@ -150,7 +161,8 @@ func retried(list []*listedJob, memo []byte) iter.Seq[api.Change] {
 		_ = json.Unmarshal(memo, &changes) // encoded by asEntry
 		made := map[string]bool{}
 		for _, ch := range changes {
-			if made[ch.Name] = ch.Kind == ""; !yield(ch) {
+			made[ch.Name] = ch.Kind == ""
+			if !yield(ch) {
 				return
 			}
 		}

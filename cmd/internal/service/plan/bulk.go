@@ -34,7 +34,8 @@ func Bulk(c *gateway.Client, request api.Bulk, cures Cures, parse Filter) (done 
 	case !slices.Contains([]string{actionRun, actionRetry, actionEnable, actionDisable, api.ActionDelete}, action):
 		return done, orrery.Invalidf("action %q: expected run, retry, enable, disable or delete", action)
 	case action != actionRun && action != actionRetry && !c.Caller().MayWrite():
-		return done, orrery.Errorf(orrery.Forbidden, "action %s needs the role write; %s", action, c.Caller().Describe())
+		return done, orrery.Errorf(orrery.Forbidden, "action %s needs the role write; %s",
+			action, c.Caller().Describe())
 	}
 	names, err := selectJobs(c, request, parse)
 	if err != nil {
@@ -53,7 +54,8 @@ func Bulk(c *gateway.Client, request api.Bulk, cures Cures, parse Filter) (done 
 	}
 	err = writeEach(c, changes, decoded, func(outcomes []outcome) {
 		for _, o := range outcomes {
-			if done.Results[positions[o.name]] = o.result(); o.err == nil {
+			done.Results[positions[o.name]] = o.result()
+			if o.err == nil {
 				done.Done++
 			} else {
 				done.Failed++
@@ -68,7 +70,12 @@ func (o outcome) result() api.BulkResult {
 		return api.BulkResult{Job: o.name, Error: o.err.Error(), Code: orrery.CodeOf(o.err)}
 	}
 	toggles := o.action == actionEnable || o.action == actionDisable || o.action == api.ActionNone
-	return api.BulkResult{Job: o.name, Done: true, Execution: api.FormatID(o.done.GetExecution()), Unchanged: toggles && !o.done.GetChanged()}
+	return api.BulkResult{
+		Job:       o.name,
+		Done:      true,
+		Execution: api.FormatID(o.done.GetExecution()),
+		Unchanged: toggles && !o.done.GetChanged(),
+	}
 }
 
 // selectJobs returns the names of the selected jobs.
@@ -79,7 +86,9 @@ func selectJobs(c *gateway.Client, request api.Bulk, parse Filter) ([]string, er
 	case request.Filter != nil && request.Expected == nil:
 		return nil, orrery.Invalidf("expected: missing: a filter needs the number of jobs that it should match")
 	case request.Filter != nil:
-		return c.Select(*request.Filter, func() ([]string, error) { return matchFilter(c, parse, *request.Filter, *request.Expected) })
+		return c.Select(*request.Filter, func() ([]string, error) {
+			return matchFilter(c, parse, *request.Filter, *request.Expected)
+		})
 	case len(request.Jobs) == 0:
 		return nil, orrery.Invalidf("jobs: missing: expected the names of jobs, or filter and expected")
 	case len(request.Jobs) > maxBulk:
@@ -111,7 +120,8 @@ func matchFilter(c *gateway.Client, parse Filter, filter string, expected int) (
 	case err != nil:
 		return nil, err
 	case total != expected:
-		return nil, orrery.Errorf(orrery.Conflict, "the filter now matches %d jobs instead of %d: nothing was done", total, expected)
+		return nil, orrery.Errorf(orrery.Conflict, "the filter now matches %d jobs instead of %d: nothing was done",
+			total, expected)
 	case total > maxBulk:
 		return nil, tooManySelected(total)
 	}
@@ -147,13 +157,15 @@ func aimRetries(c *gateway.Client, cures Cures, changes []change) error {
 	all, err := cures.Attention(c, "")
 	executions, taken := map[string]uint64{}, map[uint64]bool{}
 	for _, a := range slices.Backward(all) { // the most urgent counts
-		if id, _, _ := api.ParseExecutionID(a.Cure.Execution); a.Cure.Action == api.CureRetry {
+		id, _, _ := api.ParseExecutionID(a.Cure.Execution)
+		if a.Cure.Action == api.CureRetry {
 			executions[a.Job] = uint64(id)
 		}
 	}
 	for i := range changes {
 		ch := &changes[i]
-		if ch.execution = executions[ch.name]; ch.execution != 0 && taken[ch.execution] {
+		ch.execution = executions[ch.name]
+		if ch.execution != 0 && taken[ch.execution] {
 			ch.action = api.ActionNone
 		}
 		taken[ch.execution] = true

@@ -58,13 +58,18 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 		}
 		current, desired = hide(current), shown
 	}
-	if !v.GetRecord().GetLegacyKnown() && reflect.DeepEqual(current.Params, api.WithoutOrder(current.Params)) { // an earlier release kept no order, so its unchanged files stay unchanged
+	if !v.GetRecord().GetLegacyKnown() && reflect.DeepEqual(current.Params, api.WithoutOrder(current.Params)) {
+		// An earlier release kept no order, so its unchanged files stay unchanged.
 		desired.Params = api.WithoutOrder(desired.Params)
 	}
-	ch.action, ch.fields = api.ActionUpdate, api.Differing(api.WithExplicitDefaults(current, cfg), api.WithExplicitDefaults(desired, cfg))
+	ch.fields = api.Differing(api.WithExplicitDefaults(current, cfg), api.WithExplicitDefaults(desired, cfg))
+	ch.action = api.ActionUpdate
 	if omitsOnlyRules(ch.fields, current, job) {
-		ch.action, ch.fields = api.ActionNone, nil
-		ch.job.Legacy, ch.job.Rules, ch.job.Former = current.Legacy, current.Rules, current.Former
+		ch.action = api.ActionNone
+		ch.fields = nil
+		ch.job.Legacy = current.Legacy
+		ch.job.Rules = current.Rules
+		ch.job.Former = current.Former
 		return ch
 	}
 	show := orrery.Job.ForReaders
@@ -111,7 +116,8 @@ type existingJob struct {
 	hasRules     bool // its job names some
 	job          []byte
 
-	open, waiting, bookings int32 // its executions, those of them that have not started, and its bookings; see countWaiting
+	// Its executions, those of them that have not started, and its bookings; see countWaiting.
+	open, waiting, bookings int32
 }
 
 // existingJobs returns all jobs by name.
@@ -127,15 +133,24 @@ func existingJobs(c *gateway.Client) (map[string]*existingJob, error) {
 
 func newExistingJob(v *orrerypb.JobView) *existingJob {
 	state, job := v.GetState(), v.GetRecord().GetJob()
-	e := &existingJob{name: state.GetName(), scope: gateway.ScopeOf(v), uid: state.GetUid(), version: state.GetVersion(), createdNs: v.GetRecord().GetCreatedNs()}
+	e := &existingJob{
+		name:      state.GetName(),
+		scope:     gateway.ScopeOf(v),
+		uid:       state.GetUid(),
+		version:   state.GetVersion(),
+		createdNs: v.GetRecord().GetCreatedNs(),
+	}
 	for _, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
 		e.needs = append(e.needs, need.GetJob())
 	}
-	e.waits, e.open, e.bookings = int32(len(job.GetWaitFor())), int32(state.GetOpen()), int32(state.GetBookings())
+	e.waits = int32(len(job.GetWaitFor()))
+	e.open = int32(state.GetOpen())
+	e.bookings = int32(state.GetBookings())
 	for _, former := range state.GetFormerNames() {
 		e.formerNames = append(e.formerNames, former.GetName())
 	}
-	e.legacyKnown, e.hasRules = v.GetRecord().GetLegacyKnown(), job.GetRules() != 0
+	e.legacyKnown = v.GetRecord().GetLegacyKnown()
+	e.hasRules = job.GetRules() != 0
 	e.job, _ = proto.Marshal(job) // it was decoded from the same format
 	return e
 }
@@ -150,5 +165,8 @@ func (e *existingJob) view() *orrerypb.JobView {
 	}
 	job := new(orrerypb.Job)
 	_ = proto.Unmarshal(e.job, job) // encoded by newExistingJob
-	return &orrerypb.JobView{State: &orrerypb.JobState{Name: e.name, Version: e.version}, Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs, LegacyKnown: e.legacyKnown}}
+	return &orrerypb.JobView{
+		State:  &orrerypb.JobState{Name: e.name, Version: e.version},
+		Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs, LegacyKnown: e.legacyKnown},
+	}
 }

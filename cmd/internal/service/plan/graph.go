@@ -39,7 +39,8 @@ func arrange(c *gateway.Client, current map[string]*existingJob, wanted map[stri
 		if err := c.Err(); err != nil {
 			return nil, err
 		}
-		if g.check(name); len(g.invalid) >= maxListedErrors {
+		g.check(name)
+		if len(g.invalid) >= maxListedErrors {
 			break
 		}
 	}
@@ -89,7 +90,7 @@ func (g *graph) hidden(job, need string) bool {
 func (g *graph) mayHaveCommonRoot(jobs []string) bool {
 	unseen := !g.seesAll && slices.ContainsFunc(jobs, g.lacks)
 	return orrery.HaveCommonRoot(jobs, func(job string) []string {
-		unseen = unseen || !g.seesAll && g.lacks(job)
+		unseen = unseen || (!g.seesAll && g.lacks(job))
 		return g.parentsOf(job)
 	}) || unseen
 }
@@ -105,7 +106,7 @@ func (g *graph) check(name string) {
 		if !g.seesAll && g.lacks(need) {
 			hint = "; a job of another scope needs the role read there"
 		}
-		switch missing := inList && (g.deletes(need) || g.lacks(need) && !g.hidden(name, need)); {
+		switch missing := inList && (g.deletes(need) || (g.lacks(need) && !g.hidden(name, need))); {
 		case !inList && g.deletes(need):
 			g.addError(need, "needs", "cannot be deleted: %q, which is not in the list, needs it", name)
 		case missing && i >= len(needs):

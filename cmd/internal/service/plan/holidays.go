@@ -15,19 +15,27 @@ const (
 	maxErrorNotes  = 5   // in an error: enough to show why nothing was kept
 )
 
-// ImportCalendar converts a file of holidays to a calendar, and writes nothing. It sets o.Today. The error is Invalid if
-// the file cannot be read or has no holidays; its further lines then say what was left out.
-func (p *Planner) ImportCalendar(c *gateway.Client, file holidays.File, o holidays.Options) (none api.ImportedCalendar, err error) {
+// ImportCalendar converts a file of holidays to a calendar, and writes nothing. It sets o.Today. The error is Invalid
+// if the file cannot be read or has no holidays; its further lines then say what was left out.
+func (p *Planner) ImportCalendar(
+	c *gateway.Client, file holidays.File, o holidays.Options,
+) (none api.ImportedCalendar, err error) {
 	if p.parsers.Acquire(c.Context(), 1) != nil {
 		return none, gateway.ErrClientGone
 	}
 	defer p.parsers.Release(1)
-	o.Today, o.NoFlags = orrery.DateOf(time.Now(), time.UTC), true
+	o.Today = orrery.DateOf(time.Now(), time.UTC)
+	o.NoFlags = true
 	calendar, notes, err := holidays.Read([]holidays.File{file}, o)
 	if err != nil {
-		return none, orrery.Invalidf("%s", strings.Join(append([]string{err.Error()}, notes[:min(len(notes), maxErrorNotes)]...), "\n"))
+		return none, orrery.Invalidf("%s",
+			strings.Join(append([]string{err.Error()}, notes[:min(len(notes), maxErrorNotes)]...), "\n"))
 	}
-	imported := api.ImportedCalendar{Definition: api.FromCalendar(calendar), Notes: api.NotNull(notes[:min(len(notes), maxImportNotes)]), AllNotes: len(notes)}
+	imported := api.ImportedCalendar{
+		Definition: api.FromCalendar(calendar),
+		Notes:      api.NotNull(notes[:min(len(notes), maxImportNotes)]),
+		AllNotes:   len(notes),
+	}
 	for _, year := range holidays.Years(calendar, o.Today) {
 		imported.Years = append(imported.Years, api.Year(year))
 	}

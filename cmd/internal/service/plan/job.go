@@ -36,7 +36,8 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	j.source, j.tally = read.Source, importedTally(&read.Job)
 	var warnings []string
 	members := rosterOf(c)
-	if j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config); err != nil {
+	j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
+	if err != nil {
 		current := c.Catalog
 		if k.Config.Calendars.Check(j.Days) != nil {
 			current = c.LatestCatalog // the calendar may just have been written through another member
@@ -47,18 +48,23 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
 	}
 	if err != nil {
-		return j, invalidJob(read.Job.Name, err, check.FieldOf(err), mistakesOf(read, problemsOf(members, &read.Job, k.Config, err)))
+		return j, invalidJob(
+			read.Job.Name, err, check.FieldOf(err), mistakesOf(read, problemsOf(members, &read.Job, k.Config, err)),
+		)
 	}
 	if mayKeepRules(j.Job) {
 		stored, _ := c.PeekJob(j.Name) // a new job has none
 		if rules := keptRules(stored, j.Job, k); rules != 0 {
 			read.Job.Rules = int(rules)
-			if j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config); err != nil {
+			j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
+			if err != nil {
 				return j, invalidJob(j.Name, err, check.FieldOf(err), mistakesOf(read, []error{err}))
 			}
 		}
 	}
-	c.Warn(j.Name, slices.Concat(warnings, useWarnings(k, j.Job), agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job))...)
+	c.Warn(j.Name, slices.Concat(
+		warnings, useWarnings(k, j.Job), agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job),
+	)...)
 	if name != "" && name != j.Name {
 		c.Warn(j.Name, "created as a copy: job "+name+", named in the path, is unchanged")
 	}
@@ -78,13 +84,16 @@ func (p *Planner) decodeJob(c *gateway.Client, t Text, name string) (*definition
 		return nil, parseError(err)
 	}
 	read, unknown, err := definition.DecodeJob(t.Bytes, t.YAML)
-	if done(); err != nil {
+	done()
+	if err != nil {
 		return nil, parseError(err)
 	}
-	if read.Job.Name = cmp.Or(read.Job.Name, name); read.Errors != nil {
+	read.Job.Name = cmp.Or(read.Job.Name, name)
+	if read.Errors != nil {
 		return nil, parseError(read.Errors[0], mistakesOf(read, read.Errors)...)
 	}
-	if c.Warn("", ignored(unknown)...); len(unknown) == 0 {
+	c.Warn("", ignored(unknown)...)
+	if len(unknown) == 0 {
 		c.Warn(read.Job.Name, textWarnings(read)...)
 	}
 	return read, nil
@@ -92,8 +101,16 @@ func (p *Planner) decodeJob(c *gateway.Client, t Text, name string) (*definition
 
 // Put creates or replaces the job. Unless version is 0, the stored one must have it. With run, a new job also runs.
 // invalid is the error of [Planner.ReadJob]: a retry still gets the answer to its first try, when the job was valid.
-func (j Job) Put(c *gateway.Client, k gateway.Catalog, invalid error, version uint64, run bool) (gateway.Written, error) {
-	put := &orrerypb.PutJobRequest{Job: wire.FromJob(j.Job), CheckVersion: version, RunOnCreate: run, Tally: j.tally, KnowsRules: true}
+func (j Job) Put(
+	c *gateway.Client, k gateway.Catalog, invalid error, version uint64, run bool,
+) (gateway.Written, error) {
+	put := &orrerypb.PutJobRequest{
+		Job:          wire.FromJob(j.Job),
+		CheckVersion: version,
+		RunOnCreate:  run,
+		Tally:        j.tally,
+		KnowsRules:   true,
+	}
 	switch features := gateway.FeaturesOf(j.Job, j.tally); {
 	case invalid != nil && j.Name == "":
 		return gateway.Written{}, invalid
@@ -132,7 +149,9 @@ func cautions(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterC
 		return nil
 	}
 	stored := gateway.DefinitionOf(view)
-	return slices.Concat(j.Cautions(stored, job, cfg), movedDates(view, job, cfg, time.Now()), triggerWarnings(stored, job))
+	return slices.Concat(
+		j.Cautions(stored, job, cfg), movedDates(view, job, cfg, time.Now()), triggerWarnings(stored, job),
+	)
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.
@@ -160,7 +179,12 @@ func tallyOf(j *api.Job) *orrerypb.Tally {
 	if j.SuccessCount == 0 && j.ErrorCount == 0 && j.LastSuccess.IsZero() && j.LastError.IsZero() {
 		return nil
 	}
-	return &orrerypb.Tally{Successes: j.SuccessCount, Errors: j.ErrorCount, LastSuccessNs: wire.Nanos(j.LastSuccess.Time), LastErrorNs: wire.Nanos(j.LastError.Time)}
+	return &orrerypb.Tally{
+		Successes:     j.SuccessCount,
+		Errors:        j.ErrorCount,
+		LastSuccessNs: wire.Nanos(j.LastSuccess.Time),
+		LastErrorNs:   wire.Nanos(j.LastError.Time),
+	}
 }
 
 // Versions returns the versions of a job's definition, latest first.
@@ -178,16 +202,21 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 			job = job.ForReaders()
 		}
 		versions[i] = api.Version{
-			Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Job: api.FromDomain(job),
-			Rules: cmp.Or(record.GetJob().GetRules(), record.GetRules()),
+			Version: record.GetVersion(),
+			Written: wire.Time(record.GetUpdatedNs()),
+			By:      record.GetAuthor().GetWho(),
+			Job:     api.FromDomain(job),
+			Rules:   cmp.Or(record.GetJob().GetRules(), record.GetRules()),
 		}
-		if versions[i].Job.ID = versions[0].Job.ID; i > 0 { // it repeats the name
+		versions[i].Job.ID = versions[0].Job.ID
+		if i > 0 { // it repeats the name
 			versions[i-1].Changed = api.Differing(versions[i].Job, versions[i-1].Job)
 		}
 	}
 	for i := range versions { // otherwise restoring one from before a rename would create another job
 		versions[i].Job.Name = versions[0].Job.Name
-		if versions[0].Job.Rules != 0 && versions[i].Rules == uint32(schedule.CurrentRules) { // or it would keep those of the job
+		if versions[0].Job.Rules != 0 && versions[i].Rules == uint32(schedule.CurrentRules) {
+			// Or it would keep those of the job.
 			versions[i].Job.Rules = int(schedule.CurrentRules)
 		}
 	}

@@ -23,9 +23,11 @@ type jobSet[S any] struct {
 	needs  int // of all jobs
 }
 
-// add adds a job at a position of the list, from 1, or replaces the one with its name. It fails if the list is too long.
+// add adds a job at a position of the list, from 1, or replaces the one with its name. It fails if the list
+// is too long.
 func (s *jobSet[S]) add(job orrery.Job, position int, source S) (*compactJob[S], error) {
-	if s.needs += len(job.Needs) + len(job.WaitFor); len(s.byName)+s.needs >= maxJobs {
+	s.needs += len(job.Needs) + len(job.WaitFor)
+	if len(s.byName)+s.needs >= maxJobs {
 		return nil, tooManyJobs()
 	}
 	return s.put(&compactJob[S]{stepOf(job, position), source}), nil

@@ -72,7 +72,8 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 		return nil, err
 	}
 	l := &List{client: c, members: rosterOf(c), catalog: k, now: time.Now(), next: o.Next, applies: o.applies}
-	if l.existing, err = existingJobs(c); err != nil { // at least as new as the catalog
+	l.existing, err = existingJobs(c)
+	if err != nil { // at least as new as the catalog
 		return nil, err
 	}
 	declared, err := p.decodeList(l, t, o.Scope)
@@ -82,7 +83,9 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 	if len(l.wanted.byName) == 0 && l.definitions != nil {
 		declared.Jobs = nil // other definitions alone must not prune all jobs
 	}
-	declared.Prune, declared.PruneScope, declared.Scope = declared.Prune || o.Prune, declared.PruneScope || o.PruneScope, cmp.Or(declared.Scope, o.Scope)
+	declared.Prune = declared.Prune || o.Prune
+	declared.PruneScope = declared.PruneScope || o.PruneScope
+	declared.Scope = cmp.Or(declared.Scope, o.Scope)
 	l.scope, l.withheld = declared.Scope, p.opts.Withheld.Check(c.Context(), l.catalog, l.members.alive)
 	if err := cmp.Or(checkScope(declared), l.checkOwners()); err != nil {
 		return nil, err
@@ -93,10 +96,12 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 	if err := l.findRenamed(); err != nil {
 		return nil, err
 	}
-	if l.jobs, err = arrange(c, l.existing, l.wanted.byName); err != nil {
+	l.jobs, err = arrange(c, l.existing, l.wanted.byName)
+	if err != nil {
 		return nil, err
 	}
-	if l.named, err = p.compareNamed(c, k, l.catalog, l.definitions, l.covers); err != nil {
+	l.named, err = p.compareNamed(c, k, l.catalog, l.definitions, l.covers)
+	if err != nil {
 		return nil, err
 	}
 	if !l.waits {
@@ -123,7 +128,8 @@ func (p *Planner) decodeList(l *List, t Text, scope string) (api.Declaration, er
 	}
 	declared, unknown, err := decode(t.Bytes, l.add)
 	done()
-	if l.client.Warn("", ignored(unknown)...); err != nil {
+	l.client.Warn("", ignored(unknown)...)
+	if err != nil {
 		return declared, err
 	}
 	var invalid []api.Mistake
@@ -152,11 +158,14 @@ func (l *List) add(read *definition.Definition) error {
 		l.addErrors(read, read.Errors...)
 		return l.checkErrorLimit()
 	}
-	switch l.listed++; {
+	l.listed++
+	switch {
 	case l.listed > maxJobs:
 		return tooManyJobs()
-	case read.Named != nil && len(l.definitions) == orrery.MaxCalendars+orrery.MaxPauses+orrery.MaxResources+orrery.MaxScopes:
-		return orrery.Invalidf("more than %d calendars, pauses, resources and scopes, the maximum of a cluster", len(l.definitions))
+	case read.Named != nil &&
+		len(l.definitions) == orrery.MaxCalendars+orrery.MaxPauses+orrery.MaxResources+orrery.MaxScopes:
+		return orrery.Invalidf("more than %d calendars, pauses, resources and scopes, the maximum of a cluster",
+			len(l.definitions))
 	case read.Named != nil:
 		l.definitions = append(l.definitions, read)
 	case read.Job.Days != nil:
@@ -181,7 +190,8 @@ func (l *List) addJob(read *definition.Definition, position int) error {
 		if err != nil {
 			return err
 		}
-		if l.waits = l.waits || j.waits > 0 || job.FinishBy != ""; len(job.SecretNames()) > 0 {
+		l.waits = l.waits || j.waits > 0 || job.FinishBy != ""
+		if len(job.SecretNames()) > 0 {
 			l.withSecrets = append(l.withSecrets, j)
 		}
 		if features := gateway.FeaturesOf(job, importedTally(&read.Job)); !l.catalog.Supports(features) {

@@ -71,7 +71,8 @@ func writeMoves(c *gateway.Client, s gateway.Settings, changes []change, memo []
 		if err != nil || failed == nil {
 			return err
 		}
-		return orrery.Errorf(orrery.CodeOf(failed[0]), "%d of %d jobs were moved; the others failed:\n%s", len(changes)-len(failed), len(changes), joinErrors(failed))
+		return orrery.Errorf(orrery.CodeOf(failed[0]), "%d of %d jobs were moved; the others failed:\n%s",
+			len(changes)-len(failed), len(changes), joinErrors(failed))
 	})
 	return err
 }
@@ -91,7 +92,8 @@ func existing(c *gateway.Client, names []string) ([]*orrerypb.JobView, error) {
 	}
 	views := make([]*orrerypb.JobView, len(names))
 	errs := gateway.InParallel(names, func(i int, name string) (err error) {
-		if views[i], err = c.PeekJob(name); orrery.CodeOf(err) == orrery.NotFound {
+		views[i], err = c.PeekJob(name)
+		if orrery.CodeOf(err) == orrery.NotFound {
 			return nil
 		}
 		return err
@@ -139,7 +141,8 @@ func (m mover) plan(request api.Moving) (moved api.Moved, changes []change, err 
 	}
 	moves := request.Moves
 	if len(moves) == 0 {
-		if moves, moved.Fixed, err = m.shifted(request); err != nil {
+		moves, moved.Fixed, err = m.shifted(request)
+		if err != nil {
 			return moved, nil, err
 		}
 	}
@@ -151,7 +154,12 @@ func (m mover) plan(request api.Moving) (moved api.Moved, changes []change, err 
 		}
 		if move.To != move.From {
 			moved.Moves = append(moved.Moves, move)
-			changes = append(changes, change{name: job.Name, action: api.ActionUpdate, job: job, version: m.jobs[job.Name].GetState().GetVersion()})
+			changes = append(changes, change{
+				name:    job.Name,
+				action:  api.ActionUpdate,
+				job:     job,
+				version: m.jobs[job.Name].GetState().GetVersion(),
+			})
 		}
 	}
 	return moved, changes, nil
@@ -189,15 +197,22 @@ func (m mover) shifted(request api.Moving) (moves []api.Move, fixed []string, er
 func (m mover) check(request api.Move) (move api.Move, job orrery.Job, err error) {
 	record := m.jobs[request.Job].GetRecord()
 	job = wire.ToJob(record.GetJob())
-	move = api.Move{Job: job.Name, From: job.Schedule, To: strings.TrimSpace(request.To), Scope: gateway.ScopeOf(m.jobs[request.Job])}
+	move = api.Move{
+		Job:   job.Name,
+		From:  job.Schedule,
+		To:    strings.TrimSpace(request.To),
+		Scope: gateway.ScopeOf(m.jobs[request.Job]),
+	}
 	switch {
 	case move.To == "":
 		return move, job, orrery.Invalidf("job %q: to: missing: expected a schedule", job.Name)
 	case cmp.Or(request.From, job.Schedule) != job.Schedule:
-		return move, job, orrery.Errorf(orrery.Conflict, "nothing was changed: job %q now has the schedule %q, not %q", job.Name, job.Schedule, request.From)
+		return move, job, orrery.Errorf(orrery.Conflict, "nothing was changed: job %q now has the schedule %q, not %q",
+			job.Name, job.Schedule, request.From)
 	}
 	created := wire.Time(record.GetCreatedNs())
-	before, _ := orrery.ParseSchedule(job.ScheduleSpec(m.cfg, created)) // a schedule that has become invalid can be replaced
+	// A schedule that has become invalid can be replaced.
+	before, _ := orrery.ParseSchedule(job.ScheduleSpec(m.cfg, created))
 	job.Schedule = move.To
 	if err := job.Validate(m.cfg); err != nil {
 		return move, job, orrery.Invalidf("nothing was changed: job %q: %v", job.Name, err)
@@ -206,7 +221,8 @@ func (m mover) check(request api.Move) (move api.Move, job orrery.Job, err error
 	if err != nil {
 		return move, job, err
 	}
-	if move.Next = after.Next(m.now); before != nil {
+	move.Next = after.Next(m.now)
+	if before != nil {
 		move.Was, move.Once = before.Next(m.now), oneTimeEffect(before, after, m.now)
 	}
 	return move, job, nil

@@ -24,7 +24,8 @@ func (s *step) order() step { return *s }
 
 func (ch change) order() step {
 	s := stepOf(ch.job, 0)
-	s.name, s.deletes = ch.name, ch.action == api.ActionDelete
+	s.name = ch.name
+	s.deletes = ch.action == api.ActionDelete
 	return s
 }
 

@@ -65,14 +65,21 @@ func (p *Planner) admit(c *gateway.Client, t Text) (done func(), err error) {
 		return func() {}, nil
 	}
 	if int64(len(t.Bytes)) > p.opts.MaxYAML {
-		return nil, orrery.Invalidf("%d bytes of YAML: expected at most %d; JSON, which orrery job apply sends, may be larger", len(t.Bytes), p.opts.MaxYAML)
+		return nil, orrery.Invalidf(
+			"%d bytes of YAML: expected at most %d; JSON, which orrery job apply sends, may be larger",
+			len(t.Bytes), p.opts.MaxYAML,
+		)
 	}
 	values := 0
-	for _, begins := range []string{"\n", ",", "[", "{", "- ", "? "} { // an estimate: only the parser knows what is quoted
+	// An estimate: only the parser knows what is quoted.
+	for _, begins := range []string{"\n", ",", "[", "{", "- ", "? "} {
 		values += bytes.Count(t.Bytes, []byte(begins))
 	}
 	if values > maxYAMLValues {
-		return nil, orrery.Invalidf("%d lines and list items of YAML: expected at most %d; JSON, which orrery job apply sends, may have more", values, maxYAMLValues)
+		return nil, orrery.Invalidf(
+			"%d lines and list items of YAML: expected at most %d; JSON, which orrery job apply sends, may have more",
+			values, maxYAMLValues,
+		)
 	}
 	if p.parsers.Acquire(c.Context(), 1) != nil {
 		return nil, gateway.ErrClientGone

@@ -52,10 +52,13 @@ func TestUnmatchedTags(t *testing.T) {
 		job  orrery.Job
 		want string
 	}{
-		"no tags":                      {orrery.Job{Name: "any", Executor: "shell"}, ""},
-		"they match":                   {onRack("07"), ""},
-		"no alive member has them":     {onRack("8"), "no member has rack=8; db1 has rack=07"},
-		"only the executor is missing": {orrery.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, ""}, // reported elsewhere
+		"no tags":                  {orrery.Job{Name: "any", Executor: "shell"}, ""},
+		"they match":               {onRack("07"), ""},
+		"no alive member has them": {onRack("8"), "no member has rack=8; db1 has rack=07"},
+		// Reported elsewhere.
+		"only the executor is missing": {
+			orrery.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, "",
+		},
 	} {
 		if got := shortfall(rosterOf(clientOf(t.Context())), test.job, orrery.ClusterConfig{}); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
@@ -67,7 +70,13 @@ func TestAnyCounterIsATally(t *testing.T) {
 	some := api.Time{Time: time.Unix(1, 0)}
 	for _, j := range []api.Job{{SuccessCount: 1}, {ErrorCount: 1}, {LastSuccess: some}, {LastError: some}} {
 		got := tallyOf(&j)
-		if want := (&orrerypb.Tally{Successes: j.SuccessCount, Errors: j.ErrorCount, LastSuccessNs: wire.Nanos(j.LastSuccess.Time), LastErrorNs: wire.Nanos(j.LastError.Time)}); !proto.Equal(got, want) {
+		want := &orrerypb.Tally{
+			Successes:     j.SuccessCount,
+			Errors:        j.ErrorCount,
+			LastSuccessNs: wire.Nanos(j.LastSuccess.Time),
+			LastErrorNs:   wire.Nanos(j.LastError.Time),
+		}
+		if !proto.Equal(got, want) {
 			t.Errorf("%v, want %v", got, want)
 		}
 	}
@@ -89,9 +98,14 @@ func TestManyMistakesAreCounted(t *testing.T) {
 // For an existing job, @every counts from its creation in a plan too.
 func TestAPlanCountsFromTheCreation(t *testing.T) {
 	now := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
-	l := List{now: now, next: 1, existing: map[string]*existingJob{"old": {createdNs: now.Add(-10 * time.Minute).UnixNano()}}}
+	l := List{
+		now:      now,
+		next:     1,
+		existing: map[string]*existingJob{"old": {createdNs: now.Add(-10 * time.Minute).UnixNano()}},
+	}
 	for name, want := range map[string]time.Duration{"old": 50 * time.Minute, "new": time.Hour} {
-		if _, next := l.schedule(orrery.Job{Name: name, Schedule: "@every 1h"}); len(next) != 1 || !next[0].Due.Equal(now.Add(want)) {
+		_, next := l.schedule(orrery.Job{Name: name, Schedule: "@every 1h"})
+		if len(next) != 1 || !next[0].Due.Equal(now.Add(want)) {
 			t.Errorf("%s is next due at %v, want in %s", name, next, want)
 		}
 	}
@@ -102,10 +116,13 @@ func TestDisconnectStopsReadingAList(t *testing.T) {
 	defer disconnect()
 	l := List{client: clientOf(ctx)}
 	const job = `,"schedule":"@daily","command":"true"}`
-	_, _, err := definition.DecodeJobs([]byte(`[{"name":"a"`+job+`,{"name":"b"`+job+`]`), func(read *definition.Definition) error {
-		defer disconnect()
-		return l.add(read)
-	})
+	_, _, err := definition.DecodeJobs(
+		[]byte(`[{"name":"a"`+job+`,{"name":"b"`+job+`]`),
+		func(read *definition.Definition) error {
+			defer disconnect()
+			return l.add(read)
+		},
+	)
 	if !errors.Is(l.listError(err), gateway.ErrClientGone) || len(l.wanted.byName) != 1 {
 		t.Errorf("%d jobs were read: %v", len(l.wanted.byName), err)
 	}
@@ -124,10 +141,12 @@ func TestAllocationsOfLists(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		l := List{client: clientOf(t.Context())}
-		if _, _, err := definition.DecodeJobs([]byte(list), l.add); len(l.invalid) == 0 {
+		_, _, err := definition.DecodeJobs([]byte(list), l.add)
+		if len(l.invalid) == 0 {
 			t.Errorf("%s: nothing is wrong: %v", name, err)
 		}
-		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 50<<20 {
+		runtime.ReadMemStats(&after)
+		if after.TotalAlloc-before.TotalAlloc > 50<<20 {
 			t.Errorf("%s: it took %d MB", name, (after.TotalAlloc-before.TotalAlloc)>>20)
 		}
 	}

@@ -26,7 +26,8 @@ func Rename(c *gateway.Client, from, to string, version uint64) (*orrerypb.JobVi
 	c.Warn(to, renameWarnings(view, from)...)
 	if k, err := c.LatestCatalog(); err == nil {
 		for _, p := range k.ShownPauses() {
-			if scope := gateway.ScopeOf(view); p.CoversJob(to, scope) && !p.CoversJob(from, scope) && !slices.Contains(p.Jobs, to) {
+			scope := gateway.ScopeOf(view)
+			if p.CoversJob(to, scope) && !p.CoversJob(from, scope) && !slices.Contains(p.Jobs, to) {
 				c.Warn(to, fmt.Sprintf("the pause %s covers the new name, and did not cover %s", p.Name, from))
 			}
 		}
@@ -51,7 +52,10 @@ func renameWarnings(view *orrerypb.JobView, from string) (all []string) {
 		all = append(all, fmt.Sprintf("calls for %s now get 404: change the name in their URL", from))
 	}
 	if store.TroubleOf(state) != 0 {
-		all = append(all, fmt.Sprintf("its recovery will be sent under the new name: close the open alerts for %s yourself", from))
+		all = append(all, fmt.Sprintf(
+			"its recovery will be sent under the new name: close the open alerts for %s yourself",
+			from,
+		))
 	}
 	return all
 }
@@ -81,5 +85,8 @@ func (l *List) renamedWarning(name string) []string {
 	if to == "" || slices.ContainsFunc(l.jobs, func(j *listedJob) bool { return j.name == to }) {
 		return nil
 	}
-	return []string{fmt.Sprintf("a job with this name was renamed to %s, so this is a second one; to edit that, write its new name", to)}
+	return []string{
+		fmt.Sprintf("a job with this name was renamed to %s, so this is a second one; to edit that, write its new name",
+			to),
+	}
 }

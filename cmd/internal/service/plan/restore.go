@@ -25,9 +25,9 @@ type Report interface {
 	Flush()
 }
 
-// Restore writes the jobs of a JSON array from Dkron or Orrery, parents first. Jobs keep their counters, and their version
-// if nothing changes. One job's failure does not affect the others. The error is that of the file, unless the request has
-// ended; then no job was written, although some may have been reported.
+// Restore writes the jobs of a JSON array from Dkron or Orrery, parents first. Jobs keep their counters, and their
+// version if nothing changes. One job's failure does not affect the others. The error is that of the file, unless the
+// request has ended; then no job was written, although some may have been reported.
 func Restore(c *gateway.Client, k gateway.Catalog, file []byte, report Report) error {
 	r := restorer{client: c, members: rosterOf(c), catalog: k, report: report}
 	if err := definition.EachElement(file, r.add); err != nil {
@@ -64,7 +64,8 @@ func (r *restorer) add(i int, element json.RawMessage) error {
 	if _, err := r.wanted.add(ch.job, i+1, element); err != nil {
 		return err
 	}
-	if r.client.Warn(ch.name, ch.warnings...); twice {
+	r.client.Warn(ch.name, ch.warnings...)
+	if twice {
 		r.report.Failed(ch.name, errors.New("the file contains this job twice: the later one is used"))
 	}
 	r.tallies = r.tallies || ch.tally != nil
@@ -88,12 +89,20 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 		return change{name: j.Name}, err
 	}
 	keepEmptyConcurrency(element, &job)
-	return change{name: job.Name, action: api.ActionUpdate, job: job, tally: tallyOf(&j), warnings: append(notes, ignored(unknown)...)}, nil
+	return change{
+		name:     job.Name,
+		action:   api.ActionUpdate,
+		job:      job,
+		tally:    tallyOf(&j),
+		warnings: append(notes, ignored(unknown)...),
+	}, nil
 }
 
-// validateImported is validateJob for a job from another scheduler. It also accepts unknown executors: the job waits for a
-// member that offers one.
-func validateImported(c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, []string, error) {
+// validateImported is validateJob for a job from another scheduler. It also accepts unknown executors: the job waits
+// for a member that offers one.
+func validateImported(
+	c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig,
+) (orrery.Job, []string, error) {
 	job, notes, err := validateJob(c, members, j, cfg)
 	if _, ours := orrery.ExecutorOptions(j.Executor); err == nil || ours {
 		return job, notes, err
@@ -102,8 +111,8 @@ func validateImported(c *gateway.Client, members roster, j *api.Job, cfg orrery.
 	return job, []string{"no member offers executor " + job.Executor + ": the job will wait for one"}, err
 }
 
-// write writes all jobs that differ from the current ones. Without a leader it gives up early. Counters are dropped, with
-// a warning, if the state cannot store them: while a server is down or runs an older release.
+// write writes all jobs that differ from the current ones. Without a leader it gives up early. Counters are dropped,
+// with a warning, if the state cannot store them: while a server is down or runs an older release.
 func (r *restorer) write() {
 	c, features := r.client, gateway.Features{Tally: r.tallies}
 	dropTallies := r.tallies && !c.Await(features).Supports(features)
@@ -122,7 +131,9 @@ func (r *restorer) write() {
 				continue
 			}
 			if dropTallies && ch.tally != nil {
-				ch.tally, ch.warnings = nil, append(ch.warnings, "counters dropped: they require all servers to be up and on this release")
+				ch.tally = nil
+				ch.warnings = append(ch.warnings,
+					"counters dropped: they require all servers to be up and on this release")
 			}
 			ch.refusal = unavailable
 			changes = append(changes, ch)
@@ -150,7 +161,8 @@ func (r *restorer) compare(j *compactJob[json.RawMessage], current *orrerypb.Job
 	if err == nil && r.catalog.Scoped {
 		err = assignScope(&ch.job, current, "", r.client.Caller().Rights)
 	}
-	if err == nil && !compare(current, ch.job, r.catalog.Config, true).writes() && r.client.SeesSecrets(ch.job.Scope()) {
+	if err == nil && !compare(current, ch.job, r.catalog.Config, true).writes() &&
+		r.client.SeesSecrets(ch.job.Scope()) {
 		ch.action = api.ActionNone
 	}
 	return ch, err

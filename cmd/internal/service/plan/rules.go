@@ -28,8 +28,8 @@ func omitsOnlyRules(fields []string, stored, job orrery.Job) bool {
 	return true
 }
 
-// keptRules returns the rules that a job keeps of the stored one, which may be nil, or else its own. Until all servers are
-// upgraded it keeps them in any case: the state could not give it the current ones.
+// keptRules returns the rules that a job keeps of the stored one, which may be nil, or else its own. Until all servers
+// are upgraded it keeps them in any case: the state could not give it the current ones.
 func keptRules(view *orrerypb.JobView, job orrery.Job, k gateway.Catalog) orrery.Rules {
 	if view == nil || job.Rules != 0 {
 		return job.Rules
@@ -54,23 +54,27 @@ func movedDates(stored *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConf
 	}
 	job.Former = jobs.Replacing(job, former, cfg, now)
 	kept := job
-	kept.Rules, kept.Former = former.Rules, former.Former
+	kept.Rules = former.Rules
+	kept.Former = former.Former
 	before, after, differs := jobs.FirstMove(kept, job, cfg, now)
 	if !differs {
 		return nil
 	}
-	return []string{fmt.Sprintf("schedule: with these rules, the run of %s moves to %s; a pause or a skip of that day does not move with it", before, after)}
+	return []string{
+		fmt.Sprintf("schedule: with these rules, the run of %s moves to %s; a pause or a skip of that day does not move with it", before, after),
+	}
 }
 
 // keepsHolds reports whether a pause is the stored one of release 1.0.0, except that it does not say what it holds.
 func keepsHolds(stored *orrerypb.NamedRecord, pause api.Named) bool {
-	return stored.GetRules() == uint32(schedule.Rules6) && stored.GetNamed().GetPause().GetHolds() != 0 && pause.Holds == ""
+	return stored.GetRules() == uint32(schedule.Rules6) &&
+		stored.GetNamed().GetPause().GetHolds() != 0 && pause.Holds == ""
 }
 
 const holdsCaution = "holds: gets the current rules: it also holds runs that have not started, chained ones included; to keep its meaning, write holds: due"
 
-// isStoredCalendar reports whether a definition is a calendar as it is stored, apart from its scope. That stays valid, even if
-// today's rules would refuse one of its dates.
+// isStoredCalendar reports whether a definition is a calendar as it is stored, apart from its scope. That stays valid,
+// even if today's rules would refuse one of its dates.
 func isStoredCalendar(k gateway.Catalog, n api.Named) bool {
 	stored := k.Record(api.KindCalendar, n.Calendar).GetNamed()
 	if stored == nil {

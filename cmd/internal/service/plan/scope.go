@@ -22,7 +22,8 @@ func assignScope(job *orrery.Job, current *orrerypb.JobView, list string, author
 		return orrery.Invalidf("the job has scope %q, but the list has scope %q", declared, list)
 	case hasScope:
 	case existing != "" && list != "" && existing != list:
-		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition", existing, list)
+		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition",
+			existing, list)
 	case existing != "":
 		api.SetScope(job, existing, api.HasScopeInMetadata(current.GetRecord().GetJob().GetLabels()))
 	case list != "":
@@ -39,7 +40,7 @@ func assignScope(job *orrery.Job, current *orrerypb.JobView, list string, author
 
 // assignOwnScope is assignScope for a single job. Until a scope is defined, scopes are labels that a write replaces.
 func assignOwnScope(c *gateway.Client, job *orrery.Job, k gateway.Catalog) error {
-	if _, hasScope := job.Metadata[api.ScopeKey]; hasScope || !k.Scoped && !c.Caller().FromState() {
+	if _, hasScope := job.Metadata[api.ScopeKey]; hasScope || (!k.Scoped && !c.Caller().FromState()) {
 		return nil
 	}
 	current, err := c.LatestJob(job.Name)
@@ -49,8 +50,8 @@ func assignOwnScope(c *gateway.Client, job *orrery.Job, k gateway.Catalog) error
 	return assignScope(job, current, "", c.Caller().Rights)
 }
 
-// assignNamedScope is assignScope for a calendar, or a pause of jobs. list is "" unless it is a defined scope: those that
-// are only labels share their calendars. The scope "*" stands for none.
+// assignNamedScope is assignScope for a calendar, or a pause of jobs. list is "" unless it is a defined scope: those
+// that are only labels share their calendars. The scope "*" stands for none.
 func assignNamedScope(c *gateway.Client, n *api.Named, k gateway.Catalog, list string) (err error) {
 	if n.Kind() == api.KindScope || n.Kind() == api.KindResource || len(n.Members) > 0 {
 		return nil
@@ -61,11 +62,15 @@ func assignNamedScope(c *gateway.Client, n *api.Named, k gateway.Catalog, list s
 		n.Scope = ""
 	case n.Scope != "", everywhere && !k.Scoped && list == "":
 	case existing != "" && list != "" && existing != list:
-		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition", existing, list)
+		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition",
+			existing, list)
 	case current != nil && (existing != "" || list == "" || !everywhere):
 		n.Scope = existing
 	case current != nil: // other scopes may rely on it
-		c.Warn("", fmt.Sprintf(`%s %s stays for all scopes: write scope: %s in its definition to move it, or scope: "*" to keep it`, n.Kind(), n.Name(), list))
+		c.Warn("", fmt.Sprintf(
+			`%s %s stays for all scopes: write scope: %s in its definition to move it, or scope: "*" to keep it`,
+			n.Kind(), n.Name(), list,
+		))
 	case list != "":
 		n.Scope = list
 	default:
@@ -83,14 +88,15 @@ func definedScope(name string, k gateway.Catalog, all []*definition.Definition) 
 	return ""
 }
 
-// scopeWarnings reports, for a job outside the defined scopes, a name that resembles one of theirs, and what their users
-// mean for it.
+// scopeWarnings reports, for a job outside the defined scopes, a name that resembles one of theirs, and what their
+// users mean for it.
 func scopeWarnings(r roster, k gateway.Catalog, job orrery.Job) (all []string) {
 	if !k.Scoped || k.Scope(job.Scope()) != nil {
 		return nil
 	}
 	if near := orrery.Nearest(job.Scope(), k.ScopeNames()); near != "" && job.Scope() != "" {
-		all = append(all, fmt.Sprintf("scope %s is not defined, so it is only a label; did you mean %s?", job.Scope(), near))
+		all = append(all, fmt.Sprintf("scope %s is not defined, so it is only a label; did you mean %s?",
+			job.Scope(), near))
 	}
 	members, p := r.alive, orrery.Placement{Tags: job.Tags, Scope: job.Scope()}
 	if intrusion := k.Intrusion(&job, members); intrusion != "" {
@@ -99,8 +105,10 @@ func scopeWarnings(r roster, k gateway.Catalog, job orrery.Job) (all []string) {
 	if job.Elsewhere() || p.Shortfall(members) != "" { // checkInCluster or workerWarnings reports that
 		return all
 	}
-	if p.Confinement = k.Confine(&job); p.Shortfall(members) != "" {
-		all = append(all, "waits: "+p.Shortfall(members)+": give the job a scope, or add another user to the member's run-as")
+	p.Confinement = k.Confine(&job)
+	if p.Shortfall(members) != "" {
+		all = append(all,
+			"waits: "+p.Shortfall(members)+": give the job a scope, or add another user to the member's run-as")
 	}
 	return all
 }
@@ -110,11 +118,14 @@ func scopeWarnings(r roster, k gateway.Catalog, job orrery.Job) (all []string) {
 func checkScope(d api.Declaration) error {
 	switch {
 	case d.Prune && d.Scope != "":
-		return orrery.Invalidf("prune: only deletes jobs without a scope: use prune_scope to delete those of scope %q", d.Scope)
+		return orrery.Invalidf("prune: only deletes jobs without a scope: use prune_scope to delete those of scope %q",
+			d.Scope)
 	case d.PruneScope && d.Scope == "":
 		return orrery.Invalidf("prune_scope: scope is missing: expected the scope to prune")
 	case (d.Prune || d.PruneScope) && d.Jobs == nil:
-		return orrery.Invalidf("jobs: missing: prune would delete all jobs; expected the jobs to keep, or [] to delete all")
+		return orrery.Invalidf(
+			"jobs: missing: prune would delete all jobs; expected the jobs to keep, or [] to delete all",
+		)
 	}
 	return nil
 }

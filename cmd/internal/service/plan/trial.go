@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Plan returns what [Planner.Apply] would change, or the error with which it would refuse the list. A pause of writes is
-// only a warning, since it will end.
+// Plan returns what [Planner.Apply] would change, or the error with which it would refuse the list. A pause of writes
+// is only a warning, since it will end.
 func (p *Planner) Plan(c *gateway.Client, t Text, o ListOptions) (iter.Seq[api.Change], error) {
 	l, err := p.ReadList(c, t, o)
 	if err != nil {
@@ -33,8 +33,9 @@ func (p *Planner) Plan(c *gateway.Client, t Text, o ListOptions) (iter.Seq[api.C
 // maxTriedNamed limits the other definitions in a trial, in bytes. Each part of a long list repeats them.
 const maxTriedNamed = gateway.MaxJobsBytes / 2
 
-// try returns the error with which the state would refuse the list. The caller does not see all that decides this, such as
-// the names and secrets of other scopes, so the state is asked. A list that is too long for one request is tried in parts.
+// try returns the error with which the state would refuse the list. The caller does not see all that decides this, such
+// as the names and secrets of other scopes, so the state is asked. A list that is too long for one request is
+// tried in parts.
 func (l *List) try() error {
 	request := &orrerypb.TrialRequest{Jobs: new(orrerypb.WriteJobs)}
 	for _, n := range l.named {
@@ -47,7 +48,9 @@ func (l *List) try() error {
 		l.client.Warn("", "too many calendars, pauses, resources and scopes change to check them in advance: one of the writes may be refused")
 		return nil
 	}
-	size, added, created := named, map[string]int64{}, int64(0)
+	size := named
+	added := map[string]int64{}
+	created := int64(0)
 	for _, j := range l.jobs {
 		if err := l.client.Err(); err != nil {
 			return err
@@ -68,16 +71,19 @@ func (l *List) try() error {
 			if err := l.ask(request); err != nil {
 				return err
 			}
-			request, size = &orrerypb.TrialRequest{Named: request.Named, Jobs: new(orrerypb.WriteJobs), Partial: true}, named+proto.Size(one)
+			request = &orrerypb.TrialRequest{Named: request.Named, Jobs: new(orrerypb.WriteJobs), Partial: true}
+			size = named + proto.Size(one)
 		}
-		request.Jobs.Puts, request.Jobs.Deletes = append(request.Jobs.Puts, one.Puts...), append(request.Jobs.Deletes, one.Deletes...)
+		request.Jobs.Puts = append(request.Jobs.Puts, one.Puts...)
+		request.Jobs.Deletes = append(request.Jobs.Deletes, one.Deletes...)
 	}
 	if size == named && request.Named == nil {
 		return nil
 	}
 	if request.Partial {
 		maps.DeleteFunc(added, func(scope string, _ int64) bool { return l.catalog.Scope(scope) == nil })
-		request.JobsAdded, request.JobsCreated = added, created
+		request.JobsAdded = added
+		request.JobsCreated = created
 	}
 	return l.ask(request)
 }

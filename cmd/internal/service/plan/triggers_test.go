@@ -41,12 +41,20 @@ func TestAnEditSaysWhatItsTriggersLeaveBehind(t *testing.T) {
 		{"nats subject=a url=nats://u:old@h", "nats subject=a url=nats://u:new@h", ""},
 		{"kafka topic=a brokerAddress=x", "kafka topic=a brokerAddress=y", "the address changes"},
 		{"kafka topic=a brokerAddress=x", "kafka topic=a brokerAddress=y, kafka topic=a brokerAddress=x", ""},
-		{"kafka topic=a", "kafka topic=b", "kafka a: is replaced, so its unread messages are left behind; kafka b takes only"},
+		{
+			"kafka topic=a",
+			"kafka topic=b",
+			"kafka a: is replaced, so its unread messages are left behind; kafka b takes only",
+		},
 		{"rabbitmq queue.name=a", "rabbitmq queue.name=b", "rabbitmq a: is replaced"},
-		{"rabbitmq queue.name=a url=amqp://x", "rabbitmq queue.name=a url=amqp://y", "the messages in the former one are left behind"},
+		{
+			"rabbitmq queue.name=a url=amqp://x",
+			"rabbitmq queue.name=a url=amqp://y",
+			"the messages in the former one are left behind",
+		},
 	} {
 		got := strings.Join(triggerWarnings(jobOf(c.before), jobOf(c.after)), "\n")
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s to %s: got %q, want %q", c.before, c.after, got, c.want)
 		}
 	}

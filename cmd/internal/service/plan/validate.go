@@ -31,7 +31,9 @@ func rosterOf(c *gateway.Client) roster {
 
 // validateJob converts a job and checks it against the cluster. It returns warnings about valid but probably
 // unintended settings, and an error if the job can never work.
-func validateJob(c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warnings []string, err error) {
+func validateJob(
+	c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig,
+) (job orrery.Job, warnings []string, err error) {
 	if job, err = j.ToDomain(cfg); err != nil {
 		if job, warnings, err = validateAsEdit(c, j, job, cfg, err); err != nil {
 			return job, nil, err
@@ -44,7 +46,8 @@ func validateJob(c *gateway.Client, members roster, j *api.Job, cfg orrery.Clust
 // job that way. The hidden values are not filled in, since errors and warnings would quote them.
 func (l *List) acceptsRedacted(j *api.Job) bool {
 	job, _ := j.ToDomain(l.catalog.Config)
-	return !l.applies && job.CheckShown() != nil && !l.client.SeesSecrets(cmp.Or(gateway.ScopeOf(l.existing[j.Name].view()), job.Scope()))
+	return !l.applies && job.CheckShown() != nil &&
+		!l.client.SeesSecrets(cmp.Or(gateway.ScopeOf(l.existing[j.Name].view()), job.Scope()))
 }
 
 // validate is validateJob for a job of the list.
@@ -57,11 +60,15 @@ func (l *List) validate(j *api.Job) (orrery.Job, []string, error) {
 	if job, err = j.ToDomainAsShown(gateway.DefinitionOf(l.existing[j.Name].view()).ForReaders(), cfg); err != nil {
 		return job, nil, err
 	}
-	return checkInCluster(l.client, l.members, j, job, cfg, []string{"apply refuses " + orrery.Redacted + " in place of a secret: edit an export that was made with the role write"})
+	return checkInCluster(l.client, l.members, j, job, cfg, []string{
+		"apply refuses " + orrery.Redacted + " in place of a secret: edit an export that was made with the role write",
+	})
 }
 
 // checkInCluster is the part of validateJob that follows the conversion. It adds to warnings.
-func checkInCluster(c *gateway.Client, members roster, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig, warnings []string) (orrery.Job, []string, error) {
+func checkInCluster(
+	c *gateway.Client, members roster, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig, warnings []string,
+) (orrery.Job, []string, error) {
 	offered, err := checkExecutor(members, job.Executor)
 	if err := cmp.Or(cfg.Calendars.Check(job.Days), err); err != nil {
 		return job, nil, err
@@ -79,7 +86,9 @@ func checkInCluster(c *gateway.Client, members roster, j *api.Job, job orrery.Jo
 }
 
 // validateAsEdit accepts a rejected job, with a warning, if its stored version has the same invalid values.
-func validateAsEdit(c *gateway.Client, j *api.Job, rejected orrery.Job, cfg orrery.ClusterConfig, rejection error) (job orrery.Job, warnings []string, err error) {
+func validateAsEdit(
+	c *gateway.Client, j *api.Job, rejected orrery.Job, cfg orrery.ClusterConfig, rejection error,
+) (job orrery.Job, warnings []string, err error) {
 	if _, err := j.ToDomainAsEdit(rejected, cfg); err != nil {
 		return job, nil, rejection // no stored version could make it valid, so none is read
 	}
@@ -115,7 +124,9 @@ func shortfall(members roster, job orrery.Job, cfg orrery.ClusterConfig) string 
 	}
 	p := job.Placement(cfg)
 	p.Uses = nil // see useWarnings
-	if !slices.ContainsFunc(members.alive, func(m orrery.Candidate) bool { return slices.Contains(m.Executors, p.Executor) }) {
+	if !slices.ContainsFunc(members.alive, func(m orrery.Candidate) bool {
+		return slices.Contains(m.Executors, p.Executor)
+	}) {
 		p.Executor = ""
 	}
 	if slices.ContainsFunc(members.asOrdinary, p.Suits) {
@@ -159,7 +170,10 @@ func useWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
 			all = append(all, api.SharedUseWarning(name))
 		case ofCluster || orrery.BuiltinResource(name):
 		case near != "":
-			all = append(all, fmt.Sprintf("uses.%s: no such resource, so the job waits for a member that has it; did you mean %s?", name, near))
+			all = append(all, fmt.Sprintf(
+				"uses.%s: no such resource, so the job waits for a member that has it; did you mean %s?",
+				name, near,
+			))
 		default:
 			all = append(all, fmt.Sprintf("uses.%s: no such resource, so the job waits for a member that has it; for a lock, define resource: %[1]s", name))
 		}
@@ -180,7 +194,8 @@ func missingSecrets(c *gateway.Client, job orrery.Job) (warnings []string) {
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(known, func(s *orrerypb.SecretView) bool { return s.GetName() == name }) {
-			warnings = append(warnings, "secret "+name+" is not set, so runs will fail: set it with orrery secret set "+name)
+			warnings = append(warnings,
+				"secret "+name+" is not set, so runs will fail: set it with orrery secret set "+name)
 		}
 	}
 	return warnings
@@ -229,7 +244,10 @@ func checkReserved(c *gateway.Client, changes []change) error {
 	for _, secret := range secrets {
 		for _, ch := range jobs[secret.GetName()] {
 			if secret.GetAdmin() {
-				invalid = append(invalid, ch.source.Mistake(ch.name, orrery.Invalidf("secret %q is reserved for jobs written by admins: %s", secret.GetName(), c.Caller().Describe())))
+				invalid = append(invalid, ch.source.Mistake(ch.name, orrery.Invalidf(
+					"secret %q is reserved for jobs written by admins: %s",
+					secret.GetName(), c.Caller().Describe(),
+				)))
 			}
 		}
 	}

@@ -32,10 +32,11 @@ func (l *List) countWaiting() error {
 
 // addWaiting adds what an update or a deletion does to the work that waits for a job. after is its new definition.
 func (e *existingJob) addWaiting(ch *api.Change, after orrery.Job) {
-	if ch.Action != api.ActionUpdate && ch.Action != api.ActionDelete || e.waiting+e.bookings == 0 {
+	if (ch.Action != api.ActionUpdate && ch.Action != api.ActionDelete) || e.waiting+e.bookings == 0 {
 		return
 	}
-	ch.Waiting, ch.Bookings = int(e.waiting), int(e.bookings)
+	ch.Waiting = int(e.waiting)
+	ch.Bookings = int(e.bookings)
 	work := api.DescribeWaiting(ch.Waiting, ch.Bookings)
 	if ch.Action == api.ActionDelete {
 		ch.Warnings = append(ch.Warnings, "deleting it cancels "+work)
@@ -56,7 +57,8 @@ func (e *existingJob) addWaiting(ch *api.Change, after orrery.Job) {
 func (e *existingJob) unfit() string {
 	var fates []string
 	if e.waiting > 0 {
-		fates = append(fates, "any of "+api.DescribeWaiting(int(e.waiting), 0)+" that has a value for it keeps the former definition")
+		fates = append(fates,
+			"any of "+api.DescribeWaiting(int(e.waiting), 0)+" that has a value for it keeps the former definition")
 	}
 	if e.bookings > 0 {
 		fates = append(fates, "any of "+api.DescribeWaiting(0, int(e.bookings))+" that has a value for it will fail")

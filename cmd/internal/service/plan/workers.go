@@ -38,10 +38,17 @@ const tagSearchTime = 3 * time.Second
 func WarnOfNamedTags(c *gateway.Client, token api.Token) {
 	scopes, jobs, err := takenBy(c, (&api.RemoteWorker{Scope: token.Scope, Tags: token.Tags}).ToDomain())
 	if len(scopes) > 0 {
-		c.Warn("", "its workers can get all jobs and their secrets of the scopes whose members name one of its tags: "+api.ListNames(scopes))
+		c.Warn(
+			"",
+			"its workers can get all jobs and their secrets of the scopes whose members name one of its tags: "+
+				api.ListNames(scopes),
+		)
 	}
 	if len(jobs) > 0 {
-		c.Warn("", "its workers can get the jobs that already name one of its tags, and their secrets: "+api.ListNames(jobs))
+		c.Warn(
+			"",
+			"its workers can get the jobs that already name one of its tags, and their secrets: "+api.ListNames(jobs),
+		)
 	}
 	if err != nil {
 		c.Warn("", "not all jobs could be checked: its workers can get any that names one of its tags")

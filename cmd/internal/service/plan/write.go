@@ -54,13 +54,19 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 	case ch.action == actionRun:
 		return c.Run(&orrerypb.RunRequest{Name: ch.name})
 	case ch.action == actionRetry && ch.execution == 0: // unless an earlier try of the request has cured it
-		return c.Unless(orrery.Errorf(orrery.Conflict, "job %q has no execution whose retry it waits for", ch.name)).Repair(&orrerypb.Repair{Job: ch.name})
+		return c.Unless(orrery.Errorf(orrery.Conflict, "job %q has no execution whose retry it waits for", ch.name)).
+			Repair(&orrerypb.Repair{Job: ch.name})
 	case ch.action == actionRetry:
 		return c.Repair(&orrerypb.Repair{Execution: ch.execution})
 	case ch.action == actionEnable, ch.action == actionDisable:
 		return c.Toggle(&orrerypb.ToggleRequest{Name: ch.name, Enabled: ch.action == actionEnable})
 	}
-	return c.PutJob(&orrerypb.PutJobRequest{Job: wire.FromJob(ch.job), CheckVersion: ch.version, Tally: ch.tally, KnowsRules: true})
+	return c.PutJob(&orrerypb.PutJobRequest{
+		Job:          wire.FromJob(ch.job),
+		CheckVersion: ch.version,
+		Tally:        ch.tally,
+		KnowsRules:   true,
+	})
 }
 
 // entry collects changes for one log entry, as long as they fit. The zero value is empty.
@@ -74,22 +80,32 @@ type entry struct {
 func (e *entry) add(ch change) {
 	one := &orrerypb.WriteJobsRequest{}
 	if ch.writes() {
-		one.Puts = append(one.Puts, &orrerypb.PutJobRequest{Job: wire.FromJob(ch.job), CheckVersion: cmp.Or(ch.version, wire.NoJob), Tally: ch.tally, KnowsRules: true})
+		one.Puts = append(one.Puts, &orrerypb.PutJobRequest{
+			Job:          wire.FromJob(ch.job),
+			CheckVersion: cmp.Or(ch.version, wire.NoJob),
+			Tally:        ch.tally,
+			KnowsRules:   true,
+		})
 	} else {
 		one.Deletes = append(one.Deletes, &orrerypb.JobRequest{Name: ch.name, CheckVersion: ch.version})
 	}
-	if e.size += proto.Size(one); e.fits() {
-		e.puts, e.deletes = append(e.puts, one.Puts...), append(e.deletes, one.Deletes...)
+	e.size += proto.Size(one)
+	if e.fits() {
+		e.puts = append(e.puts, one.Puts...)
+		e.deletes = append(e.deletes, one.Deletes...)
 	} else {
-		e.puts, e.deletes = nil, nil
+		e.puts = nil
+		e.deletes = nil
 	}
 }
 
 func (e *entry) fits() bool { return e.size <= gateway.MaxJobsBytes }
 
-// write makes the changes atomically. If they do not fit, or the state cannot do that yet, oneByOne makes them. The state
-// stores memo for retries; first is that of the request's first try.
-func (e *entry) write(c *gateway.Client, s gateway.Settings, memo []byte, oneByOne func() error) (first []byte, err error) {
+// write makes the changes atomically. If they do not fit, or the state cannot do that yet, oneByOne makes them. The
+// state stores memo for retries; first is that of the request's first try.
+func (e *entry) write(
+	c *gateway.Client, s gateway.Settings, memo []byte, oneByOne func() error,
+) (first []byte, err error) {
 	if !e.fits() || !s.Has(feature.Lists) {
 		if err := oneByOne(); err != nil || !s.Has(feature.Lists) {
 			return memo, err
