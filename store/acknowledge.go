@@ -88,7 +88,7 @@ func acknowledgementOf(j *orrerypb.JobState) *orrerypb.Acknowledgement {
 	return j.Acknowledgement
 }
 
-// ConcernOf returns a concern about a job that goes on, with only what all kinds have.
+// ConcernOf returns a concern about a job that persists, with only what all kinds have.
 func ConcernOf(j *orrerypb.JobState, kind attention.Kind, now time.Time) *orrerypb.Concern {
 	return &orrerypb.Concern{
 		Job:             j.Name,

@@ -19,15 +19,28 @@ import (
 //	admit ──▶ wait_for ──▶ pause, disabled ──▶ overlap ──▶ resources, scope, member ──▶ first attempt
 //	          wait.go      hold.go ◀──────────────┴───────────────┘ a hold takes it back
 
-// admit is the only way in for a new execution. If it may start, it is assigned to the given members, if there are any.
-// admit reports whether it used them.
+// admit takes every new execution through the conditions, until one keeps it. If none does, it is assigned to the given
+// members, if there are any. admit reports whether it has used them.
 func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) bool {
 	c.emitCreated(x)
 	defer c.admitting(j)()
-	return !c.admitElsewhere(j, x) && !c.shed(j, x) && !c.await(j, x) && !c.holdRun(j, x) && c.enter(j, x, members)
+	if c.admitElsewhere(j, x) {
+		return false
+	}
+	if c.shed(j, x) {
+		return false
+	}
+	if c.await(j, x) {
+		return false
+	}
+	if c.holdRun(j, x) {
+		return false
+	}
+	return c.enter(j, x, members)
 }
 
-// sourceOf returns where an execution comes from. Those for a boot or a ping count as a person's: nothing holds them.
+// sourceOf returns where an execution comes from. One for a boot or a ping counts as started by a person, so nothing
+// holds it.
 func sourceOf(x *orrerypb.ExecutionRecord) gate.Source {
 	switch cause := orrery.CauseKind(x.Cause); {
 	case x.Backfill != 0, cause == orrery.CauseBackfill:
@@ -89,7 +102,7 @@ func (c *transaction) lineLimit(j *job) int {
 	return gate.MaxInLine
 }
 
-// shedChained applies the missed of a pause to the chained runs that come in it. The latest ones stay.
+// shedChained applies the key missed of a pause to a chained run that arrives during it. The latest runs stay.
 func (c *transaction) shedChained(j *job, x *execution) bool {
 	h := c.pauseOf(j, x)
 	if h == nil {
@@ -135,7 +148,7 @@ var releaseCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Release
 	},
 })
 
-// force lets an execution that waits for other jobs, or is held, go on.
+// force lets an execution that waits for other jobs, or is held, continue.
 func (c *transaction) force(command *orrerypb.Release) *orrerypb.Answer {
 	x := c.execution(command.Execution)
 	if x == nil {

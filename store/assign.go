@@ -33,47 +33,63 @@ func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 			answer.Stale = true
 			continue
 		}
-		if (len(item.Slots) == 0 && c.handleUnplaced(x)) || c.assignExecution(x, item.Slots) ||
-			c.passOver(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
+		if c.assignItem(x, item) {
 			answer.Changed = true
 		}
 	}
 	return answer
 }
 
-func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssignment) bool {
+// assignItem applies one item, and reports whether that has changed the execution.
+func (c *transaction) assignItem(x *execution, item *orrerypb.AssignItem) bool {
+	if len(item.Slots) == 0 {
+		return c.handleUnplaced(x)
+	}
 	if !hasSlots(x.ExecutionRecord) {
-		places, whole := firstPlaces(slots)
-		if !whole || waitsInLane(x.ExecutionRecord) {
-			return false
-		}
-		if c.tooLate(x) {
-			c.skipLate(x)
-			return true
-		}
-		if lacksItems(x) {
-			c.endWithoutItems(x)
-			return true
-		}
-		if !c.fits(x) {
-			return false
-		}
-		c.createSlots(x, places)
-		c.save(x)
+		return c.assignFirst(x, item.Slots)
+	}
+	if c.assignNext(x, item.Slots) {
 		return true
 	}
-	changed, started := false, hasStarted(x.ExecutionRecord)
+	if c.passOver(x, item.Slots) {
+		return true
+	}
+	return c.strand(x, item.Slots, item.Paused)
+}
+
+// assignFirst gives an execution its members, or ends it if it can no longer start. It reports whether it did either.
+func (c *transaction) assignFirst(x *execution, slots []*orrerypb.SlotAssignment) bool {
+	places, whole := firstPlaces(slots)
+	switch {
+	case !whole, waitsInLane(x.ExecutionRecord):
+		return false
+	case c.tooLate(x):
+		c.skipLate(x)
+	case lacksItems(x):
+		c.endWithoutItems(x)
+	case !c.fits(x):
+		return false
+	default:
+		c.createSlots(x, places)
+		c.save(x)
+	}
+	return true
+}
+
+// assignNext starts the next attempts of single slots, and reports whether there was one.
+func (c *transaction) assignNext(x *execution, slots []*orrerypb.SlotAssignment) (changed bool) {
+	started := hasStarted(x.ExecutionRecord)
 	for _, s := range slots {
 		if s.Place.GetMember() == "" || !c.awaitsAttempt(x, s) || !c.fits(x) {
 			continue
 		}
 		if p := x.Progress; p != nil && !p.Items && s.Place.Member != c.slot(x, int(s.Slot)).Member {
-			continue // a repeated choice of its first members, which may differ
+			continue // a repeated first assignment, which may have chosen other members
 		}
 		c.beginAttempt(x, int(s.Slot), s.Place)
 		changed = true
 		if x.Progress != nil {
-			c.save(x) // for what the next item may use
+			c.save(x) // updates the resources in use, for the next item
 		}
 	}
 	if !changed {
@@ -108,7 +124,7 @@ func firstPlaces(slots []*orrerypb.SlotAssignment) (places []*orrerypb.Place, wh
 	return places, len(places) > 0
 }
 
-// createSlots creates the slots of an execution, and starts their first attempts as far as it is their turn.
+// createSlots creates the slots of an execution, and starts their first attempts as far as parallel allows.
 func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
 	x.HandOver = c.handOver(x)
 	x.Ready = false

@@ -55,7 +55,10 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 	}
 	answer := &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id}
 	answer.Changed = c.stopAttempts(x, reason)
-	if reason == orrery.ReasonUser && c.giveUpOrphans(x) {
+	if reason != orrery.ReasonUser {
+		return answer
+	}
+	if c.giveUpOrphans(x) {
 		answer.Changed = true
 	}
 	return answer
@@ -73,7 +76,7 @@ func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
 		c.close(x, outcome, reason)
 		return true
 	}
-	if x.Elsewhere { // nobody can be told to stop it
+	if x.Elsewhere { // no member runs it, so none can stop it
 		c.endElsewhere(x, outcome, reason)
 		return true
 	}
@@ -95,7 +98,7 @@ func stoppedOutcome(reason string) orrery.Outcome {
 	return orrery.OutcomeCancelled
 }
 
-// closeWaiting ends the slots that wait for their turn or their next attempt.
+// closeWaiting ends the slots that wait for their first or their next attempt.
 func (c *transaction) closeWaiting(x *execution, outcome orrery.Outcome) {
 	for i, slot := range c.slots(x) {
 		if slot.State == uint32(orrery.StateBackoff) || slot.State == uint32(orrery.StateQueued) {

@@ -59,7 +59,7 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		c.Meta.FormerUntilNs = min(c.Meta.FormerUntilNs+by, now+c.Meta.FormerLostAfterNs)
 	}
 	if c.Meta.LastAtNs-now > int64(c.s.Config().MisfireAfter) {
-		c.Meta.Zones = "" // make the leader search for decided due times that are now in the future
+		c.Meta.Zones = "" // the leader then examines all due times: decided ones may be in the future
 	}
 	c.dismissEarly(now)
 	c.redateBookings(now, c.Meta.LastAtNs)

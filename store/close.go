@@ -120,9 +120,9 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	c.reviewBackfill(x.Backfill)
 }
 
-// took returns the run time of a closed execution: that of its longest slot, or 0 if none ran. An attempt counts
-// by its member's monotonic clock, and earlier ones with their back-offs by the leaders' stamps. So does a
-// run whose slots take turns.
+// took returns the run time of a closed execution: that of its longest slot, or 0 if none ran. The last attempt is
+// timed by its member's monotonic clock. Earlier ones, their back-offs and a whole fan-out are timed by
+// the leaders' stamps.
 func took(x *orrerypb.ExecutionRecord) (longest int64) {
 	if x.Progress.GetStarted() > 0 {
 		return max(0, x.ClosedNs-x.StartedNs)

@@ -88,7 +88,7 @@ const (
 	EventAttemptLost     = "attempt_lost"     // reason
 	EventBackoffSet      = "backoff_set"      // for_ns, of the attempt that ended
 
-	EventSlotDue = "slot_due" // the turn of an item or member has come: attempt, with the number 0
+	EventSlotDue = "slot_due" // an item or member may start: attempt, with the number 0
 
 	// No further item or member starts: reason, name of the pause; without a reason, they do again.
 	EventSlotsHeld = "slots_held"

@@ -8,10 +8,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// The slots of a job with each, parallel or stop_after take turns. The state decides whose turn it is, and the leader
-// places a slot that is due as it places a retry.
+// An execution of a job with each, parallel or stop_after fans out: its slots do not all start at once. The state
+// decides which are due, and the leader places those as it places a retry.
 //
-//	waiting ──its turn──▶ due ──Assign──▶ running ◀──▶ back-off
+//	waiting ──has room──▶ due ──Assign──▶ running ◀──▶ back-off
 //	   ▲                   │                 │
 //	   └────── a pause ────┘                 ▼
 //	   └──▶ stop_after, cancel ──────────▶ closed
@@ -20,7 +20,7 @@ import (
 // list. Each Assign makes room for as many more.
 const maxDue = 64
 
-// fansOut reports whether the slots of an execution will take turns.
+// fansOut reports whether the slots of an execution will start one by one.
 func (x *execution) fansOut() bool { return x.def.Job.FansOut() }
 
 // itemsOf returns the items that an execution without slots is to run, and how many the first run had. The error says
@@ -72,8 +72,7 @@ func followEach(x *execution) {
 	}
 }
 
-// lineUp creates the slots of an execution that fans out: one for each item, or else for each member. All wait for
-// their turn.
+// lineUp creates the slots of an execution that fans out: one for each item, or else for each member. All of them wait.
 func (c *transaction) lineUp(x *execution, members []string) {
 	job, total := &x.def.Job, cmp.Or(int(x.Total), len(members))
 	var slots []*orrerypb.SlotRecord
@@ -128,7 +127,7 @@ func (c *transaction) startFanOut(x *execution, places []*orrerypb.Place) {
 }
 
 // advanceSlots makes slots due, as far as parallel allows, or ends those that stop_after keeps from starting. It does
-// nothing for an execution whose slots take no turns.
+// nothing for an execution that does not fan out.
 func (c *transaction) advanceSlots(x *execution) {
 	p := x.Progress
 	if p == nil {
@@ -155,7 +154,7 @@ func (c *transaction) failedTooOften(x *execution) bool {
 	return limit > 0 && int(x.Progress.Failed) >= limit && !c.Knob("ignore-stop-after")
 }
 
-// makeDue gives a slot its turn.
+// makeDue asks the leader to place a waiting slot.
 func (c *transaction) makeDue(x *execution, i int) {
 	slot := c.slot(x, i)
 	slot.State = uint32(orrery.StateBackoff)
@@ -166,7 +165,7 @@ func (c *transaction) makeDue(x *execution, i int) {
 	c.emitAttempt(x, i, &orrerypb.AttemptRecord{Member: slot.Member}, &orrerypb.Event{Kind: EventSlotDue})
 }
 
-// deferSlot makes a slot without an attempt wait for its turn again.
+// deferSlot makes a slot without an attempt wait again.
 func (c *transaction) deferSlot(x *execution, i int) {
 	slot := c.slot(x, i)
 	slot.State = uint32(orrery.StateQueued)
@@ -176,7 +175,7 @@ func (c *transaction) deferSlot(x *execution, i int) {
 	c.saveSlot(x, i)
 }
 
-// afterWithdrawal decides what becomes of a slot that takes turns, after its attempt was withdrawn.
+// afterWithdrawal decides what becomes of a slot of a fan-out, after its attempt was withdrawn.
 func (c *transaction) afterWithdrawal(x *execution, i int) {
 	switch slot := c.slot(x, i); {
 	case x.Cancelling != "", c.job(x.Uid).Deleted:
@@ -196,7 +195,7 @@ func (c *transaction) afterWithdrawal(x *execution, i int) {
 	c.closeIfDone(x)
 }
 
-// passOver ends the slots that an assignment names without a member: theirs has been absent for too long.
+// passOver ends the slots whose member has been absent for too long. An assignment names them without a member.
 func (c *transaction) passOver(x *execution, slots []*orrerypb.SlotAssignment) (changed bool) {
 	if x.Progress == nil || x.Progress.Items {
 		return false
@@ -242,10 +241,10 @@ func slotsHeld(x *orrerypb.ExecutionRecord) bool {
 	return x.Progress.GetHeld() != "" && x.Progress.Waiting > 0
 }
 
-// slotsLeft reports whether some slot of an execution that takes turns has not ended.
+// slotsLeft reports whether some slot of a fan-out has not ended.
 func slotsLeft(p *orrerypb.Progress) bool { return p.Waiting+p.Due+p.Running+p.Backoff > 0 }
 
-// plantSlotBugs breaks, as the knobs say, what follows the end of a slot that takes turns.
+// plantSlotBugs breaks, as the knobs say, what follows the end of a slot of a fan-out.
 func (c *transaction) plantSlotBugs(x *execution, i int) {
 	switch slot := c.slot(x, i); {
 	case c.Knob("item-twice") && slot.N == 1 && slot.Outcome == uint32(orrery.OutcomeSucceeded) && x.Cancelling == "":

@@ -74,7 +74,7 @@ func TestTheEndOfAnItemWritesNoOther(t *testing.T) {
 		}
 		s.run("assign 1 on=m1")
 		if !s.wholeExecution(1).HandOver.GetList() {
-			t.Error("the parent is not told that its results may be longer")
+			t.Error("the parent does not learn that its results may be longer")
 		}
 		s.runAll("done 1 ok results=ids:["+strings.Join(ids, ";")+"]", "chain 1 a")
 		ok := &orrerypb.Result{Succeeded: true, Results: map[string]string{"n": "1"}}
@@ -178,7 +178,7 @@ func TestARestoredRunGoesOnUnlessItHasSince(t *testing.T) {
 	}
 }
 
-// Whatever happens to runs that take turns, the invariants hold, and no slot starts after it has ended.
+// Whatever happens to runs that fan out, the invariants hold, and no slot starts after it has ended.
 func TestAnySequenceOfTurnsKeepsTheInvariants(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := newScript()

@@ -108,7 +108,7 @@ func outcomeOf(result *orrerypb.Result) orrery.Outcome {
 	return orrery.OutcomeFailed
 }
 
-// withTail returns a result with only the end of its output that a record keeps.
+// withTail returns a result as a record keeps it: with only the end of its output.
 func withTail(result *orrerypb.Result) *orrerypb.Result {
 	surplus := len(result.GetOutput()) - orrery.MaxOutputTail
 	if surplus <= 0 && result.GetHanded() == nil {

@@ -24,12 +24,15 @@ func (c *transaction) fire(command *orrerypb.Fire) *orrerypb.Answer {
 	answer := apply.Outdated("no due time was decided: the jobs changed meanwhile")
 	for _, item := range command.Items {
 		j := c.job(item.Uid)
-		if j != nil && item.Bookings > 0 && c.isCurrent(j, item) && c.startBookings(j, item.Bookings) {
+		if j == nil || !c.isCurrent(j, item) {
+			continue
+		}
+		if c.startBookings(j, item.Bookings) {
 			c.hold(j, "", 0) // its pause is over
 			c.saveJob(j)
 			answer = apply.Changed()
 		}
-		if j == nil || !decides(item.Decision) || !c.isCurrent(j, item) {
+		if !decides(item.Decision) || !c.isCurrent(j, item) { // the bookings may have changed the job
 			continue
 		}
 		if checkDecision(j, item.Decision) == nil || c.Knob("fire-without-check") {
@@ -48,8 +51,8 @@ func (c *transaction) isCurrent(j *job, item *orrerypb.FireItem) bool {
 	return j.Version == item.Version || c.Knob("fire-without-check")
 }
 
-// checkSettle rejects a write that would lose due times: it must decide those that have passed
-// by the writer's clock, and the next one must be later.
+// checkSettle rejects a write of a job that would lose due times. The write must decide all that have passed by its
+// stamp, and its next due time must be later than those.
 func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBefore int64) *orrerypb.Answer {
 	head, decided := dueOf(j.JobState), max(j.LastDecidedNs, notBefore)
 	if c.revised && (len(j.def.calendars) > 0 || decides(settle)) {
@@ -94,7 +97,7 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 	c.beginDecision(j)
 	previous := max(j.LastDecidedNs, d.SkippedToNs)
 	defer c.admitting(j)()
-	j.reviewAfter = true // due times that were to come may be skipped
+	j.reviewAfter = true // others may wait for a due time that is skipped now
 	j.LastDecidedNs = max(j.LastDecidedNs, lastOf(d))
 	c.setHead(j, d.NextNs)
 	c.saveJob(j)

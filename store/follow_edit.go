@@ -12,15 +12,17 @@ func (c *transaction) followEdit(j *job) {
 		return
 	}
 	for _, id := range openIDs(c.Tx, j.Uid) {
-		if x := c.execution(id); c.update(j, x) && x.Ready {
+		x := c.execution(id)
+		updated := c.update(j, x)
+		if updated && x.Ready {
 			c.emitReady(x)
 		}
 	}
 	c.reviewHolds(j)
 }
 
-// update moves an execution without members to the current version of its job, and reports whether that is another one.
-// It keeps its due time, its date and its values, and its version if those values would not fit.
+// update moves an execution without members to the current version of its job, and reports whether it has
+// moved. It keeps its due time, its date and its values. If those values would not fit, it keeps its version too.
 func (c *transaction) update(j *job, x *execution) bool {
 	former := x.JobVersion
 	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere ||
@@ -47,8 +49,8 @@ func (c *transaction) update(j *job, x *execution) bool {
 	return true
 }
 
-// isUnfit reports whether an edit would make an execution fail by the names of its values: it removes a parameter that
-// the execution was given a value for, or requires a new one that no other job can supply.
+// isUnfit reports whether an edit would make an execution fail. That happens if it removes a parameter that has a given
+// value, or requires a new one that no other job can supply.
 func isUnfit(x *execution, next *Definition) bool {
 	given := wire.ToGiven(x.Given)
 	if next.Job.Params.CheckDeclared(given) != nil {

@@ -84,7 +84,7 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 	return keys
 }
 
-// backoffTimer returns the timer of a slot, or the zero value. A slot whose turn has come needs none: the leader
+// backoffTimer returns the timer of a slot, or the zero value. A due slot of a fan-out needs none: the leader
 // follows the events.
 func backoffTimer(x *orrerypb.ExecutionRecord, i int, slot *orrerypb.SlotRecord) indexKey {
 	if slot.State != uint32(orrery.StateBackoff) || (slot.N == 0 && x.Progress != nil) {
@@ -271,7 +271,7 @@ func parseTimer(key, value string) Timer {
 	}
 }
 
-// Turn is the position of an execution that waits for members: lower turns are placed first. It
+// Turn is the place in line of an execution that waits for members: lower turns are placed first. It
 // combines the rank, from the job's priority, with the id. 0 is none.
 type Turn uint64
 

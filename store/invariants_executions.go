@@ -73,7 +73,7 @@ func (a *checker) gather(x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord 
 	return x
 }
 
-// checkProgress checks the counts of an execution against its slots, and that exactly those have their turn that may.
+// checkProgress checks the counts of an execution against its slots, and that exactly those are due that may be.
 func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
 	p, rest := x.Progress, proto.CloneOf(x.Progress)
 	for i, slot := range x.Slots {
@@ -86,7 +86,7 @@ func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
 		)
 		a.must(
 			slot.State != uint32(orrery.StateQueued) || (slot.N == 0 && i >= int(p.Next)),
-			"slot %d of execution %d will never get its turn",
+			"slot %d of execution %d will never be due",
 			i,
 			x.Id,
 		)
@@ -101,7 +101,7 @@ func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
 	a.must(inProgress <= limit, "execution %d has %d slots in progress, parallel allows %d", x.Id, inProgress, limit)
 	a.must(
 		p.Waiting == 0 || p.Held != "" || inProgress == limit || p.Due >= maxDue,
-		"execution %d: slots wait although it is their turn",
+		"execution %d: slots wait although they may start",
 		x.Id,
 	)
 	a.must(p.Held == "" || p.Due == 0, "execution %d: slots are due although it is held", x.Id)

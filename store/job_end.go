@@ -32,7 +32,7 @@ func (c *transaction) completesEphemeral(j *job, x *execution) bool {
 
 // staysOver reports whether a job that was over stays so in its next version.
 func staysOver(former, next *Definition) bool {
-	var settings orrery.ClusterConfig // not the cluster's: the effect of an entry must never change
+	var settings orrery.ClusterConfig // the defaults, so that the result does not depend on the cluster's settings
 	return next.Job.Ephemeral && next.Job.SameWork(former.Job) &&
 		next.Job.WithDefaults(settings).SameSchedule(former.Job.WithDefaults(settings))
 }

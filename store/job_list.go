@@ -47,7 +47,7 @@ func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		c.audit(c.auditDelete(d, changedJob(j)))
 	}
 	c.deferDeletes = false
-	for _, put := range command.Puts { // only now do all jobs that they wait for exist
+	for _, put := range command.Puts { // the jobs that they wait for exist by now
 		if j := c.jobNamed(put.Job.GetName()); j != nil {
 			c.reviewWaitsAfterEdit(j)
 		}

@@ -60,7 +60,7 @@ func (c *transaction) auditPut(put *orrerypb.PutJob, answer *orrerypb.Answer) *o
 	}
 }
 
-// checkPut rejects a version of a job for what does not depend on other jobs. j is nil for a new job.
+// checkPut makes those checks of a job that do not depend on other jobs. j is nil for a new job.
 func (c *transaction) checkPut(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
 	return cmp.Or(
 		secrets.CheckAuthor(&c.Context, put.Secrets), c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job),

@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -63,16 +62,6 @@ func keptIDs(t *tx, uid uint64) []uint64 {
 		pastIDs(t, uid),
 	)
 }
-
-// must panics on errors that only a bug in this package can cause.
-func must(err error) {
-	if err != nil {
-		panic("store: " + err.Error())
-	}
-}
-
-// tx is a transaction of the records.
-type tx = kv.Tx
 
 func ifElse[T any](first bool, yes, no T) T {
 	if first {

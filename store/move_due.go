@@ -35,8 +35,10 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs {
 			continue
 		}
-		if j.LastDecidedNs > c.Meta.LastAtNs && !claimedByPing(j, c.At) && c.noteEarly(j) {
-			answer.Changed = true
+		if j.LastDecidedNs > c.Meta.LastAtNs && !claimedByPing(j, c.At) {
+			if c.noteEarly(j) {
+				answer.Changed = true
+			}
 		}
 		if !c.mayMove(j, moved) {
 			continue

@@ -233,7 +233,7 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 	}
 }
 
-// nextRevision follows the log's index, so that a revision is not used again after a backup is restored.
+// nextRevision is at least the index of the entry, so that no revision is used again after a backup is restored.
 func (c *transaction) nextRevision() uint64 { return max(c.Meta.Revision+1, c.Index) }
 
 // reviseAll parses all definitions again, after a change of the cluster's zone or a migration.

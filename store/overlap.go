@@ -26,7 +26,7 @@ func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) boo
 		return false
 	}
 	switch policy := overlapOf(j.def, c.Has(feature.JobEnds)); {
-	case c.mayStartAnother(j, lane), bypassesOverlap(j, x): // if permitted, nothing in the lane waits: see release
+	case c.mayStartAnother(j, lane), bypassesOverlap(j, x): // if it may start, nothing waits ahead of it: see release
 		return c.start(x, members)
 	case lane == laneSerial, x.Booking != "" && x.WasHeld: // no policy drops a booking
 		c.save(x)
@@ -42,7 +42,7 @@ func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) boo
 	return false
 }
 
-// makeWay removes the executions that would block a new one without running. Stranded executions
+// makeWay removes the executions that would block a new one although they do not run. Stranded executions
 // end, and a backfill's execution that has no member yet returns to its lane.
 func (c *transaction) makeWay(j *job, lane string) {
 	c.endStranded(j, lane)
@@ -67,7 +67,7 @@ func (c *transaction) holdBack(x *execution) {
 	c.save(x)
 }
 
-// leaveLine tells the leader that an execution no longer waits for the resources of its version, if it did.
+// leaveLine reports that an execution no longer waits for the resources of its version, if it did.
 func (c *transaction) leaveLine(x *execution) {
 	if x.Ready && x.usesResources() {
 		c.emitExecution(x, &orrerypb.Event{Kind: EventLeftLine})
@@ -107,10 +107,10 @@ func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
 	}
 	x.Ready = true
 	if x.UnderQuota {
-		members = nil // only the line gives out the quota
+		members = nil // it must wait in line for its quota
 	}
 	if len(members) > 0 && lacksItems(x) {
-		// An Assign ends it: a success or a failure has consequences that a decision must not meet halfway.
+		// A later Assign ends it, so that its consequences do not interrupt this decision.
 		members = nil
 	}
 	if c.job(x.Uid).noMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
@@ -153,7 +153,8 @@ func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) b
 	for _, id := range records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneCurrent)) {
 		c.skip(c.execution(id), orrery.ReasonReplaced, x.Id)
 	}
-	j.blocked = c.Has(feature.KeptWaiters) // or the end of one would let the next start, only to be cancelled too
+	// While blocked, the end of one execution does not start the next, which would be cancelled too.
+	j.blocked = c.Has(feature.KeptWaiters)
 	for _, id := range openIDs(c.Tx, j.Uid) {
 		if other := c.execution(id); !waitsInLane(other.ExecutionRecord) && other.Backfill == 0 {
 			c.stopAttempts(other, orrery.ReasonReplaced)
@@ -179,10 +180,10 @@ func (c *transaction) release(j *job) {
 		if x == nil {
 			return
 		}
-		if x.Backfill != 0 && c.startBookingFirst(j) {
-			continue
-		}
 		if x.Backfill != 0 {
+			if c.startBookingFirst(j) {
+				continue
+			}
 			c.markReleased(x)
 		}
 		c.start(x, nil)

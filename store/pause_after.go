@@ -20,8 +20,8 @@ func FailurePause(job *orrerypb.JobState) string {
 	return cmp.Or(job.FailurePause, name)
 }
 
-// countFailures pauses a job that has failed pause_after times in a row. Runs by hand do not count,
-// so that trying a fix never pauses a job, but any run that begins in the pause ends it by succeeding.
+// countFailures pauses a job that has failed pause_after times in a row. Manual runs do not count, so
+// trying a fix never pauses a job. The pause ends with the success of any run that has begun during it.
 func (c *transaction) countFailures(j *job, x *execution) {
 	switch {
 	case j.Deleted:
@@ -39,7 +39,7 @@ func (c *transaction) countFailures(j *job, x *execution) {
 	}
 }
 
-// beganBefore reports whether an execution had started when a fence was the last one.
+// beganBefore reports whether an execution has an attempt whose fence is at most the given one.
 func beganBefore(x *execution, fence uint64) bool {
 	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
 		return len(slot.Attempts) > 0 && slot.Attempts[0].Fence <= fence
@@ -60,7 +60,7 @@ func (c *transaction) beginFailurePause(j *job, x *execution) {
 		return
 	}
 	author := c.Author
-	c.Author = nil // not the client whose command ended the execution
+	c.Author = nil // the cluster pauses the job, not the client whose command ended the execution
 	c.putNamed(wire.FromPause(orrery.Pause{
 		Name:        name,
 		Description: fmt.Sprintf("failures in a row: %d", j.Failures),

@@ -7,9 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// answered returns the earlier answer to a request, or nil if the request is new. If the request
-// was issued before the oldest answer that is kept, its answer may be forgotten, so the outcome is
-// Unknown.
+// answered returns the earlier answer to a request, or nil if the request is new. A request from before the
+// oldest kept answer gets Unknown: its own answer may be forgotten.
 func (c *transaction) answered(command *orrerypb.Command) *orrerypb.Answer {
 	if record := records.Load[orrerypb.RequestRecord](c.Tx, records.Requests.Key(command.RequestId)); record != nil {
 		return record.Answer

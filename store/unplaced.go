@@ -61,8 +61,8 @@ func (c *transaction) tooOld(x *execution, p orrery.MisfirePolicy) bool {
 	return c.At-x.DueNs > int64(p.Window)
 }
 
-// miss applies the current misfire policy to a due time without a member. It is skipped, or
-// waits as a catch-up; only the latest ones stay, as many as the policy allows. Catch-ups start
+// miss applies the current misfire policy to a due time without a member: it is skipped, or waits as a catch-up. Only
+// the latest catch-ups stay, as many as the policy allows. Catch-ups start
 // one at a time, so a returning member is not flooded.
 func (c *transaction) miss(j *job, x *execution, blocker uint64) {
 	c.reportMissed(j, x, orrery.ReasonUnplaced)

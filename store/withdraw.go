@@ -11,8 +11,8 @@ import (
 // An attempt that certainly never started is withdrawn: it uses no retry, is not recorded, and
 // its slot is placed again.
 
-// neverStarted reports whether a lost attempt certainly never started. An attempt from a restored
-// backup may have started, whatever its member says: its result may be in the replaced state.
+// neverStarted reports whether a lost attempt certainly never started. Its member cannot know that of an attempt
+// from a restored backup: the replaced state may have its result.
 func (c *transaction) neverStarted(item *orrerypb.LostItem) bool {
 	return c.Has(feature.Withdrawals) && item.Unstarted &&
 		item.Attempt.GetFence()/restoreGap == c.Meta.LastFence/restoreGap
@@ -41,7 +41,7 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 	since := c.lacksMemberSince(x)
 	if !hasStarted(x.ExecutionRecord) {
 		x.StartedNs = 0
-		if !x.Watch.GetSlow() { // a report stands until the execution ends
+		if !x.Watch.GetSlow() { // a slow alert stays until the execution ends
 			x.Watch = nil
 		}
 	}

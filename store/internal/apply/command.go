@@ -39,7 +39,7 @@ type Command[T Subject, B proto.Message] struct {
 	// Basis returns which named definitions the leader has computed a body from. Optional.
 	Basis func(B) Basis
 
-	// Apply changes the state and answers. An answer without Changed must leave the state as it was.
+	// Apply changes the state and answers. Only an answer with Changed gets an audit row.
 	Apply func(T, B) *orrerypb.Answer
 
 	// Audit returns the action and the object of a client's change, or nil if this one gets no row. Set it, or NoAudit.
