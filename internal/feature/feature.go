@@ -84,7 +84,7 @@ const (
 	Values        // parameters, results, repairs, pause_after
 	NoticeSlots   // notifications contain the outcome of each slot
 	Scopes        // scopes can be defined, and their rights are checked; tokens and logins
-	Ungated       // rules that 1.0.0 applied at every version: see store/dropped.go
+	Ungated       // rules that 1.0.0 applied at every version: see store/twin.go
 	Pings         // jobs elsewhere
 )
 

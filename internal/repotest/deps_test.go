@@ -47,24 +47,25 @@ var mayImport = map[string][]string{
 	".": {"internal/check", "internal/instrument", "internal/execution", "internal/schedule", "internal/option",
 		"internal/placement", "internal/job", "internal/pause", "internal/access"},
 
-	"proto/orrerypb":          {},
-	"proto":                   {".", "internal/placement", "proto/orrerypb"},
-	"store/internal/kv":       {"internal/snapshotfile"},
-	"store/internal/peek":     {},
-	"store/internal/records":  {"internal/snapshotfile", "proto/orrerypb", "store/internal/kv"},
-	"store/internal/apply":    {".", "internal/feature", "proto/orrerypb", "store/internal/kv"},
-	"store/internal/snapshot": {"internal/feature", "internal/snapshotfile", "proto", "proto/orrerypb", "store/internal/kv", "store/internal/records"},
-	"store/internal/listing":  {".", "proto/orrerypb", "store/internal/kv"},
-	"store/internal/teams":    {".", "internal/feature", "proto/orrerypb", "store/internal/kv", "store/internal/records", "store/internal/apply"},
-	"store/internal/archive":  {".", "internal/feature", "proto/orrerypb", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply"},
-	"store/internal/audit":    {".", "internal/feature", "proto/orrerypb", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/listing", "store/internal/teams", "store/internal/archive"},
-	"store/internal/access":   {".", "internal/feature", "proto", "proto/orrerypb", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/teams", "store/internal/audit"},
-	"store/internal/secrets":  {".", "internal/feature", "proto/orrerypb", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/teams", "store/internal/access"},
-	"store": {
-		".", "store/internal/kv", "store/internal/peek", "store/internal/records", "store/internal/apply", "store/internal/snapshot", "store/internal/listing", "store/internal/teams", "store/internal/archive", "store/internal/audit", "store/internal/access", "store/internal/secrets",
-		"internal/attention", "internal/feature", "internal/gate", "internal/job",
-		"internal/placement", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb",
+	"proto/orrerypb":         {},
+	"proto":                  {".", "internal/placement", "proto/orrerypb"},
+	"store/internal/kv":      {"internal/snapshotfile"},
+	"store/internal/peek":    {},
+	"store/internal/records": {"internal/snapshotfile", "proto/orrerypb", "store/internal/kv"},
+	"store/internal/snapshot": {
+		"internal/feature", "internal/snapshotfile", "proto", "proto/orrerypb",
+		"store/internal/kv", "store/internal/records",
 	},
+	"store/internal/listing": {".", "proto/orrerypb", "store/internal/kv"},
+	"store/internal/apply":   {".", "internal/feature", "proto/orrerypb", "store/internal/kv"},
+	"store/internal/teams":   forSubject(),
+	"store/internal/archive": forSubject(),
+	"store/internal/audit":   forSubject("listing", "teams", "archive"),
+	"store/internal/access":  forSubject("teams", "audit"),
+	"store/internal/secrets": forSubject("teams", "access"),
+	"store": append(forSubject("snapshot", "listing", "teams", "archive", "audit", "access", "secrets"),
+		"internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule",
+		"internal/snapshotfile"),
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {
@@ -111,6 +112,15 @@ var mayImport = map[string][]string{
 	},
 	"sim/simtest": {".", "proto", "proto/orrerypb", "sim", "sim/scenario", "sim/promise"},
 	"sim/report":  {".", "proto", "proto/orrerypb", "store", "sim", "sim/scenario", "sim/promise", "sim/raft"},
+}
+
+// forSubject returns what each subject of the store may import, and some more of the packages in store/internal.
+func forSubject(more ...string) []string {
+	all := []string{".", "internal/feature", "proto", "proto/orrerypb"}
+	for _, name := range append(more, "kv", "peek", "records", "apply") {
+		all = append(all, "store/internal/"+name)
+	}
+	return all
 }
 
 // forbiddenImports touch the world, or chance that no seed controls. A prefix that ends in
