@@ -46,14 +46,14 @@ type Hub struct {
 	wg     sync.WaitGroup // of the links
 	counts counts
 
-	mu      sync.Mutex
-	seats   map[string]*seat // by name
-	cluster string
-	servers map[string]bool // as in view; nil: not known yet
+	mu       sync.Mutex
+	admitted map[string]*workerState // by name
+	cluster  string
+	servers  map[string]bool // as in view; nil: not known yet
 }
 
-// seat is what a hub knows about one admission.
-type seat struct {
+// workerState is what a hub knows about one admission of a remote worker.
+type workerState struct {
 	budget   *budget
 	requests *rate.Limiter
 	greeting sync.Mutex // held while a request is answered
@@ -72,7 +72,7 @@ const requestsPerSecond, requestBurst = 2, 20
 
 // NewHub returns a hub that refuses all workers until [Hub.SetWorkers] and [Hub.SetCluster] were called.
 func NewHub(cfg HubConfig) *Hub {
-	h := &Hub{cfg: cfg, seats: map[string]*seat{}}
+	h := &Hub{cfg: cfg, admitted: map[string]*workerState{}}
 	h.ctx, h.close = context.WithCancelCause(context.Background())
 	return h
 }
@@ -92,23 +92,23 @@ func (h *Hub) SetWorkers(change actors.WorkersChanged) {
 	defer h.mu.Unlock()
 	listed := map[string]bool{}
 	for _, record := range change.Workers {
-		s := h.seats[record.GetName()]
+		s := h.admitted[record.GetName()]
 		same := s != nil && s.record.GetAdmission() == record.GetAdmission() &&
 			slices.Equal(s.record.GetKeyHash(), record.GetKeyHash())
 		if s != nil && (!same || record.GetRemovedNs() != 0) {
 			h.drop(s, ErrRemoved)
 		}
 		if !same {
-			s = &seat{budget: newBudget(&h.counts), requests: rate.NewLimiter(requestsPerSecond, requestBurst)}
+			s = &workerState{budget: newBudget(&h.counts), requests: rate.NewLimiter(requestsPerSecond, requestBurst)}
 		}
-		h.seats[record.GetName()] = s
+		h.admitted[record.GetName()] = s
 		s.record = record
 		listed[record.GetName()] = true
 	}
-	for name, s := range h.seats {
+	for name, s := range h.admitted {
 		if change.All && !listed[name] {
 			h.drop(s, ErrRemoved)
-			delete(h.seats, name)
+			delete(h.admitted, name)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func (h *Hub) SetCluster(id string, servers map[string]bool) {
 	changed := id != h.cluster || !maps.Equal(servers, h.servers)
 	h.cluster = id
 	h.servers = servers
-	for name, s := range h.seats {
+	for name, s := range h.admitted {
 		switch {
 		case s.link == nil:
 		case h.cfg.IsMember(name):
@@ -135,7 +135,7 @@ func (h *Hub) SetCluster(id string, servers map[string]bool) {
 }
 
 // viewFor returns the view for a worker as JSON. The lock must be held.
-func (h *Hub) viewFor(s *seat) []byte {
+func (h *Hub) viewFor(s *workerState) []byte {
 	return marshal(view{
 		Incarnation: h.cfg.Incarnation,
 		Cluster:     h.cluster,
@@ -145,7 +145,7 @@ func (h *Hub) viewFor(s *seat) []byte {
 }
 
 // drop closes a worker's link, if it has one. The lock must be held, which keeps the reports to the Roster in order.
-func (h *Hub) drop(s *seat, why error) {
+func (h *Hub) drop(s *workerState, why error) {
 	if s.link == nil {
 		return
 	}
@@ -161,7 +161,7 @@ func (h *Hub) drop(s *seat, why error) {
 func (h *Hub) find(name string) (link *accepted, known bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s, known := h.seats[name]
+	s, known := h.admitted[name]
 	if known && s.up {
 		link = s.link
 	}
@@ -204,7 +204,7 @@ type Info struct {
 func (h *Hub) Workers() (all []Info) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, s := range h.seats {
+	for _, s := range h.admitted {
 		if s.record.GetRemovedNs() == 0 {
 			all = append(all, Info{s.record, s.up, s.latest.Incarnation, s.profile})
 		}

@@ -93,12 +93,12 @@ func asksForUpgrade(r *http.Request) bool {
 		strings.Contains(strings.ToLower(r.Header.Get("Connection")), "upgrade")
 }
 
-// authenticate returns the seat of the worker that has a key, and its view. A stranger learns nothing of the cluster.
-func (h *Hub) authenticate(who hello, key Key, wantsLink bool) (*seat, []byte, *refusal) {
+// authenticate returns the state of the worker that has a key, and its view. A stranger learns nothing of the cluster.
+func (h *Hub) authenticate(who hello, key Key, wantsLink bool) (*workerState, []byte, *refusal) {
 	caughtUp := h.cfg.CaughtUp()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s := cmp.Or(h.seats[who.Name], &seat{})
+	s := cmp.Or(h.admitted[who.Name], &workerState{})
 	known := subtle.ConstantTimeCompare(s.record.GetKeyHash(), key.Hash()) == 1
 	sameCluster := who.Admission.Cluster == h.cluster
 	succeeded := sameCluster && who.Admission.ID != 0 && who.Admission.ID < s.record.GetAdmission()
@@ -119,7 +119,7 @@ func (h *Hub) authenticate(who hello, key Key, wantsLink bool) (*seat, []byte, *
 
 // checkProcess refuses a process while another one with the same key answers, and one that the actors would ignore
 // because they have seen a later incarnation.
-func (h *Hub) checkProcess(s *seat, who hello, wantsLink bool) *refusal {
+func (h *Hub) checkProcess(s *workerState, who hello, wantsLink bool) *refusal {
 	h.mu.Lock()
 	old, latest := s.link, s.latest
 	h.mu.Unlock()
@@ -145,18 +145,18 @@ func (h *Hub) checkProcess(s *seat, who hello, wantsLink bool) *refusal {
 }
 
 // open makes a WebSocket the link of a worker, unless that was removed meanwhile.
-func (h *Hub) open(s *seat, who hello, key Key, ws *websocket.Conn) bool {
+func (h *Hub) open(s *workerState, who hello, key Key, ws *websocket.Conn) bool {
 	vault := key.Vault()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.ctx.Err() != nil || h.seats[who.Name] != s || s.record.GetRemovedNs() != 0 {
+	if h.ctx.Err() != nil || h.admitted[who.Name] != s || s.record.GetRemovedNs() != 0 {
 		return false
 	}
 	if s.link != nil {
 		s.link.close(errReplaced) // for the Roster, the worker stays alive
 	}
 	link := &accepted{
-		hub: h, seat: s, vault: vault,
+		hub: h, state: s, vault: vault,
 		gate: actors.Link{Worker: who.Name, Admission: s.record.GetAdmission(), Incarnation: who.Incarnation},
 	}
 	link.conn = newConn(h.ctx, ws, link, &h.counts, s.budget)

@@ -18,7 +18,7 @@ import (
 type accepted struct {
 	*conn
 	hub   *Hub
-	seat  *seat
+	state *workerState
 	gate  actors.Link
 	vault *vault.Vault // the worker's
 
@@ -36,9 +36,9 @@ func (a *accepted) serve() {
 	h := a.hub
 	why := a.run(a, deadAfter) // it is the worker that pings
 	h.mu.Lock()
-	record := a.seat.record
-	if a.seat.link == a {
-		h.drop(a.seat, why)
+	record := a.state.record
+	if a.state.link == a {
+		h.drop(a.state, why)
 	}
 	h.mu.Unlock()
 	if errors.As(why, new(violation)) {
@@ -69,7 +69,7 @@ func (a *accepted) receiveState(state []byte) error {
 func (a *accepted) setProfile(p Profile) {
 	a.hub.mu.Lock()
 	defer a.hub.mu.Unlock()
-	if s := a.seat; s.link == a {
+	if s := a.state; s.link == a {
 		s.up = true
 		s.reported = a.gate
 		s.profile = p
