@@ -58,19 +58,19 @@ func (u unreadLog) GetUint64(key []byte) (uint64, error) {
 	return u.logFile.GetUint64(key)
 }
 
-type unreadShelf struct {
+type unreadSnapshots struct {
 	raft.SnapshotStore
 	*unread
 }
 
-func (u unreadShelf) List() ([]*raft.SnapshotMeta, error) {
+func (u unreadSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	if err := u.read(); err != nil {
 		return nil, err
 	}
 	return u.SnapshotStore.List()
 }
 
-func (u unreadShelf) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (u unreadSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err := u.read(); err != nil {
 		return nil, nil, err
 	}
@@ -96,7 +96,7 @@ func TestReadErrorsAreReported(t *testing.T) {
 	}
 	disk := func(reads int) storage {
 		u := &unread{reads}
-		return newStorage(unreadLog{s.kept.logFile, u}, unreadShelf{s.kept.snapshots, u})
+		return newStorage(unreadLog{s.kept.logFile, u}, unreadSnapshots{s.kept.snapshots, u})
 	}
 	for what, try := range map[string]func(storage) error{
 		"a server starts": func(disk storage) error {
