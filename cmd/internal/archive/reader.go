@@ -16,7 +16,7 @@ import (
 
 // Reader searches the files of one archive. It is safe for concurrent use.
 type Reader struct {
-	bucket   *impatient
+	bucket   *timeoutBucket
 	searches chan struct{} // one for each that runs
 
 	mu       sync.Mutex
@@ -41,7 +41,7 @@ const (
 
 // NewReader returns a reader. It only reads from b.
 func NewReader(b Bucket) *Reader {
-	return &Reader{bucket: &impatient{Bucket: b}, searches: make(chan struct{}, maxSearches)}
+	return &Reader{bucket: &timeoutBucket{Bucket: b}, searches: make(chan struct{}, maxSearches)}
 }
 
 // source is a day or a file that a search has yet to read.

@@ -19,8 +19,8 @@ const (
 	awayFor = 15 * time.Second
 )
 
-// impatient is a Bucket whose reads have deadlines.
-type impatient struct {
+// timeoutBucket is a Bucket whose reads have deadlines.
+type timeoutBucket struct {
 	Bucket
 	timedOut atomic.Pointer[time.Time] // last; nil: never
 }
@@ -29,7 +29,7 @@ var errNoAnswer = orrery.Errorf(orrery.Unavailable, "no answer within %v", answe
 
 // ask calls do with a context that lasts until release is called, which the caller does unless there is an error.
 func ask[T any](
-	ctx context.Context, b *impatient, do func(context.Context) (T, error),
+	ctx context.Context, b *timeoutBucket, do func(context.Context) (T, error),
 ) (answer T, release func(), err error) {
 	if at := b.timedOut.Load(); at != nil && time.Since(*at) < awayFor {
 		return answer, nil, errNoAnswer
@@ -47,17 +47,17 @@ func ask[T any](
 	return answer, release, err
 }
 
-func (b *impatient) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+func (b *timeoutBucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return released(ask(ctx, b, func(ctx context.Context) (io.ReadCloser, error) { return b.Bucket.Get(ctx, name) }))
 }
 
-func (b *impatient) GetRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+func (b *timeoutBucket) GetRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	return released(ask(ctx, b, func(ctx context.Context) (io.ReadCloser, error) {
 		return b.Bucket.GetRange(ctx, name, offset, length)
 	}))
 }
 
-func (b *impatient) List(ctx context.Context, folder string) ([]Object, error) {
+func (b *timeoutBucket) List(ctx context.Context, folder string) ([]Object, error) {
 	listed, release, err := ask(ctx, b, func(ctx context.Context) ([]Object, error) {
 		return b.Bucket.List(ctx, folder)
 	})
