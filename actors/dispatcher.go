@@ -155,16 +155,16 @@ func (d *Dispatcher) Receive(msg any) {
 			d.offset = lastingOffset{}
 		}
 		d.clock.Clock = m.Clock
-		d.holds.told = false
+		d.holds.current = false
 		d.advance()
 	case StampedAhead:
 		d.lastAt = m.At
 	case CatalogChanged:
 		d.catalog = m.Catalog
 		d.capacityFreed = true
-		d.holds.told = false
+		d.holds.current = false
 	case pausesTurn:
-		d.holds.told = false
+		d.holds.current = false
 		d.holds.failed = false
 	case dispatcherTick:
 		d.tick()
@@ -453,7 +453,7 @@ func (d *Dispatcher) flush() {
 	d.fireRest()
 	d.capacityFreed = false
 	if !d.holds.failed || len(d.assigns) > 0 {
-		d.tellHolds(d.clock.now())
+		d.proposeHolds(d.clock.now())
 	}
 	d.sendOffers()
 	d.readWanted()

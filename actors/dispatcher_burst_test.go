@@ -59,7 +59,7 @@ func harnessBeforeBurst(t *testing.T, members ...string) (*dispatcherHarness, ti
 	return k, k.wall.Add(2 * time.Second).Truncate(time.Second)
 }
 
-// expected returns how many calls a member was told to expect, by server.
+// expected returns how many calls a member was asked to expect, by server.
 func (k *dispatcherHarness) expected(member string) map[string]int {
 	counts := map[string]int{}
 	for _, m := range heardBy[*orrerypb.ExpectCalls](k, member) {

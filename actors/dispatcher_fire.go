@@ -76,7 +76,7 @@ func (d *Dispatcher) fire(f *firing) {
 		fireProposed{ref: m.Ref}.settle(d, Proposed{Fate: FateRefused})
 		return
 	}
-	d.tellHolds(later(m.At, d.clock.now()))
+	d.proposeHolds(later(m.At, d.clock.now()))
 	candidates := d.candidatesSince(m.At)
 	command, round := &orrerypb.Fire{}, d.newRound(candidates)
 	var places []reservation

@@ -55,7 +55,7 @@ func TestUnderOverloadCallsAreFiredAsThereIsRoom(t *testing.T) {
 	k.finishAll(k.runs("m1")[4:10])
 	k.wantFired(callsOfAMember+11, callsOfAMember+10, 1)
 	if !k.toSched[0].(Proposed).Overloaded {
-		t.Error("the Scheduler was not told of the overload")
+		t.Error("the Scheduler was not notified of the overload")
 	}
 	for _, c := range k.decided {
 		if c.GetAssign() != nil {

@@ -8,10 +8,10 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// holds is what the Dispatcher has told the state about the pauses of jobs that are in force. All starts are proposed
-// here, after that command, so none of them falls into a window that the state has not heard of.
+// holds tracks the command by which the Dispatcher gives the state the list of job pauses that are in force. All starts
+// are proposed here, after that command, so none of them falls into a window that the state does not know.
 type holds struct {
-	told    bool      // the state has been told of the current catalog and time, up to until
+	current bool      // the latest list is that of the current catalog, and is valid up to until
 	until   time.Time // when a pause next begins or ends; zero: never
 	inForce bool      // the latest list has a pause
 	stored  bool      // the state may have a list with a pause
@@ -22,18 +22,18 @@ type holds struct {
 // pausesTurn is a timer of the Dispatcher: a pause begins or ends.
 type pausesTurn struct{ term uint64 }
 
-// tellHolds proposes the pauses that are in force at a time, unless the state knows them.
-func (d *Dispatcher) tellHolds(at time.Time) {
+// proposeHolds proposes the pauses that are in force at a time, unless the state knows them.
+func (d *Dispatcher) proposeHolds(at time.Time) {
 	h := &d.holds
 	if d.catalog == nil || !feature.Has(d.version, feature.Holds) ||
-		(h.told && (h.until.IsZero() || at.Before(h.until))) {
+		(h.current && (h.until.IsZero() || at.Before(h.until))) {
 		return
 	}
 	list, until := d.catalog.Holds(at)
 	if h.stop != nil {
 		h.stop()
 	}
-	*h = holds{told: true, until: until, inForce: len(list.Holds) > 0, stored: h.stored || len(list.Holds) > 0}
+	*h = holds{current: true, until: until, inForce: len(list.Holds) > 0, stored: h.stored || len(list.Holds) > 0}
 	if !until.IsZero() {
 		h.stop = d.env.After(min(until.Sub(d.clock.now()), maxWait), pausesTurn{d.term})
 	}
@@ -54,8 +54,10 @@ func (p holdsProposed) settle(d *Dispatcher, outcome Proposed) {
 	switch {
 	case tookEffect(outcome):
 		h.stored = h.stored && (h.inForce || !p.empty)
-	case outcome.Fate != FateApplied: // otherwise the catalog has changed, and the new one was told
-		h.told = false
+	case outcome.Fate != FateApplied:
+		// A command that was applied without effect is not repeated: the catalog had changed, and the new catalog
+		// gets a list of its own.
+		h.current = false
 		h.failed = true
 	}
 }

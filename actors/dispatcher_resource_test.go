@@ -351,7 +351,7 @@ func TestWatchesAreHandedOut(t *testing.T) {
 	h.Watching = 7
 	k.give(h)
 	if len(heardBy[*orrerypb.Watches](k, "m1")) != 1 {
-		t.Error("a member that still watches something is not told to stop")
+		t.Error("a member that still watches something is not asked to stop")
 	}
 }
 

@@ -451,7 +451,7 @@ func TestTheFloorStopsAtUnconfirmedAttempts(t *testing.T) {
 	}
 	first, second := runs[0].GetAttempt().GetFence(), runs[1].GetAttempt().GetFence()
 	if got := floor(); got != first {
-		t.Errorf("both untold, it is %d, want %d", got, first)
+		t.Errorf("both unreported, it is %d, want %d", got, first)
 	}
 	k.starts("m1", runs[0])
 	if got := floor(); got != second {

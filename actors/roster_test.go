@@ -85,8 +85,8 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 			Member{Name: "m2", Incarnation: 5, Tags: map[string]string{}},
 			2,
 		},
-		"an older incarnation changes nothing":     {[]Member{alive(5), with(alive(4), MemberFailed)}, alive(5), 1},
-		"a newer one replaces, its failure untold": {[]Member{alive(5), alive(6)}, alive(6), 2},
+		"an older incarnation changes nothing":         {[]Member{alive(5), with(alive(4), MemberFailed)}, alive(5), 1},
+		"a newer one replaces, its failure unreported": {[]Member{alive(5), alive(6)}, alive(6), 2},
 		"a newer one after left": {
 			[]Member{alive(5), with(alive(5), MemberLeft), alive(6)}, alive(6), 3,
 		},

@@ -131,7 +131,7 @@ func TestResults(t *testing.T) {
 	}
 }
 
-// Results from which a job takes its items may be longer, and each item is told its position.
+// Results from which a job takes its items may be longer, and each item gets its position.
 func TestALongListAndThePositionOfAnItem(t *testing.T) {
 	t.Parallel()
 	m := boot(t, t.TempDir(), "r1")

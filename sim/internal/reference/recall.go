@@ -7,7 +7,7 @@ import (
 )
 
 // The rules of this package do not cover a cluster that runs a previous release, or whose time is stepped. To take over
-// from one, a scheduler is told what happened to its runs, and decides nothing itself.
+// from one, a scheduler is given what happened to its runs, and decides nothing itself.
 
 // Recall stops the scheduler from deciding, until [Scheduler.TakeOver]. Definitions and bookings are written as usual.
 func (s *Scheduler) Recall() {

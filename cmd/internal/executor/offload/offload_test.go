@@ -310,7 +310,7 @@ func TestAFileWithoutAnEndGetsOne(t *testing.T) {
 	})
 }
 
-func TestDroppedOutputIsCountedAndReadersAreTold(t *testing.T) {
+func TestDroppedOutputIsCountedAndReportedToReaders(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.write("one", time.Minute)
 		w.archive.fail(errOff, false)
