@@ -13,9 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Members trust each other, but nobody trusts a remote worker. All that crosses its link passes the gate in this file,
-// at the server's end. The gate has no state: it decides what a worker may say, and stamps who has said it. Whether an
-// attempt or a trigger is that worker's is decided where this is known, in the Dispatcher and in Apply.
+// Members trust each other, but nobody trusts a remote worker. All that crosses its link passes the filter in this
+// file, at the server's end. The filter has no state: it decides what a worker may say, and stamps who has said it.
+// Whether an attempt or a trigger is that worker's is decided where this is known, in the Dispatcher and in Apply.
 
 // Link identifies the remote worker at the other end of a link. The host has checked its key.
 type Link struct {

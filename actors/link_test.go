@@ -36,7 +36,7 @@ func (l Link) as(kind protoreflect.MessageType) proto.Message {
 	return m.Interface()
 }
 
-func TestTheGateHasARuleForEveryMessage(t *testing.T) {
+func TestTheLinkFilterHasARuleForEveryMessage(t *testing.T) {
 	rules := map[protoreflect.Name]string{
 		"Heartbeat": "in", "AskLeader": "in", "OfferAccepted": "in", "AttemptStarted": "in",
 		"AttemptRefused": "in", "AttemptDone": "in", "ClientRequest": "in",
@@ -74,7 +74,7 @@ func TestTheGateHasARuleForEveryMessage(t *testing.T) {
 	})
 }
 
-func TestTheGateRefuses(t *testing.T) {
+func TestTheLinkFilterRefuses(t *testing.T) {
 	request := func(r *orrerypb.Request) proto.Message {
 		return &orrerypb.ClientRequest{Member: "w1", Incarnation: 3, Request: r}
 	}
@@ -115,7 +115,7 @@ func TestTheGateRefuses(t *testing.T) {
 	}
 }
 
-func TestABookingAndItsAnswerCrossTheGate(t *testing.T) {
+func TestABookingAndItsAnswerCrossTheLinkFilter(t *testing.T) {
 	book := &orrerypb.BookRequest{
 		Name:     "import",
 		Uid:      5,
@@ -208,7 +208,7 @@ func TestAResultBeyondItsBoundsFailsItsAttempt(t *testing.T) {
 	}
 }
 
-func TestTheGateKeepsEveryKnownReason(t *testing.T) {
+func TestTheLinkFilterKeepsEveryKnownReason(t *testing.T) {
 	for _, reason := range orrery.Reasons {
 		if r := (&orrerypb.Result{Reason: string(reason)}); !proto.Equal(boundResult(r), r) {
 			t.Errorf("%s becomes %v", reason, boundResult(r))

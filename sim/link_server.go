@@ -13,7 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// serverLinks accepts the links of remote workers. All that crosses them passes the gate of production, [actors.Link].
+// serverLinks accepts the links of remote workers. All that crosses them passes the filter of production,
+// [actors.Link].
 type serverLinks struct {
 	links
 	workers map[string]*orrerypb.WorkerRecord // by name, as this server's Store has reported them
@@ -25,7 +26,7 @@ func newServerLinks(agent *modelAgent) *serverLinks {
 	return ls
 }
 
-func (l *link) gate() actors.Link {
+func (l *link) filter() actors.Link {
 	return actors.Link{Worker: l.peer, Admission: l.admission, Incarnation: l.incarnation}
 }
 
@@ -73,7 +74,7 @@ func (ls *serverLinks) greeted(peer string, id uint64, g greeting) {
 			Tags:        wire.ToRemote(record).WithTags(g.Tags),
 		}.encode(),
 	)
-	ls.agent.host.post(actors.RosterName, actors.LinkChanged{Link: l.gate(), Up: true, Tags: g.Tags})
+	ls.agent.host.post(actors.RosterName, actors.LinkChanged{Link: l.filter(), Up: true, Tags: g.Tags})
 }
 
 // admit passes a worker's token to the Gateway. Nobody waits for the answer.
@@ -89,7 +90,7 @@ func (ls *serverLinks) admit(id uint64, g greeting) {
 }
 
 func (ls *serverLinks) closed(l *link) {
-	ls.agent.host.post(actors.RosterName, actors.LinkChanged{Link: l.gate()})
+	ls.agent.host.post(actors.RosterName, actors.LinkChanged{Link: l.filter()})
 }
 
 func (ls *serverLinks) received(l *link, body []byte) {
@@ -99,7 +100,7 @@ func (ls *serverLinks) received(l *link, body []byte) {
 		ls.close(l, stableText(err))
 		return
 	}
-	to, screened, err := l.gate().Inbound(msg, (&Site{w}).Knob)
+	to, screened, err := l.filter().Inbound(msg, (&Site{w}).Knob)
 	if err != nil {
 		w.probe(probeLinkViolated)
 		w.history.Refusals = append(w.history.Refusals, promise.Refusal{At: w.now, Worker: l.peer, Reason: err.Error()})
@@ -109,13 +110,13 @@ func (ls *serverLinks) received(l *link, body []byte) {
 	ls.agent.host.post(to, screened)
 }
 
-// deliver sends a message to a remote worker, if its link is up and the gate lets it pass.
+// deliver sends a message to a remote worker, if its link is up and the filter lets it pass.
 func (ls *serverLinks) deliver(to actors.Address, msg proto.Message) {
 	l, w := ls.byPeer[to.Member], ls.agent.member.world
 	if l == nil {
 		return
 	}
-	if screened, ok := l.gate().Outbound(msg); ok {
+	if screened, ok := l.filter().Outbound(msg); ok {
 		ls.record(l, screened)
 		ls.send(l, linkEnvelope, w.trace.nameOf(msg), ls.agent.envelope(to, screened))
 	}

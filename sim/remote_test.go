@@ -27,7 +27,7 @@ job there  every 1s  on site=berlin  misfire skip
 	return r
 }
 
-// The blatant lies close the link at the gate. The others must pass it, or they would test nothing behind it.
+// The blatant lies close the link at the filter. The others must pass it, or they would test nothing behind it.
 func TestLiesAreContained(t *testing.T) {
 	blatant := []scenario.Topic{scenario.AboutNames, scenario.AboutRole, scenario.AboutRequests, scenario.AboutMessages}
 	for _, topic := range scenario.Topics() {

@@ -18,17 +18,17 @@ type countingServer struct {
 	*httptest.Server
 	opened, closed, requests atomic.Int32
 	hangUps                  atomic.Int32  // how many of the next requests get no response
-	gate                     chan struct{} // responses wait until it is closed
+	respond                  chan struct{} // responses wait until it is closed
 }
 
 func newCountingServer(t *testing.T) *countingServer {
-	s := &countingServer{gate: make(chan struct{})}
+	s := &countingServer{respond: make(chan struct{})}
 	s.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		s.requests.Add(1)
 		if s.hangUps.Add(-1) >= 0 {
 			panic(http.ErrAbortHandler)
 		}
-		<-s.gate
+		<-s.respond
 	}))
 	s.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		switch state {
@@ -65,7 +65,7 @@ func TestABurstUsesTheConnectionsThatWereOpenedForIt(t *testing.T) {
 			m.Start(order(fence+1, orrery.ExecutorHTTP, options))
 		}
 		eventually(t, "all calls are open at once", func() bool { return s.requests.Load() == calls })
-		close(s.gate)
+		close(s.respond)
 		for fence := range orrery.Fence(calls) {
 			if r := m.wait(fence + 1); !r.Succeeded {
 				t.Errorf("%s: %s", method, r.Output)
@@ -85,7 +85,7 @@ func TestPreparedConnectionsAreClosedWhenTheirCallsEndOrNeverCome(t *testing.T) 
 	m.expect(s, options, 3, 2*time.Second, 3)
 	m.Start(order(1, orrery.ExecutorHTTP, options))
 	eventually(t, "the unused ones are closed", func() bool { return s.closed.Load() >= 2 })
-	close(s.gate)
+	close(s.respond)
 	if r := m.wait(1); !r.Succeeded || s.requests.Load() != 1 {
 		t.Errorf("the call that outlasted them: %d requests, %s", s.requests.Load(), r.Output)
 	}
@@ -96,7 +96,7 @@ func TestOnlyAReadIsRepeatedIfAPreparedConnectionBreaks(t *testing.T) {
 	for method, requests := range map[string]int32{"GET": 2, "POST": 1} {
 		s, m := newCountingServer(t), newMember(t)
 		s.Start()
-		close(s.gate)
+		close(s.respond)
 		s.hangUps.Store(1)
 		options := map[string]string{"url": s.URL, "method": method}
 		m.expect(s, options, 2, time.Hour, 2)

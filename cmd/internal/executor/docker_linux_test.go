@@ -76,13 +76,13 @@ func (d *dock) order(fence uint64, options ...string) actors.StartProcess {
 	return p
 }
 
-// gated is a script that counts its runs, and continues with then when the gate is opened.
-func gated(first, then string) string {
-	return "echo run >> /shared/runs; " + first + "; while [ ! -e /shared/gate ]; do sleep 0.1; done; " + then
+// blocking is a script that counts its runs, runs first, and continues with then once unblock is called.
+func blocking(first, then string) string {
+	return "echo run >> /shared/runs; " + first + "; while [ ! -e /shared/unblocked ]; do sleep 0.1; done; " + then
 }
 
-func (d *dock) openGate() {
-	if err := os.WriteFile(filepath.Join(d.shared, "gate"), nil, 0o600); err != nil {
+func (d *dock) unblock() {
+	if err := os.WriteFile(filepath.Join(d.shared, "unblocked"), nil, 0o600); err != nil {
 		d.t.Fatal(err)
 	}
 }
@@ -138,7 +138,7 @@ func testContainerOptions(t *testing.T, e *engine) {
 	d.Start(withParams(t, d.order(3, "user", "7:8", "cwd", "/bin", "env",
 		`{"A": "x{{secret \"db\"}}"}`, "payload", base64.StdEncoding.EncodeToString([]byte("in\xff")),
 		"command", `cat; echo " $(id -u):$(id -g) $PWD $A $ORRERY_JOB $customer $token"; echo warning >&2; echo "rows=$A" > $ORRERY_RESULTS`), "$(acme)"))
-	d.Start(d.order(4, "command", gated("echo waiting", "seq 100000"), "cpus", "0.5", "mem_limit", "64MB"))
+	d.Start(d.order(4, "command", blocking("echo waiting", "seq 100000"), "cpus", "0.5", "mem_limit", "64MB"))
 
 	d.expect(1, "", "the default\n")
 	d.expect(2, "", "a  b $c\n")
@@ -153,7 +153,7 @@ func testContainerOptions(t *testing.T, e *engine) {
 	if !strings.Contains(found, `"NanoCpus":500000000`) || !strings.Contains(found, `"Memory":67108864`) {
 		t.Errorf("without its limits: %s", found)
 	}
-	d.openGate()
+	d.unblock()
 	d.expect(4, "", "99999\n100000\n")
 	if lines := strings.Count(d.stored(4, spool.Stdout), "\n"); lines != 100001 {
 		t.Errorf("%d lines are stored", lines)
@@ -192,10 +192,10 @@ func testContainerArguments(t *testing.T, e *engine) {
 
 func testInvalidTextSurvives(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
-	d.Start(d.order(1, "command", gated(`printf 'caf\351 na\357ve \374\374\374\nbefore\n'`, "echo after")))
+	d.Start(d.order(1, "command", blocking(`printf 'caf\351 na\357ve \374\374\374\nbefore\n'`, "echo after")))
 	d.waitOutput(1, "before")
 	d.killSupervisor()
-	d.openGate()
+	d.unblock()
 	d.expect(1, "", "after")
 	if got := d.stored(1, spool.Any); got != "caf\xe9 na\xefve \xfc\xfc\xfc\nbefore\nafter\n" {
 		t.Errorf("stored %q", got)
@@ -251,8 +251,8 @@ func testSlowPull(t *testing.T, e *engine) {
 
 func testContainerTermination(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
-	heeds := d.order(1, "command", gated("trap 'sleep 1; echo cleaned up; exit' TERM; echo ready", ""))
-	ignores := d.order(2, "command", gated("echo ready", ""))
+	heeds := d.order(1, "command", blocking("trap 'sleep 1; echo cleaned up; exit' TERM; echo ready", ""))
+	ignores := d.order(2, "command", blocking("echo ready", ""))
 	heeds.Grace = time.Hour
 	heeds.Run.KillGraceNs = int64(time.Hour)
 	ignores.Grace = time.Second
@@ -276,7 +276,7 @@ func testContainerSurvives(t *testing.T, e *engine) {
 		"env",
 		`{"DSN": "u:{{secret \"db\"}}@host"}`,
 		"command",
-		gated(`p=${DSN#u:}; p=${p%@host}; echo "before $p"`, `echo "after $p"; echo "p=$p" > $ORRERY_RESULTS`),
+		blocking(`p=${DSN#u:}; p=${p%@host}; echo "before $p"`, `echo "after $p"; echo "p=$p" > $ORRERY_RESULTS`),
 	)
 	p.Leased = true
 	d.SetLease(leaseIn(time.Hour))
@@ -293,7 +293,7 @@ func testContainerSurvives(t *testing.T, e *engine) {
 		}
 		d.Start(p)
 	}
-	d.openGate()
+	d.unblock()
 	const want = "before [redacted]\nafter [redacted]\n"
 	r := d.expect(1, "", "")
 	if string(r.Output) != want || d.stored(1, spool.Any) != want || r.Results["p"] != "[redacted]" {
@@ -311,14 +311,14 @@ func testContainerSurvives(t *testing.T, e *engine) {
 // A container that ends while there is no supervisor keeps its result, although its lease expires later.
 func testContainerEndsUnwatched(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
-	p := d.order(1, "command", gated("echo before", "echo after; exit 3"))
+	p := d.order(1, "command", blocking("echo before", "echo after; exit 3"))
 	p.Leased = true
 	d.SetLease(leaseIn(time.Hour))
 	d.Start(p)
 	d.waitOutput(1, "before")
 	d.Crash()
 	d.killSupervisor()
-	d.openGate()
+	d.unblock()
 	e.ask("POST", d.path(1)+"/wait")
 	ended := time.Now()
 	d.boot()
@@ -336,7 +336,7 @@ func testLimitsSurvive(t *testing.T, e *engine) {
 	const limit = 20 * time.Second // enough for three starts on a busy machine
 	d.SetLease(leaseIn(time.Hour))
 	for fence := range uint64(3) {
-		p := d.order(fence+1, "command", gated("trap 'echo refused' TERM; echo ready", "exit 1"))
+		p := d.order(fence+1, "command", blocking("trap 'echo refused' TERM; echo ready", "exit 1"))
 		p.Grace = time.Second
 		switch fence + 1 {
 		case 1:
@@ -366,16 +366,16 @@ func testLimitsSurvive(t *testing.T, e *engine) {
 // The engine does not keep standard input, so the next supervisor could not mask a secret in it.
 func testUnknownSecret(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
-	d.Start(d.order(1, "payload", "secret://db", "command", gated(`p=$(cat); echo "before $p"`, `echo "after $p"`)))
+	d.Start(d.order(1, "payload", "secret://db", "command", blocking(`p=$(cat); echo "before $p"`, `echo "after $p"`)))
 	d.waitOutput(1, "before")
 	d.killSupervisor()
-	d.openGate()
+	d.unblock()
 	d.expect(1, "", "before [redacted]\norrery: no further output")
 }
 
 func testContainerRemoved(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
-	p := d.order(1, "command", gated("echo before", ""))
+	p := d.order(1, "command", blocking("echo before", ""))
 	d.Start(p)
 	d.waitOutput(1, "before")
 	d.Crash()
@@ -390,12 +390,12 @@ func testContainerRemoved(t *testing.T, e *engine) {
 func testEngineAway(t *testing.T, e *engine) {
 	proxy := newProxy(t, e.socket)
 	d := newDock(t, e, proxy.socket)
-	d.Start(d.order(1, "command", gated("echo before", "echo after")))
+	d.Start(d.order(1, "command", blocking("echo before", "echo after")))
 	d.Start(d.order(2, "command", "trap exit TERM; echo ready; while :; do sleep 0.1; done"))
 	d.waitOutput(1, "before")
 	d.waitOutput(2, "ready")
 	proxy.setAway(true)
-	d.openGate()
+	d.unblock()
 	d.End(2, orrery.ReasonUser)
 	d.Start(d.order(3))
 	d.expect(3, orrery.ReasonStartFailed, "get the image")
@@ -417,8 +417,8 @@ func testStartUnanswered(t *testing.T, e *engine) {
 	proxy := newProxy(t, e.socket)
 	proxy.cut("/start", false)
 	d := newDock(t, e, proxy.socket)
-	d.openGate()
-	d.Start(d.order(1, "command", gated("true", "echo done")))
+	d.unblock()
+	d.Start(d.order(1, "command", blocking("true", "echo done")))
 	proxy.waitRetries(t)
 	e.ask("POST", d.path(1)+"/wait")
 	proxy.setAway(false)
@@ -440,14 +440,14 @@ func testStartLost(t *testing.T, e *engine) {
 // After a restore, attempts are numbered again. The earlier container is neither adopted nor removed.
 func testNameInUse(t *testing.T, e *engine) {
 	d, restored := newDock(t, e, e.socket), newDock(t, e, e.socket)
-	p := d.order(1, "command", gated("echo before", "echo after"))
+	p := d.order(1, "command", blocking("echo before", "echo after"))
 	d.Start(p)
 	d.waitOutput(1, "before")
 	r := restored.run(p)
 	if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "already in use") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
-	d.openGate()
+	d.unblock()
 	d.expect(1, "", "before\nafter\n")
 }
 

@@ -19,15 +19,15 @@ import (
 func TestOutputIsFollowedWhileItIsWritten(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
-	gate := filepath.Join(t.TempDir(), "gate")
-	m.Start(startOf(1, "echo one; echo two >&2; while [ ! -e "+gate+" ]; do sleep 0.02; done; echo three"))
+	proceed := filepath.Join(t.TempDir(), "proceed")
+	m.Start(startOf(1, "echo one; echo two >&2; while [ ! -e "+proceed+" ]; do sleep 0.02; done; echo three"))
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	var all string
 	end, err := m.Spool().Follow(ctx, idOf(1), spool.Any, 0, func(r spool.Record) error {
 		all += r.Stream.String() + ":" + string(r.Data)
 		if strings.Contains(all, "one") && strings.Contains(all, "two") {
-			return os.WriteFile(gate, nil, 0o600)
+			return os.WriteFile(proceed, nil, 0o600)
 		}
 		return nil
 	})

@@ -187,7 +187,7 @@ func (h *Hub) Send(to actors.Address, msg proto.Message) bool {
 // anything.
 func (h *Hub) RoundTripper(name string) (to http.RoundTripper, admission uint64) {
 	if link, _ := h.find(name); link != nil {
-		return link.streams, link.gate.Admission
+		return link.streams, link.filter.Admission
 	}
 	return nil, 0
 }

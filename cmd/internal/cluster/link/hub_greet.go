@@ -157,7 +157,7 @@ func (h *Hub) open(s *workerState, who hello, key Key, ws *websocket.Conn) bool 
 	}
 	link := &accepted{
 		hub: h, state: s, vault: vault,
-		gate: actors.Link{Worker: who.Name, Admission: s.record.GetAdmission(), Incarnation: who.Incarnation},
+		filter: actors.Link{Worker: who.Name, Admission: s.record.GetAdmission(), Incarnation: who.Incarnation},
 	}
 	link.conn = newConn(h.ctx, ws, link, &h.counts, s.budget)
 	s.link = link

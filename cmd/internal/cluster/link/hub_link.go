@@ -17,10 +17,10 @@ import (
 // accepted is a server's end of one link.
 type accepted struct {
 	*conn
-	hub   *Hub
-	state *workerState
-	gate  actors.Link
-	vault *vault.Vault // the worker's
+	hub    *Hub
+	state  *workerState
+	filter actors.Link
+	vault  *vault.Vault // the worker's
 
 	introduced bool // it has brought a profile; only the reader uses this
 }
@@ -28,7 +28,7 @@ type accepted struct {
 // ServeHTTP handles a request of the worker.
 func (a *accepted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.budget.spend(r.Context(), costFrame) // one frame can hold thousands
-	a.hub.cfg.HTTP(w, r, a.gate)
+	a.hub.cfg.HTTP(w, r, a.filter)
 }
 
 // serve runs the link, and reports its end.
@@ -45,7 +45,7 @@ func (a *accepted) serve() {
 		h.counts.violations.Add(1)
 		h.cfg.Violated(record, oneLine(why.Error()))
 	} else if h.ctx.Err() == nil {
-		h.cfg.Log.Info("the link of a remote worker is down", "member", a.gate.Worker, "why", oneLine(why.Error()))
+		h.cfg.Log.Info("the link of a remote worker is down", "member", a.filter.Worker, "why", oneLine(why.Error()))
 	}
 }
 
@@ -59,7 +59,7 @@ func (a *accepted) receiveState(state []byte) error {
 	if !a.introduced {
 		a.introduced = true
 		a.hub.cfg.Log.Info(
-			"the link of a remote worker is up", "member", a.gate.Worker, "incarnation", a.gate.Incarnation,
+			"the link of a remote worker is up", "member", a.filter.Worker, "incarnation", a.filter.Incarnation,
 		)
 	}
 	return nil
@@ -71,18 +71,18 @@ func (a *accepted) setProfile(p Profile) {
 	defer a.hub.mu.Unlock()
 	if s := a.state; s.link == a {
 		s.up = true
-		s.reported = a.gate
+		s.reported = a.filter
 		s.profile = p
-		a.hub.cfg.Post(actors.RosterName, actors.LinkChanged{Link: a.gate, Up: true, Tags: p.Tags})
+		a.hub.cfg.Post(actors.RosterName, actors.LinkChanged{Link: a.filter, Up: true, Tags: p.Tags})
 	}
 }
 
-// receiveMessage ignores the addresses of the envelope: the key says who sends, and the gate who receives.
+// receiveMessage ignores the addresses of the envelope: the key says who sends, and the filter who receives.
 func (a *accepted) receiveMessage(_ string, msg proto.Message) error {
 	if !a.introduced {
 		return violation{errors.New("it has sent a message before its profile")}
 	}
-	to, msg, err := a.gate.Inbound(msg, a.hub.cfg.Knob)
+	to, msg, err := a.filter.Inbound(msg, a.hub.cfg.Knob)
 	if err != nil {
 		return violation{err}
 	}
@@ -109,10 +109,10 @@ func (a *accepted) receiveMessage(_ string, msg proto.Message) error {
 	return nil
 }
 
-// sendMessage sends what the gate lets through, with the secrets of an attempt sealed for this worker.
+// sendMessage sends what the filter lets through, with the secrets of an attempt sealed for this worker.
 func (a *accepted) sendMessage(to actors.Address, msg proto.Message) {
 	cfg := &a.hub.cfg
-	msg, ok := a.gate.Outbound(msg)
+	msg, ok := a.filter.Outbound(msg)
 	if !ok {
 		a.counts.dropped.Add(1)
 		return

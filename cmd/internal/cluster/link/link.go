@@ -7,7 +7,7 @@
 //
 // A link carries the messages of actors, which may be lost or reordered, and HTTP requests in both directions. A hub
 // trusts nothing that it receives: it bounds sizes and rates, and passes each message through the
-// gate of [actors.Link].
+// filter of [actors.Link].
 package link
 
 import (

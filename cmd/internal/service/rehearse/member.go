@@ -198,7 +198,7 @@ func (e *env) Send(to actors.Address, msg any) {
 	w.post(m, to.Actor, msg)
 }
 
-// overLink returns a message of the member as it reaches a server: from a remote worker, stamped by the gate.
+// overLink returns a message of the member as it reaches a server: from a remote worker, stamped by the filter.
 func (m *member) overLink(msg any) any {
 	if m.Remote.IsZero() {
 		return msg
