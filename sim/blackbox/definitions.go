@@ -18,20 +18,20 @@ func word[W ~string](position uint32, words ...W) W { return words[position] }
 
 var shifts = []scenario.Shift{"", scenario.Previous, scenario.Next}
 
-func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
+func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
 	retry := w.GetRetry()
 	notify := w.GetNotify()
 	each := w.GetEach()
 	j := scenario.Job{
 		Name:      w.GetName(),
-		Schedule:  l.scheduleOf(w),
+		Schedule:  ns.scheduleOf(w),
 		Zone:      w.GetTimezone(),
 		Days:      daysOf(w.GetDays()),
 		ForDate:   word(w.GetForDate(), shifts...),
 		Gap:       word(w.GetGap(), "", scenario.GapSkip),
 		Repeat:    word(w.GetRepeat(), "", scenario.RepeatLast, scenario.RepeatBoth),
-		StartsAt:  l.time(w.GetStartsAtNs()),
-		Expires:   l.time(w.GetExpiresAtNs()),
+		StartsAt:  ns.time(w.GetStartsAtNs()),
+		Expires:   ns.time(w.GetExpiresAtNs()),
 		Disabled:  w.GetDisabled(),
 		Ephemeral: w.GetEphemeral(),
 		WaitsFor:  needsOf(w.GetWaitFor()),
@@ -70,7 +70,7 @@ func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
 		Retries:       int(retry.GetMax()),
 		PauseAfter:    int(w.GetPauseAfter()),
 		ResourceQueue: int(w.GetResourceQueue()),
-		Rules:         cmp.Or(int(w.GetRules()), l.version),
+		Rules:         cmp.Or(int(w.GetRules()), ns.version),
 		RetryOn:       word(retry.GetNode(), "", scenario.RetryOnSame, scenario.RetryOnDifferent),
 		RetryAfter:    word(retry.GetOn(), "", scenario.RetryAfterFailure, scenario.RetryAfterLoss),
 		Backoff: scenario.Backoff{
@@ -110,13 +110,13 @@ func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
 	return j
 }
 
-func (l *ledger) scheduleOf(w *orrerypb.Job) scenario.Schedule {
+func (ns *numberedScheduler) scheduleOf(w *orrerypb.Job) scenario.Schedule {
 	kind, argument, _ := strings.Cut(w.GetSchedule(), " ")
 	if every, err := time.ParseDuration(argument); kind == "@every" && err == nil {
 		return scenario.Schedule{Kind: scenario.Every, Every: every}
 	}
 	if at, err := time.Parse(time.RFC3339Nano, argument); kind == "@at" && err == nil {
-		return scenario.Schedule{Kind: scenario.AtOnce, At: at.Sub(l.ref.Start)}
+		return scenario.Schedule{Kind: scenario.AtOnce, At: at.Sub(ns.ref.Start)}
 	}
 	switch {
 	case len(w.GetNeeds()) > 0:
@@ -158,15 +158,15 @@ func placesOf(tags map[string]string) (all []scenario.Place) {
 	return all
 }
 
-func (l *ledger) definitionOf(w *orrerypb.Named) scenario.Definition {
+func (ns *numberedScheduler) definitionOf(w *orrerypb.Named) scenario.Definition {
 	p := w.GetPause()
 	d := scenario.Definition{
 		Kind:     scenario.DefinitionKind(w.GetKind()),
 		Name:     w.GetName(),
 		Dates:    w.GetDates(),
 		Capacity: int(w.GetCapacity()),
-		From:     l.time(p.GetFromNs()),
-		Until:    l.time(p.GetUntilNs()),
+		From:     ns.time(p.GetFromNs()),
+		Until:    ns.time(p.GetUntilNs()),
 		Cron:     p.GetSchedule(),
 		For:      time.Duration(p.GetForNs()),
 		Zone:     p.GetTimezone(),
@@ -177,7 +177,7 @@ func (l *ledger) definitionOf(w *orrerypb.Named) scenario.Definition {
 		Missed:   word(p.GetMissed(), "", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip),
 		Holds:    word(p.GetHolds(), "", scenario.HoldsAll, scenario.HoldsDue),
 	}
-	if p != nil && l.version < versionHolds {
+	if p != nil && ns.version < versionHolds {
 		d.Holds = scenario.HoldsDue
 	}
 	if scope := w.GetTeam(); scope != nil {

@@ -20,14 +20,14 @@ type work struct {
 // a client, a booking or a parent has started.
 func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) map[string][]work {
 	all := map[string][]work{}
-	l := newLedger(s, h, zone)
+	ns := newNumberedScheduler(s, h, zone)
 	listed := map[string]time.Duration{}
-	l.ref.Recall()
+	ns.ref.Recall()
 	var names []string
 	list := func(through time.Duration) {
 		for _, name := range names {
-			if job := l.ref.Job(name); job != nil && !job.Elsewhere {
-				for _, due := range l.ref.DueTimes(job, listed[name], through) {
+			if job := ns.ref.Job(name); job != nil && !job.Elsewhere {
+				for _, due := range ns.ref.DueTimes(job, listed[name], through) {
 					all[name] = append(all[name], work{
 						"due at " + promise.Moment(due),
 						due - epoch,
@@ -41,17 +41,17 @@ func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *t
 	for i := range h.Commits {
 		c := &h.Commits[i]
 		for k, command := range c.Entry.GetCommands() {
-			if command.GetRequestId() == "" || c.Entry.GetTerm() != c.Term || !l.accepted(command, c.Answers[k]) {
+			if command.GetRequestId() == "" || c.Entry.GetTerm() != c.Term || !ns.accepted(command, c.Answers[k]) {
 				continue
 			}
-			l.ref.Now = l.time(command.GetAtNs())
+			ns.ref.Now = ns.time(command.GetAtNs())
 			list(c.At)
-			if l.define(command, c.Answers[k]) != nil {
+			if ns.define(command, c.Answers[k]) != nil {
 				return all
 			}
 			if name := command.GetPutJob().GetJob().GetName(); name != "" && listed[name] == 0 {
 				names = append(names, name)
-				listed[name] = max(c.At, l.ref.Now)
+				listed[name] = max(c.At, ns.ref.Now)
 			}
 		}
 		for _, e := range c.Events {
@@ -59,7 +59,7 @@ func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *t
 			switch e.GetKind() {
 			case "job_over", "job_deleted":
 				list(c.At)
-				l.ref.Delete(l.jobs[e.GetUid()])
+				ns.ref.Delete(ns.jobs[e.GetUid()])
 			case "execution_ready":
 				if e.GetBackfill() == 0 &&
 					(cause == reference.Manual || cause == reference.Chained || cause == reference.Booked) {

@@ -109,7 +109,7 @@ func (j *judge) checkLaunch(part *reference.Part, p *promise.Process) {
 	switch {
 	case p.Member != part.Member:
 		j.breach("%s started on %s instead of %s", j.name(r), p.Member, part.Member)
-	case j.history.RealTime: // the ledger of real processes has none of the following
+	case j.history.RealTime: // the log of real processes has none of the following
 	case p.Date != 0 && p.Date.String() != r.Date:
 		j.breach("%s got the date %s instead of %s", j.name(r), p.Date, r.Date)
 	case p.Cause.String() != string(r.Cause):

@@ -49,7 +49,7 @@ func Timely(
 // judge leads the reference scheduler along a history. It stops at the first difference, since all later ones may
 // follow from that.
 type judge struct {
-	*ledger
+	*numberedScheduler
 	history *promise.History
 	limit   time.Duration
 	deaf    map[string]bool // the jobs whose processes may ignore TERM
@@ -83,16 +83,16 @@ type pending struct {
 
 func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location) *judge {
 	j := &judge{
-		ledger:    newLedger(s, h, zone),
-		history:   h,
-		limit:     limit,
-		deaf:      map[string]bool{},
-		askedDate: map[string]string{},
-		clock:     clusterClock{exact: !slices.ContainsFunc(h.Faults, hitsClock)},
-		periods:   steadyPeriods(s, h),
-		members:   map[string]*reference.Member{},
-		attempts:  processesOf(h),
-		spent:     map[*reference.Run]time.Duration{},
+		numberedScheduler: newNumberedScheduler(s, h, zone),
+		history:           h,
+		limit:             limit,
+		deaf:              map[string]bool{},
+		askedDate:         map[string]string{},
+		clock:             clusterClock{exact: !slices.ContainsFunc(h.Faults, hitsClock)},
+		periods:           steadyPeriods(s, h),
+		members:           map[string]*reference.Member{},
+		attempts:          processesOf(h),
+		spent:             map[*reference.Run]time.Duration{},
 	}
 	for _, m := range j.ref.Members {
 		j.members[m.Name] = m

@@ -48,9 +48,9 @@ type Options struct {
 // Cluster is a cluster on this machine. Its methods are safe for concurrent use; those of a Member are
 // not.
 type Cluster struct {
-	Dir    string
-	Links  *Links // between the members; no effect with Options.Direct
-	Ledger string // a file for jobs to write to
+	Dir        string
+	Links      *Links // between the members; no effect with Options.Direct
+	ProcessLog string // a file for jobs to write to
 
 	opts    Options
 	marker  string // in the environment of every process of the cluster
@@ -92,7 +92,7 @@ func New(opts Options) (*Cluster, error) {
 		c.Dir = dir
 		c.temp = true
 	}
-	c.Ledger = filepath.Join(c.Dir, "ledger")
+	c.ProcessLog = filepath.Join(c.Dir, "proclog")
 	c.client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
 	c.Rekey()
 	err := c.open()

@@ -14,7 +14,7 @@ import (
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -65,8 +65,8 @@ func TestAScenarioIsRunAndChecked_alone(t *testing.T) {
 	}
 	var story strings.Builder
 	dir := t.TempDir()
-	planted := ledger.Line{
-		Kind:      ledger.Begin,
+	planted := proclog.Line{
+		Kind:      proclog.Begin,
 		PID:       os.Getpid(),
 		Member:    "m1",
 		Job:       "beat",
@@ -76,7 +76,7 @@ func TestAScenarioIsRunAndChecked_alone(t *testing.T) {
 	}
 	plant := time.AfterFunc(10*time.Second, func() {
 		planted.At = time.Now()
-		if err := ledger.Append(filepath.Join(dir, "ledger"), planted); err != nil {
+		if err := proclog.Append(filepath.Join(dir, "proclog"), planted); err != nil {
 			t.Error(err)
 		}
 	})

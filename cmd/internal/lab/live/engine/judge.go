@@ -21,7 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -249,7 +249,7 @@ func (l logFacts) output(p *promise.Process) (tail []byte, truncated bool) {
 	if !known {
 		length = script.PoolJob.Output
 	}
-	all := ledger.Output(ledger.Line{
+	all := proclog.Output(proclog.Line{
 		Job:       p.Job,
 		Execution: uint64(p.Attempt.Execution),
 		Slot:      p.Attempt.Slot,

@@ -18,14 +18,14 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// This file observes the run: the ledger written by jobs, the ends of their processes, the leader,
+// This file observes the run: the process log written by jobs, the ends of their processes, the leader,
 // and the events of the state.
 
 // processKey identifies a process, even if an attempt has several.
@@ -34,40 +34,40 @@ type processKey struct {
 	pid   int
 }
 
-// watchLedger reads the ledger as it grows.
-func (w *world) watchLedger() {
+// watchProcessLog reads the process log as it grows.
+func (w *world) watchProcessLog() {
 	var text []byte
 	var f *os.File
 	for ended := false; !ended; {
 		ended = !w.sleep(5 * time.Millisecond) // check once more after the end
 		if f == nil {
 			var err error
-			if f, err = os.Open(w.cluster.Ledger); err != nil {
+			if f, err = os.Open(w.cluster.ProcessLog); err != nil {
 				continue // not written yet
 			}
 			defer f.Close()
 		}
 		more, err := io.ReadAll(f)
 		if err != nil {
-			w.fail(fmt.Errorf("read the ledger: %w", err))
+			w.fail(fmt.Errorf("read the process log: %w", err))
 			return
 		}
-		lines, rest, err := ledger.ParseAll(append(text, more...))
+		lines, rest, err := proclog.ParseAll(append(text, more...))
 		if err != nil {
-			w.fail(fmt.Errorf("read the ledger: %w", err))
+			w.fail(fmt.Errorf("read the process log: %w", err))
 			return
 		}
 		text = rest
 		for _, l := range lines {
-			w.handleLedgerLine(l)
+			w.handleProcessLine(l)
 		}
 	}
 }
 
-// handleLedgerLine handles a line of the ledger.
-func (w *world) handleLedgerLine(l ledger.Line) {
+// handleProcessLine handles a line of the process log.
+func (w *world) handleProcessLine(l proclog.Line) {
 	key := processKey{l.Fence, l.PID}
-	if l.Kind == ledger.End {
+	if l.Kind == proclog.End {
 		w.edit(func(h *promise.History) {
 			i, ok := w.open[key]
 			if !ok {
@@ -79,7 +79,7 @@ func (w *world) handleLedgerLine(l ledger.Line) {
 				Succeeded: l.Code == 0,
 				ExitCode:  l.Code,
 				Reason:    orrery.ReasonExit,
-				Results:   l.Pairs(ledger.Result),
+				Results:   l.Pairs(proclog.Result),
 			}
 		})
 		w.nemesis.trigger(scenario.Finishing, l.Job)
@@ -90,12 +90,12 @@ func (w *world) handleLedgerLine(l ledger.Line) {
 		Attempt: orrery.AttemptID{Execution: orrery.ExecutionID(l.Execution), Slot: l.Slot, N: l.Attempt},
 		Fence:   orrery.Fence(l.Fence),
 		Job:     l.Job,
-		Params:  l.Pairs(ledger.Param),
+		Params:  l.Pairs(proclog.Param),
 		Started: w.at(l.At),
 		Ended:   -1,
 	}
-	p.Date, _ = orrery.ParseDate(l.Values.Get(ledger.Date))       // 0 unless the process got a valid one
-	_ = p.Cause.UnmarshalText([]byte(l.Values.Get(ledger.Cause))) // likewise
+	p.Date, _ = orrery.ParseDate(l.Values.Get(proclog.Date))       // 0 unless the process got a valid one
+	_ = p.Cause.UnmarshalText([]byte(l.Values.Get(proclog.Cause))) // likewise
 	if !l.Due.IsZero() {
 		p.Due = w.at(l.Due)
 	}
@@ -116,7 +116,7 @@ func (w *world) awaitExit(key processKey, over <-chan struct{}) {
 		return
 	}
 	at := w.now()
-	w.sleep(50 * time.Millisecond) // until the ledger was read
+	w.sleep(50 * time.Millisecond) // until the process log was read
 	w.edit(func(h *promise.History) {
 		if p := &h.Processes[w.open[key]]; p.Ended < 0 {
 			p.Ended = at

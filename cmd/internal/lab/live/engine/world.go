@@ -168,7 +168,7 @@ func (w *world) run(ctx context.Context) (*sim.Result, error) {
 		return nil, err
 	}
 	w.nemesis.begin()
-	w.background(w.watchLedger)
+	w.background(w.watchProcessLog)
 	w.background(w.watchLeader)
 	w.background(w.followEvents)
 	w.background(w.reportCounts)
@@ -305,7 +305,7 @@ func (w *world) definition(name string, j scenario.Job) orrery.Job {
 func (w *world) command(j scenario.Job) string {
 	words := []string{
 		w.opts.Programs.Job,
-		w.cluster.Ledger,
+		w.cluster.ProcessLog,
 		strconv.FormatUint(w.seed, 10),
 		"takes=" + j.Takes.Lo.String() + ".." + j.Takes.Hi.String(),
 	}

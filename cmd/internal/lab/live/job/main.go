@@ -1,7 +1,7 @@
 // Command job is the process that jobs run in a live cluster. It behaves as the scenario says and records that in the
-// ledger.
+// process log.
 //
-//	job LEDGER SEED [takes=1s..3s] [fails=PPM] [fails-first=N] [hangs=PPM] [ignores-term] [output=BYTES] [param=NAME]... [result=NAME]...
+//	job LOG SEED [takes=1s..3s] [fails=PPM] [fails-first=N] [hangs=PPM] [ignores-term] [output=BYTES] [param=NAME]... [result=NAME]...
 //		[list=NAME,LEAST,MOST,PPM] [fails-for=NAME=ITEM]...
 //
 // Its random choices depend only on the seed and the attempt. It is small, so that hundreds can start every second.
@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -47,7 +47,7 @@ type behavior struct {
 // run does what the arguments say and returns the exit code.
 func run(args []string) (code int, err error) {
 	if len(args) < 2 {
-		return 0, fmt.Errorf("want LEDGER SEED and what to do, not %q", args)
+		return 0, fmt.Errorf("want LOG SEED and what to do, not %q", args)
 	}
 	path := args[0]
 	seed, err := strconv.ParseUint(args[1], 10, 64)
@@ -69,9 +69,9 @@ func run(args []string) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	l.Kind = ledger.Begin
+	l.Kind = proclog.Begin
 	l.At = time.Now()
-	if err := ledger.Append(path, l); err != nil {
+	if err := proclog.Append(path, l); err != nil {
 		return 0, err
 	}
 	rng := netsim.Stream(seed, fmt.Sprintf("plan/%s/%d/%d/%d", l.Job, l.Execution, l.Slot, l.Attempt))
@@ -79,32 +79,32 @@ func run(args []string) (code int, err error) {
 	if fails := netsim.PPM(rng, d.fails); fails || l.Attempt <= d.failsFirst || d.itemFails {
 		l.Code = 1 + int(netsim.Below(rng, 100))
 	}
-	os.Stdout.Write(ledger.Output(l, d.output))
+	os.Stdout.Write(proclog.Output(l, d.output))
 	time.Sleep(time.Until(l.At.Add(takes)))
 	for hangs {
 		time.Sleep(time.Hour)
 	}
-	l.Kind = ledger.End
+	l.Kind = proclog.End
 	l.At = time.Now()
-	return l.Code, ledger.Append(path, l)
+	return l.Code, proclog.Append(path, l)
 }
 
 // exchange writes the results of the attempt. It returns them, with the variables that the process got.
-func exchange(l ledger.Line, d behavior) (url.Values, error) {
-	values := url.Values{ledger.Date: {os.Getenv("ORRERY_DATE")}, ledger.Cause: {os.Getenv("ORRERY_CAUSE")}}
+func exchange(l proclog.Line, d behavior) (url.Values, error) {
+	values := url.Values{proclog.Date: {os.Getenv("ORRERY_DATE")}, proclog.Cause: {os.Getenv("ORRERY_CAUSE")}}
 	for _, name := range d.params {
-		values.Add(ledger.Param, name+"="+os.Getenv(name))
+		values.Add(proclog.Param, name+"="+os.Getenv(name))
 	}
 	for _, name := range d.results {
-		values.Add(ledger.Result, fmt.Sprintf("%s=%[1]s@%d.%d.%d", name, l.Execution, l.Slot, l.Attempt))
+		values.Add(proclog.Result, fmt.Sprintf("%s=%[1]s@%d.%d.%d", name, l.Execution, l.Slot, l.Attempt))
 	}
 	if d.list.Name != "" {
-		values.Add(ledger.Result, d.list.Name+"="+d.list.Text(l.Execution, l.Slot, l.Attempt))
+		values.Add(proclog.Result, d.list.Name+"="+d.list.Text(l.Execution, l.Slot, l.Attempt))
 	}
-	if !values.Has(ledger.Result) {
+	if !values.Has(proclog.Result) {
 		return values, nil
 	}
-	return values, os.WriteFile(os.Getenv("ORRERY_RESULTS"), []byte(strings.Join(values[ledger.Result], "\n")), 0o600)
+	return values, os.WriteFile(os.Getenv("ORRERY_RESULTS"), []byte(strings.Join(values[proclog.Result], "\n")), 0o600)
 }
 
 func parse(args []string) (d behavior, err error) {
@@ -156,9 +156,9 @@ func ppm(text string) (uint32, error) {
 	return uint32(n), err
 }
 
-// identify returns a ledger line for the attempt that the environment describes.
-func identify() (ledger.Line, error) {
-	l := ledger.Line{PID: os.Getpid(), Job: os.Getenv("ORRERY_JOB"), Member: member()}
+// identify returns a line of the process log for the attempt that the environment describes.
+func identify() (proclog.Line, error) {
+	l := proclog.Line{PID: os.Getpid(), Job: os.Getenv("ORRERY_JOB"), Member: member()}
 	if l.Job == "" {
 		return l, errors.New("ORRERY_JOB is not set: expected to be started by a cluster")
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
@@ -63,7 +63,7 @@ func (c *cluster) once(job string, x api.Execution) {
 			job, x.State, x.Attempt, x.Attempts)
 	}
 	lines := c.lines()
-	if begun, ended := of(lines, job, ledger.Begin), of(lines, job, ledger.End); len(begun) != 1 || len(ended) != 1 {
+	if begun, ended := of(lines, job, proclog.Begin), of(lines, job, proclog.End); len(begun) != 1 || len(ended) != 1 {
 		c.t.Errorf("%d processes of %s started and %d finished, want one", len(begun), job, len(ended))
 	}
 }
@@ -134,7 +134,7 @@ func TestAttempts_long(t *testing.T) {
 		c.twice("stopped", over)
 		m.Resume()
 		c.eventually("the stopped agent is a member again", func() error { return led(t, m) })
-		if begun := of(c.lines(), "stopped", ledger.Begin); len(begun) != 2 {
+		if begun := of(c.lines(), "stopped", proclog.Begin); len(begun) != 2 {
 			t.Errorf("%d processes started, want two", len(begun))
 		}
 	})

@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
@@ -48,7 +48,7 @@ const tailLines = 25
 type cluster struct {
 	*live.Cluster
 	t   *testing.T
-	job string // the program that writes the ledger
+	job string // the program that writes the process log
 }
 
 // newCluster returns a cluster that is not started yet.
@@ -125,9 +125,9 @@ func (c *cluster) call(method, path string, body, answer any) {
 	})
 }
 
-// command returns a shell command that writes the ledger and then behaves as the arguments say.
+// command returns a shell command that writes the process log and then behaves as the arguments say.
 func (c *cluster) command(does ...string) map[string]string {
-	return map[string]string{"command": strings.Join(append([]string{c.job, c.Ledger, "1"}, does...), " ")}
+	return map[string]string{"command": strings.Join(append([]string{c.job, c.ProcessLog, "1"}, does...), " ")}
 }
 
 // put writes a job.
@@ -183,22 +183,22 @@ func (c *cluster) ended(job string) (x api.Execution) {
 	return x
 }
 
-// lines returns the ledger so far.
-func (c *cluster) lines() []ledger.Line {
+// lines returns the process log so far.
+func (c *cluster) lines() []proclog.Line {
 	c.t.Helper()
-	text, err := os.ReadFile(c.Ledger)
+	text, err := os.ReadFile(c.ProcessLog)
 	if err != nil && !os.IsNotExist(err) {
 		c.t.Fatal(err)
 	}
-	lines, _, err := ledger.ParseAll(text)
+	lines, _, err := proclog.ParseAll(text)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	return lines
 }
 
-// of returns the ledger lines of a job and kind.
-func of(lines []ledger.Line, job string, kind ledger.Kind) (some []ledger.Line) {
+// of returns the lines of the process log for a job and kind.
+func of(lines []proclog.Line, job string, kind proclog.Kind) (some []proclog.Line) {
 	for _, l := range lines {
 		if l.Job == job && l.Kind == kind {
 			some = append(some, l)
@@ -208,10 +208,10 @@ func of(lines []ledger.Line, job string, kind ledger.Kind) (some []ledger.Line) 
 }
 
 // began waits until the n-th process of a job has started, and returns its line.
-func (c *cluster) began(job string, n int) (l ledger.Line) {
+func (c *cluster) began(job string, n int) (l proclog.Line) {
 	c.t.Helper()
 	c.eventually(fmt.Sprintf("start %d of %s", n, job), func() error {
-		begun := of(c.lines(), job, ledger.Begin)
+		begun := of(c.lines(), job, proclog.Begin)
 		if len(begun) < n {
 			return fmt.Errorf("%d have started", len(begun))
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
 )
@@ -161,7 +161,7 @@ func TestAnotherMachineTakesTheName_long(t *testing.T) {
 	c.twice("leased", over)
 
 	if x, err := c.execution("waits"); err != nil || x.State != "running" ||
-		len(of(c.lines(), "waits", ledger.Begin)) != 1 {
+		len(of(c.lines(), "waits", proclog.Begin)) != 1 {
 		t.Fatalf("the job that waits is %s (%v), want its first process to be still open", x.State, err)
 	}
 	c.call("POST", fmt.Sprintf("/v1/jobs/waits/executions/%d/cancel", id), nil, nil)

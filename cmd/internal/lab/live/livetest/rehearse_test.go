@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 )
@@ -74,7 +74,7 @@ func TestClusterMatchesRehearsal_long(t *testing.T) {
 	ran := map[string]bool{}
 	look := func() {
 		for _, l := range c.lines() {
-			if l.Kind == ledger.Begin {
+			if l.Kind == proclog.Begin {
 				ran[fmt.Sprint(l.Job, " due at second ", l.Due.Second())] = true
 			}
 		}

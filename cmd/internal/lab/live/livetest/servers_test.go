@@ -13,7 +13,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
@@ -147,7 +147,7 @@ func TestFullDiskOfAFollower_long(t *testing.T) {
 			Description: strings.Repeat("x", 60_000) + fmt.Sprint(i),
 		})
 	}
-	begun := len(of(c.lines(), "beat", ledger.Begin))
+	begun := len(of(c.lines(), "beat", proclog.Begin))
 	c.began("beat", begun+3)
 	if err := follower.FreeDisk(); err != nil {
 		t.Fatal(err)

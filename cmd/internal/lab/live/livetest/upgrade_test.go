@@ -109,7 +109,7 @@ func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 		c.call("GET", "/v1/jobs/"+job, nil, nil)
 	}
 	c.complete(s, beats, begin, end)
-	if err := os.WriteFile(c.Ledger+".release", nil, 0o600); err != nil {
+	if err := os.WriteFile(c.ProcessLog+".release", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, job := range held {
@@ -147,7 +147,7 @@ func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 // hold starts a job on a member that runs until the test releases it. It is retried if it is lost.
 func (c *cluster) hold(job, member string) string {
 	c.t.Helper()
-	command := fmt.Sprintf("echo >> %[1]s.%[2]s; until [ -e %[1]s.release ]; do sleep 0.5; done", c.Ledger, job)
+	command := fmt.Sprintf("echo >> %[1]s.%[2]s; until [ -e %[1]s.release ]; do sleep 0.5; done", c.ProcessLog, job)
 	c.put(api.Job{
 		Name: job, Schedule: "@manually", Tags: map[string]string{"who": member}, Concurrency: "forbid", Retries: 1,
 		Retry:    &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(100 * time.Millisecond)}},
@@ -155,7 +155,7 @@ func (c *cluster) hold(job, member string) string {
 	})
 	c.run(job)
 	c.eventually("the start of "+job, func() error {
-		_, err := os.Stat(c.Ledger + "." + job)
+		_, err := os.Stat(c.ProcessLog + "." + job)
 		return err
 	})
 	return job
@@ -163,7 +163,7 @@ func (c *cluster) hold(job, member string) string {
 
 // starts returns how often a held job has started.
 func (c *cluster) starts(job string) int {
-	lines, _ := os.ReadFile(c.Ledger + "." + job)
+	lines, _ := os.ReadFile(c.ProcessLog + "." + job)
 	return len(lines)
 }
 

@@ -1,4 +1,4 @@
-package ledger_test
+package proclog_test
 
 import (
 	"net/url"
@@ -10,14 +10,14 @@ import (
 	"time"
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 )
 
 func TestConcurrentAppends(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "ledger")
-	line := func(i int) ledger.Line {
-		l := ledger.Line{
-			Kind:      ledger.Begin,
+	path := filepath.Join(t.TempDir(), "proclog")
+	line := func(i int) proclog.Line {
+		l := proclog.Line{
+			Kind:      proclog.Begin,
 			At:        time.Unix(100, int64(i)),
 			PID:       i + 1,
 			Member:    "m1",
@@ -29,10 +29,10 @@ func TestConcurrentAppends(t *testing.T) {
 			Values:    url.Values{},
 		}
 		if i%2 == 0 {
-			l.Kind = ledger.End
+			l.Kind = proclog.End
 			l.Code = 9
 			l.Due = time.Unix(99, 1)
-			l.Values = url.Values{ledger.Param: {"a=b c", "d=1"}}
+			l.Values = url.Values{proclog.Param: {"a=b c", "d=1"}}
 		}
 		return l
 	}
@@ -40,7 +40,7 @@ func TestConcurrentAppends(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range writers {
 		all.Go(func() {
-			if err := ledger.Append(path, line(i)); err != nil {
+			if err := proclog.Append(path, line(i)); err != nil {
 				t.Error(err)
 			}
 		})
@@ -50,7 +50,7 @@ func TestConcurrentAppends(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines, rest, err := ledger.ParseAll(append(text, "begin 1 2"...))
+	lines, rest, err := proclog.ParseAll(append(text, "begin 1 2"...))
 	if err != nil || len(lines) != writers || string(rest) != "begin 1 2" {
 		t.Fatalf("%d lines and %q were read (%v), want %d and the beginning of one", len(lines), rest, err, writers)
 	}
@@ -63,7 +63,7 @@ func TestConcurrentAppends(t *testing.T) {
 
 func TestParseRejectsInvalidLines(t *testing.T) {
 	for _, text := range []string{"", "begin", "middle 1 2 m1 j 1 0 1 1 0 0 ?", "begin x 2 m1 j 1 0 1 1 0 0 ?"} {
-		if l, err := ledger.Parse(text); err == nil {
+		if l, err := proclog.Parse(text); err == nil {
 			t.Errorf("%q was read as %+v", text, l)
 		}
 	}

@@ -11,8 +11,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// ledger is a reference scheduler, with the numbers that the cluster has given to its jobs, runs and backfills.
-type ledger struct {
+// numberedScheduler is a reference scheduler, with the numbers that the cluster has given to its jobs, runs and
+// backfills.
+type numberedScheduler struct {
 	ref       *reference.Scheduler
 	jobs      map[uint64]*reference.Job
 	runs      map[uint64]*reference.Run
@@ -32,12 +33,12 @@ const versionReservedUsers = 7
 // versionHolds is the first version of the state whose pauses hold runs.
 const versionHolds = 7
 
-func newLedger(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) *ledger {
+func newNumberedScheduler(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) *numberedScheduler {
 	c := reference.Cluster{Start: h.Start.Add(-epoch), End: h.End, Zone: s.Zone, LoadZone: zone, Settings: s.Cluster}
 	for _, m := range h.Members {
 		c.Members = append(c.Members, memberOf(m))
 	}
-	return &ledger{
+	return &numberedScheduler{
 		ref:       reference.New(c),
 		jobs:      map[uint64]*reference.Job{},
 		runs:      map[uint64]*reference.Run{},
@@ -69,61 +70,61 @@ func memberOf(m promise.Member) *reference.Member {
 }
 
 // define carries out a command that the cluster has accepted, if it writes a definition or pauses the schedule.
-func (l *ledger) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
+func (ns *numberedScheduler) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
 	switch body := c.GetBody().(type) {
 	case *orrerypb.Command_PutJob:
 		w := body.PutJob.GetJob()
 		former := reference.FormerRules{Rules: int(w.GetFormerRules()), Until: dateOf(w.GetFormerUntil())}
-		l.jobs[a.GetUid()], err = l.ref.PutKeeping(l.jobOf(w), former)
+		ns.jobs[a.GetUid()], err = ns.ref.PutKeeping(ns.jobOf(w), former)
 	case *orrerypb.Command_SetEnabled:
-		job := l.jobs[a.GetUid()]
+		job := ns.jobs[a.GetUid()]
 		if a.GetChanged() {
-			l.ref.Enable(job, body.SetEnabled.GetEnabled())
+			ns.ref.Enable(job, body.SetEnabled.GetEnabled())
 		}
 	case *orrerypb.Command_DeleteJob:
-		l.ref.Delete(l.jobs[a.GetUid()])
+		ns.ref.Delete(ns.jobs[a.GetUid()])
 	case *orrerypb.Command_RaiseVersion:
-		l.ref.Upgraded = l.ref.Upgraded || (a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers)
-		l.version = max(l.version, int(body.RaiseVersion.GetVersion()))
+		ns.ref.Upgraded = ns.ref.Upgraded || (a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers)
+		ns.version = max(ns.version, int(body.RaiseVersion.GetVersion()))
 	case *orrerypb.Command_SetPaused:
 		if !body.SetPaused.GetWrites() {
-			l.ref.Pause(body.SetPaused.GetPaused())
+			ns.ref.Pause(body.SetPaused.GetPaused())
 		}
 	case *orrerypb.Command_WriteNamed:
-		d := l.definitionOf(body.WriteNamed.GetNamed())
+		d := ns.definitionOf(body.WriteNamed.GetNamed())
 		switch {
 		case !a.GetChanged():
 		case body.WriteNamed.GetDelete():
-			l.ref.Undefine(d.Kind, d.Name)
+			ns.ref.Undefine(d.Kind, d.Name)
 		case body.WriteNamed.GetResume():
-			l.ref.Resume(d.Name, d.Missed)
+			ns.ref.Resume(d.Name, d.Missed)
 		default:
-			err = l.ref.Define(d)
+			err = ns.ref.Define(d)
 		}
 	}
-	if job := l.jobs[a.GetUid()]; job != nil && (c.GetPutJob() != nil || c.GetSetEnabled() != nil) {
-		l.versions[job.Version] = a.GetVersion()
+	if job := ns.jobs[a.GetUid()]; job != nil && (c.GetPutJob() != nil || c.GetSetEnabled() != nil) {
+		ns.versions[job.Version] = a.GetVersion()
 	}
 	return err
 }
 
 // accepted reports whether a command has had its effect now. A request that is repeated only gets its
 // first answer again.
-func (l *ledger) accepted(c *orrerypb.Command, a *orrerypb.Answer) bool {
+func (ns *numberedScheduler) accepted(c *orrerypb.Command, a *orrerypb.Answer) bool {
 	id := c.GetRequestId()
-	if a.GetCode() != "" || l.requests[id] {
+	if a.GetCode() != "" || ns.requests[id] {
 		return false
 	}
-	l.requests[id] = id != ""
+	ns.requests[id] = id != ""
 	return true
 }
 
 // time converts a stamp; 0 stays 0.
-func (l *ledger) time(stamp int64) time.Duration {
+func (ns *numberedScheduler) time(stamp int64) time.Duration {
 	if stamp == 0 {
 		return 0
 	}
-	return time.Unix(0, stamp).Sub(l.ref.Start)
+	return time.Unix(0, stamp).Sub(ns.ref.Start)
 }
 
 // dateOf converts a date, which counts from 0001-01-01; 0 is "".
@@ -135,9 +136,9 @@ func dateOf(date int32) string {
 }
 
 // name names a run for evidence.
-func (l *ledger) name(r *reference.Run) string {
+func (ns *numberedScheduler) name(r *reference.Run) string {
 	text := fmt.Sprintf("%s: the %s run", r.Def.Name, r.Cause)
-	if id, ok := l.ids[r]; ok {
+	if id, ok := ns.ids[r]; ok {
 		text += fmt.Sprintf(" %d", id)
 	}
 	if r.Through != 0 {

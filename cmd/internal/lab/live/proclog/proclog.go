@@ -1,6 +1,6 @@
-// Package ledger is the ground truth for real clusters. Each job process appends a line to a shared file when it
+// Package proclog is the ground truth for real clusters. Each job process appends a line to a shared file when it
 // starts and another just before it exits. The cluster's claims are checked against these lines.
-package ledger
+package proclog
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ const (
 	End   Kind = "end"   // it is about to exit by itself, with Code
 )
 
-// Line is one line of a ledger. Its strings must not contain spaces.
+// Line is one line of a process log. Its strings must not contain spaces.
 type Line struct {
 	Kind      Kind
 	At        time.Time // the machine's clock, which all members share
@@ -56,7 +56,7 @@ func (l Line) Pairs(key string) (all map[string]string) {
 	return all
 }
 
-// Append atomically adds the line to the ledger at path.
+// Append atomically adds the line to the process log at path.
 func Append(path string, l Line) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
@@ -69,7 +69,7 @@ func Append(path string, l Line) error {
 	return f.Close()
 }
 
-// String returns the line in the format of the ledger, without a newline.
+// String returns the line in the format of the process log, without a newline.
 func (l Line) String() string {
 	return fmt.Sprintf("%s %d %d %s %s %d %d %d %d %d %d ?%s",
 		l.Kind, l.At.UnixNano(), l.PID, l.Member, l.Job, l.Execution, l.Slot,
@@ -80,7 +80,7 @@ func (l Line) String() string {
 func Parse(text string) (Line, error) {
 	f := strings.Fields(text)
 	if len(f) != 12 || (f[0] != string(Begin) && f[0] != string(End)) {
-		return Line{}, fmt.Errorf("invalid ledger line %q", text)
+		return Line{}, fmt.Errorf("invalid process log line %q", text)
 	}
 	var numbers [11]int64
 	for i, word := range f[:len(numbers)] {
@@ -89,7 +89,7 @@ func Parse(text string) (Line, error) {
 		}
 		n, err := strconv.ParseInt(word, 10, 64)
 		if err != nil {
-			return Line{}, fmt.Errorf("invalid ledger line %q: %w", text, err)
+			return Line{}, fmt.Errorf("invalid process log line %q: %w", text, err)
 		}
 		numbers[i] = n
 	}
