@@ -61,7 +61,7 @@ type SealedRead struct {
 	Rows []*orrerypb.ArchiveRow // none: no file is sealed
 }
 
-// archiverWake is the Archiver's timer.
+// archiverWake is the Archiver's timer. turn is the Archiver's ref when the timer was set.
 type archiverWake struct{ turn uint64 }
 
 func archiverKinds() []any {
@@ -85,7 +85,7 @@ type Archiver struct {
 	clock leaderClock
 	work  store.ArchiveWork
 	step  archiverStep
-	turn  uint64 // grows with each step; other answers and timers are stale
+	ref   uint64 // grows with each step; other answers and timers are stale
 	stop  func() // the step's timer
 
 	file      *orrerypb.Archived // being written
@@ -145,13 +145,13 @@ func (a *Archiver) Receive(msg any) {
 func (a *Archiver) stale(msg any) bool {
 	switch m := msg.(type) {
 	case archiverWake:
-		return m.turn != a.turn
+		return m.turn != a.ref
 	case SealedRead:
-		return m.Ref != a.turn
+		return m.Ref != a.ref
 	case ArchiveWritten:
-		return m.Ref != a.turn || a.step != archiverWriting
+		return m.Ref != a.ref || a.step != archiverWriting
 	case Proposed:
-		return m.Ref != a.turn
+		return m.Ref != a.ref
 	case LeadershipLost:
 		return m.Term != a.term
 	}
@@ -165,10 +165,10 @@ func (a *Archiver) begin(step archiverStep) {
 		a.stop = nil
 	}
 	a.step = step
-	a.turn++
+	a.ref++
 }
 
-func (a *Archiver) wakeAfter(d time.Duration) { a.stop = a.env.After(d, archiverWake{a.turn}) }
+func (a *Archiver) wakeAfter(d time.Duration) { a.stop = a.env.After(d, archiverWake{a.ref}) }
 
 // workChanged ends a pause if a person has asked for a flush, and also a write if the location is another.
 func (a *Archiver) workChanged(w store.ArchiveWork) {
@@ -200,7 +200,7 @@ func (a *Archiver) decide() {
 		a.propose(&orrerypb.Command{Body: &orrerypb.Command_CopyHistory{CopyHistory: &orrerypb.CopyHistory{}}})
 	case w.Sealed != "" && (a.hasSealed || !a.env.Knob(KnobSealAgain)):
 		a.begin(archiverReading)
-		a.env.Send(Address{Actor: StoreName}, ReadSealed{ReplyTo: ArchiverName, Ref: a.turn})
+		a.env.Send(Address{Actor: StoreName}, ReadSealed{ReplyTo: ArchiverName, Ref: a.ref})
 	case w.Waiting.IsZero():
 		a.begin(archiverWaiting)
 	case w.Sealed != "", w.Flush != 0, w.Full, age.Abs() >= ArchiveEvery, a.env.Chance("archiver-seals-early"):
@@ -222,7 +222,7 @@ func (a *Archiver) write(m SealedRead) {
 	a.wakeAfter(ArchiveTimeout)
 	a.file = &orrerypb.Archived{Name: w.Sealed, Url: w.URL}
 	a.port.Write(WriteArchive{
-		Ref:      a.turn,
+		Ref:      a.ref,
 		Location: &orrerypb.ArchiveLocation{Url: w.URL, Endpoint: w.Endpoint, Region: w.Region},
 		Name:     w.Sealed,
 		Rows:     m.Rows,
@@ -243,7 +243,7 @@ func (a *Archiver) propose(command *orrerypb.Command) {
 	command.AtNs = wire.Nanos(a.clock.now())
 	a.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: ArchiverName,
-		Ref:     a.turn,
+		Ref:     a.ref,
 		Term:    a.term,
 		Command: command,
 	})

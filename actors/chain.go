@@ -16,7 +16,7 @@ const (
 	chainPause = time.Second
 )
 
-// chainWake is the Chain's timer.
+// chainWake is the Chain's timer. turn is the Chain's ref when the timer was set.
 type chainWake struct{ turn uint64 }
 
 // Chain runs on the leader and carries out the chain decisions in the outbox, with one Trigger
@@ -34,7 +34,7 @@ type Chain struct {
 	step  chainStep
 	term  uint64
 	clock leaderClock
-	turn  uint64 // grows with each step; other replies and timers are stale
+	ref   uint64 // grows with each step; other replies and timers are stale
 	stop  func() // the timer; only while pausing
 	fresh bool   // nothing was read in this leadership yet
 
@@ -94,11 +94,11 @@ func (c *Chain) Receive(msg any) {
 func (c *Chain) stale(msg any) bool {
 	switch m := msg.(type) {
 	case OutboxRead:
-		return m.Ref != c.turn
+		return m.Ref != c.ref
 	case Proposed:
-		return m.Ref != c.turn
+		return m.Ref != c.ref
 	case chainWake:
-		return m.turn != c.turn
+		return m.turn != c.ref
 	case LeadershipLost:
 		return m.Term != c.term
 	}
@@ -112,12 +112,12 @@ func (c *Chain) enter(step chainStep) {
 		c.stop = nil
 	}
 	c.step = step
-	c.turn++
+	c.ref++
 }
 
 func (c *Chain) read() {
 	c.enter(chainReading)
-	c.env.Send(Address{Actor: StoreName}, ReadOutbox{ReplyTo: ChainName, Ref: c.turn, Limit: chainPage})
+	c.env.Send(Address{Actor: StoreName}, ReadOutbox{ReplyTo: ChainName, Ref: c.ref, Limit: chainPage})
 }
 
 // emitProbes emits probes for rare states of the outbox.
@@ -145,7 +145,7 @@ func (c *Chain) propose(rows []*orrerypb.OutboxRow) {
 	at := wire.Nanos(c.clock.now())
 	for _, row := range rows {
 		c.env.Send(Address{Actor: ProposerName}, Propose{
-			ReplyTo: ChainName, Ref: c.turn, Term: c.term,
+			ReplyTo: ChainName, Ref: c.ref, Term: c.term,
 			Command: &orrerypb.Command{AtNs: at, Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
 				Cause: &orrerypb.Trigger_Chain{Chain: row.GetKey()},
 			}}},
@@ -170,6 +170,6 @@ func (c *Chain) proposed(m Proposed) {
 	default:
 		c.env.Emit(ProbeChainStalled)
 		c.enter(chainPausing)
-		c.stop = c.env.After(chainPause, chainWake{c.turn})
+		c.stop = c.env.After(chainPause, chainWake{c.ref})
 	}
 }

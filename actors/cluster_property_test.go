@@ -17,7 +17,7 @@ import (
 )
 
 // A clusterHarness is two servers and three members on a network that loses, duplicates, delays and
-// partitions. The servers lead in turns, and a deposed one does not notice for a while. Everything
+// partitions. The servers lead in rotation, and a deposed one does not notice for a while. Everything
 // is real except the log, gossip and the processes. Steps are random; the processes are judged.
 //
 //	s1, s2:      store proposer scheduler dispatcher

@@ -87,7 +87,7 @@ type Compared struct {
 	Silent  []string   // those that did not
 }
 
-// comparerWake is the Comparer's timer.
+// comparerWake is the Comparer's timer. turn is the Comparer's ref when the timer was set.
 type comparerWake struct{ turn uint64 }
 
 // Comparer runs on every server, and finds out whether its state is that of the others. In each round it
@@ -110,7 +110,7 @@ type Comparer struct {
 	chosen    uint64        // the index at which this state was chosen; 0: it is not
 	rebuildAt time.Duration // by Boot: the earliest time for the next rebuild
 
-	turn  uint64      // grows with each step; other answers and timers are stale
+	ref   uint64      // grows with each step; other answers and timers are stale
 	stop  func()      // the timer
 	round *comparison // asking only
 }
@@ -162,19 +162,19 @@ func (c *Comparer) nextStep() {
 	if c.stop != nil {
 		c.stop()
 	}
-	c.turn = c.turn + 1
+	c.ref++
 	c.stop = nil
 	c.round = nil
 }
 
 func (c *Comparer) wait(d time.Duration) {
 	c.nextStep()
-	c.stop = c.env.After(d, comparerWake{c.turn})
+	c.stop = c.env.After(d, comparerWake{c.ref})
 }
 
-func (c *Comparer) wake(turn uint64) {
+func (c *Comparer) wake(ref uint64) {
 	switch {
-	case turn != c.turn:
+	case ref != c.ref:
 	case c.round != nil:
 		c.conclude()
 	default:
@@ -205,11 +205,11 @@ func (c *Comparer) ask(own HashRead) {
 		if name != c.env.Self() {
 			c.env.Send(
 				Address{Member: name, Actor: ComparerName},
-				&orrerypb.AskHash{Member: c.env.Self(), Round: c.turn, Index: own.Index, Term: own.Term},
+				&orrerypb.AskHash{Member: c.env.Self(), Round: c.ref, Index: own.Index, Term: own.Term},
 			)
 		}
 	}
-	c.answered(c.hashKnown(c.turn, own))
+	c.answered(c.hashKnown(c.ref, own))
 }
 
 func (c *Comparer) hashKnown(round uint64, read HashRead) *orrerypb.HashKnown {
@@ -218,7 +218,7 @@ func (c *Comparer) hashKnown(round uint64, read HashRead) *orrerypb.HashKnown {
 
 func (c *Comparer) answered(m *orrerypb.HashKnown) {
 	r := c.round
-	if r == nil || m.GetRound() != c.turn || m.GetIndex() != r.own.Index || !slices.Contains(r.voters, m.GetMember()) {
+	if r == nil || m.GetRound() != c.ref || m.GetIndex() != r.own.Index || !slices.Contains(r.voters, m.GetMember()) {
 		return
 	}
 	r.answers[m.GetMember()] = m

@@ -334,7 +334,7 @@ func (l lossesProposed) settle(d *Dispatcher, p Proposed) {
 }
 
 func (d *Dispatcher) cancelling(execution orrery.ExecutionID, reason orrery.Reason) {
-	d.rereadTurns(execution)
+	d.rereadDueSlots(execution)
 	for _, a := range d.executions[execution] {
 		a.cancelling = reason
 		d.advanceAttempt(a)

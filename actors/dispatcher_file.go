@@ -46,7 +46,7 @@ func (d *Dispatcher) fileSeen(id orrery.ExecutionID, turn store.Turn) {
 	if first, end := d.retriesOf(id); lined || first < end {
 		d.leaveLine(id) // for that of the runs with the same members
 		d.toRead[id] = true
-		d.rereadTurns(id)
+		d.rereadDueSlots(id)
 	} else if _, waits := d.unplaced.checkAt[id]; waits {
 		d.sweep(turn)
 	}

@@ -28,7 +28,7 @@ func (d *Dispatcher) openRead(m OpenRead) {
 	d.openRef = 0
 	for _, je := range m.Executions {
 		d.mirror(je)
-		d.mirrorTurns(je)
+		d.mirrorDueSlots(je)
 		d.lineRead(orrery.ExecutionID(je.Execution.GetId()), je)
 	}
 	if len(m.Executions) == pageSize {
@@ -160,7 +160,7 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			}
 			a := d.assigned(id, fence, e.GetMember(), e.GetIncarnation())
 			a.admission = e.GetAdmission()
-			a.assignedHere, a.alone = true, d.tookTurn(id)
+			a.assignedHere, a.alone = true, d.forgetDueSlot(id)
 			if a.job == nil && e.GetCall() { // or a burst would seem to fill its members
 				d.setCost(a, callCost)
 			}
@@ -171,7 +171,7 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 		case store.EventSlotDue:
 			d.slotDue(execution, id.Slot)
 		case store.EventSlotsHeld, store.EventSlotsStopped:
-			d.rereadTurns(execution)
+			d.rereadDueSlots(execution)
 		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
 			a := d.attempts[fence]
 			if a != nil && a.job != nil && len(a.job.Uses) > 0 &&

@@ -31,7 +31,7 @@ const (
 	offerTries = 6
 
 	// askAllAt is the repetition at which all other members are asked too. Machines often fail
-	// together, and the job would otherwise wait for each in turn. Remote workers count apart, by scope.
+	// together, and the job would otherwise wait for one after another. Remote workers count apart, by scope.
 	askAllAt = 2
 )
 
@@ -201,7 +201,7 @@ func (d *Dispatcher) offerToAbsent(m *member) {
 }
 
 // withdrawOffered withdraws an attempt whose member is absent. It also withdraws the other attempts of
-// the execution, if all are first attempts and none has started, unless they take turns.
+// the execution, if all are first attempts and none has started, unless it fans out.
 func (d *Dispatcher) withdrawOffered(a *attempt) {
 	d.markLost(a, orrery.ReasonSilent)
 	siblings := d.executions[a.id.Execution]

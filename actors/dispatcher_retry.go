@@ -17,7 +17,7 @@ type retry struct {
 	slot, n   int                  // n: the attempt that ended
 	read      *store.JobExecution  // nil: not yet
 	record    *orrerypb.SlotRecord // with read
-	turn      bool                 // it is the first attempt of a slot that takes turns; see dispatcher_turn.go
+	first     bool                 // it is the first attempt of a slot of a fan-out; see dispatcher_fanout.go
 	placed    bool                 // a proposal is pending
 	member    string               // that was last chosen for it
 	since     time.Duration        // by Boot; when it began to wait for an absent member; 0: it does not
@@ -100,7 +100,7 @@ func (d *Dispatcher) retriesOf(id orrery.ExecutionID) (first, end int) {
 func (d *Dispatcher) retryProposed(id orrery.ExecutionID, slot, n int, again bool) {
 	switch i, found := d.findRetry(id, slot); {
 	case !found, d.retries[i].n != n:
-	case again, d.retries[i].turn:
+	case again, d.retries[i].first:
 		d.retries[i].placed, d.retries[i].read = false, nil
 	default:
 		d.retries = slices.Delete(d.retries, i, i+1)
@@ -132,7 +132,7 @@ func (d *Dispatcher) checkRetries() {
 func (d *Dispatcher) placeable(r *retry) bool {
 	withdrawing := func(a *attempt) bool { return a.losing || a.maybeLost }
 	return r.read != nil && !r.placed &&
-		(r.n > 0 || r.turn || !slices.ContainsFunc(d.executions[r.execution], withdrawing))
+		(r.n > 0 || r.first || !slices.ContainsFunc(d.executions[r.execution], withdrawing))
 }
 
 // placeRetries chooses members for waiting retries, oldest executions first. Retries that use
@@ -208,7 +208,7 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 	return one.Choose(matching, uint64(r.execution)<<16|uint64(r.slot), avoid...)
 }
 
-// membersOfOthers returns the members of the other slots of a retry's execution. Slots that take turns need not know:
+// membersOfOthers returns the members of the other slots of a retry's execution. Slots of a fan-out need not know:
 // items share members, and a member's slot stays on it.
 func (d *Dispatcher) membersOfOthers(r *retry) (members []string) {
 	if r.read.Execution.GetProgress() != nil {

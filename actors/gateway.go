@@ -56,7 +56,8 @@ type Answered struct {
 	Response *orrerypb.Response
 }
 
-// gatewayAgain and gatewayOverdue are the Gateway's timers for a request.
+// gatewayAgain and gatewayOverdue are the Gateway's timers for a request. turn is the request's timerID when the timer
+// was set.
 type (
 	gatewayAgain   struct{ key, turn uint64 }
 	gatewayOverdue struct{ key uint64 }
@@ -91,7 +92,7 @@ type Gateway struct {
 	names    map[string]bool // of the members of the gossip, which no remote worker may take
 	nextRead int             // round-robin index
 
-	last uint64                    // last number issued, for requests, queries and turns
+	last uint64                    // last number issued, for requests, queries and timers
 	open map[uint64]*clientRequest // by key
 	refs map[uint64]*clientRequest // pending queries, by ref
 	seen dedupSet
@@ -293,12 +294,12 @@ func (g *Gateway) retryAfter(r *clientRequest, d time.Duration) {
 	if r.stopRetry != nil {
 		r.stopRetry()
 	}
-	r.turn = g.nextID()
-	r.stopRetry = g.env.After(d, gatewayAgain{r.key, r.turn})
+	r.timerID = g.nextID()
+	r.stopRetry = g.env.After(d, gatewayAgain{r.key, r.timerID})
 }
 
 func (g *Gateway) retry(m gatewayAgain) {
-	if r := g.open[m.key]; r != nil && r.turn == m.turn && !r.proposed {
+	if r := g.open[m.key]; r != nil && r.timerID == m.turn && !r.proposed {
 		g.route(r)
 	}
 }
@@ -427,7 +428,7 @@ type clientRequest struct {
 	refs         []uint64         // its pending queries
 	reading      uint64           // the latest of them that was a Read
 	sentTo       []origin         // where it was forwarded, and with which ids
-	turn         uint64           // of its timer
+	timerID      uint64           // of its latest gatewayAgain
 	tries        int              // proposals that failed because of other changes
 	proposed     bool             // a proposal is pending
 	maybeApplied bool             // an earlier proposal may have been applied

@@ -16,7 +16,7 @@ const (
 	janitorFirst = 10 * time.Second
 )
 
-// janitorWake is the Janitor's timer.
+// janitorWake is the Janitor's timer. turn is the Janitor's ref when the timer was set.
 type janitorWake struct{ turn uint64 }
 
 // Janitor runs on the leader and deletes records past their retention, in small entries.
@@ -30,7 +30,7 @@ type Janitor struct {
 
 	term  uint64
 	clock leaderClock
-	turn  uint64 // grows with each step; other answers and timers are stale
+	ref   uint64 // grows with each step; other answers and timers are stale
 	stop  func() // the timer; only while waiting
 }
 
@@ -67,11 +67,11 @@ func (j *Janitor) Receive(msg any) {
 func (j *Janitor) stale(msg any) bool {
 	switch m := msg.(type) {
 	case janitorWake:
-		return m.turn != j.turn
+		return m.turn != j.ref
 	case RetentionRead:
-		return m.Ref != j.turn
+		return m.Ref != j.ref
 	case Proposed:
-		return m.Ref != j.turn
+		return m.Ref != j.ref
 	case LeadershipLost:
 		return m.Term != j.term
 	}
@@ -84,17 +84,17 @@ func (j *Janitor) nextStep() {
 		j.stop()
 		j.stop = nil
 	}
-	j.turn++
+	j.ref++
 }
 
 func (j *Janitor) wait(d time.Duration) {
 	j.nextStep()
-	j.stop = j.env.After(d, janitorWake{j.turn})
+	j.stop = j.env.After(d, janitorWake{j.ref})
 }
 
 func (j *Janitor) read() {
 	j.nextStep()
-	j.env.Send(Address{Actor: StoreName}, ReadRetention{ReplyTo: JanitorName, Ref: j.turn, Now: j.clock.now()})
+	j.env.Send(Address{Actor: StoreName}, ReadRetention{ReplyTo: JanitorName, Ref: j.ref, Now: j.clock.now()})
 }
 
 func (j *Janitor) propose(forget *orrerypb.Forget) {
@@ -107,7 +107,7 @@ func (j *Janitor) propose(forget *orrerypb.Forget) {
 	}
 	j.nextStep()
 	j.env.Send(Address{Actor: ProposerName}, Propose{
-		ReplyTo: JanitorName, Ref: j.turn, Term: j.term,
+		ReplyTo: JanitorName, Ref: j.ref, Term: j.term,
 		Command: &orrerypb.Command{AtNs: wire.Nanos(j.clock.now()), Body: &orrerypb.Command_Forget{Forget: forget}},
 	})
 }

@@ -25,7 +25,7 @@ type notifierWorld struct {
 	done    NotifyDone      // the latest answer
 	broken  string
 
-	hosts uint64                   // receivers that take turns; 0: the members'
+	hosts uint64                   // receivers that are used in rotation; 0: the members'
 	begun map[uint64]*beginning    // by execution
 	ended map[uint64]time.Duration // likewise, when
 }

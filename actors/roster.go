@@ -210,7 +210,7 @@ func (r *Roster) answerAskLeader(m *orrerypb.AskLeader) {
 	}
 }
 
-// ask asks the servers in turn, starting with one derived from this member's name, which
+// ask asks the servers in rotation, starting with one derived from this member's name, which
 // spreads the load.
 func (r *Roster) ask() {
 	r.env.After(askEvery, rosterAsk{})

@@ -243,8 +243,8 @@ func TestRosterKnowsTheLeader(t *testing.T) {
 	}
 }
 
-// TestAgentsAskServersInTurn while they know no leader that is alive.
-func TestAgentsAskServersInTurn(t *testing.T) {
+// TestAgentsAskServersInRotation while they know no leader that is alive.
+func TestAgentsAskServersInRotation(t *testing.T) {
 	env := newTestRoster(false)
 	env.pass(askEvery)
 	if sent := env.taken(); len(sent) != 0 {

@@ -70,7 +70,7 @@ type DecisionIgnored struct {
 	Head    time.Time
 }
 
-// schedulerWake is the Scheduler's timer.
+// schedulerWake is the Scheduler's timer. turn is the Scheduler's ref when the timer was set.
 type schedulerWake struct{ turn uint64 }
 
 // Scheduler runs on the leader and decides the due times of all jobs. It stores none itself:
@@ -97,7 +97,7 @@ type Scheduler struct {
 	clock     leaderClock
 	clockSet  uint64 // index of the clock's last step
 	catalog   *store.Catalog
-	turn      uint64        // grows with each step; other replies and timers are stale
+	ref       uint64        // grows with each step; other replies and timers are stale
 	stop      func()        // the timer; only while waiting
 	wakeAt    time.Duration // by Boot; only while waiting
 	firedAt   time.Duration // by Boot; the last FireDue
@@ -197,13 +197,13 @@ func (s *Scheduler) Receive(msg any) {
 func (s *Scheduler) stale(msg any) bool {
 	switch m := msg.(type) {
 	case DueRead:
-		return m.Ref != s.turn
+		return m.Ref != s.ref
 	case NextDuesRead:
-		return m.Ref != s.turn
+		return m.Ref != s.ref
 	case Proposed:
-		return m.Ref != s.turn
+		return m.Ref != s.ref
 	case schedulerWake:
-		return m.turn != s.turn
+		return m.turn != s.ref
 	case LeadershipLost:
 		return m.Term != s.term
 	case Happened, CatalogChanged:
@@ -246,7 +246,7 @@ func (s *Scheduler) enter(step schedulerStep) {
 	}
 	s.step = step
 	s.throttled = false
-	s.turn++
+	s.ref++
 }
 
 // wake ends a wait. In other steps the state is read again anyway.
@@ -259,7 +259,7 @@ func (s *Scheduler) wake() {
 func (s *Scheduler) read() {
 	s.enter(schedulerReading)
 	s.env.Send(Address{Actor: StoreName}, ReadDue{
-		ReplyTo: SchedulerName, Ref: s.turn,
+		ReplyTo: SchedulerName, Ref: s.ref,
 		Now: s.now(), Timers: s.clock.leaderTime(),
 		// Timers and jobs that were already handled must not hide later ones.
 		Limit: maxDue + max(len(s.handled), len(s.deferred)),
@@ -320,7 +320,7 @@ func (s *Scheduler) decide(m DueRead) {
 		s.firedAt = s.env.Boot()
 		s.env.Send(
 			Address{Actor: DispatcherName},
-			FireDue{Ref: s.turn, Term: s.term, At: s.clock.now(), Items: items, Revision: s.catalog.Revision()},
+			FireDue{Ref: s.ref, Term: s.term, At: s.clock.now(), Items: items, Revision: s.catalog.Revision()},
 		)
 	case move != nil:
 		s.enter(schedulerFiring)
@@ -383,7 +383,7 @@ func (s *Scheduler) wait(d time.Duration) {
 	s.enter(schedulerWaiting)
 	d = max(0, min(d, maxWait))
 	s.wakeAt = s.env.Boot() + d
-	s.stop = s.env.After(d, schedulerWake{s.turn})
+	s.stop = s.env.After(d, schedulerWake{s.ref})
 }
 
 // untilNext returns how long there is nothing to do.
@@ -470,7 +470,7 @@ func (s *Scheduler) proposeStep(command *orrerypb.Command, at time.Time) {
 	command.AtNs = wire.Nanos(at)
 	s.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: SchedulerName,
-		Ref:     s.turn,
+		Ref:     s.ref,
 		Term:    s.term,
 		Command: command,
 	})

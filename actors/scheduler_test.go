@@ -170,7 +170,7 @@ func TestSchedulerDropsStaleMessages(t *testing.T) {
 		}
 	})
 	t.Run("a loss of the leadership before", func(t *testing.T) {
-		env.give(LeadershipLost{Term: 1}, DueRead{Ref: env.actor.(*Scheduler).turn, Jobs: []store.DueJob{job}})
+		env.give(LeadershipLost{Term: 1}, DueRead{Ref: env.actor.(*Scheduler).ref, Jobs: []store.DueJob{job}})
 		if batch := fires(env); len(batch) != 1 || batch[0].Term != 2 {
 			t.Fatalf("fired %v", batch)
 		}
@@ -297,7 +297,7 @@ func TestDurationsNotInstantsCrossAChangeOfLeader(t *testing.T) {
 func TestTheLeadersNowIsMonotonic(t *testing.T) {
 	env := newTestScheduler()
 	start := asked[ReadDue](t, env).Now
-	env.give(DueRead{Ref: env.actor.(*Scheduler).turn, NextDue: start.Add(time.Minute)})
+	env.give(DueRead{Ref: env.actor.(*Scheduler).ref, NextDue: start.Add(time.Minute)})
 	env.wall = env.wall.Add(-24 * time.Hour)
 	env.pass(time.Minute)
 	if read := asked[ReadDue](t, env); !read.Now.Equal(start.Add(time.Minute)) {

@@ -22,7 +22,7 @@ func (s *Scheduler) readNext(after orrery.UID) {
 	s.enter(schedulerFollowing)
 	s.env.Send(Address{Actor: StoreName}, ReadNextDues{
 		ReplyTo: SchedulerName,
-		Ref:     s.turn,
+		Ref:     s.ref,
 		After:   after,
 		Limit:   maxMoved,
 	})

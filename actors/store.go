@@ -63,9 +63,9 @@ type Store struct {
 	declined      uint64              // the term in which the log leads, but the actors do not; 0: none
 	hashQuestions []*orrerypb.AskHash // for entries that are not applied yet
 
-	reads       []*pendingRead // oldest first; see store_read.go
-	readTurnSet bool
-	favorsShort bool // in the latest turn
+	reads        []*pendingRead // oldest first; see store_read.go
+	readTimerSet bool
+	favorsShort  bool // in the latest stepNextRead
 
 	snapshot      *store.Snapshot // being read by the log; nil: none
 	snapshotID    uint64
@@ -117,7 +117,7 @@ func (s *Store) Receive(msg any) {
 	case ReadSealed:
 		s.readSealed(m)
 	case readTurn:
-		s.takeReadTurn()
+		s.stepNextRead()
 	case AbandonRead:
 		s.abandonRead(m)
 	default:

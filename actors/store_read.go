@@ -9,14 +9,14 @@ import (
 )
 
 // This file has the Store's reads of unbounded length. Each is a [store.Reading], and does one step for each message,
-// so entries and the leader's queries get their turn in between.
+// so entries and the leader's queries are handled in between.
 
 const (
 	// maxReadings bounds the reads in progress, each of which keeps the records that change meanwhile. Most reads end
 	// with their first step, and do not count.
 	maxReadings = 256
 
-	// busyStep is the first step of a read while others are in progress. First steps do not take turns, so those of a
+	// busyStep is the first step of a read while others are in progress. First steps are taken at once, so those of a
 	// hundred long reads that arrive together must add up to little. It is enough for a job or an execution.
 	busyStep = store.StepWork / 10
 
@@ -83,7 +83,7 @@ func (s *Store) beginRead(replyTo string, ref uint64, answer func(*store.State) 
 	}
 	if !s.stepRead(r, first) {
 		s.reads = append(s.reads, r)
-		s.awaitReadTurn()
+		s.setReadTimer()
 	}
 }
 
@@ -97,17 +97,17 @@ func (s *Store) stepRead(r *pendingRead, work int) (done bool) {
 	return done
 }
 
-func (s *Store) awaitReadTurn() {
-	if len(s.reads) > 0 && !s.readTurnSet {
-		s.readTurnSet = true
+func (s *Store) setReadTimer() {
+	if len(s.reads) > 0 && !s.readTimerSet {
+		s.readTimerSet = true
 		s.env.After(0, readTurn{})
 	}
 }
 
-// takeReadTurn alternates between the oldest read and the one that has had the fewest steps. So short reads do not wait
+// stepNextRead alternates between the oldest read and the one that has had the fewest steps. So short reads do not wait
 // for long ones, and long ones end one after another instead of all being late.
-func (s *Store) takeReadTurn() {
-	s.readTurnSet = false
+func (s *Store) stepNextRead() {
+	s.readTimerSet = false
 	if len(s.reads) == 0 {
 		return
 	}
@@ -119,7 +119,7 @@ func (s *Store) takeReadTurn() {
 	if s.stepRead(next, next.work) {
 		s.reads = slices.DeleteFunc(s.reads, func(r *pendingRead) bool { return r == next })
 	}
-	s.awaitReadTurn()
+	s.setReadTimer()
 }
 
 // abandonRead ends a read, and reports whether it was in progress.

@@ -27,7 +27,7 @@ func storeOfJobs(t *testing.T, jobs int) (*fakeEnv, *store.State) {
 	return env, state
 }
 
-// readsDone gives the Store all its turns, and returns the refs of its answers in order.
+// readsDone lets the Store take all its steps, and returns the refs of its answers in order.
 func readsDone(env *fakeEnv) (refs []uint64) {
 	env.pass(0)
 	for _, done := range ofType[ReadDone](env.taken()) {

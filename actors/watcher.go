@@ -77,7 +77,7 @@ type ListenEnded struct {
 	Err string
 }
 
-// watcherWake is the timer of a watch.
+// watcherWake is the timer of a watch. turn is the watch's pendingRef when the timer was set.
 type watcherWake struct{ turn uint64 }
 
 // The knobs of the Watcher.
@@ -147,20 +147,20 @@ type Watcher struct {
 	sources Sources
 
 	watches  []*watch
-	byRef    map[uint64]*watch // by their refs and turns; all other answers and timers are stale
+	byRef    map[uint64]*watch // by ref and by pendingRef; all other answers and timers are stale
 	lastRef  uint64
 	reported map[string]string // see WatchProblems
 }
 
 // watch is the state of one trigger.
 type watch struct {
-	spec     *orrerypb.WatchedTrigger
-	ref      uint64 // for Sources; 0: no subscription
-	turn     uint64 // of its timer or its request; 0: neither
-	stop     func() // the timer; nil: none
-	failures int    // in a row
-	problem  string // of its bookings or its folder
-	deaf     string // why its subscription gets no messages, or not all
+	spec       *orrerypb.WatchedTrigger
+	ref        uint64 // for Sources; 0: no subscription
+	pendingRef uint64 // of its timer or its request; 0: neither
+	stop       func() // the timer; nil: none
+	failures   int    // in a row
+	problem    string // of its bookings or its folder
+	deaf       string // why its subscription gets no messages, or not all
 
 	message *orrerypb.BookRequest // not yet acknowledged
 	arrived time.Duration         // the message, by Boot
@@ -266,20 +266,20 @@ func (a *Watcher) newRef(w *watch) uint64 {
 	return a.lastRef
 }
 
-// endTurn makes the watch's timer or request stale.
-func (a *Watcher) endTurn(w *watch) {
+// dropPending makes the watch's timer or request stale.
+func (a *Watcher) dropPending(w *watch) {
 	if w.stop != nil {
 		w.stop()
 	}
-	delete(a.byRef, w.turn)
-	w.turn = 0
+	delete(a.byRef, w.pendingRef)
+	w.pendingRef = 0
 	w.stop = nil
 }
 
 func (a *Watcher) wait(w *watch, d time.Duration) {
-	a.endTurn(w)
-	w.turn = a.newRef(w)
-	w.stop = a.env.After(d, watcherWake{w.turn})
+	a.dropPending(w)
+	w.pendingRef = a.newRef(w)
+	w.stop = a.env.After(d, watcherWake{w.pendingRef})
 }
 
 func (a *Watcher) backOff(w *watch, r orrery.Retry) {
@@ -288,7 +288,7 @@ func (a *Watcher) backOff(w *watch, r orrery.Retry) {
 }
 
 func (a *Watcher) close(w *watch) {
-	a.endTurn(w)
+	a.dropPending(w)
 	if w.ref != 0 {
 		a.sources.Close(w.ref)
 	}
@@ -298,7 +298,7 @@ func (a *Watcher) close(w *watch) {
 }
 
 func (a *Watcher) wake(w *watch) {
-	a.endTurn(w)
+	a.dropPending(w)
 	switch {
 	case w.folder != nil:
 		a.scan(w)
@@ -328,7 +328,7 @@ func (a *Watcher) listen(w *watch) {
 func (a *Watcher) listening(w *watch, problem string) {
 	w.deaf = problem
 	if w.message == nil {
-		a.endTurn(w)
+		a.dropPending(w)
 	}
 }
 
@@ -367,17 +367,17 @@ func (w *watch) request(key, source string, given orrery.Given) *orrerypb.BookRe
 }
 
 func (a *Watcher) book(w *watch, r *orrerypb.BookRequest) {
-	a.endTurn(w)
-	w.turn = a.newRef(w)
+	a.dropPending(w)
+	w.pendingRef = a.newRef(w)
 	a.env.Send(Address{Actor: GatewayName}, Ask{
 		ReplyTo: WatcherName,
-		Ref:     w.turn,
+		Ref:     w.pendingRef,
 		Request: &orrerypb.Request{Body: &orrerypb.Request_Book{Book: r}},
 	})
 }
 
 func (a *Watcher) answered(w *watch, answer *orrerypb.Answer) {
-	a.endTurn(w)
+	a.dropPending(w)
 	code, refusal := orrery.Code(answer.GetCode()), ""
 	if code != "" && code != orrery.Unavailable && code != orrery.Unknown { // these codes are temporary
 		refusal = answer.GetText()

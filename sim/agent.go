@@ -53,7 +53,7 @@ func newModelAgent(m *member, d *disk.Disk, p *Process, release uint32, incarnat
 	}
 	l.lane.onPanic = func(p panicked) { l.fail("agent", p) }
 	l.host = newHost(l)
-	l.lane.actorsTurn = l.host.stepAny
+	l.lane.stepActor = l.host.stepAny
 	return l
 }
 
@@ -425,9 +425,9 @@ type lane struct {
 	onReady func()         // called when it can continue
 	onPanic func(panicked) // called for a panic; nil: the panic is a bug in the simulator
 
-	// The actors of a slow agent take turns with its backlog, as goroutines do. Otherwise a steady stream of frames
+	// The actors of a slow agent alternate with its backlog, as goroutines do. Otherwise a steady stream of frames
 	// would keep its raft alive and starve them.
-	actorsTurn func() // lets an actor handle a message, if one has any; may be nil
+	stepActor  func() // lets an actor handle a message, if one has any; may be nil
 	actorsNext bool
 }
 
@@ -487,9 +487,9 @@ func (l *lane) resume() {
 // drain runs what was held back, as long as the lane is ready.
 func (l *lane) drain() {
 	for len(l.backlog) > 0 && l.ready() {
-		if l.actorsNext && l.slow.Hi > 0 && l.actorsTurn != nil {
+		if l.actorsNext && l.slow.Hi > 0 && l.stepActor != nil {
 			l.actorsNext = false
-			l.actorsTurn()
+			l.stepActor()
 			continue
 		}
 		f := l.backlog[0]

@@ -179,28 +179,28 @@ func (w *World) setUp() {
 		return
 	}
 	c := w.newClient("setup", 2*time.Second)
-	c.askInTurn(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) orrery.Job {
+	c.askInOrder(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) orrery.Job {
 		return script.Definition(name, j, w.scenario.Starts)
 	}))
 }
 
-// askInTurn sends requests one after the other. The newer ones wait until the state is raised to a version that
+// askInOrder sends requests one after the other. The newer ones wait until the state is raised to a version that
 // supports them, and are dropped if the run has been healed by then, unless remote workers wait for their tokens.
-func (c *client) askInTurn(plain, newer []*orrerypb.Request) {
+func (c *client) askInOrder(plain, newer []*orrerypb.Request) {
 	switch w := c.world; {
 	case len(plain) > 0 && plain[0].GetPutJob() != nil && w.now < w.jobsFrom:
-		w.after(w.jobsFrom-w.now, func() { c.askInTurn(plain, newer) })
+		w.after(w.jobsFrom-w.now, func() { c.askInOrder(plain, newer) })
 	case len(plain) > 0:
 		patience := script.Patience
 		if plain[0].GetConfig() != nil || plain[0].GetWriteToken() != nil {
 			patience += w.scenario.Lasts // the promises depend on the settings and the tokens
 		}
-		c.ask(plain[0], patience, func(*orrerypb.Response) { c.askInTurn(plain[1:], newer) })
+		c.ask(plain[0], patience, func(*orrerypb.Response) { c.askInOrder(plain[1:], newer) })
 	case len(newer) == 0 || (w.nemesis.Stopped() && len(w.scenario.Remotes) == 0):
 	case w.knowsNewer():
-		c.askInTurn(newer, nil)
+		c.askInOrder(newer, nil)
 	default:
-		w.after(100*time.Millisecond, func() { c.askInTurn(nil, newer) })
+		w.after(100*time.Millisecond, func() { c.askInOrder(nil, newer) })
 	}
 }
 

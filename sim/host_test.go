@@ -65,7 +65,7 @@ type actorFunc func(msg any)
 
 func (f actorFunc) Receive(msg any) { f(msg) }
 
-// TestOneMessagePerStep checks that mailboxes take random turns: no actor drains its mailbox while another has
+// TestOneMessagePerStep checks that mailboxes alternate at random: no actor drains its mailbox while another has
 // work.
 func TestOneMessagePerStep(t *testing.T) {
 	w := emptyWorld(t)
@@ -79,9 +79,9 @@ func TestOneMessagePerStep(t *testing.T) {
 		l.host.post("b", 0)
 	}
 	w.runUntil(1, nil)
-	turns := strings.Count(order.String(), "ab") + strings.Count(order.String(), "ba")
-	if order.Len() != 100 || turns < 20 {
-		t.Errorf("%d turns in %s", turns, order.String())
+	switches := strings.Count(order.String(), "ab") + strings.Count(order.String(), "ba")
+	if order.Len() != 100 || switches < 20 {
+		t.Errorf("%d switches in %s", switches, order.String())
 	}
 }
 

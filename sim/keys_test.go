@@ -115,7 +115,7 @@ var storedKeys = map[string]string{
 	"job-processors":      "actors: TestRunAttemptSetsEveryField; executor: TestLogProcessor, TestFilesProcessor",
 }
 
-// TestAnIgnoredKeyIsNoticed ignores each key of a job and each setting of the cluster in turn, and expects a broken
+// TestAnIgnoredKeyIsNoticed ignores each key of a job and each setting of the cluster singly, and expects a broken
 // promise. A new key needs a row in keyScenarios or storedKeys.
 func TestAnIgnoredKeyIsNoticed(t *testing.T) {
 	seen := map[string]bool{}

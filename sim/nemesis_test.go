@@ -191,7 +191,7 @@ func TestCoverRecordsReactions(t *testing.T) {
 }
 
 // TestSlowMembersAreDelayed checks that each action of a slow agent takes the time that the fault sets, that
-// its actors get their turn, and that all work is done eventually.
+// its actors get to run, and that all work is done eventually.
 func TestSlowMembersAreDelayed(t *testing.T) {
 	w := emptyWorld(t)
 	var at []time.Duration

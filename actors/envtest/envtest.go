@@ -116,7 +116,7 @@ func testMessages(s *suite) {
 			s.Errorf("the sink received message %d of %s in place of %d", m.n, m.from, next[m.from])
 		}
 		next[m.from] = m.n + 1
-		if m.from == "a" { // answers itself too, which takes its turn
+		if m.from == "a" { // answers itself too, which waits in its mailbox
 			env.Send(actors.Address{Actor: "sink"}, numbered{"sink", m.n})
 		}
 	})

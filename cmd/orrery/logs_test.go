@@ -227,7 +227,7 @@ func TestLogsOfSomeJobs(t *testing.T) {
 	}
 }
 
-// Beyond the limit, outputs are shown in turn, with a notice.
+// Beyond the limit, outputs are shown one after another, with a notice.
 func TestLogsLimitConcurrentOutputs(t *testing.T) {
 	r := newFakeCluster(t)
 	lines, stop := r.logs("-f")

@@ -237,7 +237,7 @@ func (v *topView) lines(now time.Time, width, height int) []styledLine {
 	return all
 }
 
-// shareLines distributes lines among lists, one at a time in turn.
+// shareLines distributes lines among lists, one at a time in rotation.
 func shareLines(lines int, wanted []int) []int {
 	got := make([]int, len(wanted))
 	for given := true; given && lines > 0; {

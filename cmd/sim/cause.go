@@ -112,10 +112,10 @@ type explanation struct {
 	runs    int // needed to find the answer
 	needs   *needs
 	dropped *dropResult // nil if the engine cannot drop messages
-	turn    *turningPoint
+	point   *turningPoint
 }
 
-// find computes the parts of the answer in turn, and prints each as soon as it is known.
+// find computes the parts of the answer in order, and prints each as soon as it is known.
 func (a *explanation) find(
 	ctx context.Context, f *causeFlags, progress *printer.Progress, print func(func(io.Writer)),
 ) (err error) {
@@ -137,10 +137,10 @@ func (a *explanation) find(
 	}
 	c := newBisector(ctx, a.failedRun, f)
 	c.progress = progress
-	a.turn, err = c.find()
+	a.point, err = c.find()
 	a.runs += c.runs
 	if err == nil {
-		print(a.turn.text)
+		print(a.point.text)
 	}
 	return err
 }
@@ -210,9 +210,9 @@ func (a *explanation) json(w io.Writer) error {
 		Promise:    a.promise,
 		Title:      promise.Title(a.promise),
 		Evidence:   a.evidence,
-		Futures:    a.turn.futures,
-		Inevitable: a.turn.after.json(),
-		Causes:     toJSONRecords(a.turn.chain),
+		Futures:    a.point.futures,
+		Inevitable: a.point.after.json(),
+		Causes:     toJSONRecords(a.point.chain),
 		Needs: jsonNeeds{
 			AsItIs: jsonRatio(a.needs.unchanged),
 			Alone:  jsonRatio(a.needs.alone),
@@ -220,11 +220,11 @@ func (a *explanation) json(w io.Writer) error {
 			Spare:  a.needs.unneeded,
 		},
 	}
-	for _, s := range a.turn.line {
+	for _, s := range a.point.line {
 		out.Line = append(out.Line, s.json())
 	}
-	if a.turn.after.Step > 0 {
-		before := a.turn.before.json()
+	if a.point.after.Step > 0 {
+		before := a.point.before.json()
 		out.Before = &before
 	}
 	for _, n := range a.needs.lines {

@@ -106,7 +106,7 @@ func newReducer(ctx context.Context, found *failedRun, workers int, progress *pr
 	}
 }
 
-// sample runs a scenario with each seed in turn, until enough returns true.
+// sample runs a scenario with one seed after another, until enough returns true.
 func (t *reducer) sample(s *scenario.Scenario, seeds []uint64, enough func(ratio) bool) (ratio, []trial, error) {
 	return t.trials("removing lines", seeds, func(ctx context.Context, seed uint64) trial {
 		return t.try(ctx, s, seed)

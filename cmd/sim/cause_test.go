@@ -139,7 +139,7 @@ func TestCauseOutput(t *testing.T) {
 		with:    ratio{4, 4},
 		without: ratio{1, 4},
 	}}}
-	a.turn = &turningPoint{
+	a.point = &turningPoint{
 		futures: 4,
 		line: []share{
 			{Of: 4},
@@ -156,7 +156,7 @@ func TestCauseOutput(t *testing.T) {
 	a.title(&out)
 	a.needs.text(&out)
 	a.dropped.text(&out)
-	a.turn.text(&out)
+	a.point.text(&out)
 	want := `plain  seed 7: cluster-settles is broken
   one
   two

@@ -121,7 +121,7 @@ func ParseParallel(text string) (Parallel, error) {
 	return Parallel{N: n, Percent: percent}, nil
 }
 
-// FansOut reports whether the job has each, parallel or stop_after. The slots of its runs then take turns.
+// FansOut reports whether the job has each, parallel or stop_after. The slots of its runs then become due in order.
 func (j Job) FansOut() bool { return !j.Each.IsZero() || j.Parallel != Parallel{} || j.StopAfter != 0 }
 
 // Items returns the list of a run. values are those of Params, and parents are in the order of Needs. Every item is
@@ -314,8 +314,8 @@ func (j Job) checkItemParams() error {
 	return nil
 }
 
-// checkTurns checks parallel and stop_after.
-func (j Job) checkTurns(cfg ClusterConfig) error {
+// checkFanOut checks parallel and stop_after.
+func (j Job) checkFanOut(cfg ClusterConfig) error {
 	if !j.FansOut() {
 		return nil
 	}
@@ -334,8 +334,8 @@ func (j Job) checkTurns(cfg ClusterConfig) error {
 	if s, err := DraftSchedule(j, cfg); err == nil && s.OnBoot() {
 		return check.Fieldf(field, "with @reboot, each boot has its own run on one member: remove it")
 	}
-	return cmp.Or(check.Count("parallel", j.Parallel.N, maxTurns), check.Count("stop_after", j.StopAfter, maxTurns))
+	return cmp.Or(check.Count("parallel", j.Parallel.N, maxFanOut), check.Count("stop_after", j.StopAfter, maxFanOut))
 }
 
-// maxTurns bounds parallel and stop_after. It is above any number of items or members.
-const maxTurns = 100_000
+// maxFanOut bounds parallel and stop_after. It is above any number of items or members.
+const maxFanOut = 100_000

@@ -126,7 +126,7 @@ func TestWhichItemsNameTheirResults(t *testing.T) {
 	}
 }
 
-func TestValidationOfEachAndTurns(t *testing.T) {
+func TestValidationOfEachAndParallel(t *testing.T) {
 	list, needs := Each{Name: "c", List: []string{"a"}}, []Need{{Job: "query"}}
 	for name, c := range map[string]struct {
 		job     Job

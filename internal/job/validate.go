@@ -76,7 +76,7 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkFinishBy,
 	Job.checkParams,
 	Job.checkEach,
-	Job.checkTurns,
+	Job.checkFanOut,
 	Job.checkTriggers,
 	Job.checkUses,
 	Job.checkExecutor,

@@ -54,7 +54,7 @@ func drawDST(t *rapid.T) DST {
 
 // drawStretch draws a zone and a time range around one of its clock changes.
 func drawStretch(t *rapid.T, longest time.Duration) (zone *time.Location, from, until time.Time) {
-	shift := rapid.SampledFrom(shifts).Draw(t, "turn")
+	shift := rapid.SampledFrom(shifts).Draw(t, "shift")
 	zone, err := LoadZone(shift.zone)
 	if err != nil {
 		t.Fatal(err)

@@ -244,7 +244,7 @@ func TestAppendMinutesAgreesWithNext(t *testing.T) {
 		time.Date(2026, 4, 23, 22, 0, 0, 0, time.UTC),
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		near := rapid.SampledFrom(shifts).Draw(t, "turn").
+		near := rapid.SampledFrom(shifts).Draw(t, "shift").
 			Add(time.Duration(rapid.Int64Range(-30*3600, 6*3600).Draw(t, "seconds")) * time.Second)
 		if rapid.Bool().Draw(t, "between seconds") {
 			near = near.Add(300 * time.Millisecond)

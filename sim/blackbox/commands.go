@@ -287,7 +287,7 @@ func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
 func (j *judge) start(r *reference.Run, e *effects) {
 	var members []string
 	var fences []uint64
-	for !r.TakesTurns() || len(fences) < r.StartsWith(len(members)) {
+	for !r.FansOut() || len(fences) < r.StartsWith(len(members)) {
 		event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
 			return e.GetExecution() == j.ids[r] && int(e.GetAttempt().GetSlot()) >= len(fences)
 		})
@@ -295,7 +295,7 @@ func (j *judge) start(r *reference.Run, e *effects) {
 			break
 		}
 		fences = append(fences, event.GetAttempt().GetFence())
-		if r.TakesTurns() {
+		if r.FansOut() {
 			members = e.commit.MembersOf(event)
 		} else {
 			members = append(members, event.GetMember())
@@ -324,7 +324,7 @@ func givesUp(slot *orrerypb.SlotAssignment, p *reference.Part) bool {
 // retry takes the next attempt of a part, which is the first if the part has waited for its turn.
 func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effects) {
 	r := p.Run
-	if givesUp(slot, p) && r.TakesTurns() {
+	if givesUp(slot, p) && r.FansOut() {
 		j.check(j.ref.GiveUp(p), "%s was given up on %s", j.name(r), p.Member)
 	} else if givesUp(slot, p) {
 		j.ref.Take(reference.Subject{Kind: reference.Strand, Job: r.Job, Run: r, Part: p})

@@ -33,18 +33,18 @@ func steadyPeriods(s *scenario.Scenario, h *promise.History) (all []period) {
 	faults := slices.DeleteFunc(slices.Clone(h.Faults), func(f promise.Fault) bool {
 		return f.Verb == string(scenario.Namesake)
 	})
-	changes, turns := changesOf(h, faults), []time.Duration{bound, h.End}
+	changes, edges := changesOf(h, faults), []time.Duration{bound, h.End}
 	if len(h.Leaders) > 0 {
-		turns[0] = min(bound, h.Leaders[0].From+2*h.Config.HeartbeatEvery)
+		edges[0] = min(bound, h.Leaders[0].From+2*h.Config.HeartbeatEvery)
 	}
-	first := turns[0]
+	first := edges[0]
 	for _, c := range changes {
-		turns = append(turns, c.at, c.at+bound)
+		edges = append(edges, c.at, c.at+bound)
 	}
-	slices.Sort(turns)
-	turns = slices.DeleteFunc(slices.Compact(turns), func(at time.Duration) bool { return at < first || at > h.End })
-	for i := 1; i < len(turns); i++ {
-		p, calm := period{from: turns[i-1], to: turns[i]}, true
+	slices.Sort(edges)
+	edges = slices.DeleteFunc(slices.Compact(edges), func(at time.Duration) bool { return at < first || at > h.End })
+	for i := 1; i < len(edges); i++ {
+		p, calm := period{from: edges[i-1], to: edges[i]}, true
 		for _, c := range changes {
 			if c.at <= p.from && p.from < c.at+bound {
 				calm = calm && c.worker != "" && cmp.Or(p.changing, c.worker) == c.worker

@@ -67,7 +67,7 @@ func (j *judge) recallCommit(c *promise.Commit) bool {
 			j.recallUnplaced(item)
 		}
 	}
-	j.ref.RecallTurns()
+	j.ref.RecallDueParts()
 	j.ref.Now = j.now - j.clock.behind()
 	j.tryTakeOver()
 	return true
@@ -129,7 +129,7 @@ func (j *judge) recallRun(c *promise.Commit, e *orrerypb.Event, cause reference.
 
 func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Event) {
 	attempt := e.GetAttempt()
-	if attempt != nil && r.Parts == nil && r.TakesTurns() {
+	if attempt != nil && r.Parts == nil && r.FansOut() {
 		j.ref.RecallParts(r, c.MembersOf(e))
 	}
 	part := j.attempts.parts[attempt.GetFence()]

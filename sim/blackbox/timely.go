@@ -126,13 +126,13 @@ func (j *judge) breach(format string, args ...any) {
 // advance lets time pass until the next commit, with the processes and periods that begin and end meanwhile.
 func (j *judge) advance(to time.Duration) {
 	for j.going() {
-		turn := reference.Never
+		edge := reference.Never
 		if len(j.periods) > 0 && j.steady {
-			turn = j.periods[0].to
+			edge = j.periods[0].to
 		} else if len(j.periods) > 0 {
-			turn = j.periods[0].from
+			edge = j.periods[0].from
 		}
-		next := min(turn, j.attempts.next(), to)
+		next := min(edge, j.attempts.next(), to)
 		j.demand(next)
 		j.now = max(j.now, next)
 		j.ref.Now = j.now - j.clock.behind()
@@ -142,7 +142,7 @@ func (j *judge) advance(to time.Duration) {
 		switch next {
 		case j.attempts.next():
 			j.observe(j.attempts.pop())
-		case turn:
+		case edge:
 			if j.steady {
 				j.periods = j.periods[1:]
 			}

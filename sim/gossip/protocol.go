@@ -299,7 +299,7 @@ func (n *Node) syncNext(d time.Duration) {
 	})
 }
 
-// reconnect tries to reach lost members, some at a time in turn: failed ones, since the
+// reconnect tries to reach lost members, some at a time in rotation: failed ones, since the
 // network may have healed, and members of Join that were never heard from, since it may
 // have been broken from the start.
 func (n *Node) reconnect() {

@@ -100,12 +100,12 @@ func (h *History) mostlyWrong() spans {
 // of the servers may find the time, and the last stamp does not tell close clocks apart. A single server that restarts
 // begins with its own clock.
 func (h *History) mostlyWrongAmong(members []Member) spans {
-	var turns []time.Duration
+	var edges []time.Duration
 	clocks := map[string][]piece{}
 	for _, m := range members {
 		clocks[m.Name] = h.clockOf(m.Name)
 		for _, p := range clocks[m.Name] {
-			turns = append(turns, p.At)
+			edges = append(edges, p.At)
 		}
 	}
 	leaves := slices.DeleteFunc(slices.Clone(h.Faults), func(f Fault) bool { return f.Verb != "leave" })
@@ -122,13 +122,13 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 	}
 	restarts, restarted := h.restarts()
 	for _, f := range slices.Concat(leaves, outages, cuts, restarts) {
-		turns = append(turns, f.From, f.until(h))
+		edges = append(edges, f.From, f.until(h))
 	}
 	skew, stamped := h.Config.WithDefaults().MaxClockSkew, h.End
 	if i := slices.IndexFunc(h.Commits, func(c Commit) bool { return c.Entry != nil }); i >= 0 {
 		stamped = h.Commits[i].At
 	}
-	return h.periodsWhen(turns, clockRecovery, func(from, to time.Duration) bool {
+	return h.periodsWhen(edges, clockRecovery, func(from, to time.Duration) bool {
 		off := 0
 		near := 0
 		left := 0
@@ -225,14 +225,14 @@ func (h *History) Misled() (from, to time.Duration) {
 func (h *History) disturbed() []span {
 	rest, servers := CalmBound(h.Config, Params{}), h.servers()
 	all := h.faultPeriods(func(f *Fault) bool { return !isClockFault(f) && !stopsMembers(f) })
-	var turns []time.Duration
+	var edges []time.Duration
 	for i := range h.Faults {
 		if f := &h.Faults[i]; stopsMembers(f) {
-			turns = append(turns, f.From, f.until(h))
+			edges = append(edges, f.From, f.until(h))
 			all = append(all, span{f.From, f.From + rest}, span{f.until(h), f.until(h) + rest})
 		}
 	}
-	return append(all, h.periodsWhen(turns, rest, func(from, to time.Duration) bool {
+	return append(all, h.periodsWhen(edges, rest, func(from, to time.Duration) bool {
 		down := 0
 		for _, m := range h.Members {
 			if m.Server && slices.ContainsFunc(h.Faults, func(f Fault) bool {
@@ -246,15 +246,15 @@ func (h *History) disturbed() []span {
 }
 
 // periodsWhen returns the periods in which is reports true, each extended by rest. Its result changes only
-// at the turns.
-func (h *History) periodsWhen(turns []time.Duration, rest time.Duration, is func(from, to time.Duration) bool) spans {
-	turns = append(turns, h.End)
-	slices.Sort(turns)
-	turns = slices.Compact(turns)
+// at the edges.
+func (h *History) periodsWhen(edges []time.Duration, rest time.Duration, is func(from, to time.Duration) bool) spans {
+	edges = append(edges, h.End)
+	slices.Sort(edges)
+	edges = slices.Compact(edges)
 	var all []span
-	for i, to := range turns[1:] {
-		if is(turns[i], to) {
-			all = append(all, span{turns[i], to + rest})
+	for i, to := range edges[1:] {
+		if is(edges[i], to) {
+			all = append(all, span{edges[i], to + rest})
 		}
 	}
 	return join(all)

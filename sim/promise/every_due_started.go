@@ -89,7 +89,7 @@ func (t *checker) checkLate() {
 		t.checks++
 		limit := x.version.def.StartDeadline
 		started := p.Started
-		if x.fansOut() { // it has begun once it has a member, and later turns have no deadline
+		if x.fansOut() { // it has begun once it has a member, and later slots have no deadline
 			started = x.firstAssigned().wrote
 		}
 		if late := started - t.wall(startsFrom(x)); late > limit+t.Config.WithDefaults().MaxClockSkew {

@@ -112,7 +112,7 @@ type Commit struct {
 }
 
 // MembersOf returns the members that the entry chose for the execution of an event, when it gave it its first attempt.
-// Those whose turn comes later have no event yet.
+// Those that become due later have no event yet.
 func (c *Commit) MembersOf(e *orrerypb.Event) (members []string) {
 	for i, command := range c.Entry.GetCommands() {
 		var places []*orrerypb.Place

@@ -16,7 +16,7 @@ type item struct {
 	key          string // of its results
 }
 
-// fansOut reports whether the slots of an execution take turns.
+// fansOut reports whether the slots of an execution become due in order, instead of starting together.
 func (x *execution) fansOut() bool { return x.version != nil && x.version.def.FansOut() }
 
 func (x *execution) hasItems() bool { return x.version != nil && !x.version.def.Each.IsZero() }

@@ -21,7 +21,7 @@ func oneLeaderPerTerm(t *checker) {
 // logMatching is the property of that name in the Raft paper: if two logs have an entry
 // with the same index and term, that entry and all before it are the same. It is enough to
 // compare each entry and the term of the previous one, because the previous entry is
-// compared in turn. Committed entries must also be those in the logs.
+// compared one after another. Committed entries must also be those in the logs.
 func logMatching(t *checker) {
 	logged := make(map[entryKey]*Logged, len(t.Logged))
 	for i := range t.Logged {

@@ -158,7 +158,7 @@ func (h *History) raised(version uint64) time.Duration {
 }
 
 // check checks what follows an attempt. The promise timely does that for runs that may wait for resources or be held
-// between turns.
+// between items.
 func (w stallCheck) check(x *execution, a *attempt) {
 	over := a.over()
 	if !over.happened() || over.at < w.from || w.next(x, over) {

@@ -46,12 +46,12 @@ type Seen struct {
 
 // Search is the state of a search. Use [New] to create one.
 type Search struct {
-	chance *rand.Rand
-	check  func(*scenario.Scenario) error
-	bases  []base
-	turn   int // index of the next base
-	seen   map[feature]bool
-	corpus []*entry
+	chance   *rand.Rand
+	check    func(*scenario.Scenario) error
+	bases    []base
+	nextBase int // index of the next base
+	seen     map[feature]bool
+	corpus   []*entry
 }
 
 // base is an original scenario with its next seed.
@@ -91,8 +91,8 @@ func (s *Search) Next(n int) []Candidate {
 
 // fresh returns the next seed of the next base.
 func (s *Search) fresh() Candidate {
-	b := &s.bases[s.turn]
-	s.turn = (s.turn + 1) % len(s.bases)
+	b := &s.bases[s.nextBase]
+	s.nextBase = (s.nextBase + 1) % len(s.bases)
 	c := Candidate{Scenario: b.scenario, Seed: b.seed, base: b.scenario}
 	b.seed++
 	return c

@@ -53,7 +53,7 @@ var (
 	failingJob = regexp.MustCompile(` fails `)
 	valuedJob  = regexp.MustCompile(` params `)
 	severalJob = regexp.MustCompile(` everywhere|:2`)
-	turnsJob   = regexp.MustCompile(` everywhere|:2| each `)
+	fanOutJob  = regexp.MustCompile(` everywhere|:2| each `)
 )
 
 // days returns the day, month and weekday of cron expressions, most of which match the day of an instant.
@@ -296,14 +296,14 @@ var items = topic{
 		{65, unless{childJob, severalJob}, "each id from {ids|<first>.ids}"},
 		{
 			50,
-			unless{localJob, turnsJob},
+			unless{localJob, fanOutJob},
 			"each {1|3|7|id in a, b, c {|fails for a}|id in a, b, c, d, e fails for b, d|id in a, a, b}",
 		},
-		{70, turnsJob, "parallel {1|1|2|3|50%}"},
-		{40, turnsJob, "stop-after {1|1|2}"},
+		{70, fanOutJob, "parallel {1|1|2|3|50%}"},
+		{40, fanOutJob, "stop-after {1|1|2}"},
 	},
 	steps: []template{
-		{70, turnsJob, "at <now>..<end> repair <job> every {20s|45s}"},
-		{30, turnsJob, "at {2nd|5th} starting <job> {toggle <job>|cancel <job>|put pause turns from 0s jobs <job>}; at <now>..<end> release <job> every 40s"},
+		{70, fanOutJob, "at <now>..<end> repair <job> every {20s|45s}"},
+		{30, fanOutJob, "at {2nd|5th} starting <job> {toggle <job>|cancel <job>|put pause turns from 0s jobs <job>}; at <now>..<end> release <job> every 40s"},
 	},
 }

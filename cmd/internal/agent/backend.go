@@ -22,7 +22,7 @@ import (
 // Every member has the following methods of [httpapi.Backend].
 
 func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-	return m.host.AskInTurn(ctx, r, func() { gateway.Sent(ctx) })
+	return m.host.AskInOrder(ctx, r, func() { gateway.Sent(ctx) })
 }
 
 func (m *member) Leader() string { return m.leader.get() }

@@ -40,7 +40,7 @@ const (
 	maxShownBytes = 60 // of an item's name in a line
 )
 
-// HasItems reports whether the slots of an execution take turns. The state's lists omit such slots.
+// HasItems reports whether an execution fans out. The state's lists omit the slots of such a one.
 func HasItems(r *orrerypb.ExecutionRecord) bool { return r.GetProgress() != nil }
 
 // ProgressOf returns the progress of an execution with items. It has Failures only if the record has its slots.
@@ -156,7 +156,7 @@ const (
 	reasonStopAfter = "stop_after"
 )
 
-// ItemName returns the text of a slot's item or, if members take turns, the member. It is "" only without items.
+// ItemName returns the text of a slot's item or, in a fan-out over members, the member. It is "" only without items.
 func ItemName(r *orrerypb.ExecutionRecord, slot int) string {
 	s := r.GetSlots()[slot]
 	switch {

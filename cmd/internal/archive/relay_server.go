@@ -62,20 +62,20 @@ type Policy struct {
 	Accept  func(name string, data []byte) (string, error)
 	MaxSize int64 // of an object that it writes, in bytes
 
-	// Untrusted names a caller whose writes must take turns, with each other and with those of its kind.
+	// Untrusted names a caller whose writes are limited: one at a time, and few with those of its kind.
 	Untrusted string
 }
 
 // RelayServer is a server's end of the relay. It is safe for concurrent use.
 type RelayServer struct {
 	current func(ctx context.Context, consistent bool) (Bucket, error)
-	turns   *turns
+	limiter *writeLimiter
 }
 
 // NewRelayServer passes on the archive that current returns, which is nil while there is none. Unless consistent is
 // set, current may answer from a state that is behind.
 func NewRelayServer(current func(ctx context.Context, consistent bool) (Bucket, error)) *RelayServer {
-	return &RelayServer{current: current, turns: newTurns()}
+	return &RelayServer{current: current, limiter: newWriteLimiter()}
 }
 
 // Serve answers a request for [RelayPath], as far as the policy of its caller allows.
@@ -124,7 +124,7 @@ func (s *RelayServer) serveWrite(w http.ResponseWriter, r *http.Request, p Polic
 	ctx, cancel := context.WithDeadline(r.Context(), deadline)
 	defer cancel()
 	if p.Untrusted != "" {
-		done, err := s.turns.take(ctx, p.Untrusted)
+		done, err := s.limiter.take(ctx, p.Untrusted)
 		if err != nil {
 			return err
 		}

@@ -116,7 +116,7 @@ func (b *heldWrites) Put(context.Context, string, io.ReadSeeker) error {
 	return nil
 }
 
-func TestUntrustedWritersTakeTurns(t *testing.T) {
+func TestUntrustedWritersAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &heldWrites{release: make(chan struct{})}
 		s := relayServer(b)

@@ -55,7 +55,7 @@ func BenchmarkListJobs(b *testing.B) {
 }
 
 // BenchmarkRights lists the same 10,000 jobs for a caller that sees everything, and so is not filtered, and for one
-// that has a role only in their scope. They take turns, so that other load affects both alike.
+// that has a role only in their scope. They alternate, so that other load affects both alike.
 func BenchmarkRights(b *testing.B) {
 	w := &teams{world: withJobs(b, 10_000, `"scope":"shop"`)}
 	w.a.api.Auth.SetTokens(tokens(b, auth.TokenLine("boss", "admin", secret+"admin")))

@@ -598,7 +598,7 @@ func TestMatrixOfRights(t *testing.T) {
 			for i, who := range credentials {
 				for _, m := range []*member{w.a, w.b} {
 					if op.Method != http.MethodGet && who.may(op, c, r) && m.server == (i%2 == 0) {
-						// Changes are slow, so the members take turns.
+						// Changes are slow, so the members share them.
 						continue
 					}
 					if used && c.prepare != nil {

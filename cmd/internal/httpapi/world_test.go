@@ -231,7 +231,7 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 		m.before = nil
 		before()
 	}
-	response, err := m.host.AskInTurn(ctx, r, func() { gateway.Sent(ctx) })
+	response, err := m.host.AskInOrder(ctx, r, func() { gateway.Sent(ctx) })
 	if status := r.GetStatus(); status != nil && m.behind && !status.GetConsistent() && err == nil {
 		response.Revision = 0 // no calendar yet
 	}

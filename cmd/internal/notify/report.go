@@ -375,7 +375,7 @@ var exampleEvents = []orrery.News{
 	orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsLate, orrery.NewsRecovery,
 }
 
-// Try sends examples to each receiver in turn: the given events, or a start and a success to services
+// Try sends examples to one receiver after another: the given events, or a start and a success to services
 // that monitor jobs. Mail goes to the address to, or to the sender if it is "".
 func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string, events orrery.News) []Tried {
 	s := New(Config{

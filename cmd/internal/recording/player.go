@@ -190,7 +190,7 @@ type player struct {
 	playback *playback   // nil if the steps are repeated
 
 	next     uint64                   // the next step to replay
-	early    map[uint64]*recordedStep // steps that were written ahead of their turn
+	early    map[uint64]*recordedStep // steps that were written before those that precede them
 	sent     map[sending]any          // messages of replayed steps that were not delivered yet
 	restored map[uint64][]byte        // restored snapshots, by step
 	now      time.Time                // last reading

@@ -35,10 +35,10 @@ func listenToNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) 
 		js:           js,
 		subject:      o.Text("subject"),
 		reading:      map[string]bool{},
-		turn:         make(chan struct{}, 1),
+		lock:         make(chan struct{}, 1),
 	}
 	l.unmarked = map[string]jetstream.ConsumerConfig{}
-	l.turn <- struct{}{}
+	l.lock <- struct{}{}
 	defer l.readers.Wait()
 	ctx, l.end = context.WithCancelCause(ctx)
 	defer l.end(nil)
@@ -63,7 +63,7 @@ type natsListener struct {
 	subject string
 	reading map[string]bool // by stream
 	readers sync.WaitGroup
-	turn    chan struct{} // empty while a reader's message is with the Watcher
+	lock    chan struct{} // empty while a reader's message is with the Watcher
 	end     context.CancelCauseFunc
 
 	unmarked map[string]jetstream.ConsumerConfig // by stream: the consumers without natsReadsAll
@@ -142,7 +142,7 @@ func (l *natsListener) take(ctx context.Context, m jetstream.Msg, filteredUntil 
 	if stored.Timestamp.Before(filteredUntil) && stored.Timestamp.Before(actors.WatchedSince(l.trigger, m.Subject())) {
 		return m.Ack()
 	}
-	if err = await(ctx, l.turn, m.InProgress); err == nil {
+	if err = await(ctx, l.lock, m.InProgress); err == nil {
 		err = l.book(ctx, message{
 			// A stream that is created again counts from 1.
 			id:     fmt.Sprintf("%s:%d:%d", stored.Stream, stored.Sequence.Stream, stored.Timestamp.UnixNano()),
@@ -152,9 +152,9 @@ func (l *natsListener) take(ctx context.Context, m jetstream.Msg, filteredUntil 
 	}
 	if err != nil {
 		_ = m.Nak() // otherwise it comes again after AckWait
-		return err  // with the turn, so that no other message gets its Ack
+		return err  // with the lock, so that no other message gets its Ack
 	}
-	l.turn <- struct{}{}
+	l.lock <- struct{}{}
 	return m.Ack()
 }
 

@@ -36,7 +36,7 @@ type keeper struct {
 	ctx    context.Context // of its connection
 	tried  chan struct{}   // closed after its first try to connect
 
-	turn     chan struct{} // empty while the following are in use
+	lock     chan struct{} // empty while the following are in use
 	consumer *rabbitConsumer
 	hangUp   func() // ends the consumer's connection
 	needless bool   // the queue is not auto-delete, as far as the user may know
@@ -101,19 +101,19 @@ func (s *Sources) startKeeper(t *orrerypb.WatchedTrigger) *keeper {
 		source: &subscription{Config: s.cfg, trigger: t, cancel: cancel},
 		ctx:    ctx,
 		tried:  make(chan struct{}),
-		turn:   make(chan struct{}, 1),
+		lock:   make(chan struct{}, 1),
 	}
 	s.keeping.Go(k.run)
 	return k
 }
 
-// run tends the consumer until the keeper ends. It starts with the turn. Its failures are left to the
+// run tends the consumer until the keeper ends. It starts with the lock. Its failures are left to the
 // subscription to report.
 func (k *keeper) run() {
 	err := k.connect()
 	close(k.tried)
 	for k.ctx.Err() == nil {
-		k.turn <- struct{}{}
+		k.lock <- struct{}{}
 		pause := checkEvery
 		if err != nil {
 			pause = keeperRetry
@@ -122,7 +122,7 @@ func (k *keeper) run() {
 		case <-k.ctx.Done():
 		case <-time.After(pause):
 		}
-		<-k.turn
+		<-k.lock
 		k.giveBack()
 		err = k.connect()
 	}
@@ -176,10 +176,10 @@ func (k *keeper) giveBack() {
 
 // serve runs a subscription, on the keeper's consumer if the queue needs one. It never returns nil.
 func (k *keeper) serve(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
-	if err := await(ctx, k.turn, func() error { return nil }); err != nil {
+	if err := await(ctx, k.lock, func() error { return nil }); err != nil {
 		return err
 	}
-	defer func() { k.turn <- struct{}{} }()
+	defer func() { k.lock <- struct{}{} }()
 	if err := k.connect(); err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ type Result struct {
 	Results map[string]string
 }
 
-// Assign gives a ready run to some members; one with items, its first item. The parts whose turn it is are then
+// Assign gives a ready run to some members; one with items, its first item. The parts that are due are then
 // Assigned. It fails if the run may not start there.
 func (s *Scheduler) Assign(r *Run, members []string) error {
 	defer s.settle(r.Job)
@@ -73,7 +73,7 @@ func (s *Scheduler) start(r *Run, members []string) {
 	r.unplaced = false
 	r.starved = false
 	r.addParts(members)
-	s.giveTurns(r)
+	s.makePartsDue(r)
 	for i, p := range r.Parts[:min(len(members), r.StartsWith(len(members)))] {
 		p.Member = members[i]
 		p.N = 1
@@ -188,7 +188,7 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 	outcome := Failed
 	switch {
 	case result.Reason == "":
-		if !r.TakesTurns() {
+		if !r.FansOut() {
 			r.Job.trouble.succeeded(s.Now - p.assigned)
 		}
 		s.endPart(p, Succeeded, "")
@@ -238,7 +238,7 @@ func (p *Part) explains(reason string) error {
 			return errors.New("each parameter has a value")
 		}
 	case "start_deadline":
-		if r.Def.StartDeadline == 0 || p.State != Assigned || r.TakesTurns() {
+		if r.Def.StartDeadline == 0 || p.State != Assigned || r.FansOut() {
 			return errors.New("it was not too late")
 		}
 	case "cut_off":
@@ -287,7 +287,7 @@ func (s *Scheduler) Withdraw(p *Part) {
 		s.endPart(p, stopOutcome(r.stopping), r.stopping)
 	case r.Job.deleted:
 		s.endPart(p, Cancelled, "deleted")
-	case r.TakesTurns():
+	case r.FansOut():
 		s.moveOn(r)
 	case r.pinned == nil && !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.N > 0 || o.State != Idle }):
 		since := r.started // what it has waited for until then was not a member

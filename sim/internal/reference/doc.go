@@ -16,7 +16,7 @@
 //	waits.go      waiting for other jobs, and while the job is paused or disabled
 //	overlap.go    waiting for the job's own runs
 //	placement.go  members, scopes and resources; with unplaced.go
-//	items.go      the items of a run, and the turns of its parts
+//	items.go      the items of a run, and when its parts become due
 //	attempts.go   processes, time limits and retries
 //	outcome.go    how a run ends; with chain.go and values.go for what follows
 //	notify.go     notifications; with finish_by.go

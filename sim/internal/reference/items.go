@@ -24,8 +24,8 @@ const maxItems = 1024
 // hasItems reports whether the parts of a run are items, each of which is placed by itself.
 func (r *Run) hasItems() bool { return r.Def.Each.Given() }
 
-// TakesTurns reports whether the parts of a run start one after the other, as far as parallel and stop_after say.
-func (r *Run) TakesTurns() bool { return r.hasItems() || r.Def.Parallel.N > 0 || r.Def.StopAfter > 0 }
+// FansOut reports whether the parts of a run start one after the other, as far as parallel and stop_after say.
+func (r *Run) FansOut() bool { return r.hasItems() || r.Def.Parallel.N > 0 || r.Def.StopAfter > 0 }
 
 // items returns the items of a run. A repair has those that did not succeed, whatever the list would be now.
 func (r *Run) items() (all []Item, err error) {
@@ -111,7 +111,7 @@ func (r *Run) addParts(members []string) {
 	}
 }
 
-// width returns how many of a total of parts may have their turn at once.
+// width returns how many of a total of parts may be due or running at once.
 func (v *Version) width(total int) int {
 	switch p := v.Parallel; {
 	case p.Percent:
@@ -130,9 +130,9 @@ func (r *Run) StartsWith(members int) int {
 	return max(1, r.Def.width(members))
 }
 
-// giveTurns lets the next parts of a run look for members. A part keeps its turn until it ends, also during a back-off.
+// makePartsDue lets the next parts of a run look for members. A part counts until it ends, also in a back-off.
 // After stop_after failures, those that have not started are skipped.
-func (s *Scheduler) giveTurns(r *Run) {
+func (s *Scheduler) makePartsDue(r *Run) {
 	if r.stopping != "" || r.Job.deleted || len(r.Parts) == 0 {
 		return
 	}
@@ -167,7 +167,7 @@ func (s *Scheduler) Holds(r *Run) bool {
 
 // holdsPart reports whether a part must not start, as its run could not now. Retries go on.
 func (s *Scheduler) holdsPart(p *Part) bool {
-	return p.unstarted() && p.Run.TakesTurns() && s.mustHold(p.Run)
+	return p.unstarted() && p.Run.FansOut() && s.mustHold(p.Run)
 }
 
 // givesWay reports whether a claim for slots comes after those of other runs of its priority, so that a long list

@@ -21,7 +21,7 @@ type trouble struct {
 	any    bool
 	missed time.Duration // when that was last reported; 0: not since the last success
 
-	successes int // attempts, or runs if their parts take turns
+	successes int // attempts, or runs if they fan out
 	longest   time.Duration
 }
 

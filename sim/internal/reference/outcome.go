@@ -16,7 +16,7 @@ func (s *Scheduler) endPart(p *Part, outcome Outcome, reason string) {
 
 // moveOn passes turns on. With its last part a run ends, as badly as the worst one.
 func (s *Scheduler) moveOn(r *Run) {
-	s.giveTurns(r)
+	s.makePartsDue(r)
 	if !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
 		worst := slices.MaxFunc(r.Parts, func(a, b *Part) int { return int(a.outcome - b.outcome) })
 		if r.stopping != "" && worst.outcome == stopOutcome(r.stopping) {
@@ -37,8 +37,8 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	r.Outcome = outcome
 	r.Reason = reason
 	s.Closed = append(s.Closed, r)
-s.open = without(s.open, r)
-j.open = without(j.open, r)
+	s.open = without(s.open, r)
+	j.open = without(j.open, r)
 	if r.Through != 0 {
 		return
 	}
@@ -57,7 +57,7 @@ j.open = without(j.open, r)
 	}
 	if outcome == Succeeded {
 		j.succeeded = s.Now
-		if r.TakesTurns() && r.started != 0 && r.Cause != Repaired {
+		if r.FansOut() && r.started != 0 && r.Cause != Repaired {
 			j.trouble.succeeded(s.Now - r.started)
 		}
 	}

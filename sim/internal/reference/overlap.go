@@ -18,7 +18,7 @@ func (j *Job) room() int {
 	return math.MaxInt
 }
 
-// serial reports whether a run takes turns with others of its kind, whatever the policy, and is never skipped by it.
+// serial reports whether a run waits for others of its kind, whatever the policy, and is never skipped by it.
 func (r *Run) serial() bool { return r.Cause == CatchUp || r.Cause == Repaired }
 
 // fills reports whether a run takes up room in its job: from when it is ready until it ends.
@@ -135,7 +135,7 @@ func (s *Scheduler) makeReady(r *Run) {
 		r.Phase = Started
 		r.began = s.Now
 		r.addParts(r.pinned)
-		s.giveTurns(r)
+		s.makePartsDue(r)
 	}
 }
 

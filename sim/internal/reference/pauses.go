@@ -162,8 +162,8 @@ func (s *Scheduler) pauseAt(at time.Duration, covers func(*pause) bool) (found w
 	return found, true
 }
 
-// nextTurnOfPauses returns when a pause next begins or ends.
-func (s *Scheduler) nextTurnOfPauses() time.Duration {
+// nextPauseChange returns when a pause next begins or ends.
+func (s *Scheduler) nextPauseChange() time.Duration {
 	next := Never
 	for _, p := range s.pauses {
 		if i := p.windowAfter(s.Now); i < len(p.windows) && p.windows[i].from > s.Now {

@@ -249,7 +249,7 @@ func (v *Version) count() int {
 
 // pinsParts reports whether each part of a run is its member's share of the work, which no other can do.
 func (r *Run) pinsParts() bool {
-	return r.Def.Everywhere || r.pinned != nil || (r.TakesTurns() && !r.hasItems())
+	return r.Def.Everywhere || r.pinned != nil || (r.FansOut() && !r.hasItems())
 }
 
 func (s *Scheduler) member(name string) *Member {

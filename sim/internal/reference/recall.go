@@ -96,7 +96,7 @@ func (s *Scheduler) RecallUnplaced(r *Run, p *Part) {
 	switch {
 	case p == nil:
 		r.unplaced = true
-	case r.TakesTurns():
+	case r.FansOut():
 		p.State = Ended
 		p.outcome = cmp.Or(p.outcome, Lost)
 	default:
@@ -116,10 +116,10 @@ func (s *Scheduler) RecallParts(r *Run, members []string) {
 	r.addParts(members)
 }
 
-// RecallTurns passes on the turns of the parts that have ended. No event says which parts stop_after has skipped.
-func (s *Scheduler) RecallTurns() {
-	for _, r := range where(s.open, (*Run).TakesTurns) {
-		s.giveTurns(r)
+// RecallDueParts makes parts due in place of those that have ended. No event says which stop_after has skipped.
+func (s *Scheduler) RecallDueParts() {
+	for _, r := range where(s.open, (*Run).FansOut) {
+		s.makePartsDue(r)
 	}
 }
 

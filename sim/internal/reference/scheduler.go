@@ -248,7 +248,7 @@ func (r *Run) step(kind Kind, at time.Duration) Step {
 
 // Agenda lists what must happen if nobody acts. Each step that is taken changes it.
 func (s *Scheduler) Agenda() []Step {
-	all := []Step{step(Subject{Kind: Wake}, s.nextTurnOfPauses()), s.holdStep()}
+	all := []Step{step(Subject{Kind: Wake}, s.nextPauseChange()), s.holdStep()}
 	for _, j := range s.jobs {
 		all = append(all, coming(s.fireStep(j), s.bookingStep(j), s.lateStep(j))...)
 	}
@@ -295,7 +295,7 @@ func (s *Scheduler) Take(st Subject) {
 	case Miss:
 		s.miss(st.Run)
 	case Strand:
-		if st.Run.TakesTurns() {
+		if st.Run.FansOut() {
 			_ = s.GiveUp(st.Part) // the agenda has it only without its member
 		} else {
 			s.strand(st.Part)
@@ -328,8 +328,8 @@ func (s *Scheduler) create(j *Job, r Run) *Run {
 	r.tree.open++
 	r.Recalled = r.Recalled || r.tree.root.Recalled
 	s.Runs = append(s.Runs, &r)
-s.open = append(s.open, &r)
-j.open = append(j.open, &r)
+	s.open = append(s.open, &r)
+	j.open = append(j.open, &r)
 	return &r
 }
 

@@ -26,7 +26,7 @@ func (s *Scheduler) unplacedStep(c claim) Step {
 	case p == nil && r.Cause == CatchUp && r.followsMisfire() && (len(cluster) == 0 || !mayRun):
 		at := r.Due + r.Job.window()
 		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, max(at, r.ready) + s.misfireAfter() + heartbeat}
-	case p != nil && r.pinsParts() && r.TakesTurns():
+	case p != nil && r.pinsParts() && r.FansOut():
 		if len(c.members) == 0 {
 			return s.absenceStep(p)
 		}

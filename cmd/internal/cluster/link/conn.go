@@ -62,7 +62,7 @@ type conn struct {
 	out         [lanes]outbox
 	writing     bool
 	underWay    int           // bytes of the window
-	streamsNext bool          // the lanes that share the window take turns
+	streamsNext bool          // the lanes that share the window alternate
 	moved       chan struct{} // closed when the lane of streams has sent a chunk; nil: nobody waits
 	heard, sent time.Time
 }

@@ -59,7 +59,7 @@ func newStreams(c *conn, handler http.Handler, onServer bool) *streams {
 	if onServer {
 		s.accepts = maxRequestsToServer
 		s.rate = streamsPerSecond
-		// It keeps no stream, as it may ask all workers in turn. With DisableKeepAlives, the worker would close first,
+		// It keeps no stream, as it may ask each of the workers. With DisableKeepAlives, the worker would close first,
 		// and a slow reader lose the end after lingerFor.
 		s.client.MaxConnsPerHost = maxRequestsToWorker
 		s.client.MaxIdleConnsPerHost = -1

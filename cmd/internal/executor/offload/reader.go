@@ -32,9 +32,9 @@ const (
 
 // Reader reads output from the archive. It is safe for concurrent use.
 type Reader struct {
-	dir     string
-	archive archive.Bucket
-	turns   chan struct{} // bounds the downloads, and so the memory
+	dir       string
+	archive   archive.Bucket
+	downloads chan struct{} // bounds the downloads, and so the memory
 
 	mu     sync.Mutex
 	copies []*Output // complete ones, the least recently used first
@@ -43,7 +43,7 @@ type Reader struct {
 // NewReader returns a reader that keeps copies in dir. It deletes what is there.
 func NewReader(dir string, from archive.Bucket) *Reader {
 	_ = os.RemoveAll(dir) // what stays only takes space
-	return &Reader{dir: dir, archive: from, turns: make(chan struct{}, parallel)}
+	return &Reader{dir: dir, archive: from, downloads: make(chan struct{}, parallel)}
 }
 
 // Output is a local copy of what the archive has of one attempt's output. Close it when done.
@@ -115,8 +115,8 @@ func (r *Reader) Open(ctx context.Context, on Origin, a orrery.AttemptID, tail [
 		return o, nil
 	}
 	select {
-	case r.turns <- struct{}{}:
-		defer func() { <-r.turns }()
+	case r.downloads <- struct{}{}:
+		defer func() { <-r.downloads }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

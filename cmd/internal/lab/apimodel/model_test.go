@@ -262,7 +262,7 @@ func (m *model) catchUp() {
 		}
 		if j.missed > 0 {
 			j.missed = 0
-			// They take turns.
+			// They alternate.
 			m.unsure = m.unsure ||
 				slices.ContainsFunc(j.open("running"), func(x *execution) bool { return x.cause == "catch_up" })
 			m.run(j, "catch_up", nil)

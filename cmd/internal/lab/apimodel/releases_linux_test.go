@@ -248,7 +248,7 @@ type release struct {
 	member   *live.Member
 	receiver string // the only address that its jobs call
 	suffix   string // of the names in the current sequence
-	written  int    // definitions, which take the texts in turn
+	written  int    // definitions, which take the texts in rotation
 	runs     []string
 	accepted map[string]int // by the name of the text
 }

@@ -36,7 +36,7 @@ func (t batch) runs() int {
 	return 1
 }
 
-// batchRounds is how often each batch is timed. The batches take turns, so that other load on this machine
+// batchRounds is how often each batch is timed. The batches alternate, so that other load on this machine
 // affects all alike.
 const batchRounds = 5
 

@@ -257,11 +257,11 @@ func (b *Bench) writes(ctx context.Context, r *Result) error {
 	})
 }
 
-// The two clusters alternate in turns so short that other load on this machine affects both alike. Each turn is
+// The two clusters alternate in rounds so short that other load on this machine affects both alike. Each round is
 // preceded by settle, for the load to become steady after the pause.
 const (
-	turn   = 3 * time.Second
-	settle = 2 * time.Second
+	roundLength = 3 * time.Second
+	settle      = 2 * time.Second
 )
 
 // recording measures the cost of recording with two clusters under the same load, one of which records.
@@ -271,8 +271,8 @@ func (b *Bench) recording(ctx context.Context, r *Result) error {
 		return b.with("recording", "0").withWorker(ctx, r, load, func(off *worker) error {
 			return b.withWorker(ctx, r, load, func(on *worker) error {
 				pair := []*worker{off, on}
-				turns := max(1, int(b.opts.Duration/(turn+settle)))
-				for n := range turns {
+				rounds := max(1, int(b.opts.Duration/(roundLength+settle)))
+				for n := range rounds {
 					for _, w := range pair {
 						if err := w.work(ctx); err != nil {
 							return err
@@ -280,7 +280,7 @@ func (b *Bench) recording(ctx context.Context, r *Result) error {
 					}
 					slices.Reverse(pair) // so that neither always follows the other
 					b.opts.Say("%v, turn %d of %d: %.0f µs per execution, %.0f with recording",
-						load, n+1, turns, off.perExecution(), on.perExecution())
+						load, n+1, rounds, off.perExecution(), on.perExecution())
 				}
 				r.add(load.String(), Figure{"an execution", off.perExecution(), "µs"},
 					Figure{"recorded", on.perExecution(), "µs"},
@@ -301,21 +301,21 @@ func (b *Bench) with(key string, value any) *Bench {
 	return &other
 }
 
-// worker is a cluster that runs in turns, with the resources that it used in them.
+// worker is a cluster that runs in rounds, with the resources that it used in them.
 type worker struct {
 	*cluster
-	turns   []time.Duration // CPU time per execution, for each turn
+	rounds  []time.Duration // CPU time per execution, for each round
 	calls   float64
 	bytes   float64 // recorded by its leader
 	elapsed time.Duration
 }
 
-// perExecution returns the CPU time per execution in microseconds. It is the median of all turns, because other load
+// perExecution returns the CPU time per execution in microseconds. It is the median of all rounds, because other load
 // on this machine may affect some.
 func (w *worker) perExecution() float64 {
-	slices.Sort(w.turns)
-	n := len(w.turns)
-	return float64((w.turns[(n-1)/2] + w.turns[n/2]).Nanoseconds()) / 2000
+	slices.Sort(w.rounds)
+	n := len(w.rounds)
+	return float64((w.rounds[(n-1)/2] + w.rounds[n/2]).Nanoseconds()) / 2000
 }
 
 // withWorker starts a cluster with a load, pauses its schedule, and calls do. Most missed executions are dropped,
@@ -342,7 +342,7 @@ func (w *worker) schedule(ctx context.Context, what string) error {
 	})
 }
 
-// work runs one turn, and measures it once the load is steady.
+// work runs one round, and measures it once the load is steady.
 func (w *worker) work(ctx context.Context) error {
 	if err := w.schedule(ctx, "resume"); err != nil {
 		return err
@@ -359,7 +359,7 @@ func (w *worker) work(ctx context.Context) error {
 		return err
 	}
 	before, size := w.cpuUsage(), recordingSize(leader)
-	if err := sleep(ctx, turn); err != nil {
+	if err := sleep(ctx, roundLength); err != nil {
 		return err
 	}
 	after := w.cpuUsage()
@@ -369,9 +369,9 @@ func (w *worker) work(ctx context.Context) error {
 	}
 	calls := last.succeeded - first.succeeded
 	if calls == 0 {
-		return fmt.Errorf("nothing ran for %v", turn)
+		return fmt.Errorf("nothing ran for %v", roundLength)
 	}
-	w.turns = append(w.turns, time.Duration(float64(after.cluster-before.cluster)/calls))
+	w.rounds = append(w.rounds, time.Duration(float64(after.cluster-before.cluster)/calls))
 	w.elapsed += after.at.Sub(before.at)
 	w.calls += calls
 	w.bytes += float64(recordingSize(leader) - size)

@@ -27,23 +27,23 @@ func TestConformance(t *testing.T) {
 }
 
 // suiteMember is a member as the suite knows it. The suite's test and its actors share variables,
-// and take turns: the lock shows that to the race detector.
+// but never run at once: the lock shows that to the race detector.
 type suiteMember struct {
-	t     *testing.T
-	dir   string
-	host  *host.Host
-	turns sync.Mutex
+	t    *testing.T
+	dir  string
+	host *host.Host
+	mu   sync.Mutex
 }
 
-// inTurn is an actor of the suite.
-type inTurn struct {
+// lockedActor is an actor of the suite.
+type lockedActor struct {
 	actors.Actor
-	turns *sync.Mutex
+	mu *sync.Mutex
 }
 
-func (a inTurn) Receive(msg any) {
-	a.turns.Lock()
-	defer a.turns.Unlock()
+func (a lockedActor) Receive(msg any) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	a.Actor.Receive(msg)
 }
 
@@ -62,7 +62,7 @@ func (m *suiteMember) Start(all ...actors.Named) {
 	for i, a := range all {
 		guarded[i] = actors.Named{
 			Name: a.Name,
-			New:  func(env actors.Env) actors.Actor { return inTurn{a.New(env), &m.turns} },
+			New:  func(env actors.Env) actors.Actor { return lockedActor{a.New(env), &m.mu} },
 		}
 	}
 	m.host = host.New(host.Config{
@@ -77,23 +77,23 @@ func (m *suiteMember) Start(all ...actors.Named) {
 }
 
 func (m *suiteMember) Crash() {
-	m.turns.Lock() // what the test has read comes before what actors still do
+	m.mu.Lock() // what the test has read comes before what actors still do
 	ends := m.host
-	m.turns.Unlock()
+	m.mu.Unlock()
 	ends.Stop()
 }
 
 func (*suiteMember) Collect() { runtime.GC() }
 
 func (m *suiteMember) Until(within time.Duration, cond func() bool) bool {
-	inTurn := func() bool {
-		m.turns.Lock()
-		defer m.turns.Unlock()
+	check := func() bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
 		return cond()
 	}
 	for end := time.Now().Add(within); ; time.Sleep(time.Millisecond) {
 		synctest.Wait()
-		if inTurn() {
+		if check() {
 			return true
 		}
 		if !time.Now().Before(end) {

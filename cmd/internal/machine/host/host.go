@@ -140,12 +140,12 @@ func (h *Host) Post(to string, msg any) {
 // Ask sends a client's request to this member's Gateway and returns the answer. An error is
 // ctx's: a read ends, and a write may still take effect. The request must not be modified afterwards.
 func (h *Host) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-	return h.AskInTurn(ctx, r, func() {})
+	return h.AskInOrder(ctx, r, func() {})
 }
 
-// AskInTurn is like Ask, and calls sent once the request is queued. The Gateway and the leader
+// AskInOrder is like Ask, and calls sent once the request is queued. The Gateway and the leader
 // process requests in that order.
-func (h *Host) AskInTurn(ctx context.Context, r *orrerypb.Request, sent func()) (*orrerypb.Response, error) {
+func (h *Host) AskInOrder(ctx context.Context, r *orrerypb.Request, sent func()) (*orrerypb.Response, error) {
 	ref, answer := h.callers.open()
 	defer h.callers.close(ref)
 	h.Post(actors.GatewayName, actors.Ask{ReplyTo: replyAddress, Ref: ref, Request: r})

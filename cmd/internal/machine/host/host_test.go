@@ -83,7 +83,7 @@ func TestARequestIsAnsweredOrGivenUp(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	sent := false
-	response, err := h.AskInTurn(ctx, &orrerypb.Request{}, func() { sent = true })
+	response, err := h.AskInOrder(ctx, &orrerypb.Request{}, func() { sent = true })
 	if err != nil || response.GetAnswer().GetCode() != "invalid" || !sent {
 		t.Errorf("an empty request is answered %v (%v), want invalid; it was sent: %t", response, err, sent)
 	}

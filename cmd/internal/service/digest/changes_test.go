@@ -118,7 +118,7 @@ func TestDigestsAddUp(t *testing.T) {
 		first.add(later)
 		for _, job := range []string{"", "job-0", "job-1"} {
 			if diff := cmp.Diff(all.digest(Filter{Job: job}), first.digest(Filter{Job: job})); diff != "" {
-				t.Fatalf("of %q after %d of %d events (-at once +in turn):\n%s", job, split, events, diff)
+				t.Fatalf("of %q after %d of %d events (-at once +in parts):\n%s", job, split, events, diff)
 			}
 		}
 	})

@@ -16,7 +16,7 @@ import (
 // maxFailuresNamed is how many failed items an explanation names.
 const maxFailuresNamed = 5
 
-// whyItems explains an execution whose items or members take turns.
+// whyItems explains an execution that fans out over items or members.
 func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
 	p, counts := api.ProgressOf(r), r.GetProgress()
 	if p.Total == 0 {
@@ -72,7 +72,7 @@ func whyItemsHeld(r *orrerypb.ExecutionRecord) string {
 	return "No more start while " + clause + "." + releaseAdvice(r)
 }
 
-// lackOfItems returns what the slots lack whose turn has come, as a noun phrase.
+// lackOfItems returns what the slots lack that are due, as a noun phrase.
 func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	if !r.GetProgress().GetItems() {
 		return "its turn on a member that is full, paused or absent"

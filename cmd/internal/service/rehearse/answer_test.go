@@ -114,10 +114,10 @@ func TestAnswerIsMedianDay(t *testing.T) {
 		day, _ := rehearsed(t, r, seed+1)
 		troubles = append(troubles, day.Trouble())
 	}
-	inTurn := slices.Clone(troubles)
+	inOrder := slices.Clone(troubles)
 	slices.Sort(troubles)
-	if troubles[0] == inTurn[0] || troubles[0] == troubles[2] {
-		t.Fatalf("these days say nothing about their order: %v", inTurn)
+	if troubles[0] == inOrder[0] || troubles[0] == troubles[2] {
+		t.Fatalf("these days say nothing about their order: %v", inOrder)
 	}
 	a, err := r.RunAll(6, nil)
 	if err != nil {

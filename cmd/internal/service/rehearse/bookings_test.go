@@ -46,7 +46,7 @@ func TestResourcesAreRehearsed(t *testing.T) {
 	}
 }
 
-// Bookings are read page by page, start in turn, and need no values.
+// Bookings are read page by page, start in order, and need no values.
 func TestBookingsAreRehearsed(t *testing.T) {
 	remind := job("remind", "", 10*time.Minute, func(j *orrery.Job) {
 		j.Params = orrery.Params{"customer": {}}

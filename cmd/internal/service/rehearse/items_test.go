@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func TestItemsTakeTurnsBeforeTheNextJob(t *testing.T) {
+func TestItemsRunBeforeTheNextJob(t *testing.T) {
 	from := orrery.Each{Name: "customer", From: "list"}
 	for name, c := range map[string]struct {
 		each            orrery.Each

@@ -157,10 +157,10 @@ func TestWhenMembersAreFull(t *testing.T) {
 		j.Overlap = orrery.OverlapQueue
 		j.QueueLimit = 5
 	})
-	turns := []Job{job("a", "0 */5 * * * *", 30*time.Second), job("b", "0 */5 * * * *", 30*time.Second)}
+	pair := []Job{job("a", "0 */5 * * * *", 30*time.Second), job("b", "0 */5 * * * *", 30*time.Second)}
 	for want, r := range map[string]Rehearsal{
 		"": hours(2, 1, 8, queue),
-		" All members are full 10 % of the time.": hours(2, 1, 1, turns...),
+		" All members are full 10 % of the time.": hours(2, 1, 1, pair...),
 	} {
 		report, _ := rehearsed(t, r, 1)
 		sentence := report.Sentence()

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxTurns bounds the objects of untrusted callers that a server has in memory.
-	maxTurns = 16
+	// maxWriters bounds the objects of untrusted callers that a server has in memory.
+	maxWriters = 16
 
 	// maxQueued bounds the requests of one such caller. It is twice what a member sends at a time, as those of a
 	// broken link may linger.
@@ -18,8 +18,8 @@ const (
 
 var errBusy = orrery.Errorf(orrery.Unavailable, "too many writes to the archive at once")
 
-// turns lets maxTurns callers proceed, each with one request, so that a slow one does not hold up the others.
-type turns struct {
+// writeLimiter lets maxWriters callers proceed, each with one request, so that a slow one does not hold up the others.
+type writeLimiter struct {
 	all chan struct{}
 
 	mu     sync.Mutex
@@ -31,35 +31,35 @@ type queue struct {
 	length int
 }
 
-func newTurns() *turns {
-	return &turns{all: make(chan struct{}, maxTurns), queues: map[string]*queue{}}
+func newWriteLimiter() *writeLimiter {
+	return &writeLimiter{all: make(chan struct{}, maxWriters), queues: map[string]*queue{}}
 }
 
-// take waits for a turn, which done ends.
-func (t *turns) take(ctx context.Context, caller string) (done func(), err error) {
-	head, length := t.count(caller, +1)
+// take waits until the caller may write. The caller calls done when the write has ended.
+func (l *writeLimiter) take(ctx context.Context, caller string) (done func(), err error) {
+	head, length := l.count(caller, +1)
 	if length <= maxQueued && enter(ctx, head) {
-		if enter(ctx, t.all) {
-			return func() { <-t.all; <-head; t.count(caller, -1) }, nil
+		if enter(ctx, l.all) {
+			return func() { <-l.all; <-head; l.count(caller, -1) }, nil
 		}
 		<-head
 	}
-	t.count(caller, -1)
+	l.count(caller, -1)
 	return nil, errBusy
 }
 
 // count changes the length of a caller's queue.
-func (t *turns) count(caller string, by int) (head chan struct{}, length int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	q := t.queues[caller]
+func (l *writeLimiter) count(caller string, by int) (head chan struct{}, length int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	q := l.queues[caller]
 	if q == nil {
 		q = &queue{head: make(chan struct{}, 1)}
-		t.queues[caller] = q
+		l.queues[caller] = q
 	}
 	q.length += by
 	if q.length == 0 {
-		delete(t.queues, caller)
+		delete(l.queues, caller)
 	}
 	return q.head, q.length
 }

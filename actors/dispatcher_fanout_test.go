@@ -53,7 +53,7 @@ func (k *dispatcherHarness) wantSent(want ...string) []sentRun {
 	return runs
 }
 
-func TestItemsTakeTurnsWithTheirValues(t *testing.T) {
+func TestItemsStartInOrderWithTheirValues(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2")
 	job := orrery.Job{
 		Each:     orrery.Each{Name: "c", List: []string{`{"id":1}`, `{"id":2}`, `{"id":3}`}},
@@ -190,7 +190,7 @@ func TestARollPassesOverAnAbsentMember(t *testing.T) {
 func TestTheCostOfARunIsLinearInItsItems(t *testing.T) {
 	jobs := map[string]orrery.Job{
 		"all at once": {},
-		"in turns":    {Parallel: orrery.Parallel{N: 3}},
+		"in parallel": {Parallel: orrery.Parallel{N: 3}},
 		"in a line":   {Uses: amounts{"db": 1}},
 	}
 	for name, job := range jobs {

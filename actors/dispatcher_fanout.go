@@ -8,17 +8,17 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// An item or member whose turn has come is a retry after attempt 0. It has no timer that would repeat it: it is added
+// A slot that has become due is a retry after attempt 0. It has no timer that would repeat it: it is added
 // by its event or at takeover, and stays until an event or a read shows that it no longer waits.
 
-// slotDue adds a slot whose turn has come.
+// slotDue adds a slot that has become due.
 func (d *Dispatcher) slotDue(id orrery.ExecutionID, slot int) {
-	d.putRetry(&retry{execution: id, slot: slot, turn: true})
+	d.putRetry(&retry{execution: id, slot: slot, first: true})
 	d.readSlot(id, slot)
 }
 
-// mirrorTurns adds the slots whose turn came before this leadership.
-func (d *Dispatcher) mirrorTurns(je store.JobExecution) {
+// mirrorDueSlots adds the slots that became due before this leadership.
+func (d *Dispatcher) mirrorDueSlots(je store.JobExecution) {
 	if je.Execution.GetProgress().GetDue() == 0 {
 		return
 	}
@@ -29,20 +29,20 @@ func (d *Dispatcher) mirrorTurns(je store.JobExecution) {
 	}
 }
 
-// tookTurn forgets a slot that has got its first attempt, and reports whether it had been waiting for that.
-func (d *Dispatcher) tookTurn(id orrery.AttemptID) bool {
+// forgetDueSlot forgets a slot that has got its first attempt, and reports whether it had been waiting for that.
+func (d *Dispatcher) forgetDueSlot(id orrery.AttemptID) bool {
 	i, found := d.findRetry(id.Execution, id.Slot)
-	if found = found && d.retries[i].turn; found {
+	if found = found && d.retries[i].first; found {
 		d.retries = slices.Delete(d.retries, i, i+1)
 	}
 	return found
 }
 
-// rereadTurns reads the slots of an execution again that wait in this way, since some of them may not start any more.
-func (d *Dispatcher) rereadTurns(id orrery.ExecutionID) {
+// rereadDueSlots reads the due slots of an execution again, since some of them may not start any more.
+func (d *Dispatcher) rereadDueSlots(id orrery.ExecutionID) {
 	first, end := d.retriesOf(id)
 	for _, r := range d.retries[first:end] {
-		if r.turn {
+		if r.first {
 			d.readSlot(id, r.slot)
 		}
 	}
@@ -51,7 +51,7 @@ func (d *Dispatcher) rereadTurns(id orrery.ExecutionID) {
 // isItem reports whether a retry that was read is the first attempt of an item.
 func (r *retry) isItem() bool { return r.n == 0 && r.read.Execution.GetProgress().GetItems() }
 
-// placeItems chooses members for the items whose turn has come, oldest executions first. Items that use resources are
+// placeItems chooses members for the items that are due, oldest executions first. Items that use resources are
 // left to the round.
 //
 // A long list must not take every slot that becomes free. So while other executions wait for members, one with the same
@@ -85,8 +85,8 @@ func (d *Dispatcher) placeItems(candidates []orrery.Candidate, round *round, swe
 	}
 }
 
-// passOverAbsent reports the slots that take turns and have waited too long for their own member, so that the next
-// members get their turn. A retry waits longer, as its member may be rebooting.
+// passOverAbsent reports the slots of a fan-out that have waited too long for their own member, so that the next
+// slots become due. A retry waits longer, as its member may be rebooting.
 func (d *Dispatcher) passOverAbsent() {
 	for _, r := range d.retries {
 		if !d.placeable(r) || r.read.Execution.GetProgress() == nil || !d.pinned(r) || !d.waitedTooLong(r) {
