@@ -224,7 +224,7 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	if h.GetSession() != 0 || h.GetGrantedNs() != 0 {
 		m.grantSeenAt = max(m.grantSeenAt, now-sinceGranted(h))
 	}
-	if d.deaf(m) {
+	if d.missesMessages(m) {
 		d.env.Emit(ProbeMemberDeaf)
 		if h.GetGrantedNs() != 0 {
 			// A grant without a lease lets the member show that it receives again; older releases cannot.
@@ -312,10 +312,10 @@ func (d *Dispatcher) confirm(m *member) {
 	d.advance()
 }
 
-// deaf reports whether a member is heard but has not received our messages for lost_after,
+// missesMessages reports whether a member is heard but has not received our messages for lost_after,
 // while attempts wait for it. It then counts as silent and gets no lease, so these attempts can
 // be declared lost before they ever start.
-func (d *Dispatcher) deaf(m *member) bool {
+func (d *Dispatcher) missesMessages(m *member) bool {
 	if d.env.Boot()-m.grantSeenAt < d.lostAfter() {
 		return false
 	}
@@ -461,7 +461,7 @@ func (d *Dispatcher) expireSessions() {
 	}
 }
 
-// closeSession ends a session. If the member is heard but deaf, only attempts that it never started are
+// closeSession ends a session. If the member is heard but cannot hear, only attempts that it never started are
 // lost: the others continue, and their results arrive. Jobs with OnLostWait wait until the member
 // leaves, which ends its processes. Orphans are left alone, as they run on another machine.
 func (d *Dispatcher) closeSession(m *member, heard bool) {

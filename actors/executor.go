@@ -332,10 +332,10 @@ func (x *Executor) beat() {
 		return
 	}
 	x.heartbeat()
-	patient := x.session != 0 && len(x.attempts) > manyHeld
+	defersFresh := x.session != 0 && len(x.attempts) > manyHeld
 	for _, fence := range x.fences() {
 		h := x.attempts[fence]
-		if h.ended && !(patient && h.fresh) {
+		if h.ended && !(defersFresh && h.fresh) {
 			x.reportDone(h)
 		}
 		h.fresh = false

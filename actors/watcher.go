@@ -154,13 +154,13 @@ type Watcher struct {
 
 // watch is the state of one trigger.
 type watch struct {
-	spec       *orrerypb.WatchedTrigger
-	ref        uint64 // for Sources; 0: no subscription
-	pendingRef uint64 // of its timer or its request; 0: neither
-	stop       func() // the timer; nil: none
-	failures   int    // in a row
-	problem    string // of its bookings or its folder
-	deaf       string // why its subscription gets no messages, or not all
+	spec          *orrerypb.WatchedTrigger
+	ref           uint64 // for Sources; 0: no subscription
+	pendingRef    uint64 // of its timer or its request; 0: neither
+	stop          func() // the timer; nil: none
+	failures      int    // in a row
+	problem       string // of its bookings or its folder
+	listenProblem string // why its subscription gets no messages, or not all
 
 	message *orrerypb.BookRequest // not yet acknowledged
 	arrived time.Duration         // the message, by Boot
@@ -169,7 +169,7 @@ type watch struct {
 	folder  *folder               // nil: it is a broker's
 }
 
-func (w *watch) trouble() string { return cmp.Or(w.problem, w.deaf) }
+func (w *watch) trouble() string { return cmp.Or(w.problem, w.listenProblem) }
 
 // NewWatcher returns the Watcher of a member.
 func NewWatcher(env Env, sources Sources) *Watcher {
@@ -305,7 +305,7 @@ func (a *Watcher) wake(w *watch) {
 	case w.message != nil:
 		a.book(w, w.message)
 	case w.ref != 0:
-		w.deaf = "the broker has not answered for a minute"
+		w.listenProblem = "the broker has not answered for a minute"
 	case w.spec.GetGivesBack():
 		a.book(w, &orrerypb.BookRequest{
 			Name:      w.spec.GetJob(),
@@ -326,7 +326,7 @@ func (a *Watcher) listen(w *watch) {
 }
 
 func (a *Watcher) listening(w *watch, problem string) {
-	w.deaf = problem
+	w.listenProblem = problem
 	if w.message == nil {
 		a.dropPending(w)
 	}
@@ -335,7 +335,7 @@ func (a *Watcher) listening(w *watch, problem string) {
 func (a *Watcher) listenEnded(w *watch, problem string) {
 	a.close(w)
 	w.problem = ""
-	w.deaf = problem
+	w.listenProblem = problem
 	a.backOff(w, relistenDelay)
 }
 
@@ -407,7 +407,7 @@ func (a *Watcher) refused(w *watch, answer *orrerypb.Answer) {
 	w.unsure = !answer.GetNoRoom() && (w.unsure || orrery.Code(answer.GetCode()) == orrery.Unknown)
 	switch {
 	case w.message == nil && answer.GetNoRoom():
-		w.deaf = "" // it will not try the broker for a while
+		w.listenProblem = "" // it will not try the broker for a while
 	case w.message == nil || !w.spec.GetGivesBack() || w.unsure || a.env.Boot()-w.arrived < holdAtMost:
 	case w.counted && answer.GetNoRoom():
 		w.message = proto.CloneOf(w.message)

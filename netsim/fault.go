@@ -62,13 +62,13 @@ func (a Noise) minus(b Noise) Noise {
 
 // fault affects a set of links. Faults have names, so that overlapping ones can end independently.
 type fault struct {
-	name  string
-	cut   bool
-	clog  bool
-	thin  bool
-	noise Noise
-	links []pair // existing links, without duplicates
-	wild  []Link // links with Any, which also match new endpoints
+	name      string
+	cut       bool
+	clog      bool
+	thin      bool
+	noise     Noise
+	links     []pair // existing links, without duplicates
+	wildcards []Link // links with Any, which also match new endpoints
 }
 
 // Cut drops every frame that is sent or would arrive on the links, until [Net.EndFault] is called with name. It
@@ -184,7 +184,7 @@ func (n *Net) begin(f *fault, links []Link) {
 	if slices.Contains(n.Faults(), f.name) {
 		panic(fmt.Sprintf("netsim: fault %q is already active: end it first or use another name", f.name))
 	}
-	f.links, f.wild = n.resolve(links)
+	f.links, f.wildcards = n.resolve(links)
 	for _, on := range f.links {
 		n.apply(f, on)
 	}
@@ -226,7 +226,7 @@ func (n *Net) lift(dst []Delivery, now time.Duration, f *fault, on pair) []Deliv
 }
 
 // resolve returns the existing links, sorted and without duplicates, and the links with Any.
-func (n *Net) resolve(links []Link) (known []pair, wild []Link) {
+func (n *Net) resolve(links []Link) (known []pair, wildcards []Link) {
 	for _, l := range links { // first pass: naming an endpoint may add it, and a wildcard must match it
 		for _, name := range [...]string{l.From, l.To} {
 			if name != Any {
@@ -236,7 +236,7 @@ func (n *Net) resolve(links []Link) (known []pair, wild []Link) {
 	}
 	for _, l := range links {
 		if l.From == Any || l.To == Any {
-			wild = append(wild, l)
+			wildcards = append(wildcards, l)
 		}
 		for _, i := range n.matching(l.From) {
 			for _, j := range n.matching(l.To) {
@@ -247,7 +247,7 @@ func (n *Net) resolve(links []Link) (known []pair, wild []Link) {
 		}
 	}
 	slices.SortFunc(known, comparePairs)
-	return slices.Compact(known), wild
+	return slices.Compact(known), wildcards
 }
 
 // matching returns the endpoints that match name.
@@ -264,7 +264,7 @@ func (n *Net) matching(name string) []int32 {
 
 // extend applies a fault on Any to the links of a new endpoint.
 func (n *Net) extend(f *fault, added int32) {
-	all, _ := n.resolve(f.wild)
+	all, _ := n.resolve(f.wildcards)
 	for _, on := range all {
 		if on.from == added || on.to == added {
 			n.apply(f, on)

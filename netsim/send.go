@@ -39,14 +39,14 @@ type pair struct{ from, to int32 }
 
 func (n *Net) link(p pair) *link { return &n.links[p.from][p.to] }
 
-// dice holds all the random numbers that a frame can need. They are drawn up front, so that no setting, fault or
+// draws holds all the random numbers that a frame can need. They are drawn up front, so that no setting, fault or
 // outcome of one frame affects the next.
-type dice struct {
+type draws struct {
 	drop, double uint64
 	copies       [2]struct{ latency, tail, delay, corrupt, bit uint64 }
 }
 
-func roll(r *rand.Rand) (d dice) {
+func roll(r *rand.Rand) (d draws) {
 	d.drop, d.double = r.Uint64(), r.Uint64()
 	for i := range d.copies {
 		c := &d.copies[i]
@@ -100,8 +100,8 @@ func (n *Net) admit(f Frame) (pair, Verdict) {
 	return on, Sent
 }
 
-// carry sends an admitted frame over the wire, as its dice decide.
-func (n *Net) carry(dst []Delivery, now time.Duration, d *dice, on pair, f Frame) ([]Delivery, Verdict) {
+// carry sends an admitted frame over the wire, as its draws decide.
+func (n *Net) carry(dst []Delivery, now time.Duration, d *draws, on pair, f Frame) ([]Delivery, Verdict) {
 	l := n.link(on)
 	if conn := (connection{n.ends[on.from].life, n.ends[on.to].life}); conn != l.conn {
 		// A new connection does not wait for frames of the previous one.
@@ -137,7 +137,7 @@ func (n *Net) carry(dst []Delivery, now time.Duration, d *dice, on pair, f Frame
 }
 
 // copyOf returns one copy of f. Its At is the time it spends on the wire.
-func (n *Net) copyOf(f Frame, d *dice, which int, on pair) Delivery {
+func (n *Net) copyOf(f Frame, d *draws, which int, on pair) Delivery {
 	l, c := n.link(on), &d.copies[which]
 	took := within(c.latency, n.config.Latency)
 	if hits(c.tail, n.config.TailPPM) {

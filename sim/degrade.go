@@ -42,7 +42,7 @@ func (m *member) applyDegradations() {
 	config := m.world.diskConfig()
 	ahead, drift := m.naturalOffset, int64(0)
 	m.slow = scenario.Range{}
-	drag := 1.0              // slowdown factor
+	slowdown := 1.0          // slowdown factor
 	var syncs scenario.Range // what faults of the disk add to each sync
 	for _, f := range m.degradations {
 		switch f.Verb {
@@ -52,7 +52,7 @@ func (m *member) applyDegradations() {
 			drift += int64(signed(f.Way, time.Duration(f.Chance)))
 		case scenario.Slow:
 			if f.Chance > 0 {
-				drag *= float64(scenario.Always) / float64(f.Chance)
+				slowdown *= float64(scenario.Always) / float64(f.Chance)
 				continue
 			}
 			m.slow.Lo = m.slow.Lo + f.Amount.Lo
@@ -69,12 +69,12 @@ func (m *member) applyDegradations() {
 			config.FailNext = m.ledAtHeal
 		}
 	}
-	if drag > 1 { // a sync in progress keeps its duration, so slow disks are not stretched further
-		config.Sync = netsim.Range{Lo: stretched(config.Sync.Lo, drag), Hi: stretched(config.Sync.Hi, drag)}
-		m.slow.Lo, m.slow.Hi = m.slow.Lo+stretched(minHandling, drag), m.slow.Hi+stretched(maxHandling, drag)
+	if slowdown > 1 { // a sync in progress keeps its duration, so slow disks are not stretched further
+		config.Sync = netsim.Range{Lo: stretched(config.Sync.Lo, slowdown), Hi: stretched(config.Sync.Hi, slowdown)}
+		m.slow.Lo, m.slow.Hi = m.slow.Lo+stretched(minHandling, slowdown), m.slow.Hi+stretched(maxHandling, slowdown)
 	}
 	config.Sync = netsim.Range{Lo: config.Sync.Lo + syncs.Lo, Hi: config.Sync.Hi + syncs.Hi}
-	m.supervisor.Drag(drag)
+	m.supervisor.Drag(slowdown)
 	m.machine.Configure(config)
 	if m.lane != nil {
 		m.lane.slow = m.slow
@@ -88,7 +88,9 @@ const (
 	maxHandling = 50 * time.Microsecond
 )
 
-func stretched(d time.Duration, drag float64) time.Duration { return time.Duration(float64(d) * drag) }
+func stretched(d time.Duration, slowdown float64) time.Duration {
+	return time.Duration(float64(d) * slowdown)
+}
 
 // signed returns how far a clock is ahead; negative if it is behind.
 func signed(w scenario.Way, d time.Duration) time.Duration {

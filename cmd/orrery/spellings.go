@@ -45,12 +45,12 @@ var flagSynonyms = map[string]struct{ spelling, flag string }{
 	"execution list": {"status", "state"},
 }
 
-// signposts maps the spellings that do nothing to what they say instead. NAME stands for their first argument.
-var signposts = map[string]string{
+// commandHints maps the spellings that do nothing to what they say instead. NAME stands for their first argument.
+var commandHints = map[string]string{
 	"job pause":       "to stop a job until you enable it, run orrery job disable NAME; to stop it for a time, add --until 2h",
 	"job resume":      "to enable a job, run orrery job enable NAME; to end a pause, see orrery pause list and run orrery resume PAUSE",
-	"job cancel":      cancelSignpost,
-	"job stop":        cancelSignpost,
+	"job cancel":      cancelHint,
+	"job stop":        cancelHint,
 	"job create":      "write its definition into a file, and run orrery job apply -f FILE",
 	"job edit":        "run orrery job export NAME > job.yml, edit that file, and run orrery job apply -f job.yml",
 	"booking delete":  "to cancel a booking, run orrery booking cancel NAME KEY",
@@ -59,7 +59,7 @@ var signposts = map[string]string{
 	"secret create":   "run orrery secret set NAME",
 }
 
-const cancelSignpost = "to end a run, find it with orrery job history NAME and run orrery execution cancel ID; to prevent further ones, run orrery job disable NAME"
+const cancelHint = "to end a run, find it with orrery job history NAME and run orrery execution cancel ID; to prevent further ones, run orrery job disable NAME"
 
 // relatives maps a command to a similar one with more flags, which an unknown flag may be meant for.
 var relatives = map[string]string{"pause": "pause set", "execution logs": "logs"}
@@ -86,9 +86,9 @@ func addSpellings(root *cobra.Command) {
 		cmd, switches := find(meaning)
 		parent.AddCommand(synonymOf(cmd, name[0], switches))
 	}
-	for path, text := range signposts {
+	for path, text := range commandHints {
 		parent, name := find(path)
-		parent.AddCommand(signpost(name[0], text))
+		parent.AddCommand(hintCommand(name[0], text))
 	}
 	eachCommand(root, func(cmd *cobra.Command) {
 		for _, verb := range verbSynonyms[cmd.Name()] {
@@ -119,8 +119,8 @@ func synonymOf(cmd *cobra.Command, name string, switches []string) *cobra.Comman
 	return synonym
 }
 
-// signpost returns a hidden command that fails with a text, whatever its flags are.
-func signpost(name, text string) *cobra.Command {
+// hintCommand returns a hidden command that fails with a text, whatever its flags are.
+func hintCommand(name, text string) *cobra.Command {
 	return &cobra.Command{
 		Use:                name,
 		Hidden:             true,

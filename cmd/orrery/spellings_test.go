@@ -66,7 +66,7 @@ func TestSynonymsRunTheirCommands(t *testing.T) {
 func TestHelpShowsOneSpelling(t *testing.T) {
 	for _, spelling := range slices.Concat(
 		slices.Collect(maps.Keys(synonyms)),
-		slices.Collect(maps.Keys(signposts)),
+		slices.Collect(maps.Keys(commandHints)),
 		[]string{"job ls"},
 	) {
 		words := strings.Fields(spelling)
@@ -92,8 +92,8 @@ func TestHelpShowsOneSpelling(t *testing.T) {
 	}
 }
 
-func TestSignpostsNameCommandsThatExist(t *testing.T) {
-	for spelling := range signposts {
+func TestHintsNameCommandsThatExist(t *testing.T) {
+	for spelling := range commandHints {
 		_, said, code := run(t, "", append(strings.Fields(spelling), "backup", "--for", "1h")...)
 		named := strings.Split(said, "run orrery ")[1:]
 		if code != exitUsage || len(named) == 0 || strings.Contains(said, "NAME") {

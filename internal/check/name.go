@@ -95,7 +95,7 @@ var likeScripts = []struct {
 func WarnName(name string) string {
 	for _, word := range strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }) {
 		scripts := 0
-		disguised := ""
+		alikeScript := ""
 		fewest := len(word)
 		for _, script := range likeScripts {
 			letters, alike := 0, true
@@ -109,11 +109,11 @@ func WarnName(name string) string {
 				scripts++
 			}
 			if letters > 0 && letters < fewest && alike {
-				disguised, fewest = script.name, letters
+				alikeScript, fewest = script.name, letters
 			}
 		}
-		if scripts > 1 && disguised != "" {
-			return "name: " + Quote(word) + " mixes scripts: some of its letters are " + disguised + " look-alikes"
+		if scripts > 1 && alikeScript != "" {
+			return "name: " + Quote(word) + " mixes scripts: some of its letters are " + alikeScript + " look-alikes"
 		}
 	}
 	return ""

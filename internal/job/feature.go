@@ -45,7 +45,7 @@ func (j Job) needs() (needs placement.Features) {
 	for _, p := range j.AllParams() {
 		needs |= slashFeatures[p.Slash]
 	}
-	if j.Rules == schedule.Rules6 && len(unsaidSlashes(j)) > 0 {
+	if j.Rules == schedule.Rules6 && len(ambiguousPathParams(j)) > 0 {
 		needs |= placement.FormerSlashes
 	}
 	for name, text := range j.ExecutorConfig {

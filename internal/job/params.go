@@ -297,7 +297,7 @@ func (j Job) checkParamsInOptions() error {
 // warnParams warns of parameters that get another value than they seem to, or none.
 func (j Job) warnParams() (all []string) {
 	if j.Rules != schedule.Rules6 {
-		for _, name := range unsaidSlashes(j) {
+		for _, name := range ambiguousPathParams(j) {
 			all = append(all, "params."+name+": it is in the middle of the url's path, so a value with / fails its run; write slash: allow for values such as acme/shop, or else slash: refuse")
 		}
 	}

@@ -29,7 +29,7 @@ func RuleChanges(j Job, rules schedule.Rules) []RuleChange {
 			"schedule", schedule.Rules8, "W counts the working days in the month of the date that a run is for", "",
 		})
 	}
-	for _, name := range unsaidSlashes(j) {
+	for _, name := range ambiguousPathParams(j) {
 		all = append(all, RuleChange{
 			"params." + name,
 			schedule.Rules7,
@@ -118,8 +118,9 @@ func SlashParams(j Job) (names []string) {
 	return names
 }
 
-// unsaidSlashes returns the parameters in the middle of the URL's path that may get a /, and do not say what follows.
-func unsaidSlashes(j Job) (names []string) {
+// ambiguousPathParams returns the parameters in the middle of the URL's path that may get a /, and do not say
+// what follows.
+func ambiguousPathParams(j Job) (names []string) {
 	if j.ExecutorConfig["url"] == "" {
 		return nil
 	}

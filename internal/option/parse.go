@@ -79,8 +79,8 @@ func (o Option) Form() string {
 
 func (k Kind) form() string { return optionForms[k] }
 
-// secretive reports whether values may contain a password. Errors do not show them.
-func (k Kind) secretive() bool {
+// mayHoldPassword reports whether values may contain a password. Errors do not show them.
+func (k Kind) mayHoldPassword() bool {
 	switch k {
 	case KindText, KindURL, KindHeaders, KindVariables, KindBase64, KindServers, KindJSON, KindCommand, KindArguments:
 		return true
@@ -147,7 +147,7 @@ func (o *Option) check(text string) error {
 
 // explain adds the name to a parser's error, and the value unless it may be secret.
 func (o *Option) explain(text string, err error) error {
-	if o.Kind.secretive() {
+	if o.Kind.mayHoldPassword() {
 		return check.Within(o.Name, err)
 	}
 	return check.Valuef(o.Name, "%s: %v", check.Quote(text), err)

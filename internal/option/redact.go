@@ -14,9 +14,9 @@ const Redacted = "[redacted]"
 const secretWords = `pass|pwd|secret|token|key|auth|credential|cookie|signature|session|dsn`
 
 var (
-	secretive = strings.Split(secretWords, "|")
-	shortName = regexp.MustCompile(`(?:^|[_.-])pw(?:$|[_.-])`)
-	harmless  = regexp.MustCompile(`author(?:s|ed)?(?:$|[^a-z])|keyword|keyboard|monkey|passenger|compass`)
+	secretWordList = strings.Split(secretWords, "|")
+	shortName      = regexp.MustCompile(`(?:^|[_.-])pw(?:$|[_.-])`)
+	harmless       = regexp.MustCompile(`author(?:s|ed)?(?:$|[^a-z])|keyword|keyboard|monkey|passenger|compass`)
 )
 
 // LooksSecret reports whether a name suggests a secret value. It only knows common names: a
@@ -29,7 +29,7 @@ func LooksSecret(name string) bool {
 
 // hasSecretWord is fast: lists call it for every text of every job.
 func hasSecretWord(lower string) bool {
-	return slices.ContainsFunc(secretive, func(word string) bool { return strings.Contains(lower, word) })
+	return slices.ContainsFunc(secretWordList, func(word string) bool { return strings.Contains(lower, word) })
 }
 
 // Redact returns the options of any executor or processor without anything that looks like a secret.

@@ -229,7 +229,7 @@ func FillAllowing(
 	if err != nil {
 		return nil, err
 	}
-	if len(params) > 0 && climbs(filled["url"]) > climbs(config["url"]) {
+	if len(params) > 0 && parentSegments(filled["url"]) > parentSegments(config["url"]) {
 		return nil, check.Fieldf("url", "a parameter puts .. into its path")
 	}
 	for _, name := range slices.Sorted(maps.Keys(params)) {
@@ -273,8 +273,8 @@ func afterInPath(address, param string, values Lookup) (after string, found bool
 	return after, found
 }
 
-// climbs counts the segments .. in the path of an address.
-func climbs(address string) int {
+// parentSegments counts the segments .. in the path of an address.
+func parentSegments(address string) int {
 	path, _, _ := strings.Cut(address, "?")
 	return strings.Count(strings.ReplaceAll(path, "/", "//")+"/", "/../")
 }
@@ -306,7 +306,7 @@ func fillOptions(executor string, config map[string]string, values Lookup) (map[
 
 // takesSecrets reports whether a value may contain secrets. Commands may not: all users of the
 // machine can see them.
-func (k Kind) takesSecrets() bool { return k.secretive() && !k.isCommand() }
+func (k Kind) takesSecrets() bool { return k.mayHoldPassword() && !k.isCommand() }
 
 func (k Kind) isCommand() bool { return k == KindCommand || k == KindArguments }
 

@@ -33,7 +33,9 @@ const versionReservedUsers = 7
 // versionHolds is the first version of the state whose pauses hold runs.
 const versionHolds = 7
 
-func newNumberedScheduler(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) *numberedScheduler {
+func newNumberedScheduler(
+	s *scenario.Scenario, h *promise.History, zone func(string) *time.Location,
+) *numberedScheduler {
 	c := reference.Cluster{Start: h.Start.Add(-epoch), End: h.End, Zone: s.Zone, LoadZone: zone, Settings: s.Cluster}
 	for _, m := range h.Members {
 		c.Members = append(c.Members, memberOf(m))

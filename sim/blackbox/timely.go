@@ -50,9 +50,9 @@ func Timely(
 // follow from that.
 type judge struct {
 	*numberedScheduler
-	history *promise.History
-	limit   time.Duration
-	deaf    map[string]bool // the jobs whose processes may ignore TERM
+	history     *promise.History
+	limit       time.Duration
+	ignoresTerm map[string]bool // the jobs whose processes may ignore TERM
 
 	askedDate map[string]string // of runs by hand, by request
 
@@ -86,7 +86,7 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 		numberedScheduler: newNumberedScheduler(s, h, zone),
 		history:           h,
 		limit:             limit,
-		deaf:              map[string]bool{},
+		ignoresTerm:       map[string]bool{},
 		askedDate:         map[string]string{},
 		clock:             clusterClock{exact: !slices.ContainsFunc(h.Faults, hitsClock)},
 		periods:           steadyPeriods(s, h),
@@ -99,11 +99,11 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 	}
 	for _, job := range s.Jobs {
 		for _, name := range job.Names() {
-			j.deaf[name] = job.IgnoresTerm
+			j.ignoresTerm[name] = job.IgnoresTerm
 		}
 	}
 	for _, step := range s.Steps {
-		j.deaf[step.Job] = j.deaf[step.Job] || step.Put.IgnoresTerm
+		j.ignoresTerm[step.Job] = j.ignoresTerm[step.Job] || step.Put.IgnoresTerm
 	}
 	for _, r := range h.Requests {
 		if run := r.Request.GetRunForDate(); run != nil {
@@ -227,7 +227,7 @@ func (j *judge) overdueAt(st reference.Step) time.Duration {
 		return reference.Never
 	case faulty:
 		limit += 2*j.history.Config.LostAfter + 10*time.Second
-	case st.Kind == reference.Kill && !j.deaf[st.Job.Name]:
+	case st.Kind == reference.Kill && !j.ignoresTerm[st.Job.Name]:
 		due = max(st.At, j.seen[st.Subject].since)
 	case st.Kind == reference.Launch && !st.Run.Def.Each.Given() &&
 		slices.ContainsFunc(st.Run.Parts, func(p *reference.Part) bool { return p.Member == j.periods[0].changing }):

@@ -52,7 +52,7 @@ type Supervisor struct {
 	agents    []uint64      // incarnations since the machine started
 	answers   []answer      // messages on their way to the agent, in order
 	stopSend  func()        // cancels the delivery of the first answer
-	drag      float64       // slowdown factor for processes; 0 means 1
+	slowdown  float64       // the factor for processes; 0 means 1
 }
 
 var _ actors.Supervisor = (*Supervisor)(nil)
@@ -126,22 +126,22 @@ func (s *Supervisor) work(p *Process) {
 		return
 	}
 	p.since = s.host.Boot()
-	took := time.Duration(float64(p.left) * cmp.Or(s.drag, 1))
+	took := time.Duration(float64(p.left) * cmp.Or(s.slowdown, 1))
 	p.stopWork = s.host.After(took, func() { s.exit(p) })
 }
 
 // Drag sets the factor by which processes are slowed down, including the remaining work of running ones.
 func (s *Supervisor) Drag(times float64) {
-	if times == cmp.Or(s.drag, 1) {
+	if times == cmp.Or(s.slowdown, 1) {
 		return
 	}
 	for _, p := range s.sorted() {
 		if p.step == running && !p.plan.Hangs {
 			p.stopWork()
-			p.left = max(0, p.left-time.Duration(float64(s.host.Boot()-p.since)/cmp.Or(s.drag, 1)))
+			p.left = max(0, p.left-time.Duration(float64(s.host.Boot()-p.since)/cmp.Or(s.slowdown, 1)))
 		}
 	}
-	s.drag = times
+	s.slowdown = times
 	for _, p := range s.sorted() {
 		if p.step == running {
 			s.work(p)

@@ -38,8 +38,8 @@ func notified(t *checker) {
 		of[e.ID] = e.key()
 		n.tries[of[e.ID]] = append(n.tries[of[e.ID]], e)
 	}
-	owing := slices.Concat(t.ledger().executions, t.ledger().gaps)
-	for _, x := range owing {
+	subjects := slices.Concat(t.ledger().executions, t.ledger().gaps)
+	for _, x := range subjects {
 		n.order(x)
 	}
 	for i := range t.Commits {
@@ -47,7 +47,7 @@ func notified(t *checker) {
 			n.checkDrained(c, of)
 		}
 	}
-	for _, x := range owing {
+	for _, x := range subjects {
 		for _, owed := range x.notifications {
 			if !x.outboxFull {
 				n.checkDelivered(x, owed)

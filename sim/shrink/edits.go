@@ -365,10 +365,10 @@ var (
 )
 
 // lowered returns a change for each value of a list, in order.
-func lowered[T, V any](ladder []V, to func(*T, V)) []func(*T) {
+func lowered[T, V any](values []V, to func(*T, V)) []func(*T) {
 	var changes []func(*T)
-	for _, rung := range ladder {
-		changes = append(changes, func(t *T) { to(t, rung) })
+	for _, value := range values {
+		changes = append(changes, func(t *T) { to(t, value) })
 	}
 	return changes
 }

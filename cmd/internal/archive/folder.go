@@ -94,22 +94,22 @@ func (f *folder) Put(ctx context.Context, name string, body io.ReadSeeker) error
 	if _, err := body.Seek(0, io.SeekStart); err != nil {
 		return f.failure("write", name, err)
 	}
-	lent := &lentReader{r: body}
-	defer lent.takeBack()
-	_, err := interruptibly(ctx, f, func() (any, error) { return nil, f.write(f.path(name), lent) }, nil)
+	revocable := &revocableReader{r: body}
+	defer revocable.revoke()
+	_, err := interruptibly(ctx, f, func() (any, error) { return nil, f.write(f.path(name), revocable) }, nil)
 	if err != nil {
 		return f.failure("write", name, err)
 	}
 	return nil
 }
 
-// lentReader keeps an abandoned write from reading a body that its owner uses again.
-type lentReader struct {
+// revocableReader keeps an abandoned write from reading a body that its owner uses again.
+type revocableReader struct {
 	mu sync.Mutex
 	r  io.Reader
 }
 
-func (l *lentReader) Read(p []byte) (int, error) {
+func (l *revocableReader) Read(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.r == nil {
@@ -118,7 +118,7 @@ func (l *lentReader) Read(p []byte) (int, error) {
 	return l.r.Read(p)
 }
 
-func (l *lentReader) takeBack() {
+func (l *revocableReader) revoke() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.r = nil

@@ -46,8 +46,8 @@ type cluster struct {
 	say     func(format string, args ...any)
 	members []*member // the servers first
 
-	// spared is the server that gets the user's requests: one that the next killLeader does not kill.
-	spared atomic.Pointer[member]
+	// serving is the server that gets the user's requests: one that the next killLeader does not kill.
+	serving atomic.Pointer[member]
 
 	janitor *exec.Cmd // leads the process group of the agents
 
@@ -86,7 +86,7 @@ func newCluster(program string, say func(string, ...any)) (_ *cluster, err error
 		}
 		c.members = append(c.members, m)
 	}
-	c.spared.Store(c.members[0])
+	c.serving.Store(c.members[0])
 	c.dir, err = os.MkdirTemp("", "orrery-demo-")
 	if err != nil {
 		return nil, fmt.Errorf("%w: set TMPDIR to a folder that you can write to", err)
@@ -152,7 +152,7 @@ func (c *cluster) settings(m *member, secret string) map[string]any {
 
 // spareFollower directs the user's requests to another server than the leader.
 func (c *cluster) spareFollower(leader *member) {
-	c.spared.CompareAndSwap(leader, c.members[(slices.Index(c.members, leader)+1)%servers])
+	c.serving.CompareAndSwap(leader, c.members[(slices.Index(c.members, leader)+1)%servers])
 }
 
 // path returns a member's data directory, or with a suffix one of its files.
@@ -267,7 +267,7 @@ func (c *cluster) leaderOfAll(ctx context.Context) (*member, error) {
 			return nil, fmt.Errorf("%s is not ready", m.name)
 		}
 	}
-	s, err := c.spared.Load().api.Status(ctx)
+	s, err := c.serving.Load().api.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -293,7 +293,7 @@ func (c *cluster) killLeader(ctx context.Context) (string, error) {
 	}
 	killed, successor := time.Now(), ""
 	err = poll(ctx, func() error {
-		s, err := c.spared.Load().api.Status(ctx)
+		s, err := c.serving.Load().api.Status(ctx)
 		if successor = s.Leader; err == nil && (successor == "" || successor == leader.name) {
 			return errors.New("no server has taken over")
 		}

@@ -26,7 +26,7 @@ const nights = 7
 
 // openCompany applies the company's definitions and runs its past. It returns the key of the webhook.
 func (c *cluster) openCompany(ctx context.Context) (key string, err error) {
-	address := c.spared.Load().http
+	address := c.serving.Load().http
 	server, err := client.New(client.Config{Address: address, Patience: startTimeout, Latest: true})
 	if err != nil {
 		return "", err

@@ -28,7 +28,7 @@ func newFront(ctx context.Context, c *cluster) *http.Server {
 	members := &httputil.ReverseProxy{
 		// The Host header stays, because the members check it.
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host = "http", c.spared.Load().http
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", c.serving.Load().http
 		},
 		Transport:     &http.Transport{DialContext: c.dialAny, DisableCompression: true},
 		FlushInterval: -1,

@@ -20,10 +20,10 @@ type caller struct {
 	proxy  bool              // it may vouch for people
 	worker bool              // its token admits remote workers, and has no rights
 
-	token   auth.Hash // zero if it presented none
-	voucher auth.Hash // the token of its proxy, if that is one of the configuration
-	expires time.Time // of a token or login of the state
-	until   time.Time // expiry of the session cookie; zero: authenticated otherwise
+	token      auth.Hash // zero if it presented none
+	proxyToken auth.Hash // the token of its proxy, if that is one of the configuration
+	expires    time.Time // of a token or login of the state
+	until      time.Time // expiry of the session cookie; zero: authenticated otherwise
 }
 
 // withRole returns a caller that has a role in the whole cluster.

@@ -105,8 +105,8 @@ func (c *call) stillAuthorized() bool {
 		return true
 	case c.who.Way == store.WayAnonymous:
 		return c.api.Auth.isOpen()
-	case c.who.voucher != auth.Hash{}:
-		t, ok := auth.Match(*c.api.Auth.tokens.Load(), c.who.voucher)
+	case c.who.proxyToken != auth.Hash{}:
+		t, ok := auth.Match(*c.api.Auth.tokens.Load(), c.who.proxyToken)
 		return ok && t.Proxy
 	}
 	t, ok := auth.Match(*c.api.Auth.tokens.Load(), c.who.token)

@@ -52,7 +52,7 @@ func (a *Authenticator) behindProxy(c *call, proxy caller) (caller, error) {
 	who, err := a.withGrants(c.r.Context(), vouched)
 	who.expires = proxy.expires
 	if proxy.ID == 0 {
-		who.voucher = proxy.token
+		who.proxyToken = proxy.token
 	}
 	return who, err
 }

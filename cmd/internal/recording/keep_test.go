@@ -82,16 +82,16 @@ func TestTheEndOfALifeIsKept(t *testing.T) {
 				})
 			}
 			if i == lasts/10 {
-				recorder.tape.setDropping(true) // as if the disk were too slow
+				recorder.buffer.setDropping(true) // as if the disk were too slow
 			}
 			if i == lasts/4 {
 				roster.busy(t)
 			}
 			time.Sleep(time.Second)
 			synctest.Wait()
-			if recorder.Pending() > 0 || recorder.tape.dropping() {
+			if recorder.Pending() > 0 || recorder.buffer.dropping() {
 				t.Fatalf("after %d s %d bytes wait, and more is dropped: %t",
-					i, recorder.Pending(), recorder.tape.dropping())
+					i, recorder.Pending(), recorder.buffer.dropping())
 			}
 		}
 		roster.Receive(actors.RosterWanted{})

@@ -53,7 +53,7 @@ type Recorder struct {
 	actors  []*recorded
 	cuts    [16]atomic.Uint64 // by actor: the last step that the current checkpoint includes
 
-	tape         tape
+	buffer       stepBuffer
 	checkpointMu sync.Mutex // allows one checkpoint at a time
 
 	// Actors may block on this mutex, so it must not be held while waiting for an actor.
@@ -66,8 +66,8 @@ type Recorder struct {
 	failed  error  // the sink's error; recording has stopped
 }
 
-// tape buffers recorded steps until they are flushed.
-type tape struct {
+// stepBuffer holds recorded steps until they are flushed.
+type stepBuffer struct {
 	mu      sync.Mutex
 	out     []byte
 	step    uint64
@@ -189,10 +189,10 @@ const (
 	hasPanic
 )
 
-// end writes the step to the tape. If the actor panics, the step is saved to disk first.
+// end writes the step to the buffer. If the actor panics, the step is saved to disk first.
 func (a *recorded) end() {
 	bug := recover()
-	t := &a.recorder.tape
+	t := &a.recorder.buffer
 	t.mu.Lock()
 	t.add(a, bug)
 	t.mu.Unlock()
@@ -202,11 +202,11 @@ func (a *recorded) end() {
 	}
 }
 
-func (t *tape) add(a *recorded, bug any) {
-	if len(t.out) > maxTape {
-		t.dropped = true
+func (b *stepBuffer) add(a *recorded, bug any) {
+	if len(b.out) > maxTape {
+		b.dropped = true
 	}
-	if t.dropped {
+	if b.dropped {
 		return
 	}
 	has, o := 0, &a.origin
@@ -221,21 +221,21 @@ func (t *tape) add(a *recorded, bug any) {
 			has |= field.bit
 		}
 	}
-	out := append(t.out, a.index, byte(has))
-	out = binary.AppendVarint(out, int64(a.step-t.step))
-	t.step = a.step
+	out := append(b.out, a.index, byte(has))
+	out = binary.AppendVarint(out, int64(a.step-b.step))
+	b.step = a.step
 	if o.local {
 		out = append(appendNumber(out, a.step-o.letter.Step), o.letter.From)
 		out = appendNumber(out, uint64(o.letter.Nth))
 	}
 	if has&hasNow != 0 {
 		now := a.now.UnixNano()
-		out = binary.AppendVarint(out, now-t.now)
-		t.now = now
+		out = binary.AppendVarint(out, now-b.now)
+		b.now = now
 	}
 	if a.hasBoot {
-		out = binary.AppendVarint(out, int64(a.boot)-t.boot)
-		t.boot = int64(a.boot)
+		out = binary.AppendVarint(out, int64(a.boot)-b.boot)
+		b.boot = int64(a.boot)
 	}
 	if has&hasYes != 0 {
 		out = appendNumber(out, uint64(len(a.yes)))
@@ -259,54 +259,54 @@ func (t *tape) add(a *recorded, bug any) {
 	if has&hasContent != 0 {
 		out = append(appendNumber(out, uint64(len(a.content.out))), a.content.out...)
 	}
-	t.out = out
+	b.out = out
 }
 
 func appendNumber(b []byte, n uint64) []byte { return binary.AppendUvarint(b, n) }
 
 func appendText(b []byte, s string) []byte { return append(appendNumber(b, uint64(len(s))), s...) }
 
-// take empties the tape.
-func (t *tape) take(spare []byte) (out []byte) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	out = t.out
-	t.out = spare[:0]
-	t.step = 0
-	t.now = 0
-	t.boot = 0
+// take empties the buffer.
+func (b *stepBuffer) take(spare []byte) (out []byte) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	out = b.out
+	b.out = spare[:0]
+	b.step = 0
+	b.now = 0
+	b.boot = 0
 	return out
 }
 
 // discard drops the buffered data and all later steps.
-func (t *tape) discard() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.out = nil
-	t.dropped = true
+func (b *stepBuffer) discard() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.out = nil
+	b.dropped = true
 }
 
 // dropping reports whether steps are being dropped.
-func (t *tape) dropping() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.dropped
+func (b *stepBuffer) dropping() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.dropped
 }
 
 // setDropping sets whether steps are dropped, and returns the previous value.
-func (t *tape) setDropping(now bool) (before bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	before = t.dropped
-	t.dropped = now
+func (b *stepBuffer) setDropping(now bool) (before bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	before = b.dropped
+	b.dropped = now
 	return before
 }
 
 // Pending returns the number of bytes to flush.
 func (r *Recorder) Pending() int {
-	r.tape.mu.Lock()
-	defer r.tape.mu.Unlock()
-	return len(r.tape.out)
+	r.buffer.mu.Lock()
+	defer r.buffer.mu.Unlock()
+	return len(r.buffer.out)
 }
 
 // Flush writes the recorded data to the sink.
@@ -320,7 +320,7 @@ func (r *Recorder) flush() error {
 	if r.part == 0 || r.holding || r.failed != nil {
 		return r.failed
 	}
-	out := r.tape.take(r.spare)
+	out := r.buffer.take(r.spare)
 	r.spare = out
 	if len(out) == 0 {
 		return nil
@@ -371,10 +371,10 @@ func (r *Recorder) Checkpoint() error {
 	if err := r.hold(); err != nil {
 		return err
 	}
-	dropped := r.tape.setDropping(false)
+	dropped := r.buffer.setDropping(false)
 	known, state, err := r.saveActors()
 	if err != nil {
-		r.tape.setDropping(dropped)
+		r.buffer.setDropping(dropped)
 		r.writeMu.Lock()
 		defer r.writeMu.Unlock()
 		r.holding = false
@@ -395,7 +395,7 @@ func (r *Recorder) Checkpoint() error {
 	return r.frame(frameLayout, kinds().encoded)
 }
 
-// hold flushes the tape and holds later steps back for the next part.
+// hold flushes the buffer and holds later steps back for the next part.
 func (r *Recorder) hold() error {
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()

@@ -153,7 +153,7 @@ const flushEvery = time.Second
 func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
 	defer func() {
 		if err != nil {
-			recorder.tape.discard()
+			recorder.buffer.discard()
 		}
 	}()
 	select {
@@ -173,7 +173,7 @@ func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
 		if err := recorder.Flush(); err != nil {
 			return err
 		}
-		if !r.full() && !recorder.tape.dropping() {
+		if !r.full() && !recorder.buffer.dropping() {
 			continue
 		}
 		switch err := recorder.Checkpoint(); {

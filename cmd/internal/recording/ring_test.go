@@ -170,8 +170,8 @@ func TestFailedRecorderFreesMemory(t *testing.T) {
 	close(recorder.started)
 	// No file is open.
 	recorder.part = 1
-	recorder.tape.out = make([]byte, 1000)
-	if err := r.Keep(t.Context(), recorder); err == nil || recorder.Pending() != 0 || !recorder.tape.dropping() {
+	recorder.buffer.out = make([]byte, 1000)
+	if err := r.Keep(t.Context(), recorder); err == nil || recorder.Pending() != 0 || !recorder.buffer.dropping() {
 		t.Errorf("error %v, %d bytes wait", err, recorder.Pending())
 	}
 }

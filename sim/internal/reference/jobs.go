@@ -116,11 +116,11 @@ func (s *Scheduler) remove(j *Job) {
 	s.spent = without(s.spent, j)
 	delete(s.named, j.Name)
 	s.deletePause(j.failurePause())
-	s.windDown(j, "deleted")
+	s.cancelWaiting(j, "deleted")
 }
 
-// windDown cancels what waits in a job, and lets running attempts finish.
-func (s *Scheduler) windDown(j *Job, reason string) {
+// cancelWaiting cancels what waits in a job, and lets running attempts finish.
+func (s *Scheduler) cancelWaiting(j *Job, reason string) {
 	for _, r := range slices.Clone(j.open) {
 		if r.Phase != Started || r.Def.Elsewhere {
 			s.stop(r, reason)

@@ -46,7 +46,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	if r.Def.Elsewhere && outcome != Skipped {
 		j.remember(r)
 	}
-	s.stirred = append(s.stirred, j)
+	s.toSettle = append(s.toSettle, j)
 	cancelledBackfill := r.backfill != nil && r.backfill.cancelled && outcome == Cancelled
 	dropped := reason == "over" || (cancelledBackfill && neverStarted)
 	if outcome != Skipped && !dropped {
@@ -81,7 +81,7 @@ func (s *Scheduler) spend(j *Job) {
 	j.overdue = nil
 	s.spent = append(without(s.spent, j), j)
 	s.removeSpent()
-	s.windDown(j, "over")
+	s.cancelWaiting(j, "over")
 }
 
 func (r *Run) failed() bool { return r.Outcome == Failed || r.Outcome == Lost }

@@ -144,10 +144,10 @@ func (s *Scheduler) settle(jobs ...*Job) {
 	if s.recalling {
 		return
 	}
-	s.stirred = append(slices.Clone(jobs), s.stirred...)
-	for again := true; again; again = len(s.stirred) > 0 {
-		for ; len(s.stirred) > 0; s.stirred = s.stirred[1:] {
-			if j := s.stirred[0]; j != nil {
+	s.toSettle = append(slices.Clone(jobs), s.toSettle...)
+	for again := true; again; again = len(s.toSettle) > 0 {
+		for ; len(s.toSettle) > 0; s.toSettle = s.toSettle[1:] {
+			if j := s.toSettle[0]; j != nil {
 				s.promote(j)
 			}
 		}

@@ -307,7 +307,7 @@ func (s *Scheduler) placementSteps() (all []Step) {
 		case c.At > s.Now:
 			all = append(all, step(Subject{Kind: Wake}, c.At))
 		case s.mayWaitForFaulty(c, used):
-			s.keep(c, true, lacks, used)
+			s.reserve(c, true, lacks, used)
 		case members != nil && lacks == nil:
 			if c.Part != nil && c.queues && !s.fits(c.Run, c.members[0], used) {
 				c.By += s.heartbeat() // it could not start there anyway
@@ -319,7 +319,7 @@ func (s *Scheduler) placementSteps() (all []Step) {
 			if at := c.Run.began + overtakenFor; c.Run.Def.Uses != nil && at > s.Now {
 				all = append(all, step(Subject{Kind: Wake}, at))
 			}
-			s.keep(c, members == nil, lacks, used)
+			s.reserve(c, members == nil, lacks, used)
 		}
 	}
 	return all
@@ -354,9 +354,9 @@ func (s *Scheduler) NoteStarved() {
 	}
 }
 
-// keep marks what a run lacks as used up, unless it can never run. Once it has been overtaken for too long, that is
+// reserve marks what a run lacks as used up, unless it can never run. Once it has been overtaken for too long, that is
 // everything that it needs.
-func (s *Scheduler) keep(c claim, lacksMembers bool, lacks []string, used amounts) {
+func (s *Scheduler) reserve(c claim, lacksMembers bool, lacks []string, used amounts) {
 	several := len(lacks) > 1 || (len(lacks) > 0 && lacksMembers)
 	if c.Run.Def.Uses == nil || len(c.members) < c.count || s.lacks(c.Run, nil) != nil ||
 		(several && s.Now < c.Run.began+overtakenFor) {

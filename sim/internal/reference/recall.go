@@ -220,7 +220,7 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 // TakeOver lets the scheduler decide again. No run may be due after its parents.
 func (s *Scheduler) TakeOver() {
 	s.recalling = false
-	s.stirred = nil
+	s.toSettle = nil
 	for _, j := range s.jobs {
 		j.promises = promises{since: s.Now}
 		if slices.Contains(j.claimed, j.next) {

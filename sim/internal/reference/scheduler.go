@@ -38,7 +38,7 @@ type Scheduler struct {
 	open       []*Run // oldest first
 	follows    []*Follow
 	backfills  []*Backfill // that have not ended
-	stirred    []*Job      // whose runs have ended since the last call of settle
+	toSettle   []*Job      // whose runs have ended since the last call of settle
 	paused     bool        // the whole schedule
 	recalling  bool        // see recall.go
 

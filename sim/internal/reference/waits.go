@@ -15,7 +15,7 @@ import (
 // for the job's own runs.
 func (s *Scheduler) admit(r *Run) {
 	switch {
-	case s.shed(r):
+	case s.skipExcess(r):
 	case s.awaited(r):
 		s.pass(r)
 	default:
@@ -51,9 +51,9 @@ func (v *Version) lineLimit() int {
 	return maxInLine
 }
 
-// shed keeps runs from piling up, and reports whether it has skipped the new one. The chained runs that come in a pause
-// follow its missed.
-func (s *Scheduler) shed(r *Run) bool {
+// skipExcess keeps runs from piling up, and reports whether it has skipped the new one. The chained runs that come in a
+// pause follow its missed.
+func (s *Scheduler) skipExcess(r *Run) bool {
 	others := func(phase Phase) []*Run {
 		return where(r.Job.open, func(o *Run) bool {
 			return o.Phase == phase && o.Cause == r.Cause && o.backfill == nil

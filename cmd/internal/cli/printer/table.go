@@ -77,13 +77,13 @@ func (t Table) Text(width int) string {
 	if t.NoTruncate {
 		width = 0
 	}
-	widths, cramped := columnWidths(rows, width)
+	widths, tooNarrow := columnWidths(rows, width)
 	for _, name := range t.Optional {
-		if i := slices.Index(rows[0], name); cramped && i >= 0 {
+		if i := slices.Index(rows[0], name); tooNarrow && i >= 0 {
 			for r := range rows {
 				rows[r] = slices.Delete(rows[r], i, i+1)
 			}
-			widths, cramped = columnWidths(rows, width)
+			widths, tooNarrow = columnWidths(rows, width)
 		}
 	}
 	var text strings.Builder
@@ -101,9 +101,9 @@ func (t Table) Text(width int) string {
 	return text.String()
 }
 
-// columnWidths narrows the widest columns until the rows fit into width, unless that is 0. cramped is true if a
+// columnWidths narrows the widest columns until the rows fit into width, unless that is 0. tooNarrow is true if a
 // column had to become illegible, or the rows still do not fit.
-func columnWidths(rows [][]string, width int) (widths []int, cramped bool) {
+func columnWidths(rows [][]string, width int) (widths []int, tooNarrow bool) {
 	if len(rows) == 0 {
 		return nil, false
 	}
@@ -130,9 +130,9 @@ func columnWidths(rows [][]string, width int) (widths []int, cramped bool) {
 			return widths, true
 		}
 		widths[widest]--
-		cramped = cramped || widths[widest] < legibleWidth
+		tooNarrow = tooNarrow || widths[widest] < legibleWidth
 	}
-	return widths, cramped
+	return widths, tooNarrow
 }
 
 // Truncate cuts text to width characters, the last of which is "…". A width of 0 is unlimited.

@@ -165,8 +165,8 @@ func (c *conn) push(lane int, k kind, content []byte) {
 	}
 }
 
-// awaitRoom waits until at most two chunks wait in the lane of streams. It returns false if ctx ends first.
-func (c *conn) awaitRoom(ctx context.Context) bool {
+// awaitCapacity waits until at most two chunks wait in the lane of streams. It returns false if ctx ends first.
+func (c *conn) awaitCapacity(ctx context.Context) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.out[laneStreams].bytes > 2*maxChunk && ctx.Err() == nil {

@@ -134,7 +134,7 @@ func (s *session) wrap(raw net.Conn) *stream {
 // Write waits while the lane is busy. So streams share a slow link, and yamux, which must not block, never fills it.
 func (s *stream) Write(p []byte) (written int, err error) {
 	for piece := range slices.Chunk(p, maxChunk) {
-		if !s.link.awaitRoom(s.ctx) {
+		if !s.link.awaitCapacity(s.ctx) {
 			return written, net.ErrClosed
 		}
 		n, err := s.Conn.Write(piece)

@@ -118,12 +118,12 @@ func (t *preparedTransport) reserve(to *url.URL) *preparedConn {
 
 // connect implements [task.Plan.Connect]. It gives up at the first failure.
 func (t *preparedTransport) connect(to origin, n int, due time.Time) {
-	c := t.keep(to, due.Add(idleConnTimeout))
+	c := t.retain(to, due.Add(idleConnTimeout))
 	ctx, cancel := context.WithDeadline(context.Background(), due)
 	defer cancel()
 	n = min(n, maxPrepared)
 	for atOnce := 1; ctx.Err() == nil; atOnce = maxDialing { // with HTTP/2, the first may do for all
-		missing := n - t.room(c)
+		missing := n - t.capacity(c)
 		if missing <= 0 {
 			return
 		}
@@ -139,8 +139,8 @@ func (t *preparedTransport) connect(to origin, n int, due time.Time) {
 	}
 }
 
-// keep returns the connections to a server, which may be left from the last burst, and keeps them until a time.
-func (t *preparedTransport) keep(to origin, until time.Time) *connections {
+// retain returns the connections to a server, which may be left from the last burst, and keeps them until a time.
+func (t *preparedTransport) retain(to origin, until time.Time) *connections {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.prepared[to]
@@ -155,9 +155,9 @@ func (t *preparedTransport) keep(to origin, until time.Time) *connections {
 	return c
 }
 
-// room returns for how many calls there are connections. One that was closed or is still in use counts too, so that
+// capacity returns for how many calls there are connections. One that was closed or is still in use counts too, so that
 // no server gets more than was asked for.
-func (t *preparedTransport) room(c *connections) (calls int) {
+func (t *preparedTransport) capacity(c *connections) (calls int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, conn := range c.all {

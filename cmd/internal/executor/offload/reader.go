@@ -133,7 +133,7 @@ func (r *Reader) Open(ctx context.Context, on Origin, a orrery.AttemptID, tail [
 		o.Close()
 		return nil, err
 	}
-	r.keep(o)
+	r.cacheIfComplete(o)
 	return o, nil
 }
 
@@ -168,8 +168,8 @@ func (r *Reader) kept(folder string) *Output {
 	return o
 }
 
-// keep keeps a copy if it is complete. Others may be better the next time.
-func (r *Reader) keep(o *Output) {
+// cacheIfComplete keeps a copy if it is complete. Others may be better the next time.
+func (r *Reader) cacheIfComplete(o *Output) {
 	if len(o.problems) > 0 {
 		return
 	}

@@ -19,8 +19,8 @@ type holding struct {
 	files []closed // oldest first
 }
 
-// keep counts a file, which must be the latest of its scope.
-func (d *Dir) keep(scope string, c closed) {
+// countFile counts a file, which must be the latest of its scope.
+func (d *Dir) countFile(scope string, c closed) {
 	if d.old[scope] == nil {
 		d.old[scope] = new(holding)
 	}

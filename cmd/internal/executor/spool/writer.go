@@ -74,7 +74,7 @@ func Create(path string) (*Dir, error) {
 	slices.SortFunc(found, func(a, b closed) int { return a.at.Compare(b.at) })
 	scopes := scopesIn(path, entries)
 	for _, c := range found {
-		d.keep(scopes[c.name], c)
+		d.countFile(scopes[c.name], c)
 	}
 	return d, nil
 }
@@ -256,7 +256,7 @@ func (w *Writer) Close() (truncated bool, err error) {
 
 func (d *Dir) ended(a orrery.AttemptID, scope string, size int64) {
 	d.mu.Lock()
-	d.keep(scope, closed{a.String(), cost(size), time.Now()})
+	d.countFile(scope, closed{a.String(), cost(size), time.Now()})
 	d.mu.Unlock()
 	d.Sweep()
 }

@@ -72,7 +72,7 @@ type journal struct {
 	rewrittenSize    int64 // the size after the last rewrite
 	waiting          []chan error
 	processesWaiting int           // results of processes in waiting
-	hurry            chan struct{} // ends the wait for syncInterval
+	syncNow          chan struct{} // ends the wait for syncInterval
 	syncing          bool
 	synced           time.Time // when the latest sync started
 }
@@ -98,7 +98,7 @@ var checksums = crc32.MakeTable(crc32.Castagnoli)
 // openJournal reads a journal and prepares to rewrite its current records. Reading stops at a
 // torn record: nothing after it was reported to anyone.
 func openJournal(path string, now *supervisorpb.Life) (*journal, error) {
-	j := &journal{path: path, current: now, hurry: make(chan struct{}, 1), records: map[orrery.Fence]fenceRecords{}}
+	j := &journal{path: path, current: now, syncNow: make(chan struct{}, 1), records: map[orrery.Fence]fenceRecords{}}
 	if err := j.read(); err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
@@ -145,20 +145,20 @@ func (j *journal) read() error {
 func (j *journal) apply(record *supervisorpb.Note) {
 	switch body := record.GetBody().(type) {
 	case *supervisorpb.Note_Group:
-		j.change(orrery.Fence(body.Group.GetFence()), func(r *fenceRecords) { r.group = record })
+		j.updateRecords(orrery.Fence(body.Group.GetFence()), func(r *fenceRecords) { r.group = record })
 	case *supervisorpb.Note_Ended:
-		j.change(FenceOf(body.Ended), func(r *fenceRecords) {
+		j.updateRecords(FenceOf(body.Ended), func(r *fenceRecords) {
 			r.ended = record
 			r.group = nil
 		})
 	case *supervisorpb.Note_Detached:
-		j.change(orrery.Fence(body.Detached.GetFence()), func(r *fenceRecords) { r.detached = record })
+		j.updateRecords(orrery.Fence(body.Detached.GetFence()), func(r *fenceRecords) { r.detached = record })
 	case *supervisorpb.Note_Forget:
 		delete(j.records, orrery.Fence(body.Forget.GetFence()))
 	}
 }
 
-func (j *journal) change(fence orrery.Fence, f func(*fenceRecords)) {
+func (j *journal) updateRecords(fence orrery.Fence, f func(*fenceRecords)) {
 	r := j.records[fence]
 	f(&r)
 	j.records[fence] = r
@@ -332,7 +332,7 @@ func (j *journal) recordEnd(h *supervisorpb.Held) error {
 	if !orrery.IsCall(h.GetRun().GetExecutor()) {
 		j.processesWaiting++
 		if j.processesWaiting == syncBatch {
-			j.hurry <- struct{}{}
+			j.syncNow <- struct{}{}
 		}
 	}
 	j.mu.Unlock()
@@ -368,12 +368,12 @@ func (j *journal) sync() {
 			j.mu.Unlock()
 			select {
 			case <-time.After(left):
-			case <-j.hurry:
+			case <-j.syncNow:
 			}
 			j.mu.Lock()
 		}
 		select {
-		case <-j.hurry: // for this sync
+		case <-j.syncNow: // for this sync
 		default:
 		}
 		j.synced = time.Now()

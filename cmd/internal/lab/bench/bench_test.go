@@ -19,8 +19,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// patient is longer than any step takes on a busy machine.
-const patient = 2 * time.Minute
+// testTimeout is longer than any step takes on a busy machine.
+const testTimeout = 2 * time.Minute
 
 func TestRemoteWorkersAreMeasured_long(t *testing.T) {
 	longtest.Only(t)
@@ -56,7 +56,7 @@ func TestARealClusterIsMeasured_alone(t *testing.T) {
 	usualWarmup, usualWaiters := warmup, lockWaiters
 	warmup, lockWaiters = 0, 10
 	t.Cleanup(func() { warmup, lockWaiters = usualWarmup, usualWaiters })
-	ctx, cancel := context.WithTimeout(t.Context(), patient)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	b := New(Options{
 		Program:  programs.Agent,

@@ -38,7 +38,7 @@ func TestChaosHealsWhenItIsInterrupted_long(t *testing.T) {
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patient)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	if _, err := c.Ready(ctx); err != nil {
 		t.Fatal(err)
@@ -186,7 +186,7 @@ func (d *dkron) Heal(context.Context, string, string) error {
 func TestChaosAgainstDkron(t *testing.T) {
 	t.Parallel()
 	d := &dkron{jobs: map[string]string{}}
-	ctx, cancel := context.WithTimeout(t.Context(), patient)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	go d.run(ctx)
 	api := httptest.NewServer(d)

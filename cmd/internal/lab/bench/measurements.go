@@ -190,7 +190,7 @@ func (b *Bench) stopLeaders(
 				millis("latest p50", quantile(waits, .5)), millis("latest worst", quantile(waits, 1)),
 				count("due", v.due), count("lost", v.missed), count("doubled", t.sink.doubled()),
 				Figure{"for", to.Sub(from).Seconds(), "s"})
-			r.note("gap: from the signal to the first call that was due after it; latest: the worst lateness of calls due in the %v after the signal", aftermath)
+			r.note("gap: from the signal to the first call that was due after it; latest: the worst lateness of calls due in the %v after the signal", failoverWindow)
 			if v.missed > 0 || t.sink.doubled() > 0 {
 				failed = errors.Join(failed, c.keepRecordings(r))
 			}
@@ -202,8 +202,8 @@ func (b *Bench) stopLeaders(
 // lostAfter is the agent's default time until a silent attempt counts as lost.
 const lostAfter = 30 * time.Second
 
-// aftermath is how long after a leader stops lateness is attributed to that.
-const aftermath = 5 * time.Second
+// failoverWindow is how long after a leader stops lateness is attributed to that.
+const failoverWindow = 5 * time.Second
 
 func (c *cluster) stopLeader(
 	ctx context.Context, t periodicLoad, end func(context.Context, *live.Member) error,
@@ -216,10 +216,10 @@ func (c *cluster) stopLeader(
 	if err := end(ctx, leader); err != nil {
 		return 0, 0, err
 	}
-	if err := sleep(ctx, time.Until(signal.Add(aftermath))); err != nil {
+	if err := sleep(ctx, time.Until(signal.Add(failoverWindow))); err != nil {
 		return 0, 0, err
 	}
-	v := t.settle(ctx, signal, signal.Add(aftermath-time.Second), stepTimeout)
+	v := t.settle(ctx, signal, signal.Add(failoverWindow-time.Second), stepTimeout)
 	if v.missed == v.due {
 		return 0, 0, fmt.Errorf("nothing was executed within %v after the leader stopped", time.Since(signal))
 	}

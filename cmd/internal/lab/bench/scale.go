@@ -19,12 +19,12 @@ import (
 // scale measures clusters with many daily jobs, and one that is due each second.
 func (b *Bench) scale(ctx context.Context, r *Result) error {
 	r.tall = true
-	patient, client := *b, *b.http
+	untimed, client := *b, *b.http
 	client.Timeout = 0 // each step has its own limit
-	patient.http = &client
+	untimed.http = &client
 	for _, jobs := range b.opts.Jobs {
 		r.add(fmt.Sprintf("%d jobs", jobs))
-		err := patient.withCluster(ctx, func(c *cluster) error {
+		err := untimed.withCluster(ctx, func(c *cluster) error {
 			return (&scaleRun{cluster: c, size: jobs, result: r}).measure(ctx)
 		})
 		if err != nil {

@@ -22,7 +22,7 @@ func TestScaleIsMeasured_long(t *testing.T) {
 	usualSingly, usualFor := writtenSingly, readFor
 	writtenSingly, readFor = 20, 0
 	t.Cleanup(func() { writtenSingly, readFor = usualSingly, usualFor })
-	ctx, cancel := context.WithTimeout(t.Context(), patient)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	b := New(Options{
 		Program: programs.Agent,

@@ -133,7 +133,7 @@ func (s *stats) report() *Report {
 	s.countWaiting()
 	for i := range s.jobs {
 		j := &s.jobs[i]
-		for _, by := range j.doubted {
+		for _, by := range j.reportedLate {
 			if by.Before(r.To) {
 				j.Overdue++
 			}

@@ -39,7 +39,7 @@ type jobStats struct {
 	usual              time.Duration // the longest time between two due times
 
 	// By date: finish_by of runs that were reported as late and have not succeeded in time after all.
-	doubted map[int32]time.Time
+	reportedLate map[int32]time.Time
 }
 
 // groupStats accumulates the load of the members that can run certain jobs.
@@ -122,11 +122,11 @@ func newStats(w *world) *stats {
 			group += job.Scope()
 		}
 		s.jobs[i] = jobStats{
-			Job:       job,
-			key:       key,
-			group:     groupOf(group, matches, tags),
-			JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()},
-			doubted:   map[int32]time.Time{},
+			Job:          job,
+			key:          key,
+			group:        groupOf(group, matches, tags),
+			JobReport:    JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()},
+			reportedLate: map[int32]time.Time{},
 		}
 		for name := range job.Uses {
 			if w.day.hasResource(name) {
@@ -172,7 +172,7 @@ func (s *stats) handle(event any) {
 			}
 		case store.EventLate:
 			if by := wire.Time(e.GetDueNs()); s.reported(by) {
-				s.world.jobs[orrery.UID(e.GetUid())].doubted[e.GetDate()] = by
+				s.world.jobs[orrery.UID(e.GetUid())].reportedLate[e.GetDate()] = by
 			}
 		case store.EventBackfillEnded:
 			s.backfilling--
@@ -302,8 +302,8 @@ func (s *stats) closed(e *orrerypb.Event) {
 	}
 	s.setWaiting(r, false)
 	outcome, reason := orrery.Outcome(e.GetOutcome()), orrery.Reason(e.GetReason())
-	if outcome == orrery.OutcomeSucceeded && !s.world.clock().After(r.job.doubted[r.date]) {
-		delete(r.job.doubted, r.date)
+	if outcome == orrery.OutcomeSucceeded && !s.world.clock().After(r.job.reportedLate[r.date]) {
+		delete(r.job.reportedLate, r.date)
 	}
 	if !r.started && r.reported {
 		s.waiting--

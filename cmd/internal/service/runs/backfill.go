@@ -277,7 +277,7 @@ func CancelBackfill(c *gateway.Client, job string, running bool) (api.BackfillJo
 	if err != nil {
 		return api.BackfillJob{}, err
 	}
-	if scopes := scopesSpared(c, job); len(scopes) > 0 {
+	if scopes := uncancellableScopes(c, job); len(scopes) > 0 {
 		c.Warn(
 			job, "its runs in scope "+strings.Join(scopes, ", ")+" continue: cancelling them needs the role run there",
 		)
@@ -285,8 +285,8 @@ func CancelBackfill(c *gateway.Client, job string, running bool) (api.BackfillJo
 	return Backfill(c, job)
 }
 
-// scopesSpared returns the scopes in which the backfills of a job have open runs that the caller may not cancel.
-func scopesSpared(c *gateway.Client, job string) (scopes []string) {
+// uncancellableScopes returns the scopes in which the backfills of a job have open runs that the caller may not cancel.
+func uncancellableScopes(c *gateway.Client, job string) (scopes []string) {
 	all, _ := backfillsOf(c.AsMember(), job) // the caller's own read reports a failure
 	for _, b := range all {
 		for _, part := range b.GetJobs() {

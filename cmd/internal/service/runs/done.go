@@ -24,9 +24,9 @@ func MarkDone(
 		return nil, done, err
 	}
 	old, invalid := c.LatestExecution(r.Execution)
-	var misfits []string
+	var mismatches []string
 	if invalid == nil && needsRepair(old) {
-		misfits, invalid = prepareResults(c, old, r)
+		mismatches, invalid = prepareResults(c, old, r)
 	}
 	if orrery.CodeOf(invalid) == orrery.NotFound { // the leader says what is gone
 		invalid = nil
@@ -35,24 +35,24 @@ func MarkDone(
 	if err != nil || force {
 		return parts, done, err
 	}
-	if more := len(misfits) - maxMisfits; more > 0 {
-		misfits = append(misfits[:maxMisfits], fmt.Sprintf(
+	if more := len(mismatches) - maxMismatches; more > 0 {
+		mismatches = append(mismatches[:maxMismatches], fmt.Sprintf(
 			"the results do not fit %d more of the jobs that follow: orrery status shows those that fail",
 			more,
 		))
 	}
-	c.Warn("", misfits...)
+	c.Warn("", mismatches...)
 	return parts, done, nil
 }
 
-// maxMisfits is how many jobs get a warning of their own: a response has room for eight warnings.
-const maxMisfits = 6
+// maxMismatches is how many jobs get a warning of their own: a response has room for eight warnings.
+const maxMismatches = 6
 
 // prepareResults seals the results of a repair that the jobs after it declare secret. It returns a warning for each of
 // those jobs that the caller can see, and that the results do not fit.
 func prepareResults(
 	c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair,
-) (misfits []string, err error) {
+) (mismatches []string, err error) {
 	if err := orrery.CheckResults(r.Results); err != nil {
 		return nil, err
 	}
@@ -89,16 +89,17 @@ func prepareResults(
 		if !follows || next.GetState().GetDisabled() {
 			continue
 		}
-		if text := misfit(child, parent, wire.ToGiven(store.RootValues(&job, old))); text != "" {
-			misfits = append(misfits, text)
+		if text := describeMismatch(child, parent, wire.ToGiven(store.RootValues(&job, old))); text != "" {
+			mismatches = append(mismatches, text)
 		}
 	}
 	r.Results, r.Sealed, err = c.SealResults(r.Results, secret)
-	return misfits, err
+	return mismatches, err
 }
 
-// misfit says what a job lacks in the results of its parent, and what to do about it. It returns "" if they fit.
-func misfit(child orrery.Job, parent orrery.Parent, root orrery.Given) string {
+// describeMismatch says what a job lacks in the results of its parent, and what to do about it. It returns "" if
+// they fit.
+func describeMismatch(child orrery.Job, parent orrery.Parent, root orrery.Given) string {
 	first := child.CheckParent(parent, root)
 	if first == nil {
 		return ""
