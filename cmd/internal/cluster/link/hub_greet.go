@@ -156,7 +156,7 @@ func (h *Hub) open(s *workerState, who hello, key Key, ws *websocket.Conn) bool 
 		s.link.close(errReplaced) // for the Roster, the worker stays alive
 	}
 	link := &accepted{
-		hub: h, state: s, vault: vault,
+		hub: h, worker: s, vault: vault,
 		filter: actors.Link{Worker: who.Name, Admission: s.record.GetAdmission(), Incarnation: who.Incarnation},
 	}
 	link.conn = newConn(h.ctx, ws, link, &h.counts, s.budget)

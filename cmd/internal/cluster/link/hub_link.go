@@ -18,7 +18,7 @@ import (
 type accepted struct {
 	*conn
 	hub    *Hub
-	state  *workerState
+	worker *workerState
 	filter actors.Link
 	vault  *vault.Vault // the worker's
 
@@ -36,9 +36,9 @@ func (a *accepted) serve() {
 	h := a.hub
 	why := a.run(a, deadAfter) // it is the worker that pings
 	h.mu.Lock()
-	record := a.state.record
-	if a.state.link == a {
-		h.drop(a.state, why)
+	record := a.worker.record
+	if a.worker.link == a {
+		h.drop(a.worker, why)
 	}
 	h.mu.Unlock()
 	if errors.As(why, new(violation)) {
@@ -69,7 +69,7 @@ func (a *accepted) receiveState(state []byte) error {
 func (a *accepted) setProfile(p Profile) {
 	a.hub.mu.Lock()
 	defer a.hub.mu.Unlock()
-	if s := a.state; s.link == a {
+	if s := a.worker; s.link == a {
 		s.up = true
 		s.reported = a.filter
 		s.profile = p
