@@ -42,7 +42,7 @@ func (m *member) applyDegradations() {
 	config := m.world.diskConfig()
 	ahead, drift := m.naturalOffset, int64(0)
 	m.slow = scenario.Range{}
-	slowdown := 1.0          // slowdown factor
+	slowdown := 1.0          // a factor
 	var syncs scenario.Range // what faults of the disk add to each sync
 	for _, f := range m.degradations {
 		switch f.Verb {

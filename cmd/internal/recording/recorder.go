@@ -76,8 +76,8 @@ type stepBuffer struct {
 	dropped bool // overflowed: steps are dropped until the next checkpoint
 }
 
-// maxTape limits the data buffered for a slow sink to a few seconds of a busy member.
-const maxTape = 16 << 20
+// maxBuffered limits the data buffered for a slow sink to a few seconds of a busy member.
+const maxBuffered = 16 << 20
 
 // New returns a recorder for one life. Recording starts with [Recorder.Actors].
 func New(cfg Config) *Recorder { return &Recorder{cfg: cfg, started: make(chan struct{})} }
@@ -203,7 +203,7 @@ func (a *recorded) end() {
 }
 
 func (b *stepBuffer) add(a *recorded, bug any) {
-	if len(b.out) > maxTape {
+	if len(b.out) > maxBuffered {
 		b.dropped = true
 	}
 	if b.dropped {
