@@ -10,6 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/notices"
+	"github.com/orrery-scheduler/orrery/store/internal/requests"
 	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
 
@@ -35,13 +37,14 @@ var commands = apply.NewTable(
 		cancelCommand, cancelBookingCommand, cancelBackfillCommand,
 
 		// Alerts and history.
-		slowCommand, checkFinishCommand, drainedCommand, acknowledgeCommand, clearHistoryCommand, forgetCommand,
+		slowCommand, checkFinishCommand, acknowledgeCommand, clearHistoryCommand, forgetCommand,
 
 		// The cluster.
 		setClusterConfigCommand, raiseVersionCommand, setClockCommand, moveDueCommand,
 	},
 	apply.Through((*transaction).accessWriter, access.Commands...),
 	apply.Through((*transaction).secretsWriter, secrets.Commands...),
+	apply.Through((*transaction).notices, notices.Commands...),
 	apply.Through((*transaction).auditLog, audit.Commands...),
 	apply.Through((*transaction).archiveWriter, archive.Commands...),
 )
@@ -56,13 +59,13 @@ func (c *transaction) command(command *orrerypb.Command) *orrerypb.Answer {
 	c.s.applied++
 	repeatable := command.RequestId != "" && !c.Knob("forget-requests")
 	if repeatable {
-		if answer := c.answered(command); answer != nil {
+		if answer := requests.Answered(&c.Context, command.IssuedNs); answer != nil {
 			return answer
 		}
 	}
 	answer := c.run(c.s.asProposed(command))
 	if repeatable {
-		c.remember(command, answer)
+		requests.Remember(&c.Context, c.s.teams(), command.IssuedNs, answer)
 	}
 	if command.Author != nil && c.Has(feature.AuditMoves) && c.Rights.May(orrery.RoleRead, c.Scope) {
 		answer.Scope = c.Scope

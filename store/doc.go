@@ -17,7 +17,7 @@
 //	admit.go    it passes the conditions for a start: wait.go, hold.go, overlap.go, resource.go
 //	assign.go   it gets members, and its slots their attempts; fan_out.go starts many slots one by one
 //	finish.go   an attempt ends, and retry.go decides whether another follows
-//	close.go    the execution ends, and notify.go reports that
+//	close.go    the execution ends, and notify.go and alerts.go report that
 //	chain.go    the jobs after it run
 //	repair.go   it runs again, if a user asks for that
 //	history.go  it is kept, until retention.go drops it
@@ -34,8 +34,11 @@
 //	records   the table of key spaces
 //	snapshot  the map as a stream
 //	listing   filters, orders and pages
+//	fired     the due times that a job has fired
 //	apply     what all commands share, and the form in which each is declared
 //	teams     each team's share of a table
+//	requests  the answers that retries get
+//	notices   the outbox of notifications
 //	archive   the archive's outbox
 //	audit     the audit log
 //	access    roles, tokens, logins and remote workers

@@ -10,6 +10,7 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/fired"
 )
 
 // A run is early if its due time is ahead again after the cluster's time has stepped back. It does not
@@ -25,14 +26,14 @@ func EarlyRuns(j *orrerypb.JobState, now time.Time) (first, last time.Time) {
 	if !recentlyEarly(j, now.UnixNano()) {
 		return first, last
 	}
-	return wire.Time(j.Early[0].FromNs), wire.Time(firedSpans(j.Early).last())
+	return wire.Time(j.Early[0].FromNs), wire.Time(fired.Spans(j.Early).Last())
 }
 
 // RanEarly reports whether a due time is among the early runs of a job.
-func RanEarly(j *orrerypb.JobState, due int64) bool { return firedSpans(j.GetEarly()).has(due) }
+func RanEarly(j *orrerypb.JobState, due int64) bool { return fired.Spans(j.GetEarly()).Has(due) }
 
 func recentlyEarly(j *orrerypb.JobState, now int64) bool {
-	return len(j.GetEarly()) > 0 && now-firedSpans(j.Early).last() < earlyKept
+	return len(j.GetEarly()) > 0 && now-fired.Spans(j.Early).Last() < earlyKept
 }
 
 // noteEarly records which runs of a job are early, and reports whether that has changed.
@@ -42,14 +43,14 @@ func (c *transaction) noteEarly(j *job) bool {
 	}
 	c.knowFired(j)
 	c.saveJob(j)
-	passed, known := firedSpans(j.Early).split(c.At)
-	_, ahead := firedSpans(j.Fired).split(c.At)
-	if len(ahead) == 0 || (len(known) > 0 && known[0].FromNs == ahead[0].FromNs && known.last() == ahead.last()) {
+	passed, known := fired.Spans(j.Early).Split(c.At)
+	_, ahead := fired.Spans(j.Fired).Split(c.At)
+	if len(ahead) == 0 || (len(known) > 0 && known[0].FromNs == ahead[0].FromNs && known.Last() == ahead.Last()) {
 		return false
 	}
-	j.Early = passed.with(c.At, ahead...)
+	j.Early = passed.With(c.At, ahead...)
 	c.markEarly(j)
-	c.emitJob(j, &orrerypb.Event{Kind: EventRanEarly, DueNs: ahead[0].FromNs, SkippedToNs: ahead.last()})
+	c.emitJob(j, &orrerypb.Event{Kind: EventRanEarly, DueNs: ahead[0].FromNs, SkippedToNs: ahead.Last()})
 	return true
 }
 
@@ -78,7 +79,7 @@ func (c *transaction) undecide(j *job, next int64) bool {
 func (c *transaction) dismissEarly(now int64) {
 	for _, uid := range c.s.jobIndex.early.Keys() {
 		if j := c.job(uid); j != nil {
-			if last := firedSpans(j.Early).last(); c.At < last && last <= now {
+			if last := fired.Spans(j.Early).Last(); c.At < last && last <= now {
 				j.Early = nil
 				c.saveJob(j)
 			}
@@ -155,7 +156,7 @@ func (c *transaction) rerunEarly(command *orrerypb.RerunEarly) *orrerypb.Answer 
 	if !recentlyEarly(j.JobState, c.At) {
 		return apply.Refuse(orrery.Conflict, "job %q has no early runs to repeat", j.Name)
 	}
-	_, ahead := firedSpans(j.Early).split(c.At)
+	_, ahead := fired.Spans(j.Early).Split(c.At)
 	if len(ahead) > 0 && (ahead[0].FromNs <= c.Meta.LastAtNs || c.revised) {
 		return apply.Outdated("job %q: a due time passed, or a calendar changed, while its rerun was computed", j.Name)
 	}
@@ -167,7 +168,7 @@ func (c *transaction) rerunEarly(command *orrerypb.RerunEarly) *orrerypb.Answer 
 	}
 	j.Early = nil
 	if len(ahead) > 0 {
-		j.Fired, _ = firedSpans(j.Fired).split(c.At)
+		j.Fired, _ = fired.Spans(j.Fired).Split(c.At)
 		c.markEarly(j)
 		j.LastDecidedNs = min(j.LastDecidedNs, c.At)
 		if head := j.NextNs; enabled(j.JobState) && command.NextNs > c.At && (head == 0 || command.NextNs < head) {
@@ -181,11 +182,11 @@ func (c *transaction) rerunEarly(command *orrerypb.RerunEarly) *orrerypb.Answer 
 }
 
 // keepEarly takes over the early runs of a replaced state, by job name, so that a restore does not repeat them.
-func (c *transaction) keepEarly(early map[string]firedSpans) {
+func (c *transaction) keepEarly(early map[string]fired.Spans) {
 	for _, name := range slices.Sorted(maps.Keys(early)) {
 		if j := c.jobNamed(name); j != nil && c.Has(feature.FiredOnce) {
 			c.knowFired(j)
-			j.Fired = firedSpans(j.Fired).with(c.At, early[name]...)
+			j.Fired = fired.Spans(j.Fired).With(c.At, early[name]...)
 			j.Early = slices.Clone(early[name])
 			c.saveJob(j)
 		}

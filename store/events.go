@@ -5,6 +5,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/notices"
 	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
 
@@ -102,7 +103,7 @@ const (
 	EventOutboxAdded   = "outbox_added"   // a chain decision is due: job is the child; parent, root
 	EventOutboxSettled = "outbox_settled" // it was carried out: execution, parent, root
 
-	EventNotificationDropped = "notification_dropped" // execution, notification: the outbox was full
+	EventNotificationDropped = notices.EventDropped // execution, notification: the outbox was full
 
 	EventPaused           = "paused"          // due times are not fired
 	EventUnpaused         = "unpaused"        //

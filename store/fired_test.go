@@ -1,65 +1,9 @@
 package store
 
 import (
-	"slices"
 	"testing"
 	"time"
-
-	"pgregory.net/rapid"
-
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
-
-// Spans never lose a time, and below their bound they gain none.
-func TestFiredSpansContainWhatWasAdded(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		var all firedSpans
-		added, exact := map[int64]bool{}, true
-		for range rapid.IntRange(1, 40).Draw(t, "steps") {
-			from := rapid.Int64Range(1, 300).Draw(t, "from")
-			step := rapid.Int64Range(1, 12).Draw(t, "step")
-			n := rapid.Int64Range(0, 5).Draw(t, "n")
-			exact = exact && len(all) <= maxFiredSpans/2
-			if rapid.Bool().Draw(t, "remove") && exact {
-				all = all.without(150, from, from+n)
-				for at := from; at <= from+n; at++ {
-					delete(added, at)
-				}
-				continue
-			}
-			all = all.with(150, newSpan(from, from+n*step, step))
-			for i := range n + 1 {
-				added[from+i*step] = true
-			}
-		}
-		for at := range int64(400) {
-			if has := all.has(at); (added[at] && !has) || (exact && has && !added[at]) {
-				t.Fatalf("has(%d) is %t in %v", at, has, all)
-			}
-		}
-		if len(all) > maxFiredSpans {
-			t.Fatalf("%d spans", len(all))
-		}
-	})
-}
-
-func TestAJumpOutlivesOtherGaps(t *testing.T) {
-	var all firedSpans
-	add := func(at time.Duration) { all = all.with(ns(at), newSpan(ns(at), ns(at), 0)) }
-	const week, today = 7 * 24 * time.Hour, 365 * 24 * time.Hour
-	for at := time.Duration(0); at < today; at += week {
-		add(at)
-	}
-	add(today)
-	for i := range time.Duration(100) { // an hour ahead, and every other due time is skipped
-		add(today + time.Hour + 20*i*time.Second)
-	}
-	if slices.ContainsFunc(all, func(s *orrerypb.FiredSpan) bool {
-		return s.FromNs <= ns(today) && s.ToNs > ns(today)
-	}) {
-		t.Errorf("the skipped hour counts as fired: %v", all)
-	}
-}
 
 func TestTheFiresOfAnOlderVersionAreKnown(t *testing.T) {
 	s := newScript()

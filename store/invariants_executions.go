@@ -30,11 +30,8 @@ func (a *checker) checkExecution(x *orrerypb.ExecutionRecord) {
 	}
 	if open {
 		a.want[records.Definitions.Key(x.Uid, x.JobVersion)] = ""
-		a.must(
-			x.UnderQuota == (!x.Elsewhere && a.s.catalog.limitsRuns(x.Scope)),
-			"execution %d has missed a change of its scope's quota",
-			x.Id,
-		)
+		a.must(x.UnderQuota == (!x.Elsewhere && a.s.catalog.limitsRuns(x.Scope)),
+			"execution %d has missed a change of its scope's quota", x.Id)
 		if x.Root != x.Id {
 			a.trees[x.Root]++
 		}
@@ -78,18 +75,10 @@ func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
 	p, rest := x.Progress, proto.CloneOf(x.Progress)
 	for i, slot := range x.Slots {
 		countOf(slot).addTo(rest, -1)
-		a.must(
-			slot.Item.GetIndex() < x.Total && (i == 0 || slot.Item.GetIndex() > x.Slots[i-1].Item.GetIndex()),
-			"slot %d of execution %d has a wrong index",
-			i,
-			x.Id,
-		)
-		a.must(
-			slot.State != uint32(orrery.StateQueued) || (slot.N == 0 && i >= int(p.Next)),
-			"slot %d of execution %d will never be due",
-			i,
-			x.Id,
-		)
+		a.must(slot.Item.GetIndex() < x.Total && (i == 0 || slot.Item.GetIndex() > x.Slots[i-1].Item.GetIndex()),
+			"slot %d of execution %d has a wrong index", i, x.Id)
+		a.must(slot.State != uint32(orrery.StateQueued) || (slot.N == 0 && i >= int(p.Next)),
+			"slot %d of execution %d will never be due", i, x.Id)
 	}
 	a.must(rest.Waiting|rest.Due|rest.Running|rest.Backoff|rest.Succeeded|rest.Failed|rest.Cancelled|rest.Unstarted|rest.Started|rest.Orphaned == 0,
 		"execution %d: its counts do not match its slots: %v", x.Id, p)
@@ -99,11 +88,8 @@ func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
 	inProgress, limit := p.Due+p.Running+p.Backoff, uint32(def.Job.Parallel.Of(int(x.Total)))
 	stopped := x.Cancelling != "" || (def.Job.StopAfter > 0 && int(p.Failed) >= def.Job.StopAfter)
 	a.must(inProgress <= limit, "execution %d has %d slots in progress, parallel allows %d", x.Id, inProgress, limit)
-	a.must(
-		p.Waiting == 0 || p.Held != "" || inProgress == limit || p.Due >= maxDue,
-		"execution %d: slots wait although they may start",
-		x.Id,
-	)
+	a.must(p.Waiting == 0 || p.Held != "" || inProgress == limit || p.Due >= maxDue,
+		"execution %d: slots wait although they may start", x.Id)
 	a.must(p.Held == "" || p.Due == 0, "execution %d: slots are due although it is held", x.Id)
 	a.must(!stopped || p.Waiting+p.Due == 0, "execution %d: slots may still start although it was stopped", x.Id)
 }
@@ -111,20 +97,13 @@ func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
 func (a *checker) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int, slot *orrerypb.SlotRecord) {
 	name := fmt.Sprintf("slot %d of execution %d", i, x.Id)
 	if len(slot.Attempts) == 0 {
-		a.must(
-			slot.N == 0 && slot.Fence == 0 && slot.State != uint32(orrery.StateRunning),
-			"%s has no attempt but is at attempt %d",
-			name,
-			slot.N,
-		)
+		a.must(slot.N == 0 && slot.Fence == 0 && slot.State != uint32(orrery.StateRunning),
+			"%s has no attempt but is at attempt %d", name, slot.N)
 		return
 	}
 	last := slot.Attempts[len(slot.Attempts)-1]
-	a.must(
-		last.N == slot.N && last.Fence == slot.Fence && last.Member == slot.Member,
-		"%s does not match its last attempt",
-		name,
-	)
+	a.must(last.N == slot.N && last.Fence == slot.Fence && last.Member == slot.Member,
+		"%s does not match its last attempt", name)
 	for k, attempt := range slot.Attempts {
 		a.must(attempt.N == slot.N-uint32(len(slot.Attempts)-1-k), "%s: its attempts are not numbered in order", name)
 		under := attempt == last && slot.State == uint32(orrery.StateRunning)
@@ -143,12 +122,8 @@ func (a *checker) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int,
 	if slot.State == uint32(orrery.StateBackoff) {
 		a.must(x.Cancelling == "", "%s waits for another attempt although it is being cancelled", name)
 		withdrawn := slot.BackoffForNs == 0 && a.s.has(feature.Withdrawals) // the next attempt, which never started
-		a.must(
-			withdrawn || slot.BackoffForNs == backoffFor(def, x.Id, i, slot.N),
-			"%s waits for %d ns",
-			name,
-			slot.BackoffForNs,
-		)
+		a.must(withdrawn || slot.BackoffForNs == backoffFor(def, x.Id, i, slot.N),
+			"%s waits for %d ns", name, slot.BackoffForNs)
 		a.must(int(slot.N) <= def.Job.Retry.Max, "%s waits for an attempt it may not have", name)
 	}
 }
@@ -181,11 +156,8 @@ func (a *checker) checkCauses() {
 		case orrery.CauseChain:
 			cause = fmt.Sprintf("parent %d", x.Parent)
 		case orrery.CauseBooking:
-			a.must(
-				x.Outcome != 0 || loadBooking(a.t, x.Uid, x.Booking).GetExecution() == x.Id,
-				"execution %d is not that of its booking",
-				x.Id,
-			)
+			a.must(x.Outcome != 0 || loadBooking(a.t, x.Uid, x.Booking).GetExecution() == x.Id,
+				"execution %d is not that of its booking", x.Id)
 		case orrery.CauseRepair:
 			cause = fmt.Sprintf("repair of %d", x.Repairs)
 		case orrery.CauseManual:
@@ -221,13 +193,8 @@ func (a *checker) checkOutbox() {
 		if tree.Open == 0 {
 			a.historyBytes += int64(len(records.Encode(tree)))
 		}
-		a.must(
-			tree.Open+uint64(len(tree.Broken)) > 0 && tree.Open == a.trees[tree.Root],
-			"the tree of %d counts %d open, and has %d",
-			tree.Root,
-			tree.Open,
-			a.trees[tree.Root],
-		)
+		a.must(tree.Open+uint64(len(tree.Broken)) > 0 && tree.Open == a.trees[tree.Root],
+			"the tree of %d counts %d open, and has %d", tree.Root, tree.Open, a.trees[tree.Root])
 		delete(a.trees, tree.Root)
 	}
 	for _, root := range slices.Sorted(maps.Keys(a.trees)) {
@@ -243,16 +210,10 @@ func (a *checker) checkBackfills() {
 	}
 	for _, b := range a.backfillRecords {
 		has := a.backfills[b.Id]
-		a.must(
-			b.Open == has.open && b.Awaiting == has.awaiting, "backfill %d counts %d open and %d awaiting, and has %+v",
-			b.Id, b.Open, b.Awaiting, has,
-		)
-		a.must(
-			(b.Open == b.Awaiting) == (b.ClosedNs != 0) && (b.ClosedNs == 0 || b.Open == 0),
-			"backfill %d: its end does not match its %d open executions",
-			b.Id,
-			b.Open,
-		)
+		a.must(b.Open == has.open && b.Awaiting == has.awaiting,
+			"backfill %d counts %d open and %d awaiting, and has %+v", b.Id, b.Open, b.Awaiting, has)
+		a.must((b.Open == b.Awaiting) == (b.ClosedNs != 0) && (b.ClosedNs == 0 || b.Open == 0),
+			"backfill %d: its end does not match its %d open executions", b.Id, b.Open)
 		delete(a.backfills, b.Id)
 	}
 	delete(a.backfills, 0)

@@ -37,11 +37,8 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 	a.must(j.Uid <= a.s.meta.LastUid, "job %q: uid %d was never issued", j.Name, j.Uid)
 	a.checkBookings(j)
 	if j.Deleted {
-		a.must(
-			j.Open+j.Kept+j.Outbox+j.Bookings+j.BookingsDone > 0,
-			"job %q is deleted and unreferenced but still has a record",
-			j.Name,
-		)
+		a.must(j.Open+j.Kept+j.Outbox+j.Bookings+j.BookingsDone > 0,
+			"job %q is deleted and unreferenced but still has a record", j.Name)
 		a.must(j.Waiting == 0, "job %q is deleted but has waiting executions", j.Name)
 		return
 	}
@@ -50,20 +47,15 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 		a.fail("job %q: its current version %d is missing", j.Name, j.Version)
 		return
 	}
-	a.must(
-		def.Record.Job.Name == j.Name && def.Record.Job.Disabled == j.Disabled, "job %q does not match its version %d",
-		j.Name, j.Version,
-	)
+	a.must(def.Record.Job.Name == j.Name && def.Record.Job.Disabled == j.Disabled,
+		"job %q does not match its version %d", j.Name, j.Version)
 	a.must(!j.Disabled || j.NextNs == 0, "job %q is disabled and has a next due time", j.Name)
 	a.checkHistory(j, def)
 	a.checkOverlap(j, def)
 	a.checkHolds(j, def)
 	_, needed := records.FirstID(a.t, records.Edges.Of(j.Name))
-	a.must(
-		!j.Over || (j.NextNs == 0 && needed && def.Record.Job.Ephemeral),
-		"job %q is over but is due, not needed or not ephemeral",
-		j.Name,
-	)
+	a.must(!j.Over || (j.NextNs == 0 && needed && def.Record.Job.Ephemeral),
+		"job %q is over but is due, not needed or not ephemeral", j.Name)
 	a.must(j.Version-j.Oldest < versionsKept || j.Oldest == 0, "job %q keeps its versions from %d to %d",
 		j.Name, j.Oldest, j.Version)
 	for version := cmp.Or(j.Oldest, j.Version); version <= j.Version; version++ {
@@ -73,10 +65,8 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 	for _, edge := range edgesOf(def) {
 		a.want[edge.key] = edge.value
 	}
-	a.must(
-		(j.Finish != nil) == (def.Job.FinishBy != "" && !j.Disabled), "job %q: its check does not match its finish_by",
-		j.Name,
-	)
+	a.must((j.Finish != nil) == (def.Job.FinishBy != "" && !j.Disabled),
+		"job %q: its check does not match its finish_by", j.Name)
 	if j.Finish != nil {
 		a.want[checkTimer(j).key] = checkTimer(j).value
 		a.finishChecks++
@@ -105,12 +95,8 @@ func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
 	runs, skips := own(records.Runs.Of(j.Uid)), own(records.Skips.Of(j.Uid))
 	a.must(uint64(len(skips)) <= min(history, skipsKept), "job %q keeps %d records of skips", j.Name, len(skips))
 	for _, id := range records.AllIDs(a.t, records.Runs.Of(j.Uid)) {
-		a.must(
-			!j.SkipsApart || loadExecution(a.t, id).Outcome != uint32(orrery.OutcomeSkipped),
-			"job %q: skip %d is stored among its runs",
-			j.Name,
-			id,
-		)
+		a.must(!j.SkipsApart || loadExecution(a.t, id).Outcome != uint32(orrery.OutcomeSkipped),
+			"job %q: skip %d is stored among its runs", j.Name, id)
 	}
 	if len(runs) > 0 && runs[0] == j.LastFailure {
 		history++
@@ -135,12 +121,8 @@ func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
 		a.must(newest < j.LastSkip, "job %q: execution %d came after the skip %d, which the next may join",
 			j.Name, newest, j.LastSkip)
 	}
-	a.must(
-		a.s.has(feature.SkipsApart) || j.SkipCount+j.SkipsKept+j.LastFailure+j.LastSkip == 0,
-		"job %q counts skips in a state of version %d",
-		j.Name,
-		a.s.meta.Version,
-	)
+	a.must(a.s.has(feature.SkipsApart) || j.SkipCount+j.SkipsKept+j.LastFailure+j.LastSkip == 0,
+		"job %q counts skips in a state of version %d", j.Name, a.s.meta.Version)
 }
 
 // checkOverlap checks that no execution waits that may start, and that the overlap policy is
@@ -180,14 +162,8 @@ func (a *checker) checkHolds(state *orrerypb.JobState, def *Definition) {
 		x := c.execution(id)
 		wait, pause := c.holdOf(j, x)
 		if x.Progress != nil {
-			a.must(
-				x.Progress.Held == string(wait) && x.Progress.HeldBy == pause,
-				"the slots of execution %d are held for %q, want %q %s",
-				id,
-				x.Progress.Held,
-				wait,
-				pause,
-			)
+			a.must(x.Progress.Held == string(wait) && x.Progress.HeldBy == pause,
+				"the slots of execution %d are held for %q, want %q %s", id, x.Progress.Held, wait, pause)
 		} else if len(x.Slots) == 0 && !awaitsJobs(x.ExecutionRecord) {
 			a.must(x.Held == string(wait) && x.HeldBy == pause, "execution %d is held for %q, want %q %s",
 				id, x.Held, wait, pause)
@@ -247,22 +223,12 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 		return true
 	})
 	first, _ := firstBooking(a.t, records.WaitingBookings, j.Uid)
-	a.must(
-		j.Bookings == waiting && j.BookingsDone == done && j.BookedNs == first,
-		"job %q has %d waiting bookings from %d on, and %d done; it counts others",
-		j.Name,
-		waiting,
-		first,
-		done,
-	)
+	a.must(j.Bookings == waiting && j.BookingsDone == done && j.BookedNs == first,
+		"job %q has %d waiting bookings from %d on, and %d done; it counts others", j.Name, waiting, first, done)
 	a.must(j.BookingsFailed == failed, "job %q has %d failed bookings, and counts %d", j.Name, failed, j.BookingsFailed)
 	m := storedMarks(j)
-	a.must(
-		m == marksOf(a.t, j, a.s.definition(a.t, j.Uid, j.Version)),
-		"job %q has the wrong positions for its bookings: %+v",
-		j.Name,
-		m,
-	)
+	a.must(m == marksOf(a.t, j, a.s.definition(a.t, j.Uid, j.Version)),
+		"job %q has the wrong positions for its bookings: %+v", j.Name, m)
 	for key, at := range map[string]int64{
 		records.BookingWakes.Key(m.wake, j.Uid): m.wake,
 		records.OldestDone.Key(m.forget, j.Uid): m.forget,

@@ -23,12 +23,9 @@ func (c *transaction) checkJobLimit(created int64, added map[string]int64) *orre
 		return nil
 	}
 	if created > 0 && all > c.s.maxJobs {
-		return apply.Refuse(
-			orrery.Conflict,
+		return apply.Refuse(orrery.Conflict,
 			"the cluster would have %d jobs, and may have %d; delete some, or use bookings for work that runs once",
-			all,
-			c.s.maxJobs,
-		)
+			all, c.s.maxJobs)
 	}
 	if !c.s.teams().Exist() {
 		return nil

@@ -277,16 +277,12 @@ func (c *transaction) checkCalendars(days *orrerypb.Days, scope string) *orreryp
 	for _, name := range calendarsOf(days) {
 		switch calendar := c.s.catalog.current(refOf(wire.KindCalendar, name)).GetNamed(); {
 		case !Shows(c.Rights, calendar):
-			return apply.Refuse(
-				orrery.Invalid,
-				"days: no calendar %q: expected dates, or the name of a calendar that was written before",
-				name,
-			)
+			return apply.Refuse(orrery.Invalid,
+				"days: no calendar %q: expected dates, or the name of a calendar that was written before", name)
 		case calendar.Scope != "" && calendar.Scope != scope:
-			return apply.Refuse(
-				orrery.Invalid, "days: calendar %q is only for scope %s; without a scope it would be for everyone",
-				name, calendar.Scope,
-			)
+			return apply.Refuse(orrery.Invalid,
+				"days: calendar %q is only for scope %s; without a scope it would be for everyone",
+				name, calendar.Scope)
 		}
 	}
 	return nil

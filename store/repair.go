@@ -63,10 +63,8 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 	case !x.closed():
 		return apply.Refuse(orrery.Conflict, "execution %d has not ended; wait for it, or cancel it first", x.Id)
 	case x.SkippedToNs != 0:
-		return apply.Refuse(
-			orrery.Conflict, "execution %d stands for a span of skipped due times; backfill them instead",
-			x.Id,
-		)
+		return apply.Refuse(orrery.Conflict,
+			"execution %d stands for a span of skipped due times; backfill them instead", x.Id)
 	case x.RepairedBy != 0:
 		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
 	}
@@ -77,10 +75,8 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 			return apply.Refuse(orrery.Conflict, "execution %d has succeeded", x.Id)
 		}
 		if command.Values != nil {
-			return apply.Refuse(
-				orrery.Conflict, "execution %d has succeeded; give values to the retry of the execution that has not",
-				x.Id,
-			)
+			return apply.Refuse(orrery.Conflict,
+				"execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
 		}
 		if len(broken) == 0 {
 			return apply.Refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair",

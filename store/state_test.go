@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/notices"
 )
 
 func TestApplyPanicsOnUnusableEntry(t *testing.T) {
@@ -120,7 +121,7 @@ func TestTheOutboxOfNotificationsIsBounded(t *testing.T) {
 	s.run("put a history=1")
 	const more = 5
 	dropped := ""
-	for id := range notificationsKept + more {
+	for id := range notices.MaxRows + more {
 		s.run("run a")
 		dropped = s.run(fmt.Sprintf("cancel %d", id+1))
 	}
@@ -129,7 +130,7 @@ func TestTheOutboxOfNotificationsIsBounded(t *testing.T) {
 		t.Errorf("got %q, want at its end %q", dropped, want)
 	}
 	oldest := s.state.Notifications(0, 1)[0].Id
-	if oldest != more+1 || s.state.Meta().Notifications != notificationsKept {
+	if oldest != more+1 || s.state.Meta().Notifications != notices.MaxRows {
 		t.Errorf("the oldest is %d of %d", oldest, s.state.Meta().Notifications)
 	}
 }

@@ -59,14 +59,9 @@ func (c *transaction) checkTestHold(h *orrerypb.TestHold) *orrerypb.Answer {
 		}
 		capacity, ok := c.s.catalog.Capacity(name)
 		if ok && h.Uses[name] > capacity {
-			return apply.Refuse(
-				orrery.Conflict,
+			return apply.Refuse(orrery.Conflict,
 				"job %q uses %d of %s, but its capacity is %d: use less, or raise that with orrery resource set %[3]s",
-				h.Job,
-				h.Uses[name],
-				name,
-				capacity,
-			)
+				h.Job, h.Uses[name], name, capacity)
 		}
 		if used := inUse(c.Tx, c.Meta, name); ok && used+h.Uses[name] > capacity {
 			return apply.Refuse(orrery.Conflict, "job %q uses %d of %s, and %d of %d are in use: test it when that is free; orrery resource queue %[3]s shows the holders",
@@ -78,10 +73,8 @@ func (c *transaction) checkTestHold(h *orrerypb.TestHold) *orrerypb.Answer {
 		return c.s.catalog.Scope(other.Scope) != c.s.catalog.Scope(h.Scope)
 	})
 	if len(others) >= placement.MaxTestHolds {
-		return apply.Refuse(
-			orrery.Conflict, "%d test runs already hold resources, the maximum: retry when one has ended",
-			len(others),
-		)
+		return apply.Refuse(orrery.Conflict,
+			"%d test runs already hold resources, the maximum: retry when one has ended", len(others))
 	}
 	return nil
 }

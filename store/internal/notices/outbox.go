@@ -1,0 +1,82 @@
+// Package notices is the outbox of notifications. A row stays until the leader reports that it is done with it. The
+// package decides neither what is notified nor who receives it, and sends nothing.
+package notices
+
+import (
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/teams"
+)
+
+// MaxRows bounds the outbox if nothing drains it: a receiver that was down that long only gets the newest.
+const MaxRows = 10_000
+
+// EventDropped is the kind of the event for a row that a full outbox has dropped.
+const EventDropped = "notification_dropped"
+
+var rowScope = peek.FieldOf((*orrerypb.Notification)(nil), "scope")
+
+// Table is the outbox as the teams share it. A row's age is its key.
+var Table = &kv.Table{Space: records.Notifications.Prefix, Read: func(key, value string) (kv.Row, bool) {
+	return kv.Row{Owner: peek.Bytes(value, rowScope), Size: 1, Age: key}, true
+}}
+
+// Outbox adds and removes rows within a command.
+type Outbox struct {
+	*apply.Context
+	Teams teams.Teams
+}
+
+// Add adds a row, and sets its id and time. It drops an old one if there are too many.
+func (o Outbox) Add(n *orrerypb.Notification) {
+	o.Meta.LastNotification++
+	o.Meta.Notifications++
+	n.Id = o.Meta.LastNotification
+	n.AtNs = o.At
+	o.Tx.Put(records.Notifications.Key(n.Id), records.Encode(n))
+	if o.Meta.Notifications <= MaxRows {
+		return
+	}
+	key := o.Teams.NextToDrop(o.Tx, Table, records.Notifications.Prefix)
+	dropped := o.Remove(records.LastNumber(key))
+	o.Emit(&orrerypb.Event{
+		Kind:         EventDropped,
+		Job:          dropped.Job,
+		Uid:          dropped.Uid,
+		Execution:    dropped.Execution,
+		Notification: dropped.Id,
+	})
+}
+
+// Remove removes a row and returns it, or nil if there is none with that id.
+func (o Outbox) Remove(id uint64) *orrerypb.Notification {
+	n := records.Load[orrerypb.Notification](o.Tx, records.Notifications.Key(id))
+	if n == nil {
+		return nil
+	}
+	o.Tx.Del(records.Notifications.Key(id))
+	o.Meta.Notifications--
+	return n
+}
+
+// Commands has the command with which the leader drains the outbox.
+var Commands = []apply.Row[Outbox]{apply.Declare(apply.Command[Outbox, *orrerypb.Drained]{
+	Since:     feature.Basics,
+	AdminOnly: true,
+	Apply:     Outbox.drained,
+	NoAudit:   apply.Internal,
+})}
+
+func (o Outbox) drained(command *orrerypb.Drained) *orrerypb.Answer {
+	answer := apply.Unchanged()
+	for _, id := range command.Notification {
+		if o.Remove(id) != nil {
+			answer.Changed = true
+		}
+	}
+	return answer
+}

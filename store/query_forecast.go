@@ -1,0 +1,358 @@
+package store
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// verdict evaluates the current promise of a job.
+func (q query) verdict(uid uint64, now time.Time) *orrerypb.CheckFinish {
+	j := loadJob(q.t, uid)
+	def := q.s.withSchedule(q.t, uid, j.Version)
+	p := q.promise(j, def, now)
+	command := &orrerypb.CheckFinish{Uid: uid, N: j.Finish.N, Next: p}
+	if p.DueNs == 0 {
+		return command
+	}
+	if p.AfterNs > now.UnixNano() { // the previous promise's time has not come yet
+		p.AtNs = p.AfterNs
+		return command
+	}
+	o, forecast := q.forecast(def, p.DueNs, p.Date, now)
+	if q.s.knobs["late-after-the-fact"] && now.UnixNano() <= forecast.ByNs {
+		o.Late = false
+		o.LateFrom = wire.Time(forecast.ByNs + 1)
+	}
+	switch {
+	case o.Late:
+		forecast.Steps = nil // a chain may be long, and the path says enough
+		command.Late = forecast
+	case !o.Done:
+		p.AtNs = wire.Nanos(o.LateFrom)
+		return command
+	}
+	command.Next = q.promiseAfter(j, def, forecast.ByNs-1, now)
+	if command.Next.DueNs != 0 {
+		command.Next.AtNs = max(now.UnixNano(), command.Next.AfterNs)
+	}
+	return command
+}
+
+// promise returns the current promise of a job that has a check. Once its due time has come, it
+// stays, even if the schedule changes; until then it follows edits.
+func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *orrerypb.FinishCheck {
+	was, at := j.Finish, now.UnixNano()
+	switch {
+	case was.SetNs == 0, j.Over: // the job was just written, or promises nothing more
+		return q.promiseAfter(j, def, min(was.AfterNs, at), now)
+	case was.SetNs-at > int64(q.s.Config().MisfireAfter): // computed by a clock that was ahead
+		return q.promiseAfter(j, def, at, now)
+	case was.DueNs != 0 && was.DueNs <= at:
+		if q.isTriggered(def, now) &&
+			def.Job.FinishAfter(wire.Time(was.DueNs), q.s.Config()).UnixNano() > def.Record.UpdatedNs {
+			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: was.Date}
+		}
+		root, due := q.firstDue(def, wire.Time(was.DueNs-1))
+		if due.UnixNano() == was.DueNs {
+			return &orrerypb.FinishCheck{
+				AfterNs: was.AfterNs,
+				DueNs:   was.DueNs,
+				Date:    q.promisedDate(was, def, root, now),
+			}
+		}
+		if root != nil && hasCome(loadJob(q.t, root.Record.Uid), was.DueNs) {
+			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: was.Date}
+		}
+	}
+	return q.promiseAfter(j, def, max(was.AfterNs, at), now)
+}
+
+// hasCome reports whether a job has decided a past due time, or still holds it. An edit of a calendar leaves it alone.
+func hasCome(j *orrerypb.JobState, due int64) bool {
+	return j.LastDecidedNs >= due || isDue(j.NextNs, due)
+}
+
+// promisedDate returns the date of a promise whose first due time has come. An edit may have changed the promise's
+// last due time, and with it the date. If that due time has passed too, and the old date has a run or a due time that
+// was decided, the old date stays.
+func (q query) promisedDate(was *orrerypb.FinishCheck, def, root *Definition, now time.Time) int32 {
+	last, date := root.lastDue(def.Job.FinishAfter(wire.Time(was.DueNs), q.s.Config()))
+	if date == was.Date || last.After(now) {
+		return date
+	}
+	j := loadJob(q.t, root.Record.Uid)
+	p := q.progress(root, j, last, was.Date)
+	if p.Open || p.Ended != orrery.OutcomeNone || !p.Due.IsZero() || j.LastDecidedNs > wire.Nanos(last) {
+		return was.Date
+	}
+	return date
+}
+
+// promiseAfter returns the first promise for a due time later than after, whose finish_by has not
+// passed. If several due times precede that finish_by, the promise is about the date of the last. A chain that only
+// triggers start is due again as soon as a finish_by has passed.
+func (q query) promiseAfter(j *orrerypb.JobState, def *Definition, after int64, now time.Time) *orrerypb.FinishCheck {
+	p := &orrerypb.FinishCheck{AfterNs: after}
+	for from := max(after, def.Record.Job.StartsAtNs-1, now.UnixNano()-2*records.DayNs); !j.Over; {
+		root, due := q.firstDue(def, wire.Time(from))
+		if root == nil && q.isTriggered(def, now) {
+			due = wire.Time(from + 1)
+		}
+		by := def.Job.FinishAfter(due, q.s.Config())
+		if expires := def.Job.ExpiresAt; due.IsZero() || by.IsZero() || (!expires.IsZero() && !due.Before(expires)) {
+			break
+		}
+		if by.After(now) {
+			p.DueNs, p.Date = wire.Nanos(due), int32(def.Job.DateAt(q.s.Config(), by.Add(-1)))
+			if root != nil {
+				_, p.Date = root.lastDue(by)
+			}
+			break
+		}
+		from = wire.Nanos(by) - 1
+	}
+	return p
+}
+
+// firstDue returns the first due time after the given one that leads to a run of a job, and the job
+// that is due then: the job itself or, if it has no due times of its own, a job that it runs after.
+func (q query) firstDue(def *Definition, after time.Time) (root *Definition, first time.Time) {
+	seen := map[string]bool{}
+	for queue := []*Definition{def}; len(queue) > 0; queue = queue[1:] {
+		if due := queue[0].nextDue(after); !due.IsZero() {
+			if root == nil || due.Before(first) {
+				root, first = queue[0], due
+			}
+			continue
+		}
+		for _, need := range queue[0].Job.Needs {
+			if !seen[need.Job] && need.On.Matches(orrery.OutcomeSucceeded) {
+				seen[need.Job] = true
+				parent, _ := q.jobNamed(need.Job)
+				queue = append(queue, parent)
+			}
+		}
+	}
+	return root, first
+}
+
+// chainOf returns a job and those whose success leads to its runs.
+func (q query) chainOf(def *Definition) []*Definition {
+	chain, seen := []*Definition{def}, map[string]bool{}
+	for i := 0; i < len(chain); i++ {
+		for _, need := range chain[i].Job.Needs {
+			if !seen[need.Job] && need.On.Matches(orrery.OutcomeSucceeded) {
+				parent, _ := q.jobNamed(need.Job)
+				chain = append(chain, parent)
+				seen[need.Job] = true
+			}
+		}
+	}
+	return chain
+}
+
+// isTriggered reports whether triggers lead to the runs of a job, and no due times do.
+func (q query) isTriggered(def *Definition, now time.Time) bool {
+	chain := q.chainOf(def)
+	return slices.ContainsFunc(chain, func(d *Definition) bool { return len(d.Job.Triggers) > 0 }) &&
+		!slices.ContainsFunc(chain, func(d *Definition) bool {
+			return !d.nextDue(now.Add(-2 * time.Duration(records.DayNs))).IsZero()
+		})
+}
+
+// nextDue returns the job's first due time after the given one, or zero.
+func (d *Definition) nextDue(after time.Time) time.Time {
+	if d.Schedule == nil {
+		return time.Time{}
+	}
+	return d.Schedule.Next(after)
+}
+
+// lastDue returns the job's last due time before the given one, and its date.
+func (d *Definition) lastDue(before time.Time) (due time.Time, date int32) {
+	due = d.Schedule.Prev(before.Add(-1))
+	return due, int32(d.Schedule.DateOf(due))
+}
+
+// jobNamed returns a job that exists, and its state.
+func (q query) jobNamed(name string) (*Definition, *orrerypb.JobState) {
+	uid, _ := lookupName(q.t, name)
+	j := loadJob(q.t, uid)
+	return q.s.withSchedule(q.t, uid, j.Version), j
+}
+
+// forecast evaluates the promise of a job for a due time.
+func (q query) forecast(def *Definition, due int64, date int32, now time.Time) (orrery.Outlook, *orrerypb.Forecast) {
+	by, steps := def.Job.FinishAfter(wire.Time(due), q.s.Config()), map[string]*orrerypb.ForecastStep{}
+	triggered, reopened := q.isTriggered(def, now), map[string]bool{}
+	if !triggered {
+		q.findReopened(def.Job.Name, date, by, reopened)
+	}
+	o := orrery.Forecast(def.Job.Name, by, now, func(name string) orrery.Progress {
+		def, j := q.jobNamed(name)
+		p := q.progress(def, j, wire.Time(due), date)
+		switch {
+		case triggered && q.isTriggered(def, now):
+			p = q.progressSince(def, j, due)
+		case reopened[name] && p.Ended == orrery.OutcomeSucceeded:
+			p.Ended = orrery.OutcomeNone
+		}
+		steps[name] = &orrerypb.ForecastStep{
+			Job:      name,
+			MedianNs: int64(p.Median),
+			Measured: total(j.Succeeded) >= minSamples,
+			Done:     p.Ended == orrery.OutcomeSucceeded,
+		}
+		return p
+	})
+	f := &orrerypb.Forecast{
+		Job:        def.Job.Name,
+		Date:       date,
+		DueNs:      due,
+		ByNs:       wire.Nanos(by),
+		ExpectedNs: wire.Nanos(o.Expected),
+		Late:       o.Late,
+		Path:       o.Path,
+	}
+	for _, step := range o.Steps {
+		steps[step.Job].LatestStartNs = wire.Nanos(step.LatestStart)
+		f.Steps = append(f.Steps, steps[step.Job])
+		if !steps[step.Job].Measured {
+			f.Unmeasured = append(f.Unmeasured, step.Job)
+		}
+	}
+	return o, f
+}
+
+// findReopened reports whether an earlier success of a job does not settle a date: a run that is due before by is open
+// or to come, or has failed, in the job or before it in its chain. It adds the answer for all those jobs to known.
+func (q query) findReopened(name string, date int32, by time.Time, known map[string]bool) bool {
+	if open, seen := known[name]; seen || q.s.knobs["first-end-closes-date"] {
+		return open
+	}
+	def, j := q.jobNamed(name)
+	next := wire.Time(dueOf(j))
+	open := !next.IsZero() && next.Before(by) && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(date)
+	open = open || j.Outbox > 0 || slices.ContainsFunc(openIDs(q.t, j.Uid), func(id uint64) bool {
+		x := loadExecution(q.t, id)
+		return x.Date == date && x.Backfill == 0 && (x.DueNs != 0 || len(x.Parents) > 0)
+	})
+	for _, need := range def.Job.Needs {
+		if need.On.Matches(orrery.OutcomeSucceeded) {
+			_, parent := q.jobNamed(need.Job)
+			end := EndOn(parent.Ends, orrery.Date(date))
+			failed := end != orrery.OutcomeNone && !need.On.Matches(end) && def.Job.Join == orrery.JoinAll
+			open = q.findReopened(need.Job, date, by, known) || failed || open
+		}
+	}
+	known[name] = open
+	return open
+}
+
+// progressSince is like progress, for a job whose runs are triggered: any success since a time counts, whatever its
+// date. A failure settles nothing, as another file or message may come.
+func (q query) progressSince(def *Definition, j *orrerypb.JobState, since int64) orrery.Progress {
+	date := int32(0)
+	if id, open := records.FirstID(q.t, records.Open.Of(j.Uid)); open {
+		date = loadExecution(q.t, id).Date
+	}
+	p := q.progress(def, j, wire.Time(since), date)
+	p.Ended = orrery.OutcomeNone
+	if j.LastSuccessNs >= since {
+		p.Ended = orrery.OutcomeSucceeded
+	}
+	return p
+}
+
+// recentKept is how many run times of a job are kept exactly: two weeks of a daily job.
+const recentKept = 15
+
+// median returns the median duration of a job's recent successful attempts, or 0 if there were too few. Until enough
+// have run under version 7, it is read from the histogram.
+func median(j *orrerypb.JobState) time.Duration {
+	if n := len(j.RecentMs); n >= minSamples {
+		return time.Duration(slices.Sorted(slices.Values(j.RecentMs))[(n-1)/2]) * time.Millisecond
+	}
+	if total(j.Succeeded) < minSamples {
+		return 0
+	}
+	return Quantile(j.Succeeded, 50)
+}
+
+// progress returns how far a job has come on the date of a promise.
+func (q query) progress(def *Definition, j *orrerypb.JobState, due time.Time, date int32) orrery.Progress {
+	p := orrery.Progress{
+		Join:    def.Job.Join,
+		WaitFor: def.Job.WaitFor,
+		Median:  median(j),
+		Ended:   EndOn(j.Ends, orrery.Date(date)),
+	}
+	if def.nextDue(due.Add(-1)).IsZero() {
+		p.Needs = def.Job.Needs
+	}
+	next := wire.Time(dueOf(j))
+	if !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(date) {
+		p.Due = next
+	}
+	for _, id := range openIDs(q.t, j.Uid) {
+		x := loadExecution(q.t, id)
+		if x.Date == date && awaitsJobs(x) {
+			p.Due = wire.Time(x.CreatedNs) // it can still make up for an earlier failure
+		}
+		if x.Date != date || awaitsJobs(x) || p.Runs {
+			continue
+		}
+		var start int64
+		if x.Progress != nil {
+			start = x.StartedNs
+		}
+		for _, slot := range x.Slots {
+			if slot.State == uint32(orrery.StateRunning) {
+				start = max(start, lastAttempt(slot).AssignedNs)
+			}
+		}
+		p.Open, p.Start = true, wire.Time(max(start, waitsSince(x)))
+		p.Runs = start != 0 && waitsSince(x) == 0 && !q.s.knobs["late-though-started"]
+	}
+	return p
+}
+
+// forecasts lists the promises that depend on a job. A promise that was reported as late is shown
+// until the next promise is due.
+func (q query) forecasts(req *orrerypb.ForecastRequest, r *orrerypb.Response) error {
+	uid, ok := q.lookup(req.Name)
+	if !ok {
+		return noJob(req.Name)
+	}
+	if q.s.meta.FinishChecks == 0 {
+		return nil
+	}
+	now := wire.Time(req.NowNs)
+	for _, uid := range descendants(q.t, uid, edgeAny, func(uid uint64) string { return loadJob(q.t, uid).Name }) {
+		j := loadJob(q.t, uid)
+		if j.Finish == nil || q.hidesJob(uid) {
+			continue
+		}
+		r.Cut = len(r.Forecasts) == maxForecasts
+		if r.Cut {
+			break
+		}
+		def := q.s.withSchedule(q.t, uid, j.Version)
+		p := q.promise(j, def, now)
+		if j.Late != nil && (p.DueNs == 0 || p.DueNs > req.NowNs) {
+			p.DueNs = j.Late.DueNs
+			p.Date = j.Late.Date
+		}
+		if p.DueNs != 0 {
+			_, forecast := q.forecast(def, p.DueNs, p.Date, now)
+			q.maskForecast(forecast)
+			r.Forecasts = append(r.Forecasts, forecast)
+		}
+	}
+	return nil
+}
