@@ -8354,7 +8354,7 @@ func (x *JobState) GetUsualItems() *UsualItems {
 	return nil
 }
 
-// UsualItems describes the items or members of a job's latest run in which they took turns, for rehearsals.
+// UsualItems describes the items or members of a job's latest run that fanned out, for rehearsals.
 type UsualItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
@@ -9757,17 +9757,17 @@ func (x *Item) GetText() string {
 type Progress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Slots         uint32                 `protobuf:"varint,1,opt,name=slots,proto3" json:"slots,omitempty"`
-	Waiting       uint32                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"` // for their turn
-	Due           uint32                 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`         // their turn has come, and they wait for a member or for resources
+	Waiting       uint32                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"` // until parallel lets them start
+	Due           uint32                 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`         // they may start, and wait for a member or for resources
 	Running       uint32                 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
-	Backoff       uint32                 `protobuf:"varint,5,opt,name=backoff,proto3" json:"backoff,omitempty"` // they wait for a retry, and keep their turn
+	Backoff       uint32                 `protobuf:"varint,5,opt,name=backoff,proto3" json:"backoff,omitempty"` // they wait for a retry, and still count for parallel
 	Succeeded     uint32                 `protobuf:"varint,6,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
-	Failed        uint32                 `protobuf:"varint,7,opt,name=failed,proto3" json:"failed,omitempty"`                               // or lost, also because their member was absent at their turn; stop_after counts these
+	Failed        uint32                 `protobuf:"varint,7,opt,name=failed,proto3" json:"failed,omitempty"`                               // or lost, also because their member was absent when they were due; stop_after counts these
 	Cancelled     uint32                 `protobuf:"varint,8,opt,name=cancelled,proto3" json:"cancelled,omitempty"`                         // after they had started
 	Unstarted     uint32                 `protobuf:"varint,9,opt,name=unstarted,proto3" json:"unstarted,omitempty"`                         // ended without an attempt, by stop_after, a cancel, the deadline or the deletion of the job
 	Started       uint32                 `protobuf:"varint,10,opt,name=started,proto3" json:"started,omitempty"`                            // slots with an attempt
 	Orphaned      uint32                 `protobuf:"varint,11,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // running slots that are orphaned
-	Next          uint32                 `protobuf:"varint,12,opt,name=next,proto3" json:"next,omitempty"`                                  // no slot before this one waits for its turn
+	Next          uint32                 `protobuf:"varint,12,opt,name=next,proto3" json:"next,omitempty"`                                  // no slot before this one is waiting
 	Parallel      uint32                 `protobuf:"varint,13,opt,name=parallel,proto3" json:"parallel,omitempty"`                          // how many may be due, running or in back-off
 	Items         bool                   `protobuf:"varint,14,opt,name=items,proto3" json:"items,omitempty"`                                // the slots are items; otherwise members
 	Stopped       bool                   `protobuf:"varint,15,opt,name=stopped,proto3" json:"stopped,omitempty"`                            // stop_after has ended slots
@@ -10138,7 +10138,7 @@ func (x *Parent) GetItemsLeftOut() uint32 {
 
 type SlotRecord struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
-	State        uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed; with Progress also StateQueued: it waits for its turn
+	State        uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed; with Progress also StateQueued: it is not due yet
 	Outcome      uint32                 `protobuf:"varint,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	N            uint32                 `protobuf:"varint,3,opt,name=n,proto3" json:"n,omitempty"` // current attempt
 	Member       string                 `protobuf:"bytes,4,opt,name=member,proto3" json:"member,omitempty"`
@@ -10151,7 +10151,7 @@ type SlotRecord struct {
 	Orphaned     bool                   `protobuf:"varint,80,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // version 7: see MarkOrphan; only while it runs
 	Handed       *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                               // version 7: by its last attempt. A closed execution keeps only what is sealed
 	// Version 7: set in an execution with Progress, and in a repair on several members. With n = 0 the slot has not started:
-	// in StateBackoff its turn has come, and in StateClosed the outcome is skipped (stop_after), lost (its member was absent),
+	// in StateBackoff it is due, and in StateClosed the outcome is skipped (stop_after), lost (its member was absent),
 	// cancelled or failed (the deadline).
 	Item          *Item `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
 	ResultsCut    bool  `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
