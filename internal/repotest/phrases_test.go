@@ -3,7 +3,6 @@ package repotest
 import (
 	"go/scanner"
 	"go/token"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,25 +22,6 @@ const markerReader = "cmd/internal/web/static/markers.js"
 var scriptNotations = map[string]string{
 	`/^event: (.*)\n(?:id: .*\n)?data: (.*)$/m`:           "server-sent events",
 	`/attempt=\{execution=(\d+)(?: slot=(\d+))? n=(\d+)/`: "the fields of a message in a trace",
-}
-
-// scripts returns the paths of the scripts for the browser.
-func scripts(t *testing.T) (all []string) {
-	for _, folder := range []string{"cmd", "sim"} {
-		err := filepath.WalkDir(folder, func(p string, _ fs.DirEntry, err error) error {
-			if filepath.Ext(p) == ".js" {
-				all = append(all, filepath.ToSlash(p))
-			}
-			return err
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if len(all) < 50 {
-		t.Fatalf("only %d scripts were found: this test no longer sees them", len(all))
-	}
-	return all
 }
 
 // These are the literals of a script.

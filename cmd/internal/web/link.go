@@ -14,8 +14,11 @@ import (
 // line the modules cost a dozen round trips. So they are served linked into two scripts. The linker
 // supports the few forms that the modules use, and rejects all others.
 var (
-	importOf  = regexp.MustCompile(`(?m)^import \{([^}]*)\} from "([^"]+)";$`)
-	lazyOf    = regexp.MustCompile(`\bimport\("(\.[^"]+\.js)"\)([^.]|\.then\(|\.catch\()`) // with another dot behind it, it is a type
+	importOf = regexp.MustCompile(`(?m)^import \{([^}]*)\} from "([^"]+)";$`)
+
+	// With another dot behind it, it is a type.
+	lazyOf = regexp.MustCompile(`\bimport\("(\.[^"]+\.js)"\)([^.]|\.then\(|\.catch\()`)
+
 	exportOf  = regexp.MustCompile(`(?m)^export ((?:async function|function|class|const) ([\w$]+))`)
 	otherForm = regexp.MustCompile(`(?m)^(import|export)\b.*`)
 )
@@ -122,10 +125,24 @@ var inlineType = regexp.MustCompile(`/\*\* @type \{.*?\} \*/ ?`)
 // regular expression.
 var trailingComment = regexp.MustCompile("([;,{]) // [^\"'`/]*\n$")
 
-// withoutComments drops indentation, blank lines, JSDoc types, and the comments that it can tell without parsing.
-// It leaves text between backticks as it is.
+// A line that ends with openEnd, or begins with continuation, is part of the same statement as its neighbor.
+var (
+	openEnd      = regexp.MustCompile(`(,| =| =>| \+)\n$`)
+	continuation = regexp.MustCompile(`^(&&|\|\||\?\?|\?|:) `)
+)
+
+// isWrapped reports whether the break between two lines of code is only there for readers.
+func isWrapped(before, after string) bool {
+	if strings.Contains(before, "//") { // the break may end a comment
+		return false
+	}
+	return openEnd.MatchString(before) || continuation.MatchString(after)
+}
+
+// withoutComments drops indentation, blank lines, JSDoc types, and the comments that it can tell without parsing, and
+// joins wrapped lines. It leaves text between backticks as it is, so scripts write any other backtick as \x60.
 func withoutComments(source string) string {
-	var out strings.Builder
+	var lines []string
 	var inTemplate bool
 	var comment string // the lines of a comment that has not ended yet
 	for line := range strings.Lines(source) {
@@ -148,11 +165,17 @@ func withoutComments(source string) string {
 		}
 		if !inTemplate {
 			line = inlineType.ReplaceAllString(strings.TrimLeft(line, " "), "")
+			if last := len(lines) - 1; last >= 0 && isWrapped(lines[last], line) {
+				lines[last] = strings.TrimSuffix(lines[last], "\n") + " "
+			}
 		}
-		if inTemplate = inTemplate != (strings.Count(code, "`")%2 == 1); !inTemplate {
+		if strings.Count(code, "`")%2 == 1 {
+			inTemplate = !inTemplate
+		}
+		if !inTemplate {
 			line = trailingComment.ReplaceAllString(line, "$1\n")
 		}
-		out.WriteString(line)
+		lines = append(lines, line)
 	}
-	return out.String()
+	return strings.Join(lines, "")
 }

@@ -85,8 +85,22 @@ func TestTheLinkerRejectsWhatItCannotLink(t *testing.T) {
 
 func TestCommentsAreDroppedAndTextsKept(t *testing.T) {
 	const texts = "const text = `a; // kept\n  // kept\n\n/* kept */\n`;\nf(\"a; // kept\");\nf('a, // kept');\nf(/[; // kept]/);\n"
-	source := "// a ` in a comment\n\n/**\n * gone\n */\n  f(); // gone\n/** @type {T} */ (x).y = 1;\n" + texts + "  /** gone */\n"
+	source := "// a ` in a comment\n\n/**\n * gone\n */\n  f(); // gone\n/** @type {T} */ (x).y = 1;\n" +
+		texts + "  /** gone */\n"
 	if got, want := withoutComments(source), "f();\n(x).y = 1;\n"+texts; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestWrappedLinesAreJoined(t *testing.T) {
+	for source, want := range map[string]string{
+		"f(a,\n  b\n    && c\n    ? d\n    : e);\ng();\n": "f(a, b && c ? d : e);\ng();\n",
+
+		"f(a, // it's kept,\n  b // this/too\n  && c);\n": "f(a, // it's kept,\nb // this/too\n&& c);\n",
+		"f(`a,\n: b`);\n": "f(`a,\n: b`);\n",
+	} {
+		if got := withoutComments(source); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

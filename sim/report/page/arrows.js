@@ -15,7 +15,8 @@ class Arrows {
     const seen = new Set(shown.concat(this.view.clients));
     const list = this.inWindow(seen, dense);
     const most = dense ? FEW_ARROWS : MANY_ARROWS;
-    const drawn = [list, list.filter((a) => this.run.family[a.row] >= FAMILY.session)].find((some) => some.length <= most) || [];
+    const drawn =
+      [list, list.filter((a) => this.run.family[a.row] >= FAMILY.session)].find((some) => some.length <= most) || [];
     const alpha = Math.max(0.22, Math.min(0.9, 260 / Math.max(1, drawn.length)));
     withAlpha(ctx, alpha, () => drawn.forEach((a) => this.arrow(ctx, a, drawn.length)));
     if (drawn.length < 70) drawn.forEach((a) => this.words(ctx, a));
@@ -31,7 +32,9 @@ class Arrows {
     const list = [];
     for (let row = first; row < last && list.length < 60_000; row++) {
       const family = run.family[row];
-      if (!family || !view.families[family] || (dense && family < FAMILY.session && run.kind[row] !== KIND.dropped)) continue;
+      if (!family || !view.families[family] || (dense && family < FAMILY.session && run.kind[row] !== KIND.dropped)) {
+        continue;
+      }
       const a = this.messageAt(row);
       if (a && seen.has(a.fromLane) && seen.has(a.toLane) && a.to >= view.from && a.from <= view.to) list.push(a);
     }
@@ -44,14 +47,35 @@ class Arrows {
     const other = run.otherEnd(row), lane = run.lane[row];
     if (other < 0) return null;
     if (run.kind[row] === KIND.sent) {
-      for (const e of run.effects(row)) if (run.kind[e] === KIND.arrived || run.kind[e] === KIND.dropped) return null;
+      for (const e of run.effects(row)) {
+        if (run.kind[e] === KIND.arrived || run.kind[e] === KIND.dropped) return null;
+      }
       const why = run.message(row); // the network's verdict when it was sent
-      return why || run.at[row] < run.end - 1e6 ? { row, from: run.at[row], to: run.at[row], fromLane: lane, toLane: other, lost: why || "under way", half: true } : null;
+      return why || run.at[row] < run.end - 1e6
+        ? {
+            row,
+            from: run.at[row],
+            to: run.at[row],
+            fromLane: lane,
+            toLane: other,
+            lost: why || "under way",
+            half: true
+          }
+        : null;
     }
     if (run.kind[row] !== KIND.arrived && run.kind[row] !== KIND.dropped) return null;
     const sent = run.cause[row] >= 0 && run.kind[run.cause[row]] === KIND.sent ? run.cause[row] : -1;
     const from = sent >= 0 ? run.at[sent] : run.at[row];
-    return { row, sent, from, to: run.at[row], fromLane: other, toLane: lane, lost: run.kind[row] === KIND.dropped ? "lost" : "", half: sent < 0 };
+    return {
+      row,
+      sent,
+      from,
+      to: run.at[row],
+      fromLane: other,
+      toLane: lane,
+      lost: run.kind[row] === KIND.dropped ? "lost" : "",
+      half: sent < 0
+    };
   }
 
   arrow(ctx, a, count) {

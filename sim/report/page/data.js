@@ -6,9 +6,27 @@
 // Times are microseconds of virtual time. A row is the index of an event in the columns, a
 // step its number in the trace: they differ where events were left out.
 
-const KIND = { delivered: 1, sent: 2, arrived: 3, dropped: 4, emitted: 5, noted: 6, faulted: 7, asked: 8, said: 9 };
-const KIND_WORDS = ["", "delivered", "sent", "arrived", "dropped", "emitted by an actor", "noted", "fault", "client", "printed"];
-const FAMILY = { none: 0, raft: 1, gossip: 2, session: 3, work: 4, client: 5 };
+const KIND = {
+  delivered: 1,
+  sent: 2,
+  arrived: 3,
+  dropped: 4,
+  emitted: 5,
+  noted: 6,
+  faulted: 7,
+  asked: 8,
+  said: 9
+};
+const KIND_WORDS =
+  ["", "delivered", "sent", "arrived", "dropped", "emitted by an actor", "noted", "fault", "client", "printed"];
+const FAMILY = {
+  none: 0,
+  raft: 1,
+  gossip: 2,
+  session: 3,
+  work: 4,
+  client: 5
+};
 const FAMILIES = 6;
 const OUTCOMES = ["running", "succeeded", "failed", "lost", "cancelled", "skipped"];
 const CAUSES = ["scheduled", "catch-up", "manual", "chain", "backfill"];
@@ -25,7 +43,7 @@ async function inflate(base64) {
 function parts(bytes) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const all = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = view.getUint32(at, true);
     all.push(bytes.subarray(at + 4, at + 4 + length));
     at += 4 + length;
@@ -50,7 +68,8 @@ class Run {
   constructor(payload) {
     const [picture, step, cause, at, sort, lane, peer, what, text, lengths, bytes] = parts(payload);
     Object.assign(this, JSON.parse(new TextDecoder().decode(picture)));
-    const n = (this.n = this.records);
+    const n = this.records;
+    this.n = n;
     this.step = new Uint32Array(n);
     this.at = new Float64Array(n);
     this.kind = new Uint8Array(n);
@@ -58,7 +77,10 @@ class Run {
     this.lane = new Uint16Array(n);
     eachNumber(step, (d, i) => (this.step[i] = d + (i ? this.step[i - 1] : 0)));
     eachNumber(at, (d, i) => (this.at[i] = d + (i ? this.at[i - 1] : 0)));
-    sort.forEach((b, i) => ((this.kind[i] = b & 15), (this.family[i] = b >> 4)));
+    sort.forEach((b, i) => {
+      this.kind[i] = b & 15;
+      this.family[i] = b >> 4;
+    });
     eachNumber(lane, (l, i) => (this.lane[i] = l));
     this.readWords(lengths, bytes, { peer, what, text });
     this.linkCauses(cause);
@@ -70,7 +92,10 @@ class Run {
   readWords(lengths, bytes, columns) {
     const ends = [];
     let end = 0;
-    eachNumber(lengths, (l) => ends.push((end += l)));
+    eachNumber(lengths, (l) => {
+      end += l;
+      ends.push(end);
+    });
     this.wordEnds = Uint32Array.from(ends);
     this.wordBytes = bytes;
     this.wordCache = new Map();
@@ -193,8 +218,12 @@ class Run {
     const peer = this.word(this.peer[row]);
     if (!peer) return lane;
     switch (this.kind[row]) {
-      case KIND.sent: case KIND.asked: return `${lane} → ${peer}`;
-      case KIND.arrived: case KIND.dropped: return `${peer} → ${lane}`;
+      case KIND.sent:
+      case KIND.asked:
+        return `${lane} → ${peer}`;
+      case KIND.arrived:
+      case KIND.dropped:
+        return `${peer} → ${lane}`;
     }
     return `${lane} · ${peer}`;
   }

@@ -45,7 +45,9 @@ class Density {
     const scale = columns / (view.to - view.from);
     for (let k = run.firstOfLane(rows, view.from); k < rows.length && run.at[rows[k]] < view.to; k++) {
       const row = rows[k];
-      if (view.families[run.family[row]]) counts[Math.floor((run.at[row] - view.from) * scale) * LAYERS + layerOf(run, row)]++;
+      if (view.families[run.family[row]]) {
+        counts[Math.floor((run.at[row] - view.from) * scale) * LAYERS + layerOf(run, row)]++;
+      }
     }
     return counts;
   }
@@ -55,15 +57,21 @@ class Density {
     const { view, run } = this;
     const whole = view.whole(), { begin } = run;
     if (!this.bins[lane]) {
-      const bins = (this.bins[lane] = new Uint32Array(BINS * LAYERS));
-      for (const row of run.rowsOfLane(lane)) bins[Math.min(BINS - 1, Math.floor(((run.at[row] - begin) / whole) * BINS)) * LAYERS + layerOf(run, row)]++;
+      const bins = new Uint32Array(BINS * LAYERS);
+      this.bins[lane] = bins;
+      for (const row of run.rowsOfLane(lane)) {
+        bins[Math.min(BINS - 1, Math.floor(((run.at[row] - begin) / whole) * BINS)) * LAYERS + layerOf(run, row)]++;
+      }
     }
     const counts = new Uint32Array(columns * LAYERS);
-    const first = Math.floor(((view.from - begin) / whole) * BINS), last = Math.min(BINS, Math.ceil(((view.to - begin) / whole) * BINS));
+    const first = Math.floor(((view.from - begin) / whole) * BINS),
+          last = Math.min(BINS, Math.ceil(((view.to - begin) / whole) * BINS));
     for (let b = first; b < last; b++) {
       const c = Math.floor(((begin + ((b + 0.5) / BINS) * whole - view.from) / (view.to - view.from)) * columns);
       if (c < 0 || c >= columns) continue;
-      for (let f = 0; f < LAYERS; f++) if (view.families[f] !== false) counts[c * LAYERS + f] += this.bins[lane][b * LAYERS + f];
+      for (let f = 0; f < LAYERS; f++) {
+        if (view.families[f] !== false) counts[c * LAYERS + f] += this.bins[lane][b * LAYERS + f];
+      }
     }
     return counts;
   }

@@ -23,7 +23,9 @@ function wordsThatHold(run, wanted) {
     const begin = from ? run.wordEnds[from - 1] : 0;
     const all = decoder.decode(run.wordBytes.subarray(begin, run.wordEnds[to - 1])).toLowerCase();
     if (!all.includes(wanted)) continue;
-    for (let w = from; w < to; w++) if (run.word(w).toLowerCase().includes(wanted)) holds[w + 1] = 1;
+    for (let w = from; w < to; w++) {
+      if (run.word(w).toLowerCase().includes(wanted)) holds[w + 1] = 1;
+    }
   }
   return holds;
 }

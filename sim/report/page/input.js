@@ -37,7 +37,9 @@ class Input {
       fingers.set(e.pointerId, { x: e.offsetX, y: e.offsetY });
     });
     const up = (e) => {
-      if (fingers.delete(e.pointerId) && moved <= 4 && e.type === "pointerup") this.app.click(name, e.offsetX, e.offsetY);
+      if (fingers.delete(e.pointerId) && moved <= 4 && e.type === "pointerup") {
+        this.app.click(name, e.offsetX, e.offsetY);
+      }
     };
     canvas.addEventListener("pointerup", up);
     canvas.addEventListener("pointercancel", up);

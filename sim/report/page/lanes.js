@@ -109,7 +109,8 @@ class Lanes {
     }
     font(ctx, Math.min(11, h * 0.6), 600);
     ctx.textBaseline = "middle";
-    label(ctx, fitting(ctx, a, `★ leads, term ${reign.term}`, `★ term ${reign.term}`, `★ ${reign.term}`), a, y + Math.min(12, h / 2), paint.ink);
+    label(ctx, fitting(ctx, a, `★ leads, term ${reign.term}`, `★ term ${reign.term}`, `★ ${reign.term}`), a,
+      y + Math.min(12, h / 2), paint.ink);
     this.targets.push({ x: a.x, y, w: a.w, h, type: "reign", i, weak: true });
   }
 
@@ -119,9 +120,11 @@ class Lanes {
     const a = area(view, f.from, f.to);
     if (!a || kind === "down") return; // drawDown shows its effect
     const colour = paint.faultColour(f.verb);
-    const words = Math.min(y + h - 8, y + 11 + 12 * view.band.level[i] + (h >= 48 && this.reigns[lane].length ? 14 : 0)); // below the leadership
+    const words = Math.min(y + h - 8,
+      y + 11 + 12 * view.band.level[i] + (h >= 48 && this.reigns[lane].length ? 14 : 0)); // below the leadership
     // The leadership takes precedence: the strip at the top names the fault too.
-    const crowded = h < 48 && this.reigns[lane].some((k) => area(view, run.leaders[k].from, run.leaders[k].to) && meets(run.leaders[k], f));
+    const crowded = h < 48
+      && this.reigns[lane].some((k) => area(view, run.leaders[k].from, run.leaders[k].to) && meets(run.leaders[k], f));
     font(ctx, 10, 600);
     ctx.textBaseline = "middle";
     if (kind === "cut") {
@@ -207,7 +210,8 @@ class Lanes {
       });
       ctx.fillStyle = colour;
       if (!a.open) ctx.fillRect(a.x, y, 2, 15);
-      label(ctx, f.text, { x: a.x + 8, w: Math.min(view.width, view.x(view.band.next[i])) - a.x - 8 }, y + 8, paint.ink, 3);
+      label(
+        ctx, f.text, { x: a.x + 8, w: Math.min(view.width, view.x(view.band.next[i])) - a.x - 8 }, y + 8, paint.ink, 3);
       this.targets.push({ x: a.x, y, w: a.w, h: 15, type: "fault", i });
     });
   }
@@ -290,7 +294,8 @@ class Lanes {
     if (view.clients.length) {
       font(ctx, 11, 600);
       ctx.fillStyle = paint.soft;
-      ctx.fillText(`${view.clientsOpen ? "▾" : "▸"} ${view.clients.length} client${view.clients.length > 1 ? "s" : ""}`, 12, view.clientsTop - view.scroll.lanes + 11);
+      ctx.fillText(`${view.clientsOpen ? "▾" : "▸"} ${view.clients.length} client${view.clients.length > 1 ? "s" : ""}`,
+        12, view.clientsTop - view.scroll.lanes + 11);
     }
     ctx.restore();
   }
@@ -310,7 +315,8 @@ class Lanes {
     const after = two ? 12 : 18 + ctx.measureText(name).width;
     font(ctx, Math.min(10, h * 0.7));
     ctx.fillStyle = paint.soft;
-    ctx.fillText(clip(ctx, [info.kind, info.tags].filter(Boolean).join(", "), GUTTER - after - 6), after, two ? y + 8 : y);
+    ctx.fillText(
+      clip(ctx, [info.kind, info.tags].filter(Boolean).join(", "), GUTTER - after - 6), after, two ? y + 8 : y);
   }
 }
 
@@ -343,12 +349,31 @@ const SIGNS = {
 function dot(ctx, kind, x, y, size) {
   ctx.beginPath();
   switch (kind) {
-    case KIND.sent: ctx.moveTo(x - size, y - size); ctx.lineTo(x + size, y); ctx.lineTo(x - size, y + size); break;
-    case KIND.arrived: ctx.moveTo(x + size, y - size); ctx.lineTo(x - size, y); ctx.lineTo(x + size, y + size); break;
-    case KIND.noted: ctx.moveTo(x, y - size - 1); ctx.lineTo(x + size + 1, y); ctx.lineTo(x, y + size + 1); ctx.lineTo(x - size - 1, y); break;
-    case KIND.dropped: ctx.rect(x - size, y - 0.7, 2 * size, 1.4); ctx.rect(x - 0.7, y - size, 1.4, 2 * size); break;
-    case KIND.asked: ctx.rect(x - size, y - size, 2 * size, 2 * size); break;
-    default: ctx.arc(x, y, size, 0, 7);
+    case KIND.sent:
+      ctx.moveTo(x - size, y - size);
+      ctx.lineTo(x + size, y);
+      ctx.lineTo(x - size, y + size);
+      break;
+    case KIND.arrived:
+      ctx.moveTo(x + size, y - size);
+      ctx.lineTo(x - size, y);
+      ctx.lineTo(x + size, y + size);
+      break;
+    case KIND.noted:
+      ctx.moveTo(x, y - size - 1);
+      ctx.lineTo(x + size + 1, y);
+      ctx.lineTo(x, y + size + 1);
+      ctx.lineTo(x - size - 1, y);
+      break;
+    case KIND.dropped:
+      ctx.rect(x - size, y - 0.7, 2 * size, 1.4);
+      ctx.rect(x - 0.7, y - size, 1.4, 2 * size);
+      break;
+    case KIND.asked:
+      ctx.rect(x - size, y - size, 2 * size, 2 * size);
+      break;
+    default:
+      ctx.arc(x, y, size, 0, 7);
   }
   ctx.fill();
 }

@@ -66,7 +66,9 @@ class Minimap {
       ctx.fillRect(x, 12 + row * each, Math.max(2, this.x(r.to < 0 ? run.end : r.to) - x), Math.max(1, each - 1));
     }
     ctx.fillStyle = paint.accent;
-    for (const row of this.run.n ? this.view.found.slice(0, 5000) : []) ctx.fillRect(this.x(run.at[row]), height - 5, 1.5, 5);
+    for (const row of this.run.n ? this.view.found.slice(0, 5000) : []) {
+      ctx.fillRect(this.x(run.at[row]), height - 5, 1.5, 5);
+    }
     font(ctx, 11, 700);
     ctx.textAlign = "center";
     ctx.fillStyle = paint.bad;
@@ -101,8 +103,12 @@ class Minimap {
   grab(x) {
     const { view } = this;
     const x1 = this.x(view.from), x2 = this.x(view.to);
-    if (Math.abs(x - x1) < 6 && x2 - x1 > 14) return (to) => view.show(Math.min(this.t(to), view.to - MIN_SPAN), view.to);
-    if (Math.abs(x - x2) < 6 && x2 - x1 > 14) return (to) => view.show(view.from, Math.max(this.t(to), view.from + MIN_SPAN));
+    if (Math.abs(x - x1) < 6 && x2 - x1 > 14) {
+      return (to) => view.show(Math.min(this.t(to), view.to - MIN_SPAN), view.to);
+    }
+    if (Math.abs(x - x2) < 6 && x2 - x1 > 14) {
+      return (to) => view.show(view.from, Math.max(this.t(to), view.from + MIN_SPAN));
+    }
     if (x < x1 || x > x2) {
       const half = (view.to - view.from) / 2;
       view.show(this.t(x) - half, this.t(x) + half);

@@ -7,12 +7,29 @@ const FAMILY_NAMES = ["actors", "raft", "gossip", "sessions", "attempts", "clien
 
 // kindOfFault classifies verbs by their effect on their targets.
 const kindOfFault = {
-  crash: "down", "power-loss": "down", tear: "down", leave: "down", restart: "down", "rolling-restart": "down", upgrade: "down", rekey: "down",
-  pause: "pause", slow: "pause",
-  partition: "cut", clog: "cut",
-  skew: "clock", drift: "clock", jump: "clock",
-  "disk-full": "disk", "disk-slow": "disk", "disk-error": "disk",
-  drop: "noise", duplicate: "noise", delay: "noise", corrupt: "noise", swarm: "noise",
+  crash: "down",
+  "power-loss": "down",
+  tear: "down",
+  leave: "down",
+  restart: "down",
+  "rolling-restart": "down",
+  upgrade: "down",
+  rekey: "down",
+  pause: "pause",
+  slow: "pause",
+  partition: "cut",
+  clog: "cut",
+  skew: "clock",
+  drift: "clock",
+  jump: "clock",
+  "disk-full": "disk",
+  "disk-slow": "disk",
+  "disk-error": "disk",
+  drop: "noise",
+  duplicate: "noise",
+  delay: "noise",
+  corrupt: "noise",
+  swarm: "noise",
 };
 
 class Paint {
@@ -24,10 +41,11 @@ class Paint {
   // read takes the colours of the current theme from the style sheet.
   read() {
     const style = getComputedStyle(this.root);
-    const names = ["bg", "panel", "ink", "soft", "faint", "line", "accent", "leader", "bad", "good",
-      "down", "pause", "cut", "clock", "disk", "noise", "other",
-      "actors", "raft", "gossip", "sessions", "attempts", "clients",
-      "running", "succeeded", "failed", "lost", "cancelled", "skipped"];
+    const names = [
+      "bg", "panel", "ink", "soft", "faint", "line", "accent", "leader", "bad", "good", "down", "pause", "cut", "clock",
+      "disk", "noise", "other", "actors", "raft", "gossip", "sessions", "attempts", "clients", "running", "succeeded",
+      "failed", "lost", "cancelled", "skipped"
+    ];
     for (const name of names) this[name] = style.getPropertyValue("--" + name).trim();
     this.families = FAMILY_NAMES.map((name) => this[name]);
     this.outcomes = OUTCOMES.map((name) => this[name]);
@@ -59,7 +77,8 @@ const strokes = {
 
 function tile(kind, colour) {
   const canvas = document.createElement("canvas");
-  canvas.width = canvas.height = 8;
+  canvas.width = 8;
+  canvas.height = 8;
   const ctx = canvas.getContext("2d");
   ctx.strokeStyle = colour;
   ctx.lineWidth = kind === "down" ? 2 : 1.4;
@@ -157,7 +176,8 @@ function drawScroll(ctx, view, paint, scroll, all, top, height) {
   const room = height - top;
   if (all <= height + 1) return;
   ctx.fillStyle = paint.soft;
-  withAlpha(ctx, 0.45, () => ctx.fillRect(view.width - 6, top + (scroll / all) * room, 5, Math.max(16, (height / all) * room)));
+  withAlpha(
+    ctx, 0.45, () => ctx.fillRect(view.width - 6, top + (scroll / all) * room, 5, Math.max(16, (height / all) * room)));
 }
 
 function vertical(ctx, view, t, colour, dash, top, height) {

@@ -22,12 +22,19 @@ class Panel {
     const chosen = this.view.chosen;
     this.root.hidden = !chosen;
     if (!chosen) return;
-    const write = { event: this.event, bar: this.attempt, due: this.due, fault: this.fault, reign: this.reign, down: this.down }[chosen.type];
+    const write = {
+      event: this.event,
+      bar: this.attempt,
+      due: this.due,
+      fault: this.fault,
+      reign: this.reign,
+      down: this.down
+    }[chosen.type];
     const body = write.call(this, chosen.i);
     this.root.replaceChildren(
-      el("div", { class: "panel-head" },
-        el("h2", {}, body.title),
-        el("button", { class: "icon", "aria-label": "close", title: "close (Esc)", onclick: () => this.choose(null) }, "×")),
+      el("div", { class: "panel-head" }, el("h2", {}, body.title),
+        el("button", { class: "icon", "aria-label": "close", title: "close (Esc)", onclick: () => this.choose(null) },
+          "×")),
       this.facts(body.facts), ...body.more);
   }
 
@@ -49,7 +56,9 @@ class Panel {
     return {
       title: run.title(row),
       facts: [
-        ["step", String(run.step[row])], ["time", clock(run.at[row], 6)], ["where", run.who(row)],
+        ["step", String(run.step[row])],
+        ["time", clock(run.at[row], 6)],
+        ["where", run.who(row)],
         ["kind", KIND_WORDS[run.kind[row]] + (run.family[row] ? ", " + FAMILY_NAMES[run.family[row]] : "")],
       ],
       more: [
@@ -78,11 +87,11 @@ class Panel {
   link(row, from) {
     const { run } = this;
     const d = run.at[row] - run.at[from];
-    return el("button", { class: "event", "data-row": row, onclick: () => this.choose({ type: "event", i: row }, true) },
+    return el("button",
+      { class: "event", "data-row": row, onclick: () => this.choose({ type: "event", i: row }, true) },
       el("span", { class: "when" }, d === 0 ? "same moment" : (d > 0 ? "+" : "−") + span(Math.abs(d))),
       el("span", { class: "swatch family-" + FAMILY_NAMES[run.family[row]] }),
-      el("span", { class: "what" }, run.title(row)),
-      el("span", { class: "who" }, run.who(row)));
+      el("span", { class: "what" }, run.title(row)), el("span", { class: "who" }, run.who(row)));
   }
 
   attemptLink(text) {
@@ -91,7 +100,8 @@ class Panel {
       ? this.run.bars.findIndex((b) => b.exec === +named[1] && b.slot === +(named[2] || 0) && b.n === +named[3])
       : attemptIn(this.run, text);
     if (bar < 0) return "";
-    return el("button", { class: "link", onclick: () => this.choose({ type: "bar", i: bar }, true) }, "show the attempt " + attemptName(this.run, bar));
+    return el("button", { class: "link", onclick: () => this.choose({ type: "bar", i: bar }, true) },
+      "show the attempt " + attemptName(this.run, bar));
   }
 
   attempt(i) {
@@ -99,23 +109,38 @@ class Panel {
     const b = run.bars[i];
     const due = this.view.dueOfExecution.get(b.exec);
     const length = b.started < 0 || b.ended < 0 ? "" : ` (${span(b.ended - b.started)})`;
-    const steps = [
-      ...(b.rows ?? []),
-      b.assigned >= 0 ? stateRow(run, b, b.assigned) : -1, b.over >= 0 ? stateRow(run, b, b.over) : -1,
-    ].filter((row, k, all) => row >= 0 && all.indexOf(row) === k).sort((x, y) => x - y);
+    const steps =
+      [
+        ...(b.rows ?? []),
+        b.assigned >= 0 ? stateRow(run, b, b.assigned) : -1,
+        b.over >= 0 ? stateRow(run, b, b.over) : -1,
+      ].filter((row, k, all) => row >= 0 && all.indexOf(row) === k)
+        .sort((x, y) => x - y);
     return {
       title: "Attempt " + attemptName(run, i),
       facts: [
-        ["outcome", `${GLYPHS[b.outcome]} ${OUTCOMES[b.outcome]}` + (b.reason >= 0 ? ` (${run.reasons[b.reason]})` : "")],
+        [
+          "outcome",
+          `${GLYPHS[b.outcome]} ${OUTCOMES[b.outcome]}` + (b.reason >= 0 ? ` (${run.reasons[b.reason]})` : "")
+        ],
         ["member", run.lanes[b.lane].name],
         ["assigned", b.assigned < 0 ? "never, according to the log" : clock(b.assigned, 6)],
-        ["process", b.started < 0 ? "never started" : clock(b.started, 6) + " – " + (b.ended < 0 ? "the end of the run" : clock(b.ended, 6)) + length],
+        [
+          "process",
+          b.started < 0
+            ? "never started"
+            : clock(b.started, 6) + " – " + (b.ended < 0 ? "the end of the run" : clock(b.ended, 6)) + length
+        ],
         ["it ended", b.exit >= 0 ? run.reasons[b.exit] : ""],
         ["end recorded", b.over < 0 ? "never" : clock(b.over, 6)],
         ["cause", due === undefined ? "" : CAUSES[run.dues[due].cause]],
         ["due", due === undefined ? "" : clock(run.dues[due].at, 6)],
       ],
-      more: [el("h3", {}, "In the trace"), steps.length ? this.list(steps, steps[0]) : el("p", { class: "soft" }, "its events were left out"), this.siblings(i)],
+      more: [
+        el("h3", {}, "In the trace"),
+        steps.length ? this.list(steps, steps[0]) : el("p", { class: "soft" }, "its events were left out"),
+        this.siblings(i)
+      ],
     };
   }
 
@@ -124,9 +149,13 @@ class Panel {
     const { run, view } = this;
     const others = view.jobBars[run.bars[i].job].filter((k) => k !== i && run.bars[k].exec === run.bars[i].exec);
     if (!others.length) return "";
-    const items = others.map((k) => el("li", {}, el("button", { class: "event", onclick: () => this.choose({ type: "bar", i: k }, true) },
-      el("span", { class: "when" }, OUTCOMES[run.bars[k].outcome]), el("span", { class: "outcome " + OUTCOMES[run.bars[k].outcome] }, GLYPHS[run.bars[k].outcome]),
-      el("span", { class: "what" }, attemptName(run, k)), el("span", { class: "who" }, run.lanes[run.bars[k].lane].name))));
+    const items = others.map(
+      (k) => el("li", {},
+        el("button", { class: "event", onclick: () => this.choose({ type: "bar", i: k }, true) },
+          el("span", { class: "when" }, OUTCOMES[run.bars[k].outcome]),
+          el("span", { class: "outcome " + OUTCOMES[run.bars[k].outcome] }, GLYPHS[run.bars[k].outcome]),
+          el("span", { class: "what" }, attemptName(run, k)),
+          el("span", { class: "who" }, run.lanes[run.bars[k].lane].name))));
     return el("div", {}, el("h3", {}, "Other attempts of the execution"), el("ol", { class: "events" }, ...items));
   }
 
@@ -134,17 +163,23 @@ class Panel {
     const { run, view } = this;
     const d = run.dues[i];
     const attempts = d.exec ? view.jobBars[d.job].filter((k) => run.bars[k].exec === d.exec) : [];
+    const decision = d.decided < 0 ? "never decided" : d.reason >= 0 ? "skipped" : CAUSES[d.cause];
     return {
-      title: `${run.jobs[d.job].name}, ${d.decided < 0 ? "never decided" : d.reason >= 0 ? "skipped" : CAUSES[d.cause]}`,
+      title: `${run.jobs[d.job].name}, ${decision}`,
       facts: [
         ["due", clock(d.at, 6) + (d.to > d.at ? " to " + clock(d.to, 6) : "")],
         ["wall clock", wall(run, d.at)],
-        ["decided", d.decided < 0 ? "never, according to the log" : clock(d.decided, 6) + (d.decided > d.at ? ` (${span(d.decided - d.at)} later)` : "")],
+        [
+          "decided",
+          d.decided < 0 ? "never, according to the log"
+                        : clock(d.decided, 6) + (d.decided > d.at ? ` (${span(d.decided - d.at)} later)` : "")
+        ],
         ["skipped because of", d.reason >= 0 && d.decided >= 0 ? run.reasons[d.reason].replaceAll("_", " ") : ""],
         ["execution", d.exec ? String(d.exec) : ""],
       ],
-      more: attempts.map((k) => el("button", { class: "link", onclick: () => this.choose({ type: "bar", i: k }, true) },
-        `${GLYPHS[run.bars[k].outcome]} attempt ${attemptName(run, k)} on ${run.lanes[run.bars[k].lane].name}`)),
+      more: attempts.map(
+        (k) => el("button", { class: "link", onclick: () => this.choose({ type: "bar", i: k }, true) },
+          `${GLYPHS[run.bars[k].outcome]} attempt ${attemptName(run, k)} on ${run.lanes[run.bars[k].lane].name}`)),
     };
   }
 
@@ -155,7 +190,8 @@ class Panel {
     return {
       title: f.text,
       facts: [
-        ["fault", f.verb], ["from", clock(f.from)],
+        ["fault", f.verb],
+        ["from", clock(f.from)],
         ["to", f.to < 0 ? "the end of the run" : `${clock(f.to)} (${span(f.to - f.from)})`],
         ["on", f.lanes.map((l) => run.lanes[l].name).join(", ") || "everybody"],
       ],
@@ -176,7 +212,8 @@ class Panel {
     const r = run.leaders[i];
     return {
       title: `${run.lanes[r.lane].name} leads in term ${r.term}`,
-      facts: [["from", clock(r.from)], ["to", r.to < 0 ? "the end of the run" : `${clock(r.to)} (${span(r.to - r.from)})`]],
+      facts:
+        [["from", clock(r.from)], ["to", r.to < 0 ? "the end of the run" : `${clock(r.to)} (${span(r.to - r.from)})`]],
       more: this.around(r.lane, r.from, "Started by"),
     };
   }
@@ -186,7 +223,8 @@ class Panel {
     const d = run.down[i];
     return {
       title: `${run.lanes[d.lane].name} ${d.why}`,
-      facts: [["from", clock(d.from)], ["to", d.to < 0 ? "the end of the run" : `${clock(d.to)} (${span(d.to - d.from)})`]],
+      facts:
+        [["from", clock(d.from)], ["to", d.to < 0 ? "the end of the run" : `${clock(d.to)} (${span(d.to - d.from)})`]],
       more: this.around(d.lane, d.from, "Started by"),
     };
   }
@@ -209,14 +247,20 @@ function drawTable(run, view, body, caption, choose) {
     if (!view.families[run.family[row]]) return;
     if (all++ < TABLE_ROWS) rows.push(row);
   };
-  if (lane) for (let k = run.firstOfLane(lane, view.from); k < lane.length && run.at[lane[k]] <= view.to; k++) take(lane[k]);
-  else for (let row = run.firstAt(view.from); row < run.n && run.at[row] <= view.to; row++) take(row);
-  caption.textContent = `${all} events from ${clock(view.from)} to ${clock(view.to)}` +
-    (lane ? ` of ${run.lanes[view.lane].name || "the world"}` : "") + (all > rows.length ? `; the first ${rows.length}` : "");
-  body.replaceChildren(...rows.map((row) => el("tr", view.chosen?.type === "event" && view.chosen.i === row ? { class: "chosen" } : {},
-    el("td", {}, el("button", { class: "link", onclick: () => choose({ type: "event", i: row }, true) }, String(run.step[row]))),
-    el("td", {}, clock(run.at[row], 6)), el("td", {}, run.who(row)), el("td", {}, KIND_WORDS[run.kind[row]]),
-    el("td", {}, run.title(row)), el("td", { class: "message" }, run.message(row).slice(0, 240)))));
+  if (lane) {
+    for (let k = run.firstOfLane(lane, view.from); k < lane.length && run.at[lane[k]] <= view.to; k++) take(lane[k]);
+  } else {
+    for (let row = run.firstAt(view.from); row < run.n && run.at[row] <= view.to; row++) take(row);
+  }
+  caption.textContent = `${all} events from ${clock(view.from)} to ${clock(view.to)}`
+    + (lane ? ` of ${run.lanes[view.lane].name || "the world"}` : "")
+    + (all > rows.length ? `; the first ${rows.length}` : "");
+  body.replaceChildren(...rows.map(
+    (row) => el("tr", view.chosen?.type === "event" && view.chosen.i === row ? { class: "chosen" } : {},
+      el("td", {},
+        el("button", { class: "link", onclick: () => choose({ type: "event", i: row }, true) }, String(run.step[row]))),
+      el("td", {}, clock(run.at[row], 6)), el("td", {}, run.who(row)), el("td", {}, KIND_WORDS[run.kind[row]]),
+      el("td", {}, run.title(row)), el("td", { class: "message" }, run.message(row).slice(0, 240)))));
 }
 
 function attemptName(run, i) {
@@ -235,8 +279,12 @@ function spread(text) {
     const c = text[i];
     if (c === "{" || c === "[") depth++;
     if (c === "}" || c === "]") depth--;
-    if (c === " " && /^[A-Za-z_]+=/.test(text.slice(i + 1, i + 40))) out += "\n" + "  ".repeat(depth);
-    else out += c;
+    if (c === " " && /^[A-Za-z_]+=/.test(text.slice(i + 1, i + 40))) {
+      out += "\n" +
+        "  ".repeat(depth);
+    } else {
+      out += c;
+    }
   }
   return out;
 }

@@ -4,8 +4,10 @@ class App {
   constructor(run) {
     this.run = run;
     const byId = (id) => document.getElementById(id);
-    this.nodes = Object.fromEntries(["picture", "panel", "splitter", "search", "found", "help", "window", "says", "tip", "table", "caption", "rows", "stage"]
-      .map((id) => [id, byId(id)]));
+    this.nodes = Object.fromEntries([
+      "picture", "panel", "splitter", "search", "found", "help", "window", "says", "tip", "table", "caption", "rows",
+      "stage"
+    ].map((id) => [id, byId(id)]));
     this.canvas = { lanes: byId("lanes"), jobs: byId("jobs"), map: byId("map") };
     this.times = { frames: 0, last: 0, worst: 0 };
     this.view = new View(run, () => this.invalidate());
@@ -41,7 +43,8 @@ class App {
     const { view, run } = this;
     const events = run.firstAt(view.to) - run.firstAt(view.from);
     const digits = view.to - view.from > 60e6 ? 0 : view.to - view.from > 60e3 ? 3 : 6;
-    this.nodes.window.textContent = `${clock(view.from, digits)} – ${clock(Math.min(view.to, run.end), digits)} · ${events.toLocaleString("en")} events`;
+    this.nodes.window.textContent = `${clock(view.from, digits)} – ${clock(Math.min(view.to, run.end), digits)} · ` +
+      `${events.toLocaleString("en")} events`;
     this.times.last = performance.now() - began;
     this.times.worst = Math.max(this.times.worst, this.times.last);
     if (!this.times.frames++) this.times.first = performance.now();
@@ -60,7 +63,8 @@ class App {
     this.share = share;
     this.canvas.lanes.style.flexGrow = share;
     this.canvas.jobs.style.flexGrow = 1 - share;
-    this.canvas.jobs.hidden = this.nodes.splitter.hidden = !this.run.jobs.length;
+    this.nodes.splitter.hidden = !this.run.jobs.length;
+    this.canvas.jobs.hidden = !this.run.jobs.length;
     this.nodes.splitter.setAttribute("aria-valuenow", Math.round(share * 100));
     this.measure();
   }
@@ -84,7 +88,14 @@ class App {
 
   reveal({ type, i }) {
     const { run, view } = this;
-    const t = { event: () => run.at[i], bar: () => view.barFrom(i), due: () => run.dues[i].at, fault: () => run.faults[i].from, reign: () => run.leaders[i].from, down: () => run.down[i].from }[type]();
+    const t = {
+      event: () => run.at[i],
+      bar: () => view.barFrom(i),
+      due: () => run.dues[i].at,
+      fault: () => run.faults[i].from,
+      reign: () => run.leaders[i].from,
+      down: () => run.down[i].from
+    }[type]();
     view.reveal(t);
     if (type === "event") view.revealLane(run.lane[i]);
     if (view.job >= 0) view.revealJob(view.job);
@@ -95,7 +106,8 @@ class App {
     if (x < GUTTER) return null;
     const targets = (name === "lanes" ? this.lanes : this.jobs).targets;
     const hits = targets.filter((t) => x >= t.x && x < t.x + t.w && y >= t.y && y < t.y + t.h);
-    const things = hits.filter((t) => !t.weak).sort((a, b) => Math.abs(a.x + a.w / 2 - x) - Math.abs(b.x + b.w / 2 - x));
+    const things =
+      hits.filter((t) => !t.weak).sort((a, b) => Math.abs(a.x + a.w / 2 - x) - Math.abs(b.x + b.w / 2 - x));
     if (things.length) return things[0];
     const row = name === "lanes" ? this.arrows.near(x, y) : -1;
     return row >= 0 ? { type: "event", i: row } : hits[hits.length - 1] || null;
@@ -149,13 +161,24 @@ class App {
   tipText({ type, i }) {
     const { run } = this;
     switch (type) {
-      case "event": return `${clock(run.at[i], 6)}  ${run.who(i)}  ${run.title(i)}`;
-      case "bar": return `${attemptName(run, i)} on ${run.lanes[run.bars[i].lane].name}: ${OUTCOMES[run.bars[i].outcome]}`;
-      case "due": return `${clock(run.dues[i].at)}  ${run.jobs[run.dues[i].job].name}, ${run.dues[i].decided < 0 ? "due, and never decided" : run.dues[i].reason >= 0 ? "skipped: " + run.reasons[run.dues[i].reason].replaceAll("_", " ") : CAUSES[run.dues[i].cause]}`;
-      case "fault": return `${run.faults[i].text}, from ${clock(run.faults[i].from)}`;
-      case "evidence": return `${run.evidence[i].promise} is broken: ${run.evidence[i].text}`;
-      case "reign": return `${run.lanes[run.leaders[i].lane].name} leads in term ${run.leaders[i].term}`;
-      case "down": return `${run.lanes[run.down[i].lane].name} ${run.down[i].why}`;
+      case "event":
+        return `${clock(run.at[i], 6)}  ${run.who(i)}  ${run.title(i)}`;
+      case "bar":
+        return `${attemptName(run, i)} on ${run.lanes[run.bars[i].lane].name}: ${OUTCOMES[run.bars[i].outcome]}`;
+      case "due": {
+        const due = run.dues[i];
+        const decision =
+          due.reason >= 0 ? "skipped: " + run.reasons[due.reason].replaceAll("_", " ") : CAUSES[due.cause];
+        return `${clock(due.at)}  ${run.jobs[due.job].name}, ${due.decided < 0 ? "due, and never decided" : decision}`;
+      }
+      case "fault":
+        return `${run.faults[i].text}, from ${clock(run.faults[i].from)}`;
+      case "evidence":
+        return `${run.evidence[i].promise} is broken: ${run.evidence[i].text}`;
+      case "reign":
+        return `${run.lanes[run.leaders[i].lane].name} leads in term ${run.leaders[i].term}`;
+      case "down":
+        return `${run.lanes[run.down[i].lane].name} ${run.down[i].why}`;
     }
   }
 
@@ -170,7 +193,10 @@ class App {
   // middle returns the fixed point of a keyboard zoom: the selection, if it is visible.
   middle() {
     const { view, run } = this;
-    const t = view.chosen?.type === "event" ? run.at[view.chosen.i] : view.chosen?.type === "bar" ? view.barFrom(view.chosen.i) : -1;
+    const t = view.chosen?.type === "event" ? run.at[view.chosen.i]
+      : view.chosen?.type === "bar"
+      ? view.barFrom(view.chosen.i)
+      : -1;
     return t >= view.from && t <= view.to ? t : undefined;
   }
 
@@ -191,7 +217,8 @@ class App {
     if (view.lane < 0) return;
     const rows = run.rowsOfLane(view.lane);
     const on = view.chosen?.type === "event" && run.lane[view.chosen.i] === view.lane;
-    let k = on ? rows.indexOf(view.chosen.i) + by : run.firstOfLane(rows, by > 0 ? view.from : view.to) - (by > 0 ? 0 : 1);
+    let k =
+      on ? rows.indexOf(view.chosen.i) + by : run.firstOfLane(rows, by > 0 ? view.from : view.to) - (by > 0 ? 0 : 1);
     while (k >= 0 && k < rows.length && !view.families[run.family[rows[k]]]) k += by;
     if (rows[k] !== undefined) this.choose({ type: "event", i: rows[k] }, true);
   }
@@ -256,7 +283,10 @@ class App {
     }
     if (/^#?\d+$/.test(text.trim())) {
       const row = run.rowOfStep(+text.trim().replace("#", ""));
-      if (row >= 0) return this.choose({ type: "event", i: row }, true), this.foundText("step " + text.trim());
+      if (row >= 0) {
+        this.choose({ type: "event", i: row }, true);
+        return this.foundText("step " + text.trim());
+      }
     }
     view.found = find(run, text.trim());
     this.wanted = text;
@@ -268,7 +298,9 @@ class App {
     const { view, run } = this;
     if (!view.found.length) return this.invalidate();
     const now = view.chosen?.type === "event" ? view.chosen.i : run.firstAt(view.from) - (by > 0 ? 1 : 0);
-    let k = by > 0 ? lowerBound(view.found.length, (i) => view.found[i] > now) : lowerBound(view.found.length, (i) => view.found[i] >= now) - 1;
+    let k = by > 0
+      ? lowerBound(view.found.length, (i) => view.found[i] > now)
+      : lowerBound(view.found.length, (i) => view.found[i] >= now) - 1;
     k = (k + view.found.length) % view.found.length;
     this.foundText(`${(k + 1).toLocaleString("en")} of ${view.found.length.toLocaleString("en")} events`);
     this.choose({ type: "event", i: view.found[k] }, true);
@@ -291,7 +323,8 @@ class App {
       this.invalidate();
     }));
     document.querySelectorAll("[data-evidence]").forEach((button, k) => button.addEventListener("click", () => {
-      this.evidenceAt = this.run.evidence.findIndex((e) => e.promise === button.dataset.promise && e.at === +button.dataset.evidence && e.text === button.dataset.text);
+      this.evidenceAt = this.run.evidence.findIndex((e) => e.promise === button.dataset.promise
+          && e.at === +button.dataset.evidence && e.text === button.dataset.text);
       if (this.evidenceAt >= 0) this.goToEvidence(this.run.evidence[this.evidenceAt]);
     }));
     this.nodes.search.addEventListener("keydown", (e) => {
@@ -304,7 +337,8 @@ class App {
 
   toggleTheme() {
     const root = document.documentElement;
-    const dark = root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
+    const dark =
+      root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
     root.dataset.theme = dark ? "light" : "dark";
     this.repaint();
   }
@@ -321,7 +355,9 @@ class App {
   }
 
   fillTable() {
-    if (!this.nodes.table.hidden) drawTable(this.run, this.view, this.nodes.rows, this.nodes.caption, (c, r) => this.choose(c, r));
+    if (!this.nodes.table.hidden) {
+      drawTable(this.run, this.view, this.nodes.rows, this.nodes.caption, (c, r) => this.choose(c, r));
+    }
   }
 
   // say announces the current view to screen readers.

@@ -129,7 +129,9 @@ class View {
   laneAt(y) {
     const at = y + this.scroll.lanes;
     if (y < AXIS + this.faultsHeight()) return y > AXIS ? 0 : -1;
-    for (const i of this.shown) if (at >= this.laneTop[i] && at < this.laneTop[i] + this.laneHeight[i]) return i;
+    for (const i of this.shown) {
+      if (at >= this.laneTop[i] && at < this.laneTop[i] + this.laneHeight[i]) return i;
+    }
     return -1;
   }
 
@@ -153,7 +155,10 @@ class View {
     this.jobTop = new Float64Array(this.run.jobs.length + 1);
     this.jobLevels = this.jobBars.map((bars) => 1 + bars.reduce((most, i) => Math.max(most, this.barLevel[i]), 0));
     let y = 8;
-    this.jobLevels.forEach((levels, j) => ((this.jobTop[j] = y), (y += 17 + levels * 13)));
+    this.jobLevels.forEach((levels, j) => {
+      this.jobTop[j] = y;
+      y += 17 + levels * 13;
+    });
     this.jobTop[this.run.jobs.length] = y;
     this.jobsHeight = y + 6;
   }

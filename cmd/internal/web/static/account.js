@@ -1,13 +1,13 @@
 // The user's account: their roles, and logging out. It opens below the top bar and moves the page down, so that it
 // covers none of the page's buttons.
 
-import { toast } from "./dialog.js";
-import { h, show } from "./dom.js";
-import { scopeName } from "./parts.js";
-import { logout, me } from "./state.js";
+import {toast} from "./dialog.js";
+import {h, show} from "./dom.js";
+import {scopeName} from "./parts.js";
+import {logout, me} from "./state.js";
 
 /** menu belongs below the top bar. */
-export const menu = h("section", { class: "menu", id: "account", "aria-label": "Your account", hidden: true });
+export const menu = h("section", {class: "menu", id: "account", "aria-label": "Your account", hidden: true});
 
 const opener = () => /** @type {HTMLElement | null} */ (document.querySelector(".me"));
 
@@ -21,8 +21,11 @@ function setOpen(open) {
 
 /** initAccount lets Esc, a click elsewhere and another page close the menu. */
 export function initAccount() {
-  addEventListener("keydown", (event) => event.key === "Escape" && !event.defaultPrevented && !document.querySelector("dialog[open]") && setOpen(false));
-  addEventListener("click", (event) => event.composedPath().some((node) => node === menu || node === opener()) || setOpen(false));
+  addEventListener("keydown",
+    (event) =>
+      event.key === "Escape" && !event.defaultPrevented && !document.querySelector("dialog[open]") && setOpen(false));
+  addEventListener(
+    "click", (event) => event.composedPath().some((node) => node === menu || node === opener()) || setOpen(false));
   addEventListener("hashchange", () => setOpen(false));
 }
 
@@ -38,9 +41,20 @@ export function account(more) {
   }
   const next = me.logout_url; // of the proxy that has logged them in
   const leave = () => next ? location.assign(next) : location.reload();
-  show(menu, h("p", null, h("b", null, me.name), ", connected to ", me.member), h("ul", null, me.roles.map(describeRole)),
-    h("div", { class: "tools" }, (me.way !== "proxy" || next) && h("button", { onclick: () => logout().then(leave, (error) => toast(error.message, "bad")) }, "Log out"), more));
-  return h("button", { class: "me plain", title: "Your account", "aria-controls": menu.id, "aria-expanded": String(!menu.hidden), onclick: () => setOpen(menu.hidden) }, me.name);
+  show(menu, h("p", null, h("b", null, me.name), ", connected to ", me.member),
+    h("ul", null, me.roles.map(describeRole)),
+    h("div", { class: "tools" },
+      (me.way !== "proxy" || next)
+        && h("button", { onclick: () => logout().then(leave, (error) => toast(error.message, "bad")) }, "Log out"),
+      more));
+  return h("button", {
+    class: "me plain",
+    title: "Your account",
+    "aria-controls": menu.id,
+    "aria-expanded": String(!menu.hidden),
+    onclick: () => setOpen(menu.hidden)
+  },
+    me.name);
 }
 
 /** @param {typeof me.roles[0]} grant */

@@ -1,10 +1,10 @@
 // Acknowledging the problems of a job, and withdrawing that.
 
-import { jobPath, request } from "./api.js";
-import { h } from "./dom.js";
-import { ask, labelled } from "./form.js";
-import { undoable } from "./parts.js";
-import { loadOverview } from "./state.js";
+import {jobPath, request} from "./api.js";
+import {h} from "./dom.js";
+import {ask, labelled} from "./form.js";
+import {undoable} from "./parts.js";
+import {loadOverview} from "./state.js";
 
 /** @param {string} job */
 export async function withdraw(job) {
@@ -18,11 +18,20 @@ const spans = [["4h", "4 hours"], ["24h", "a day"], ["72h", "3 days"], ["168h", 
 
 /** @param {string} job */
 export async function acknowledge(job) {
-  const note = h("input", { maxlength: 200, autocomplete: "off", autofocus: true, placeholder: "Who is on it, or a ticket" });
+  const note =
+    h("input", { maxlength: 200, autocomplete: "off", autofocus: true, placeholder: "Who is on it, or a ticket" });
   const span = h("select", null, spans.map(([value, text]) => h("option", { value, selected: value === "24h" }, text)));
-  const done = await ask(`Acknowledge ${job}?`, [
-    h("p", null, "It no longer counts as a problem, here and in alerts, and is listed with your name. Nothing changes about what runs."),
-    h("div", { class: "fields" }, labelled("Note", note), labelled("If it goes on, show it again after", span)),
-  ], { does: "Acknowledge", act: () => request("PUT", jobPath(job, "/acknowledgement"), { body: { note: note.value.trim(), for: span.value } }) });
+  const done = await ask(`Acknowledge ${job}?`,
+    [
+      h("p", null,
+        "It no longer counts as a problem, here and in alerts, and is listed with your name. " +
+          "Nothing changes about what runs."),
+      h("div", { class: "fields" }, labelled("Note", note), labelled("If it goes on, show it again after", span)),
+    ],
+    {
+      does: "Acknowledge",
+      act: () =>
+        request("PUT", jobPath(job, "/acknowledgement"), { body: { note: note.value.trim(), for: span.value } })
+    });
   if (done) undoable(`${job} is acknowledged.`, () => withdraw(job), "run");
 }

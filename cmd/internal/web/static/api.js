@@ -22,7 +22,9 @@ export class Problem extends Error {
 let latest = 0;
 
 /** denied.call is called when a request has no valid token. */
-export const denied = { call: () => {} };
+export const denied = {
+  call: () => {}
+};
 
 /**
  * @typedef {object} Answer
@@ -35,8 +37,9 @@ export const denied = { call: () => {} };
  * request sends a request.
  * @param {string} method
  * @param {string} path relative to the API's root, without a leading slash
- * @param {{query?: Record<string, unknown> | URLSearchParams, body?: unknown, headers?: Record<string, string>, signal?: AbortSignal}} [o]
- *   query values that are null, false or "" are omitted; a body that is neither a string nor a file is sent as JSON
+ * @param {{query?: Record<string, unknown> | URLSearchParams, body?: unknown, headers?: Record<string, string>,
+ *   signal?: AbortSignal}} [o] query values that are null, false or "" are omitted; a body that is neither a string nor
+ *   a file is sent as JSON
  * @returns {Promise<Answer>}
  */
 export async function request(method, path, o = {}) {
@@ -53,7 +56,7 @@ export async function events(path, o, onEvent) {
   const response = await send("POST", path, o);
   if (!response.ok || !response.body) return void (await read(response, path));
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let text = ""; ;) {
+  for (let text = "";;) {
     const { value, done } = await reader.read();
     if (done) return;
     const all = (text + value).split("\n\n");
@@ -72,8 +75,12 @@ export async function events(path, o, onEvent) {
  * @param {NonNullable<Parameters<typeof request>[2]>} o
  */
 async function send(method, path, o = {}) {
-  const headers = new Headers({ Accept: "application/json, application/problem+json, text/plain, text/yaml", ...o.headers });
-  if (method !== "GET") headers.set("Idempotency-Key", crypto.getRandomValues(new Uint32Array(4)).join("-")); // one effect, however often it is sent
+  const headers =
+    new Headers({ Accept: "application/json, application/problem+json, text/plain, text/yaml", ...o.headers });
+  if (method !== "GET") {
+    headers.set(
+      "Idempotency-Key", crypto.getRandomValues(new Uint32Array(4)).join("-")); // one effect, however often it is sent
+  }
   if (latest && !headers.has("X-Orrery-Index")) headers.set("X-Orrery-Index", String(latest));
   /** @type {string | Blob | undefined} */
   let body;
@@ -82,7 +89,9 @@ async function send(method, path, o = {}) {
     headers.set("Content-Type", "application/octet-stream");
   } else if (o.body !== undefined) {
     body = typeof o.body === "string" ? o.body : JSON.stringify(o.body);
-    if (!headers.has("Content-Type")) headers.set("Content-Type", typeof o.body === "string" ? "text/plain" : "application/json");
+    if (!headers.has("Content-Type")) {
+      headers.set("Content-Type", typeof o.body === "string" ? "text/plain" : "application/json");
+    }
   }
   try {
     return await fetch(address(path, o.query), { method, headers, body, signal: o.signal, credentials: "same-origin" });
@@ -123,7 +132,7 @@ function problem(data, status) {
  * @param {AbortSignal} [signal]
  * @returns {Promise<any>}
  */
-export const get = async (path, query, signal) => (await request("GET", path, { query: query ?? {}, signal })).data;
+export const get = async (path, query, signal) => (await request("GET", path, {query: query ?? {}, signal})).data;
 
 /**
  * post sends a POST request and returns the body.
@@ -132,7 +141,7 @@ export const get = async (path, query, signal) => (await request("GET", path, { 
  * @param {Record<string, unknown>} [query]
  * @returns {Promise<any>}
  */
-export const post = async (path, body, query) => (await request("POST", path, { body, query })).data;
+export const post = async (path, body, query) => (await request("POST", path, {body, query})).data;
 
 /**
  * address returns the URL of an API path, for links and streams.
@@ -144,7 +153,9 @@ export function address(path, query) {
   const url = new URL(path, root);
   const pairs = query instanceof URLSearchParams ? [...query] : Object.entries(query ?? {});
   for (const [name, value] of pairs) {
-    if (value !== null && value !== undefined && value !== false && value !== "") url.searchParams.append(name, value === true ? "true" : String(value));
+    if (value !== null && value !== undefined && value !== false && value !== "") {
+      url.searchParams.append(name, value === true ? "true" : String(value));
+    }
   }
   return url.href;
 }

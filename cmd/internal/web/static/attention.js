@@ -1,10 +1,10 @@
 // Why a job needs attention: the label of each kind, the button that cures it, and its acknowledgement.
 
-import { run } from "./actions.js";
-import { get } from "./api.js";
-import { h } from "./dom.js";
-import { action, executionAddress, jobAddress, jobLink, time } from "./parts.js";
-import { may } from "./state.js";
+import {run} from "./actions.js";
+import {get} from "./api.js";
+import {h} from "./dom.js";
+import {action, executionAddress, jobAddress, jobLink, time} from "./parts.js";
+import {may} from "./state.js";
 
 /** @typedef {import("../api").Attention} Attention */
 /** @typedef {import("./dom.js").Child} Child */
@@ -26,8 +26,13 @@ export const kinds = /** @type {Record<string, [label: string, one: string, seve
  * kindBadge names the kind; it is grey once acknowledged.
  * @param {Attention} a
  */
-export const kindBadge = (a) => h("span", { class: `badge ${a.acknowledged ? "" : "is-failed"}` },
-  h("span", { class: "sign", "aria-hidden": "true" }, a.acknowledged ? "✓" : a.kind === "failed" ? "✕" : "!"), kinds[a.kind]?.[0] ?? a.kind);
+export const kindBadge = (a) => h("span", {class: `badge ${a.acknowledged ? "" : "is-failed"}`},
+  h("span", {class: "sign", "aria-hidden": "true"},
+    a.acknowledged ? "✓"
+      : a.kind === "failed"
+      ? "✕"
+      : "!"),
+  kinds[a.kind]?.[0] ?? a.kind);
 
 /**
  * mostUrgent returns the first reason that nobody has acknowledged, or else the first.
@@ -46,11 +51,13 @@ export const sentence = (clause) => `${clause.replace(/^[a-z](?=[a-z]* )/, (lett
  * @param {Attention} a
  * @returns {Child}
  */
-export const consequences = (a) => [
-  a.stranded?.length ? h("p", null, "Stranded behind it: ", a.stranded.map((job, i) => [i > 0 && ", ", jobLink(job)]), ".") : null,
-  a.cure.advice && h("p", { class: "soft" }, sentence(a.cure.advice)),
-  a.acknowledged && h("p", { class: "known" }, `Acknowledged by ${a.acknowledged.by} `, time(a.acknowledged.at, { ago: true }), a.acknowledged.note && [": ", h("q", null, a.acknowledged.note)]),
-];
+export const consequences = (a) => [a.stranded?.length
+    ? h("p", null, "Stranded behind it: ", a.stranded.map((job, i) => [i > 0 && ", ", jobLink(job)]), ".")
+    : null,
+  a.cure.advice && h("p", {class: "soft"}, sentence(a.cure.advice)),
+  a.acknowledged
+    && h("p", {class: "known"}, `Acknowledged by ${a.acknowledged.by} `, time(a.acknowledged.at, {ago: true}),
+      a.acknowledged.note && [": ", h("q", null, a.acknowledged.note)])];
 
 /**
  * cureButton does the one thing that cures it, or leads to where that is done.
@@ -61,16 +68,31 @@ export function cureButton(a, o = {}) {
   const { job, execution = "", action: kind } = a.cure;
   const own = job === (o.page ?? a.job);
   /** @param {string} label @param {() => unknown} act */
-  const button = (label, act) => action({ label: own ? label : `${label} ${job}`, name: `${label} ${job}`, role: "run", scope: a.scope ?? "", class: o.class, not: o.not, act });
+  const button = (label, act) => action({
+    label: own ? label : `${label} ${job}`,
+    name: `${label} ${job}`,
+    role: "run",
+    scope: a.scope ?? "",
+    class: o.class,
+    not: o.not,
+    act
+  });
   /** @param {string} label @param {string} address */
-  const link = (label, address) => h("a", { class: `button ${o.class ?? ""}`, href: address, "aria-label": `${label}: ${job}` }, label);
-  const repair = async () => /** @type {const} */ ([await import("./executions/repair.js"), await get(`v1/executions/${execution}`, { output_size_limit: 1 })]);
+  const link = (label, address) =>
+    h("a", { class: `button ${o.class ?? ""}`, href: address, "aria-label": `${label}: ${job}` }, label);
+  const repair = async () => /** @type {const} */ (
+    [await import("./executions/repair.js"), await get(`v1/executions/${execution}`, { output_size_limit: 1 })]);
   switch (kind) {
-    case "retry": return button("Retry", () => repair().then(([module, parts]) => module.retry(parts, { stay: true })));
-    case "done": return button("Mark as done", () => repair().then(([module, parts]) => module.markDone(parts[0])));
-    case "run": return button("Run", () => run(job));
-    case "edit": return may("write", a.scope ?? "") && link("Edit", jobAddress(job, "/edit"));
-    case "retry_bookings": return job !== o.page && link("Retry bookings", jobAddress(job));
+    case "retry":
+      return button("Retry", () => repair().then(([module, parts]) => module.retry(parts, { stay: true })));
+    case "done":
+      return button("Mark as done", () => repair().then(([module, parts]) => module.markDone(parts[0])));
+    case "run":
+      return button("Run", () => run(job));
+    case "edit":
+      return may("write", a.scope ?? "") && link("Edit", jobAddress(job, "/edit"));
+    case "retry_bookings":
+      return job !== o.page && link("Retry bookings", jobAddress(job));
   }
   return execution ? link("See why", executionAddress(job, execution)) : link("See why", jobAddress(job, "?tab=why"));
 }
@@ -82,5 +104,12 @@ export function cureButton(a, o = {}) {
  */
 export function acknowledgeButton(a, o = {}) {
   const label = a.acknowledged ? "Withdraw" : "Acknowledge";
-  return action({ label, name: `${label}: ${a.job}`, role: "run", scope: a.scope ?? "", ...o, act: async () => (await import("./acknowledge.js"))[a.acknowledged ? "withdraw" : "acknowledge"](a.job) });
+  return action({
+    label,
+    name: `${label}: ${a.job}`,
+    role: "run",
+    scope: a.scope ?? "",
+    ...o,
+    act: async () => (await import("./acknowledge.js"))[a.acknowledged ? "withdraw" : "acknowledge"](a.job)
+  });
 }

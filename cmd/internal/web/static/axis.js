@@ -1,7 +1,7 @@
 // The time axis of all charts.
 
-import { h } from "./dom.js";
-import { clock, fields, zone } from "./time.js";
+import {h} from "./dom.js";
+import {clock, fields, zone} from "./time.js";
 
 /**
  * ticks are round times between two instants, at most eight.
@@ -15,7 +15,9 @@ export function ticks(from, to) {
   const offset = Math.round((from.getTime() - fields(from, zone.of()).asUTC) / 60000) * 60000;
   /** @type {Date[]} */
   const all = [];
-  for (let at = Math.ceil((from.getTime() - offset) / step) * step + offset; at <= to.getTime(); at += step) all.push(new Date(at));
+  for (let at = Math.ceil((from.getTime() - offset) / step) * step + offset; at <= to.getTime(); at += step) {
+    all.push(new Date(at));
+  }
   return all;
 }
 
@@ -24,14 +26,20 @@ export function ticks(from, to) {
  * @param {Date} from
  * @param {Date} to
  */
-export const scale = (from, to) => ticks(from, to).map((at) => ({ at, left: (100 * (at.getTime() - from.getTime())) / (to.getTime() - from.getTime()), text: clock(at, zone.of(), false) }))
-  .filter(({ left }) => left > 2 && left < 98); // others would be pushed into their neighbours
+export const scale = (from, to) =>
+  ticks(from, to)
+    .map((at) => ({
+      at,
+      left: (100 * (at.getTime() - from.getTime())) / (to.getTime() - from.getTime()),
+      text: clock(at, zone.of(), false)
+    }))
+    .filter(({left}) => left > 2 && left < 98); // others would be pushed into their neighbours
 
 /**
  * axis centres each label on its place, as far as its ends allow.
  * @param {readonly {left: number, text: string}[]} marks left is in percent
  */
-export const axis = (marks) => h("div", { class: "scale" }, marks.map(({ left, text }) => {
+export const axis = (marks) => h("div", {class: "scale"}, marks.map(({left, text}) => {
   const half = `${text.length / 2}ch`;
   return h("span", { style: { left: `clamp(${half}, ${left}%, 100% - ${half})` } }, text);
 }));

@@ -1,6 +1,6 @@
 // Dialogs and toasts.
 
-import { h, show } from "./dom.js";
+import {h, show} from "./dom.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -44,7 +44,11 @@ export function toast(text, kind = "good", o = {}) {
   }
   shown.set(key, { stays: o.stays ?? false, close });
   messages.prepend(node); // those below keep their place under the thumb
-  const expire = () => setTimeout(() => (node.matches(":focus-within") || (node.matches(":hover") && matchMedia("(hover: hover)").matches) ? expire() : close()), kind === "bad" ? 2 * toastTime : toastTime);
+  const expire = () => setTimeout(
+    () => (node.matches(":focus-within") || (node.matches(":hover") && matchMedia("(hover: hover)").matches)
+        ? expire()
+        : close()),
+    kind === "bad" ? 2 * toastTime : toastTime);
   if (!o.stays) expire();
   return { close, say: (now) => show(said, now), closed: closed.signal };
 }
@@ -78,7 +82,8 @@ export function openDialog(title, content, kind = "") {
       dialog.remove();
       answer(given);
     });
-    dialog.addEventListener("click", (event) => event.target === dialog && kind !== "precious" && dialog.close()); // on the backdrop
+    dialog.addEventListener(
+      "click", (event) => event.target === dialog && kind !== "precious" && dialog.close()); // on the backdrop
     document.body.append(dialog);
     dialog.showModal();
   });
@@ -92,8 +97,8 @@ export function openDialog(title, content, kind = "") {
  * @param {{danger?: boolean, stay?: string}} [o] stay is the label of the other button
  * @returns {Promise<boolean>}
  */
-export const confirm = async (title, text, does, o = {}) => Boolean(await openDialog(title, (close) => [
-  h("h2", null, title), h("div", { class: "text" }, text),
-  h("footer", null, h("button", { type: "button", onclick: () => close(false) }, o.stay ?? "Cancel"),
-    h("button", { type: "button", class: o.danger ? "danger" : "primary", autofocus: true, onclick: () => close(true) }, does)),
-]));
+export const confirm = async (title, text, does, o = {}) => Boolean(await openDialog(title,
+  (close) => [h("h2", null, title), h("div", {class: "text"}, text),
+    h("footer", null, h("button", {type: "button", onclick: () => close(false)}, o.stay ?? "Cancel"),
+      h("button", {type: "button", class: o.danger ? "danger" : "primary", autofocus: true, onclick: () => close(true)},
+        does))]));

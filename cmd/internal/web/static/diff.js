@@ -1,6 +1,6 @@
 // Compares texts line by line and jobs field by field, and renders the differences.
 
-import { h } from "./dom.js";
+import {h} from "./dom.js";
 
 /** @typedef {{kind: "same" | "old" | "new", text: string}} Line */
 /** @typedef {{field: string, before: unknown, after: unknown}} Change */
@@ -22,7 +22,10 @@ export function lines(before, after) {
   while (end < a.length - start && end < b.length - start && a[a.length - 1 - end] === b[b.length - 1 - end]) end++;
   /** @param {Line["kind"]} kind @param {string[]} texts */
   const all = (kind, texts) => texts.map((text) => ({ kind, text }));
-  return [...all("same", a.slice(0, start)), ...middle(a.slice(start, a.length - end), b.slice(start, b.length - end)), ...all("same", a.slice(a.length - end))];
+  return [
+    ...all("same", a.slice(0, start)), ...middle(a.slice(start, a.length - end), b.slice(start, b.length - end)),
+    ...all("same", a.slice(a.length - end))
+  ];
 }
 
 /** @param {string} text */
@@ -45,7 +48,9 @@ function middle(a, b) {
   if (known) {
     for (let i = a.length - 1; i >= 0; i--) {
       for (let j = b.length - 1; j >= 0; j--) {
-        common[i * wide + j] = a[i] === b[j] ? common[(i + 1) * wide + j + 1] + 1 : Math.max(common[(i + 1) * wide + j], common[i * wide + j + 1]);
+        common[i * wide + j] = a[i] === b[j]
+          ? common[(i + 1) * wide + j + 1] + 1
+          : Math.max(common[(i + 1) * wide + j], common[i * wide + j + 1]);
       }
     }
   }
@@ -66,7 +71,10 @@ function middle(a, b) {
 }
 
 /** computed are the fields that the API adds to a definition. */
-const computed = new Set(["id", "success_count", "error_count", "skip_count", "last_success", "last_error", "last_skip", "dependent_jobs", "status", "next", "schedule_text", "version", "created_at", "updated_at", "recent", "running", "waiting"]);
+const computed = new Set([
+  "id", "success_count", "error_count", "skip_count", "last_success", "last_error", "last_skip", "dependent_jobs",
+  "status", "next", "schedule_text", "version", "created_at", "updated_at", "recent", "running", "waiting"
+]);
 
 /**
  * fields compares two jobs, or parts of them. Nested fields have dotted names.
@@ -76,14 +84,17 @@ const computed = new Set(["id", "success_count", "error_count", "skip_count", "l
  * @returns {Change[]}
  */
 export function fields(before, after, above = "") {
-  const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].filter((name) => above || !computed.has(name));
+  const names =
+    [...new Set([...Object.keys(before), ...Object.keys(after)])].filter((name) => above || !computed.has(name));
   return names.flatMap((name) => {
     const [a, b] = [before[name], after[name]];
     const field = above + name;
-    if (blank(a) && blank(b) || JSON.stringify(a) === JSON.stringify(b)) return [];
+    if ((blank(a) && blank(b)) || JSON.stringify(a) === JSON.stringify(b)) return [];
     if (field.trim() === "pipelines") return fields(byName(a), byName(b), "pipelines.");
     if (field.trim() === "params" && isMap(a) && isMap(b)) return [...fields(a, b, "params."), ...reordered(a, b)];
-    if ((isMap(a) || isMap(b)) && (isMap(a) || blank(a)) && (isMap(b) || blank(b))) return fields(isMap(a) ? a : {}, isMap(b) ? b : {}, `${field}.`);
+    if ((isMap(a) || isMap(b)) && (isMap(a) || blank(a)) && (isMap(b) || blank(b))) {
+      return fields(isMap(a) ? a : {}, isMap(b) ? b : {}, `${field}.`);
+    }
     return [{ field, before: a, after: b }];
   });
 }
@@ -98,7 +109,8 @@ const byName = (list) => Object.fromEntries((Array.isArray(list) ? list : []).ma
  * @returns {Change[]}
  */
 function reordered(a, b) {
-  const [before, after] = [a, b].map((params) => Object.keys(params).filter((name) => Object.hasOwn(a, name) && Object.hasOwn(b, name)).join(", "));
+  const [before, after] = [a, b].map(
+    (params) => Object.keys(params).filter((name) => Object.hasOwn(a, name) && Object.hasOwn(b, name)).join(", "));
   return before === after ? [] : [{ field: "order of params", before, after }];
 }
 
@@ -106,7 +118,8 @@ function reordered(a, b) {
  * blank reports whether a value is unset or empty.
  * @param {unknown} value
  */
-export const blank = (value) => value === undefined || value === null || value === "" || (typeof value === "object" && Object.keys(value).length === 0);
+export const blank = (value) => value === undefined || value === null || value === ""
+  || (typeof value === "object" && Object.keys(value).length === 0);
 
 /**
  * @param {unknown} value
@@ -121,9 +134,13 @@ const around = 3;
  * changes shows what differs between jobs, field by field.
  * @param {readonly Change[]} all
  */
-export const changes = (all) => h("dl", { class: "changes" }, all
-  .flatMap(({ field, before, after }) => fields({ [field]: before }, { [field]: after }, " ").map((change) => ({ ...change, field: change.field.trim() })))
-  .map(({ field, before, after }) => h("div", { "data-key": field }, h("dt", null, h("code", null, field)), h("dd", null, change(before, after)))));
+export const changes = (all) => h("dl", {class: "changes"},
+  all
+    .flatMap(
+      ({field, before, after}) =>
+        fields({[field]: before}, {[field]: after}, " ").map((change) => ({...change, field: change.field.trim()})))
+    .map(({field, before, after}) =>
+           h("div", {"data-key": field}, h("dt", null, h("code", null, field)), h("dd", null, change(before, after)))));
 
 /**
  * @param {unknown} before
@@ -132,8 +149,11 @@ export const changes = (all) => h("dl", { class: "changes" }, all
 function change(before, after) {
   const [a, b] = [text(before), text(after)];
   if (a.includes("\n") || b.includes("\n")) return difference(a, b);
-  return [blank(before) ? h("span", { class: "soft" }, "not set") : h("del", null, a), h("span", { class: "soft", "aria-label": "is now" }, " → "),
-    blank(after) ? h("span", { class: "soft" }, "not set") : h("ins", null, b)];
+  return [
+    blank(before) ? h("span", { class: "soft" }, "not set") : h("del", null, a),
+    h("span", { class: "soft", "aria-label": "is now" }, " → "),
+    blank(after) ? h("span", { class: "soft" }, "not set") : h("ins", null, b)
+  ];
 }
 
 /** @param {unknown} value */
@@ -146,7 +166,8 @@ const text = (value) => (blank(value) ? "" : typeof value === "string" ? value :
  */
 export function difference(before, after) {
   const all = lines(before, after);
-  const near = all.map((_, i) => all.slice(Math.max(0, i - around), i + around + 1).some((line) => line.kind !== "same"));
+  const near =
+    all.map((_, i) => all.slice(Math.max(0, i - around), i + around + 1).some((line) => line.kind !== "same"));
   return h("pre", { class: "difference", tabindex: 0, "aria-label": "Difference" }, all.map((line, i) => {
     if (!near[i]) return (i === 0 || near[i - 1]) && h("div", { class: "soft" }, "…");
     if (line.kind === "same") return h("div", null, "  ", line.text);

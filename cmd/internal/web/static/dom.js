@@ -5,7 +5,10 @@
 /** @typedef {Record<string, any>} Props attributes; on… are listeners, null and false leave one out */
 
 /** listeners are the properties that [morph] copies from node to node. */
-const listeners = ["onclick", "oninput", "onchange", "onsubmit", "onkeydown", "onpaste", "onfocus", "onblur", "ontoggle", "onpointerenter", "onpointerleave", "onscroll", "ondblclick"];
+const listeners = [
+  "onclick", "oninput", "onchange", "onsubmit", "onkeydown", "onpaste", "onfocus", "onblur", "ontoggle",
+  "onpointerenter", "onpointerleave", "onscroll", "ondblclick"
+];
 
 /** readable are the attributes that people read. */
 const readable = ["title", "aria-label", "placeholder"];
@@ -15,7 +18,9 @@ const readable = ["title", "aria-label", "placeholder"];
  * disguise a text. The command line does the same.
  * @param {unknown} text
  */
-export const escaped = (text) => String(text).replace(/[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+export const escaped = (text) => String(text).replace(
+  /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g,
+  (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /**
  * h makes an element.
@@ -57,7 +62,9 @@ function fill(node, props, children) {
     } else if (name === "value" || name === "checked" || name === "indeterminate") {
       /** @type {any} */ (node)[name] = value;
     } else if (name === "style") {
-      for (const [key, to] of Object.entries(value)) /** @type {any} */ (node).style.setProperty(key, String(to)); // the attribute is forbidden by the policy
+      for (const [key, to] of Object.entries(value)) { /** @type {any} */
+        (node).style.setProperty(key, String(to)); // the attribute is forbidden by the policy
+      }
     } else {
       node.setAttribute(name, value === true ? "" : readable.includes(name) ? escaped(value) : String(value));
     }
@@ -72,9 +79,13 @@ function fill(node, props, children) {
  */
 function append(node, children) {
   for (const child of children) {
-    if (Array.isArray(child)) append(node, child);
-    else if (child instanceof Node) node.appendChild(child);
-    else if (child !== null && child !== undefined && child !== false && child !== "") node.appendChild(document.createTextNode(escaped(child)));
+    if (Array.isArray(child)) {
+      append(node, child);
+    } else if (child instanceof Node) {
+      node.appendChild(child);
+    } else if (child !== null && child !== undefined && child !== false && child !== "") {
+      node.appendChild(document.createTextNode(escaped(child)));
+    }
   }
 }
 
@@ -98,7 +109,10 @@ export function show(node, ...children) {
  */
 export function keepingFocus(node, change) {
   const focused = document.activeElement;
-  if (!(focused instanceof HTMLElement || focused instanceof SVGElement) || focused === node || !node.contains(focused)) return change();
+  if (!(focused instanceof HTMLElement || focused instanceof SVGElement) || focused === node
+    || !node.contains(focused)) {
+    return change();
+  }
   const rows = [...node.querySelectorAll("[data-row]")];
   const at = rows.findIndex((row) => row.contains(focused));
   change();
@@ -165,17 +179,27 @@ function morph(old, now) {
     if (old.nodeValue !== now.nodeValue) old.nodeValue = now.nodeValue;
     return;
   }
-  for (const { name } of [...old.attributes]) if (!now.hasAttribute(name) && !(name === "open" && old.nodeName === "DETAILS")) old.removeAttribute(name);
+  for (const { name } of [...old.attributes]) {
+    if (!now.hasAttribute(name) && !(name === "open" && old.nodeName === "DETAILS")) old.removeAttribute(name);
+  }
   for (const { name, value } of now.attributes) {
     if (old.getAttribute(name) === value) continue;
-    if (name === "style") /** @type {any} */ (old).style.cssText = value; // the attribute is forbidden by the policy
-    else old.setAttribute(name, value);
+    if (name === "style") { /** @type {any} */
+      (old).style.cssText = value; // the attribute is forbidden by the policy
+    } else {
+      old.setAttribute(name, value);
+    }
   }
-  for (const name of listeners) /** @type {any} */ (old)[name] = /** @type {any} */ (now)[name];
+  for (const name of listeners) { /** @type {any} */
+    (old)[name] = /** @type {any} */ (now)[name];
+  }
   if (old instanceof HTMLInputElement && now instanceof HTMLInputElement) {
     if (old.checked !== now.checked) old.checked = now.checked;
     if (old.value !== now.value && document.activeElement !== old) old.value = now.value;
   }
   if (!old.hasAttribute("data-own")) morphChildren(old, now);
-  if (old instanceof HTMLSelectElement && now instanceof HTMLSelectElement && old.value !== now.value && document.activeElement !== old) old.value = now.value;
+  if (old instanceof HTMLSelectElement && now instanceof HTMLSelectElement && old.value !== now.value
+    && document.activeElement !== old) {
+    old.value = now.value;
+  }
 }

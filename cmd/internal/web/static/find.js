@@ -1,8 +1,8 @@
 // The search dialog, opened by / or Ctrl-K. What it finds is in find/sources.js.
 
-import { openDialog } from "./dialog.js";
-import { h, show } from "./dom.js";
-import { go } from "./navigation.js";
+import {openDialog} from "./dialog.js";
+import {h, show} from "./dom.js";
+import {go} from "./navigation.js";
 
 /** typed is the debounce time for typing, in milliseconds. */
 const typed = 120;
@@ -31,8 +31,15 @@ export async function find() {
 
   await openDialog("Find", (close) => {
     const input = h("input", {
-      type: "search", placeholder: "A name, a description, a key, a number", "aria-label": "Find", role: "combobox", "aria-expanded": "true", "aria-controls": "hits",
-      autocomplete: "off", spellcheck: "false", autofocus: true,
+      type: "search",
+      placeholder: "A name, a description, a key, a number",
+      "aria-label": "Find",
+      role: "combobox",
+      "aria-expanded": "true",
+      "aria-controls": "hits",
+      autocomplete: "off",
+      spellcheck: "false",
+      autofocus: true,
       oninput: () => {
         clearTimeout(later);
         hurried = false;
@@ -61,16 +68,25 @@ export async function find() {
       go(hit.address);
     };
     const draw = () => {
-      show(list, hits.map((hit, i) => h("li", { role: "option", id: `hit-${i}`, "aria-selected": i === chosen ? "true" : "false", onclick: () => take(hit) },
-        h("div", null, h("span", null, hit.text), hit.about && h("p", { class: "soft" }, hit.about)), hit.hint, h("span", { class: "kind soft" }, hit.kind))));
+      show(list,
+        hits.map((hit, i) => h("li", {
+          role: "option",
+          id: `hit-${i}`,
+          "aria-selected": i === chosen ? "true" : "false",
+          onclick: () => take(hit)
+        },
+                   h("div", null, h("span", null, hit.text), hit.about && h("p", { class: "soft" }, hit.about)),
+                   hit.hint, h("span", { class: "kind soft" }, hit.kind))));
       input.setAttribute("aria-activedescendant", hits.length ? `hit-${chosen}` : "");
       list.children[chosen]?.scrollIntoView({ block: "nearest" });
     };
     const search = async () => {
       const text = input.value.trim();
       asked?.abort();
-      const mine = (asked = new AbortController());
-      const found = await searching.then((all) => all(text, mine.signal), () => ({ hits: [], notes: ["The search could not be loaded. Reload the page."] }));
+      const mine = new AbortController();
+      asked = mine;
+      const found = await searching.then((all) => all(text, mine.signal),
+        () => ({ hits: [], notes: ["The search could not be loaded. Reload the page."] }));
       if (mine !== asked || closed.signal.aborted) return;
       [hits, chosen, answered] = [found.hits, 0, text];
       show(notes, found.notes.map((note) => h("p", null, note)));

@@ -1,7 +1,7 @@
 // Dialogs with fields: they preview what their button would do, and show the API's errors in place.
 
-import { openDialog } from "./dialog.js";
-import { h, show } from "./dom.js";
+import {openDialog} from "./dialog.js";
+import {h, show} from "./dom.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -10,14 +10,14 @@ import { h, show } from "./dom.js";
  * @param {Child} label
  * @param {Child} control
  */
-export const labelled = (label, control) => h("label", { class: "field" }, h("span", null, label), control);
+export const labelled = (label, control) => h("label", {class: "field"}, h("span", null, label), control);
 
 /**
  * choice puts a label behind a checkbox or a radio button.
  * @param {HTMLInputElement} control
  * @param {Child} label
  */
-export const choice = (control, label) => h("label", { class: "choice" }, control, label);
+export const choice = (control, label) => h("label", {class: "choice"}, control, label);
 
 /**
  * segments is a row of radio buttons that are large enough for a thumb. The first is chosen.
@@ -28,8 +28,11 @@ export const choice = (control, label) => h("label", { class: "choice" }, contro
 export function segments(legend, options) {
   const radios = options.map(([value], i) => h("input", { type: "radio", name: legend, value, checked: i === 0 }));
   return {
-    node: h("fieldset", { class: "field" }, h("legend", null, legend), h("div", { class: "segments" }, radios.map((radio, i) => h("label", null, radio, options[i][1])))),
-    get value() { return radios.find((radio) => radio.checked)?.value ?? ""; },
+    node: h("fieldset", { class: "field" }, h("legend", null, legend),
+      h("div", { class: "segments" }, radios.map((radio, i) => h("label", null, radio, options[i][1])))),
+    get value() {
+      return radios.find((radio) => radio.checked)?.value ?? "";
+    },
   };
 }
 
@@ -38,7 +41,8 @@ export function segments(legend, options) {
  * @param {readonly Child[]} all
  * @param {"odd" | ""} [kind]
  */
-export const mistakes = (all, kind = "") => all.length > 0 && h("ul", { class: `mistakes ${kind}` }, all.map((text) => h("li", null, text)));
+export const mistakes = (all, kind = "") =>
+  all.length > 0 && h("ul", {class: `mistakes ${kind}`}, all.map((text) => h("li", null, text)));
 
 /**
  * ask opens a form, which stays open until its action succeeds or the user leaves.
@@ -63,13 +67,19 @@ export const ask = (title, content, o) => openDialog(title, (close) => {
   }
   const preview = () => report(async () => form.checkValidity() && o.preview?.());
   /** @type {HTMLFormElement} */
-  const form = h("form", { class: "text", oninput: preview, onsubmit: async (/** @type {Event} */ event) => {
-    event.preventDefault();
-    if (button.hasAttribute("aria-busy")) return;
-    button.setAttribute("aria-busy", "true");
-    await report(() => o.act().then((answer) => void close(answer)));
-    button.removeAttribute("aria-busy");
-  } }, h("h2", null, title), content, notes, h("footer", null, h("button", { type: "button", onclick: () => close() }, o.stay ?? "Cancel"), button));
+  const form = h("form", {
+    class: "text",
+    oninput: preview,
+    onsubmit: async (/** @type {Event} */ event) => {
+      event.preventDefault();
+      if (button.hasAttribute("aria-busy")) return;
+      button.setAttribute("aria-busy", "true");
+      await report(() => o.act().then((answer) => void close(answer)));
+      button.removeAttribute("aria-busy");
+    }
+  },
+    h("h2", null, title), content, notes,
+    h("footer", null, h("button", { type: "button", onclick: () => close() }, o.stay ?? "Cancel"), button));
   preview();
   return form;
 }, "ask");

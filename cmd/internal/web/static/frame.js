@@ -1,15 +1,15 @@
 // The frame around all pages: navigation, banners, account, keyboard shortcuts, and reloading after an upgrade.
 
-import { account, initAccount, menu } from "./account.js";
-import { pauseNotice, resumeButton, resumeChanges, sharedPauses } from "./actions.js";
-import { request } from "./api.js";
-import { openDialog, toast } from "./dialog.js";
-import { h, s, show } from "./dom.js";
-import { find } from "./find.js";
-import { chooseTeam, go, team } from "./navigation.js";
-import { action } from "./parts.js";
-import { cluster, loadOverview, may, me, others, watch } from "./state.js";
-import { clock, plural, zone, zoneName } from "./time.js";
+import {account, initAccount, menu} from "./account.js";
+import {pauseNotice, resumeButton, resumeChanges, sharedPauses} from "./actions.js";
+import {request} from "./api.js";
+import {openDialog, toast} from "./dialog.js";
+import {h, s, show} from "./dom.js";
+import {find} from "./find.js";
+import {chooseTeam, go, team} from "./navigation.js";
+import {action} from "./parts.js";
+import {cluster, loadOverview, may, me, others, watch} from "./state.js";
+import {clock, plural, zone, zoneName} from "./time.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -29,7 +29,7 @@ const tools = h("div", { class: "tools" });
 const zoneLine = h("div", { class: "zone-line" });
 
 /** main holds the open page. */
-export const main = h("main", { id: "main", tabindex: -1 });
+export const main = h("main", {id: "main", tabindex: -1});
 
 /**
  * mark highlights the open section in the navigation.
@@ -38,10 +38,13 @@ export const main = h("main", { id: "main", tabindex: -1 });
 export function mark(open) {
   const o = cluster.overview;
   const troubles = o ? (o.all_attention ?? 0) + others(o).length : 0;
-  show(nav, parts.map(([part, name, address, path]) => h("a", { href: address, "aria-current": part === open ? "page" : null },
-    s("svg", { viewBox: "0 0 24 24", width: 20, height: 20, "aria-hidden": "true" }, s("path", { d: path })),
-    h("span", null, name),
-    part === "now" && troubles > 0 && h("span", { class: "count", title: `${plural(troubles, "problem")}` }, troubles))));
+  show(nav,
+    parts.map(
+      ([part, name, address, path]) => h("a", { href: address, "aria-current": part === open ? "page" : null },
+        s("svg", { viewBox: "0 0 24 24", width: 20, height: 20, "aria-hidden": "true" }, s("path", { d: path })),
+        h("span", null, name),
+        part === "now" && troubles > 0
+          && h("span", { class: "count", title: `${plural(troubles, "problem")}` }, troubles))));
 }
 
 /**
@@ -50,10 +53,13 @@ export function mark(open) {
  */
 export function initFrame(redraw) {
   document.body.replaceChildren(
-    h("header", { class: "top" },
-      h("button", { class: "skip", onclick: () => main.focus() }, "Skip to the content"),
-      h("a", { class: "home", href: "#/", "aria-label": "Orrery: now" }, h("img", { src: `icon.svg?v=${version}`, alt: "", width: 24, height: 24 }), h("b", null, "Orrery")),
-      nav, h("button", { class: "finder", onclick: find, "aria-label": "Find a job, a booking, a page and more" }, h("span", null, "Find"), h("kbd", null, "/")), tools),
+    h("header", { class: "top" }, h("button", { class: "skip", onclick: () => main.focus() }, "Skip to the content"),
+      h("a", { class: "home", href: "#/", "aria-label": "Orrery: now" },
+        h("img", { src: `icon.svg?v=${version}`, alt: "", width: 24, height: 24 }), h("b", null, "Orrery")),
+      nav,
+      h("button", { class: "finder", onclick: find, "aria-label": "Find a job, a booking, a page and more" },
+        h("span", null, "Find"), h("kbd", null, "/")),
+      tools),
     menu, h("div", { class: "progress", "aria-hidden": "true" }), banners, zoneLine, main);
   initAccount();
   applyTheme();
@@ -71,19 +77,31 @@ function drawBanners() {
   /** @type {Child[]} */
   const all = [];
   if (me.demo) {
-    all.push(h("p", { class: "banner demo" }, h("b", null, "This is a demo. "), "The company is made up, and nothing is kept. ", overview?.leader && `The leader is ${overview.leader}. `,
-      action({ label: "Kill the leader", role: "admin", class: "small", act: async () => toast((await request("POST", "demo/kill-leader")).data) })));
+    all.push(h("p", { class: "banner demo" }, h("b", null, "This is a demo. "),
+      "The company is made up, and nothing is kept. ", overview?.leader && `The leader is ${overview.leader}. `,
+      action({
+        label: "Kill the leader",
+        role: "admin",
+        class: "small",
+        act: async () => toast((await request("POST", "demo/kill-leader")).data)
+      })));
   }
   if (error && me.name) {
-    all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "Not up to date. "), error.message, at && ` Last update: ${clock(at)}.`, " ", h("button", { class: "small", onclick: loadOverview }, "Retry")));
+    all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "Not up to date. "), error.message,
+      at && ` Last update: ${clock(at)}.`, " ", h("button", { class: "small", onclick: loadOverview }, "Retry")));
   } else if (overview && !overview.leader) {
-    all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "There is no leader, so no job starts. "), `Nothing can be changed until the servers elect one. This is the last state known to ${overview.member}.`));
+    all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "There is no leader, so no job starts. "),
+      `Nothing can be changed until the servers elect one. This is the last state known to ${overview.member}.`));
   }
   if (overview?.schedule_paused) {
-    all.push(h("p", { class: "banner amber" }, h("b", null, "The schedule is paused. "), "Jobs do not start when they are due. ", resumeButton("")));
+    all.push(h("p", { class: "banner amber" }, h("b", null, "The schedule is paused. "),
+      "Jobs do not start when they are due. ", resumeButton("")));
   }
   const [widest, ...more] = sharedPauses();
-  if (widest) all.push(h("p", { class: "banner amber" }, pauseNotice(widest), " ", more.length > 0 && h("a", { href: "#/calendar" }, plural(more.length, "more pause"))));
+  if (widest) {
+    all.push(h("p", { class: "banner amber" }, pauseNotice(widest), " ",
+      more.length > 0 && h("a", { href: "#/calendar" }, plural(more.length, "more pause"))));
+  }
   if (overview?.writes_paused) {
     all.push(h("p", { class: "banner amber" }, h("b", null, "Jobs cannot be changed. "), "Changes are paused. ",
       action({ label: "Resume", role: "write", scope: "*", class: "small", act: resumeChanges })));
@@ -97,16 +115,25 @@ function drawBanners() {
  */
 function drawZone(redraw) {
   const names = { local: `Yours: ${zoneName(zone.local)}`, UTC: "UTC", job: "The job’s, on the page of a job" };
-  show(zoneLine, me.name && h("label", null, "Times in ", h("b", null, zoneName(zone.of())), h("select", {
-    "aria-label": "Time zone for display", value: zone.choice,
-    onchange: (/** @type {any} */ event) => {
-      zone.choice = event.target.value;
-      redraw();
-    },
-  }, Object.entries(names).map(([value, text]) => h("option", { value, selected: value === zone.choice }, text)))));
+  show(zoneLine,
+    me.name
+      && h("label", null, "Times in ", h("b", null, zoneName(zone.of())),
+        h("select", {
+          "aria-label": "Time zone for display",
+          value: zone.choice,
+          onchange: (/** @type {any} */ event) => {
+            zone.choice = event.target.value;
+            redraw();
+          },
+        },
+          Object.entries(names).map(
+            ([value, text]) => h("option", { value, selected: value === zone.choice }, text)))));
 }
 
-/** drawTools draws the right end of the frame. The choice of team takes the place of the theme's button, which moves to the menu. */
+/**
+ * drawTools draws the right end of the frame. The choice of team takes the place of the theme's button, which moves to
+ * the menu.
+ */
 function drawTools() {
   const choice = teamChoice();
   show(tools, choice || themeButton(), account(choice && themeButton()));
@@ -116,13 +143,21 @@ function drawTools() {
 function teamChoice() {
   const teams = [...new Set([...me.scopes, team()])].filter(Boolean);
   const matters = teams.length > 1 || team() || (teams.length > 0 && may("read", "*"));
-  return me.tokens && me.name && matters && h("select", {
-    class: "team", "aria-label": "Team", title: "Show only one team", value: team(), onchange: (/** @type {any} */ event) => chooseTeam(event.target.value),
-  }, ["", ...teams].map((value) => h("option", { value, selected: value === team() }, value || "All teams")));
+  return me.tokens && me.name && matters
+    && h("select", {
+         class: "team",
+         "aria-label": "Team",
+         title: "Show only one team",
+         value: team(),
+         onchange: (/** @type {any} */ event) => chooseTeam(event.target.value),
+       },
+      ["", ...teams].map((value) => h("option", { value, selected: value === team() }, value || "All teams")));
 }
 
-const themeButton = () => h("button", { class: "plain", onclick: toggleTheme, "aria-label": "Light or dark theme", title: "Light or dark theme" },
-  s("svg", { viewBox: "0 0 24 24", width: 18, height: 18, "aria-hidden": "true" }, s("path", { d: "M12 3a9 9 0 1 0 9 9 7 7 0 0 1-9-9z" })));
+const themeButton = () => h("button",
+  { class: "plain", onclick: toggleTheme, "aria-label": "Light or dark theme", title: "Light or dark theme" },
+  s("svg", { viewBox: "0 0 24 24", width: 18, height: 18, "aria-hidden": "true" },
+    s("path", { d: "M12 3a9 9 0 1 0 9 9 7 7 0 0 1-9-9z" })));
 
 const theme = "orrery.theme";
 
@@ -132,22 +167,42 @@ function applyTheme() {
 }
 
 function toggleTheme() {
-  const dark = document.documentElement.dataset.theme ? document.documentElement.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
+  const dark = document.documentElement.dataset.theme
+    ? document.documentElement.dataset.theme === "dark"
+    : matchMedia("(prefers-color-scheme: dark)").matches;
   localStorage.setItem(theme, dark ? "light" : "dark");
   applyTheme();
 }
 
-/** help lists the keys. */
-export const help = () => openDialog("Keys", (close) => [
-  h("h2", null, "Keys"),
-  h("dl", { class: "keys" }, [
-    ["/", "find a job, a booking, a page and more"], ["g n", "now"], ["g j", "jobs"], ["g e", "executions"], ["g a", "calendar"], ["g r", "rehearse a day"], ["g c", "cluster"], ["g t", "teams, secrets and tokens"],
-    ["j  k", "next row, previous row"], ["Enter", "open it"], ["x", "select it"], ["Esc", "close the dialog or the menu"], ["?", "this list"],
-  ].map(([keys, does]) => h("div", null, h("dt", null, keys.split(/ +/).map((key, i) => [i > 0 && " ", h("kbd", null, key)])), h("dd", null, does)))),
-  h("footer", null, h("button", { onclick: () => close(), autofocus: true }, "Close")),
-]);
+/** keysHelp says what each key does. */
+const keysHelp = [
+  ["/", "find a job, a booking, a page and more"],
+  ["g n", "now"],
+  ["g j", "jobs"],
+  ["g e", "executions"],
+  ["g a", "calendar"],
+  ["g r", "rehearse a day"],
+  ["g c", "cluster"],
+  ["g t", "teams, secrets and tokens"],
+  ["j  k", "next row, previous row"],
+  ["Enter", "open it"],
+  ["x", "select it"],
+  ["Esc", "close the dialog or the menu"],
+  ["?", "this list"],
+];
 
-const places = /** @type {Record<string, string>} */ ({ n: "#/", j: "#/jobs", e: "#/executions", a: "#/calendar", r: "#/rehearse", c: "#/cluster", t: "#/teams" });
+/** help lists the keys. */
+export function help() {
+  /** @param {string} keys */
+  const shown = (keys) => keys.split(/ +/).map((key, i) => [i > 0 && " ", h("kbd", null, key)]);
+  const rows = keysHelp.map(([keys, does]) => h("div", null, h("dt", null, shown(keys)), h("dd", null, does)));
+  return openDialog("Keys",
+    (close) => [h("h2", null, "Keys"), h("dl", { class: "keys" }, rows),
+      h("footer", null, h("button", { onclick: () => close(), autofocus: true }, "Close"))]);
+}
+
+const places = /** @type {Record<string, string>} */ (
+  { n: "#/", j: "#/jobs", e: "#/executions", a: "#/calendar", r: "#/rehearse", c: "#/cluster", t: "#/teams" });
 
 /** soon is how long g waits for its second letter, in milliseconds. */
 const soon = 1200;
@@ -155,7 +210,8 @@ const soon = 1200;
 let went = 0;
 
 /** @param {EventTarget | null} target */
-const writes = (target) => target instanceof HTMLElement && (target.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName));
+const writes = (target) =>
+  target instanceof HTMLElement && (target.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName));
 
 /**
  * step moves the focus to the link of the next or previous row (data-row).
@@ -177,7 +233,10 @@ export function initKeys() {
       find();
       return;
     }
-    if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented || writes(event.target) || document.querySelector("dialog[open]")) return;
+    if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented || writes(event.target)
+      || document.querySelector("dialog[open]")) {
+      return;
+    }
     const second = Date.now() - went < soon && places[event.key];
     went = 0;
     if (second) go(second);
@@ -195,12 +254,16 @@ export function initKeys() {
 /** version is "" if the modules are loaded one by one. */
 export const version = new URL(import.meta.url).searchParams.get("v") ?? "";
 
-/** reloaded names the version that this tab has last replaced: behind a load balancer, members may differ for a while. */
+/**
+ * reloaded names the version that this tab has last replaced: behind a load balancer, members may differ for a while.
+ */
 const reloaded = "orrery.reloaded";
 
 /** reloadIfOutdated revalidates the cached main page, and reloads the tab if the member serves another one. */
 export async function reloadIfOutdated() {
-  const response = await fetch(location.href, { cache: "no-cache", redirect: "manual" }).catch(() => null); // a proxy may redirect to its login
+  const response = await fetch(location.href, { cache: "no-cache",
+    redirect:
+      "manual" }).catch(() => null); // a proxy may redirect to its login
   if (!version || !response || response.status >= 400) return;
   const text = await response.text().catch(() => version);
   if (text.includes(version) || sessionStorage.getItem(reloaded) === version) return;

@@ -1,13 +1,14 @@
 // One event stream for each tab, since all tabs share the browser's six connections to a host. It delivers a
 // digest of changes every second, and is closed while the tab is hidden.
 
-import { address } from "./api.js";
+import {address} from "./api.js";
 
 /**
  * @typedef {object} Digest the changes since the previous digest
  * @property {number} [index]
  * @property {string[]} jobs that were written, deleted, enabled or disabled
- * @property {{execution: string, job_name: string, state: string, node_name?: string}[]} executions by their latest state
+ * @property {{execution: string, job_name: string, state: string, node_name?: string}[]} executions by their latest
+ * state
  * @property {Record<string, number>} [counts]
  * @property {boolean} more the lists are incomplete: anything may have changed
  * @property {boolean} cluster members, the leader, calendars, pauses or settings may have changed
@@ -29,9 +30,17 @@ export function publish(digest) {
 }
 
 /** anything may have changed. */
-const anything = { jobs: [], executions: [], more: true, cluster: true };
+const anything = {
+  jobs: [],
+  executions: [],
+  more: true,
+  cluster: true
+};
 
-/** pollEvery is how often everything is reloaded, in milliseconds, while the leader runs an older release without digests. */
+/**
+ * pollEvery is how often everything is reloaded, in milliseconds, while the leader runs an older release without
+ * digests.
+ */
 const pollEvery = 3000;
 
 /** @type {number | undefined} */
@@ -102,4 +111,5 @@ export function restart(may) {
  * @param {Digest} digest
  * @param {string} job
  */
-export const touches = (digest, job) => digest.more || digest.jobs.includes(job) || digest.executions.some((x) => x.job_name === job);
+export const touches = (digest, job) =>
+  digest.more || digest.jobs.includes(job) || digest.executions.some((x) => x.job_name === job);

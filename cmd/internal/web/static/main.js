@@ -1,14 +1,14 @@
 // Starts the interface, and routes each URL to its page.
 
-import { denied } from "./api.js";
-import { dismiss } from "./dialog.js";
-import { escaped, h } from "./dom.js";
-import { initFrame, initKeys, main, mark, reloadIfOutdated } from "./frame.js";
-import { login } from "./login.js";
-import { go, restoreScroll, swapScroll, team } from "./navigation.js";
-import { empty } from "./parts.js";
-import { forget, identified, identify, initState, loadOverview, subject, watch } from "./state.js";
-import { when, zone } from "./time.js";
+import {denied} from "./api.js";
+import {dismiss} from "./dialog.js";
+import {escaped, h} from "./dom.js";
+import {initFrame, initKeys, main, mark, reloadIfOutdated} from "./frame.js";
+import {login} from "./login.js";
+import {go, restoreScroll, swapScroll, team} from "./navigation.js";
+import {empty} from "./parts.js";
+import {forget, identified, identify, initState, loadOverview, subject, watch} from "./state.js";
+import {when, zone} from "./time.js";
 
 /** @typedef {import("./navigation.js").Opened} Opened */
 /** @typedef {{open: (page: import("./navigation.js").Page) => Opened | Promise<Opened>}} Module */
@@ -55,7 +55,8 @@ function route(hash) {
   for (const [pattern, part, load] of routes) {
     const names = pattern.split("/").filter(Boolean);
     if (names.length !== parts.length || !names.every((name, i) => name.startsWith(":") || name === parts[i])) continue;
-    const params = Object.fromEntries(names.flatMap((name, i) => (name.startsWith(":") ? [[name.slice(1), parts[i]]] : [])));
+    const params =
+      Object.fromEntries(names.flatMap((name, i) => (name.startsWith(":") ? [[name.slice(1), parts[i]]] : [])));
     return { path, part, load, params, query: new URLSearchParams(query) };
   }
   return null;
@@ -72,8 +73,10 @@ let blocked = false;
 /** leave stops the page that is open or being opened. */
 function leave() {
   leaving?.abort();
-  current = leaving = null;
-  zone.job = subject.scope = undefined;
+  current = null;
+  leaving = null;
+  subject.scope = undefined;
+  zone.job = undefined;
   main.removeAttribute("aria-busy");
 }
 
@@ -92,17 +95,25 @@ async function visit(force) {
     main.replaceChildren(empty("Page not found.", h("a", { href: "#/" }, "Go to the overview")));
     return;
   }
-  const left = (leaving = new AbortController());
+  const left = new AbortController();
+  leaving = left;
   main.setAttribute("aria-busy", "true");
   mark(place.part);
   document.title = "Orrery";
   try {
     const module = await place.load().catch(() => null);
     if (left.signal.aborted) return;
-    if (!module) return trouble("This page could not be loaded. The network may be down, or Orrery has been updated.", "Reload", () => location.reload());
+    if (!module) {
+      return trouble("This page could not be loaded. The network may be down, or Orrery has been updated.", "Reload",
+        () => location.reload());
+    }
     const opened = await module.open({
-      params: place.params, query: place.query, signal: left.signal,
-      title: (text) => { if (!left.signal.aborted) document.title = `${escaped(text)} · Orrery`; },
+      params: place.params,
+      query: place.query,
+      signal: left.signal,
+      title: (text) => {
+        if (!left.signal.aborted) document.title = `${escaped(text)} · Orrery`;
+      },
       setQuery: (changes, o = {}) => setQuery(changes, o.push ?? false),
     });
     if (left.signal.aborted) return;
@@ -124,7 +135,8 @@ async function visit(force) {
  * @param {() => unknown} [onclick]
  */
 function trouble(text, label, onclick) {
-  main.replaceChildren(h("p", { class: "trouble", role: "alert" }, text, " ", label && h("button", { class: "small", onclick }, label)));
+  main.replaceChildren(
+    h("p", { class: "trouble", role: "alert" }, text, " ", label && h("button", { class: "small", onclick }, label)));
 }
 
 /**
@@ -161,7 +173,7 @@ let entering = false;
 async function enter() {
   if (entering) return;
   entering = true;
-  for (let wait = 1; ; wait = Math.min(30, 2 * wait)) {
+  for (let wait = 1;; wait = Math.min(30, 2 * wait)) {
     try {
       if (await identify()) break;
       block();

@@ -31,7 +31,9 @@ export function stays() {
   return () => path() === began;
 }
 
-/** team returns the scope to which lists are limited; "": none. It is in front of the fragment, so every link keeps it. */
+/**
+ * team returns the scope to which lists are limited; "": none. It is in front of the fragment, so every link keeps it.
+ */
 export const team = () => new URLSearchParams(location.search).get("scope") ?? "";
 
 /**
@@ -78,7 +80,9 @@ export function swapScroll() {
 export function restoreScroll(top, signal) {
   const end = Date.now() + patience;
   const moved = new AbortController();
-  for (const kind of ["wheel", "touchstart", "pointerdown", "keydown"]) addEventListener(kind, () => moved.abort(), { signal: moved.signal, passive: true });
+  for (const kind of ["wheel", "touchstart", "pointerdown", "keydown"]) {
+    addEventListener(kind, () => moved.abort(), { signal: moved.signal, passive: true });
+  }
   const step = () => {
     if (moved.signal.aborted || signal.aborted) return;
     scrollTo(0, top);

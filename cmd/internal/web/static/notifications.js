@@ -1,12 +1,16 @@
 // A job's notify.when: its description, and checkboxes that edit it in a definition.
 
-import { h } from "./dom.js";
+import {h} from "./dom.js";
 
 /** @typedef {import("../api").Job} Job */
 
 /** triggers are the values of notify.when, with their descriptions. */
 export const triggers = /** @type {[string, string][]} */ ([
-  ["failure", "it fails"], ["recovery", "it recovers"], ["missed", "it does not start"], ["slow", "it takes too long"], ["late", "it will miss finish_by"],
+  ["failure", "it fails"],
+  ["recovery", "it recovers"],
+  ["missed", "it does not start"],
+  ["slow", "it takes too long"],
+  ["late", "it will miss finish_by"],
 ]);
 
 /**
@@ -18,11 +22,17 @@ export function describeNotify(job) {
   if (on === "never") return "never notifies";
   const asked = on === "failure" ? ["failure"] : when ?? [];
   const known = triggers.filter(([word]) => asked.includes(/** @type {any} */ (word)));
-  const all = known.map(([word, what]) => (word === "slow" && limit ? `it takes longer than ${limit.replace(/([hm])0s$/, "$1").replace(/h0m$/, "h")}` : what));
+  const all = known.map(
+    ([word, what]) => (word === "slow" && limit
+        ? `it takes longer than ${limit.replace(/([hm])0s$/, "$1").replace(/h0m$/, "h")}`
+        : what));
   return all.length ? `notifies when ${all.join(", or ")}` : "";
 }
 
-/** @typedef {{lines: string[], at: number, end: number, indent: string}} Block notify: at a line, with its fields up to before end */
+/**
+ * @typedef {{lines: string[], at: number, end: number, indent: string}} Block notify: at a line, with its fields up to
+ * before end
+ */
 
 /**
  * block finds notify: in a definition; null if it is written in flow style.
@@ -92,12 +102,17 @@ export function withTriggers(text, words) {
  * @param {(change: (text: string) => string) => void} write changes the text
  */
 export function notifyBoxes(write) {
-  const boxes = triggers.map(([word]) => h("input", { type: "checkbox", name: word, onchange: () => {
-    const words = boxes.filter((box) => box.checked).map((box) => box.name);
-    write((text) => withTriggers(text, words));
-  } }));
+  const boxes = triggers.map(([word]) => h("input", {
+    type: "checkbox",
+    name: word,
+    onchange: () => {
+      const words = boxes.filter((box) => box.checked).map((box) => box.name);
+      write((text) => withTriggers(text, words));
+    }
+  }));
   const note = h("span", { class: "soft" });
-  const node = h("fieldset", { class: "edit-news" }, h("legend", null, "Notify when"), triggers.map(([, what], i) => h("label", null, boxes[i], what)), note);
+  const node = h("fieldset", { class: "edit-news" }, h("legend", null, "Notify when"),
+    triggers.map(([, what], i) => h("label", null, boxes[i], what)), note);
   return {
     node,
     /**

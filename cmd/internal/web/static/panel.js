@@ -1,8 +1,8 @@
 // A panel shows one API response. Each loads, fails and recovers independently.
 
-import { h, show } from "./dom.js";
-import { subscribe } from "./live.js";
-import { clock, zone } from "./time.js";
+import {h, show} from "./dom.js";
+import {subscribe} from "./live.js";
+import {clock, zone} from "./time.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -21,16 +21,19 @@ const quietGreyAfter = 3000;
  * @param {(answer: T) => Child} o.view renders each response
  * @param {string} [o.title] without one it has no frame
  * @param {(answer: T) => Child} [o.tools] beside the title
- * @param {(digest: import("./live.js").Digest) => boolean} [o.when] says of a change whether it concerns the panel; absent: none does
+ * @param {(digest: import("./live.js").Digest) => boolean} [o.when] says of a change whether it concerns the panel;
+ *   absent: none does
  * @param {string} [o.class]
- * @returns {{node: HTMLElement, refresh: () => Promise<void>, redraw: () => void}} refresh reloads, redraw renders the last response again
+ * @returns {{node: HTMLElement, refresh: () => Promise<void>, redraw: () => void}} refresh reloads, redraw renders the
+ *   last response again
  */
 export function panel(o) {
   const trouble = h("div", { class: "trouble", role: "alert", hidden: true });
   const body = h("div", { class: "body" }, h("p", { class: "loading" }, "Loading…"));
   const tools = h("div", { class: "tools" });
   const head = o.title && h("header", null, h("h2", null, o.title), tools);
-  const node = h("section", { class: `panel ${o.title ? "framed" : ""} ${o.class ?? ""}`, "aria-busy": "true" }, head, trouble, body);
+  const node = h("section", { class: `panel ${o.title ? "framed" : ""} ${o.class ?? ""}`, "aria-busy": "true" }, head,
+    trouble, body);
   /** @type {AbortController | null} */
   let asked = null;
   /** @type {{answer: T, at: Date} | null} */
@@ -49,14 +52,15 @@ export function panel(o) {
   /** @param {Error} error */
   function fail(error) {
     failures++;
-    show(trouble,
-      h("span", null, error.message),
-      shown && h("span", { class: "soft" }, ` Last update: ${clock(shown.at)}.`),
-      " ", h("button", { class: "small", onclick: refresh }, "Retry"));
+    show(trouble, h("span", null, error.message),
+      shown && h("span", { class: "soft" }, ` Last update: ${clock(shown.at)}.`), " ",
+      h("button", { class: "small", onclick: refresh }, "Retry"));
     trouble.hidden = false;
     if (!shown) show(body);
     clearTimeout(retry);
-    if (/** @type {any} */ (error).status >= 500 || /** @type {any} */ (error).status === 0) retry = setTimeout(() => document.hidden || refresh(), Math.min(60, 2 ** failures) * 1000);
+    if (/** @type {any} */ (error).status >= 500 || /** @type {any} */ (error).status === 0) {
+      retry = setTimeout(() => document.hidden || refresh(), Math.min(60, 2 ** failures) * 1000);
+    }
   }
 
   const refresh = () => load(greyAfter);
@@ -65,7 +69,8 @@ export function panel(o) {
   async function load(grace) {
     asked?.abort();
     behind = false;
-    const mine = (asked = new AbortController());
+    const mine = new AbortController();
+    asked = mine;
     const grey = setTimeout(() => node.setAttribute("aria-busy", "true"), grace);
     try {
       const answer = await o.load(mine.signal);

@@ -1,7 +1,7 @@
 // The fields for parameters and results.
 
-import { h } from "./dom.js";
-import { labelled } from "./form.js";
+import {h} from "./dom.js";
+import {labelled} from "./form.js";
 
 /** @typedef {import("../api").Param} Param */
 
@@ -10,17 +10,38 @@ import { labelled } from "./form.js";
  * @param {import("../api").Job} job
  * @param {readonly import("../api").Value[]} [former] values to fill in; secret ones must be typed again
  */
-export function paramFields({ params, each }, former = []) {
+export function paramFields({params, each}, former = []) {
   const [item] = Object.keys(each ?? {});
-  const fields = Object.entries(params ?? {}).filter(([name, param]) => (param.from ?? name).split(".")[0] !== item).map(([name, param]) => {
-    const preset = param.default ?? null;
-    const value = former.find((one) => one.name === name && !one.secret && one.source !== "default")?.text ?? preset ?? "";
-    return { name, preset, about: param.about, field: control(param, value, { "aria-label": name, required: preset === null, autofocus: preset === null && !value }) };
-  });
+  const fields =
+    Object.entries(params ?? {}).filter(([name, param]) => (param.from ?? name).split(".")[0] !== item).map(([
+      name, param
+    ]) => {
+      const preset = param.default ?? null;
+      const value =
+        former.find((one) => one.name === name && !one.secret && one.source !== "default")?.text ?? preset ?? "";
+      return {
+        name,
+        preset,
+        about: param.about,
+        field:
+          control(param, value, { "aria-label": name, required: preset === null, autofocus: preset === null && !value })
+      };
+    });
   return {
-    node: fields.length > 0 && h("div", { class: "params" }, fields.map(({ name, preset, about, field }) => labelled([h("code", null, name), about && ` ${about}`, preset === null && h("span", { class: "required" }, "required")], field))),
+    node: fields.length > 0
+      && h("div", { class: "params" },
+        fields.map(
+          ({ name, preset, about, field }) => labelled(
+            [
+              h("code", null, name), about && ` ${about}`,
+              preset === null && h("span", { class: "required" }, "required")
+            ],
+            field))),
     /** values are those that differ from their defaults; undefined for a job without parameters. */
-    values: () => (fields.length ? Object.fromEntries(fields.filter(({ preset, field }) => field.value !== preset).map(({ name, field }) => [name, valueOf(field)])) : undefined),
+    values: () => (fields.length
+        ? Object.fromEntries(fields.filter(({ preset, field }) => field.value !== preset).map(({ name,
+            field }) => [name, valueOf(field)]))
+        : undefined),
   };
 }
 
@@ -38,11 +59,19 @@ function valueOf({ type, value }) {
  * @param {import("./dom.js").Props} props
  */
 function control({ type = "text", choices, secret }, value, props) {
-  if (secret) return h("input", { ...props, type: "password", autocomplete: "one-time-code" }); // password managers leave it alone
+  if (secret) {
+    return h("input", {...props, type: "password", autocomplete: "one-time-code" }); // password managers leave it alone
+  }
   const options = choices ?? (type === "boolean" ? ["true", "false"] : null);
-  if (options) return h("select", props, !options.includes(value) && h("option", { value: "" }), options.map((option) => h("option", { value: option, selected: option === value }, option)));
-  if (value.includes("\n")) return h("textarea", { ...props, value, rows: 4, spellcheck: "false" }); // an input would drop the line breaks
-  return h("input", { ...props, value, type, step: type === "number" && "any", autocomplete: "off", spellcheck: "false" });
+  if (options) {
+    return h("select", props, !options.includes(value) && h("option", { value: "" }),
+      options.map((option) => h("option", { value: option, selected: option === value }, option)));
+  }
+  if (value.includes("\n")) {
+    return h("textarea", {...props, value, rows: 4, spellcheck: "false" }); // an input would drop the line breaks
+  }
+  return h(
+    "input", {...props, value, type, step: type === "number" && "any", autocomplete: "off", spellcheck: "false" });
 }
 
 /**

@@ -1,24 +1,32 @@
 // Building blocks of the pages: states and reasons of executions, badges, links, times and buttons.
 
-import { toast } from "./dialog.js";
-import { escaped, h, s } from "./dom.js";
-import { isWithheld } from "./markers.js";
-import { hindrance, identified, may, me } from "./state.js";
-import { ago, digits, full, instant, lasted, span, until, when, zone } from "./time.js";
+import {toast} from "./dialog.js";
+import {escaped, h, s} from "./dom.js";
+import {isWithheld} from "./markers.js";
+import {hindrance, identified, may, me} from "./state.js";
+import {ago, digits, full, instant, lasted, span, until, when, zone} from "./time.js";
 
 /** @param {{state: string}} execution */
-export const isOpen = ({ state }) => ["queued", "running", "backoff", "cancelling"].includes(state);
+export const isOpen = ({state}) => ["queued", "running", "backoff", "cancelling"].includes(state);
 
 /** @param {{state: string}} execution */
-export const isBad = ({ state }) => state === "failed" || state === "lost";
+export const isBad = ({state}) => state === "failed" || state === "lost";
 
 /** causes has a label for each cause of an execution. */
 export const causes = /** @type {Record<string, string>} */ ({
-  scheduled: "scheduled", catch_up: "caught up", manual: "by hand", chain: "after another job", backfill: "backfill", boot: "start of its member", booking: "booked", repair: "repair", ping: "elsewhere, not due",
+  scheduled: "scheduled",
+  catch_up: "caught up",
+  manual: "by hand",
+  chain: "after another job",
+  backfill: "backfill",
+  boot: "start of its member",
+  booking: "booked",
+  repair: "repair",
+  ping: "elsewhere, not due",
 });
 
 /** causeChoices are the causes in a filter. Webhooks, files and messages make bookings too. */
-export const causeChoices = Object.entries({ ...causes, booking: "booked or triggered" });
+export const causeChoices = Object.entries({...causes, booking: "booked or triggered"});
 
 /**
  * took is how long the latest attempt ran, in seconds; until now, if it runs.
@@ -51,9 +59,19 @@ export function grouped(all, key) {
 
 /** words has each state's label, and a sign that identifies it without colour. */
 const words = /** @type {Record<string, [string, string]>} */ ({
-  succeeded: ["✓", "succeeded"], success: ["✓", "succeeded"], failed: ["✕", "failed"], lost: ["?", "lost"], cancelled: ["⊘", "cancelled"], skipped: ["↷", "skipped"],
-  running: ["▶", "running"], queued: ["…", "waiting"], backoff: ["↻", "retries soon"], cancelling: ["⊘", "being cancelled"],
-  untriggered: ["·", "never ran"], disabled: ["‖", "disabled"], unplaced: ["!", "found no member"],
+  succeeded: ["✓", "succeeded"],
+  success: ["✓", "succeeded"],
+  failed: ["✕", "failed"],
+  lost: ["?", "lost"],
+  cancelled: ["⊘", "cancelled"],
+  skipped: ["↷", "skipped"],
+  running: ["▶", "running"],
+  queued: ["…", "waiting"],
+  backoff: ["↻", "retries soon"],
+  cancelling: ["⊘", "being cancelled"],
+  untriggered: ["·", "never ran"],
+  disabled: ["‖", "disabled"],
+  unplaced: ["!", "found no member"],
 });
 
 /**
@@ -63,19 +81,40 @@ const words = /** @type {Record<string, [string, string]>} */ ({
 export const stateLabel = (state) => words[state] ?? ["·", state];
 
 const reasons = /** @type {Record<string, string>} */ ({
-  timeout: "timed out", deadline: "past its deadline", start_deadline: "too late to start", user: "cancelled by hand", replaced: "replaced by a newer run",
-  overlap: "an earlier run had not ended", queue_full: "the queue was full", piled_up: "too many runs were waiting", misfire: "missed its due time", paused: "it was due in a pause",
-  disabled: "the job was disabled", deleted: "the job was deleted", cut_off: "its member lost the leader", silent: "its member stopped responding",
-  restarted: "its member was restarted", refused: "its member refused it", shutdown: "its member was stopped", start_failed: "it could not be started", unplaced: "no matching member",
-  early: "before its starts_at", over: "the job had expired or was done", restored: "a backup was restored", unmet: "it waited too long for other jobs",
-  parameters: "its parameters did not fit", results: "its results could not be read", no_ping: "no ping arrived", elsewhere: "the job runs elsewhere",
+  timeout: "timed out",
+  deadline: "past its deadline",
+  start_deadline: "too late to start",
+  user: "cancelled by hand",
+  replaced: "replaced by a newer run",
+  overlap: "an earlier run had not ended",
+  queue_full: "the queue was full",
+  piled_up: "too many runs were waiting",
+  misfire: "missed its due time",
+  paused: "it was due in a pause",
+  disabled: "the job was disabled",
+  deleted: "the job was deleted",
+  cut_off: "its member lost the leader",
+  silent: "its member stopped responding",
+  restarted: "its member was restarted",
+  refused: "its member refused it",
+  shutdown: "its member was stopped",
+  start_failed: "it could not be started",
+  unplaced: "no matching member",
+  early: "before its starts_at",
+  over: "the job had expired or was done",
+  restored: "a backup was restored",
+  unmet: "it waited too long for other jobs",
+  parameters: "its parameters did not fit",
+  results: "its results could not be read",
+  no_ping: "no ping arrived",
+  elsewhere: "the job runs elsewhere",
 });
 
 /**
  * reasonText says why an execution ended as it did, or returns "".
  * @param {{reason?: string, waits_for?: string, exit_code?: number, progress?: {text: string} | null}} execution
  */
-export function reasonText({ reason, waits_for, exit_code, progress }) {
+export function reasonText({reason, waits_for, exit_code, progress}) {
   if (progress) return progress.text;
   if (!reason) return "";
   if (reason === "exit") return exit_code === undefined ? "an exit code" : `exit code ${exit_code}`;
@@ -89,7 +128,7 @@ export function reasonText({ reason, waits_for, exit_code, progress }) {
  * @param {boolean} [brief] leaves out what goes without saying
  * @returns {Child[]}
  */
-export function sentencesOf({ text, sentences }, brief) {
+export function sentencesOf({text, sentences}, brief) {
   /** @param {import("../api").Piece} piece */
   function shown(piece) {
     if (piece.at) return time(piece.at);
@@ -109,7 +148,7 @@ export const spaced = (sentences) => sentences.map((sentence, i) => [i > 0 && " 
  * withoutFields returns warnings without the fields that they begin with, for readers who do not see the definition.
  * @param {{warnings?: readonly string[], warning_parts?: readonly import("../api").WarningParts[]}} answer
  */
-export function withoutFields({ warnings = [], warning_parts: all = [] }) {
+export function withoutFields({warnings = [], warning_parts: all = []}) {
   return warnings.map((warning) => all.find((parts) => parts.warning === warning && parts.field)?.message ?? warning);
 }
 
@@ -120,7 +159,8 @@ export function withoutFields({ warnings = [], warning_parts: all = [] }) {
  */
 export const badge = (state, text) => {
   const [sign, word] = stateLabel(state);
-  return h("span", { class: `badge is-${state}` }, h("span", { class: "sign", "aria-hidden": "true" }, sign), text ?? word);
+  return h(
+    "span", { class: `badge is-${state}` }, h("span", { class: "sign", "aria-hidden": "true" }, sign), text ?? word);
 };
 
 /**
@@ -136,14 +176,33 @@ export function strip(recent, job, most = 20) {
   const bad = runs.filter(isBad).length;
   const label = runs.length ? `The last ${runs.length} runs: ${bad ? `${bad} failed` : "none failed"}` : "No runs yet";
   const step = 6;
-  return s("svg", { class: "strip", viewBox: `0 0 ${most * step} 24`, width: most * step, height: 24, role: "img", "aria-label": label },
+  return s("svg", {
+    class: "strip",
+    viewBox: `0 0 ${most * step} 24`,
+    width: most * step,
+    height: 24,
+    role: "img",
+    "aria-label": label
+  },
     runs.map((run, i) => {
       const high = isBad(run) ? 22 : 5 + 15 * Math.sqrt((run.took ?? 0) / longest);
       const bar = s("rect", {
-        class: `is-${run.state}`, x: (most - runs.length + i) * step, y: 24 - high, width: step - 1.5, height: high, rx: 1,
-        onpointerenter: () => bar.firstChild || bar.append(s("title", null, caption(run))), // a list has thousands, and few are pointed at
+        class: `is-${run.state}`,
+        x: (most - runs.length + i) * step,
+        y: 24 - high,
+        width: step - 1.5,
+        height: high,
+        rx: 1,
+        onpointerenter: () =>
+          bar.firstChild || bar.append(s("title", null, caption(run))), // a list has thousands, and few are pointed at
       });
-      return job ? s("a", { href: executionAddress(job, run.id), tabindex: -1, "aria-label": `Execution ${run.id} ${words[run.state]?.[1] ?? run.state}` }, bar) : bar;
+      return job ? s("a", {
+        href: executionAddress(job, run.id),
+        tabindex: -1,
+        "aria-label": `Execution ${run.id} ${words[run.state]?.[1] ?? run.state}`
+      },
+                     bar)
+                 : bar;
     }));
 }
 
@@ -169,14 +228,16 @@ export const scopeName = (scope) => (scope === "*" ? "the whole cluster" : scope
  * notStartable says why Orrery cannot start a job; "" if it can.
  * @param {import("../api").Job} job
  */
-export const notStartable = (job) => (job.executor === "elsewhere" ? "The job runs elsewhere: Orrery only watches it." : "");
+export const notStartable = (job) =>
+  (job.executor === "elsewhere" ? "The job runs elsewhere: Orrery only watches it." : "");
 
 /**
  * jobLink links a job, unless the user may not read it: then the API says "a job of scope billing".
  * @param {string} name
  * @param {() => void} [onclick]
  */
-export const jobLink = (name, onclick) => (isWithheld(name) ? h("span", null, name) : h("a", { href: jobAddress(name), onclick }, name));
+export const jobLink = (name, onclick) =>
+  (isWithheld(name) ? h("span", null, name) : h("a", {href: jobAddress(name), onclick}, name));
 
 /** @param {string} job */
 export const jobAddress = (job, below = "") => `#/jobs/${encodeURIComponent(job)}${below}`;
@@ -195,14 +256,16 @@ export const executionAddress = (job, id) => jobAddress(job, `/executions/${enco
 export const editAddress = (kind, name) => `#/${kind}s/${encodeURIComponent(name)}/edit`;
 
 /** sections names the page that lists each kind of definition. */
-export const sections = /** @type {Record<string, string>} */ ({ job: "jobs", calendar: "calendar", pause: "calendar", resource: "cluster", scope: "teams" });
+export const sections = /** @type {Record<string, string>} */ (
+  {job: "jobs", calendar: "calendar", pause: "calendar", resource: "cluster", scope: "teams"});
 
 /**
  * newAddress is the editor's page for a new definition.
  * @param {string} kind
  * @param {string} [template]
  */
-export const newAddress = (kind, template = kind === "job" ? "" : kind) => `#/${kind === "job" ? "" : `${sections[kind]}/`}new${template && `?template=${template}`}`;
+export const newAddress = (kind, template = kind === "job" ? "" : kind) =>
+  `#/${kind === "job" ? "" : `${sections[kind]}/`}new${template && `?template=${template}`}`;
 
 /**
  * jobTable renders rows that each begin with a job.
@@ -210,30 +273,33 @@ export const newAddress = (kind, template = kind === "job" ? "" : kind) => `#/${
  * @param {[job: string, ...cells: Child[]][]} rows
  * @param {number} all how many jobs there are, listed or not
  */
-export const jobTable = (heads, rows, all) => [
-  h("div", { class: "moved", tabindex: -1 }, h("table", null, h("thead", null, h("tr", null, heads.map((head) => h("th", null, head)))),
-    h("tbody", null, rows.map(([job, ...cells]) => h("tr", null, h("td", null, h("a", { href: jobAddress(job) }, job)), cells.map((cell) => h("td", null, cell))))))),
-  all > rows.length && h("p", { class: "soft" }, `These are the first ${rows.length} of ${digits(all)} jobs.`),
-];
+export const jobTable = (heads, rows,
+  all) => [h("div", {class: "moved", tabindex: -1},
+             h("table", null, h("thead", null, h("tr", null, heads.map((head) => h("th", null, head)))),
+               h("tbody", null,
+                 rows.map(([job, ...cells]) => h("tr", null, h("td", null, h("a", {href: jobAddress(job)}, job)),
+                            cells.map((cell) => h("td", null, cell))))))),
+  all > rows.length && h("p", {class: "soft"}, `These are the first ${rows.length} of ${digits(all)} jobs.`)];
 
 /**
  * period says when a pause's window holds; of one in force, only its end.
  * @param {import("../api").Window} window
  * @returns {Child}
  */
-export const period = ({ active, from, until }) => [
-  !active && ["from ", time(from, { seconds: false }), " "], instant(until) ? ["until ", time(until, { seconds: false })] : "without an end",
-];
+export const period = ({active, from, until}) => [!active && ["from ", time(from, {seconds: false}), " "],
+  instant(until) ? ["until ", time(until, {seconds: false})] : "without an end"];
 
 /**
  * time renders an instant, with the details in a tooltip.
  * @param {string | Date | null | undefined} at
- * @param {{zone?: string, ago?: boolean, none?: string, seconds?: boolean}} [o] zone: the job's, which the tooltip adds; ago: show a relative time that stays current
+ * @param {{zone?: string, ago?: boolean, none?: string, seconds?: boolean}} [o] zone: the job's, which the tooltip
+ *   adds; ago: show a relative time that stays current
  */
 export function time(at, o = {}) {
   const read = instant(at);
   if (!read) return h("span", { class: "soft" }, o.none ?? "–");
-  return h("time", { datetime: read.toISOString(), title: tooltip(read, o.zone), "data-ago": o.ago }, o.ago ? ago(read) : when(read, zone.of(), o.seconds));
+  return h("time", { datetime: read.toISOString(), title: tooltip(read, o.zone), "data-ago": o.ago },
+    o.ago ? ago(read) : when(read, zone.of(), o.seconds));
 }
 
 /**
@@ -250,7 +316,9 @@ const tooltip = (at, ofJob) => (ofJob && ofJob !== zone.of() ? `${full(at)}\n${f
  */
 export function dueIn(at, inZone) {
   const read = instant(at);
-  return read ? h("time", { datetime: read.toISOString(), title: tooltip(read, inZone), "data-ago": "due" }, until(read)) : time(null);
+  return read
+    ? h("time", { datetime: read.toISOString(), title: tooltip(read, inZone), "data-ago": "due" }, until(read))
+    : time(null);
 }
 
 /**
@@ -266,7 +334,8 @@ export function linked(text) {
   for (const match of text.matchAll(new RegExp(String.raw`\[([^\[\]\n]+)\]\((${address})\)|${address}`, "gi"))) {
     const [whole, label, target] = match;
     const href = target ?? whole.replace(/[.,;:!?'\]]+$/, ""); // the punctuation belongs to the sentence
-    parts.push(text.slice(end, match.index), h("a", { href, title: label && href, target: "_blank", rel: "noopener noreferrer" }, label ?? href));
+    parts.push(text.slice(end, match.index),
+      h("a", { href, title: label && href, target: "_blank", rel: "noopener noreferrer" }, label ?? href));
     end = (match.index ?? 0) + (label ? whole : href).length;
   }
   return [parts, text.slice(end)];
@@ -283,9 +352,8 @@ export const inOneLine = (text = "") => text.replace(/\[([^[\]]+)\]\(https?:\S+\
  * @param {import("../api").Streak} failing
  * @returns {Child}
  */
-export const streak = ({ since, failures, cut }) => [
-  "since ", time(since, { seconds: false }), cut && " or earlier", failures > 1 && `, ${digits(failures)}${cut ? "+" : ""} in a row`,
-];
+export const streak = ({since, failures, cut}) => ["since ", time(since, {seconds: false}), cut && " or earlier",
+  failures > 1 && `, ${digits(failures)}${cut ? "+" : ""} in a row`];
 
 /**
  * lasting renders the time since an instant, and keeps it current.
@@ -293,11 +361,14 @@ export const streak = ({ since, failures, cut }) => [
  */
 export function lasting(at) {
   const read = instant(at);
-  return read ? h("time", { datetime: read.toISOString(), title: `since ${full(read)}`, "data-lasts": true }, lasted(read)) : null;
+  return read
+    ? h("time", { datetime: read.toISOString(), title: `since ${full(read)}`, "data-lasts": true }, lasted(read))
+    : null;
 }
 
 /**
- * action is a button that changes something. If the user may not, or it is not possible now, it is disabled and says why.
+ * action is a button that changes something. If the user may not, or it is not possible now, it is disabled and says
+ * why.
  * @param {object} o
  * @param {Child} o.label
  * @param {import("./state.js").Role} o.role
@@ -316,7 +387,9 @@ export function action(o) {
     node.title = escaped(why);
   };
   const node = h("button", {
-    type: "button", class: o.class, "aria-label": o.name,
+    type: "button",
+    class: o.class,
+    "aria-label": o.name,
     onclick: async (/** @type {Event} */ event) => {
       const button = /** @type {HTMLButtonElement} */ (event.currentTarget);
       if (why) return toast(why, "bad");
@@ -330,7 +403,8 @@ export function action(o) {
         button.removeAttribute("aria-busy");
       }
     },
-  }, o.label);
+  },
+    o.label);
   if (me.known) check();
   else identified.then(check);
   return node;
@@ -344,7 +418,9 @@ export function action(o) {
  * @returns {E}
  */
 export function forWriters(node, scope) {
-  const check = () => { node.hidden = !may("write", scope); };
+  const check = () => {
+    node.hidden = !may("write", scope);
+  };
   check();
   if (!me.known) identified.then(check);
   return node;
@@ -364,7 +440,8 @@ export function undoable(text, undo, role = "write") {
     offer.close();
     toast(said);
   };
-  const offer = toast(text, "good", { key: "undo", stays: true, button: action({ label: "Undo", role, class: "small", act }) });
+  const offer =
+    toast(text, "good", { key: "undo", stays: true, button: action({ label: "Undo", role, class: "small", act }) });
 }
 
 /**
@@ -372,7 +449,7 @@ export function undoable(text, undo, role = "write") {
  * @param {Child} text
  * @param {...Child} next
  */
-export const empty = (text, ...next) => h("p", { class: "empty" }, text, " ", next);
+export const empty = (text, ...next) => h("p", {class: "empty"}, text, " ", next);
 
 /**
  * copy puts a text on the clipboard, and confirms that.

@@ -1,15 +1,15 @@
 // Running a job by hand: the dialog for its parameters, date and time, and the message that follows the run.
 
-import { get, jobPath, post, request } from "./api.js";
-import { toast } from "./dialog.js";
-import { h } from "./dom.js";
-import { ask, labelled } from "./form.js";
-import { zoneOf } from "./job/due.js";
-import { subscribe } from "./live.js";
-import { paramFields } from "./params.js";
-import { action, executionAddress, isBad, isOpen, linked, reasonText, time } from "./parts.js";
-import { isRedacted } from "./markers.js";
-import { plural } from "./time.js";
+import {get, jobPath, post, request} from "./api.js";
+import {toast} from "./dialog.js";
+import {h} from "./dom.js";
+import {ask, labelled} from "./form.js";
+import {zoneOf} from "./job/due.js";
+import {subscribe} from "./live.js";
+import {paramFields} from "./params.js";
+import {action, executionAddress, isBad, isOpen, linked, reasonText, time} from "./parts.js";
+import {isRedacted} from "./markers.js";
+import {plural} from "./time.js";
 
 /** @typedef {import("../api").Execution} Execution */
 /** @typedef {import("../api").Job} Job */
@@ -37,20 +37,44 @@ export async function askToRun(name, again) {
   const at = h("input", { type: "datetime-local" });
   const key = h("input", { autocomplete: "off", spellcheck: "false" });
   const booked = () => Boolean(at.value || key.value);
-  const id = await ask(`Run ${name} now?`, [
-    job.description ? h("p", { class: "purpose" }, linked(job.description)) : job.command && !isRedacted(job.command) && h("p", null, h("code", { class: "command" }, job.command)),
+  const body = [
+    job.description
+      ? h("p", { class: "purpose" }, linked(job.description))
+      : job.command && !isRedacted(job.command) && h("p", null, h("code", { class: "command" }, job.command)),
     job.running > 0 && h("p", null, h("b", null, "It is already running.")),
     job.disabled && h("p", null, "It is disabled, and stays so."),
-    stopped && h("p", { class: "amber", role: "note" }, h("b", null, `This will not start ${stopped.joins?.join(", ")}. `), "A new run begins a chain of its own. To continue the one that has stopped, retry ",
-      h("a", { href: executionAddress(name, stopped.cure.execution ?? ""), onclick: (/** @type {Event} */ event) => /** @type {Element} */ (event.target).closest("dialog")?.close() }, `execution ${stopped.cure.execution}`), "."),
-    !stopped && after.length > 0 && h("p", null, "Jobs that may run after it: ", after.slice(0, named).join(", "), after.length > named && ` and ${plural(after.length - named, "other")}`, "."),
+    stopped
+      && h("p", { class: "amber", role: "note" }, h("b", null, `This will not start ${stopped.joins?.join(", ")}. `),
+        "A new run begins a chain of its own. To continue the one that has stopped, retry ",
+        h("a", {
+          href: executionAddress(name, stopped.cure.execution ?? ""),
+          onclick: (/** @type {Event} */ event) => /** @type {Element} */ (event.target).closest("dialog")?.close()
+        },
+          `execution ${stopped.cure.execution}`),
+        "."),
+    !stopped && after.length > 0
+      && h("p", null, "Jobs that may run after it: ", after.slice(0, named).join(", "),
+        after.length > named && ` and ${plural(after.length - named, "other")}`, "."),
     params.node,
-    h("details", { open: Boolean(date.value), oninput: () => { date.disabled = booked(); } }, h("summary", null, "For another date, or later"),
-      h("div", { class: "bar" }, labelled("For the date", date), labelled(`Start at, in ${zoneOf(job)}`, at), labelled("Key, to run only once", key))),
-  ], {
+    h("details", {
+      open: Boolean(date.value),
+      oninput: () => {
+        date.disabled = booked();
+      }
+    },
+      h("summary", null, "For another date, or later"),
+      h("div", { class: "bar" }, labelled("For the date", date), labelled(`Start at, in ${zoneOf(job)}`, at),
+        labelled("Key, to run only once", key))),
+  ];
+  const id = await ask(`Run ${name} now?`, body, {
     does: "Run",
-    preview: async () => booked() && h("p", { class: "soft" }, "This books the run, for the date of its start. It replaces a waiting booking with the same key."),
-    act: () => (booked() ? book(name, params.values(), { at: at.value, key: key.value }) : start(name, params.values(), date.value)),
+    preview: async () => booked()
+      && h("p", { class: "soft" },
+        "This books the run, for the date of its start. " +
+          "It replaces a waiting booking with the same key."),
+    act: () => (booked()
+        ? book(name, params.values(), { at: at.value, key: key.value })
+        : start(name, params.values(), date.value)),
   });
   return String(id ?? "");
 }
@@ -76,7 +100,9 @@ async function start(job, values, date) {
 async function book(job, values, query) {
   /** @type {import("../api").Booking} */
   const { at, execution } = await post(jobPath(job, "/bookings"), values, query);
-  toast(execution ? ["This booking has its run: ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`), "."] : [`${job} is booked for `, time(at), "."]);
+  toast(execution
+      ? ["This booking has its run: ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`), "."]
+      : [`${job} is booked for `, time(at), "."]);
 }
 
 /**
@@ -86,13 +112,20 @@ async function book(job, values, query) {
  */
 export function follow(job, id) {
   const link = () => h("a", { href: executionAddress(job, id) }, `${job} ${id}`);
-  const cancel = () => action({ label: "Cancel", name: `Cancel ${job} ${id}`, role: "run", class: "small", act: () => post(jobPath(job, `/executions/${id}/cancel`)) });
+  const cancel = () => action({
+    label: "Cancel",
+    name: `Cancel ${job} ${id}`,
+    role: "run",
+    class: "small",
+    act: () => post(jobPath(job, `/executions/${id}/cancel`))
+  });
   const message = toast(["Started ", link(), "."], "good", { key: `run ${job}`, stays: true, button: cancel() });
   let asked = 0;
   async function update() {
     const mine = ++asked;
     /** @type {Execution[]} */
-    const parts = await get(`v1/executions/${id}`, { output_size_limit: 1 }, message.closed).catch(() => []); // it runs regardless
+    const parts =
+      await get(`v1/executions/${id}`, { output_size_limit: 1 }, message.closed).catch(() => []); // it runs regardless
     const x = parts.find(isOpen) ?? parts.find(isBad) ?? parts[0];
     if (!x || mine !== asked || message.closed.aborted) return;
     if (isOpen(x)) return message.say(x.waits_for ? [link(), ` waits: ${x.waits_for}.`] : ["Started ", link(), "."]);
@@ -100,6 +133,7 @@ export function follow(job, id) {
     toast([link(), x.state === "succeeded" || x.state === "failed" ? " " : " was ", x.state, why && `: ${why}`, "."],
       isBad(x) || x.state === "skipped" ? "bad" : "good", { key: `run ${job}` });
   }
-  subscribe((digest) => (digest.more || digest.executions.some((x) => x.execution.split(".")[0] === id)) && update(), message.closed);
+  subscribe((digest) => (digest.more || digest.executions.some((x) => x.execution.split(".")[0] === id)) && update(),
+    message.closed);
   update();
 }

@@ -1,27 +1,49 @@
 // State that all pages share: the user, their rights, and the cluster's overview.
 
-import { get, Problem, request } from "./api.js";
-import { publish, restart, subscribe } from "./live.js";
-import { team } from "./navigation.js";
-import { schedule, zone } from "./time.js";
+import {get, Problem, request} from "./api.js";
+import {publish, restart, subscribe} from "./live.js";
+import {team} from "./navigation.js";
+import {schedule, zone} from "./time.js";
 
 /** @typedef {"read" | "run" | "write" | "admin"} Role */
 /** @typedef {import("../api").Overview} Overview */
 
 const ranks = ["read", "run", "write", "admin"];
 
-const nobody = { name: "", way: "", logout_url: "", roles: /** @type {{scope: string, role: string, group?: string}[]} */ ([]), scopes: /** @type {string[]} */ ([]) };
+const nobody = {
+  name: "",
+  way: "",
+  logout_url: "",
+  roles: /** @type {{scope: string, role: string, group?: string}[]} */ ([]),
+  scopes: /** @type {string[]} */ ([])
+};
 
-/** me is the user, with their roles and the scopes that they can choose. Without a session, name is "". known is false until the API was asked. demo is set behind orrery demo. */
-export const me = { ...nobody, tokens: false, member: "", known: false, demo: false };
+/**
+ * me is the user, with their roles and the scopes that they can choose. Without a session, name is "". known is false
+ * until the API was asked. demo is set behind orrery demo.
+ */
+export const me = {
+  ...nobody,
+  tokens: false,
+  member: "",
+  known: false,
+  demo: false
+};
 
-/** subject is the job or execution that the open page is about. Its scope is "" if it has none, and undefined on other pages. */
-export const subject = { scope: /** @type {string | undefined} */ (undefined) };
+/**
+ * subject is the job or execution that the open page is about. Its scope is "" if it has none, and undefined on other
+ * pages.
+ */
+export const subject = {
+  scope: /** @type {string | undefined} */ (undefined)
+};
 
 let settle = () => {};
 
 /** identified resolves once the first request for the session has ended. The first page opens before that. */
-export const identified = /** @type {Promise<void>} */ (new Promise((done) => { settle = done; }));
+export const identified = /** @type {Promise<void>} */ (new Promise((done) => {
+  settle = done;
+}));
 
 /** @type {Set<() => void>} */
 const watchers = new Set();
@@ -49,7 +71,8 @@ export async function identify() {
   try {
     const { data: session, headers } = await request("GET", "v1/session");
     me.demo = headers.has("X-Orrery-Demo");
-    Object.assign(me, nobody, { roles: [{ scope: "*", role: session.scope }] }, session); // an older release names no roles
+    Object.assign(
+      me, nobody, { roles: [{ scope: "*", role: session.scope }] }, session); // an older release names no roles
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 401) throw error;
     Object.assign(me, nobody, { tokens: true });
@@ -58,7 +81,12 @@ export async function identify() {
     settle();
   }
   restart(me.name !== "");
-  if (me.name) get("v1/cluster/config").then((config) => { zone.cluster = config.zone || "UTC"; changed(); }, () => {});
+  if (me.name) {
+    get("v1/cluster/config").then((config) => {
+      zone.cluster = config.zone || "UTC";
+      changed();
+    }, () => {});
+  }
   changed();
   return me.name !== "";
 }
@@ -90,7 +118,8 @@ export function forget() {
  * @param {Role} role
  * @param {string} [scope] "" or "*": the whole cluster; undefined: any
  */
-export const may = (role, scope) => me.roles.some((has) => ranks.indexOf(has.role) >= ranks.indexOf(role) && (scope === undefined || has.scope === scope || has.scope === "*"));
+export const may = (role, scope) => me.roles.some((has) => ranks.indexOf(has.role) >= ranks.indexOf(role)
+    && (scope === undefined || has.scope === scope || has.scope === "*"));
 
 /**
  * hindrance says why an action is not possible now; "" if it is.
@@ -101,8 +130,13 @@ export const may = (role, scope) => me.roles.some((has) => ranks.indexOf(has.rol
 export function hindrance(role, scope = subject.scope ?? (team() || undefined)) {
   if (!me.known) return "";
   if (!me.name) return "Log in first.";
-  if (!may(role, scope)) return `This needs the role ${role}${scope === undefined ? "" : scope && scope !== "*" ? ` in scope ${scope}` : " in the whole cluster"}.`;
-  if (role !== "read" && cluster.overview && !cluster.overview.leader) return "There is no leader: nothing can be changed until the servers elect one.";
+  if (!may(role, scope)) {
+    const where = scope && scope !== "*" ? ` in scope ${scope}` : " in the whole cluster";
+    return `This needs the role ${role}${scope === undefined ? "" : where}.`;
+  }
+  if (role !== "read" && cluster.overview && !cluster.overview.leader) {
+    return "There is no leader: nothing can be changed until the servers elect one.";
+  }
   return "";
 }
 
@@ -130,8 +164,13 @@ export async function loadOverview() {
     const scope = team();
     /** @type {Overview} */
     const overview = await get("v1/overview", { scope });
-    if (cluster.overview && pausesOf(cluster.overview) !== pausesOf(overview)) publish({ jobs: [], executions: [], more: false, cluster: true }); // no event says that a pause begins or ends
-    if ((me.name || !me.known) && scope === team()) Object.assign(cluster, { overview, at: new Date(), error: null }); // else the session has ended or the team has changed
+    if (cluster.overview && pausesOf(cluster.overview) !== pausesOf(overview)) {
+      publish({ jobs: [], executions: [], more: false, cluster: true }); // no event says that a pause begins or ends
+    }
+    if ((me.name || !me.known) && scope === team()) {
+      Object.assign(
+        cluster, { overview, at: new Date(), error: null }); // else the session has ended or the team has changed
+    }
     schedule.held = !overview.leader ? "there is no leader" : overview.schedule_paused ? "the schedule is paused" : "";
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 401) cluster.error = /** @type {Error} */ (error);
@@ -156,7 +195,12 @@ export function initState() {
   /** @type {number | undefined} */
   let later;
   subscribe((digest) => {
-    if (digest.cluster && me.tokens) get("v1/session").then((session) => { Object.assign(me, me.name && session); changed(); }, () => {}); // a scope may have changed the roles
+    if (digest.cluster && me.tokens) {
+      get("v1/session").then((session) => {
+        Object.assign(me, me.name && session);
+        changed();
+      }, () => {}); // a scope may have changed the roles
+    }
     loadOverview();
     clearTimeout(later);
     later = setTimeout(loadOverview, kept); // this response may have been cached before the change

@@ -25,7 +25,8 @@ export const zone = {
   },
   /** local is the browser's zone; UTC if it knows none. */
   get local() {
-    return (local ||= (Intl.DateTimeFormat().resolvedOptions().timeZone || "UTC").replace("Etc/Unknown", "UTC"));
+    local ||= (Intl.DateTimeFormat().resolvedOptions().timeZone || "UTC").replace("Etc/Unknown", "UTC");
+    return local;
   },
   /** cluster is the zone of jobs that name none. */
   cluster: "UTC",
@@ -36,7 +37,9 @@ export const zone = {
   set job(to) {
     const changes = to !== ofJob && this.choice === "job";
     ofJob = to;
-    if (changes) for (const fn of [...watchers]) fn();
+    if (changes) {
+      for (const fn of [...watchers]) fn();
+    }
   },
   /**
    * watch calls fn whenever the zone of the open page may have changed.
@@ -73,7 +76,8 @@ function format(timeZone, options) {
     try {
       known = new Intl.DateTimeFormat("en-GB", { timeZone, ...options });
     } catch {
-      known = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", ...options }); // a zone that this browser does not know
+      known =
+        new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", ...options }); // a zone that this browser does not know
     }
     formats.set(key, known);
   }
@@ -97,7 +101,9 @@ export function instant(at) {
  * @param {string} [inZone]
  * @param {boolean} [seconds]
  */
-export const clock = (at, inZone = zone.of(), seconds = true) => format(inZone, { hour: "2-digit", minute: "2-digit", ...(seconds ? { second: "2-digit" } : {}), hour12: false }).format(at);
+export const clock = (at, inZone = zone.of(), seconds = true) =>
+  format(inZone, {hour: "2-digit", minute: "2-digit", ...(seconds ? {second: "2-digit"} : {}), hour12: false})
+    .format(at);
 
 /**
  * day is Mon 21 Dec, with the year where it is not this one.
@@ -105,8 +111,11 @@ export const clock = (at, inZone = zone.of(), seconds = true) => format(inZone, 
  * @param {string} [inZone]
  */
 export function day(at, inZone = zone.of()) {
-  const other = format(inZone, { year: "numeric" }).format(at) !== format(inZone, { year: "numeric" }).format(new Date());
-  return format(inZone, { weekday: "short", day: "numeric", month: "short", ...(other ? { year: "numeric" } : {}) }).format(at).replace(",", "");
+  const other =
+    format(inZone, { year: "numeric" }).format(at) !== format(inZone, { year: "numeric" }).format(new Date());
+  return format(inZone, { weekday: "short", day: "numeric", month: "short", ...(other ? { year: "numeric" } : {}) })
+    .format(at)
+    .replace(",", "");
 }
 
 /**
@@ -125,7 +134,10 @@ export function when(at, inZone = zone.of(), seconds = true) {
  * @param {Date} at
  * @param {string} [inZone]
  */
-export const full = (at, inZone = zone.of()) => `${format(inZone, { weekday: "short", day: "numeric", month: "short", year: "numeric" }).format(at).replace(",", "")} ${clock(at, inZone)} ${zoneName(inZone)}`;
+export const full = (at, inZone = zone.of()) =>
+  `${format(inZone, {weekday: "short", day: "numeric", month: "short", year: "numeric"}).format(at).replace(",", "")} `
+  +
+  `${clock(at, inZone)} ${zoneName(inZone)}`;
 
 /**
  * span is a duration in its two largest units: 340 ms, 12.3 s, 4 min 5 s, 2 h 10 min, 3 d 4 h.
@@ -160,7 +172,9 @@ export function ago(at) {
 }
 
 /** schedule.held says why no job starts when it is due; "" if they do. */
-export const schedule = { held: "" };
+export const schedule = {
+  held: ""
+};
 
 /**
  * until formats the time until a due time.
@@ -178,7 +192,10 @@ export const lasted = (at) => span(Math.max(0, Math.floor((Date.now() - at.getTi
 function coarse(seconds) {
   if (seconds < 60) return `${Math.floor(seconds)} s`;
   if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
-  if (seconds < 2 * 86400) return `${Math.floor(seconds / 3600)} h${seconds < 36000 && seconds % 3600 >= 60 ? ` ${Math.floor((seconds % 3600) / 60)} min` : ""}`;
+  if (seconds < 2 * 86400) {
+    return `${Math.floor(seconds / 3600)} ` +
+      `h${seconds < 36000 && seconds % 3600 >= 60 ? ` ${Math.floor((seconds % 3600) / 60)} min` : ""}`;
+  }
   return `${Math.floor(seconds / 86400)} d`;
 }
 
@@ -220,11 +237,24 @@ export const hour = 3600_000;
  * fields returns the date and time of an instant in a zone.
  * @param {Date | number} at
  * @param {string} zone
- * @returns {{date: string, hour: number, asUTC: number}} date: 2026-12-21; asUTC: the instant at which UTC shows the same
+ * @returns {{date: string, hour: number, asUTC: number}} date: 2026-12-21; asUTC: the instant at which UTC shows the
+ *   same
  */
 export function fields(at, zone) {
   let format = fieldFormats.get(zone);
-  if (!format) fieldFormats.set(zone, (format = new Intl.DateTimeFormat("en-GB", { timeZone: zone, year: "numeric", month: "2-digit", day: "2-digit", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" })));
+  if (!format) {
+    format = new Intl.DateTimeFormat("en-GB", {
+      timeZone: zone,
+      year: "numeric",
+      month: "2-digit",
+      day: "2-digit",
+      hour: "2-digit",
+      minute: "2-digit",
+      second: "2-digit",
+      hourCycle: "h23"
+    });
+    fieldFormats.set(zone, format);
+  }
   const part = Object.fromEntries(format.formatToParts(at).map(({ type, value }) => [type, value]));
   const date = `${part.year}-${part.month}-${part.day}`;
   return { date, hour: Number(part.hour), asUTC: Date.parse(`${date}T${part.hour}:${part.minute}:${part.second}Z`) };
@@ -245,7 +275,8 @@ export const wallClock = (at, zone) => new Date(fields(at, zone).asUTC).toISOStr
  */
 export function instantOf(text, zone) {
   const shown = Date.parse(`${text}Z`);
-  const [early, late] = [shown - 24 * hour, shown + 24 * hour].map((near) => shown - (fields(near, zone).asUTC - near)); // by the offsets before and after
+  const [early, late] = [shown - 24 * hour, shown + 24 * hour].map(
+    (near) => shown - (fields(near, zone).asUTC - near)); // by the offsets before and after
   return new Date(fields(early, zone).asUTC !== shown && fields(late, zone).asUTC === shown ? late : early);
 }
 
@@ -267,7 +298,8 @@ export const dateName = (date) => day(new Date(date), "UTC");
  * @param {string} date
  * @param {number} days
  */
-export const addDays = (date, days) => new Date(Date.parse(`${date}T12:00:00Z`) + days * 24 * hour).toISOString().slice(0, 10);
+export const addDays = (date, days) =>
+  new Date(Date.parse(`${date}T12:00:00Z`) + days * 24 * hour).toISOString().slice(0, 10);
 
 /**
  * hourOf returns the start and end of an hour of a day; null if DST skips it.

@@ -1,11 +1,12 @@
 // YAML highlighting. It validates nothing, and shows all of any text.
 
-import { h } from "./dom.js";
+import {h} from "./dom.js";
 
 /** @typedef {[kind: "" | "key" | "string" | "word" | "comment" | "mark" | "block", text: string]} Token */
 
-const key = /^("(?:[^"\\]|\\.)*"|'(?:[^']|'')*'|[^\s#"'[\]{},&*!|>%@`-][^#]*?|-[^\s#][^#]*?)(\s*:)(?=\s|$)/;
-const flow = /("(?:[^"\\]|\\.)*"?|'(?:[^']|'')*'?)|(\s+#.*)|([{}[\],]|:(?=\s|$))|\s+|([^\s"'{}[\],#:][^{}[\],#:]*)(?=:(?:\s|$))|[^"'{}[\],]+?(?=\s+#|["'{}[\],]|$)/y;
+const key = /^("(?:[^"\\]|\\.)*"|'(?:[^']|'')*'|[^\s#"'[\]{},&*!|>%@\x60-][^#]*?|-[^\s#][^#]*?)(\s*:)(?=\s|$)/;
+const flow =
+  /("(?:[^"\\]|\\.)*"?|'(?:[^']|'')*'?)|(\s+#.*)|([{}[\],]|:(?=\s|$))|\s+|([^\s"'{}[\],#:][^{}[\],#:]*)(?=:(?:\s|$))|[^"'{}[\],]+?(?=\s+#|["'{}[\],]|$)/y;
 const word = /^(true|false|null|~|[-+]?\d[\d._]*(e[-+]?\d+)?)$/i;
 
 /** longest is the longest line that has colours, in characters: beyond it they take long to find. */
@@ -70,7 +71,16 @@ function flowing(text) {
     const found = flow.exec(text);
     if (!found?.[0]) return [...tokens, ["", text.slice(at)]];
     const [all, quoted, comment, mark, name] = found;
-    tokens.push([quoted ? "string" : comment ? "comment" : mark ? "mark" : name ? "key" : word.test(all.trim()) ? "word" : "", all]);
+    tokens.push([
+      quoted      ? "string"
+        : comment ? "comment"
+        : mark    ? "mark"
+        : name    ? "key"
+        : word.test(all.trim())
+        ? "word"
+        : "",
+      all
+    ]);
   }
   return tokens;
 }
@@ -79,10 +89,11 @@ function flowing(text) {
  * drawn are the nodes of a line.
  * @param {readonly Token[]} tokens
  */
-export const drawn = (tokens) => tokens.map(([kind, text]) => (kind ? h("span", { class: `y-${kind}` }, text) : text));
+export const drawn = (tokens) => tokens.map(([kind, text]) => (kind ? h("span", {class: `y-${kind}`}, text) : text));
 
 /**
  * yaml renders a read-only text.
  * @param {string} text
  */
-export const yaml = (text) => h("pre", { class: "yaml", tabindex: 0, "aria-label": "Definition" }, colour(text.trimEnd()).map((tokens) => [drawn(tokens), "\n"]));
+export const yaml = (text) => h("pre", {class: "yaml", tabindex: 0, "aria-label": "Definition"},
+  colour(text.trimEnd()).map((tokens) => [drawn(tokens), "\n"]));

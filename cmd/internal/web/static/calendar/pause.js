@@ -1,14 +1,14 @@
 // The form for a new pause: whom, when, how long, and what happens to the missed runs.
 
-import { pauseText } from "../actions.js";
-import { pathOf, request } from "../api.js";
-import { h } from "../dom.js";
-import { ask, labelled, mistakes, segments } from "../form.js";
-import { team } from "../navigation.js";
-import { newAddress, undoable, withoutFields } from "../parts.js";
-import { heldJobs, heldWarnings } from "../resume.js";
-import { loadOverview, may, me } from "../state.js";
-import { addDays, digits, fields, hour, instantOf, plural, wallClock, zone, zoneName } from "../time.js";
+import {pauseText} from "../actions.js";
+import {pathOf, request} from "../api.js";
+import {h} from "../dom.js";
+import {ask, labelled, mistakes, segments} from "../form.js";
+import {team} from "../navigation.js";
+import {newAddress, undoable, withoutFields} from "../parts.js";
+import {heldJobs, heldWarnings} from "../resume.js";
+import {loadOverview, may, me} from "../state.js";
+import {addDays, digits, fields, hour, instantOf, plural, wallClock, zone, zoneName} from "../time.js";
 
 /** @typedef {import("../../api").Named} Named */
 
@@ -38,19 +38,25 @@ const mostNamesakes = 9;
  * @param {string} inZone in which a pause repeats
  * @returns {Named & {pause: string}}
  */
-export function definitionOf({ whom, which, from, until, repeat, missed, reason }, inZone) {
+export function definitionOf({whom, which, from, until, repeat, missed, reason}, inZone) {
   const words = which.split(/[\s,]+/).filter(Boolean);
   const scope = /^scope:(.*)/.exec(whom)?.[1];
   const [date, time] = wallClock(from, inZone).split("T");
   const [hours, minutes] = time.split(":").map(Number);
   if (until && until <= from) throw new Error("The end must be after the beginning.");
   if (repeat && !until) throw new Error("A pause that repeats needs an end.");
-  const weekday = repeat === "weekly" ? ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"][new Date(date).getUTCDay()] : "*";
-  return {
-    pause: `${scope ?? (whom === "all" && words.length ? "jobs" : whom)}-${repeat || date}-${time.replace(":", "")}`, description: reason.trim(), from: from.toISOString(),
-    ...(repeat && until ? { schedule: `${minutes} ${hours} * * ${weekday}`, for: `${(until.getTime() - from.getTime()) / 60_000}m`, timezone: inZone } : { until: until?.toISOString() }),
-    ...(whom === "members" ? { members: Object.fromEntries(words.map(tag)) } : { scope, jobs: words.length ? words : undefined, missed: /** @type {Named["missed"]} */ (missed) }),
-  };
+  const weekday =
+    repeat === "weekly" ? ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"][new Date(date).getUTCDay()] : "*";
+  const subject = scope ?? (whom === "all" && words.length ? "jobs" : whom);
+  const name = `${subject}-${repeat || date}-${time.replace(":", "")}`;
+  const window = repeat && until ? {
+    schedule: `${minutes} ${hours} * * ${weekday}`, for: `${(until.getTime() - from.getTime()) / 60_000}m`,
+      timezone: inZone
+  } : { until: until?.toISOString() };
+  const covered = whom === "members"
+    ? { members: Object.fromEntries(words.map(tag)) }
+    : { scope, jobs: words.length ? words : undefined, missed: /** @type {Named["missed"]} */ (missed) };
+  return { pause: name, description: reason.trim(), from: from.toISOString(), ...window, ...covered };
 }
 
 /** @param {string} word */
@@ -63,10 +69,13 @@ function tag(word) {
 /** whomField offers what the user may pause. If there is a choice, none is made for them, except by the page's team. */
 function whomField() {
   const teams = me.scopes.filter((scope) => may("write", scope)).map((scope) => [`scope:${scope}`, `Jobs of ${scope}`]);
-  const all = may("write", "*") ? [...teams, ["all", teams.length ? "Jobs of all teams" : "Jobs"], ["members", "Members"]] : teams;
-  const chosen = all.find(([value]) => value === `scope:${team()}`) ?? (all.length === 1 || teams.length === 0 ? all[0] : null);
-  return h("select", { required: true, autofocus: true },
-    !chosen && h("option", { value: "" }, "Choose…"), all.map((one) => h("option", { value: one[0], selected: one === chosen }, one[1])));
+  const all = may("write", "*")
+    ? [...teams, ["all", teams.length ? "Jobs of all teams" : "Jobs"], ["members", "Members"]]
+    : teams;
+  const chosen =
+    all.find(([value]) => value === `scope:${team()}`) ?? (all.length === 1 || teams.length === 0 ? all[0] : null);
+  return h("select", { required: true, autofocus: true }, !chosen && h("option", { value: "" }, "Choose…"),
+    all.map((one) => h("option", { value: one[0], selected: one === chosen }, one[1])));
 }
 
 /** planPause asks for a pause, shows what it will hold back, and saves it. */
@@ -75,13 +84,17 @@ export function planPause() {
   const today = fields(Date.now(), inZone).date;
   const tonight = `${wallClock(Date.now(), inZone) < `${today}T${evening}` ? today : addDays(today, 1)}T${evening}`;
   const whom = whomField();
-  const text = (/** @type {string} */ placeholder) => h("input", { placeholder, autocomplete: "off", autocapitalize: "none", spellcheck: "false" });
-  const [jobs, tags, reason] = [text("all, or db-*"), text("role=db"), h("input", { placeholder: "optional", autocomplete: "off" })];
+  const text = (/** @type {string} */ placeholder) =>
+    h("input", { placeholder, autocomplete: "off", autocapitalize: "none", spellcheck: "false" });
+  const [jobs, tags, reason] =
+    [text("all, or db-*"), text("role=db"), h("input", { placeholder: "optional", autocomplete: "off" })];
   const begins = segments("Begins", [["now", "Now"], ["later", "Later"], ["daily", "Daily"], ["weekly", "Weekly"]]);
   const from = h("input", { type: "datetime-local", required: true, value: tonight });
   const lasts = segments("Lasts", [...lengths, ["until", "Until…"], ["open", "No end"]]);
-  const until = h("input", { type: "datetime-local", required: true, value: `${addDays(tonight.slice(0, 10), 1)}T06:00` });
-  const missed = segments("Missed runs, afterwards", [["", "Job’s rule"], ["skip", "Skip"], ["once", "Run once"], ["all", "Run all"]]);
+  const until =
+    h("input", { type: "datetime-local", required: true, value: `${addDays(tonight.slice(0, 10), 1)}T06:00` });
+  const missed = segments(
+    "Missed runs, afterwards", [["", "Job’s rule"], ["skip", "Skip"], ["once", "Run once"], ["all", "Run all"]]);
   tags.required = true;
 
   /** asked are the fields that only some answers need. */
@@ -96,24 +109,52 @@ export function planPause() {
   function arrange() {
     for (const [node, needed] of asked) {
       node.hidden = !needed();
-      for (const control of node.querySelectorAll("input")) control.disabled = node.hidden; // else it would have to be valid
+      for (const control of node.querySelectorAll("input")) {
+        control.disabled = node.hidden; // else it would have to be valid
+      }
     }
   }
 
   function answers() {
-    const start = begins.value === "now" ? new Date(Math.floor(Date.now() / 1000) * 1000) : instantOf(from.value, inZone);
-    const end = lasts.value === "open" ? null : lasts.value === "until" ? instantOf(until.value, inZone) : new Date(start.getTime() + Number(lasts.value) * hour);
+    const start =
+      begins.value === "now" ? new Date(Math.floor(Date.now() / 1000) * 1000) : instantOf(from.value, inZone);
+    const end = lasts.value === "open" ? null
+      : lasts.value === "until"
+      ? instantOf(until.value, inZone)
+      : new Date(start.getTime() + Number(lasts.value) * hour);
     const repeat = ["daily", "weekly"].includes(begins.value) ? begins.value : "";
     if (end && end.getTime() <= Date.now() && !repeat) throw new Error("This time has already passed.");
-    return { whom: whom.value, which: (tagsField.hidden ? jobs : tags).value, from: start, until: end, repeat, missed: missed.value, reason: reason.value };
+    return {
+      whom: whom.value,
+      which: (tagsField.hidden ? jobs : tags).value,
+      from: start,
+      until: end,
+      repeat,
+      missed: missed.value,
+      reason: reason.value
+    };
   }
 
   arrange();
-  return ask("Plan a pause", h("div", { class: "pause-form", oninput: arrange },
-    h("div", { class: "pair" }, labelled("Whom", whom), jobsField, tagsField),
-    begins.node, fromField, lasts.node, untilField, missed.node, labelled("Reason", reason),
-    h("p", { class: "soft" }, "For other schedules, ", h("a", { href: newAddress("pause") }, "write a definition"), "."),
-  ), { does: "Save the pause", preview: () => preview(answers(), inZone), act: async () => save(definitionOf(answers(), inZone)) });
+  return ask("Plan a pause",
+    h(
+      "div",
+      { class: "pause-form", oninput: arrange },
+      h("div", { class: "pair" }, labelled("Whom", whom), jobsField, tagsField),
+      begins.node,
+      fromField,
+      lasts.node,
+      untilField,
+      missed.node,
+      labelled("Reason", reason),
+      h("p", { class: "soft" }, "For other schedules, ", h("a", { href: newAddress("pause") }, "write a definition"),
+        "."),
+      ),
+    {
+      does: "Save the pause",
+      preview: () => preview(answers(), inZone),
+      act: async () => save(definitionOf(answers(), inZone))
+    });
 }
 
 /**
@@ -122,19 +163,32 @@ export function planPause() {
  * @param {string} inZone
  */
 async function preview(answers, inZone) {
-  const definition = { ...definitionOf(answers, inZone), pause: `draft-${Date.now()}` }; // not compared with a namesake
+  const definition = {...definitionOf(answers, inZone), pause: `draft-${Date.now()}` }; // not compared with a namesake
   /** @type {{data: import("../../api").Change}} */
-  const { data } = await request("PUT", pathOf("pause", definition.pause), { query: { dry_run: true }, body: definition });
+  const { data } =
+    await request("PUT", pathOf("pause", definition.pause), { query: { dry_run: true }, body: definition });
   const { held, warning_parts } = data;
   const noEnd = warning_parts?.find(({ field, missing }) => field === "until" && missing); // the preview says so itself
   const warnings = data.warnings?.filter((warning) => warning !== noEnd?.warning);
   const { from, until, whom, repeat } = answers;
-  const window = { pause: "", whom: "", from: from.toISOString(), until: until?.toISOString(), active: from.getTime() <= Date.now() };
+  const window = {
+    pause: "",
+    whom: "",
+    from: from.toISOString(),
+    until: until?.toISOString(),
+    active: from.getTime() <= Date.now()
+  };
   return h("div", { class: "pause-effect" },
     h("p", null, h("b", null, pauseText(window), repeat && `, and then ${repeat}`, ". "),
-      whom === "members" ? "Nothing starts on these members meanwhile." : !until ? "Nothing of these jobs starts until somebody resumes it." : !held?.due && "No due time falls into it."),
-    held && held.due > 0 && h("details", null,
-      h("summary", null, `Holds back ${plural(held.due, "due time")} of ${plural(held.all_jobs, "job")}; ${held.runs ? digits(held.runs) : "none"} will run afterwards.`), heldJobs(held)),
+      whom === "members" ? "Nothing starts on these members meanwhile."
+        : !until         ? "Nothing of these jobs starts until somebody resumes it."
+                         : !held?.due && "No due time falls into it."),
+    held && held.due > 0
+      && h("details", null,
+        h("summary", null,
+          `Holds back ${plural(held.due, "due time")} of ${plural(held.all_jobs, "job")}; ` +
+            `${held.runs ? digits(held.runs) : "none"} will run afterwards.`),
+        heldJobs(held)),
     held && heldWarnings(held), mistakes(withoutFields({ warnings, warning_parts }), "odd"));
 }
 
@@ -143,10 +197,11 @@ async function preview(answers, inZone) {
  * @param {Named & {pause: string}} definition
  */
 async function save(definition) {
-  for (let n = 1; ; n++) {
+  for (let n = 1;; n++) {
     const pause = n === 1 ? definition.pause : `${definition.pause}-${n}`;
     try {
-      await request("PUT", pathOf("pause", pause), { body: { ...definition, pause }, headers: { "If-None-Match": "*" } });
+      await request(
+        "PUT", pathOf("pause", pause), { body: {...definition, pause }, headers: { "If-None-Match": "*" } });
     } catch (error) {
       if (/** @type {any} */ (error).status === 412 && n < mostNamesakes) continue;
       throw error;

@@ -35,8 +35,9 @@ const sweeps = 12;
 export function layout(names, edges, sizes) {
   const sorted = [...new Set(names)].sort();
   const known = new Set(sorted);
-  const inside = edges.filter((edge) => known.has(edge.from) && known.has(edge.to) && edge.from !== edge.to)
-    .sort((a, b) => compare(a.from, b.from) || compare(a.to, b.to));
+  const inside =
+    edges.filter((edge) => known.has(edge.from) && known.has(edge.to) && edge.from !== edge.to)
+      .sort((a, b) => compare(a.from, b.from) || compare(a.to, b.to));
   const order = ordered(sorted, inside);
   const place = new Map(order.map((name, i) => [name, i]));
   /** @param {Edge} edge */
@@ -57,15 +58,22 @@ export function layout(names, edges, sizes) {
     const from = spotOf(edge.from);
     const to = spotOf(edge.to);
     const bends = ways.get(`${edge.from}\n${edge.to}`) ?? [];
-    return { edge, points: [
-      { along: from.layer * step + sizes.along, across: from.at - least },
-      ...bends.flatMap((bend) => [{ along: bend.layer * step, across: bend.at - least }, { along: bend.layer * step + sizes.along, across: bend.at - least }]),
-      { along: to.layer * step, across: to.at - least },
-    ] };
+    return {
+      edge,
+      points: [
+        { along: from.layer * step + sizes.along, across: from.at - least },
+        ...bends.flatMap((bend) => [{ along: bend.layer * step, across: bend.at - least },
+                           { along: bend.layer * step + sizes.along, across: bend.at - least }]),
+        { along: to.layer * step, across: to.at - least },
+      ]
+    };
   });
   return {
-    jobs: new Map(order.map((name) => [name, { along: spotOf(name).layer * step, across: spotOf(name).at - least - sizes.across / 2 }])),
-    lines, along: Math.max(0, layers.length * step - sizes.between), across: all.length ? most - least : 0,
+    jobs: new Map(order.map(
+      (name) => [name, { along: spotOf(name).layer * step, across: spotOf(name).at - least - sizes.across / 2 }])),
+    lines,
+    along: Math.max(0, layers.length * step - sizes.between),
+    across: all.length ? most - least : 0,
   };
 }
 
@@ -125,7 +133,9 @@ function spread(order, edges) {
   const layerOf = new Map();
   /** @param {string} name */
   const layer = (name) => /** @type {number} */ (layerOf.get(name));
-  for (const name of order) layerOf.set(name, Math.max(-1, ...(parents.get(name) ?? []).map((edge) => layer(edge.from))) + 1);
+  for (const name of order) {
+    layerOf.set(name, Math.max(-1, ...(parents.get(name) ?? []).map((edge) => layer(edge.from))) + 1);
+  }
   for (const name of order) {
     const after = children.get(name);
     if (after && !parents.has(name)) layerOf.set(name, Math.min(...after.map((edge) => layer(edge.to))) - 1);
@@ -136,7 +146,8 @@ function spread(order, edges) {
   const put = (name, at, bend) => {
     /** @type {Spot} */
     const spot = { name, bend, layer: at, at: 0, rank: 0, before: [], after: [] };
-    (layers[at] ??= []).push(spot);
+    layers[at] ??= [];
+    layers[at].push(spot);
     return spot;
   };
   const spots = new Map(order.map((name) => [name, put(name, layer(name), false)]));
@@ -155,10 +166,12 @@ function spread(order, edges) {
       const key = `${at}\n${from}`;
       let bend = bends.get(key);
       if (!bend) {
-        bends.set(key, bend = put(from, at, true));
+        bend = put(from, at, true);
+        bends.set(key, bend);
         join(last, bend);
       }
-      way.push(last = bend);
+      way.push(bend);
+      last = bend;
     }
     join(last, /** @type {Spot} */ (spots.get(to)));
     ways.set(`${from}\n${to}`, way);
@@ -201,8 +214,11 @@ function untangle(layers) {
         const near = down ? spot.before : spot.after;
         return [spot, near.length ? near.reduce((sum, other) => sum + other.rank, 0) / near.length : spot.rank];
       }));
-      layer.sort((a, b) => /** @type {number} */ (middle.get(a)) - /** @type {number} */ (middle.get(b)) || a.rank - b.rank);
-      layer.forEach((spot, rank) => { spot.rank = rank; });
+      layer.sort(
+        (a, b) => /** @type {number} */ (middle.get(a)) - /** @type {number} */ (middle.get(b)) || a.rank - b.rank);
+      layer.forEach((spot, rank) => {
+        spot.rank = rank;
+      });
     }
     const now = crossings(layers);
     if (now < least) {
@@ -220,7 +236,9 @@ function untangle(layers) {
 function arrange(layers, order) {
   layers.forEach((layer, i) => {
     layer.splice(0, layer.length, ...order[i]);
-    layer.forEach((spot, rank) => { spot.rank = rank; });
+    layer.forEach((spot, rank) => {
+      spot.rank = rank;
+    });
   });
 }
 
@@ -240,7 +258,9 @@ function crossings(layers) {
         for (let at = rank + 1; at > 0; at -= at & -at) smaller += sums[at];
         count += seen - smaller;
       }
-      for (const rank of ranks) for (let at = rank + 1; at < sums.length; at += at & -at) sums[at]++;
+      for (const rank of ranks) {
+        for (let at = rank + 1; at < sums.length; at += at & -at) sums[at]++;
+      }
       seen += ranks.length;
     }
   }
@@ -257,9 +277,17 @@ function straighten(layers, sizes) {
   const extent = (spot) => (spot.bend ? sizes.beside : sizes.across + sizes.beside);
   const gaps = new Map(layers.map((layer) => {
     let at = 0;
-    return [layer, layer.map((spot, i) => (i ? (at += (extent(layer[i - 1]) + extent(spot)) / 2) : 0))];
+    const offsets = layer.map((spot, i) => {
+      if (i > 0) at += (extent(layer[i - 1]) + extent(spot)) / 2;
+      return at;
+    });
+    return [layer, offsets];
   }));
-  for (const layer of layers) layer.forEach((spot, i) => { spot.at = /** @type {number[]} */ (gaps.get(layer))[i]; });
+  for (const layer of layers) {
+    layer.forEach((spot, i) => {
+      spot.at = /** @type {number[]} */ (gaps.get(layer))[i];
+    });
+  }
   for (let i = 0; i < sweeps; i++) {
     const down = i % 2 === 0;
     for (const layer of down ? layers : [...layers].reverse()) {
@@ -270,7 +298,9 @@ function straighten(layers, sizes) {
       });
       const offsets = /** @type {number[]} */ (gaps.get(layer));
       const placed = rising(wished.map((at, j) => at - offsets[j]));
-      layer.forEach((spot, j) => { spot.at = placed[j] + offsets[j]; });
+      layer.forEach((spot, j) => {
+        spot.at = placed[j] + offsets[j];
+      });
     }
   }
 }

@@ -1,12 +1,12 @@
 // The cluster's members: the quorum, each member's state and role, and the admin actions.
 
-import { post, request } from "../api.js";
-import { confirm, toast } from "../dialog.js";
-import { h } from "../dom.js";
-import { warnings } from "../executions/cut.js";
-import { action, badge, scopeName, time, undoable } from "../parts.js";
-import { cluster } from "../state.js";
-import { plural } from "../time.js";
+import {post, request} from "../api.js";
+import {confirm, toast} from "../dialog.js";
+import {h} from "../dom.js";
+import {warnings} from "../executions/cut.js";
+import {action, badge, scopeName, time, undoable} from "../parts.js";
+import {cluster} from "../state.js";
+import {plural} from "../time.js";
 
 /** @typedef {import("../../api").Member} Member */
 /** @typedef {import("../../api").Peer} Peer */
@@ -34,28 +34,62 @@ export function quorum(peers, members) {
  * @param {boolean} [led] a leader is known
  * @returns {{text: string, kind: "good" | "amber" | "bad", more: string}}
  */
-export function verdict({ all, alive, needed, spare }, led = true) {
+export function verdict({all, alive, needed, spare}, led = true) {
   const there = alive === all ? `${all} servers` : `${alive} of ${all} servers answer`;
-  if (spare < 0) return { text: `${there}: too few to elect a leader.`, kind: "bad", more: `${needed} are needed. Start the others: until then no job starts and nothing can be changed.` };
-  if (!led) return { text: `${there}: there is no leader.`, kind: "bad", more: "They are enough to elect a leader. If that takes more than a few seconds, check their logs." };
-  if (all === 1) return { text: "One server: it must not fail.", kind: "amber", more: "While it is down, no job starts. With three servers, one may fail." };
-  if (spare === 0) return { text: `${there}: none may fail.`, kind: "amber", more: alive < all ? "Restart the missing server or replace it." : "With three servers, one may fail." };
+  if (spare < 0) {
+    return {
+      text: `${there}: too few to elect a leader.`,
+      kind: "bad",
+      more: `${needed} are needed. Start the others: until then no job starts and nothing can be changed.`
+    };
+  }
+  if (!led) {
+    return {
+      text: `${there}: there is no leader.`,
+      kind: "bad",
+      more: "They are enough to elect a leader. If that takes more than a few seconds, check their logs."
+    };
+  }
+  if (all === 1) {
+    return {
+      text: "One server: it must not fail.",
+      kind: "amber",
+      more: "While it is down, no job starts. With three servers, one may fail."
+    };
+  }
+  if (spare === 0) {
+    return {
+      text: `${there}: none may fail.`,
+      kind: "amber",
+      more: alive < all ? "Restart the missing server or replace it." : "With three servers, one may fail."
+    };
+  }
   return { text: `${there}: ${word(spare)} ${alive < all ? "more may" : "may"} fail.`, kind: "good", more: "" };
 }
 
-/** @typedef {{members: Member[], peers: Peer[] | null, running: Map<string, number> | null, more: boolean}} Known peers, running: null if unknown */
+/**
+ * @typedef {{members: Member[], peers: Peer[] | null, running: Map<string, number> | null, more: boolean}} Known
+ * peers, running: null if unknown
+ */
 
 /** states maps a gossip status to a badge and its label. */
-const states = /** @type {Record<string, [string, string]>} */ ({ alive: ["succeeded", "alive"], leaving: ["queued", "leaving"], left: ["cancelled", "left"], failed: ["failed", "does not answer"] });
+const states = /** @type {Record<string, [string, string]>} */ ({
+  alive: ["succeeded", "alive"],
+  leaving: ["queued", "leaving"],
+  left: ["cancelled", "left"],
+  failed: ["failed", "does not answer"]
+});
 
 /** own are the tags that a member sets for internal use. */
 const own = ["bootstrap", "expect", "port", "rpc_addr", "server", "version"];
 
 /** leads says whether a server leads. */
-const leads = (/** @type {Known} */ known, /** @type {string} */ name) => known.peers?.find((peer) => peer.leader)?.node === name || cluster.overview?.leader === name;
+const leads = (/** @type {Known} */ known, /** @type {string} */ name) =>
+  known.peers?.find((peer) => peer.leader)?.node === name || cluster.overview?.leader === name;
 
 /** shownTags returns a member's tags without the internal ones, sorted. */
-const shownTags = (/** @type {Member} */ m) => Object.entries(m.Tags ?? {}).filter(([name]) => !own.includes(name) || isGranted(m, name)).sort();
+const shownTags = (/** @type {Member} */ m) =>
+  Object.entries(m.Tags ?? {}).filter(([name]) => !own.includes(name) || isGranted(m, name)).sort();
 
 /** isGranted says whether a remote worker has a tag from its token. It chooses the others itself. */
 const isGranted = (/** @type {Member} */ m, /** @type {string} */ name) => Object.hasOwn(m.remote?.tags ?? {}, name);
@@ -76,38 +110,63 @@ function rank(/** @type {Member} */ m) {
  * @param {() => void} shown.showAll lifts the limit
  * @param {() => unknown} done is called when a member may have changed
  */
-export function table(known, { filter, limit, showAll }, done) {
-  const matches = (/** @type {Member} */ m) => [m.Name, ...shownTags(m).map((tag) => tag.join("="))].some((text) => text.toLowerCase().includes(filter.trim().toLowerCase()));
-  const members = known.members.filter(matches).sort((a, b) => rank(a) - rank(b) || a.Name.localeCompare(b.Name, "en", { numeric: true }));
+export function table(known, {filter, limit, showAll}, done) {
+  const matches = (/** @type {Member} */ m) => [m.Name, ...shownTags(m).map((tag) => tag.join("="))].some(
+    (text) => text.toLowerCase().includes(filter.trim().toLowerCase()));
+  const members = known.members.filter(matches).sort(
+    (a, b) => rank(a) - rank(b) || a.Name.localeCompare(b.Name, "en", { numeric: true }));
   const newest = versions(known.members).at(0)?.[0];
   const unknown = (known.peers ?? []).filter((peer) => !known.members.some((m) => m.Name === peer.node));
-  return [h("table", { class: "members" },
-    h("thead", null, h("tr", null, ["Member", "State", "Role", "Version", "Runs", "Tags", "Executors", ""].map((text) => h("th", { scope: "col" }, text)))),
-    h("tbody", null, members.slice(0, limit).map((m) => h("tr", { "data-key": m.Name, "data-row": true },
-      h("td", { class: "name" }, h("b", { title: m.Name }, m.Name), h("span", { class: "soft" }, m.remote ? `token ${m.remote.token}` : m.Addr)),
-      h("td", { class: "state" }, m.remote && m.statusText === "failed" ? badge("failed", "not connected") : badge(...(states[m.statusText] ?? ["", m.statusText])), m.draining && m.statusText === "alive" && [" ", badge("disabled", "drained")]),
-      h("td", { class: "part" }, role(known, m)),
-      h("td", { class: m.version !== newest && m.statusText === "alive" ? "version other" : "version" }, m.version ?? ""),
-      h("td", { class: "load" }, runs(known, m.Name)),
-      h("td", { class: "tags" }, shownTags(m).map(([name, value]) => h("span", isGranted(m, name) ? { class: "tag granted", title: "From its token" } : { class: "tag" }, `${name}=${value}`))),
-      h("td", { class: "executors soft" }, (m.executors ?? []).join(", ")),
-      h("td", { class: "does" }, buttons(known, m, done)))),
-    unknown.map((peer) => h("tr", { "data-key": `log ${peer.node}`, "data-row": true },
-      h("td", { class: "name" }, h("b", null, peer.node), h("span", { class: "soft" }, peer.address)), h("td", { class: "state" }, badge("lost", "unknown")),
-      h("td", { class: "part", colspan: 5 }, peer.voter ? "raft server with a vote" : "raft server"), h("td", { class: "does" }, remove(known, peer.node, true, done)))))),
-  !members.length && h("p", { class: "soft rest" }, "No member has this in its name or tags."),
-  members.length > limit && h("p", { class: "soft rest" }, `These are the first ${limit} of ${plural(members.length, "member")}. `, h("button", { type: "button", class: "small", onclick: showAll }, "Show all"))];
+  return [
+    h("table", { class: "members" },
+      h("thead", null, h("tr", null, ["Member", "State", "Role", "Version", "Runs", "Tags", "Executors",
+        ""].map((text) => h("th", { scope: "col" }, text)))),
+      h("tbody", null,
+        members.slice(0, limit).map(
+          (m) => h("tr", { "data-key": m.Name, "data-row": true },
+            h("td", { class: "name" }, h("b", { title: m.Name }, m.Name),
+              h("span", { class: "soft" }, m.remote ? `token ${m.remote.token}` : m.Addr)),
+            h("td", { class: "state" },
+              m.remote && m.statusText === "failed"
+                ? badge("failed", "not connected")
+                : badge(...(states[m.statusText] ?? ["", m.statusText])),
+              m.draining && m.statusText === "alive" && [" ", badge("disabled", "drained")]),
+            h("td", { class: "part" }, role(known, m)),
+            h("td", { class: m.version !== newest && m.statusText === "alive" ? "version other" : "version" },
+              m.version ?? ""),
+            h("td", { class: "load" }, runs(known, m.Name)),
+            h("td", { class: "tags" },
+              shownTags(m).map(
+                ([name, value]) => h("span",
+                  isGranted(m, name) ? { class: "tag granted", title: "From its token" } : { class: "tag" },
+                  `${name}=${value}`))),
+            h("td", { class: "executors soft" }, (m.executors ?? []).join(", ")),
+            h("td", { class: "does" }, buttons(known, m, done)))),
+        unknown.map(
+          (peer) => h("tr", { "data-key": `log ${peer.node}`, "data-row": true },
+            h("td", { class: "name" }, h("b", null, peer.node), h("span", { class: "soft" }, peer.address)),
+            h("td", { class: "state" }, badge("lost", "unknown")),
+            h("td", { class: "part", colspan: 5 }, peer.voter ? "raft server with a vote" : "raft server"),
+            h("td", { class: "does" }, remove(known, peer.node, true, done)))))),
+    !members.length && h("p", { class: "soft rest" }, "No member has this in its name or tags."),
+    members.length > limit
+      && h("p", { class: "soft rest" }, `These are the first ${limit} of ${plural(members.length, "member")}. `,
+        h("button", { type: "button", class: "small", onclick: showAll }, "Show all"))
+  ];
 }
 
 /**
- * versions lists the versions of the live members, newest first, each with its members. Remote workers do not count: they may claim any.
+ * versions lists the versions of the live members, newest first, each with its members. Remote workers do not count:
+ * they may claim any.
  * @param {readonly Member[]} members
  * @returns {[string, string[]][]}
  */
 export function versions(members) {
   /** @type {Map<string, string[]>} */
   const all = new Map();
-  for (const m of members) if (m.statusText === "alive" && m.version && !m.remote) all.set(m.version, [...(all.get(m.version) ?? []), m.Name]);
+  for (const m of members) {
+    if (m.statusText === "alive" && m.version && !m.remote) all.set(m.version, [...(all.get(m.version) ?? []), m.Name]);
+  }
   return [...all].sort(([a], [b]) => b.localeCompare(a, "en", { numeric: true }));
 }
 
@@ -119,9 +178,13 @@ export function versions(members) {
 function role(known, m) {
   if (m.remote) return `remote worker for ${scopeName(m.remote.scope)}`;
   if (!m.server) return "worker";
-  if (leads(known, m.Name)) return [h("b", null, "leads"), cluster.overview?.since && [" since ", time(cluster.overview.since)]];
+  if (leads(known, m.Name)) {
+    return [h("b", null, "leads"), cluster.overview?.since && [" since ", time(cluster.overview.since)]];
+  }
   const behind = cluster.overview?.behind.find((/** @type {import("../../api").Lag} */ lag) => lag.member === m.Name);
-  if (behind?.entries) return h("span", { class: "amber" }, `server, ${plural(behind.entries, "entry", "entries")} behind`);
+  if (behind?.entries) {
+    return h("span", { class: "amber" }, `server, ${plural(behind.entries, "entry", "entries")} behind`);
+  }
   const peer = known.peers?.find((each) => each.node === m.Name);
   return known.peers && !peer ? "server, not in raft" : peer && !peer.voter ? "server without a vote yet" : "server";
 }
@@ -133,7 +196,10 @@ function role(known, m) {
 function runs({ running, more }, name) {
   if (!running) return "";
   const n = running.get(name) ?? 0;
-  return n ? h("a", { href: `#/executions?${new URLSearchParams({ state: "running", member: name })}` }, `${n}${more ? "+" : ""}`) : h("span", { class: "soft" }, "0");
+  return n
+    ? h("a", { href: `#/executions?${new URLSearchParams({ state: "running", member: name })}` },
+        `${n}${more ? "+" : ""}`)
+    : h("span", { class: "soft" }, "0");
 }
 
 /**
@@ -142,12 +208,36 @@ function runs({ running, more }, name) {
  * @param {() => unknown} done
  */
 function buttons(known, m, done) {
-  if (m.statusText === "failed" || m.statusText === "left") return m.remote ? removeWorker(known, m, done) : remove(known, m.Name, m.server, done);
+  if (m.statusText === "failed" || m.statusText === "left") {
+    return m.remote ? removeWorker(known, m, done) : remove(known, m.Name, m.server, done);
+  }
   return [
-    leads(known, m.Name) && action({ label: "Transfer", role: "admin", scope: "*", class: "small", name: `Transfer leadership from ${m.Name}`, not: servers(known).length > 1 ? "" : "No other server can lead.", act: () => transferLeadership(m.Name, done) }),
+    leads(known, m.Name) && action({
+      label: "Transfer",
+      role: "admin",
+      scope: "*",
+      class: "small",
+      name: `Transfer leadership from ${m.Name}`,
+      not: servers(known).length > 1 ? "" : "No other server can lead.",
+      act: () => transferLeadership(m.Name, done)
+    }),
     m.draining
-      ? action({ label: "Undrain", role: "admin", scope: "*", class: "small", name: `Undrain ${m.Name}`, act: () => setDrained(m.Name, false, done) })
-      : action({ label: "Drain", role: "admin", scope: "*", class: "small", name: `Drain ${m.Name}`, act: () => drain(known, m, done) }),
+      ? action({
+          label: "Undrain",
+          role: "admin",
+          scope: "*",
+          class: "small",
+          name: `Undrain ${m.Name}`,
+          act: () => setDrained(m.Name, false, done)
+        })
+      : action({
+          label: "Drain",
+          role: "admin",
+          scope: "*",
+          class: "small",
+          name: `Drain ${m.Name}`,
+          act: () => drain(known, m, done)
+        }),
     m.remote && removeWorker(known, m, done),
   ];
 }
@@ -159,7 +249,8 @@ function buttons(known, m, done) {
  */
 function canStandIn(other, { remote }) {
   if (!remote) return !other.remote;
-  return [undefined, "*", remote.scope].includes(other.remote?.scope) && Object.entries(remote.tags).every(([name, value]) => other.Tags?.[name] === value);
+  return [undefined, "*", remote.scope].includes(other.remote?.scope)
+    && Object.entries(remote.tags).every(([name, value]) => other.Tags?.[name] === value);
 }
 
 /** @param {Known} known */
@@ -171,13 +262,23 @@ const servers = ({ members }) => members.filter((m) => m.server && m.statusText 
  * @param {() => unknown} done
  */
 async function drain(known, m, done) {
-  const others = known.members.filter((other) => other.Name !== m.Name && canStandIn(other, m) && other.statusText === "alive" && !other.draining);
+  const others = known.members.filter(
+    (other) => other.Name !== m.Name && canStandIn(other, m) && other.statusText === "alive" && !other.draining);
   const lost = (m.executors ?? []).filter((name) => !others.some((other) => other.executors?.includes(name)));
   const n = known.running?.get(m.Name) ?? 0;
-  const confirmed = await confirm(`Drain ${m.Name}?`, [
-    h("p", null, "It gets no new work until it is undrained, even after a restart. ", n ? `Running there, and allowed to finish: ${plural(n, "execution")}.` : "Nothing is running there.", m.server && " It keeps its vote."),
-    !others.length ? h("p", { class: "warns" }, m.remote ? "No other member has the tags of its token: jobs that name them will wait." : "No other member accepts work: all jobs will wait.") : lost.length > 0 && h("p", { class: "warns" }, `No other member has ${lost.join(", ")}: jobs that need it will wait.`),
-  ], `Drain ${m.Name}`);
+  const confirmed = await confirm(`Drain ${m.Name}?`,
+    [
+      h("p", null, "It gets no new work until it is undrained, even after a restart. ",
+        n ? `Running there, and allowed to finish: ${plural(n, "execution")}.` : "Nothing is running there.",
+        m.server && " It keeps its vote."),
+      !others.length
+        ? h("p", { class: "warns" },
+            m.remote ? "No other member has the tags of its token: jobs that name them will wait."
+                     : "No other member accepts work: all jobs will wait.")
+        : lost.length > 0
+          && h("p", { class: "warns" }, `No other member has ${lost.join(", ")}: jobs that need it will wait.`),
+    ],
+    `Drain ${m.Name}`);
   if (confirmed) await setDrained(m.Name, true, done);
 }
 
@@ -200,7 +301,11 @@ async function setDrained(name, drained, done) {
  * @param {() => unknown} done
  */
 async function transferLeadership(name, done) {
-  const confirmed = await confirm("Transfer leadership?", h("p", null, `Another server takes over from ${name} within moments. Running jobs continue. Jobs due in between start once there is a new leader.`), "Transfer");
+  const confirmed = await confirm("Transfer leadership?",
+    h("p", null,
+      `Another server takes over from ` +
+        `${name} within moments. Running jobs continue. Jobs due in between start once there is a new leader.`),
+    "Transfer");
   if (!confirmed) return;
   await post("v1/raft/transfer-leader");
   toast("Leadership transferred.");
@@ -216,13 +321,21 @@ async function transferLeadership(name, done) {
  */
 function remove(known, name, server, done) {
   return action({
-    label: "Remove", role: "admin", scope: "*", class: "small danger", name: `Remove ${name}`,
+    label: "Remove",
+    role: "admin",
+    scope: "*",
+    class: "small danger",
+    name: `Remove ${name}`,
     act: async () => {
-      const after = known.peers && server ? verdict(quorum(known.peers.filter((peer) => peer.node !== name), known.members)) : null;
-      const confirmed = await confirm(`Remove ${name}?`, [
-        h("p", null, `Only remove a member that will not return. If ${name} is just restarting, wait: it rejoins by itself.`),
-        server && h("p", null, "It loses its vote. ", after && ["Then: ", h("b", null, after.text)]),
-      ], `Remove ${name}`, { danger: true });
+      const after =
+        known.peers && server ? verdict(quorum(known.peers.filter((peer) => peer.node !== name), known.members)) : null;
+      const confirmed = await confirm(`Remove ${name}?`,
+        [
+          h("p", null,
+            `Only remove a member that will not return. If ${name} is just restarting, wait: it rejoins by itself.`),
+          server && h("p", null, "It loses its vote. ", after && ["Then: ", h("b", null, after.text)]),
+        ],
+        `Remove ${name}`, { danger: true });
       if (!confirmed) return;
       await request("DELETE", `v1/members/${encodeURIComponent(name)}`);
       toast(`${name} removed.`);
@@ -239,13 +352,22 @@ function remove(known, name, server, done) {
  */
 function removeWorker(known, { Name: name }, done) {
   return action({
-    label: "Remove", role: "admin", scope: "*", class: "small danger", name: `Remove ${name}`,
+    label: "Remove",
+    role: "admin",
+    scope: "*",
+    class: "small danger",
+    name: `Remove ${name}`,
     act: async () => {
       const n = known.running?.get(name) ?? 0;
-      const confirmed = await confirm(`Remove ${name}?`, [
-        h("p", null, "Its key becomes void, and it gets no more jobs. To return, it needs an empty data-dir and a valid token."),
-        n > 0 && h("p", { class: "warns" }, `Running there, and will be lost: ${plural(n, "execution")}. To avoid that, drain it first.`),
-      ], `Remove ${name}`, { danger: true });
+      const confirmed = await confirm(`Remove ${name}?`,
+        [
+          h("p", null,
+            "Its key becomes void, and it gets no more jobs. To return, it needs an empty data-dir and a valid token."),
+          n > 0
+            && h("p", { class: "warns" },
+              `Running there, and will be lost: ${plural(n, "execution")}. To avoid that, drain it first.`),
+        ],
+        `Remove ${name}`, { danger: true });
       if (!confirmed) return;
       const warned = warnings((await request("DELETE", `v1/members/${encodeURIComponent(name)}`)).headers);
       toast([`${name} removed.`, warned.map((text) => ` But ${text}`)], "good", { stays: warned.length > 0 });

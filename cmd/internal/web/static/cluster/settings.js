@@ -1,10 +1,10 @@
 // The settings that all members share.
 
-import { get, request } from "../api.js";
-import { openDialog, toast } from "../dialog.js";
-import { h, show } from "../dom.js";
-import { action } from "../parts.js";
-import { span } from "../time.js";
+import {get, request} from "../api.js";
+import {openDialog, toast} from "../dialog.js";
+import {h, show} from "../dom.js";
+import {action} from "../parts.js";
+import {span} from "../time.js";
 
 /** @typedef {Record<string, any>} Config as the API returns it; a newer server has more fields */
 /** @typedef {"text" | "span" | "count" | "megabytes" | "yes" | "ends" | "list"} Kind */
@@ -18,8 +18,15 @@ const known = /** @type {[string, string, Kind, string][]} */ ([
   ["lost_after", "Lost after", "span", "a member silent for longer loses its running jobs"],
   ["heartbeat_every", "Heartbeat", "span", "how often members report to the leader"],
   ["max_clock_skew", "Clock skew", "span", "a clock that is further from the median is reported as wrong"],
-  ["history_max_age", "Keep failures for", "span", "and misses and repairs. Of other runs a job keeps its last 100, no longer than this. A job’s own history limits all"],
-  ["history_max_bytes", "Keep history up to", "megabytes", "for all jobs together; the oldest successes of the jobs with most go first"],
+  [
+    "history_max_age", "Keep failures for", "span",
+    "and misses and repairs. Of other runs a job keeps its last 100, no longer than this. " +
+      "A job’s own history limits all"
+  ],
+  [
+    "history_max_bytes", "Keep history up to", "megabytes",
+    "for all jobs together; the oldest successes of the jobs with most go first"
+  ],
   ["requests_max_age", "Repeated writes for", "span", "how long repeated writes are recognized"],
   ["requests_kept", "Repeated writes up to", "count", "number of responses kept for this"],
   ["compat", "Compatibility", "text", "dkron applies Dkron’s rules to jobs that do not set compat"],
@@ -29,15 +36,21 @@ const known = /** @type {[string, string, Kind, string][]} */ ([
   ["notify_when", "Notify people of", "list", "for jobs that do not set it: failure, recovery, missed, slow, late"],
 ]);
 
-const ends = { none: "never", failure: "after failures", all: "always" };
+const ends = {
+  none: "never",
+  failure: "after failures",
+  all: "always"
+};
 
 /**
  * seconds parses a Go duration such as 1h30m.
  * @param {string} text
  */
 function seconds(text) {
-  const units = /** @type {Record<string, number>} */ ({ ns: 1e-9, us: 1e-6, µs: 1e-6, ms: 1e-3, s: 1, m: 60, h: 3600 });
-  return [...text.matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/g)].reduce((sum, [, n, unit]) => sum + Number(n) * units[unit], 0);
+  const units =
+    /** @type {Record<string, number>} */ ({ ns: 1e-9, us: 1e-6, µs: 1e-6, ms: 1e-3, s: 1, m: 60, h: 3600 });
+  return [...text.matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/g)].reduce(
+    (sum, [, n, unit]) => sum + Number(n) * units[unit], 0);
 }
 
 /**
@@ -53,26 +66,40 @@ const short = (text) => String(text ?? "").replace(/([hm])0s$/, "$1").replace(/h
  */
 function format(kind, value) {
   switch (kind) {
-    case "span": return value ? span(seconds(String(value))) : "";
-    case "megabytes": return value ? `${Math.round(value / megabyte)} MB` : "";
-    case "yes": return value ? "yes" : "no";
-    case "ends": return ends[/** @type {"all"} */ (value)] ?? "never";
-    case "list": return (value ?? ["failure", "recovery"]).join(", ");
-    default: return String(value ?? "");
+    case "span":
+      return value ? span(seconds(String(value))) : "";
+    case "megabytes":
+      return value ? `${Math.round(value / megabyte)} MB` : "";
+    case "yes":
+      return value ? "yes" : "no";
+    case "ends":
+      return ends[/** @type {"all"} */ (value)] ?? "never";
+    case "list":
+      return (value ?? ["failure", "recovery"]).join(", ");
+    default:
+      return String(value ?? "");
   }
 }
 
 /** @param {Config} config */
-export const settings = (config) => h("dl", { class: "facts settings" },
-  known.filter(([name]) => name in config || ["notify_before", "notify_after", "notify_when"].includes(name)).map(([name, title, kind, does]) => [h("dt", null, title), h("dd", null, h("b", null, format(kind, config[name])), h("span", { class: "soft" }, does))]),
-  Object.keys(config).filter((name) => !known.some(([each]) => each === name)).map((name) => [h("dt", null, name), h("dd", null, h("b", null, JSON.stringify(config[name])))]));
+export const settings = (config) => h("dl", {class: "facts settings"},
+  known.filter(([name]) => name in config || ["notify_before", "notify_after", "notify_when"].includes(name))
+    .map(([name, title, kind, does]) => [h("dt", null, title),
+           h("dd", null, h("b", null, format(kind, config[name])), h("span", {class: "soft"}, does))]),
+  Object.keys(config)
+    .filter((name) => !known.some(([each]) => each === name))
+    .map((name) => [h("dt", null, name), h("dd", null, h("b", null, JSON.stringify(config[name])))]));
 
 /**
  * change returns the button that edits the settings.
  * @param {() => unknown} done
  */
 export const change = (done) => action({
-  label: "Change", role: "admin", scope: "*", class: "small", name: "Change the settings",
+  label: "Change",
+  role: "admin",
+  scope: "*",
+  class: "small",
+  name: "Change the settings",
   act: async () => {
     const before = await get("v1/cluster/config");
     if (await openDialog("Change the settings", (close) => form(before, close), "settings-form")) {
@@ -94,7 +121,7 @@ function form(before, close) {
       const given = new FormData(/** @type {HTMLFormElement} */ (event.target));
       try {
         const now = await get("v1/cluster/config"); // another setting may have changed meanwhile
-        await request("PUT", "v1/cluster/config", { body: { ...now, ...changes(before, given) } });
+        await request("PUT", "v1/cluster/config", { body: {...now, ...changes(before, given) } });
         close(true);
       } catch (error) {
         show(trouble, /** @type {Error} */ (error).message);
@@ -102,10 +129,11 @@ function form(before, close) {
       }
     },
   },
-  h("h2", null, "Cluster settings"),
-  known.map(([name, title, kind, does]) => h("label", null, h("span", null, h("b", null, title), " ", does), field(name, kind, before[name]))),
-  trouble,
-  h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), h("button", { type: "submit", class: "primary" }, "Save")));
+    h("h2", null, "Cluster settings"), known.map(([name, title, kind,
+      does]) => h("label", null, h("span", null, h("b", null, title), " ", does), field(name, kind, before[name]))),
+    trouble,
+    h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"),
+      h("button", { type: "submit", class: "primary" }, "Save")));
 }
 
 /**
@@ -115,9 +143,26 @@ function form(before, close) {
  */
 function field(name, kind, value) {
   if (kind === "yes") return h("input", { type: "checkbox", name, checked: Boolean(value) });
-  if (kind === "ends") return h("select", { name }, Object.entries(ends).map(([each, text]) => h("option", { value: each, selected: each === (value || "none") }, text)));
+  if (kind === "ends") {
+    return h("select", { name }, Object.entries(ends).map(([each,
+      text]) => h("option", { value: each, selected: each === (value || "none") }, text)));
+  }
   const number = kind === "count" || kind === "megabytes";
-  return h("span", { class: "value" }, h("input", { name, value: kind === "megabytes" ? Math.round(value / megabyte) : kind === "span" ? short(value) : kind === "list" ? format(kind, value) : value ?? "", type: number ? "number" : "text", min: number ? 1 : null, required: number, spellcheck: "false", autocomplete: "off", placeholder: kind === "span" ? "such as 30s or 720h" : null }), kind === "megabytes" && " MB");
+  return h("span", { class: "value" }, h("input", {
+    name,
+    value: kind === "megabytes" ? Math.round(value / megabyte)
+      : kind === "span"         ? short(value)
+      : kind === "list"
+      ? format(kind, value)
+      : value ?? "",
+    type: number ? "number" : "text",
+    min: number ? 1 : null,
+    required: number,
+    spellcheck: "false",
+    autocomplete: "off",
+    placeholder: kind === "span" ? "such as 30s or 720h" : null
+  }),
+    kind === "megabytes" && " MB");
 }
 
 /**
@@ -130,8 +175,18 @@ function changes(before, given) {
   const all = {};
   for (const [name, , kind] of known) {
     const text = String(given.get(name) ?? "").trim();
-    const value = kind === "yes" ? given.has(name) : kind === "count" ? Number(text) : kind === "megabytes" ? Math.round(Number(text) * megabyte) : text;
-    const was = kind === "yes" ? Boolean(before[name]) : kind === "ends" ? before[name] || "none" : kind === "megabytes" ? Math.round(before[name] / megabyte) * megabyte : kind === "span" ? short(before[name]) : kind === "list" ? format(kind, before[name]) : before[name] ?? "";
+    const value = kind === "yes" ? given.has(name)
+      : kind === "count"         ? Number(text)
+      : kind === "megabytes"
+      ? Math.round(Number(text) * megabyte)
+      : text;
+    const was = kind === "yes" ? Boolean(before[name])
+      : kind === "ends"        ? before[name] || "none"
+      : kind === "megabytes"   ? Math.round(before[name] / megabyte) * megabyte
+      : kind === "span"        ? short(before[name])
+      : kind === "list"
+      ? format(kind, before[name])
+      : before[name] ?? "";
     if (value !== was) all[name] = kind === "list" ? text.split(/[\s,]+/).filter(Boolean) : value;
   }
   return all;

@@ -1,11 +1,11 @@
 // The editor's list of suggestions, and the line that explains the key at the caret.
 
-import { h, show } from "../dom.js";
-import { inOneLine } from "../parts.js";
-import { namesInCluster } from "./names.js";
-import { placeAt } from "./place.js";
-import { loadSchema, schemaOf, valuesOf } from "./schema.js";
-import { suggest } from "./suggest.js";
+import {h, show} from "../dom.js";
+import {inOneLine} from "../parts.js";
+import {namesInCluster} from "./names.js";
+import {placeAt} from "./place.js";
+import {loadSchema, schemaOf, valuesOf} from "./schema.js";
+import {suggest} from "./suggest.js";
 
 /** @typedef {import("./suggest.js").Suggestion} Suggestion */
 
@@ -23,8 +23,9 @@ const margin = 8;
  * @param {(offset: number) => DOMRect} o.locate where an offset of the text is in the window
  * @param {AbortSignal} o.signal
  */
-export function completion({ field, write, locate, signal }) {
-  const list = h("ul", { class: "suggestions", id: "suggestions", role: "listbox", "aria-label": "Suggestions", hidden: true });
+export function completion({field, write, locate, signal}) {
+  const list =
+    h("ul", { class: "suggestions", id: "suggestions", role: "listbox", "aria-label": "Suggestions", hidden: true });
   const reference = h("p", { class: "key-reference" }, explanation({}, null));
   const names = namesInCluster(signal);
   /** @type {{from: number, to: number, found: Suggestion[]} | null} */
@@ -67,9 +68,18 @@ export function completion({ field, write, locate, signal }) {
   function draw() {
     const found = offer?.found ?? [];
     list.hidden = !offer;
-    show(list, found.slice(0, listed).map((one, i) => h("li", { role: "option", id: `suggestion-${i}`, "aria-label": one.name, "aria-selected": String(i === chosen), onclick: () => accept(one) },
-      h("code", null, one.name), one.about && h("span", { class: "soft" }, inOneLine(one.about).replaceAll("`", "")))),
-    found.length > listed && h("li", { class: "soft", role: "presentation" }, "Type on to see the others."));
+    show(list,
+      found.slice(0, listed).map(
+        (one, i) => h("li", {
+          role: "option",
+          id: `suggestion-${i}`,
+          "aria-label": one.name,
+          "aria-selected": String(i === chosen),
+          onclick: () => accept(one)
+        },
+          h("code", null, one.name),
+          one.about && h("span", { class: "soft" }, inOneLine(one.about).replaceAll("\x60", "")))),
+      found.length > listed && h("li", { class: "soft", role: "presentation" }, "Type on to see the others."));
     if (offer && chosen >= 0) field.setAttribute("aria-activedescendant", `suggestion-${chosen}`);
     else field.removeAttribute("aria-activedescendant");
     position();
@@ -84,16 +94,19 @@ export function completion({ field, write, locate, signal }) {
     const bottom = visualViewport ? visualViewport.offsetTop + visualViewport.height : innerHeight;
     const above = word.bottom + list.offsetHeight + margin > bottom && word.top > list.offsetHeight;
     list.style.top = `${above ? word.top - list.offsetHeight : word.bottom}px`;
-    list.style.left = `${Math.max(margin, Math.min(word.left - margin, document.documentElement.clientWidth - list.offsetWidth - margin))}px`;
+    const rightmost = document.documentElement.clientWidth - list.offsetWidth - margin;
+    list.style.left = `${Math.max(margin, Math.min(word.left - margin, rightmost))}px`;
   }
 
   /** explain describes the chosen suggestion if it is a key, or else the key at the caret. */
   async function explain() {
     try {
       const root = await loadSchema();
-      show(reference, explanation(root, offer?.found[chosen]?.entry ?? placeAt(field.value, field.selectionStart)?.entry ?? null));
+      show(reference,
+        explanation(root, offer?.found[chosen]?.entry ?? placeAt(field.value, field.selectionStart)?.entry ?? null));
     } catch (error) {
-      show(reference, h("span", { class: "soft" }, `Keys cannot be completed. ${/** @type {Error} */ (error).message}`));
+      show(
+        reference, h("span", { class: "soft" }, `Keys cannot be completed. ${/** @type {Error} */ (error).message}`));
     }
   }
 
@@ -113,8 +126,12 @@ export function completion({ field, write, locate, signal }) {
      * @param {InputEvent} event
      */
     typed({ inputType, data }) {
-      if (inputType === "insertCompositionText" || (inputType === "insertText" && data?.length === 1) || (offer && inputType === "deleteContentBackward")) open(false);
-      else close();
+      if (inputType === "insertCompositionText" || (inputType === "insertText" && data?.length === 1)
+        || (offer && inputType === "deleteContentBackward")) {
+        open(false);
+      } else {
+        close();
+      }
     },
     /**
      * pressed handles the keys of the list, and says whether it was one of them.
@@ -149,11 +166,18 @@ function explanation(root, entry) {
   const schema = schemaOf(root, entry);
   if (!schema["x-reference"]) return explanation(root, entry.parent);
   const path = [];
-  for (let at = entry; at.parent; at = at.parent) if (at.key !== null) path.unshift(at.key);
+  for (let at = entry; at.parent; at = at.parent) {
+    if (at.key !== null) path.unshift(at.key);
+  }
   const values = schema.enum || schema.items?.enum ? valuesOf(schema) : [];
   return [
-    h("a", { href: schema["x-reference"], target: "_blank", rel: "noopener noreferrer", title: "Open the reference" }, h("code", null, path.join(".")), " ↗"), " ",
-    schema.description.split("`").map((/** @type {string} */ part, /** @type {number} */ i) => (i % 2 ? h("code", null, part) : part)), ".",
-    h("span", { class: "soft" }, values.length > 0 && ` Values: ${values.join(", ")}.`, schema.default !== undefined && !schema["x-default-described"] && ` Default: ${schema.default}.`),
+    h("a", { href: schema["x-reference"], target: "_blank", rel: "noopener noreferrer", title: "Open the reference" },
+      h("code", null, path.join(".")), " ↗"),
+    " ",
+    schema.description.split("\x60").map(
+      (/** @type {string} */ part, /** @type {number} */ i) => (i % 2 ? h("code", null, part) : part)),
+    ".",
+    h("span", { class: "soft" }, values.length > 0 && ` Values: ${values.join(", ")}.`,
+      schema.default !== undefined && !schema["x-default-described"] && ` Default: ${schema.default}.`),
   ];
 }

@@ -1,8 +1,8 @@
 // A YAML editor: a plain textarea, for exact text and native undo, over a highlighted copy.
 
-import { h } from "../dom.js";
-import { colour, drawn } from "../yaml.js";
-import { completion } from "./complete.js";
+import {h} from "../dom.js";
+import {colour, drawn} from "../yaml.js";
+import {completion} from "./complete.js";
 
 /**
  * editor creates the editor.
@@ -14,11 +14,22 @@ import { completion } from "./complete.js";
 export function editor(o) {
   const lines = h("pre", { "aria-hidden": "true" });
   const field = h("textarea", {
-    value: o.text, spellcheck: "false", autocapitalize: "off", autocomplete: "off", wrap: "off", "aria-label": "Definition", "aria-describedby": "editor-keys",
-    oninput: written, onkeydown: pressed, onblur: () => { leaves = false; },
+    value: o.text,
+    spellcheck: "false",
+    autocapitalize: "off",
+    autocomplete: "off",
+    wrap: "off",
+    "aria-label": "Definition",
+    "aria-describedby": "editor-keys",
+    oninput: written,
+    onkeydown: pressed,
+    onblur: () => {
+      leaves = false;
+    },
   });
   const assist = completion({ field, write, locate, signal: o.signal });
-  const node = h("div", { class: "editor-frame", "data-own": true }, h("div", { class: "editor" }, h("div", { class: "sheet" }, lines, field)), assist.reference, assist.list);
+  const node = h("div", { class: "editor-frame", "data-own": true },
+    h("div", { class: "editor" }, h("div", { class: "sheet" }, lines, field)), assist.reference, assist.list);
   /** @type {string[]} what each line was drawn from */
   let shown = [];
   /** @type {Map<number, string>} classes of lines, from 1 */
@@ -32,10 +43,15 @@ export function editor(o) {
     let start = 0;
     while (start < keys.length && keys[start] === shown[start]) start++;
     let end = 0;
-    while (end < keys.length - start && end < shown.length - start && keys[keys.length - 1 - end] === shown[shown.length - 1 - end]) end++;
+    while (end < keys.length - start && end < shown.length - start
+      && keys[keys.length - 1 - end] === shown[shown.length - 1 - end]) {
+      end++;
+    }
     for (let i = shown.length - end - start; i > 0; i--) lines.children[start].remove();
     const behind = lines.children[start] ?? null;
-    for (let i = start; i < keys.length - end; i++) lines.insertBefore(h("div", { class: mistakes.get(i + 1) }, drawn(all[i])), behind);
+    for (let i = start; i < keys.length - end; i++) {
+      lines.insertBefore(h("div", { class: mistakes.get(i + 1) }, drawn(all[i])), behind);
+    }
     shown = keys;
   }
 
@@ -110,12 +126,18 @@ export function editor(o) {
     const now = old.split("\n").map((line) => (back ? line.replace(/^ {1,2}/, "") : line && `  ${line}`)).join("\n");
     if (now === old) return;
     write(start, start + old.length, now);
-    if (from === to) field.setSelectionRange(Math.max(start, from + now.length - old.length), Math.max(start, from + now.length - old.length));
-    else field.setSelectionRange(start, start + now.length);
+    if (from === to) {
+      field.setSelectionRange(
+        Math.max(start, from + now.length - old.length), Math.max(start, from + now.length - old.length));
+    } else {
+      field.setSelectionRange(start, start + now.length);
+    }
   }
 
   /** reveal scrolls to the line of the caret. */
-  const reveal = () => lines.children[field.value.slice(0, field.selectionStart).split("\n").length - 1]?.scrollIntoView({ block: "nearest" });
+  const reveal = () =>
+    lines.children[field.value.slice(0, field.selectionStart).split("\n").length - 1]?.scrollIntoView(
+      { block: "nearest" });
 
   draw();
   return {

@@ -11,8 +11,8 @@
 /**
  * @typedef {object} Place
  * @property {Entry} entry
- * @property {"key" | "value" | "word" | "text"} role of what the caret is in: the entry's key, its value, a word within the
- *   entry that may become either, or text that nothing completes
+ * @property {"key" | "value" | "word" | "text"} role of what the caret is in: the entry's key, its value, a word within
+ * the entry that may become either, or text that nothing completes
  * @property {number} from the range of that, with its quotes
  * @property {number} to
  * @property {boolean} inline it is within {} or []
@@ -75,8 +75,11 @@ export function placeAt(text, caret) {
   }
 
   /** note makes a range of the line the place, if the caret is in it. */
-  function note(/** @type {Entry} */ entry, /** @type {Place["role"]} */ role, /** @type {number} */ from, /** @type {number} */ to) {
-    if (!place && start + from <= caret && caret <= start + to) place = { entry, role, from: start + from, to: start + to, inline: brackets.length > 0 };
+  function note(/** @type {Entry} */ entry, /** @type {Place["role"]} */ role, /** @type {number} */ from,
+    /** @type {number} */ to) {
+    if (!place && start + from <= caret && caret <= start + to) {
+      place = { entry, role, from: start + from, to: start + to, inline: brackets.length > 0 };
+    }
   }
 
   /** readKey returns the new entry, or null if no key follows. */
@@ -91,7 +94,8 @@ export function placeAt(text, caret) {
   }
 
   /** readScalar reads a scalar, which may be empty. gap is where the spaces before it begin. */
-  function readScalar(/** @type {Entry} */ entry, /** @type {"value" | "word"} */ role, /** @type {RegExp} */ pattern, /** @type {number} */ gap) {
+  function readScalar(/** @type {Entry} */ entry, /** @type {"value" | "word"} */ role, /** @type {RegExp} */ pattern,
+    /** @type {number} */ gap) {
     const from = at;
     const scalar = take(pattern).trimEnd();
     const column = caret - start;
@@ -109,11 +113,17 @@ export function placeAt(text, caret) {
       const box = brackets[brackets.length - 1];
       if (box?.list) box.current ??= entryIn(box.entry);
       if (line[at] === "{" || line[at] === "[") {
-        brackets.push({ entry: box ? box.current ?? box.entry : last().entry, list: line[at++] === "[", current: null });
+        brackets.push(
+          { entry: box ? box.current ?? box.entry : last().entry, list: line[at++] === "[", current: null });
         continue;
       }
-      if (!box.current && (box.current = readKey(box.entry, patterns.inlineKey))) continue;
-      if (!box.current?.children.length) readScalar(box.current ?? box.entry, box.current ? "value" : "word", patterns.inlineScalar, gap);
+      if (!box.current) {
+        box.current = readKey(box.entry, patterns.inlineKey);
+        if (box.current) continue;
+      }
+      if (!box.current?.children.length) {
+        readScalar(box.current ?? box.entry, box.current ? "value" : "word", patterns.inlineScalar, gap);
+      }
       take(patterns.spaces);
       const next = line[at++];
       if (next === undefined || next === "#") return;
@@ -124,7 +134,9 @@ export function placeAt(text, caret) {
 
   function readLine() {
     for (let column = at; take(patterns.dash); column = at) {
-      while (last().column > column || (last().column === column && last().entry.key === null)) open.pop(); // a list may be as far in as its key
+      while (last().column > column || (last().column === column && last().entry.key === null)) {
+        open.pop(); // a list may be as far in as its key
+      }
       open.push({ entry: entryIn(last().entry), column });
       note(last().entry, "text", column, column + 1);
     }

@@ -1,12 +1,13 @@
-// The editor's live preview: what saving would change, move and hold back, and how many other jobs start at the same time.
+// The editor's live preview: what saving would change, move and hold back, and how many other jobs start at the same
+// time.
 
-import { get, Problem, request } from "../api.js";
-import { changes } from "../diff.js";
-import { h, show } from "../dom.js";
-import { dueTimes, zoneOf } from "../job/due.js";
-import { editAddress, jobTable, time } from "../parts.js";
-import { heldRuns } from "../resume.js";
-import { clock, instant, plural } from "../time.js";
+import {get, Problem, request} from "../api.js";
+import {changes} from "../diff.js";
+import {h, show} from "../dom.js";
+import {dueTimes, zoneOf} from "../job/due.js";
+import {editAddress, jobTable, time} from "../parts.js";
+import {heldRuns} from "../resume.js";
+import {clock, instant, plural} from "../time.js";
 
 /** @typedef {import("../../api").Change} Change */
 /** @typedef {{line?: number, column?: number, field?: string, message: string}} Mistake */
@@ -24,7 +25,8 @@ const pause = 350;
  * @param {(change: (text: string) => string) => void} o.write changes the text
  */
 export function preview(o) {
-  const node = h("section", { class: "panel framed effect", "aria-live": "polite" }, h("div", { class: "body" }, h("p", { class: "loading" }, "Loading…")));
+  const node = h("section", { class: "panel framed effect", "aria-live": "polite" },
+    h("div", { class: "body" }, h("p", { class: "loading" }, "Loading…")));
   const body = /** @type {Element} */ (node.firstElementChild);
   const others = crowd(o.write);
   /** @type {AbortController | null} */
@@ -39,10 +41,12 @@ export function preview(o) {
   /** @param {string} text */
   async function validate(text) {
     asked?.abort();
-    const mine = (asked = new AbortController());
+    const mine = new AbortController();
+    asked = mine;
     const slow = setTimeout(() => node.setAttribute("aria-busy", "true"), 300);
     try {
-      const { data } = await request("POST", "v1/jobs:plan", { query: { next: 5 }, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal });
+      const { data } = await request("POST", "v1/jobs:plan",
+        { query: { next: 5 }, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal });
       if (mine === asked) draw(data.changes, text);
     } catch (error) {
       if (mine === asked && !o.signal.aborted) refuse(/** @type {Error} */ (error), text);
@@ -53,8 +57,11 @@ export function preview(o) {
   }
 
   /** @param {Mistake} mistake */
-  const row = (mistake) => h("li", null, mistake.line
-    ? h("button", { class: "plain", onclick: () => o.go(Number(mistake.line), mistake.column) }, h("b", null, `line ${mistake.line}`), " ", mistake.message) : mistake.message);
+  const row = (mistake) => h("li", null,
+    mistake.line
+      ? h("button", { class: "plain", onclick: () => o.go(Number(mistake.line), mistake.column) },
+          h("b", null, `line ${mistake.line}`), " ", mistake.message)
+      : mistake.message);
 
   /**
    * @param {Error} error
@@ -63,12 +70,15 @@ export function preview(o) {
   function refuse(error, text) {
     const status = error instanceof Problem ? error.status : 0;
     if (status !== 400) {
-      show(body, h("p", { class: "trouble", role: "alert" }, error.message, " ", h("button", { class: "small", onclick: () => validate(text) }, "Retry")));
+      show(body,
+        h("p", { class: "trouble", role: "alert" }, error.message, " ",
+          h("button", { class: "small", onclick: () => validate(text) }, "Retry")));
       return;
     }
     const all = mistakesOf(/** @type {Problem} */ (error));
     o.mark(new Map(all.flatMap((mistake) => (mistake.line ? [[mistake.line, "wrong"]] : []))));
-    show(body, h("h2", { class: "bad" }, all.length === 1 ? "There is a mistake" : `There are ${all.length} mistakes`), h("ul", { class: "mistakes" }, all.map(row)));
+    show(body, h("h2", { class: "bad" }, all.length === 1 ? "There is a mistake" : `There are ${all.length} mistakes`),
+      h("ul", { class: "mistakes" }, all.map(row)));
   }
 
   /**
@@ -78,9 +88,9 @@ export function preview(o) {
   function draw(all, text) {
     const warnings = all.flatMap(warningsOf);
     o.mark(new Map(warnings.flatMap((warning) => (warning.line ? [[warning.line, "odd"]] : []))));
-    show(body,
-      all.length === 0 && h("h2", null, "No definition found"),
-      all.length > 1 && h("h2", null, `These are ${plural(all.length, all.some((change) => change.kind) ? "definition" : "job")}`),
+    show(body, all.length === 0 && h("h2", null, "No definition found"),
+      all.length > 1
+        && h("h2", null, `These are ${plural(all.length, all.some((change) => change.kind) ? "definition" : "job")}`),
       warnings.length > 0 && h("ul", { class: "mistakes odd" }, warnings.map(row)),
       all.map((change) => one(change, all.length === 1, text)));
     if (all.length === 1 && all[0].next?.length) {
@@ -99,13 +109,27 @@ export function preview(o) {
     const kind = change.kind || "job";
     const count = change.changes?.length ?? change.fields?.length ?? 0;
     return h("section", { "data-key": `${kind} ${name}` },
-      h("h2", null, action === "create" ? `Creates ${name}` : action === "update" ? `Changes ${plural(count, "field")} of ${name}` : `No changes to ${name}`),
-      alone && o.subject.name && name !== o.subject.name && h("p", { class: "amber" }, `The name has changed: this creates a copy, and ${o.subject.name} stays unchanged.`),
-      alone && !o.subject.name && action !== "create" && h("p", { class: "amber" }, `A ${kind} with this name already exists. `, h("a", { href: editAddress(kind, name) }, "Edit it"), ", or choose another name."),
-      action === "update" && change.changes?.length && changes(change.changes.map((c) => ({ field: c.field, before: byLine(c.field, c.before), after: byLine(c.field, c.after) }))),
-      change.schedule_text && h("h3", null, kind === "job" ? "Runs " : kind === "scope" && name !== "*" && "A job ", change.schedule_text),
+      h("h2", null,
+        action === "create" ? `Creates ${name}`
+          : action === "update"
+          ? `Changes ${plural(count, "field")} of ${name}`
+          : `No changes to ${name}`),
+      alone && o.subject.name && name !== o.subject.name
+        && h(
+          "p", { class: "amber" }, `The name has changed: this creates a copy, and ${o.subject.name} stays unchanged.`),
+      alone && !o.subject.name && action !== "create"
+        && h("p", { class: "amber" }, `A ${kind} with this name already exists. `,
+          h("a", { href: editAddress(kind, name) }, "Edit it"), ", or choose another name."),
+      action === "update" && change.changes?.length
+        && changes(change.changes.map(
+          (c) => ({ field: c.field, before: byLine(c.field, c.before), after: byLine(c.field, c.after) }))),
+      change.schedule_text
+        && h("h3", null, kind === "job" ? "Runs " : kind === "scope" && name !== "*" && "A job ", change.schedule_text),
       kind === "calendar" && action === "update" && moves(change),
-      held && held.due > 0 && [h("h3", null, `Holds back ${plural(held.due, "due time")} of ${plural(held.all_jobs, "job")}`), heldRuns(held)],
+      held && held.due > 0 &&
+        [
+          h("h3", null, `Holds back ${plural(held.due, "due time")} of ${plural(held.all_jobs, "job")}`), heldRuns(held)
+        ],
       alone && change.next?.length && dueTimes(change.next, zoneOf(scheduleOf(text))));
   }
 
@@ -136,9 +160,14 @@ const byLine = (field, value) => (field === "dates" && Array.isArray(value) ? `$
 function moves({ moves: listed = [], all_moves: all = 0 }) {
   if (all === 0) return h("p", { class: "soft" }, "No due time moves within a year.");
   const at = (/** @type {string | undefined} */ due) => time(due, { seconds: false, none: "never" });
-  return [h("h3", null, `Moves due times of ${plural(all, "job")}`), jobTable(["Job", "Was due", "Will be due"], listed.map(({ job, before, after, past }) => [
-    job, at(before), [at(after), instant(past) && h("p", { class: "amber" }, at(past), " has passed, and does not run")],
-  ]), all)];
+  return [
+    h("h3", null, `Moves due times of ${plural(all, "job")}`),
+    jobTable(["Job", "Was due", "Will be due"],
+      listed.map(
+        ({ job, before, after, past }) => [job, at(before),
+          [at(after), instant(past) && h("p", { class: "amber" }, at(past), " has passed, and does not run")]]),
+      all)
+  ];
 }
 
 /**
@@ -146,7 +175,8 @@ function moves({ moves: listed = [], all_moves: all = 0 }) {
  * @param {Problem} problem
  * @returns {Mistake[]}
  */
-export const mistakesOf = (problem) => (problem.more.errors?.length ? problem.more.errors : problem.message.split("\n").map((message) => ({ message })));
+export const mistakesOf = (problem) =>
+  (problem.more.errors?.length ? problem.more.errors : problem.message.split("\n").map((message) => ({message})));
 
 /**
  * warningsOf returns the warnings of a change, with their positions if they have any.
@@ -154,7 +184,8 @@ export const mistakesOf = (problem) => (problem.more.errors?.length ? problem.mo
  * @returns {Mistake[]}
  */
 function warningsOf({ warnings = [], warning_parts: all = [] }) {
-  return warnings.map((warning) => all.find((parts) => parts.warning === warning && parts.line) ?? { message: warning });
+  return warnings.map(
+    (warning) => all.find((parts) => parts.warning === warning && parts.line) ?? { message: warning });
 }
 
 /** @typedef {import("../../api").Crowd} Crowd */
@@ -163,14 +194,16 @@ function warningsOf({ warnings = [], warning_parts: all = [] }) {
 const many = 5;
 
 /** line matches a top-level field whose value is on its line; the parts are the key, the value and a comment. */
-const line = (/** @type {string} */ field) => new RegExp(`^(${field}:[ \\t]*)("[^"\\n]*"|'[^'\\n]*'|[^\\s"'[|>#].*?)([ \\t]+#.*|[ \\t]*)$`, "m");
+const line = (/** @type {string} */ field) =>
+  new RegExp(`^(${field}:[ \\t]*)("[^"\\n]*"|'[^'\\n]*'|[^\\s"'[|>#].*?)([ \\t]+#.*|[ \\t]*)$`, "m");
 
 /**
  * scheduleOf reads the fields that decide when a job is due, if they are written plainly.
  * @param {string} text
  */
 export function scheduleOf(text) {
-  const [name, schedule, timezone] = ["name", "schedule", "timezone"].map((field) => line(field).exec(text)?.[2].replace(/^(["'])(.*)\1$/, "$2"));
+  const [name, schedule, timezone] =
+    ["name", "schedule", "timezone"].map((field) => line(field).exec(text)?.[2].replace(/^(["'])(.*)\1$/, "$2"));
   return { name, schedule, timezone };
 }
 
@@ -179,7 +212,8 @@ export function scheduleOf(text) {
  * @param {string} text
  * @param {string} schedule
  */
-export const withSchedule = (text, schedule) => text.replace(line("schedule"), (_, key, __, comment) => `${key}"${schedule}"${comment}`);
+export const withSchedule = (text, schedule) =>
+  text.replace(line("schedule"), (_, key, __, comment) => `${key}"${schedule}"${comment}`);
 
 /**
  * crowd creates the hint about a busy minute, which is hidden while there is none.
@@ -202,15 +236,22 @@ export function crowd(write) {
       asked = mine;
       node.hidden = true;
       /** @type {Crowd | null} */
-      const answer = job.schedule ? await get("v1/schedules:crowd", job, signal).catch(() => null) : null; // the preview reports errors
+      const answer = job.schedule
+        ? await get("v1/schedules:crowd", job, signal).catch(() => null)
+        : null; // the preview reports errors
       if (mine !== asked || !answer?.at) return;
       const { jobs, frequent, quiet } = answer;
       const at = (/** @type {string | undefined} */ time) => clock(new Date(time ?? 0), zoneOf(job), false);
       node.hidden = jobs + frequent < many || (jobs < many && !quiet);
       show(node,
-        h("span", null, h("b", null, `${plural(jobs || frequent, "other job starts", "other jobs start")} at ${at(answer.at)}`), jobs > 0 && frequent > 0 && `, plus ${plural(frequent, "frequent one")}`,
+        h("span", null,
+          h("b", null, `${plural(jobs || frequent, "other job starts", "other jobs start")} at ${at(answer.at)}`),
+          jobs > 0 && frequent > 0 && `, plus ${plural(frequent, "frequent one")}`,
           quiet ? `; ${at(quiet.at)} is ${quiet.jobs + quiet.frequent < many ? "quiet" : "quieter"}.` : "."),
-        quiet && h("button", { type: "button", class: "small", onclick: () => write((now) => withSchedule(now, quiet.schedule)) }, `Use ${at(quiet.at)}`));
+        quiet
+          && h("button",
+            { type: "button", class: "small", onclick: () => write((now) => withSchedule(now, quiet.schedule)) },
+            `Use ${at(quiet.at)}`));
     },
   };
 }

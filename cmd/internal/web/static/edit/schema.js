@@ -1,7 +1,7 @@
 // Looks up the entries of a definition in the JSON Schema that the member publishes. It knows the keywords that
 // this schema uses.
 
-import { get } from "../api.js";
+import {get} from "../api.js";
 
 /** @typedef {import("./place.js").Entry} Entry */
 /** @typedef {Record<string, any>} Schema */
@@ -24,11 +24,14 @@ export const loadSchema = () => (loading ??= get("definitions.schema.json").catc
 export function schemaOf(root, entry) {
   if (!entry.parent) return resolved(root, root, entry);
   const around = schemaOf(root, entry.parent);
-  return resolved(root, (entry.key === null ? around.items : own(around.properties, entry.key) ?? around.additionalProperties) || {}, entry);
+  return resolved(root,
+    (entry.key === null ? around.items : own(around.properties, entry.key) ?? around.additionalProperties) || {},
+    entry);
 }
 
 /** own keeps a key such as "constructor" from finding what all objects have. */
-const own = (/** @type {Schema | undefined} */ object, /** @type {string} */ key) => (object && Object.hasOwn(object, key) ? object[key] : undefined);
+const own = (/** @type {Schema | undefined} */ object, /** @type {string} */ key) =>
+  (object && Object.hasOwn(object, key) ? object[key] : undefined);
 
 /**
  * @param {Schema} root
@@ -37,8 +40,13 @@ const own = (/** @type {Schema | undefined} */ object, /** @type {string} */ key
  * @returns {Schema}
  */
 function resolved(root, schema, entry) {
-  const { $ref, if: condition, then, else: otherwise, allOf = [], ...rest } = schema;
-  const parts = [$ref && root.definitions[$ref.split("/").pop()], condition && (holds(condition, entry) ? then : otherwise), ...allOf];
+  const {
+    $ref, if: condition, then, else: otherwise, allOf = [], ...rest
+  }
+  = schema;
+  const parts = [
+    $ref && root.definitions[$ref.split("/").pop()], condition && (holds(condition, entry) ? then : otherwise), ...allOf
+  ];
   return parts.filter(Boolean).map((part) => resolved(root, part, entry)).reduce(merged, rest);
 }
 
@@ -47,9 +55,9 @@ function resolved(root, schema, entry) {
  * @param {Schema} b
  */
 function merged(a, b) {
-  if (!a.properties || !b.properties) return { ...a, ...b };
-  const both = Object.entries(b.properties).map(([key, value]) => [key, { ...a.properties[key], ...value }]);
-  return { ...a, ...b, properties: { ...a.properties, ...Object.fromEntries(both) } };
+  if (!a.properties || !b.properties) return {...a, ...b };
+  const both = Object.entries(b.properties).map(([key, value]) => [key, {...a.properties[key], ...value }]);
+  return {...a, ...b, properties: {...a.properties, ...Object.fromEntries(both) } };
 }
 
 /**
@@ -60,7 +68,11 @@ function merged(a, b) {
  */
 function holds({ type, required = [], properties = {}, propertyNames, not }, { children, text }) {
   const child = (/** @type {string} */ key) => children.find((one) => one.key === key);
-  return (!type || [type].flat().includes(text ? "string" : children[0]?.key === null ? "array" : "object"))
+  return (!type ||
+           [type].flat().includes(text ? "string"
+               : children[0]?.key === null
+               ? "array"
+               : "object"))
     && required.every(child)
     && Object.entries(properties).every(([key, value]) => (child(key)?.text ?? value.const) === value.const)
     && !propertyNames // only anchors so far: a definition may follow
@@ -79,5 +91,7 @@ export const typeOf = (schema) => [schema.type].flat()[0];
  * @param {Schema} schema
  * @returns {string[]}
  */
-export const valuesOf = (schema) => (typeOf(schema) === "boolean" ? [true, false] : schema.enum ?? schema.examples ?? schema.items?.enum ?? [])
-  .filter((/** @type {unknown} */ value) => value !== null && value !== "").map(String);
+export const valuesOf = (schema) =>
+  (typeOf(schema) === "boolean" ? [true, false] : schema.enum ?? schema.examples ?? schema.items?.enum ?? [])
+    .filter((/** @type {unknown} */ value) => value !== null && value !== "")
+    .map(String);

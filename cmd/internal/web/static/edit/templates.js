@@ -1,6 +1,6 @@
 // The texts that new definitions start from.
 
-import { addDays, fields } from "../time.js";
+import {addDays, fields} from "../time.js";
 
 const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -15,7 +15,8 @@ owner: ""
 
 /** templates maps a name in the URL to a label and a text. JOB stands for the parent job. */
 export const templates = /** @type {Record<string, [name: string, text: string]>} */ ({
-  "": ["A shell command", `${head}executor: shell
+  "": [
+    "A shell command", `${head}executor: shell
 executor_config:
   shell: true           # for pipes, variables and several lines
   command: |
@@ -24,8 +25,10 @@ executor_config:
 retries: 1              # further attempts after one that failed
 timeout: 30m            # of one attempt
 overlap: skip           # while it still runs: allow, skip, queue, replace
-`],
-  http: ["An HTTP call", `${head}executor: http
+`
+  ],
+  http: [
+    "An HTTP call", `${head}executor: http
 executor_config:
   method: POST
   url: https://example.com/hook
@@ -34,8 +37,10 @@ executor_config:
   timeout: 30s
   expectCode: 200-299   # answers that are a success
 retries: 2              # further attempts after one that failed
-`],
-  container: ["A container", `${head}executor: docker        # Docker or Podman, on a member that has it enabled
+`
+  ],
+  container: [
+    "A container", `${head}executor: docker        # Docker or Podman, on a member that has it enabled
 executor_config:
   image: registry.example.com/report:3
   command: report --all # passed to the image's entrypoint
@@ -43,8 +48,10 @@ executor_config:
   volumes: [/srv/reports:/out]
   mem_limit: 512MB
 timeout: 30m            # of one attempt, including the pull
-`],
-  after: ["After another job", `name: my-job
+`
+  ],
+  after: [
+    "After another job", `name: my-job
 needs:                  # it runs after all of these
 - job: JOB
   on: success           # or failure, lost, always
@@ -54,57 +61,75 @@ executor: shell
 executor_config:
   shell: true
   command: echo "$ORRERY_PARENT_JOB is done"
-`],
-  each: ["On each member", `${head}targets: all            # every member that is alive and has the tags
+`
+  ],
+  each: [
+    "On each member", `${head}targets: all            # every member that is alive and has the tags
 tags: {}                # such as {role: web}
 executor: shell
 executor_config:
   shell: true
   command: df -h /
-`],
-  days: ["On working days", `${head}days:
+`
+  ],
+  days: [
+    "On working days", `${head}days:
   except: ["SAT,SUN", 12-25]  # weekdays, dates, or names of calendars
   instead: next         # or previous, skip
 for_date: same          # previous: each run is for the day before
 command: echo "the run for $ORRERY_DATE"
-`],
-  waits: ["Once others are done", `${head}wait_for:               # it starts once these have succeeded for the same date
+`
+  ],
+  waits: [
+    "Once others are done", `${head}wait_for:               # it starts once these have succeeded for the same date
 - job: JOB
 start_deadline: 3h      # it waits no longer
 finish_by: "07:00"      # notifies as soon as this cannot hold
 command: echo "the run for $ORRERY_DATE"
-`],
-  params: ["With parameters", `name: my-job
+`
+  ],
+  params: [
+    "With parameters", `name: my-job
 params:                 # commands find them as variables
   customer: {type: number, about: "without a default, it is required"}
   format: {choices: [pdf, xml], default: pdf}
 command: echo "a report for $customer as $format"
-`],
-  items: ["For each item", `${head}each: {customer: [acme, globex]}  # or {customer: {from: JOB.RESULT}}
+`
+  ],
+  items: [
+    "For each item", `${head}each: {customer: [acme, globex]}  # or {customer: {from: JOB.RESULT}}
 parallel: 8             # at a time
 stop_after: 3           # failures
 command: echo "billing $customer"
-`],
-  file: ["For each file", `name: my-job
+`
+  ],
+  file: [
+    "For each file", `name: my-job
 triggers:               # or call, kafka, nats, rabbitmq
 - file: /srv/in/*.csv
 params: {path: {}}
 pause_after: 3          # failures in a row
 command: |
   echo "rows=$(wc -l < "$path")" >> "$ORRERY_RESULTS"
-`],
-  webhook: ["By webhook", `name: my-job
+`
+  ],
+  webhook: [
+    "By webhook", `name: my-job
 triggers:               # callers POST to /v1/jobs/NAME/run
 - call: "secret://my-key"  # their key: create it under Access, Secrets
 params:                 # taken from the JSON body of the call
   commit: {from: head_commit.id}
 command: echo "deploying $commit"
-`],
-  elsewhere: ["A job elsewhere", `${head}executor: elsewhere     # another machine runs it, and reports by pings
+`
+  ],
+  elsewhere: [
+    "A job elsewhere", `${head}executor: elsewhere     # another machine runs it, and reports by pings
 start_deadline: 15m     # without a ping by then, the run is missed
 deadline: 6h            # without an end by then, it has failed
-`],
-  scope: ["A team’s scope", `scope: my-team
+`
+  ],
+  scope: [
+    "A team’s scope", `scope: my-team
 description: ""
 run_as: [my-team]       # system users of its jobs; members list them in run-as
 members: {}             # tags of the members that run its jobs
@@ -113,27 +138,36 @@ admin: []               # groups or email addresses of people who log in
 write: []
 run: []
 read: []                # "*" is everyone
-`],
-  resource: ["A resource", `resource: db1           # jobs ask for it with uses: {db1: 1}
+`
+  ],
+  resource: [
+    "A resource", `resource: db1           # jobs ask for it with uses: {db1: 1}
 capacity: 1             # 1 is a lock; 0 stops all jobs that use it
-`],
-  calendar: ["A calendar", `calendar: holidays
+`
+  ],
+  calendar: [
+    "A calendar", `calendar: holidays
 dates:                  # a date or a range, then its name
 - 01-01 New Year        # without a year: every year
 - 12-25..12-26 Christmas
 - ${addDays(today, 30)} Company outing
-`],
-  pause: ["A pause", `pause: maintenance
+`
+  ],
+  pause: [
+    "A pause", `pause: maintenance
 from: ${addDays(today, 1)}T22:00:00Z
 until: ${addDays(today, 2)}T02:00:00Z
 jobs: ["*"]             # names or patterns; or scope: shop
 missed: once            # due times in the pause: skip, run once, or all
 holds: all              # due: chains and waiting runs continue
-`],
-  weekly: ["A weekly pause of members", `pause: patch-night
+`
+  ],
+  weekly: [
+    "A weekly pause of members", `pause: patch-night
 schedule: "0 1 * * SUN"
 for: 4h
 ${timezone}
 members: {role: db}     # nothing starts on members with these tags
-`],
+`
+  ],
 });

@@ -1,13 +1,13 @@
 // A test run of the text in the editor, with its output.
 
-import { events, Problem } from "../api.js";
-import { h, show } from "../dom.js";
-import { ask } from "../form.js";
-import { classes, read } from "../output/ansi.js";
-import { joiner } from "../output/read.js";
-import { valueLines } from "../params.js";
-import { badge, lasting, reasonText } from "../parts.js";
-import { plural, span } from "../time.js";
+import {events, Problem} from "../api.js";
+import {h, show} from "../dom.js";
+import {ask} from "../form.js";
+import {classes, read} from "../output/ansi.js";
+import {joiner} from "../output/read.js";
+import {valueLines} from "../params.js";
+import {badge, lasting, reasonText} from "../parts.js";
+import {plural, span} from "../time.js";
 
 /** @typedef {import("../../api").TestRunEnd} End */
 /** @typedef {import("../output/read.js").Line} Line */
@@ -26,7 +26,8 @@ export function testRun(o) {
   const tools = h("div", { class: "tools" });
   const note = h("p", { class: "soft test-note" });
   const place = h("div", null);
-  const node = h("section", { class: "panel framed test-run", hidden: true }, h("header", null, h("h2", null, "Test run"), status, tools), place, note);
+  const node = h("section", { class: "panel framed test-run", hidden: true },
+    h("header", null, h("h2", null, "Test run"), status, tools), place, note);
   /** @type {AbortController | null} */
   let running = null;
   let tested = "";
@@ -36,18 +37,26 @@ export function testRun(o) {
   o.signal.addEventListener("abort", () => running?.abort());
 
   /** @param {string} text the current text */
-  const annotate = (text) => show(note, where && `On ${where}. `, text === tested ? "Nothing was saved." : h("b", null, "The text has changed since."));
+  const annotate = (text) => show(note, where && `On ${where}. `,
+    text === tested ? "Nothing was saved." : h("b", null, "The text has changed since."));
 
   /** @param {string} text */
   async function start(text) {
     const hasParams = /^(params|each|[\s{,]*"(params|each)"):/m.test(text);
-    const values = agreed && !hasParams ? {} : await ask("Start a test run?", [h("p", null, "This really runs the job as it is written here, once, on one member."),
-      h("p", null, "It is not saved, no job runs after it, and nobody is notified."), hasParams && params.node], { does: "Start", act: async () => (hasParams ? params.values() : {}) });
+    const values = agreed && !hasParams
+      ? {}
+      : await ask("Start a test run?",
+          [
+            h("p", null, "This really runs the job as it is written here, once, on one member."),
+            h("p", null, "It is not saved, no job runs after it, and nobody is notified."), hasParams && params.node
+          ],
+          { does: "Start", act: async () => (hasParams ? params.values() : {}) });
     if (!values || o.signal.aborted) return;
     agreed = true;
     const query = new URLSearchParams(Object.entries(values).map(([name, value]) => [`params[${name}]`, value]));
     running?.abort();
-    const mine = (running = new AbortController());
+    const mine = new AbortController();
+    running = mine;
     const lines = output();
     [tested, where] = [text, ""];
     annotate(text);
@@ -69,27 +78,36 @@ export function testRun(o) {
     /** @type {import("../dom.js").Child} */
     let outcome = badge("lost", "connection lost");
     try {
-      await events("v1/jobs:test", { query, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal }, (kind, data) => {
-        if (kind === "output") lines.add({ text: data.data, stream: data.stream });
-        if (kind === "end") outcome = ending(data);
-        if (kind !== "start") return;
-        where = data.member;
-        annotate(text);
-        show(status, badge("running"), lasting(new Date()));
-      });
+      await events("v1/jobs:test", { query, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal },
+        (kind, data) => {
+          if (kind === "output") lines.add({ text: data.data, stream: data.stream });
+          if (kind === "end") outcome = ending(data);
+          if (kind !== "start") return;
+          where = data.member;
+          annotate(text);
+          show(status, badge("running"), lasting(new Date()));
+        });
     } catch (error) {
       if (mine.signal.aborted) outcome = badge("cancelled", "stopped");
       else if (error instanceof Problem) {
         if (!where) outcome = badge("failed", "not started");
         if (error.status === 400) o.mistakes(error, text);
-        place.append(h("p", { class: "trouble", role: "alert" }, error.status === 400 ? "There are mistakes in the text." : error.message));
+        place.append(h("p", { class: "trouble", role: "alert" },
+          error.status === 400 ? "There are mistakes in the text." : error.message));
       }
     }
     if (mine !== running) return;
     running = null;
     lines.end(where !== "");
     show(status, outcome);
-    show(tools, h("button", { class: "small", onclick: () => { node.hidden = true; } }, "Close"));
+    show(tools,
+      h("button", {
+        class: "small",
+        onclick: () => {
+          node.hidden = true;
+        }
+      },
+        "Close"));
   }
 
   return { node, start, typed: annotate, running: () => running !== null };
@@ -105,7 +123,8 @@ function ending(end) {
 function output() {
   const earlier = h("div", { class: "soft", hidden: true });
   const rows = h("div", null);
-  const node = h("div", { class: "log test-output", tabindex: 0, role: "region", "aria-label": "Output of the test run" }, earlier, rows);
+  const node = h("div",
+    { class: "log test-output", tabindex: 0, role: "region", "aria-label": "Output of the test run" }, earlier, rows);
   /** @type {Line[]} */
   const lines = [];
   const join = joiner();
@@ -120,8 +139,9 @@ function output() {
     for (; first < dropped; first++) rows.firstChild?.remove();
     drawn = Math.max(drawn, dropped);
     rows.children[drawn - dropped]?.remove(); // it may have grown
-    rows.append(...lines.slice(drawn - dropped).map((line) => h("div", { class: line.err ? "err" : null },
-      read(line.raw, line.style).map((run) => h("span", { class: classes(run.style) || null }, run.text)))));
+    rows.append(...lines.slice(drawn - dropped)
+        .map((line) => h("div", { class: line.err ? "err" : null },
+               read(line.raw, line.style).map((run) => h("span", { class: classes(run.style) || null }, run.text)))));
     drawn = dropped + Math.max(0, lines.length - 1);
     earlier.hidden = dropped === 0;
     show(earlier, `${plural(dropped, "earlier line")} not shown`);

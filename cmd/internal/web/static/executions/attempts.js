@@ -1,9 +1,9 @@
 // Timelines, and an execution's attempts and waits drawn as one.
 
-import { axis } from "../axis.js";
-import { h } from "../dom.js";
-import { badge, isBad } from "../parts.js";
-import { instant, plural, span } from "../time.js";
+import {axis} from "../axis.js";
+import {h} from "../dom.js";
+import {badge, isBad} from "../parts.js";
+import {instant, plural, span} from "../time.js";
 
 /** @typedef {import("../../api").Execution & {retry_at?: string}} Part */
 
@@ -28,17 +28,29 @@ export function course(parts, o) {
   const end = Math.max(from + 1, ...parts.map((x) => endOf(x, now)));
   const to = parts[0].item ? end + (end - from) / 50 : end; // a short last item would be clipped
   const order = parts.map((x) => ({ x, slot: Number(x.id.split(".")[1] ?? 0) }));
-  if (parts.length > most && !parts[0].item) order.sort((a, b) => Number(isBad(b.x)) - Number(isBad(a.x)) || a.slot - b.slot);
+  if (parts.length > most && !parts[0].item) {
+    order.sort((a, b) => Number(isBad(b.x)) - Number(isBad(a.x)) || a.slot - b.slot);
+  }
   const shown = o.all ? order : order.slice(0, most);
+  /**
+   * @param {typeof parts[number]} x
+   * @param {number} slot
+   */
+  function label(x, slot) {
+    if (parts.length === 1 && !x.item) return where(x) || "no member yet";
+    const link = { href: o.address(slot), "aria-current": x.id === o.chosen?.id ? "true" : null, "data-row": true };
+    return [h("a", link, x.item || where(x) || `member ${slot + 1}`), badge(x.state)];
+  }
   return [
     timeline({
-      label: "Attempts and waits", from, to, scale: scale(to - from),
-      rows: shown.map(({ x, slot }) => ({
-        key: String(slot), bars: bars(x, now),
-        label: parts.length === 1 && !x.item ? where(x) || "no member yet" : [h("a", { href: o.address(slot), "aria-current": x.id === o.chosen?.id ? "true" : null, "data-row": true }, x.item || where(x) || `member ${slot + 1}`), badge(x.state)],
-      })),
+      label: "Attempts and waits",
+      from,
+      to,
+      scale: scale(to - from),
+      rows: shown.map(({ x, slot }) => ({ key: String(slot), bars: bars(x, now), label: label(x, slot) })),
     }),
-    order.length > shown.length && h("button", { class: "small", onclick: o.more }, `All ${plural(order.length, "member")}`),
+    order.length > shown.length
+      && h("button", { class: "small", onclick: o.more }, `All ${plural(order.length, "member")}`)
   ];
 }
 
@@ -66,7 +78,9 @@ export const attemptOf = (x, n) => x.attempts?.find((attempt) => attempt.n === n
 function endOf(x, now) {
   const last = x.attempts?.[x.attempts.length - 1];
   if (x.state === "backoff") return Math.max(now, ms(x.retry_at));
-  return ["queued", "running", "cancelling"].includes(x.state) ? now : ms(x.finished_at) || ms(last?.ended_at) || ms(x.created_at);
+  return ["queued", "running", "cancelling"].includes(x.state)
+    ? now
+    : ms(x.finished_at) || ms(last?.ended_at) || ms(x.created_at);
 }
 
 /**
@@ -77,8 +91,16 @@ function endOf(x, now) {
 function bars(x, now) {
   /** @type {Bar[]} */
   const all = [];
-  /** @param {number} from @param {number} to @param {string} state @param {string} caption @param {import("../dom.js").Child} [text] */
-  const add = (from, to, state, caption, text) => { if (to > from) all.push({ from, to, state, caption: `${caption} ${span((to - from) / 1000)}`, text }); };
+  /**
+   * @param {number} from
+   * @param {number} to
+   * @param {string} state
+   * @param {string} caption
+   * @param {import("../dom.js").Child} [text]
+   */
+  const add = (from, to, state, caption, text) => {
+    if (to > from) all.push({ from, to, state, caption: `${caption} ${span((to - from) / 1000)}`, text });
+  };
   const created = ms(x.created_at);
   if (ms(x.due) && !x.backfill && !x.repairs) add(ms(x.due), created, "late", "Waited for a leader or a pause for");
   let at = created;
@@ -88,8 +110,16 @@ function bars(x, now) {
     const ended = ms(attempt.ended_at) || now;
     add(at, begun, i ? "backoff" : "queued", i ? "Waited to retry for" : "Waited for its turn or a member for");
     const state = x.state === "cancelled" && i === attempts.length - 1 ? "cancelled" : attempt.state;
-    const how = state === "running" ? "runs for" : `${state}${attempt.exit_code ? ` with exit code ${attempt.exit_code}` : attempt.reason ? ` (${attempt.reason.replaceAll("_", " ")})` : ""} after`;
-    all.push({ from: begun, to: Math.max(ended, begun + 1), state, caption: `Attempt ${attempt.n} on ${attempt.node_name} ${how} ${span((ended - begun) / 1000)}`, text: attempts.length > 1 && attempt.n });
+    const reason = attempt.reason ? ` (${attempt.reason.replaceAll("_", " ")})` : "";
+    const ending = attempt.exit_code ? ` with exit code ${attempt.exit_code}` : reason;
+    const how = state === "running" ? "runs for" : `${state}${ending} after`;
+    all.push({
+      from: begun,
+      to: Math.max(ended, begun + 1),
+      state,
+      caption: `Attempt ${attempt.n} on ${attempt.node_name} ${how} ${span((ended - begun) / 1000)}`,
+      text: attempts.length > 1 && attempt.n
+    });
     at = ended;
   });
   if (x.state === "backoff") add(at, endOf(x, now), "backoff", "Has waited to retry for");
@@ -102,10 +132,14 @@ function bars(x, now) {
  * @param {number} whole in milliseconds
  */
 function scale(whole) {
-  const steps = [0.01, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 21600, 43200, 86400];
+  const steps = [
+    0.01, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 21600, 43200, 86400
+  ];
   const step = 1000 * (steps.find((s) => whole / 1000 / s <= 6) ?? whole / 6000);
   const marks = [];
-  for (let at = 0; at <= whole * 0.95; at += step) marks.push({ left: (100 * at) / whole, text: at ? span(at / 1000) : "0" });
+  for (let at = 0; at <= whole * 0.95; at += step) {
+    marks.push({ left: (100 * at) / whole, text: at ? span(at / 1000) : "0" });
+  }
   return marks;
 }
 
@@ -130,18 +164,24 @@ function scale(whole) {
  * @param {Row[]} o.rows
  * @param {readonly {left: number, text: string}[]} o.scale left is in percent
  */
-export function timeline({ label, from, to, rows, scale }) {
+export function timeline({label, from, to, rows, scale}) {
   const whole = Math.max(1, to - from);
   /** @param {number} at */
   const percent = (at) => (100 * Math.min(whole, Math.max(0, at - from))) / whole;
   return h("div", { class: "timeline", role: "group", "aria-label": label },
-    rows.map((row) => h("div", { class: "track-row", "data-key": row.key },
-      h("div", { class: "track-label" }, row.label),
-      h("div", { class: "track" }, row.bars.map((bar) => {
-        const left = percent(bar.from);
-        const props = { class: `span is-${bar.state}${bar.to === bar.from ? " moment" : ""}`, style: { left: `${left}%`, width: `${percent(bar.to) - left}%` }, title: bar.caption, "aria-label": bar.caption };
-        return bar.href ? h("a", { ...props, href: bar.href, tabindex: -1 }, bar.text) : h("span", { ...props, role: "img" }, bar.text);
-      })))),
-    h("div", { class: "track-row", "aria-hidden": "true" }, h("div", { class: "track-label" }),
-      axis(scale)));
+    rows.map(
+      (row) => h("div", { class: "track-row", "data-key": row.key }, h("div", { class: "track-label" }, row.label),
+        h("div", { class: "track" }, row.bars.map((bar) => {
+          const left = percent(bar.from);
+          const props = {
+            class: `span is-${bar.state}${bar.to === bar.from ? " moment" : ""}`,
+            style: { left: `${left}%`, width: `${percent(bar.to) - left}%` },
+            title: bar.caption,
+            "aria-label": bar.caption
+          };
+          return bar.href
+            ? h("a", {...props, href: bar.href, tabindex: -1 }, bar.text)
+            : h("span", {...props, role: "img" }, bar.text);
+        })))),
+    h("div", { class: "track-row", "aria-hidden": "true" }, h("div", { class: "track-label" }), axis(scale)));
 }

@@ -1,7 +1,7 @@
 // Says that a list of executions is cut short.
 
-import { h } from "../dom.js";
-import { instant, when } from "../time.js";
+import {h} from "../dom.js";
+import {instant, when} from "../time.js";
 
 /**
  * completeSince returns the time before which a response may lack executions; null if it lacks none.
@@ -16,7 +16,8 @@ export const completeSince = (headers) => instant(headers.get("X-Orrery-Complete
  * @param {string | undefined} oldest when the last one in the list was created
  */
 export const cutNote = (since, more, oldest) => since && (!more || Date.parse(oldest ?? "") < since.getTime())
-  && h("p", { class: "soft gaps", role: "note" }, `The history is complete only since ${when(since)}: some earlier executions are no longer kept.`);
+  && h("p", {class: "soft gaps", role: "note"},
+    `The history is complete only since ${when(since)}: some earlier executions are no longer kept.`);
 
 /**
  * warnings returns what a response warns of, such as an archive that cannot be read.
@@ -32,4 +33,5 @@ export const warnings = (headers) => (headers.get("Warning")?.match(/"(?:[^"\\]|
 });
 
 /** @param {Iterable<string>} all warnings */
-export const warningNotes = (all) => [...all].map((text) => h("p", { class: "soft gaps", role: "note" }, `Warning: ${text}`));
+export const warningNotes =
+  (all) => [...all].map((text) => h("p", {class: "soft gaps", role: "note"}, `Warning: ${text}`));

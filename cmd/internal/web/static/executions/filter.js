@@ -1,13 +1,14 @@
 // The filters of the list of executions. They live in the URL's query; times are in the display zone.
 
-import { h } from "../dom.js";
-import { causeChoices, reasonText } from "../parts.js";
-import { instant, zone } from "../time.js";
+import {h} from "../dom.js";
+import {causeChoices, reasonText} from "../parts.js";
+import {instant, zone} from "../time.js";
 
 /** @typedef {{from: Date | null, to: Date | null}} Period null: it is open at that end */
 
 /** periods are the named periods. They are relative to now, also in a saved URL. */
-export const periods = /** @type {[string, string][]} */ ([["hour", "Last hour"], ["night", "Last night"], ["yesterday", "Yesterday"]]);
+export const periods =
+  /** @type {[string, string][]} */ ([["hour", "Last hour"], ["night", "Last night"], ["yesterday", "Yesterday"]]);
 
 const utc = () => zone.choice === "UTC";
 
@@ -18,7 +19,9 @@ const utc = () => zone.choice === "UTC";
  */
 function at(hour, daysAgo = 0) {
   const now = new Date();
-  return utc() ? new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth(), now.getUTCDate() - daysAgo, hour)) : new Date(now.getFullYear(), now.getMonth(), now.getDate() - daysAgo, hour);
+  return utc()
+    ? new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth(), now.getUTCDate() - daysAgo, hour))
+    : new Date(now.getFullYear(), now.getMonth(), now.getDate() - daysAgo, hour);
 }
 
 /**
@@ -28,9 +31,12 @@ function at(hour, daysAgo = 0) {
  */
 export function periodOf(query) {
   switch (query.get("when")) {
-    case "hour": return { from: new Date(Date.now() - 3600_000), to: null };
-    case "night": return { from: at(18, 1), to: at(8) };
-    case "yesterday": return { from: at(0, 1), to: at(0) };
+    case "hour":
+      return { from: new Date(Date.now() - 3600_000), to: null };
+    case "night":
+      return { from: at(18, 1), to: at(8) };
+    case "yesterday":
+      return { from: at(0, 1), to: at(0) };
   }
   return { from: instant(query.get("from")), to: instant(query.get("to")) };
 }
@@ -39,24 +45,51 @@ export function periodOf(query) {
  * toField formats an instant for a datetime-local input.
  * @param {Date | null} instant
  */
-export const toField = (instant) => (instant ? new Date(instant.getTime() - (utc() ? 0 : instant.getTimezoneOffset() * 60_000)).toISOString().slice(0, 16) : "");
+export const toField = (instant) => (instant
+    ? new Date(instant.getTime() - (utc() ? 0 : instant.getTimezoneOffset() * 60_000)).toISOString().slice(0, 16)
+    : "");
 
 /**
  * fromField parses such an input; null if it is empty.
  * @param {string} text
  */
-export const fromField = (text) => (text ? new Date(utc() ? `${text}Z` : text).toISOString().replace(/:\d\d\.000Z/, "Z") : null);
+export const fromField = (text) =>
+  (text ? new Date(utc() ? `${text}Z` : text).toISOString().replace(/:\d\d\.000Z/, "Z") : null);
 
 /** @typedef {import("../navigation.js").Page} Page */
 
-export const states = /** @type {[string, string][]} */ ([["Failed", "failed,lost"], ["Skipped", "skipped"], ["Waiting", "queued,backoff"], ["Running", "running,cancelling"]]);
+export const states = /** @type {[string, string][]} */ ([
+  ["Failed", "failed,lost"], ["Skipped", "skipped"], ["Waiting", "queued,backoff"], ["Running", "running,cancelling"]
+]);
 const reasons = [
-  "exit", "timeout", "deadline", "start_deadline", "user", "replaced", "overlap", "queue_full", "misfire", "paused", "disabled", "deleted",
-  "cut_off", "silent", "restarted", "refused", "shutdown", "start_failed", "unplaced", "early", "over", "restored", "no_ping",
+  "exit",
+  "timeout",
+  "deadline",
+  "start_deadline",
+  "user",
+  "replaced",
+  "overlap",
+  "queue_full",
+  "misfire",
+  "paused",
+  "disabled",
+  "deleted",
+  "cut_off",
+  "silent",
+  "restarted",
+  "refused",
+  "shutdown",
+  "start_failed",
+  "unplaced",
+  "early",
+  "over",
+  "restored",
+  "no_ping",
 ].map((reason) => /** @type {[string, string]} */ ([reason, reasonText({ reason })]));
 
 /** rare are the filters under "More filters"; the API gets the plain ones as they are. */
-const plain = ["search", "job", "member", "reason", "cause", "date", "key", "by"], rare = [...plain, "param", "from", "to"];
+const plain = ["search", "job", "member", "reason", "cause", "date", "key", "by"],
+      rare = [...plain, "param", "from", "to"];
 
 /**
  * filterOf returns the API's parameters for a query.
@@ -65,16 +98,23 @@ const plain = ["search", "job", "member", "reason", "cause", "date", "key", "by"
  */
 export function filterOf(query) {
   const { from, to } = periodOf(query);
-  const minute = (/** @type {Date | null} */ at) => at && `${at.toISOString().slice(0, 16)}Z`; // so that it is the same list for a while
+  const minute = (/** @type {Date | null} */ at) =>
+    at && `${at.toISOString().slice(0, 16)}Z`; // so that it is the same list for a while
   const [param, ...value] = (query.get("param") ?? "").split("=");
-  return { ...Object.fromEntries(["state", ...plain].map((name) => [name, query.get(name)])), [`param[${param}]`]: value.join("="), from: minute(from), to: minute(to) };
+  return {
+    ...Object.fromEntries(["state", ...plain].map((name) => [name, query.get(name)])),
+    [`param[${param}]`]: value.join("="),
+    from: minute(from),
+    to: minute(to)
+  };
 }
 
 /**
  * clear removes all filters.
  * @param {Page} page
  */
-export const clear = (page) => page.setQuery(Object.fromEntries([...rare, "when", "state", "grep"].map((name) => [name, null])), { push: true });
+export const clear = (page) =>
+  page.setQuery(Object.fromEntries([...rare, "when", "state", "grep"].map((name) => [name, null])), {push: true});
 
 /**
  * pastFilter is the bar above the list.
@@ -87,14 +127,24 @@ export function pastFilter(page, query) {
   return [
     presets(page, query, "When", "when", periods.map(([value, words]) => [words, value])),
     presets(page, query, "State", "state", states),
-    h("input", { type: "search", value: query.get("grep") ?? "", placeholder: "Search their output", "aria-label": "Search their output", maxlength: 200, spellcheck: "false", onchange: (/** @type {Event} */ event) => page.setQuery({ grep: given(event) }, { push: true }) }),
-    h("details", { open: rare.some((name) => query.get(name)) },
-      h("summary", null, "More filters"),
-      h("div", { class: "bar" },
-        text(page, query, "search", "Value, key or name"), text(page, query, "job", "Job, full name"), text(page, query, "member", "Member"),
-        text(page, query, "param", "Parameter", { placeholder: "name=value", pattern: "[^=]+=.+" }), text(page, query, "key", "Key"), text(page, query, "by", "Started by"), text(page, query, "date", "For the date", { type: "date" }),
-        choice(page, query, "reason", "Reason", reasons), choice(page, query, "cause", "Cause", causeChoices),
-        moment("From", from, (at) => page.setQuery({ when: null, from: at, to: iso(to) })), moment("To", to, (at) => page.setQuery({ when: null, from: iso(from), to: at })))),
+    h("input", {
+      type: "search",
+      value: query.get("grep") ?? "",
+      placeholder: "Search their output",
+      "aria-label": "Search their output",
+      maxlength: 200,
+      spellcheck: "false",
+      onchange: (/** @type {Event} */ event) => page.setQuery({ grep: given(event) }, { push: true })
+    }),
+    h("details", { open: rare.some((name) => query.get(name)) }, h("summary", null, "More filters"),
+      h("div", { class: "bar" }, text(page, query, "search", "Value, key or name"),
+        text(page, query, "job", "Job, full name"), text(page, query, "member", "Member"),
+        text(page, query, "param", "Parameter", { placeholder: "name=value", pattern: "[^=]+=.+" }),
+        text(page, query, "key", "Key"), text(page, query, "by", "Started by"),
+        text(page, query, "date", "For the date", { type: "date" }), choice(page, query, "reason", "Reason", reasons),
+        choice(page, query, "cause", "Cause", causeChoices),
+        moment("From", from, (at) => page.setQuery({ when: null, from: at, to: iso(to) })),
+        moment("To", to, (at) => page.setQuery({ when: null, from: iso(from), to: at })))),
   ];
 }
 
@@ -105,10 +155,15 @@ export function pastFilter(page, query) {
  * @param {string} name
  * @param {[string, string][]} all
  */
-const presets = (page, query, label, name, all) => h("div", { class: "presets", role: "group", "aria-label": label }, all.map(([words, value]) => h("button", {
-  type: "button", "aria-pressed": query.get(name) === value ? "true" : "false",
-  onclick: () => page.setQuery({ [name]: query.get(name) === value ? null : value, ...(name === "when" && { from: null, to: null }) }, { push: true }),
-}, words)));
+const presets = (page, query, label, name, all) => h("div", { class: "presets", role: "group", "aria-label": label },
+  all.map(([words, value]) => h("button", {
+    type: "button",
+    "aria-pressed": query.get(name) === value ? "true" : "false",
+    onclick: () => page.setQuery(
+      { [name]: query.get(name) === value ? null : value, ...(name === "when" && { from: null, to: null }) },
+      { push: true }),
+  },
+            words)));
 
 /** @param {Event} event */
 const given = (event) => /** @type {HTMLInputElement} */ (event.target).value.trim();
@@ -120,8 +175,14 @@ const given = (event) => /** @type {HTMLInputElement} */ (event.target).value.tr
  * @param {string} label
  * @param {Record<string, string>} [more] attributes of the input
  */
-const text = (page, query, name, label, more) => h("label", { class: "field" }, h("span", null, label),
-  h("input", { ...more, value: query.get(name) ?? "", spellcheck: "false", autocomplete: "off", onchange: (/** @type {Event} */ event) => /** @type {HTMLInputElement} */ (event.target).reportValidity() && page.setQuery({ [name]: given(event) }) }));
+const text = (page, query, name, label, more) => h("label", { class: "field" }, h("span", null, label), h("input", {
+  ...more,
+  value: query.get(name) ?? "",
+  spellcheck: "false",
+  autocomplete: "off",
+  onchange: (/** @type {Event} */ event) =>
+    /** @type {HTMLInputElement} */ (event.target).reportValidity() && page.setQuery({ [name]: given(event) })
+}));
 
 /**
  * @param {Page} page
@@ -131,13 +192,17 @@ const text = (page, query, name, label, more) => h("label", { class: "field" }, 
  * @param {[string, string][]} all
  */
 const choice = (page, query, name, label, all) => h("label", { class: "field" }, h("span", null, label),
-  h("select", { onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: given(event) }) },
-    [["", "any"], ...all].map(([value, words]) => h("option", { value, selected: value === (query.get(name) ?? "") }, words))));
+  h("select", { onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: given(event) }) }, [
+    ["", "any"], ...all
+  ].map(([value, words]) => h("option", { value, selected: value === (query.get(name) ?? "") }, words))));
 
 /**
  * @param {string} label
  * @param {Date | null} at
  * @param {(at: string | null) => void} setQuery
  */
-const moment = (label, at, setQuery) => h("label", { class: "field" }, h("span", null, label),
-  h("input", { type: "datetime-local", value: toField(at), onchange: (/** @type {Event} */ event) => setQuery(fromField(given(event))) }));
+const moment = (label, at, setQuery) => h("label", { class: "field" }, h("span", null, label), h("input", {
+  type: "datetime-local",
+  value: toField(at),
+  onchange: (/** @type {Event} */ event) => setQuery(fromField(given(event)))
+}));

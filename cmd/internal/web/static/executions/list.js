@@ -1,13 +1,13 @@
 // The executions of all jobs, newest first: loaded page by page, updated incrementally, and drawn by job.
 
-import { get, request } from "../api.js";
-import { scale } from "../axis.js";
-import { h } from "../dom.js";
-import { team } from "../navigation.js";
-import { executionAddress, grouped, isBad, isOpen, jobAddress, reasonText, stateLabel } from "../parts.js";
-import { clock, instant, plural, span, when } from "../time.js";
-import { timeline } from "./attempts.js";
-import { completeSince, warnings } from "./cut.js";
+import {get, request} from "../api.js";
+import {scale} from "../axis.js";
+import {h} from "../dom.js";
+import {team} from "../navigation.js";
+import {executionAddress, grouped, isBad, isOpen, jobAddress, reasonText, stateLabel} from "../parts.js";
+import {clock, instant, plural, span, when} from "../time.js";
+import {timeline} from "./attempts.js";
+import {completeSince, warnings} from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 /**
@@ -54,7 +54,15 @@ function runOf(parts) {
   const open = parts.some(isOpen);
   const begun = ms(part.attempts?.[0]?.assigned_at ?? part.started_at);
   const from = begun || (part.state === "skipped" && ms(part.due)) || ms(part.created_at);
-  return { id: part.group, job: part.job_name, state: part.state, part, parts: parts.length, from, to: open ? 0 : Math.max(from, ...parts.map((x) => ms(x.skipped_to) || ms(x.finished_at))) };
+  return {
+    id: part.group,
+    job: part.job_name,
+    state: part.state,
+    part,
+    parts: parts.length,
+    from,
+    to: open ? 0 : Math.max(from, ...parts.map((x) => ms(x.skipped_to) || ms(x.finished_at)))
+  };
 }
 
 /** feed creates the list. */
@@ -79,18 +87,26 @@ export function feed() {
    * @param {AbortSignal} [signal]
    */
   async function read(filter, limit, from, signal) {
-    const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), limit, before: from, output_size_limit: 1 }, signal });
+    const { data, headers } = await request("GET", "v1/executions",
+      { query: {...filter, scope: team(), limit, before: from, output_size_limit: 1 }, signal });
     since = completeSince(headers);
     for (const text of warnings(headers)) warned.add(text);
     return { runs: runsOf(data), more: headers.get("X-Orrery-More") ?? "" };
   }
 
   return {
-    get runs() { return (sorted ??= [...known.values()].sort((a, b) => b.id - a.id)); },
+    get runs() {
+      sorted ??= [...known.values()].sort((a, b) => b.id - a.id);
+      return sorted;
+    },
     /** more reports whether there are older executions. */
-    get more() { return before !== ""; },
+    get more() {
+      return before !== "";
+    },
     /** since is the time before which executions may be missing. */
-    get since() { return since; },
+    get since() {
+      return since;
+    },
     /** warned has the warnings of all pages that were loaded. */
     warned,
 
@@ -133,7 +149,8 @@ export function feed() {
       }
       // The other changed executions are older, or no longer match the filter.
       const others = [...changed].filter((id) => known.has(Number(id))).slice(0, alone);
-      const found = await Promise.all(others.map((id) => get(`v1/executions/${id}`, { output_size_limit: 1 }, signal).catch(() => [])));
+      const found = await Promise.all(
+        others.map((id) => get(`v1/executions/${id}`, { output_size_limit: 1 }, signal).catch(() => [])));
       for (const run of runsOf(found.flat())) known.set(run.id, run);
       sorted = null;
       const gone = this.runs.splice(most);
@@ -167,14 +184,29 @@ const late = 60_000;
  * @param {readonly Run[]} runs
  * @param {{from: number, to: number, all: boolean, more: () => void}} o
  */
-export function byJob(runs, { from, to, all, more }) {
-  const weight = (/** @type {Run[]} */ of) => of.reduce((sum, run) => sum + (isBad(run) ? 1000 : run.state === "skipped" ? 1 : 0), 0);
-  const order = [...grouped(runs, (run) => run.job)].map(([job, of]) => ({ job, of, weight: weight(of) })).sort((a, b) => b.weight - a.weight || a.job.localeCompare(b.job));
+export function byJob(runs, {from, to, all, more}) {
+  const weight = (/** @type {Run[]} */ of) => of.reduce((sum, run) => sum
+      + (isBad(run) ? 1000
+          : run.state === "skipped"
+          ? 1
+          : 0),
+    0);
+  const order =
+    [...grouped(runs, (run) => run.job)]
+      .map(([job, of]) => ({ job, of, weight: weight(of) }))
+      .sort((a, b) => b.weight - a.weight || a.job.localeCompare(b.job));
   const shown = all ? order : order.slice(0, mostJobs);
   return [
     timeline({
-      label: "Executions by job", from, to, scale: scale(new Date(from), new Date(to)),
-      rows: shown.map(({ job, of }) => ({ key: job, label: h("a", { href: jobAddress(job), title: job }, job), bars: thin(of.flatMap(barsOf).sort((a, b) => a.from - b.from), (to - from) * fine) })),
+      label: "Executions by job",
+      from,
+      to,
+      scale: scale(new Date(from), new Date(to)),
+      rows: shown.map(({ job, of }) => ({
+        key: job,
+        label: h("a", { href: jobAddress(job), title: job }, job),
+        bars: thin(of.flatMap(barsOf).sort((a, b) => a.from - b.from), (to - from) * fine)
+      })),
     }),
     order.length > shown.length && h("button", { class: "small", onclick: more }, `All ${plural(order.length, "job")}`),
   ];
@@ -200,9 +232,12 @@ function makeBars(run, job) {
   const to = short ? run.from : run.to || Date.now();
   const due = run.part.due && !run.part.backfill && !run.part.repairs ? new Date(run.part.due).getTime() : run.from;
   const why = reasonText(run.part);
-  const caption = `${stateLabel(run.state)[1]}${why && `: ${why}`}, ${when(new Date(run.from))}${run.state === "skipped" ? "" : `, ${span((to - run.from) / 1000)}`}`;
+  const caption = `${stateLabel(run.state)[1]}${why && `: ${why}`}, ` +
+    `${when(new Date(run.from))}${run.state === "skipped" ? "" : `, ${span((to - run.from) / 1000)}`}`;
   const bar = { from: run.from, to, state: run.state, caption, href: executionAddress(job, String(run.id)) };
-  return run.from - due > late && run.state !== "skipped" ? [{ ...bar, from: due, to: run.from, state: "late", caption: `${span((run.from - due) / 1000)} late` }, bar] : [bar];
+  return run.from - due > late && run.state !== "skipped"
+    ? [{...bar, from: due, to: run.from, state: "late", caption: `${span((run.from - due) / 1000)} late` }, bar]
+    : [bar];
 }
 
 /**
@@ -215,13 +250,16 @@ function thin(all, least) {
   const bars = [];
   for (const bar of all) {
     const last = bars[bars.length - 1];
-    if (!last || bar.from - last.from > least || bar.to - last.from > 2 * least || bar.state === "late" || last.state === "late") {
-      bars.push({ ...bar, count: 1, bad: Number(isBad(bar)) });
+    if (!last || bar.from - last.from > least || bar.to - last.from > 2 * least || bar.state === "late"
+      || last.state === "late") {
+      bars.push({...bar, count: 1, bad: Number(isBad(bar)) });
       continue;
     }
     const worse = isBad(bar) && !isBad(last);
-    Object.assign(last, { to: Math.max(last.to, bar.to), count: last.count + 1, bad: last.bad + Number(isBad(bar)) }, worse && { state: bar.state, href: bar.href });
-    last.caption = `${plural(last.count, "execution")}${last.bad ? `, ${last.bad} failed` : ""}, from ${clock(new Date(last.from))}`;
+    Object.assign(last, { to: Math.max(last.to, bar.to), count: last.count + 1, bad: last.bad + Number(isBad(bar)) },
+      worse && { state: bar.state, href: bar.href });
+    last.caption =
+      `${plural(last.count, "execution")}${last.bad ? `, ${last.bad} failed` : ""}, from ${clock(new Date(last.from))}`;
   }
   return bars;
 }

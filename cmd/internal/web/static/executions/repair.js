@@ -1,13 +1,13 @@
 // Repairing an execution: running it again within its chain, or marking it as done.
 
-import { request } from "../api.js";
-import { confirm, toast } from "../dialog.js";
-import { h } from "../dom.js";
-import { ask } from "../form.js";
-import { go, stays } from "../navigation.js";
-import { valueLines } from "../params.js";
-import { plural } from "../time.js";
-import { warnings } from "./cut.js";
+import {request} from "../api.js";
+import {confirm, toast} from "../dialog.js";
+import {h} from "../dom.js";
+import {ask} from "../form.js";
+import {go, stays} from "../navigation.js";
+import {valueLines} from "../params.js";
+import {plural} from "../time.js";
+import {warnings} from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
@@ -36,12 +36,22 @@ async function repair(x, how, values, stay) {
 export function retry(parts, o = {}) {
   const [x] = parts;
   const left = parts.filter((part) => part.state !== "succeeded").length;
-  const what = left === 0 ? "The jobs after it that did not succeed run again" : x.progress ? `Only the ${plural(x.progress.total - x.progress.succeeded, x.progress.of)} that did not succeed will run again` : parts.length > 1 ? `It runs again on ${left} of ${parts.length} members` : "It runs again";
-  const changed = left > 0 && (Boolean(x.values?.length) || x.reason === "parameters") && valueLines("Parameters to change");
-  return ask(`Retry execution ${x.group} of ${x.job_name}?`, [
-    h("p", null, `${what}, with the same parameters and date, and today’s definition. Jobs that wait for a success then follow.`),
-    changed && changed.node,
-  ], { does: "Retry", act: async () => repair(x, "retry", changed ? changed.values() : undefined, o.stay) });
+  const what = left === 0 ? "The jobs after it that did not succeed run again"
+    : x.progress
+    ? `Only the ${plural(x.progress.total - x.progress.succeeded, x.progress.of)} that did not succeed will run again`
+    : parts.length > 1
+    ? `It runs again on ${left} of ${parts.length} members`
+    : "It runs again";
+  const changed =
+    left > 0 && (Boolean(x.values?.length) || x.reason === "parameters") && valueLines("Parameters to change");
+  return ask(`Retry execution ${x.group} of ${x.job_name}?`,
+    [
+      h("p", null,
+        `${what}, with the same parameters and date, and today’s definition. ` +
+          "Jobs that wait for a success then follow."),
+      changed && changed.node
+    ],
+    { does: "Retry", act: async () => repair(x, "retry", changed ? changed.values() : undefined, o.stay) });
 }
 
 /**
@@ -50,7 +60,10 @@ export function retry(parts, o = {}) {
  * @returns {Promise<boolean>} false if the user declined
  */
 export async function retryAll(ids) {
-  if (!(await confirm(`Retry ${plural(ids.length, "execution")}?`, "They run again with the same parameters and dates, and their chains continue.", "Retry"))) return false;
+  if (!(await confirm(`Retry ${plural(ids.length, "execution")}?`,
+        "They run again with the same parameters and dates, and their chains continue.", "Retry"))) {
+    return false;
+  }
   const refusals = [];
   for (const id of ids) {
     try {
@@ -59,7 +72,12 @@ export async function retryAll(ids) {
       refusals.push(`${id}: ${/** @type {Error} */ (error).message}`);
     }
   }
-  toast([`${plural(ids.length - refusals.length, "execution")} retried.`, refusals.length > 0 && ` ${refusals.length} refused. ${refusals[0]}`], refusals.length ? "bad" : "good");
+  toast(
+    [
+      `${plural(ids.length - refusals.length, "execution")} retried.`,
+      refusals.length > 0 && ` ${refusals.length} refused. ${refusals[0]}`
+    ],
+    refusals.length ? "bad" : "good");
   return true;
 }
 
@@ -69,8 +87,10 @@ export async function retryAll(ids) {
  */
 export function markDone(x) {
   const results = valueLines("Results to hand on");
-  return ask(`Mark execution ${x.group} of ${x.job_name} as done?`, [
-    h("p", null, "It counts as a success without running, and jobs that wait for one follow. The record names you."),
-    results.node,
-  ], { does: "Mark as done", act: async () => repair(x, "done", results.values()) });
+  return ask(`Mark execution ${x.group} of ${x.job_name} as done?`,
+    [
+      h("p", null, "It counts as a success without running, and jobs that wait for one follow. The record names you."),
+      results.node,
+    ],
+    { does: "Mark as done", act: async () => repair(x, "done", results.values()) });
 }

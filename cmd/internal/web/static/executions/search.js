@@ -1,13 +1,14 @@
-// Searches the output of the executions that a filter selects, newest first. Their members do the work, one attempt a request.
+// Searches the output of the executions that a filter selects, newest first. Their members do the work, one attempt a
+// request.
 
-import { jobPath, request } from "../api.js";
-import { h, show } from "../dom.js";
-import { mistakes } from "../form.js";
-import { team } from "../navigation.js";
-import { plain } from "../output/ansi.js";
-import { badge, executionAddress, jobAddress, time } from "../parts.js";
-import { plural, when } from "../time.js";
-import { warnings } from "./cut.js";
+import {jobPath, request} from "../api.js";
+import {h, show} from "../dom.js";
+import {mistakes} from "../form.js";
+import {team} from "../navigation.js";
+import {plain} from "../output/ansi.js";
+import {badge, executionAddress, jobAddress, time} from "../parts.js";
+import {plural, when} from "../time.js";
+import {warnings} from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
@@ -41,24 +42,36 @@ export function search(text, filter, signal) {
 
   function draw() {
     const more = before !== null || waiting.length > 0;
-    show(title, `${running ? "Searching: found" : "Found"} in ${hits} of ${more ? "the latest " : ""}${plural(searched, "execution")}${more && reached ? `, back to ${when(new Date(reached))}` : ""}`);
+    const among = `${more ? "the latest " : ""}${plural(searched, "execution")}`;
+    const backTo = more && reached ? `, back to ${when(new Date(reached))}` : "";
+    show(title, `${running ? "Searching: found" : "Found"} in ${hits} of ${among}${backTo}`);
     show(button, running ? "Stop" : "Search older ones");
     button.hidden = !running && !more;
-    show(notes, mistakes(problem ? [problem] : []), mistakes([
-      ...completeSince && (!more || Date.parse(reached) < Date.parse(completeSince)) ? [`The history is complete only since ${when(new Date(completeSince))}.`] : [],
-      ...warned, ...gaps.slice(0, 5), ...gaps.length > 5 ? [`The output of ${plural(gaps.length - 5, "more attempt")} is incomplete too.`] : [],
-    ], "odd"));
+    show(notes, mistakes(problem ? [problem] : []),
+      mistakes(
+        [
+          ...completeSince && (!more || Date.parse(reached) < Date.parse(completeSince))
+            ? [`The history is complete only since ${when(new Date(completeSince))}.`]
+            : [],
+          ...warned,
+          ...gaps.slice(0, 5),
+          ...gaps.length > 5 ? [`The output of ${plural(gaps.length - 5, "more attempt")} is incomplete too.`] : [],
+        ],
+        "odd"));
   }
 
   async function run() {
-    const stop = (running = new AbortController()).signal;
+    running = new AbortController();
+    const stop = running.signal;
     const until = [searched + mostSearched, hits + mostFound];
     problem = "";
     try {
       while (searched < until[0] && hits < until[1] && (waiting.length > 0 || before !== null)) {
         draw();
         if (waiting.length === 0) await list(stop);
-        for (const { x, attempts } of await Promise.all(waiting.slice(0, atOnce).map((x) => searchPart(x, stop)))) add(x, attempts);
+        for (const { x, attempts } of await Promise.all(waiting.slice(0, atOnce).map((x) => searchPart(x, stop)))) {
+          add(x, attempts);
+        }
       }
     } catch (error) {
       if (!stop.aborted) problem = /** @type {Error} */ (error).message;
@@ -69,7 +82,10 @@ export function search(text, filter, signal) {
 
   /** @param {AbortSignal} stop */
   async function list(stop) {
-    const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), skipped: "false", items: "true", limit: 200, before, output_size_limit: 1 }, signal: stop });
+    const { data, headers } = await request("GET", "v1/executions", {
+      query: {...filter, scope: team(), skipped: "false", items: "true", limit: 200, before, output_size_limit: 1 },
+      signal: stop
+    });
     waiting.push(...data);
     for (const warning of warnings(headers)) warned.add(warning);
     before = headers.get("X-Orrery-More");
@@ -84,11 +100,13 @@ export function search(text, filter, signal) {
     const attempts = [];
     for (const { n } of x.attempts ?? []) {
       /** @type {import("../../api").Matches} */
-      const matches = await request("GET", jobPath(x.job_name, `/executions/${x.id}/output/matches`), { query: { grep, ignore_case: true, attempt: n, limit: 3 }, signal: stop })
-        .then(({ data }) => data, (error) => {
-          if (!["not_found", "unavailable"].includes(error.code)) throw error;
-          return { lines: [], total: 0, missing: error.message };
-        });
+      const matches = await request("GET", jobPath(x.job_name, `/executions/${x.id}/output/matches`), {
+        query: { grep, ignore_case: true, attempt: n, limit: 3 },
+        signal: stop
+      }).then(({ data }) => data, (error) => {
+        if (!["not_found", "unavailable"].includes(error.code)) throw error;
+        return { lines: [], total: 0, missing: error.message };
+      });
       attempts.push({ n, ...matches });
     }
     return { x, attempts };
@@ -105,10 +123,14 @@ export function search(text, filter, signal) {
     for (const { n, lines, total, missing } of attempts) {
       if (missing) gaps.push(`${x.job_name} ${x.id}: ${missing}`);
       const address = `${executionAddress(x.job_name, x.id)}?attempt=${n}`;
-      if (total) found.append(h("li", null,
-        h("a", { href: address, "aria-label": `Execution ${x.id} of ${x.job_name}` }, time(x.created_at)), h("a", { href: jobAddress(x.job_name) }, x.job_name), badge(x.state),
-        h("span", { class: "soft" }, x.attempt > 1 && `attempt ${n}, `, plural(total, "line")),
-        lines.map(({ line, data }) => h("a", { class: "mono", href: `${address}&line=${line}` }, h("span", { class: "soft" }, `${line} `), excerpt(plain(data), grep)))));
+      if (total) {
+        found.append(h("li", null,
+          h("a", { href: address, "aria-label": `Execution ${x.id} of ${x.job_name}` }, time(x.created_at)),
+          h("a", { href: jobAddress(x.job_name) }, x.job_name), badge(x.state),
+          h("span", { class: "soft" }, x.attempt > 1 && `attempt ${n}, `, plural(total, "line")),
+          lines.map(({ line, data }) => h("a", { class: "mono", href: `${address}&line=${line}` },
+                      h("span", { class: "soft" }, `${line} `), excerpt(plain(data), grep)))));
+      }
     }
   }
 
@@ -124,5 +146,8 @@ export function search(text, filter, signal) {
  */
 function excerpt(line, pattern) {
   const match = new RegExp(pattern, "iu").exec(line), from = match?.index ?? 0, to = from + (match?.[0].length ?? 0);
-  return [from > 80 && "…", line.slice(Math.max(0, from - 80), from), h("mark", null, line.slice(from, to)), line.slice(to, to + 160), line.length > to + 160 && "…"];
+  return [
+    from > 80 && "…", line.slice(Math.max(0, from - 80), from), h("mark", null, line.slice(from, to)),
+    line.slice(to, to + 160), line.length > to + 160 && "…"
+  ];
 }

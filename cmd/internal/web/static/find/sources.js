@@ -1,8 +1,8 @@
 // What Find finds, and in which order.
 
-import { get, request } from "../api.js";
-import { badge, editAddress, executionAddress, inOneLine, jobAddress, newAddress } from "../parts.js";
-import { may } from "../state.js";
+import {get, request} from "../api.js";
+import {badge, editAddress, executionAddress, inOneLine, jobAddress, newAddress} from "../parts.js";
+import {may} from "../state.js";
 
 /**
  * @typedef {object} Hit
@@ -23,9 +23,20 @@ const requested = 100;
 
 /** @type {[text: string, address: string, role?: import("../state.js").Role, scope?: string][]} */
 const pages = [
-  ["Now", "#/"], ["Jobs", "#/jobs"], ["New job", "#/new", "write"], ["Executions", "#/executions"], ["Failed executions", "#/executions?state=failed,lost"],
-  ["Calendar", "#/calendar"], ["New calendar", newAddress("calendar"), "write"], ["New pause", newAddress("pause"), "write"], ["Rehearse a day", "#/rehearse"],
-  ["Cluster", "#/cluster"], ["New resource", newAddress("resource"), "write"], ["Teams", "#/teams"], ["Secrets", "#/secrets", "write"], ["Tokens", "#/tokens", "admin"],
+  ["Now", "#/"],
+  ["Jobs", "#/jobs"],
+  ["New job", "#/new", "write"],
+  ["Executions", "#/executions"],
+  ["Failed executions", "#/executions?state=failed,lost"],
+  ["Calendar", "#/calendar"],
+  ["New calendar", newAddress("calendar"), "write"],
+  ["New pause", newAddress("pause"), "write"],
+  ["Rehearse a day", "#/rehearse"],
+  ["Cluster", "#/cluster"],
+  ["New resource", newAddress("resource"), "write"],
+  ["Teams", "#/teams"],
+  ["Secrets", "#/secrets", "write"],
+  ["Tokens", "#/tokens", "admin"],
 ];
 
 /**
@@ -39,15 +50,24 @@ export function searcher(closed) {
   return async (text, signal) => {
     const lower = text.toLowerCase();
     const has = (/** @type {Hit} */ hit) => `${hit.text}\n${hit.about ?? ""}`.toLowerCase().includes(lower);
-    const places = pages.filter(([, , role, scope]) => !role || may(role, scope)).map(([name, address]) => ({ text: name, kind: "page", address })).filter(has);
+    const places =
+      pages.filter(([, , role, scope]) => !role || may(role, scope))
+        .map(([name, address]) => ({ text: name, kind: "page", address }))
+        .filter(has);
     if (!text) return { hits: places, notes: [] };
     lists ??= {
-      calendars: definitions("calendar", closed), pauses: definitions("pause", closed), resources: definitions("resource", closed), teams: definitions("scope", closed), secrets: secrets(closed),
+      calendars: definitions("calendar", closed),
+      pauses: definitions("pause", closed),
+      resources: definitions("resource", closed),
+      teams: definitions("scope", closed),
+      secrets: secrets(closed),
     };
     /** @type {string[]} */
     const notes = [];
     const sources = {
-      jobs: jobs({ search: text }, signal), descriptions: jobs({ description: text }, signal), bookings: bookings(text, notes, signal),
+      jobs: jobs({ search: text }, signal),
+      descriptions: jobs({ description: text }, signal),
+      bookings: bookings(text, notes, signal),
       ...Object.fromEntries(Object.entries(lists).map(([what, list]) => [what, list.then((all) => all.filter(has))])),
     };
     /** @type {Map<string, string[]>} what was not searched, by the reason */
@@ -56,11 +76,15 @@ export function searcher(closed) {
       failures.set(error.message, [...failures.get(error.message) ?? [], what]);
       return [];
     })));
-    const execution = /^\d+(\.\d+)?$/.test(text) ? [{ text: `Execution ${text}`, name: text, kind: "execution", address: `#/executions/${text}` }] : [];
+    const execution = /^\d+(\.\d+)?$/.test(text)
+      ? [{ text: `Execution ${text}`, name: text, kind: "execution", address: `#/executions/${text}` }]
+      : [];
     const hits = ranked([...found.flat(), ...execution, ...places], lower);
     for (const [reason, what] of failures) notes.push(`Not searched: ${what.join(", ")}. ${reason}`);
     if (hits.length > listed) notes.push(`These are the first ${listed}. Type on to see others.`);
-    if (!hits.length && !failures.size) notes.unshift("No name, description, owner, command or key of a booking has this.");
+    if (!hits.length && !failures.size) {
+      notes.unshift("No name, description, owner, command or key of a booking has this.");
+    }
     return { hits: hits.slice(0, listed), notes };
   };
 }
@@ -75,7 +99,8 @@ function ranked(hits, lower) {
     const name = (hit.name ?? hit.text).toLowerCase();
     return name === lower ? 0 : name.startsWith(lower) ? 1 : name.includes(lower) ? 2 : 3;
   };
-  return [...new Map(hits.map((hit) => [`${hit.kind} ${hit.text} ${hit.address}`, hit])).values()].sort((a, b) => distance(a) - distance(b));
+  return [...new Map(hits.map((hit) => [`${hit.kind} ${hit.text} ${hit.address}`, hit])).values()].sort(
+    (a, b) => distance(a) - distance(b));
 }
 
 /**
@@ -96,10 +121,18 @@ function excerpt(description, text) {
  */
 async function jobs(filter, signal) {
   /** @type {import("../../api").Job[]} */
-  const all = await get("v1/jobs", { ...filter, fields: "name,displayname,description,status,disabled", _end: requested }, signal);
+  const all =
+    await get("v1/jobs", {...filter, fields: "name,displayname,description,status,disabled", _end: requested }, signal);
   return all.map(({ name, displayname, description, status, disabled }) => ({
-    text: displayname && displayname !== name ? `${displayname} · ${name}` : name, name, kind: "job", address: jobAddress(name),
-    about: excerpt(description, Object.values(filter)[0]), hint: disabled ? badge("disabled") : status === "failed" ? badge("failed") : null,
+    text: displayname && displayname !== name ? `${displayname} · ${name}` : name,
+    name,
+    kind: "job",
+    address: jobAddress(name),
+    about: excerpt(description, Object.values(filter)[0]),
+    hint: disabled ? badge("disabled")
+      : status === "failed"
+      ? badge("failed")
+      : null,
   }));
 }
 
@@ -112,10 +145,21 @@ async function jobs(filter, signal) {
  */
 async function bookings(search, notes, signal) {
   const { data, headers } = await request("GET", "v1/bookings", { query: { search, limit: requested }, signal });
-  if (!headers.has("X-Total-Count")) notes.push("There are so many bookings that some are found only by their whole key.");
+  if (!headers.has("X-Total-Count")) {
+    notes.push("There are so many bookings that some are found only by their whole key.");
+  }
   return /** @type {import("../../api").Booking[]} */ (data).map(({ job, key, state, execution }) => ({
-    text: key, kind: "booking", about: job, hint: badge(state === "waiting" ? "queued" : state === "started" ? "running" : state, state),
-    address: state === "started" && execution ? executionAddress(job, execution) : jobAddress(job, `?${new URLSearchParams({ booking: key })}`),
+    text: key,
+    kind: "booking",
+    about: job,
+    hint: badge(state === "waiting" ? "queued"
+        : state === "started"
+        ? "running"
+        : state,
+      state),
+    address: state === "started" && execution
+      ? executionAddress(job, execution)
+      : jobAddress(job, `?${new URLSearchParams({ booking: key })}`),
   }));
 }
 
@@ -128,7 +172,11 @@ async function definitions(kind, signal) {
   /** @type {import("../../api").NamedView[]} */
   const all = await get(`v1/${kind}s`, null, signal);
   return all.map(({ name, definition }) => ({
-    text: name, about: definition.description, ...(kind === "scope" ? { kind: "team", address: `#/teams?${new URLSearchParams({ name })}` } : { kind, address: editAddress(kind, name) }),
+    text: name,
+    about: definition.description,
+    ...(kind === "scope"
+        ? { kind: "team", address: `#/teams?${new URLSearchParams({ name })}` }
+        : { kind, address: editAddress(kind, name) }),
   }));
 }
 

@@ -1,9 +1,9 @@
 // The addresses at which others start a job or report its runs, ready to copy.
 
-import { address, jobPath } from "../api.js";
-import { h } from "../dom.js";
-import { copy, scopeOf } from "../parts.js";
-import { isRedacted } from "../markers.js";
+import {address, jobPath} from "../api.js";
+import {h} from "../dom.js";
+import {copy, scopeOf} from "../parts.js";
+import {isRedacted} from "../markers.js";
 
 /** @typedef {import("../../api").Job} Job */
 /** @typedef {import("../dom.js").Child} Child */
@@ -21,8 +21,10 @@ export function addresses(job) {
 /** @param {Job} job */
 function webhook(job) {
   const secrets = (job.triggers ?? []).flatMap(({ call }) => (call ? [call.replace("secret://", "")] : []));
-  return secrets.length > 0 && line("Webhook URL", address(jobPath(job.name, "/run")),
-    ["Callers POST to it, and sign with the secret ", secrets.map((name, i) => [i > 0 && " or ", h("code", null, name)]), " or send that as a bearer token."]);
+  return secrets.length > 0 && line("Webhook URL", address(jobPath(job.name, "/run")), [
+    "Callers POST to it, and sign with the secret ", secrets.map((name, i) => [i > 0 && " or ", h("code", null, name)]),
+    " or send that as a bearer token."
+  ]);
 }
 
 /** @param {Job} job */
@@ -31,7 +33,12 @@ function ping(job) {
   const keyless = uuid && !isRedacted(uuid);
   const url = address(keyless ? `ping/${encodeURIComponent(uuid)}` : `ping/KEY/${encodeURIComponent(job.name)}`);
   return [
-    line("Ping URL", url, !keyless && ["KEY is a token with the role ping: ", h("code", null, `orrery token create NAME --role ping --scope ${scopeOf(job) || "'*'"}`)]),
+    line("Ping URL", url,
+      !keyless &&
+        [
+          "KEY is a token with the role ping: ",
+          h("code", null, `orrery token create NAME --role ping --scope ${scopeOf(job) || "'*'"}`)
+        ]),
     line("Ping line", `curl -fsS --retry 5 "${url}/$?"`, "Put it right after the command, to report its exit code."),
   ];
 }
@@ -41,5 +48,7 @@ function ping(job) {
  * @param {string} text
  * @param {Child} hint
  */
-const line = (label, text, hint) => [h("dt", null, label), h("dd", null,
-  h("code", { class: "to-copy" }, text), h("button", { class: "small", "aria-label": `Copy: ${label}`, onclick: () => copy(text) }, "Copy"), hint && h("p", { class: "soft" }, hint))];
+const line = (label, text, hint) => [h("dt", null, label),
+  h("dd", null, h("code", { class: "to-copy" }, text),
+    h("button", { class: "small", "aria-label": `Copy: ${label}`, onclick: () => copy(text) }, "Copy"),
+    hint && h("p", { class: "soft" }, hint))];

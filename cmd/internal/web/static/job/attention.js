@@ -1,8 +1,8 @@
 // What the page of a job says if it needs attention.
 
-import { acknowledgeButton, consequences, cureButton, kindBadge, sentence } from "../attention.js";
-import { h } from "../dom.js";
-import { jobLink } from "../parts.js";
+import {acknowledgeButton, consequences, cureButton, kindBadge, sentence} from "../attention.js";
+import {h} from "../dom.js";
+import {jobLink} from "../parts.js";
 
 /** @typedef {import("../../api").Attention} Attention */
 
@@ -13,9 +13,16 @@ import { jobLink } from "../parts.js";
  */
 export function attentionNotices(job, all) {
   const named = new Set(all.flatMap((a) => (a.stranded ?? []).filter((other) => other !== job)));
-  const repeats = (/** @type {Attention} */ a) => a.kind === "stranded" && all.some((b) => b.job === job && b.kind !== "stranded" && b.cure.command === a.cure.command);
+  const repeats = (/** @type {Attention} */ a) => a.kind === "stranded"
+    && all.some((b) => b.job === job && b.kind !== "stranded" && b.cure.command === a.cure.command);
   const shown = all.filter((a) => (a.job === job || !named.has(a.job)) && !repeats(a));
-  return shown.length > 0 && h("ul", { class: "attention-notices", "data-key": "attention", "aria-label": "Needs attention" }, shown.map((a) => h("li", { class: a.acknowledged ? "acknowledged" : null },
-    h("div", null, h("p", null, kindBadge(a), " ", a.job === job ? sentence(a.cause) : [jobLink(a.job), `: ${a.cause}.`]), consequences(a)),
-    h("div", { class: "end" }, cureButton(a, { class: a.acknowledged ? "" : "primary", page: job }), acknowledgeButton(a)))));
+  return shown.length > 0
+    && h("ul", { class: "attention-notices", "data-key": "attention", "aria-label": "Needs attention" },
+      shown.map(
+        (a) => h("li", { class: a.acknowledged ? "acknowledged" : null },
+          h("div", null,
+            h("p", null, kindBadge(a), " ", a.job === job ? sentence(a.cause) : [jobLink(a.job), `: ${a.cause}.`]),
+            consequences(a)),
+          h("div", { class: "end" }, cureButton(a, { class: a.acknowledged ? "" : "primary", page: job }),
+            acknowledgeButton(a)))));
 }

@@ -1,15 +1,15 @@
 // A job's bookings: the first that have failed or wait, and any one by its key.
 
-import { get, jobPath, request } from "../api.js";
-import { confirm, toast } from "../dialog.js";
-import { h } from "../dom.js";
-import { chosenValues, starter } from "../executions/origin.js";
-import { ask } from "../form.js";
-import { touches } from "../live.js";
-import { panel } from "../panel.js";
-import { valueLines } from "../params.js";
-import { action, empty, executionAddress, time } from "../parts.js";
-import { digits } from "../time.js";
+import {get, jobPath, request} from "../api.js";
+import {confirm, toast} from "../dialog.js";
+import {h} from "../dom.js";
+import {chosenValues, starter} from "../executions/origin.js";
+import {ask} from "../form.js";
+import {touches} from "../live.js";
+import {panel} from "../panel.js";
+import {valueLines} from "../params.js";
+import {action, empty, executionAddress, time} from "../parts.js";
+import {digits} from "../time.js";
 
 /** @typedef {import("../../api").Booking} Booking */
 
@@ -17,7 +17,8 @@ import { digits } from "../time.js";
 const listed = 10;
 const largestPage = 500;
 
-const again = (/** @type {string} */ who) => `${who} again with today’s definition. Values that were missing in a call or a message are read from its body again.`;
+const again = (/** @type {string} */ who) =>
+  `${who} again with today’s definition. Values that were missing in a call or a message are read from its body again.`;
 
 /**
  * bookings is hidden while none has failed or waits.
@@ -26,22 +27,38 @@ const again = (/** @type {string} */ who) => `${who} again with today’s defini
  */
 export function bookings(page, job) {
   const path = (/** @type {string} */ key) => jobPath(job, `/bookings/${encodeURIComponent(key)}`);
-  const search = h("input", { type: "search", placeholder: "Find a key", spellcheck: "false", onchange: () => list.refresh() });
+  const search =
+    h("input", { type: "search", placeholder: "Find a key", spellcheck: "false", onchange: () => list.refresh() });
   /** @type {ReturnType<typeof panel>} */
   const list = panel({
-    title: "Bookings", signal: page.signal, class: "bookings", when: (digest) => touches(digest, job),
+    title: "Bookings",
+    signal: page.signal,
+    class: "bookings",
+    when: (digest) => touches(digest, job),
     /** @returns {Promise<{all: Booking[], total?: number, failed?: number}>} */
     async load(signal) {
-      if (search.value) return { all: await get(path(search.value), null, signal).then((one) => [one], (error) => (error.status === 404 ? [] : Promise.reject(error))) };
+      if (search.value) {
+        return {
+          all: await get(path(search.value), null, signal)
+            .then((one) => [one], (error) => (error.status === 404 ? [] : Promise.reject(error)))
+        };
+      }
       const none = { all: [], total: 0 }; // before the state is upgraded, failed ones are not listed
-      const [failed, waiting] = await Promise.all([some({ failed: true, limit: listed / 2 }, signal).catch((error) => (error.status === 409 ? none : Promise.reject(error))), some({ limit: listed }, signal)]);
+      const [failed, waiting] = await Promise.all([
+        some({ failed: true, limit: listed / 2 }, signal)
+          .catch((error) => (error.status === 409 ? none : Promise.reject(error))),
+        some({ limit: listed }, signal)
+      ]);
       return { all: [...failed.all, ...waiting.all], total: failed.total + waiting.total, failed: failed.total };
     },
     view({ all, total = 0, failed = 0 }) {
       list.node.hidden = all.length === 0 && !search.value;
-      return [all.length ? h("ul", { class: "rows stacked" }, all.map(row)) : empty("No booking has this key."),
+      return [
+        all.length ? h("ul", { class: "rows stacked" }, all.map(row)) : empty("No booking has this key."),
         total > all.length && h("p", { class: "soft" }, `These are the first ${all.length} of ${digits(total)}.`),
-        failed > 1 && h("p", null, action({ label: `Retry all ${digits(failed)} that failed`, role: "run", act: retryAll }))];
+        failed > 1
+          && h("p", null, action({ label: `Retry all ${digits(failed)} that failed`, role: "run", act: retryAll }))
+      ];
     },
   });
 
@@ -59,26 +76,43 @@ export function bookings(page, job) {
   function row(booking) {
     const { key, at, execution, state, error } = booking;
     const who = starter(booking);
-    return h("li", { "data-key": key, "data-row": true },
-      h("b", null, time(at, { seconds: false })),
-      h("span", { class: "why" }, h("code", null, key), who && ` by ${who}`, error && ` · ${error}`, chosenValues(booking)),
-      h("span", { class: "end" }, execution ? h("a", { href: executionAddress(job, execution) }, `execution ${execution}: ${state}`)
-        : state === "waiting" ? action({ label: "Cancel", name: `Cancel the booking ${key}`, role: "run", class: "small", act: () => cancel(key) }) : state,
-      (state === "failed" || state === "lost") && [" ", action({ label: "Retry", name: `Retry the booking ${key}`, role: "run", class: "small", act: () => retry(key) })]));
+    return h("li", { "data-key": key, "data-row": true }, h("b", null, time(at, { seconds: false })),
+      h("span", { class: "why" }, h("code", null, key), who && ` by ${who}`, error && ` · ${error}`,
+        chosenValues(booking)),
+      h("span", { class: "end" },
+        execution ? h("a", { href: executionAddress(job, execution) }, `execution ${execution}: ${state}`)
+          : state === "waiting"
+          ? action({
+              label: "Cancel",
+              name: `Cancel the booking ${key}`,
+              role: "run",
+              class: "small",
+              act: () => cancel(key)
+            })
+          : state,
+        (state === "failed" || state === "lost") && [
+          " ",
+          action(
+            { label: "Retry", name: `Retry the booking ${key}`, role: "run", class: "small", act: () => retry(key) })
+        ]));
   }
 
   /** @param {string} key */
   async function retry(key) {
     const changed = valueLines("Parameters to change");
-    await ask(`Retry the booking ${key}?`, [h("p", null, again("It runs")), changed.node], { does: "Retry", act: async () => request("POST", `${path(key)}/retry`, { body: changed.values() }) });
+    await ask(`Retry the booking ${key}?`, [h("p", null, again("It runs")), changed.node],
+      { does: "Retry", act: async () => request("POST", `${path(key)}/retry`, { body: changed.values() }) });
     await list.refresh();
   }
 
-  /** retryAll reads all keys first, since a booking that fails again joins the end of the list. Leaving the page stops it. */
+  /**
+   * retryAll reads all keys first, since a booking that fails again joins the end of the list. Leaving the page stops
+   * it.
+   */
   async function retryAll() {
     if (!(await confirm(`Retry all failed bookings of ${job}?`, again("They run"), "Retry all"))) return;
     const keys = [];
-    for (let after = {}; ;) {
+    for (let after = {};;) {
       const { all } = await some({ failed: true, limit: largestPage, ...after }, page.signal);
       keys.push(...all.map(({ key }) => key));
       if (all.length < largestPage) break;
@@ -90,13 +124,17 @@ export function bookings(page, job) {
       if (page.signal.aborted) return;
       await request("POST", `${path(key)}/retry`).catch((error) => refusals.push(`${key}: ${error.message}`));
     }
-    toast(`Retried ${digits(keys.length - refusals.length)} of ${digits(keys.length)}.${refusals.length ? ` The first that was not is ${refusals[0]}` : ""}`);
+    toast(`Retried ${digits(keys.length - refusals.length)} of ` +
+      `${digits(keys.length)}.${refusals.length ? ` The first that was not is ${refusals[0]}` : ""}`);
     await list.refresh();
   }
 
   /** @param {string} key */
   async function cancel(key) {
-    if (!(await confirm(`Cancel the booking ${key}?`, "It will not run.", "Cancel the booking", { danger: true, stay: "Go back" }))) return;
+    if (!(await confirm(
+          `Cancel the booking ${key}?`, "It will not run.", "Cancel the booking", { danger: true, stay: "Go back" }))) {
+      return;
+    }
     await request("DELETE", path(key));
     await list.refresh();
   }

@@ -1,11 +1,11 @@
 // A job's chain on its page: a zoomable graph or a list, and a grid of runs with a row for each job.
 
-import { get, jobPath } from "../api.js";
-import { list, picture } from "../chain/graph.js";
-import { h } from "../dom.js";
-import { panel } from "../panel.js";
-import { empty, executionAddress, jobAddress, reasonText, stateLabel, time } from "../parts.js";
-import { clock, dateName, day, plural, span, when, zone } from "../time.js";
+import {get, jobPath} from "../api.js";
+import {list, picture} from "../chain/graph.js";
+import {h} from "../dom.js";
+import {panel} from "../panel.js";
+import {empty, executionAddress, jobAddress, reasonText, stateLabel, time} from "../parts.js";
+import {clock, dateName, day, plural, span, when, zone} from "../time.js";
 
 /**
  * chain shows the jobs before and after a job. It is hidden if there are none, and no finish_by.
@@ -20,29 +20,58 @@ export function chain(page, name) {
   /** @type {HTMLElement | undefined} is only made for a job that has a chain */
   let runs;
   /** @param {import("../live.js").Digest} digest */
-  const concerns = (digest) => digest.more || digest.jobs.length > 0 || digest.executions.some((x) => names.has(x.job_name));
+  const concerns = (digest) =>
+    digest.more || digest.jobs.length > 0 || digest.executions.some((x) => names.has(x.job_name));
   /** @type {ReturnType<typeof panel>} */
   const part = panel({
-    title: "Chain", signal: page.signal, class: "chain-panel",
+    title: "Chain",
+    signal: page.signal,
+    class: "chain-panel",
     when: concerns,
     load: (signal) => get(jobPath(name, "/chain"), null, signal),
-    tools: () => [!asList && [zoom("−", "Smaller", () => larger(1 / 1.25)), zoom("+", "Larger", () => larger(1.25)), zoom("Fit", "Fit into the page", () => 0)],
-      h("button", { class: "small", "aria-pressed": String(asList), onclick: () => { asList = !asList; part.redraw(); } }, "List")],
+    tools: () => [!asList &&
+        [
+          zoom("−", "Smaller", () => larger(1 / 1.25)), zoom("+", "Larger", () => larger(1.25)),
+          zoom("Fit", "Fit into the page", () => 0)
+        ],
+      h("button", {
+        class: "small",
+        "aria-pressed": String(asList),
+        onclick: () => {
+          asList = !asList;
+          part.redraw();
+        }
+      },
+        "List")],
     view: (/** @type {import("../chain/graph.js").Chain} */ all) => {
       names = new Set(all.nodes.map((node) => node.name));
       part.node.hidden = all.nodes.length < 2 && !all.finish;
       if (all.edges.length > 0) runs ??= node.appendChild(chainRuns(page, name, concerns).node);
       if (runs) runs.hidden = all.edges.length === 0;
       if (!centred) requestAnimationFrame(centre);
-      return [all.finish && forecast(all.finish), asList ? list(all, name) : h("div", { class: "scroll", tabindex: -1 }, picture(all, name, { down: narrow.matches, scale })),
-        all.cut && h("p", { class: "soft" }, `These are the nearest ${plural(all.nodes.length, "job")}; there are more.`)];
+      return [
+        all.finish && forecast(all.finish),
+        asList ? list(all, name)
+               : h("div", { class: "scroll", tabindex: -1 }, picture(all, name, { down: narrow.matches, scale })),
+        all.cut
+          && h("p", { class: "soft" }, `These are the nearest ${plural(all.nodes.length, "job")}; there are more.`)
+      ];
     },
   });
   const node = h("div", null, part.node);
   let names = new Set([name]);
   part.node.hidden = true;
   /** @param {string} text @param {string} title @param {() => number} to */
-  const zoom = (text, title, to) => h("button", { class: "small", title, "aria-label": title, onclick: () => { scale = Math.min(2, to()); part.redraw(); } }, text);
+  const zoom = (text, title, to) => h("button", {
+    class: "small",
+    title,
+    "aria-label": title,
+    onclick: () => {
+      scale = Math.min(2, to());
+      part.redraw();
+    }
+  },
+    text);
   /** @param {number} by */
   const larger = (by) => {
     const drawn = part.node.querySelector("svg.chain");
@@ -66,10 +95,15 @@ export function chain(page, name) {
  */
 function forecast({ job, by, expected, late, culprit, path = [], unknown = [] }) {
   return h("div", { class: "forecast" },
-    h("p", null, h("b", { class: late ? "bad" : null }, job, late ? " will not finish by " : " must finish by ", time(by, { seconds: false }), "."),
-      " Expected end: ", time(expected, { seconds: false }), late && culprit && [", held up by ", h("a", { href: jobAddress(culprit) }, culprit)], "."),
+    h("p", null,
+      h("b", { class: late ? "bad" : null }, job, late ? " will not finish by " : " must finish by ",
+        time(by, { seconds: false }), "."),
+      " Expected end: ", time(expected, { seconds: false }),
+      late && culprit && [", held up by ", h("a", { href: jobAddress(culprit) }, culprit)], "."),
     path.length > 1 && h("p", { class: "soft" }, `Critical path: ${path.join(" → ")}`),
-    unknown.length > 0 && h("p", { class: "soft" }, `Counted as taking no time until they have succeeded five times: ${unknown.join(", ")}`));
+    unknown.length > 0
+      && h("p", { class: "soft" },
+        `Counted as taking no time until they have succeeded five times: ${unknown.join(", ")}`));
 }
 
 /**
@@ -81,12 +115,19 @@ function forecast({ job, by, expected, late, culprit, path = [], unknown = [] })
 function chainRuns(page, name, when) {
   /** @type {ReturnType<typeof panel>} */
   const part = panel({
-    title: "Runs of the chain", signal: page.signal, class: "chain-runs", when,
+    title: "Runs of the chain",
+    signal: page.signal,
+    class: "chain-runs",
+    when,
     load: (signal) => get(jobPath(name, "/chain/runs"), null, signal),
     view: (/** @type {Grid} */ all) => {
       if (all.runs.length === 0) return empty("The chain has not run yet.");
-      return [h("p", null, summary(all)), h("div", { class: "scroll", tabindex: -1 }, grid(all, name, zone.of())),
-        h("p", { class: "soft below" }, legend(), all.by_date && h("span", null, "Each cell is the latest run for its date."), all.cut && `These are the nearest ${plural(all.jobs.length, "job")}.`)];
+      return [
+        h("p", null, summary(all)), h("div", { class: "scroll", tabindex: -1 }, grid(all, name, zone.of())),
+        h("p", { class: "soft below" }, legend(),
+          all.by_date && h("span", null, "Each cell is the latest run for its date."),
+          all.cut && `These are the nearest ${plural(all.jobs.length, "job")}.`)
+      ];
     },
   });
   return part;
@@ -102,13 +143,20 @@ const failed = (state) => state === "failed" || state === "lost";
  * summary counts the failed runs, and names the job that fails most often.
  * @param {Grid} all
  */
-export function summary({ jobs, runs, by_date }) {
+export function summary({jobs, runs, by_date}) {
   const unit = by_date ? "date" : "run";
   const bad = runs.filter((run) => Object.values(run.executions).some(({ state }) => failed(state))).length;
-  const repeated = runs.some((run) => Object.values(run.executions).some(({ earlier }) => earlier)); // an earlier one may have failed
-  if (bad === 0) return `${repeated ? "No failure remains" : "No job failed"} ${by_date ? "for" : "in"} the ${runs.length === 1 ? `only ${unit}` : `last ${runs.length} ${unit}s`}.`;
-  const [worst] = jobs.map(({ name }) => ({ name, n: runs.filter((run) => failed(run.executions[name]?.state)).length })).sort((a, b) => b.n - a.n);
-  return `${bad} of ${plural(runs.length, unit)} had a failure${worst.n === bad ? `, ${bad > 1 ? "each " : ""}in ${worst.name}` : `, ${worst.n} of them in ${worst.name}`}.`;
+  const repeated =
+    runs.some((run) => Object.values(run.executions).some(({ earlier }) => earlier)); // an earlier one may have failed
+  if (bad === 0) {
+    return `${repeated ? "No failure remains" : "No job failed"} ${by_date ? "for" : "in"} the ` +
+      `${runs.length === 1 ? `only ${unit}` : `last ${runs.length} ${unit}s`}.`;
+  }
+  const [worst] =
+    jobs.map(({ name }) => ({ name, n: runs.filter((run) => failed(run.executions[name]?.state)).length }))
+      .sort((a, b) => b.n - a.n);
+  const where = worst.n === bad ? `${bad > 1 ? "each " : ""}in ${worst.name}` : `${worst.n} of them in ${worst.name}`;
+  return `${bad} of ${plural(runs.length, unit)} had a failure, ${where}.`;
 }
 
 /**
@@ -121,8 +169,13 @@ function columnOf(run, inZone) {
   const at = new Date(run.at);
   const [weekday, number, month, year] = (run.date ? dateName(run.date) : day(at, inZone)).split(" ");
   return {
-    run, key: run.date ?? run.root, name: run.date ? `for ${dateName(run.date)}` : `run of ${when(at, inZone)}`,
-    number, month, below: run.date ? weekday : clock(at, inZone, false), year: run.date && year,
+    run,
+    key: run.date ?? run.root,
+    name: run.date ? `for ${dateName(run.date)}` : `run of ${when(at, inZone)}`,
+    number,
+    month,
+    below: run.date ? weekday : clock(at, inZone, false),
+    year: run.date && year,
   };
 }
 
@@ -141,11 +194,17 @@ export function grid(all, job, inZone) {
     return all.by_date ? number : number !== before.number && `${number} ${month}`;
   };
   return h("table", { class: "run-grid" },
-    h("thead", null, h("tr", null, h("th", { scope: "col" }, "Job"), columns.map(({ key, name, below, year }, i) => h("th", { scope: "col", "data-key": key, title: name },
-      year !== columns[i - 1]?.year && year, h("b", null, above(i)), below)))),
-    h("tbody", null, all.jobs.map((row) => h("tr", { "data-key": row.name },
-      h("th", { scope: "row", style: { "--depth": Math.min(row.depth, 4) } }, h("a", { href: jobAddress(row.name), title: row.name, "aria-current": row.name === job ? "true" : null }, row.name)),
-      columns.map(({ run, key, name }) => h("td", { "data-key": key }, cell(row, run, `${row.name}, ${name}`)))))));
+    h("thead", null,
+      h("tr", null, h("th", { scope: "col" }, "Job"),
+        columns.map(({ key, name, below, year }, i) => h("th", { scope: "col", "data-key": key, title: name },
+                      year !== columns[i - 1]?.year && year, h("b", null, above(i)), below)))),
+    h("tbody", null,
+      all.jobs.map(
+        (row) => h("tr", { "data-key": row.name },
+          h("th", { scope: "row", style: { "--depth": Math.min(row.depth, 4) } },
+            h("a", { href: jobAddress(row.name), title: row.name, "aria-current": row.name === job ? "true" : null },
+              row.name)),
+          columns.map(({ run, key, name }) => h("td", { "data-key": key }, cell(row, run, `${row.name}, ${name}`)))))));
 }
 
 /**
@@ -157,12 +216,25 @@ function cell(row, run, of) {
   const x = run.executions[row.name];
   if (!x) {
     const unknown = Date.parse(run.at) < Date.parse(row.since ?? "");
-    return h("span", { class: unknown ? "unknown" : "gap", role: "img", title: `${of}: ${unknown ? "not in its history" : "did not run"}` });
+    return h("span", {
+      class: unknown ? "unknown" : "gap",
+      role: "img",
+      title: `${of}: ${unknown ? "not in its history" : "did not run"}`
+    });
   }
   const [sign, word] = stateLabel(x.state);
-  const text = `${of}: ${[word, reasonText(x), x.took && span(x.took), x.earlier && `after ${plural(x.earlier, "earlier run")}`].filter(Boolean).join(", ")}`;
-  return h("a", { class: `is-${x.state}`, href: executionAddress(row.name, x.id), title: text, "aria-label": text, tabindex: failed(x.state) ? null : -1 }, sign);
+  const facts = [word, reasonText(x), x.took && span(x.took), x.earlier && `after ${plural(x.earlier, "earlier run")}`];
+  const text = `${of}: ${facts.filter(Boolean).join(", ")}`;
+  return h("a", {
+    class: `is-${x.state}`,
+    href: executionAddress(row.name, x.id),
+    title: text,
+    "aria-label": text,
+    tabindex: failed(x.state) ? null : -1
+  },
+    sign);
 }
 
 /** legend explains the cells that have no sign. */
-export const legend = () => h("span", { class: "run-legend" }, h("span", { class: "gap" }), "did not run", h("span", { class: "unknown" }), "not in the history");
+export const legend = () => h("span", {class: "run-legend"}, h("span", {class: "gap"}), "did not run",
+  h("span", {class: "unknown"}), "not in the history");

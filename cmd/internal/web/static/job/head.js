@@ -1,19 +1,36 @@
 // The head of a job's page: its state in a sentence, and its actions.
 
-import { run } from "../actions.js";
-import { jobPath, post, request } from "../api.js";
-import { kinds } from "../attention.js";
-import { openDialog, toast } from "../dialog.js";
-import { h } from "../dom.js";
-import { go, stays } from "../navigation.js";
-import { describeNotify } from "../notifications.js";
-import { plain } from "../output/ansi.js";
-import { action, dueIn, executionAddress, forWriters, isBad, isOpen, jobAddress, jobLink, lasting, linked, notStartable, reasonText, scopeOf, streak, time, undoable } from "../parts.js";
-import { isRedacted } from "../markers.js";
-import { instant, schedule } from "../time.js";
-import { addresses } from "./addresses.js";
-import { attentionNotices } from "./attention.js";
-import { runsOf } from "./runs.js";
+import {run} from "../actions.js";
+import {jobPath, post, request} from "../api.js";
+import {kinds} from "../attention.js";
+import {openDialog, toast} from "../dialog.js";
+import {h} from "../dom.js";
+import {go, stays} from "../navigation.js";
+import {describeNotify} from "../notifications.js";
+import {plain} from "../output/ansi.js";
+import {
+  action,
+  dueIn,
+  executionAddress,
+  forWriters,
+  isBad,
+  isOpen,
+  jobAddress,
+  jobLink,
+  lasting,
+  linked,
+  notStartable,
+  reasonText,
+  scopeOf,
+  streak,
+  time,
+  undoable
+} from "../parts.js";
+import {isRedacted} from "../markers.js";
+import {instant, schedule} from "../time.js";
+import {addresses} from "./addresses.js";
+import {attentionNotices} from "./attention.js";
+import {runsOf} from "./runs.js";
 
 /** @typedef {import("../../api").Job} Job */
 /** @typedef {import("../../api").Execution} Execution */
@@ -44,27 +61,49 @@ export function head(summary, refresh) {
   const mail = job.owner_email?.includes("@") ? `mailto:${encodeURI(job.owner_email)}` : "";
   const owner = job.owner || job.owner_email;
   return [
-    h("div", { class: "title" },
-      h("h1", null, job.displayname || name), job.displayname && job.displayname !== name && h("p", { class: "soft" }, h("code", null, name)),
-      h("p", { class: "state" }, sentence(summary), " ", runs[0] && runs[0].id !== failure?.id && h("a", { href: executionAddress(name, runs[0].id) }, isOpen(runs[0]) ? "Follow the log" : "See the log"))),
+    h("div", { class: "title" }, h("h1", null, job.displayname || name),
+      job.displayname && job.displayname !== name && h("p", { class: "soft" }, h("code", null, name)),
+      h("p", { class: "state" }, sentence(summary), " ",
+        runs[0] && runs[0].id !== failure?.id
+          && h("a", { href: executionAddress(name, runs[0].id) }, isOpen(runs[0]) ? "Follow the log" : "See the log"))),
     attentionNotices(name, attention),
     failure && lastOutput(failure, summary.failing),
     h("div", { class: "details", "data-key": "details" },
       job.description && h("p", { class: "description" }, linked(job.description)),
-      command && !isRedacted(command) && h("a", { class: "command-line", href: jobAddress(name, "?tab=definition"), title: "See the whole definition" }, h("code", null, command)),
-      h("p", { class: "soft facts-line" }, h("span", { class: "schedule", title: job.schedule || job.schedule_text }, job.schedule_text || job.schedule || "no schedule"),
+      command && !isRedacted(command)
+        && h("a",
+          { class: "command-line", href: jobAddress(name, "?tab=definition"), title: "See the whole definition" },
+          h("code", null, command)),
+      h("p", { class: "soft facts-line" },
+        h("span", { class: "schedule", title: job.schedule || job.schedule_text },
+          job.schedule_text || job.schedule || "no schedule"),
         scopeOf(job) && h("span", null, "in scope ", scopeOf(job)),
         owner && h("span", null, "owned by ", mail ? h("a", { href: mail }, owner) : owner),
-        job.each && h("span", null, typeof job.each === "number" ? `in ${job.each} shards` : `for each ${Object.keys(job.each)[0]}`),
+        job.each
+          && h("span", null,
+            typeof job.each === "number" ? `in ${job.each} shards` : `for each ${Object.keys(job.each)[0]}`),
         job.parallel && h("span", null, `${job.parallel} at a time`),
-        job.uses && h("span", null, "uses ", Object.entries(job.uses).map(([resource, amount]) => `${resource}: ${amount}`).join(", ")),
+        job.uses
+          && h("span", null, "uses ",
+            Object.entries(job.uses).map(([resource, amount]) => `${resource}: ${amount}`).join(", ")),
         describeNotify(job) && h("span", null, describeNotify(job)),
-        job.updated_at && h("span", null, "changed ", h("a", { href: jobAddress(name, "?tab=versions") }, time(job.updated_at, { ago: true }))))),
-    h("div", { class: "actions", "data-key": "actions" },
-      action({ label: "Run now", role: "run", not: notStartable(job), class: troubled ? "" : "primary", act: () => run(name) }),
+        job.updated_at
+          && h("span", null, "changed ",
+            h("a", { href: jobAddress(name, "?tab=versions") }, time(job.updated_at, { ago: true }))))),
+    h("div", { class: "actions", "data-key": "actions" }, action({
+      label: "Run now",
+      role: "run",
+      not: notStartable(job),
+      class: troubled ? "" : "primary",
+      act: () => run(name)
+    }),
       [
         h("a", { class: "button", href: jobAddress(name, "/edit") }, "Edit"),
-        action({ label: job.disabled ? "Enable" : "Disable", role: "write", act: () => setDisabled(name, !job.disabled, refresh) }),
+        action({
+          label: job.disabled ? "Enable" : "Disable",
+          role: "write",
+          act: () => setDisabled(name, !job.disabled, refresh)
+        }),
         h("a", { class: "button", href: `#/new?copy=${encodeURIComponent(name)}` }, "Copy"),
         action({ label: "Delete", role: "write", class: "danger", act: () => remove(job) }),
       ].map((control) => forWriters(control, scopeOf(job)))),
@@ -81,7 +120,8 @@ function lastOutput(x, failing) {
   const own = x.output.split("\n").slice(x.output_has_reason ? 1 : 0);
   const lines = own.map((line) => plain(line).slice(0, lineLength)).filter((line) => line.trim()).slice(-lastLines);
   return h("section", { class: "failure", "data-key": "failure", "aria-label": "The latest failure" },
-    h("header", null, h("b", null, failing ? ["Failing ", streak(failing)] : "The latest failure"), h("a", { class: "button small", href: executionAddress(x.job_name, x.id) }, "Full log")),
+    h("header", null, h("b", null, failing ? ["Failing ", streak(failing)] : "The latest failure"),
+      h("a", { class: "button small", href: executionAddress(x.job_name, x.id) }, "Full log")),
     lines.length ? h("pre", null, lines.join("\n")) : h("p", { class: "soft" }, "No output."));
 }
 
@@ -110,16 +150,29 @@ function sentence({ job, runs, last, failing, attention }) {
   const failed = ended.filter(isBad).length;
   const latest = ended[0];
   const waits = last && ["queued", "backoff"].includes(last.state) ? last.waits_for ?? reasonText(last) : "";
-  const words = /** @type {Record<string, string>} */ ({ succeeded: "Succeeded ", failed: "Failed ", lost: "Lost ", cancelled: "Cancelled " });
-  const how = latest && [h("span", { class: isBad(latest) ? "bad" : latest.state === "succeeded" && attention.length === 0 ? "good" : null }, words[latest.state] ?? latest.state, time(latest.at, { ago: true })), isBad(latest) && latest.why && `: ${latest.why}`];
+  const words = /** @type {Record<string, string>} */ (
+    { succeeded: "Succeeded ", failed: "Failed ", lost: "Lost ", cancelled: "Cancelled " });
+  const good = latest?.state === "succeeded" && attention.length === 0 ? "good" : null;
+  const how = latest && [
+    h("span", { class: isBad(latest) ? "bad" : good }, words[latest.state] ?? latest.state,
+      time(latest.at, { ago: true })),
+    isBad(latest) && latest.why && `: ${latest.why}`
+  ];
   const trouble = attention.find((a) => a.job === job.name && !a.acknowledged && a.kind !== "failed"); // how says that
+  const running = open && [
+    "Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`,
+    open.progress && `: ${open.progress.text}`, ". ", how && [how, "."]
+  ];
   return [
     trouble && h("span", { class: "bad" }, `It ${kinds[trouble.kind]?.[1] ?? "needs attention"}. `),
-    open ? ["Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`, open.progress && `: ${open.progress.text}`, ". ", how && [how, "."]]
-      : [how ?? "Never ran", ahead(job, Boolean(latest && isBad(latest))), "."],
-    failed > (failing?.failures ?? 0) && ended.length > 1 && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} runs failed.`,
-    last?.state === "queued" && h("span", { class: "amber" }, ` Waiting since `, time(last.created_at), waits && `: ${waits}`, "."),
-    last?.state === "skipped" && h("span", { class: "amber" }, ` Skipped `, time(last.finished_at, { ago: true }), reasonText(last) && `: ${reasonText(last)}`, "."),
+    running ?? [how ?? "Never ran", ahead(job, Boolean(latest && isBad(latest))), "."],
+    failed > (failing?.failures ?? 0) && ended.length > 1
+      && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} runs failed.`,
+    last?.state === "queued"
+      && h("span", { class: "amber" }, ` Waiting since `, time(last.created_at), waits && `: ${waits}`, "."),
+    last?.state === "skipped"
+      && h("span", { class: "amber" }, ` Skipped `, time(last.finished_at, { ago: true }),
+        reasonText(last) && `: ${reasonText(last)}`, ".")
   ];
 }
 
@@ -134,7 +187,9 @@ function ahead(job, apart) {
   const next = instant(job.next);
   if (job.disabled) return ". It is disabled";
   const skipped = job.pause_cause === "skip";
-  if (job.paused_by && !job.paused_from && !skipped) return [". It is paused", job.paused_until && [" until ", at(job.paused_until)]];
+  if (job.paused_by && !job.paused_from && !skipped) {
+    return [". It is paused", job.paused_until && [" until ", at(job.paused_until)]];
+  }
   if (!next) return null;
   if (schedule.held) return `. On hold: ${schedule.held}`;
   const held = skipped ? ", which is skipped" : job.paused_from && [", in a pause from ", at(job.paused_from)];
@@ -150,19 +205,37 @@ async function remove(job) {
   const dependents = job.dependent_jobs ?? [];
   const sure = await openDialog(`Delete ${name}`, (close) => {
     if (dependents.length) {
-      return [h("h2", null, `${name} cannot be deleted yet`), h("p", null, dependents.length === 1 ? "Another job runs after it. Change or delete that first:" : "Other jobs run after it. Change or delete them first:"),
+      return [
+        h("h2", null, `${name} cannot be deleted yet`),
+        h("p", null,
+          dependents.length === 1
+            ? "Another job runs after it. Change or delete that first:"
+            : "Other jobs run after it. Change or delete them first:"),
         h("ul", { class: "rows" }, dependents.map((other) => h("li", null, jobLink(other, () => close())))),
-        h("footer", null, h("button", { type: "button", onclick: () => close(), autofocus: true }, "Close"))];
+        h("footer", null, h("button", { type: "button", onclick: () => close(), autofocus: true }, "Close"))
+      ];
     }
     const does = h("button", { class: "danger", "aria-disabled": "true" }, "Delete");
-    const field = h("input", { "aria-label": "Name of the job", autofocus: true, autocomplete: "off", spellcheck: "false", oninput: () => does.setAttribute("aria-disabled", String(field.value !== name)) });
-    return h("form", { class: "confirm-name", onsubmit: (/** @type {Event} */ event) => {
-      event.preventDefault();
-      if (field.value === name) close(true);
-    } }, h("h2", null, `Delete ${name}?`),
-    h("p", null, "All its versions are deleted too. Running executions continue; waiting ones are cancelled. To keep the job, disable it instead."),
-    h("label", null, h("span", null, "Type ", h("code", null, name), " to confirm"), field),
-    h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), does));
+    const field = h("input", {
+      "aria-label": "Name of the job",
+      autofocus: true,
+      autocomplete: "off",
+      spellcheck: "false",
+      oninput: () => does.setAttribute("aria-disabled", String(field.value !== name))
+    });
+    return h("form", {
+      class: "confirm-name",
+      onsubmit: (/** @type {Event} */ event) => {
+        event.preventDefault();
+        if (field.value === name) close(true);
+      }
+    },
+      h("h2", null, `Delete ${name}?`),
+      h("p", null,
+        "All its versions are deleted too. Running executions continue; waiting ones are cancelled. " +
+          "To keep the job, disable it instead."),
+      h("label", null, h("span", null, "Type ", h("code", null, name), " to confirm"), field),
+      h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), does));
   });
   if (!sure) return;
   const stayed = stays();

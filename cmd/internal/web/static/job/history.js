@@ -1,24 +1,33 @@
 // A job's history: its runs and skips, latest first.
 
-import { jobPath, request } from "../api.js";
-import { h } from "../dom.js";
-import { completeSince, cutNote, warningNotes, warnings } from "../executions/cut.js";
-import { chosenValues, origin } from "../executions/origin.js";
-import { touches } from "../live.js";
-import { panel } from "../panel.js";
-import { action, badge, causeChoices, empty, executionAddress, lasting, reasonText, time, took } from "../parts.js";
-import { plural, span } from "../time.js";
+import {jobPath, request} from "../api.js";
+import {h} from "../dom.js";
+import {completeSince, cutNote, warningNotes, warnings} from "../executions/cut.js";
+import {chosenValues, origin} from "../executions/origin.js";
+import {touches} from "../live.js";
+import {panel} from "../panel.js";
+import {action, badge, causeChoices, empty, executionAddress, lasting, reasonText, time, took} from "../parts.js";
+import {plural, span} from "../time.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
-/** firstPage is how many executions are shown at first, which leaves the chain within reach; pageSize is how many more follow. */
+/**
+ * firstPage is how many executions are shown at first, which leaves the chain within reach; pageSize is how many more
+ * follow.
+ */
 const firstPage = 10, pageSize = 50;
 
 /** filtering are the parameters of the page's query that the API gets. */
 const filtering = ["search", "state", "cause", "member"];
 
 const filters = /** @type {[string, [string, string][]][]} */ ([
-  ["state", [["succeeded", "Succeeded"], ["failed,lost", "Failed"], ["running,cancelling", "Running"], ["queued,backoff", "Waiting"], ["cancelled", "Cancelled"], ["skipped", "Skipped"]]],
+  [
+    "state",
+    [
+      ["succeeded", "Succeeded"], ["failed,lost", "Failed"], ["running,cancelling", "Running"],
+      ["queued,backoff", "Waiting"], ["cancelled", "Cancelled"], ["skipped", "Skipped"]
+    ]
+  ],
   ["cause", causeChoices.map(([cause, text]) => [cause, text[0].toUpperCase() + text.slice(1)])],
 ]);
 
@@ -43,18 +52,25 @@ export function history(page, job) {
   /** @param {string} [from] @param {AbortSignal} [signal] */
   async function read(from, signal) {
     const filter = Object.fromEntries(filtering.map((name) => [name, query.get(name)]));
-    const answer = await request("GET", jobPath(job, "/executions"), { query: { ...filter, limit: from ? pageSize : firstPage, before: from, output_size_limit: 1 }, signal });
+    const answer = await request("GET", jobPath(job, "/executions"),
+      { query: {...filter, limit: from ? pageSize : firstPage, before: from, output_size_limit: 1 }, signal });
     since = completeSince(answer.headers);
     warned[from ? 1 : 0] = [...(from ? warned[1] : []), ...warnings(answer.headers)];
-    return { all: /** @type {Execution[]} */ (answer.data), more: answer.headers.get("X-Orrery-More") ?? "", filter: JSON.stringify(filter) };
+    return {
+      all: /** @type {Execution[]} */ (answer.data),
+      more: answer.headers.get("X-Orrery-More") ?? "",
+      filter: JSON.stringify(filter)
+    };
   }
 
   /** @type {ReturnType<typeof panel>} */
   const list = panel({
-    signal: page.signal, when: (digest) => touches(digest, job),
+    signal: page.signal,
+    when: (digest) => touches(digest, job),
     async load(signal) {
       const { all, more, filter } = await read(undefined, signal);
-      if (filter !== asked || !all.some((x) => known.has(x.id))) { // another filter, or too many are new: there would be a gap
+      if (filter !== asked
+        || !all.some((x) => known.has(x.id))) { // another filter, or too many are new: there would be a gap
         known = new Map();
         drawn = new Set();
         before = more;
@@ -63,7 +79,9 @@ export function history(page, job) {
       }
       // An execution within the response's range that it lacks has changed its state or was deleted.
       const reach = more && all.length ? all[all.length - 1].group : 0;
-      for (const x of known.values()) if (x.group >= reach) known.delete(x.id);
+      for (const x of known.values()) {
+        if (x.group >= reach) known.delete(x.id);
+      }
       for (const x of all) known.set(x.id, x);
       return [...known.values()];
     },
@@ -75,10 +93,28 @@ export function history(page, job) {
       drawn = new Set(shown.map((x) => x.id));
       const filtered = filtering.some((name) => query.get(name));
       return [
-        h("div", { class: "fresh" }, fresh > 0 && h("button", { class: "small", onclick: () => { drawn = new Set(); list.redraw(); } }, `Show ${fresh} new`)),
+        h("div", { class: "fresh" },
+          fresh > 0
+            && h("button", {
+                 class: "small",
+                 onclick: () => {
+                   drawn = new Set();
+                   list.redraw();
+                 }
+               },
+              `Show ${fresh} new`)),
         shown.length === 0
-          ? (filtered ? empty(before ? "None of the latest executions matches." : "No execution matches.", h("button", { class: "small", onclick: () => page.setQuery(Object.fromEntries(filtering.map((name) => [name, null]))) }, "Show all")) : empty(since ? "No execution is kept." : "It has never run."))
-          : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() }, spans(shown).map((part) => (part.length > 1 || part[0].state === "skipped" ? skipped(part, job) : row(part[0], job)))),
+          ? (filtered
+                ? empty(before ? "None of the latest executions matches." : "No execution matches.",
+                    h("button", {
+                      class: "small",
+                      onclick: () => page.setQuery(Object.fromEntries(filtering.map((name) => [name, null])))
+                    },
+                      "Show all"))
+                : empty(since ? "No execution is kept." : "It has never run."))
+          : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() },
+              spans(shown).map(
+                (part) => (part.length > 1 || part[0].state === "skipped" ? skipped(part, job) : row(part[0], job)))),
         cutNote(since, before !== "", all.at(-1)?.created_at),
         warningNotes(new Set(warned.flat())),
         before && action({ label: "Show more", role: "read", class: "more", act: older }),
@@ -102,18 +138,32 @@ export function history(page, job) {
 
   const bar = h("div", { class: "bar history-filter" });
   const drawBar = () => {
-    bar.replaceChildren(text("search", "Find a run", "Find a run", "By a value, the key of its booking, or who started it"), ...filters.map(([name, choices]) => select(name, choices)), text("member", "Member", "Any member"),
+    bar.replaceChildren(
+      text("search", "Find a run", "Find a run", "By a value, the key of its booking, or who started it"),
+      ...filters.map(([name, choices]) => select(name, choices)), text("member", "Member", "Any member"),
       h("a", { href: `#/executions?job=${encodeURIComponent(job)}` }, "More filters"));
   };
   /** @param {string} name @param {string} label @param {string} placeholder @param {string} [title] */
   const text = (name, label, placeholder, title) => h("input", {
-    type: "search", name, placeholder, title, "aria-label": label, value: query.get(name) ?? "", spellcheck: "false", autocomplete: "off",
-    onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: /** @type {HTMLInputElement} */ (event.target).value.trim() }),
+    type: "search",
+    name,
+    placeholder,
+    title,
+    "aria-label": label,
+    value: query.get(name) ?? "",
+    spellcheck: "false",
+    autocomplete: "off",
+    onchange: (/** @type {Event} */ event) =>
+      page.setQuery({ [name]: /** @type {HTMLInputElement} */ (event.target).value.trim() }),
   });
   /** @param {string} name @param {[string, string][]} choices */
   const select = (name, choices) => h("select", {
-    "aria-label": name, onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: /** @type {HTMLSelectElement} */ (event.target).value }),
-  }, [["", `Any ${name}`], ...choices].map(([value, text]) => h("option", { value, selected: value === (query.get(name) ?? "") }, text)));
+    "aria-label": name,
+    onchange: (/** @type {Event} */ event) =>
+      page.setQuery({ [name]: /** @type {HTMLSelectElement} */ (event.target).value }),
+  },
+    [["", `Any ${name}`], ...choices].map(
+      ([value, text]) => h("option", { value, selected: value === (query.get(name) ?? "") }, text)));
   drawBar();
   return {
     node: h("div", null, bar, list.node),
@@ -125,7 +175,9 @@ export function history(page, job) {
       if (same) return;
       const focus = [...bar.children].indexOf(/** @type {Element} */ (document.activeElement));
       drawBar();
-      if (focus >= 0) /** @type {HTMLElement} */ (bar.children[focus]).focus();
+      if (focus >= 0) { /** @type {HTMLElement} */
+        (bar.children[focus]).focus();
+      }
       list.refresh();
     },
   };
@@ -153,11 +205,11 @@ function spans(all) {
 function row(x, job) {
   const began = !x.started_at.startsWith("0001-");
   const open = x.finished_at.startsWith("0001-");
-  const why = x.retry_at && open ? ["retries ", time(x.retry_at, { ago: true })] : (open && x.waits_for) || reasonText(x);
+  const why =
+    x.retry_at && open ? ["retries ", time(x.retry_at, { ago: true })] : (open && x.waits_for) || reasonText(x);
   return h("li", { "data-key": x.id, "data-row": true },
     h("a", { href: executionAddress(job, x.id) }, time(began ? x.started_at : x.created_at)),
-    h("span", null, badge(x.state)),
-    h("span", { class: "why" }, why, why && " · ", origin(x), chosenValues(x)),
+    h("span", null, badge(x.state)), h("span", { class: "why" }, why, why && " · ", origin(x), chosenValues(x)),
     h("span", { class: "soft member" }, x.node_name, x.attempt > 1 && `, attempt ${x.attempt}`),
     h("span", { class: "end" }, began && (open ? lasting(x.started_at) : span(took(x)))));
 }
@@ -174,5 +226,6 @@ function skipped(part, job) {
   const to = last.skipped_to ?? last.due ?? last.created_at;
   return h("li", { "data-key": `skipped ${first.id}`, "data-row": true, class: "skipped" },
     h("a", { href: executionAddress(job, last.id) }, time(from), count > 1 && to !== from && [" to ", time(to)]),
-    h("span", null, badge("skipped", count > 1 ? `skipped ${plural(count, "time")}` : undefined)), h("span", { class: "why" }, reasonText(last)));
+    h("span", null, badge("skipped", count > 1 ? `skipped ${plural(count, "time")}` : undefined)),
+    h("span", { class: "why" }, reasonText(last)));
 }

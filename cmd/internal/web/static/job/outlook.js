@@ -1,15 +1,15 @@
 // What changes a job's runs for a while: pauses and backfills, and the actions that make them.
 
-import { pauseNotice, pauseText, sharedPauses } from "../actions.js";
-import { get, jobPath, pathOf, post, request } from "../api.js";
-import { h } from "../dom.js";
-import { ask, choice, labelled } from "../form.js";
-import { touches } from "../live.js";
-import { panel } from "../panel.js";
-import { paramFields } from "../params.js";
-import { action, jobAddress, notStartable, time, undoable } from "../parts.js";
-import { addDays, fields, instantOf, plural, zone, zoneName } from "../time.js";
-import { zoneOf } from "./due.js";
+import {pauseNotice, pauseText, sharedPauses} from "../actions.js";
+import {get, jobPath, pathOf, post, request} from "../api.js";
+import {h} from "../dom.js";
+import {ask, choice, labelled} from "../form.js";
+import {touches} from "../live.js";
+import {panel} from "../panel.js";
+import {paramFields} from "../params.js";
+import {action, jobAddress, notStartable, time, undoable} from "../parts.js";
+import {addDays, fields, instantOf, plural, zone, zoneName} from "../time.js";
+import {zoneOf} from "./due.js";
 
 /** @typedef {import("../../api").Job} Job */
 /** @typedef {import("../../api").BackfillJob} Backfill */
@@ -20,13 +20,17 @@ import { zoneOf } from "./due.js";
  * @param {string} name
  */
 export const outlook = (page, name) => panel({
-  signal: page.signal, class: "outlook", when: (digest) => digest.cluster || touches(digest, name),
+  signal: page.signal,
+  class: "outlook",
+  when: (digest) => digest.cluster || touches(digest, name),
   load: (signal) => get(jobPath(name, "/outlook"), null, signal),
-  view: (/** @type {import("../../api").Outlook} */ { warnings, pauses, backfill }) => [
-    warnings.map((warning) => h("p", { class: "banner amber" }, warning, " ", h("a", { href: "#/calendar" }, "See the calendars"))),
-    pauses.map((window) => window.pause !== sharedPauses()[0]?.pause && h("p", { class: `banner ${window.active ? "amber" : ""}`, "data-key": window.pause }, pauseNotice(window))),
-    backfill && backfill.waiting + backfill.running > 0 && progress(backfill),
-  ],
+  view: (/** @type {import("../../api").Outlook} */ {warnings,
+    pauses,
+    backfill}) => [warnings.map((warning) => h("p", {class: "banner amber"}, warning, " ",
+                                  h("a", {href: "#/calendar"}, "See the calendars"))),
+    pauses.map((window) => window.pause !== sharedPauses()[0]?.pause
+        && h("p", {class: `banner ${window.active ? "amber" : ""}`, "data-key": window.pause}, pauseNotice(window))),
+    backfill && backfill.waiting + backfill.running > 0 && progress(backfill)],
 });
 
 /**
@@ -59,10 +63,14 @@ async function pause(name, route, until) {
 
 /** @param {Job} job */
 function disableUntil(job) {
-  const until = h("input", { type: "datetime-local", required: true, value: `${addDays(fields(Date.now(), zone.of()).date, 1)}T00:00` });
-  ask(`Disable ${job.name} for a while`, [
-    h("p", null, "Due times until then are skipped. The job can still be run by hand."), h("div", { class: "bar" }, labelled(`Until, in ${zoneName(zone.of())}`, until)),
-  ], { does: "Disable", act: () => pause(job.name, "/pause", instantOf(until.value, zone.of()).toISOString()) });
+  const until = h("input",
+    { type: "datetime-local", required: true, value: `${addDays(fields(Date.now(), zone.of()).date, 1)}T00:00` });
+  ask(`Disable ${job.name} for a while`,
+    [
+      h("p", null, "Due times until then are skipped. The job can still be run by hand."),
+      h("div", { class: "bar" }, labelled(`Until, in ${zoneName(zone.of())}`, until)),
+    ],
+    { does: "Disable", act: () => pause(job.name, "/pause", instantOf(until.value, zone.of()).toISOString()) });
 }
 
 /** @param {Job} job */
@@ -75,17 +83,30 @@ function backfill(job) {
   const others = (job.wait_for ?? []).map((need) => h("input", { type: "checkbox", name: need.job }));
   /** @returns {Promise<Backfill[]>} */
   const send = (/** @type {boolean} */ dry) => post("v1/backfills", {
-    jobs: [...others.filter((box) => box.checked).map((box) => box.name), job.name], from: from.value, to: to.value, parallel: Number(parallel.value), latest_first: latestFirst.checked, params: params.values(),
-  }, { dry_run: dry });
-  ask(`Backfill ${job.name}`, [
-    h("p", null, "Runs the due times of past dates, with today’s definition. Regular runs go first."),
-    h("div", { class: "bar" }, labelled("First date", from), labelled("Last date", to), labelled("At once", parallel)),
-    params.node,
-    h("fieldset", { "aria-label": "Options" }, choice(latestFirst, "Latest first"), others.map((box) => choice(box, `Also ${box.name}, and wait for it`))),
-  ], {
-    does: "Backfill", act: () => send(false),
-    preview: async () => (await send(true)).map((one) => h("p", null, h("b", null, `${plural(one.total, "run")} of ${one.job}`), ", due ", time(one.first, { seconds: false }), one.total > 1 && [" to ", time(one.last, { seconds: false })])),
-  });
+    jobs: [...others.filter((box) => box.checked).map((box) => box.name), job.name],
+    from: from.value,
+    to: to.value,
+    parallel: Number(parallel.value),
+    latest_first: latestFirst.checked,
+    params: params.values(),
+  },
+    { dry_run: dry });
+  ask(`Backfill ${job.name}`,
+    [
+      h("p", null, "Runs the due times of past dates, with today’s definition. Regular runs go first."),
+      h("div", { class: "bar" }, labelled("First date", from), labelled("Last date", to),
+        labelled("At once", parallel)),
+      params.node,
+      h("fieldset", { "aria-label": "Options" }, choice(latestFirst, "Latest first"),
+        others.map((box) => choice(box, `Also ${box.name}, and wait for it`))),
+    ],
+    {
+      does: "Backfill",
+      act: () => send(false),
+      preview: async () => (await send(true))
+        .map((one) => h("p", null, h("b", null, `${plural(one.total, "run")} of ${one.job}`), ", due ",
+               time(one.first, { seconds: false }), one.total > 1 && [" to ", time(one.last, { seconds: false })])),
+    });
 }
 
 /** @param {Backfill} backfill */
@@ -93,10 +114,20 @@ function progress({ job, total, waiting, running, failed }) {
   const ended = total - waiting - running;
   function cancel() {
     const also = h("input", { type: "checkbox" });
-    ask(`Cancel the backfill of ${job}?`, [h("p", null, "Runs that wait will not start."), h("fieldset", { "aria-label": "Options" }, choice(also, "Also stop those that run"))],
-      { does: "Cancel the backfill", stay: "Go back", act: () => request("DELETE", jobPath(job, "/backfill"), { query: { running: also.checked } }) });
+    ask(`Cancel the backfill of ${job}?`,
+      [
+        h("p", null, "Runs that wait will not start."),
+        h("fieldset", { "aria-label": "Options" }, choice(also, "Also stop those that run"))
+      ],
+      {
+        does: "Cancel the backfill",
+        stay: "Go back",
+        act: () => request("DELETE", jobPath(job, "/backfill"), { query: { running: also.checked } })
+      });
   }
   return h("p", { class: "banner backfill", "data-key": "backfill" },
-    h("span", null, h("a", { href: jobAddress(job, "?cause=backfill") }, "Backfill"), `: ${ended} of ${total} ended`, failed > 0 && h("b", { class: "bad" }, `, ${failed} failed`), `, ${running} running`),
-    h("progress", { max: total, value: ended, "aria-label": "Backfill" }), action({ label: "Cancel…", name: "Cancel the backfill…", role: "run", class: "small", act: cancel }));
+    h("span", null, h("a", { href: jobAddress(job, "?cause=backfill") }, "Backfill"), `: ${ended} of ${total} ended`,
+      failed > 0 && h("b", { class: "bad" }, `, ${failed} failed`), `, ${running} running`),
+    h("progress", { max: total, value: ended, "aria-label": "Backfill" }),
+    action({ label: "Cancel…", name: "Cancel the backfill…", role: "run", class: "small", act: cancel }));
 }

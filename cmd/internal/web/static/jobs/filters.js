@@ -1,7 +1,7 @@
 // The filters of the job list. They live in the URL's query, under the API's names.
 
-import { openDialog } from "../dialog.js";
-import { h } from "../dom.js";
+import {openDialog} from "../dialog.js";
+import {h} from "../dom.js";
 
 /** @typedef {import("../navigation.js").Page} Page */
 
@@ -10,11 +10,16 @@ const typed = 150;
 
 /** switches are the filters that are on or off. */
 const switches = /** @type {[string, string, string][]} */ ([
-  ["Needs attention", "status", "attention"], ["Failed", "status", "failed"], ["Running", "running", "true"], ["Never ran", "status", "untriggered"], ["Disabled", "disabled", "true"],
+  ["Needs attention", "status", "attention"],
+  ["Failed", "status", "failed"],
+  ["Running", "running", "true"],
+  ["Never ran", "status", "untriggered"],
+  ["Disabled", "disabled", "true"],
 ]);
 
 /** known reports whether a query parameter is a filter. */
-const known = (/** @type {string} */ name) => /^(search|status|disabled|running|owner|executor|(labels|metadata)\[.+\])$/.test(name);
+const known = (/** @type {string} */ name) =>
+  /^(search|status|disabled|running|owner|executor|(labels|metadata)\[.+\])$/.test(name);
 
 /**
  * filterOf returns the filters of a query.
@@ -28,21 +33,38 @@ export const filterOf = (query) => new URLSearchParams([...query].filter(([name,
  * @param {URLSearchParams} query
  */
 export function filters(page, query) {
-  const chips = [...filterOf(query)].filter(([name, value]) => name !== "search" && !switches.some(([, field, on]) => field === name && on === value));
+  const chips = [...filterOf(query)].filter(
+    ([name, value]) => name !== "search" && !switches.some(([, field, on]) => field === name && on === value));
   return [
     h("input", {
-      type: "search", class: "grow", "aria-label": "Search jobs", placeholder: "Name, owner or command", value: query.get("search") ?? "", spellcheck: "false", autocomplete: "off",
+      type: "search",
+      class: "grow",
+      "aria-label": "Search jobs",
+      placeholder: "Name, owner or command",
+      value: query.get("search") ?? "",
+      spellcheck: "false",
+      autocomplete: "off",
       oninput: (/** @type {Event} */ event) => later(page, /** @type {HTMLInputElement} */ (event.target)),
     }),
     h("div", { class: "switches", role: "group", "aria-label": "State" },
       switches.map(([text, name, value]) => h("button", {
-        type: "button", "aria-pressed": query.get(name) === value ? "true" : "false",
+        type: "button",
+        "aria-pressed": query.get(name) === value ? "true" : "false",
         onclick: () => page.setQuery({ [name]: query.get(name) === value ? null : value }, { push: true }),
-      }, text)),
+      },
+                     text)),
       h("button", { type: "button", class: "plain", onclick: () => more(page, query) }, "More…")),
-    chips.length > 0 && h("div", { class: "chips" }, chips.map(([name, value]) => h("button", {
-      type: "button", class: "small", "data-key": name, "aria-label": `Remove filter ${title(name)} ${value}`, onclick: () => page.setQuery({ [name]: null }, { push: true }),
-    }, h("span", { class: "soft" }, title(name)), value, h("span", { "aria-hidden": "true" }, "×")))),
+    chips.length > 0
+      && h("div", { class: "chips" },
+        chips.map(
+          ([name, value]) => h("button", {
+            type: "button",
+            class: "small",
+            "data-key": name,
+            "aria-label": `Remove filter ${title(name)} ${value}`,
+            onclick: () => page.setQuery({ [name]: null }, { push: true }),
+          },
+            h("span", { class: "soft" }, title(name)), value, h("span", { "aria-hidden": "true" }, "×")))),
   ];
 }
 
@@ -67,17 +89,21 @@ const title = (name) => name.replace(/^labels\[(.*)\]$/, "$1 =").replace(/^metad
  * @param {URLSearchParams} query
  */
 async function more(page, query) {
-  const field = (/** @type {string} */ text, /** @type {string} */ name, /** @type {string} */ placeholder) => h("label", { class: "field" }, h("span", null, text), h("input", { name, placeholder, value: query.get(name) ?? "", spellcheck: "false" }));
-  const given = await openDialog("Filter jobs", (close) => h("form", {
-    class: "fields",
-    onsubmit: (/** @type {Event} */ event) => {
-      event.preventDefault();
-      close(new FormData(/** @type {HTMLFormElement} */ (event.target)));
+  const field = (/** @type {string} */ text, /** @type {string} */ name, /** @type {string} */ placeholder) => h(
+    "label", { class: "field" }, h("span", null, text),
+    h("input", { name, placeholder, value: query.get(name) ?? "", spellcheck: "false" }));
+  const given = await openDialog("Filter jobs",
+    (close) => h("form", {
+      class: "fields",
+      onsubmit: (/** @type {Event} */ event) => {
+        event.preventDefault();
+        close(new FormData(/** @type {HTMLFormElement} */ (event.target)));
+      },
     },
-  },
-  h("h2", null, "Filter jobs"),
-  field("Owner", "owner", "exact name"), field("Executor", "executor", "shell"), field("Label", "labels", "team=payments"), field("Metadata", "metadata", "source=git"),
-  h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), h("button", { type: "submit", class: "primary" }, "Filter"))));
+      h("h2", null, "Filter jobs"), field("Owner", "owner", "exact name"), field("Executor", "executor", "shell"),
+      field("Label", "labels", "team=payments"), field("Metadata", "metadata", "source=git"),
+      h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"),
+        h("button", { type: "submit", class: "primary" }, "Filter"))));
   if (!(given instanceof FormData)) return;
   /** @type {Record<string, string>} */
   const changes = {};

@@ -1,11 +1,22 @@
 // The job list, loaded page by page. A refresh updates rows in place, and only counts those that were added,
 // removed or moved until the reader asks to see them.
 
-import { run } from "../actions.js";
-import { cureButton, kindBadge, mostUrgent, sentence } from "../attention.js";
-import { h } from "../dom.js";
-import { team } from "../navigation.js";
-import { action, badge, dueIn, executionAddress, forWriters, jobAddress, notStartable, scopeOf, strip, time } from "../parts.js";
+import {run} from "../actions.js";
+import {cureButton, kindBadge, mostUrgent, sentence} from "../attention.js";
+import {h} from "../dom.js";
+import {team} from "../navigation.js";
+import {
+  action,
+  badge,
+  dueIn,
+  executionAddress,
+  forWriters,
+  jobAddress,
+  notStartable,
+  scopeOf,
+  strip,
+  time
+} from "../parts.js";
 
 /** @typedef {{name: string, gone?: boolean}} Row gone: it was deleted */
 
@@ -47,14 +58,22 @@ export function listing(read, readOne) {
    * @param {T} row
    */
   function put(at, row) {
-    if (JSON.stringify(rows[at]) !== JSON.stringify(row)) rows[at] = row; // the same object says that nothing has changed
+    if (JSON.stringify(rows[at]) !== JSON.stringify(row)) {
+      rows[at] = row; // the same object says that nothing has changed
+    }
   }
 
   return {
-    get rows() { return rows; },
-    get total() { return total; },
+    get rows() {
+      return rows;
+    },
+    get total() {
+      return total;
+    },
     /** changes is how many rows were added, removed or moved; -1 if only their order changed. */
-    get changes() { return moved.size || (reordered ? -1 : 0); },
+    get changes() {
+      return moved.size || (reordered ? -1 : 0);
+    },
 
     /**
      * load reloads the list.
@@ -114,13 +133,17 @@ export function listing(read, readOne) {
       for (const row of missing) moved.add(row.name);
       await Promise.all(missing.filter((row) => !row.gone).slice(0, lookedUp).map(async (row) => {
         const now = await readOne(row.name, signal);
-        if (list === generation) put(places().get(row.name) ?? 0, now ?? { ...row, gone: true });
+        if (list === generation) put(places().get(row.name) ?? 0, now ?? {...row, gone: true });
       }));
     },
   };
 }
 
-/** @typedef {import("../../api").Job & {gone?: boolean, schedule_brief?: string, recent?: import("../parts.js").Recent[], running?: number, waiting?: number, attention?: import("../../api").Attention[] | null}} JobRow */
+/**
+ * @typedef {import("../../api").Job & {gone?: boolean, schedule_brief?: string, recent?:
+ * import("../parts.js").Recent[], running?: number, waiting?: number, attention?: import("../../api").Attention[] |
+ * null}} JobRow
+ */
 
 /** labelled is how many labels a row shows. */
 const labelled = 3;
@@ -131,20 +154,33 @@ const labelled = 3;
  * @param {boolean} on it is selected
  * @param {(name: string, on: boolean, range: boolean) => void} select
  */
-export const jobRow = (job, on, select) => [
-  h("label", { class: "pick" }, h("input", {
-    type: "checkbox", "aria-label": `Select ${job.name}`, checked: on, disabled: job.gone,
-    onclick: (/** @type {MouseEvent} */ event) => select(job.name, /** @type {HTMLInputElement} */ (event.target).checked, event.shiftKey),
+export const jobRow = (job, on, select) => [h("label", {class: "pick"}, h("input", {
+  type: "checkbox",
+  "aria-label": `Select ${job.name}`,
+  checked: on,
+  disabled: job.gone,
+  onclick: (/** @type {MouseEvent} */ event) =>
+    select(job.name, /** @type {HTMLInputElement} */ (event.target).checked, event.shiftKey),
+})),
+  h("div", {class: "name"}, h("a", {href: jobAddress(job.name)}, job.name), about(job)),
+  h("div", {class: "when", title: [job.schedule, job.timezone].filter(Boolean).join(" ") || null},
+    job.schedule_brief || job.schedule || (job.parent_job ? `after ${job.parent_job}` : "only by hand")),
+  h("div", {class: "latest"}, strip(job.recent, job.name)), h("div", {class: "last"}, last(job)),
+  h("div", {class: "next"}, next(job)),
+  h("div", {class: "owner"},
+    job.owner
+      && h("a", {href: `#/jobs?${new URLSearchParams({owner: job.owner})}`, title: `All jobs of ${job.owner}`},
+        job.owner)),
+  h("div", {class: "does"}, !job.gone && action({
+    label: "Run",
+    role: "run",
+    scope: scopeOf(job),
+    not: notStartable(job),
+    class: "small",
+    name: `Run ${job.name}`,
+    act: () => run(job.name)
   })),
-  h("div", { class: "name" }, h("a", { href: jobAddress(job.name) }, job.name), about(job)),
-  h("div", { class: "when", title: [job.schedule, job.timezone].filter(Boolean).join(" ") || null }, job.schedule_brief || job.schedule || (job.parent_job ? `after ${job.parent_job}` : "only by hand")),
-  h("div", { class: "latest" }, strip(job.recent, job.name)),
-  h("div", { class: "last" }, last(job)),
-  h("div", { class: "next" }, next(job)),
-  h("div", { class: "owner" }, job.owner && h("a", { href: `#/jobs?${new URLSearchParams({ owner: job.owner })}`, title: `All jobs of ${job.owner}` }, job.owner)),
-  h("div", { class: "does" }, !job.gone && action({ label: "Run", role: "run", scope: scopeOf(job), not: notStartable(job), class: "small", name: `Run ${job.name}`, act: () => run(job.name) })),
-  needs(job),
-];
+  needs(job)];
 
 /**
  * needs says, in a line below the others, why the job needs attention.
@@ -152,7 +188,10 @@ export const jobRow = (job, on, select) => [
  */
 function needs(job) {
   const a = !job.gone && mostUrgent(job.attention);
-  return a && h("div", { class: "needs" }, h("p", null, kindBadge(a), " ", sentence(a.cause), a.acknowledged && ` Acknowledged by ${a.acknowledged.by}.`), cureButton(a, { class: "small" }));
+  return a
+    && h("div", { class: "needs" },
+      h("p", null, kindBadge(a), " ", sentence(a.cause), a.acknowledged && ` Acknowledged by ${a.acknowledged.by}.`),
+      cureButton(a, { class: "small" }));
 }
 
 /** @param {JobRow} job */
@@ -160,8 +199,13 @@ function about(job) {
   const labels = Object.entries(job.labels ?? {}).slice(0, labelled);
   const called = job.displayname && job.displayname !== job.name ? job.displayname : "";
   const scope = !team() && scopeOf(job);
-  return (scope || called || labels.length > 0) && h("div", { class: "labels" }, scope && h("b", { title: "Its scope" }, scope), called && h("span", null, called),
-    labels.map(([name, value]) => h("a", { href: `#/jobs?${new URLSearchParams({ [`labels[${name}]`]: value })}`, title: `All jobs with ${name}=${value}` }, `${name}=${value}`)));
+  return (scope || called || labels.length > 0)
+    && h("div", { class: "labels" }, scope && h("b", { title: "Its scope" }, scope), called && h("span", null, called),
+      labels.map(([name, value]) => h("a", {
+        href: `#/jobs?${new URLSearchParams({ [`labels[${name}]`]: value })}`,
+        title: `All jobs with ${name}=${value}`
+      },
+                   `${name}=${value}`)));
 }
 
 /** @param {JobRow} job */
@@ -171,7 +215,8 @@ function last(job) {
   const latest = job.recent?.[0];
   if (latest) {
     const bad = latest.state === "failed" || latest.state === "lost";
-    return h("a", { href: executionAddress(job.name, latest.id), class: bad ? "bad" : "" }, bad && h("span", null, "✕ "), time(latest.at, { zone: job.timezone, ago: true }));
+    return h("a", { href: executionAddress(job.name, latest.id), class: bad ? "bad" : "" },
+      bad && h("span", null, "✕ "), time(latest.at, { zone: job.timezone, ago: true }));
   }
   const failed = job.status === "failed";
   return time(failed ? job.last_error : job.last_success, { zone: job.timezone, ago: true, none: "never" });
@@ -184,7 +229,10 @@ function next(job) {
   const title = `The pause ${job.paused_by}`;
   const skipped = job.pause_cause === "skip";
   if (job.paused_by && !job.paused_from && !skipped) return h("span", { title }, badge("disabled", "paused"));
-  return [dueIn(job.next, job.timezone), job.paused_by && h("div", { class: "held", title }, skipped ? "is skipped" : "in a pause")];
+  return [
+    dueIn(job.next, job.timezone),
+    job.paused_by && h("div", { class: "held", title }, skipped ? "is skipped" : "in a pause")
+  ];
 }
 
 const example = `name: hello
@@ -195,9 +243,13 @@ executor_config:
   shell: "true"
 `;
 
-export const first = () => h("div", { class: "first" },
-  h("h2", null, "There are no jobs yet"),
-  h("div", { class: "ways" },
-    h("section", null, h("h3", null, "Write one"), h("pre", null, example), forWriters(h("a", { class: "button", href: `#/new?${new URLSearchParams({ yaml: example })}` }, "Open it in the editor"))),
-    h("section", null, h("h3", null, "Import crontabs"), h("p", null, "In a terminal on the machine that has them:"), h("pre", null, "crontab -l |\n  orrery job import crontab - --apply")),
-    h("section", null, h("h3", null, "Move from Dkron"), h("p", null, "Differences are shown before anything is saved:"), h("pre", null, "curl http://dkron:8080/v1/jobs |\n  orrery job import dkron - --apply"))));
+export const first = () => h("div", {class: "first"}, h("h2", null, "There are no jobs yet"),
+  h("div", {class: "ways"},
+    h("section", null, h("h3", null, "Write one"), h("pre", null, example),
+      forWriters(
+        h("a", {class: "button", href: `#/new?${new URLSearchParams({yaml: example})}`}, "Open it in the editor"))),
+    h("section", null, h("h3", null, "Import crontabs"), h("p", null, "In a terminal on the machine that has them:"),
+      h("pre", null, "crontab -l |\n  orrery job import crontab - --apply")),
+    h("section", null, h("h3", null, "Move from Dkron"),
+      h("p", null, "Differences are shown before anything is saved:"),
+      h("pre", null, "curl http://dkron:8080/v1/jobs |\n  orrery job import dkron - --apply"))));

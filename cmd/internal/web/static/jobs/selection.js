@@ -1,10 +1,10 @@
 // Selecting jobs, by name or all that match a filter, and bulk actions on them.
 
-import { jobPath, post } from "../api.js";
-import { openDialog, toast } from "../dialog.js";
-import { h } from "../dom.js";
-import { action as button, executionAddress, jobAddress, undoable } from "../parts.js";
-import { plural } from "../time.js";
+import {jobPath, post} from "../api.js";
+import {openDialog, toast} from "../dialog.js";
+import {h} from "../dom.js";
+import {action as button, executionAddress, jobAddress, undoable} from "../parts.js";
+import {plural} from "../time.js";
 
 /**
  * selection tracks the selected rows.
@@ -26,8 +26,12 @@ export function selection(shown, changed) {
 
   return {
     /** all reports whether every job that matches the filter is selected, loaded or not. */
-    get all() { return all; },
-    get names() { return [...names]; },
+    get all() {
+      return all;
+    },
+    get names() {
+      return [...names];
+    },
     /** @param {string} name */
     has: (name) => all || names.has(name),
 
@@ -54,7 +58,8 @@ export function selection(shown, changed) {
 
     /**
      * follow is called when the rows of another filter have replaced those that could be selected while they loaded.
-     * Whoever selected all of the former rows gets all of the new ones; otherwise only rows that are still shown stay selected.
+     * Whoever selected all of the former rows gets all of the new ones; otherwise only rows that are still shown stay
+     * selected.
      * @param {readonly string[]} former
      */
     follow(former) {
@@ -79,15 +84,27 @@ export function selection(shown, changed) {
 
 /** @typedef {"run" | "retry" | "enable" | "disable" | "delete"} Action */
 /** @typedef {{job: string, done: boolean, unchanged?: boolean, execution?: string, error?: string}} Result */
-/** @typedef {{names: readonly string[], filter?: string, count: number}} Jobs names: all of them, or with filter the first that it finds */
+/**
+ * @typedef {{names: readonly string[], filter?: string, count: number}} Jobs names: all of them, or with filter the
+ * first that it finds
+ */
 
 /** labels has each action's name, past participle and explanation. */
 const labels = /** @type {Record<Action, [string, string, string]>} */ ({
   run: ["Run", "started", "The jobs start now, even if disabled. Their schedules do not change."],
-  retry: ["Retry", "retried", "The failed executions that they wait for run again, with the same parameters and dates. Their chains then continue."],
+  retry: [
+    "Retry", "retried",
+    "The failed executions that they wait for run again, with the same parameters and dates. " +
+      "Their chains then continue."
+  ],
   enable: ["Enable", "enabled", "Their schedules apply again from the next due time."],
-  disable: ["Disable", "disabled", "Their schedules stop until they are enabled again. Running executions continue, and you can still run the jobs by hand."],
-  delete: ["Delete", "deleted", "Their history is deleted too. Running executions continue; waiting ones are cancelled."],
+  disable: [
+    "Disable", "disabled",
+    "Their schedules stop until they are enabled again. Running executions continue, " +
+      "and you can still run the jobs by hand."
+  ],
+  delete:
+    ["Delete", "deleted", "Their history is deleted too. Running executions continue; waiting ones are cancelled."],
 });
 
 /** retyped is the most jobs that can be deleted without typing their number. */
@@ -111,7 +128,8 @@ const named = 8;
  */
 export async function bulk(action, jobs, done, earlier = []) {
   if (!(await confirmed(action, jobs))) return;
-  const asked = jobs.filter === undefined ? { action, jobs: jobs.names } : { action, filter: jobs.filter, expected: jobs.count };
+  const asked =
+    jobs.filter === undefined ? { action, jobs: jobs.names } : { action, filter: jobs.filter, expected: jobs.count };
   let answer;
   try {
     answer = await post("v1/jobs:bulk", asked);
@@ -123,16 +141,26 @@ export async function bulk(action, jobs, done, earlier = []) {
   const changed = [...earlier, ...results.filter((result) => result.done && !result.unchanged)];
   const [, was] = labels[action];
   const already = results.filter((result) => result.unchanged).length;
-  const text = `${plural(changed.length, "job")} ${was}${already ? `; ${already} already ${already === 1 ? "was" : "were"}` : ""}.`;
+  const text = `${plural(changed.length, "job")} ` +
+    `${was}${already ? `; ${already} already ${already === 1 ? "was" : "were"}` : ""}.`;
   if (action === "enable" || action === "disable") {
     if (changed.length) undoable(text, () => toggle(action === "enable" ? "disable" : "enable", changed, done));
     else if (already) toast(text);
     if (results.every((result) => result.done)) return;
   } else if ((action === "run" || action === "retry") && changed.length) {
-    const message = toast(text, "good", { key: "run many", stays: true, button: button({ label: "Cancel them", role: "run", class: "small", act: async () => {
-      toast(await cancel(changed));
-      message.close();
-    } }) });
+    const message = toast(text, "good", {
+      key: "run many",
+      stays: true,
+      button: button({
+        label: "Cancel them",
+        role: "run",
+        class: "small",
+        act: async () => {
+          toast(await cancel(changed));
+          message.close();
+        }
+      })
+    });
   }
   const again = await showResults(action, results);
   if (again.length) await bulk(action, { names: again, count: again.length }, done, changed);
@@ -149,7 +177,9 @@ async function toggle(action, changed, done) {
   const { results } = await post("v1/jobs:bulk", { action, jobs: changed.map((result) => result.job) }).finally(done);
   const failed = results.filter((result) => !result.done && result.code !== "not_found"); // deleted since
   const [, was] = labels[action];
-  if (failed.length) throw new Error(`${plural(failed.length, "job")} could not be ${was} again. ${failed[0].job}: ${failed[0].error}`);
+  if (failed.length) {
+    throw new Error(`${plural(failed.length, "job")} could not be ${was} again. ${failed[0].job}: ${failed[0].error}`);
+  }
   return `${plural(results.filter((result) => result.done).length, "job")} ${was} again.`;
 }
 
@@ -178,7 +208,13 @@ function confirmed(action, { names, count }) {
   const must = action === "delete" && count > retyped;
   const title = `${does} ${plural(count, "job")}?`;
   return openDialog(title, (close) => {
-    const number = h("input", { inputmode: "numeric", autocomplete: "off", size: 8, autofocus: true, "aria-label": `Type ${count} to delete them` });
+    const number = h("input", {
+      inputmode: "numeric",
+      autocomplete: "off",
+      size: 8,
+      autofocus: true,
+      "aria-label": `Type ${count} to delete them`
+    });
     return h("form", {
       onsubmit: (/** @type {Event} */ event) => {
         event.preventDefault();
@@ -186,12 +222,13 @@ function confirmed(action, { names, count }) {
         else number.select();
       },
     },
-    h("h2", null, title),
-    h("p", { class: "text" }, means),
-    h("ul", { class: "names" }, names.slice(0, named).map((name) => h("li", null, name)), count > named && h("li", { class: "soft" }, `and ${plural(count - named, "more", "more")}`)),
-    must && h("p", { class: "retype" }, "To confirm, type the number of jobs: ", h("b", null, count), " ", number),
-    h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"),
-      h("button", { type: "submit", class: action === "delete" ? "danger" : "primary", autofocus: !must }, `${does} ${plural(count, "job")}`)));
+      h("h2", null, title), h("p", { class: "text" }, means),
+      h("ul", { class: "names" }, names.slice(0, named).map((name) => h("li", null, name)),
+        count > named && h("li", { class: "soft" }, `and ${plural(count - named, "more", "more")}`)),
+      must && h("p", { class: "retype" }, "To confirm, type the number of jobs: ", h("b", null, count), " ", number),
+      h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"),
+        h("button", { type: "submit", class: action === "delete" ? "danger" : "primary", autofocus: !must },
+          `${does} ${plural(count, "job")}`)));
   }, "bulk");
 }
 
@@ -205,20 +242,29 @@ async function showResults(action, results) {
   const [, was] = labels[action];
   const failed = results.filter((result) => !result.done);
   const done = results.filter((result) => result.done);
-  const title = failed.length ? `${plural(done.length, "job")} ${was}, ${failed.length} failed` : `${plural(done.length, "job")} ${was}`;
+  const title = failed.length
+    ? `${plural(done.length, "job")} ${was}, ${failed.length} failed`
+    : `${plural(done.length, "job")} ${was}`;
   /** @param {readonly Result[]} all @param {() => void} close */
-  const list = (all, close) => h("ul", { class: "results" }, all.slice(0, listed).map((result) => h("li", null,
-    result.done && action === "delete" ? result.job : h("a", { href: jobAddress(result.job), onclick: close }, result.job),
-    result.execution && h("a", { class: "end", href: executionAddress(result.job, result.execution), onclick: close }, "Log"),
-    result.error && h("p", null, result.error))), all.length > listed && h("li", { class: "soft" }, `and ${plural(all.length - listed, "more", "more")}`));
-  const again = await openDialog(title, (close) => [
-    h("h2", null, title),
-    failed.length > 0 && list(failed, () => close()),
-    done.length > 0 && failed.length > 0 && h("details", null, h("summary", null, `${done.length} ${was}`), list(done, () => close())),
-    failed.length === 0 && list(done, () => close()),
-    h("footer", null,
-      failed.length > 0 && h("button", { type: "button", onclick: () => close(true) }, `Retry ${failed.length} failed`),
-      h("button", { type: "button", class: "primary", autofocus: true, onclick: () => close() }, "Close")),
-  ], "bulk");
+  const list = (all, close) => h("ul", { class: "results" },
+    all.slice(0, listed).map(
+      (result) => h("li", null,
+        result.done && action === "delete"
+          ? result.job
+          : h("a", { href: jobAddress(result.job), onclick: close }, result.job),
+        result.execution
+          && h("a", { class: "end", href: executionAddress(result.job, result.execution), onclick: close }, "Log"),
+        result.error && h("p", null, result.error))),
+    all.length > listed && h("li", { class: "soft" }, `and ${plural(all.length - listed, "more", "more")}`));
+  const again = await openDialog(title,
+    (close) => [h("h2", null, title), failed.length > 0 && list(failed, () => close()),
+      done.length > 0 && failed.length > 0
+        && h("details", null, h("summary", null, `${done.length} ${was}`), list(done, () => close())),
+      failed.length === 0 && list(done, () => close()),
+      h("footer", null,
+        failed.length > 0
+          && h("button", { type: "button", onclick: () => close(true) }, `Retry ${failed.length} failed`),
+        h("button", { type: "button", class: "primary", autofocus: true, onclick: () => close() }, "Close"))],
+    "bulk");
   return again ? failed.map((result) => result.job) : [];
 }

@@ -1,24 +1,27 @@
 // The jobs that need attention. Rows keep their places while the page is open: new ones wait behind a button, and
 // resolved ones are marked in place.
 
-import { get, jobPath } from "../api.js";
-import { acknowledgeButton, consequences, cureButton, kindBadge, sentence } from "../attention.js";
-import { h, show } from "../dom.js";
-import { subscribe } from "../live.js";
-import { action, badge, executionAddress, jobAddress, streak, strip, time } from "../parts.js";
-import { digits } from "../time.js";
+import {get, jobPath} from "../api.js";
+import {acknowledgeButton, consequences, cureButton, kindBadge, sentence} from "../attention.js";
+import {h, show} from "../dom.js";
+import {subscribe} from "../live.js";
+import {action, badge, executionAddress, jobAddress, streak, strip, time} from "../parts.js";
+import {digits} from "../time.js";
 
 /** @typedef {import("../../api").Overview} Overview */
 /** @typedef {import("../../api").Attention} Attention */
 /**
- * @typedef {Attention & {resolved?: string, checked?: number}} Row resolved: the job's state if the reason is gone; checked: when
- *   it was last requested by name
+ * @typedef {Attention & {resolved?: string, checked?: number}} Row resolved: the job's state if the reason is gone;
+ * checked: when it was last requested by name
  */
 
 /** atFirst is how many rows are shown by default, so that the panels below stay in sight. */
 const atFirst = 8;
 
-/** recheck is after how long a job that the overview no longer lists is requested again, in milliseconds: a busy cluster does not name all changes. */
+/**
+ * recheck is after how long a job that the overview no longer lists is requested again, in milliseconds: a busy
+ * cluster does not name all changes.
+ */
 const recheck = 5000;
 
 /**
@@ -79,7 +82,12 @@ export function needingAttention(signal) {
       /** @type {{disabled: boolean, recent: import("../../api").Run[], attention: Attention[] | null}} */
       const job = await get(jobPath(row.job), { fields: "disabled,recent,attention" }, signal);
       const still = job.attention?.find((a) => keyOf(a) === keyOf(row));
-      Object.assign(row, still && { acknowledged: undefined }, still, { recent: job.recent, resolved: still ? undefined : job.disabled ? "disabled" : "resolved" });
+      Object.assign(row, still && { acknowledged: undefined }, still,
+        { recent: job.recent,
+          resolved: still ? undefined
+            : job.disabled
+            ? "disabled"
+            : "resolved" });
     } catch (error) {
       if (/** @type {any} */ (error).status === 404) row.resolved = "deleted";
     }
@@ -92,7 +100,9 @@ export function needingAttention(signal) {
     const total = overview?.all_attention ?? 0;
     const fresh = (overview?.attention ?? []).filter((a) => !rows.has(keyOf(a)) && began(a) >= floor).length;
     const resolved = all.filter((row) => row.resolved).length;
-    const retried = [...new Map(open.filter((row) => row.cure.action === "retry").map((row) => [row.cure.execution, row.job])).values()];
+    const retried = [
+      ...new Map(open.filter((row) => row.cure.action === "retry").map((row) => [row.cure.execution, row.job])).values()
+    ];
     const renew = () => {
       adopt();
       draw();
@@ -102,16 +112,25 @@ export function needingAttention(signal) {
       draw();
       /** @type {HTMLElement | undefined} */ (node.querySelectorAll("a.name")[atFirst])?.focus();
     };
-    const retryAll = async () => (await import("../jobs/selection.js")).bulk("retry", { names: [...new Set(retried)], count: new Set(retried).size }, () => {});
+    const retryAll = async () =>
+      (await import("../jobs/selection.js"))
+        .bulk("retry", { names: [...new Set(retried)], count: new Set(retried).size }, () => {});
     node.hidden = all.length === 0;
     show(node,
-      h("header", null, h("h2", null, open.length || fresh || resolved ? "Needs attention" : "Acknowledged"), h("div", { class: "tools" },
-        h("span", { "aria-live": "polite" }, fresh > 0 ? h("button", { class: "primary small", onclick: renew }, `${fresh}${fresh === overview?.attention.length && total > fresh ? "+" : ""} new`)
-          : resolved > 0 && h("button", { class: "small", onclick: renew }, `Hide ${resolved} resolved`)),
-        retried.length > 1 && action({ label: `Retry all ${retried.length}…`, role: "run", class: "small", act: retryAll }))),
+      h("header", null, h("h2", null, open.length || fresh || resolved ? "Needs attention" : "Acknowledged"),
+        h("div", { class: "tools" },
+          h("span", { "aria-live": "polite" },
+            fresh > 0 ? h("button", { class: "primary small", onclick: renew },
+                          `${fresh}${fresh === overview?.attention.length && total > fresh ? "+" : ""} new`)
+                      : resolved > 0 && h("button", { class: "small", onclick: renew }, `Hide ${resolved} resolved`)),
+          retried.length > 1
+            && action({ label: `Retry all ${retried.length}…`, role: "run", class: "small", act: retryAll }))),
       h("ul", { class: "rows" }, all.slice(0, most).map(row)),
-      all.length > most ? h("footer", null, h("button", { class: "plain", onclick: more }, `Show ${all.length - most} more`))
-        : total > jobsIn(open) + fresh && h("footer", null, h("a", { href: "#/jobs?status=attention" }, `All ${digits(total)} jobs that need attention`)));
+      all.length > most
+        ? h("footer", null, h("button", { class: "plain", onclick: more }, `Show ${all.length - most} more`))
+        : total > jobsIn(open) + fresh
+          && h("footer", null,
+            h("a", { href: "#/jobs?status=attention" }, `All ${digits(total)} jobs that need attention`)));
   }
   subscribe((digest) => {
     const changed = new Set([...digest.jobs, ...digest.executions.map((x) => x.job_name)]);
@@ -129,14 +148,33 @@ export function needingAttention(signal) {
 function row(a) {
   const not = a.resolved ? "It no longer needs attention." : "";
   const failure = a.failing && (a.kind === "failed" || a.kind === "paused") ? a.failing : undefined;
-  return h("li", { "data-key": keyOf(a), "data-row": true, class: a.resolved ? "resolved" : a.acknowledged ? "acknowledged" : null },
-    h("div", { class: "who" }, h("a", { class: "name", href: jobAddress(a.job) }, a.job), h("span", { class: "soft" }, a.owner)),
+  return h("li", {
+    "data-key": keyOf(a),
+    "data-row": true,
+    class: a.resolved ? "resolved"
+      : a.acknowledged
+      ? "acknowledged"
+      : null
+  },
+    h("div", { class: "who" }, h("a", { class: "name", href: jobAddress(a.job) }, a.job),
+      h("span", { class: "soft" }, a.owner)),
     h("div", { class: "what" },
-      h("p", { class: "kind" }, a.resolved ? badge(a.resolved === "resolved" ? "succeeded" : a.resolved, a.resolved) : kindBadge(a), " ",
+      h("p", { class: "kind" },
+        a.resolved ? badge(a.resolved === "resolved" ? "succeeded" : a.resolved, a.resolved) : kindBadge(a), " ",
         failure ? streak(failure) : a.since && a.kind !== "late" && ["since ", time(a.since, { seconds: false })]),
-      h("p", { class: "cause" }, sentence(a.cause), a.execution && [" ", h("a", { href: executionAddress(a.job, a.execution), "aria-label": `${a.last_line ? "Log" : "Execution"} of ${a.job}` }, a.last_line ? "Log" : "Execution")]),
-      a.last_line && h("code", { class: "last", title: a.last_line }, a.last_line),
-      consequences(a)),
+      h("p", { class: "cause" }, sentence(a.cause),
+        a.execution &&
+          [
+            " ",
+            h("a", {
+              href: executionAddress(a.job, a.execution),
+              "aria-label": `${a.last_line ? "Log" : "Execution"} of ${a.job}`
+            },
+              a.last_line ? "Log" : "Execution")
+          ]),
+      a.last_line && h("code", { class: "last", title: a.last_line }, a.last_line), consequences(a)),
     a.recent?.length ? strip(a.recent, a.job) : h("span"),
-    h("div", { class: "end" }, cureButton(a, { class: a.resolved || a.acknowledged || a.cure.action === "inspect" ? "" : "primary", not }), acknowledgeButton(a, { not })));
+    h("div", { class: "end" },
+      cureButton(a, { class: a.resolved || a.acknowledged || a.cure.action === "inspect" ? "" : "primary", not }),
+      acknowledgeButton(a, { not })));
 }

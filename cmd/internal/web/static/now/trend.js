@@ -1,7 +1,7 @@
 // The failures of the last hour, and whether they are getting more.
 
-import { h } from "../dom.js";
-import { clock, digits, plural, zone } from "../time.js";
+import {h} from "../dom.js";
+import {clock, digits, plural, zone} from "../time.js";
 
 /** @typedef {import("../../api").Overview} Overview */
 
@@ -23,20 +23,27 @@ export function direction(now, before) {
  * trend is the content of the panel; null if nothing failed in the last hour.
  * @param {Overview} o
  */
-export function trend({ failures = [], last_hour: hour }) {
+export function trend({failures = [], last_hour: hour}) {
   const most = Math.max(0, ...failures.map((period) => period.count));
   if (most === 0) return null;
   const [before, now] = failures.slice(-2).map((period) => period.count);
   const [words, kind] = direction(now, before);
   return [
     h("div", null, h("h2", { class: kind }, words),
-      h("p", { class: "soft" }, h("span", null, `${plural(now, "failure")} in the last 10 minutes,`), " ", h("span", null, `${before ? digits(before) : "none"} in the 10 before.`)),
+      h("p", { class: "soft" }, h("span", null, `${plural(now, "failure")} in the last 10 minutes,`), " ",
+        h("span", null, `${before ? digits(before) : "none"} in the 10 before.`)),
       hour.cut && h("p", { class: "soft" }, "Counts from before the leader’s restart may be too low.")),
-    h("div", { class: "periods", role: "group", "aria-label": "Failures by ten minutes" }, failures.map(({ from, to, count }) => {
-      const [begins, ends] = [from, to].map((at) => clock(new Date(at), zone.of(), false));
-      const caption = `${plural(count, "failure")} from ${begins} to ${ends}`;
-      return h("a", { href: `#/executions?${new URLSearchParams({ state: "failed,lost", from, to })}`, title: caption, "aria-label": caption, class: count ? null : "none" },
-        h("b", null, digits(count)), h("i", { style: { "--share": count / most } }), h("span", null, begins));
-    })),
+    h("div", { class: "periods", role: "group", "aria-label": "Failures by ten minutes" },
+      failures.map(({ from, to, count }) => {
+        const [begins, ends] = [from, to].map((at) => clock(new Date(at), zone.of(), false));
+        const caption = `${plural(count, "failure")} from ${begins} to ${ends}`;
+        return h("a", {
+          href: `#/executions?${new URLSearchParams({ state: "failed,lost", from, to })}`,
+          title: caption,
+          "aria-label": caption,
+          class: count ? null : "none"
+        },
+          h("b", null, digits(count)), h("i", { style: { "--share": count / most } }), h("span", null, begins));
+      })),
   ];
 }

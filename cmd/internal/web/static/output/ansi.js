@@ -11,7 +11,8 @@ const bold = 1 << 10, dim = 1 << 11, italic = 1 << 12, underlined = 1 << 13, inv
 const widest = 20_000;
 
 const colour = /\x1b\[([0-9;:]*)m/g;
-const control = /\x1b(?:\[([0-9;:<=>?]*)[ -/]*([@-~])|\][^\x07\x1b]*(?:\x07|\x1b\\)|[PX^_][^\x1b]*\x1b\\|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
+const control =
+  /\x1b(?:\[([0-9;:<=>?]*)[ -/]*([@-~])|\][^\x07\x1b]*(?:\x07|\x1b\\)|[PX^_][^\x1b]*\x1b\\|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
 const odd = /[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/;
 
 /**
@@ -115,12 +116,21 @@ class Cells {
     if (!"CDGK\r\b".includes(what)) return;
     const cells = this.apart();
     const n = parseInt(given, 10) || 0;
-    if (what === "C") this.column += Math.max(1, n);
-    else if (what === "D" || what === "\b") this.column -= Math.max(1, n);
-    else if (what === "G") this.column = n - 1;
-    else if (what === "\r") this.column = 0;
-    else if (n === 0) cells.length = Math.min(cells.length, this.column);
-    else for (let i = 0; i < (n === 1 ? Math.min(this.column + 1, cells.length) : cells.length); i++) cells[i] = { text: " ", style: 0 };
+    if (what === "C") {
+      this.column += Math.max(1, n);
+    } else if (what === "D" || what === "\b") {
+      this.column -= Math.max(1, n);
+    } else if (what === "G") {
+      this.column = n - 1;
+    } else if (what === "\r") {
+      this.column = 0;
+    } else if (n === 0) {
+      cells.length = Math.min(cells.length, this.column);
+    } else {
+      for (let i = 0; i < (n === 1 ? Math.min(this.column + 1, cells.length) : cells.length); i++) {
+        cells[i] = { text: " ", style: 0 };
+      }
+    }
     this.column = Math.max(0, Math.min(this.column, widest));
   }
 
@@ -210,10 +220,16 @@ export function classes(style) {
     let text = style & 31;
     let ground = (style >> 5) & 31;
     if (style & inverse) [text, ground] = [ground, text || 17];
-    all = [
-      ground ? `ground g${ground}` : text && `c${text}`, // on a background, the style sheet picks a readable colour
-      style & bold && "bold", style & dim && !ground && "dim", style & italic && "italic", style & underlined && "underlined", style & struck && "struck",
-    ].filter(Boolean).join(" ");
+    all =
+      [
+        ground ? `ground g${ground}` : text && `c${text}`, // on a background, the style sheet picks a readable colour
+        style & bold && "bold",
+        style & dim && !ground && "dim",
+        style & italic && "italic",
+        style & underlined && "underlined",
+        style & struck && "struck",
+      ].filter(Boolean)
+        .join(" ");
     known.set(style, all);
   }
   return all;

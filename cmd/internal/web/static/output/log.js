@@ -2,13 +2,16 @@
 // laid out and coloured only when they come into view, so hundreds of thousands are no burden and the browser's
 // own search still finds them.
 
-import { h, show } from "../dom.js";
-import { clock, instant, plural } from "../time.js";
-import { classes, read } from "./ansi.js";
-import { follow, joiner, readPart } from "./read.js";
+import {h, show} from "../dom.js";
+import {clock, instant, plural} from "../time.js";
+import {classes, read} from "./ansi.js";
+import {follow, joiner, readPart} from "./read.js";
 
 /** @typedef {import("./read.js").Line} Line */
-/** @typedef {{first: number, lines: Line[], node: HTMLElement, visible: boolean}} Block first is the number of its first line */
+/**
+ * @typedef {{first: number, lines: Line[], node: HTMLElement, visible: boolean}} Block first is the number of its
+ * first line
+ */
 
 const blockLines = 500;
 const lineHeight = 20; // as in the style sheet
@@ -29,7 +32,8 @@ export function log(o) {
   const lines = h("div", { class: "lines" });
   const before = h("div", { class: "before" });
   const notes = h("div", { class: "notes", role: "status" });
-  const scroller = h("div", { class: "scroller", tabindex: 0, role: "region", "aria-label": "Output" }, before, lines, notes);
+  const scroller =
+    h("div", { class: "scroller", tabindex: 0, role: "region", "aria-label": "Output" }, before, lines, notes);
   const jump = h("button", { class: "newer", hidden: true, onclick: () => toEnd() });
   const node = h("div", { class: "log" }, scroller, jump);
   /** @type {Block[]} */
@@ -37,7 +41,21 @@ export function log(o) {
   /** @type {WeakMap<Element, Block>} */
   const blockOf = new WeakMap();
   const join = joiner();
-  const state = { from: 0, numbered: true, atEnd: true, top: 0, fresh: 0, widest: 0, times: false, marked: /** @type {[number, number] | null} */ (null), wanted: /** @type {RegExp | null} */ (null), current: 0, match: 0, note: "", open: o.open };
+  const state = {
+    from: 0,
+    numbered: true,
+    atEnd: true,
+    top: 0,
+    fresh: 0,
+    widest: 0,
+    times: false,
+    marked: /** @type {[number, number] | null} */ (null),
+    wanted: /** @type {RegExp | null} */ (null),
+    current: 0,
+    match: 0,
+    note: "",
+    open: o.open
+  };
 
   const sight = new IntersectionObserver((entries) => {
     for (const { target, isIntersecting } of entries) {
@@ -48,10 +66,15 @@ export function log(o) {
     }
   }, { root: scroller, rootMargin: "400px" });
   // A reader at the end stays there when lines arrive, wrap or are laid out.
-  const growth = new ResizeObserver(() => { if (state.atEnd) toEnd(); });
+  const growth = new ResizeObserver(() => {
+    if (state.atEnd) toEnd();
+  });
   growth.observe(lines);
   growth.observe(scroller);
-  o.signal.addEventListener("abort", () => { sight.disconnect(); growth.disconnect(); });
+  o.signal.addEventListener("abort", () => {
+    sight.disconnect();
+    growth.disconnect();
+  });
 
   /** @param {Block} block @param {number} [from] */
   function draw(block, from = 0) {
@@ -59,7 +82,9 @@ export function log(o) {
       const line = block.lines[i];
       const place = block.node.children[i] ?? block.node.appendChild(document.createElement("div"));
       const number = block.first + i;
-      const className = `${line.err ? "err" : ""}${state.marked && number >= state.marked[0] && number <= state.marked[1] ? " picked" : ""}${number === state.current ? " current" : ""}`.trim();
+      const picked = state.marked && number >= state.marked[0] && number <= state.marked[1];
+      const current = number === state.current;
+      const className = `${line.err ? "err" : ""}${picked ? " picked" : ""}${current ? " current" : ""}`.trim();
       if (place.className !== className) place.className = className;
       if (block.visible) paint(place, line);
       else if (place.textContent !== line.text) place.textContent = line.text;
@@ -80,7 +105,10 @@ export function log(o) {
       if (place.childElementCount || place.textContent !== line.text) place.textContent = line.text;
       return;
     }
-    const runs = read(line.raw, line.style).map((run) => h("span", { class: classes(run.style) || null }, found && state.wanted ? marks(run.text, state.wanted) : run.text));
+    const runs =
+      read(line.raw, line.style)
+        .map((run) => h("span", { class: classes(run.style) || null },
+               found && state.wanted ? marks(run.text, state.wanted) : run.text));
     place.replaceChildren(...runs, line.left ? h("i", null, ` … ${plural(line.left, "more character")}`) : "");
   }
 
@@ -146,7 +174,8 @@ export function log(o) {
 
   function notice() {
     const { from, note, open } = state;
-    show(before, from > 0 && h("button", { class: "small", onclick: () => more(earlier) }, `Earlier lines (${size(from)})`));
+    show(before,
+      from > 0 && h("button", { class: "small", onclick: () => more(earlier) }, `Earlier lines (${size(from)})`));
     show(notes, note || (blocks.length ? null : open ? "No output yet." : "No output."));
     lines.classList.toggle("unnumbered", !state.numbered);
   }
@@ -159,7 +188,7 @@ export function log(o) {
    * @param {number} bytes
    */
   function more(bytes) {
-    return (reading ??= (async () => {
+    reading ??= (async () => {
       const end = state.from;
       const part = await readPart(o.of, `${Math.max(0, end - bytes)}-${end - 1}`, o.signal);
       /** @type {Line[]} */
@@ -173,7 +202,10 @@ export function log(o) {
       notice();
       scroller.scrollTop += top.node.getBoundingClientRect().top - at; // keeps the visible lines in place
       o.changed();
-    })().finally(() => { reading = null; }));
+    })().finally(() => {
+      reading = null;
+    });
+    return reading;
   }
 
   scroller.addEventListener("scroll", () => {
@@ -182,13 +214,18 @@ export function log(o) {
     if (scroller.scrollTop + scroller.clientHeight > scroller.scrollHeight - 30) state.atEnd = true;
     else if (up) state.atEnd = false;
     if (state.atEnd && state.fresh) toEnd();
-    if (scroller.scrollTop < 600 && state.from > 0 && !reading) more(earlier).catch(() => {}); // the button is there, too
+    if (scroller.scrollTop < 600 && state.from > 0 && !reading) {
+      more(earlier).catch(() => {}); // the button is there, too
+    }
   }, { passive: true });
 
   lines.addEventListener("click", (event) => {
     const place = /** @type {Element} */ (event.target).closest(".block > div");
     const block = place?.parentElement && blockOf.get(place.parentElement);
-    if (!place || !block || !state.numbered || event.clientX - place.getBoundingClientRect().left > parseFloat(getComputedStyle(place).paddingLeft)) return;
+    if (!place || !block || !state.numbered
+      || event.clientX - place.getBoundingClientRect().left > parseFloat(getComputedStyle(place).paddingLeft)) {
+      return;
+    }
     const number = block.first + [...block.node.children].indexOf(place);
     const [a, b] = event.shiftKey && state.marked ? state.marked : [number, number];
     o.pick(Math.min(a, number), Math.max(b, number));
@@ -200,7 +237,9 @@ export function log(o) {
     async start() {
       const part = await readPart(o.of, `-${atFirst}`, o.signal);
       Object.assign(state, { from: part.from, numbered: part.line !== null, note: part.warning });
-      if (o.open && part.follow === null) Object.assign(part, { pieces: [], from: 0, line: 1 }); // the stream then starts from the beginning
+      if (o.open && part.follow === null) {
+        Object.assign(part, { pieces: [], from: 0, line: 1 }); // the stream then starts from the beginning
+      }
       state.from = part.from;
       if (part.pieces.length) {
         /** @type {Line[]} */
@@ -212,9 +251,13 @@ export function log(o) {
       if (o.open) followOn(part.follow ?? "");
     },
     /** @returns {number} the bytes not loaded yet */
-    get unread() { return state.from; },
+    get unread() {
+      return state.from;
+    },
     /** count is how many lines there are. */
-    get count() { return blocks.reduce((sum, block) => sum + block.lines.length, 0); },
+    get count() {
+      return blocks.reduce((sum, block) => sum + block.lines.length, 0);
+    },
     all: () => more(allOfIt),
     /**
      * search marks the matches of a text, and returns the line number of each.
@@ -226,7 +269,11 @@ export function log(o) {
       /** @type {number[]} */
       const found = [];
       const each = wanted && new RegExp(wanted, `${wanted.flags}g`);
-      for (const { first, lines: all } of each ? blocks : []) all.forEach((line, i) => { while (each?.test(line.text)) found.push(first + i); });
+      for (const { first, lines: all } of each ? blocks : []) {
+        all.forEach((line, i) => {
+          while (each?.test(line.text)) found.push(first + i);
+        });
+      }
       redraw();
       return found;
     },
@@ -262,7 +309,9 @@ export function log(o) {
   };
 
   function redraw() {
-    for (const block of blocks) if (block.visible) draw(block);
+    for (const block of blocks) {
+      if (block.visible) draw(block);
+    }
   }
 
   /** @param {string} after */
@@ -276,14 +325,17 @@ export function log(o) {
       notice();
     };
     follow(o.of, after, {
-      piece: (piece) => { if (come.push(piece) === 1) requestAnimationFrame(flush); },
+      piece: (piece) => {
+        if (come.push(piece) === 1) requestAnimationFrame(flush);
+      },
       connected: (on) => node.classList.toggle("away", !on),
       end: ({ truncated, missing }) => {
         state.open = false;
         state.note = missing ? `${missing}.` : truncated ? "Part of the output was not kept." : "";
         flush();
       },
-    }, o.signal);
+    },
+      o.signal);
   }
   return api;
 }
@@ -298,4 +350,5 @@ function marks(text, wanted) {
  * size formats a number of bytes.
  * @param {number} bytes
  */
-export const size = (bytes) => (bytes < 1 << 20 ? `${Math.ceil(bytes / 1024)} kB` : `${(bytes / (1 << 20)).toFixed(1)} MB`);
+export const size = (bytes) =>
+  (bytes < 1 << 20 ? `${Math.ceil(bytes / 1024)} kB` : `${(bytes / (1 << 20)).toFixed(1)} MB`);

@@ -1,17 +1,20 @@
 // The output panel of an execution: choice of attempt and stream, search, and display options.
 
-import { h, show } from "../dom.js";
-import { attemptOf } from "../executions/attempts.js";
-import { panel } from "../panel.js";
-import { plural } from "../time.js";
-import { log, size } from "./log.js";
-import { outputAddress } from "./read.js";
+import {h, show} from "../dom.js";
+import {attemptOf} from "../executions/attempts.js";
+import {panel} from "../panel.js";
+import {plural} from "../time.js";
+import {log, size} from "./log.js";
+import {outputAddress} from "./read.js";
 
 /** @typedef {ReturnType<typeof log>} Log */
 /** @typedef {import("../../api").Execution} Execution */
 
 /** The storage keys of the display options. */
-const kept = { wrap: "orrery.log.wrap", times: "orrery.log.times" };
+const kept = {
+  wrap: "orrery.log.wrap",
+  times: "orrery.log.times"
+};
 
 /** @param {string} name @param {boolean} fallback */
 const prefers = (name, fallback) => (localStorage.getItem(name) ?? String(fallback)) === "true";
@@ -63,11 +66,14 @@ export function outputPanel(page) {
    */
   function open(x, key, of) {
     shown?.left.abort();
-    const now = (shown = { key, left: new AbortController(), of, log: /** @type {Log | null} */ (null) });
+    const now = { key, left: new AbortController(), of, log: /** @type {Log | null} */ (null) };
+    shown = now;
     search.at = -1;
     marked = "";
     const made = panel({
-      title: "Output", class: "log-panel", signal: now.left.signal,
+      title: "Output",
+      class: "log-panel",
+      signal: now.left.signal,
       load: async () => {
         const running = attemptOf(x, of.attempt)?.state === "running";
         const viewer = log({ of, open: running, signal: now.left.signal, changed: grown, pick });
@@ -108,7 +114,9 @@ export function outputPanel(page) {
     marked = line;
     const [from, to] = line.split("-").map(Number);
     const viewer = shown.log;
-    viewer.mark(from > 0 ? [from, to || from] : null).then(() => { if (from > 0 && first) viewer.go(from); }, () => {});
+    viewer.mark(from > 0 ? [from, to || from] : null).then(() => {
+      if (from > 0 && first) viewer.go(from);
+    }, () => {});
   }
 
   /** grown extends the search to new lines. */
@@ -127,7 +135,9 @@ export function outputPanel(page) {
   /** @returns {[number, number]} the line of the current match, and which match of that line it is */
   const current = () => [search.found[search.at], search.at - search.found.indexOf(search.found[search.at])];
 
-  const wanted = () => (search.text && !/^:\d*$/.test(search.text) ? new RegExp(search.text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"), "i") : null);
+  const wanted = () => (search.text && !/^:\d*$/.test(search.text)
+      ? new RegExp(search.text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"), "i")
+      : null);
 
   function runSearch() {
     if (!shown?.log) return;
@@ -154,15 +164,24 @@ export function outputPanel(page) {
   function tools(of) {
     const viewer = shown?.log;
     const attempts = execution?.attempts ?? [];
-    const several = attempts.length > 1 && h("div", { class: "attempts", role: "group", "aria-label": "Attempts" }, attempts.map(({ n, state }) => h("button", {
-      class: `small plain is-${state}`, "aria-pressed": n === of.attempt ? "true" : "false", "aria-label": `Attempt ${n}: ${state}`, title: `Attempt ${n}: ${state}`,
-      onclick: () => page.setQuery({ attempt: n === attempts.at(-1)?.n ? null : String(n), line: null }),
-    }, n)));
+    const several = attempts.length > 1
+      && h("div", { class: "attempts", role: "group", "aria-label": "Attempts" },
+        attempts.map(({ n, state }) => h("button", {
+          class: `small plain is-${state}`,
+          "aria-pressed": n === of.attempt ? "true" : "false",
+          "aria-label": `Attempt ${n}: ${state}`,
+          title: `Attempt ${n}: ${state}`,
+          onclick: () => page.setQuery({ attempt: n === attempts.at(-1)?.n ? null : String(n), line: null }),
+        },
+                       n)));
     const unread = search.text && viewer && viewer.unread > 0;
     return [
       several && ["Attempt ", several],
       h("input", {
-        type: "search", placeholder: "Search, or :line", "aria-label": "Search the output, or type a colon and a line number", value: search.text,
+        type: "search",
+        placeholder: "Search, or :line",
+        "aria-label": "Search the output, or type a colon and a line number",
+        value: search.text,
         oninput: (/** @type {Event} */ event) => {
           search.text = /** @type {HTMLInputElement} */ (event.target).value;
           clearTimeout(typed);
@@ -174,15 +193,53 @@ export function outputPanel(page) {
           step(event.shiftKey ? -1 : 1);
         },
       }),
-      wanted() && h("span", { class: "soft number", role: "status" }, search.found.length ? `${search.at + 1} of ${search.found.length}` : "none"),
-      wanted() && h("button", { class: "small plain", "aria-label": "Previous match", title: "Previous match (Shift+Enter)", "aria-disabled": search.found.length ? null : "true", onclick: () => step(-1) }, "↑"),
-      wanted() && h("button", { class: "small plain", "aria-label": "Next match", title: "Next match (Enter)", "aria-disabled": search.found.length ? null : "true", onclick: () => step(1) }, "↓"),
-      unread && h("button", { class: "small", onclick: async () => { while (viewer.unread > 0) await viewer.all(); runSearch(); } }, `Search ${size(viewer.unread)} more`),
-      h("select", { "aria-label": "Stream", value: of.stream, onchange: (/** @type {Event} */ event) => page.setQuery({ stream: /** @type {HTMLSelectElement} */ (event.target).value, line: null }) },
-        [["", "All"], ["stdout", "stdout"], ["stderr", "stderr"]].map(([value, text]) => h("option", { value, selected: value === of.stream }, text))),
+      wanted()
+        && h("span", { class: "soft number", role: "status" },
+          search.found.length ? `${search.at + 1} of ${search.found.length}` : "none"),
+      wanted()
+        && h("button", {
+             class: "small plain",
+             "aria-label": "Previous match",
+             title: "Previous match (Shift+Enter)",
+             "aria-disabled": search.found.length ? null : "true",
+             onclick: () => step(-1)
+           },
+          "↑"),
+      wanted()
+        && h("button", {
+             class: "small plain",
+             "aria-label": "Next match",
+             title: "Next match (Enter)",
+             "aria-disabled": search.found.length ? null : "true",
+             onclick: () => step(1)
+           },
+          "↓"),
+      unread
+        && h("button", {
+             class: "small",
+             onclick: async () => {
+               while (viewer.unread > 0) await viewer.all();
+               runSearch();
+             }
+           },
+          `Search ${size(viewer.unread)} more`),
+      h("select", {
+        "aria-label": "Stream",
+        value: of.stream,
+        onchange: (/** @type {Event} */ event) =>
+          page.setQuery({ stream: /** @type {HTMLSelectElement} */ (event.target).value, line: null })
+      },
+        [["", "All"], ["stdout", "stdout"], ["stderr", "stderr"]].map(
+          ([value, text]) => h("option", { value, selected: value === of.stream }, text))),
       toggle("Wrap", kept.wrap, true, (on) => viewer?.node.classList.toggle("wrap", on)),
       toggle("Times", kept.times, false, (on) => viewer?.times(on)),
-      h("a", { class: "button small", href: outputAddress(of), download: `${of.job}-${of.id}-${of.attempt}.log`, title: viewer && `${plural(viewer.count, "line")} are shown` }, "Download"),
+      h("a", {
+        class: "button small",
+        href: outputAddress(of),
+        download: `${of.job}-${of.id}-${of.attempt}.log`,
+        title: viewer && `${plural(viewer.count, "line")} are shown`
+      },
+        "Download"),
     ];
   }
 
@@ -194,11 +251,16 @@ export function outputPanel(page) {
    */
   function toggle(text, name, fallback, set) {
     const on = prefers(name, fallback);
-    return h("button", { class: "small", "aria-pressed": on ? "true" : "false", onclick: () => {
-      localStorage.setItem(name, String(!on));
-      set(!on);
-      redraw?.();
-    } }, text);
+    return h("button", {
+      class: "small",
+      "aria-pressed": on ? "true" : "false",
+      onclick: () => {
+        localStorage.setItem(name, String(!on));
+        set(!on);
+        redraw?.();
+      }
+    },
+      text);
   }
   return { node, update };
 }

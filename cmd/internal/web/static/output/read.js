@@ -1,8 +1,8 @@
 // Reads an attempt's output, by range or as a live stream, and joins its pieces into lines.
 
-import { address, denied, jobPath, Problem } from "../api.js";
-import { warnings } from "../executions/cut.js";
-import { after, plain } from "./ansi.js";
+import {address, denied, jobPath, Problem} from "../api.js";
+import {warnings} from "../executions/cut.js";
+import {after, plain} from "./ansi.js";
 
 /**
  * @typedef {object} Of identifies an output
@@ -33,7 +33,8 @@ import { after, plain } from "./ansi.js";
  * @param {Of} of
  * @param {Record<string, unknown>} [more]
  */
-export const outputAddress = (of, more) => address(jobPath(of.job, `/executions/${encodeURIComponent(of.id)}/output`), { attempt: of.attempt, stream: of.stream, ...more });
+export const outputAddress = (of, more) => address(jobPath(of.job, `/executions/${encodeURIComponent(of.id)}/output`),
+  {attempt: of.attempt, stream: of.stream, ...more});
 
 /**
  * readPart reads a range. A partial first line is dropped.
@@ -43,19 +44,39 @@ export const outputAddress = (of, more) => address(jobPath(of.job, `/executions/
  * @returns {Promise<Part>}
  */
 export async function readPart(of, range, signal) {
-  const response = await fetch(outputAddress(of, { records: true }), { headers: { Range: `bytes=${range}` }, signal, credentials: "same-origin", cache: "no-store" }).catch((error) => {
+  const response = await fetch(outputAddress(of, { records: true }), {
+    headers: { Range: `bytes=${range}` },
+    signal,
+    credentials: "same-origin",
+    cache: "no-store"
+  }).catch((error) => {
     if (signal.aborted) throw error;
     throw new Problem("This member does not respond. It or the network may be down.", "unreachable", 0);
   });
   const text = await response.text();
   if (response.status === 401) denied.call();
   const [, first, size] = /(\d*)-?\d*\/(\d+)/.exec(response.headers.get("Content-Range") ?? "") ?? [];
-  if (response.status === 416) return { pieces: [], from: 0, size: Number(size ?? 0), line: 1, follow: response.headers.get("X-Orrery-Follow"), warning: "" };
-  if (!response.ok) throw new Problem(detailOf(text) || `The API returned status ${response.status}.`, "", response.status);
+  if (response.status === 416) {
+    return {
+      pieces: [],
+      from: 0,
+      size: Number(size ?? 0),
+      line: 1,
+      follow: response.headers.get("X-Orrery-Follow"),
+      warning: ""
+    };
+  }
+  if (!response.ok) {
+    throw new Problem(detailOf(text) || `The API returned status ${response.status}.`, "", response.status);
+  }
   const pieces = response.headers.get("Content-Type")?.includes("ndjson") ? ofRecords(text) : [{ text }];
   const part = {
-    pieces, from: Number(first ?? 0), size: Number(size ?? text.length), follow: response.headers.get("X-Orrery-Follow"),
-    line: Number(response.headers.get("X-Orrery-Line")) || (Number(first ?? 0) === 0 ? 1 : null), warning: warnings(response.headers)[0] ?? "",
+    pieces,
+    from: Number(first ?? 0),
+    size: Number(size ?? text.length),
+    follow: response.headers.get("X-Orrery-Follow"),
+    line: Number(response.headers.get("X-Orrery-Line")) || (Number(first ?? 0) === 0 ? 1 : null),
+    warning: warnings(response.headers)[0] ?? "",
   };
   if (part.from > 0) dropRest(part);
   return part;
@@ -86,7 +107,8 @@ function decoder() {
   return (/** @type {{data: string, raw?: string, stream: string, at: string}} */ { data, raw, stream, at }) => {
     if (!raw) return { text: data, stream, at };
     const bytes = Uint8Array.from(atob(raw), (char) => char.charCodeAt(0));
-    return { text: (begun[stream] ??= new TextDecoder()).decode(bytes, { stream: true }), stream, at, bytes };
+    begun[stream] ??= new TextDecoder();
+    return { text: begun[stream].decode(bytes, { stream: true }), stream, at, bytes };
   };
 }
 
@@ -103,7 +125,7 @@ function dropRest(part) {
   const end = text.indexOf("\n") + 1;
   for (const before of part.pieces.slice(0, at)) part.from += (before.bytes ?? encoder.encode(before.text)).length;
   part.from += bytes ? bytes.indexOf(10) + 1 : encoder.encode(text.slice(0, end)).length;
-  part.pieces.splice(0, at + 1, { ...piece, text: text.slice(end) });
+  part.pieces.splice(0, at + 1, {...piece, text: text.slice(end) });
   if (part.line !== null) part.line++;
 }
 

@@ -1,19 +1,19 @@
 // The cluster page: members, quorum, pauses, resources, settings and the audit log.
 
-import { resumeChanges } from "../actions.js";
-import { address, get, post, request } from "../api.js";
-import { quorum, table, verdict, versions } from "../cluster/members.js";
-import { change, settings } from "../cluster/settings.js";
-import { definitions } from "../definitions.js";
-import { confirm } from "../dialog.js";
-import { h, show } from "../dom.js";
-import { warningNotes, warnings } from "../executions/cut.js";
-import { team } from "../navigation.js";
-import { panel } from "../panel.js";
-import { action, empty, executionAddress, jobAddress, time } from "../parts.js";
-import { resume as resumeSchedule } from "../resume.js";
-import { cluster, identified, loadOverview, may, watch } from "../state.js";
-import { plural } from "../time.js";
+import {resumeChanges} from "../actions.js";
+import {address, get, post, request} from "../api.js";
+import {quorum, table, verdict, versions} from "../cluster/members.js";
+import {change, settings} from "../cluster/settings.js";
+import {definitions} from "../definitions.js";
+import {confirm} from "../dialog.js";
+import {h, show} from "../dom.js";
+import {warningNotes, warnings} from "../executions/cut.js";
+import {team} from "../navigation.js";
+import {panel} from "../panel.js";
+import {action, empty, executionAddress, jobAddress, time} from "../parts.js";
+import {resume as resumeSchedule} from "../resume.js";
+import {cluster, identified, loadOverview, may, watch} from "../state.js";
+import {plural} from "../time.js";
 
 /** @typedef {import("../cluster/members.js").Known} Known */
 
@@ -35,21 +35,39 @@ export async function open(page) {
   const pauses = h("div", { class: "pauses" });
 
   let limit = listed;
-  const showAll = () => { limit = Infinity; members.redraw(); };
-  const filter = h("input", { type: "search", "aria-label": "Filter members by name or tag", placeholder: "Filter members by name or tag", hidden: true, spellcheck: "false", oninput: () => members.redraw() });
+  const showAll = () => {
+    limit = Infinity;
+    members.redraw();
+  };
+  const filter = h("input", {
+    type: "search",
+    "aria-label": "Filter members by name or tag",
+    placeholder: "Filter members by name or tag",
+    hidden: true,
+    spellcheck: "false",
+    oninput: () => members.redraw()
+  });
   /** @type {ReturnType<typeof panel>} */
   const members = panel({
-    title: "Members", signal: page.signal, class: "members-panel", when: (digest) => digest.more || digest.cluster,
+    title: "Members",
+    signal: page.signal,
+    class: "members-panel",
+    when: (digest) => digest.more || digest.cluster,
     load: known,
     view: (answer) => {
       drawHead(head, answer);
       filter.hidden = answer.members.length <= listed && !filter.value;
-      return table(answer, { filter: filter.value, limit, showAll }, async () => { await members.refresh(); await loadOverview(); });
+      return table(answer, { filter: filter.value, limit, showAll }, async () => {
+        await members.refresh();
+        await loadOverview();
+      });
     },
   });
   /** @type {ReturnType<typeof panel>} */
   const config = panel({
-    title: "Cluster settings", signal: page.signal, when: (digest) => digest.more || digest.cluster,
+    title: "Cluster settings",
+    signal: page.signal,
+    when: (digest) => digest.more || digest.cluster,
     load: (signal) => get("v1/cluster/config", {}, signal),
     tools: () => change(() => config.refresh()),
     view: settings,
@@ -62,17 +80,29 @@ export async function open(page) {
   watch(() => {
     drawPauses(pauses);
     show(body,
-      h("p", null, "All jobs, their history and the settings in one file. Passwords in job definitions are readable in it; those set with ", h("code", null, "orrery secret"), " are not."),
-      action({ label: "Download", role: "admin", scope: "*", act: () => h("a", { href: address("v1/snapshot"), download: "" }).click() }),
+      h("p", null,
+        "All jobs, their history and the settings in one file. " +
+          "Passwords in job definitions are readable in it; those set with ",
+        h("code", null, "orrery secret"), " are not."),
+      action({
+        label: "Download",
+        role: "admin",
+        scope: "*",
+        act: () => h("a", { href: address("v1/snapshot"), download: "" }).click()
+      }),
       h("p", { class: "soft" }, "To restore it: ", h("code", null, "orrery snapshot restore FILE")));
     members.redraw();
     config.redraw();
   }, page.signal);
 
-  const again = setInterval(() => document.hidden || document.querySelector("dialog[open]") || members.refresh(), often);
+  const again =
+    setInterval(() => document.hidden || document.querySelector("dialog[open]") || members.refresh(), often);
   page.signal.addEventListener("abort", () => clearInterval(again));
   return {
-    node: h("div", { class: "cluster" }, head, filter, members.node, h("div", { class: "columns" }, config.node, h("div", null, pauses, definitions("resource", page.signal).node, snapshot)), did.node),
+    node: h("div", { class: "cluster" }, head, filter, members.node,
+      h("div", { class: "columns" }, config.node,
+        h("div", null, pauses, definitions("resource", page.signal).node, snapshot)),
+      did.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
       did.refresh();
@@ -89,7 +119,9 @@ async function known(signal) {
   const [members, peers, running] = await Promise.all([
     get("v1/members", {}, signal),
     get("v1/raft/peers", {}, signal).catch(() => null),
-    request("GET", "v1/executions", { query: { state: "running,cancelling", items: "true", limit: counted, output_size_limit: 1 }, signal }).catch(() => null),
+    request("GET", "v1/executions",
+      { query: { state: "running,cancelling", items: "true", limit: counted, output_size_limit: 1 }, signal })
+      .catch(() => null),
   ]);
   /** @type {Map<string, number>} */
   const by = new Map();
@@ -105,32 +137,59 @@ async function known(signal) {
  * @param {Known} answer
  */
 function drawHead(node, { members, peers }) {
-  const { text, kind, more } = peers ? verdict(quorum(peers, members), cluster.overview?.leader !== "") : { text: "Cluster", kind: "", more: "The raft servers are currently unknown." };
+  const { text, kind, more } = peers
+    ? verdict(quorum(peers, members), cluster.overview?.leader !== "")
+    : { text: "Cluster", kind: "", more: "The raft servers are currently unknown." };
   const apart = versions(members);
   const here = members.filter((m) => m.statusText !== "left").length;
-  show(node,
-    h("h1", { class: kind }, text),
-    h("p", { class: "soft" }, plural(here, "member"), cluster.overview?.leader ? `, ${cluster.overview.leader} leads. ` : ". ", more),
-    apart.length > 1 && h("p", { class: "apart" }, h("b", null, `${apart.length} versions are running. `), apart.map(([version, names], i) => [i > 0 && ", ", h("b", null, version), ` on ${names.length > 4 ? plural(names.length, "member") : names.join(", ")}`]), ". New features are available once all servers support them."));
+  show(node, h("h1", { class: kind }, text),
+    h("p", { class: "soft" }, plural(here, "member"),
+      cluster.overview?.leader ? `, ${cluster.overview.leader} leads. ` : ". ", more),
+    apart.length > 1
+      && h("p", { class: "apart" }, h("b", null, `${apart.length} versions are running. `),
+        apart.map(([version, names], i) => [i > 0 && ", ", h("b", null, version),
+                    ` on ${names.length > 4 ? plural(names.length, "member") : names.join(", ")}`]),
+        ". New features are available once all servers support them."));
 }
 
 /** @param {Element} node */
 function drawPauses(node) {
   const o = cluster.overview;
-  /** @param {string} title @param {boolean} paused @param {string} now @param {string} means @param {string} pause its path @param {() => Promise<void>} resume */
-  const one = (title, paused, now, means, pause, resume) => h("li", null, h("span", null, h("b", null, title), " ", now),
-    h("span", { class: "end" }, action({
-      label: paused ? "Resume" : "Pause", role: "write", scope: "*", class: paused ? "small primary" : "small", name: `${paused ? "Resume" : "Pause"}: ${title}`,
-      act: async () => {
-        if (paused) return resume();
-        if (!(await confirm(`Pause: ${title.toLowerCase()}?`, means, "Pause"))) return;
-        await post(pause);
-        await loadOverview();
-      },
-    })));
-  show(node, o && h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Pauses")), h("div", { class: "body" }, h("ul", { class: "rows" },
-    one("Schedule", o.schedule_paused, o.schedule_paused ? "paused: no job starts when it is due" : "active", "No job in the cluster starts on schedule until you resume it. Running jobs continue. Each job’s misfire rule then decides which missed runs to make up for.", "v1/schedule/pause", () => resumeSchedule("")),
-    one("Job changes", o.writes_paused, o.writes_paused ? "paused" : "allowed", "Jobs cannot be created or changed until you resume this. The schedule continues; jobs can still be run, disabled and deleted.", "v1/pause", resumeChanges)))));
+  /**
+   * @param {string} title
+   * @param {boolean} paused
+   * @param {string} now
+   * @param {string} means
+   * @param {string} pause its path
+   * @param {() => Promise<void>} resume
+   */
+  const one = (title, paused, now, means, pause,
+    resume) => h("li", null, h("span", null, h("b", null, title), " ", now), h("span", { class: "end" }, action({
+    label: paused ? "Resume" : "Pause",
+    role: "write",
+    scope: "*",
+    class: paused ? "small primary" : "small",
+    name: `${paused ? "Resume" : "Pause"}: ${title}`,
+    act: async () => {
+      if (paused) return resume();
+      if (!(await confirm(`Pause: ${title.toLowerCase()}?`, means, "Pause"))) return;
+      await post(pause);
+      await loadOverview();
+    },
+  })));
+  show(node,
+    o
+      && h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Pauses")),
+        h("div", { class: "body" },
+          h("ul", { class: "rows" },
+            one("Schedule", o.schedule_paused, o.schedule_paused ? "paused: no job starts when it is due" : "active",
+              "No job in the cluster starts on schedule until you resume it. Running jobs continue. " +
+                "Each job’s misfire rule then decides which missed runs to make up for.",
+              "v1/schedule/pause", () => resumeSchedule("")),
+            one("Job changes", o.writes_paused, o.writes_paused ? "paused" : "allowed",
+              "Jobs cannot be created or changed until you resume this. " +
+                "The schedule continues; jobs can still be run, disabled and deleted.",
+              "v1/pause", resumeChanges)))));
 }
 
 /** @typedef {import("../../api").AuditRow} Row */
@@ -140,13 +199,65 @@ const pageSize = 15;
 
 /** words are the verbs of the audit log. */
 const words = /** @type {Record<string, string>} */ ({
-  create_job: "created", update_job: "changed", delete_job: "deleted", detach_job: "detached", rename_job: "renamed", enable_job: "enabled", disable_job: "disabled", run_job: "ran", test_job: "started a test run of", backfill_job: "backfilled", book_job: "booked", move_out: "moved", acknowledge: "acknowledged", unacknowledge: "withdrew the acknowledgement of", rerun_early: "repeated the early runs of", clear_history: "cleared the history of", cancel_execution: "cancelled",
-  pause_schedule: "paused the schedule", resume_schedule: "resumed the schedule", pause_writes: "paused job changes", resume_writes: "resumed job changes", set_config: "changed the settings", set_archive: "set the archive", flush_archive: "flushed the archive", delete_archive: "turned off the archive",
-  put_calendar: "saved the calendar", delete_calendar: "deleted the calendar", put_pause: "saved the pause", delete_pause: "deleted the pause", resume_pause: "ended the pause", cancel_backfill: "cancelled the backfill of",
-  put_resource: "saved the resource", delete_resource: "deleted the resource", release_execution: "released", retry_execution: "retried", mark_done: "marked as done", cancel_booking: "cancelled a booking of",
-  set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", admit_worker: "admitted the remote worker", close_link: "closed the link of", remove_server: "removed the raft server",
-  log_in: "logged in", end_login: "ended a login of", put_scope: "saved the scope", delete_scope: "deleted the scope", create_token: "created the token", revoke_token: "revoked the token",
-  transfer_leadership: "transferred leadership", dismiss_dropped_writes: "dismissed the dropped writes", choose_state: "chose the state of", take_snapshot: "took a snapshot", save_recording: "saved the recording of", restore_snapshot: "restored a snapshot",
+  create_job: "created",
+  update_job: "changed",
+  delete_job: "deleted",
+  detach_job: "detached",
+  rename_job: "renamed",
+  enable_job: "enabled",
+  disable_job: "disabled",
+  run_job: "ran",
+  test_job: "started a test run of",
+  backfill_job: "backfilled",
+  book_job: "booked",
+  move_out: "moved",
+  acknowledge: "acknowledged",
+  unacknowledge: "withdrew the acknowledgement of",
+  rerun_early: "repeated the early runs of",
+  clear_history: "cleared the history of",
+  cancel_execution: "cancelled",
+  pause_schedule: "paused the schedule",
+  resume_schedule: "resumed the schedule",
+  pause_writes: "paused job changes",
+  resume_writes: "resumed job changes",
+  set_config: "changed the settings",
+  set_archive: "set the archive",
+  flush_archive: "flushed the archive",
+  delete_archive: "turned off the archive",
+  put_calendar: "saved the calendar",
+  delete_calendar: "deleted the calendar",
+  put_pause: "saved the pause",
+  delete_pause: "deleted the pause",
+  resume_pause: "ended the pause",
+  cancel_backfill: "cancelled the backfill of",
+  put_resource: "saved the resource",
+  delete_resource: "deleted the resource",
+  release_execution: "released",
+  retry_execution: "retried",
+  mark_done: "marked as done",
+  cancel_booking: "cancelled a booking of",
+  set_secret: "set the secret",
+  remove_secret: "removed the secret",
+  leave: "made a member leave",
+  join: "made a member rejoin",
+  drain_member: "drained",
+  undrain_member: "undrained",
+  remove_member: "removed the member",
+  admit_worker: "admitted the remote worker",
+  close_link: "closed the link of",
+  remove_server: "removed the raft server",
+  log_in: "logged in",
+  end_login: "ended a login of",
+  put_scope: "saved the scope",
+  delete_scope: "deleted the scope",
+  create_token: "created the token",
+  revoke_token: "revoked the token",
+  transfer_leadership: "transferred leadership",
+  dismiss_dropped_writes: "dismissed the dropped writes",
+  choose_state: "chose the state of",
+  take_snapshot: "took a snapshot",
+  save_recording: "saved the recording of",
+  restore_snapshot: "restored a snapshot",
 });
 
 /**
@@ -158,22 +269,52 @@ export function audit(page, who) {
   let shown = pageSize;
   const isAdmin = () => may("admin", team() || undefined);
   const list = panel({
-    title: "Audit log", signal: page.signal, class: "audit", when: (digest) => isAdmin() && (digest.more || digest.cluster || digest.jobs.length > 0),
+    title: "Audit log",
+    signal: page.signal,
+    class: "audit",
+    when: (digest) => isAdmin() && (digest.more || digest.cluster || digest.jobs.length > 0),
     load: async (signal) => {
       if (!isAdmin()) return null;
-      const { data, headers } = await request("GET", "v1/audit", { query: { who: who(), scope: team(), _start: 0, _end: shown }, signal });
-      return { rows: /** @type {Row[]} */ (data), more: data.length < Number(headers.get("X-Total-Count")) || data.length === shown && headers.has("X-Orrery-More"), warned: warnings(headers) };
+      const { data, headers } =
+        await request("GET", "v1/audit", { query: { who: who(), scope: team(), _start: 0, _end: shown }, signal });
+      return {
+        rows: /** @type {Row[]} */ (data),
+        more:
+          data.length < Number(headers.get("X-Total-Count")) || (data.length === shown && headers.has("X-Orrery-More")),
+        warned: warnings(headers)
+      };
     },
-    tools: () => who() && h("button", { type: "button", class: "small", onclick: () => page.setQuery({ who: null }, { push: true }), "aria-label": `Not only ${who()}` }, h("span", { class: "soft" }, "only"), who(), h("span", { "aria-hidden": "true" }, "×")),
+    tools: () => who()
+      && h("button", {
+           type: "button",
+           class: "small",
+           onclick: () => page.setQuery({ who: null }, { push: true }),
+           "aria-label": `Not only ${who()}`
+         },
+        h("span", { class: "soft" }, "only"), who(), h("span", { "aria-hidden": "true" }, "×")),
     view: (answer) => {
       if (!answer) return empty("Only admins can see the audit log, since it shows token names and client addresses.");
       if (!answer.rows.length) return [empty("No changes in the last 92 days."), warningNotes(answer.warned)];
       return [
-        h("ul", { class: "rows" }, answer.rows.map((row) => h("li", { "data-key": row.id, "data-row": true },
-          h("span", { class: "did" }, h("a", { href: `#/cluster?${new URLSearchParams({ who: row.who })}`, title: `Everything ${row.who} did` }, row.who), " ", words[row.action] ?? row.action.replaceAll("_", " "), " ", subject(row)),
-          h("span", { class: "end soft" }, row.from && h("span", { class: "from" }, row.from), time(row.at))))),
+        h("ul", { class: "rows" },
+          answer.rows.map(
+            (row) => h("li", { "data-key": row.id, "data-row": true },
+              h("span", { class: "did" },
+                h("a",
+                  { href: `#/cluster?${new URLSearchParams({ who: row.who })}`, title: `Everything ${row.who} did` },
+                  row.who),
+                " ", words[row.action] ?? row.action.replaceAll("_", " "), " ", subject(row)),
+              h("span", { class: "end soft" }, row.from && h("span", { class: "from" }, row.from), time(row.at))))),
         warningNotes(answer.warned),
-        answer.more && h("button", { type: "button", onclick: () => { shown += pageSize; list.refresh(); } }, "Show more"),
+        answer.more
+          && h("button", {
+               type: "button",
+               onclick: () => {
+                 shown += pageSize;
+                 list.refresh();
+               }
+             },
+            "Show more"),
       ];
     },
   });
@@ -182,7 +323,15 @@ export function audit(page, who) {
 
 /** @param {Row} row */
 function subject(row) {
-  if (row.execution && row.job) return [h("a", { href: row.action === "run_job" ? jobAddress(row.job) : executionAddress(row.job, row.execution) }, row.job), row.action === "run_job" && [" ", h("a", { href: executionAddress(row.job, row.execution) }, row.execution)]];
-  if (row.job) return row.action === "delete_job" ? h("b", null, row.job) : h("a", { href: jobAddress(row.job) }, row.job);
+  if (row.execution && row.job) {
+    return [
+      h("a", { href: row.action === "run_job" ? jobAddress(row.job) : executionAddress(row.job, row.execution) },
+        row.job),
+      row.action === "run_job" && [" ", h("a", { href: executionAddress(row.job, row.execution) }, row.execution)]
+    ];
+  }
+  if (row.job) {
+    return row.action === "delete_job" ? h("b", null, row.job) : h("a", { href: jobAddress(row.job) }, row.job);
+  }
   return row.about && h("b", null, row.about);
 }

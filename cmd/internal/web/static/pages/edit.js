@@ -1,21 +1,21 @@
 // The editor of jobs, calendars, pauses, resources and scopes: saving, deleting, and resolving conflicts.
 
-import { run } from "../actions.js";
-import { get, pathOf, Problem, request } from "../api.js";
-import { confirm, openDialog, toast } from "../dialog.js";
-import { difference } from "../diff.js";
-import { h, show } from "../dom.js";
-import { editor } from "../edit/editor.js";
-import { preview } from "../edit/preview.js";
-import { templates } from "../edit/templates.js";
-import { testRun } from "../edit/test.js";
-import { readOnly } from "../edit/view.js";
-import { subscribe } from "../live.js";
-import { go, stays, team } from "../navigation.js";
-import { notifyBoxes } from "../notifications.js";
-import { action, empty, jobAddress, newAddress, sections, time } from "../parts.js";
-import { rehearse } from "../rehearse/form.js";
-import { identified, may } from "../state.js";
+import {run} from "../actions.js";
+import {get, pathOf, Problem, request} from "../api.js";
+import {confirm, openDialog, toast} from "../dialog.js";
+import {difference} from "../diff.js";
+import {h, show} from "../dom.js";
+import {editor} from "../edit/editor.js";
+import {preview} from "../edit/preview.js";
+import {templates} from "../edit/templates.js";
+import {testRun} from "../edit/test.js";
+import {readOnly} from "../edit/view.js";
+import {subscribe} from "../live.js";
+import {go, stays, team} from "../navigation.js";
+import {notifyBoxes} from "../notifications.js";
+import {action, empty, jobAddress, newAddress, sections, time} from "../parts.js";
+import {rehearse} from "../rehearse/form.js";
+import {identified, may} from "../state.js";
 
 /** @typedef {{text: string, began: Definition}} Draft */
 /** @typedef {{kind: string, name: string}} Subject what is edited; a new one has no name */
@@ -24,7 +24,8 @@ const kinds = Object.keys(sections);
 
 /** @param {import("../navigation.js").Page} page */
 export async function open(page) {
-  const kind = kinds.find((one) => page.params[one]) ?? subjectOf(templates[page.query.get("template") ?? ""]?.[1] ?? "").kind;
+  const kind =
+    kinds.find((one) => page.params[one]) ?? subjectOf(templates[page.query.get("template") ?? ""]?.[1] ?? "").kind;
   const subject = { kind, name: page.params[kind] ?? "" };
   page.title(subject.name ? `Edit ${subject.name}` : `New ${kind}`);
   /** @type {Definition} */
@@ -32,10 +33,16 @@ export async function open(page) {
   /** @type {import("../../api").NamedView | false} */
   let view;
   try {
-    [began, view] = await Promise.all([initialText(subject, page.query, page.signal), kind !== "job" && subject.name !== "" && get(pathOf(kind, subject.name), null, page.signal), identified]);
+    [began, view] = await Promise.all([
+      initialText(subject, page.query, page.signal),
+      kind !== "job" && subject.name !== "" && get(pathOf(kind, subject.name), null, page.signal), identified
+    ]);
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 404) throw error;
-    return { node: h("div", null, h("h1", null, subject.name || page.query.get("copy")), empty(`There is no ${kind} with this name.`, h("a", { href: newAddress(kind) }, "Create one"))) };
+    return {
+      node: h("div", null, h("h1", null, subject.name || page.query.get("copy")),
+        empty(`There is no ${kind} with this name.`, h("a", { href: newAddress(kind) }, "Create one")))
+    };
   }
   const needed = needs(subject, view ? view.definition.scope || "*" : undefined);
   if (!view || may(needed.role, needed.scope)) return { node: form(page, subject, began) };
@@ -44,7 +51,8 @@ export async function open(page) {
 }
 
 /** home is the page that shows a definition, or lists those of its kind. */
-const home = (/** @type {Subject} */ { kind, name }) => (kind === "job" && name ? jobAddress(name) : `#/${sections[kind]}`);
+const home = (/** @type {Subject} */ { kind, name }) =>
+  (kind === "job" && name ? jobAddress(name) : `#/${sections[kind]}`);
 
 /**
  * needs returns the role that saving takes. Without a name, it is also that of deleting.
@@ -52,7 +60,8 @@ const home = (/** @type {Subject} */ { kind, name }) => (kind === "job" && name 
  * @param {string} [scope] to which it belongs, if that is known
  * @returns {{role: import("../state.js").Role, scope?: string}}
  */
-const needs = ({ kind, name }, scope) => (kind === "scope" ? { role: "admin", scope: name || "*" } : { role: "write", scope });
+const needs = ({ kind, name }, scope) =>
+  (kind === "scope" ? { role: "admin", scope: name || "*" } : { role: "write", scope });
 
 /**
  * subjectOf reads what a text defines. Without a name, it is taken for a job.
@@ -63,7 +72,9 @@ function subjectOf(text) {
   for (const kind of kinds) {
     const key = kind === "job" ? "name" : kind;
     const name = new RegExp(String.raw`^(?:${key}|[\s{,]*"${key}"):\s*["']?([^\s"',#]+)`, "m").exec(text)?.[1];
-    if (name && !(kind === "scope" && /^(schedule|command|executor|needs|jobs):/m.test(text))) return { kind, name }; // else it is a job's scope
+    if (name && !(kind === "scope" && /^(schedule|command|executor|needs|jobs):/m.test(text))) {
+      return { kind, name }; // else it is a job's scope
+    }
   }
   return { kind: "job", name: "" };
 }
@@ -78,7 +89,13 @@ function subjectOf(text) {
 async function initialText(subject, query, signal) {
   if (subject.name) return definitionOf(subject, signal);
   const copied = query.get("copy");
-  if (copied) return { text: (await definitionOf({ kind: "job", name: copied }, signal)).text.replace(/^name:.*$/m, `name: ${copied}-copy`), version: "" };
+  if (copied) {
+    return {
+      text:
+        (await definitionOf({ kind: "job", name: copied }, signal)).text.replace(/^name:.*$/m, `name: ${copied}-copy`),
+      version: ""
+    };
+  }
   const [, text] = templates[query.get("template") ?? ""] ?? templates[""];
   const scoped = team() ? text.replace(/^(name|calendar|pause):.*\n/, (first) => `${first}scope: ${team()}\n`) : text;
   return { text: query.get("yaml") ?? scoped.replace("JOB", query.get("job") ?? "JOB"), version: "" };
@@ -99,12 +116,16 @@ function form(page, subject, began) {
   let saved = false;
   const notes = h("div", { class: "meanwhile" });
 
-  const field = editor({ signal: page.signal, text: kept?.text ?? began.text, typed(text) {
-    result.typed(text);
-    test.typed(text);
-    news.read(text, !isList(text));
-    saveDraft();
-  } });
+  const field = editor({
+    signal: page.signal,
+    text: kept?.text ?? began.text,
+    typed(text) {
+      result.typed(text);
+      test.typed(text);
+      news.read(text, !isList(text));
+      saveDraft();
+    }
+  });
   /** @param {(text: string) => string} change */
   const write = (change) => field.replace(change(field.text()));
   const news = notifyBoxes(write);
@@ -123,7 +144,12 @@ function form(page, subject, began) {
   const warn = (event) => (dirty() || test.running()) && event.preventDefault();
   addEventListener("beforeunload", warn, { signal: page.signal });
   page.signal.addEventListener("abort", () => {
-    if (dirty()) toast(["You have unsaved changes. They are kept while this tab is open. ", h("a", { href: address }, "Continue editing")]);
+    if (dirty()) {
+      toast([
+        "You have unsaved changes. They are kept while this tab is open. ",
+        h("a", { href: address }, "Continue editing")
+      ]);
+    }
   });
 
   /** save writes the text. It replaces only the version that was loaded. */
@@ -132,9 +158,15 @@ function form(page, subject, began) {
     const { kind, name } = subjectOf(text);
     const replaces = kind === subject.kind && name === subject.name && began.version;
     try {
-      if (isList(text)) await request("POST", "v1/jobs:apply", { body: text, headers: { "Content-Type": "text/yaml" } });
-      else if (replaces) await request("PUT", pathOf(kind, name), { body: text, headers: { "Content-Type": "text/yaml", "If-Match": began.version } });
-      else await request(name ? "PUT" : "POST", name ? pathOf(kind, name) : "v1/jobs", { body: text, headers: { "Content-Type": "text/yaml", "If-None-Match": "*" } });
+      if (isList(text)) {
+        await request("POST", "v1/jobs:apply", { body: text, headers: { "Content-Type": "text/yaml" } });
+      } else if (replaces) {
+        await request("PUT", pathOf(kind, name),
+          { body: text, headers: { "Content-Type": "text/yaml", "If-Match": began.version } });
+      } else {
+        await request(name ? "PUT" : "POST", name ? pathOf(kind, name) : "v1/jobs",
+          { body: text, headers: { "Content-Type": "text/yaml", "If-None-Match": "*" } });
+      }
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
       if (error.status === 412 && replaces) return resolveConflict();
@@ -144,11 +176,23 @@ function form(page, subject, began) {
       throw new Error("Not saved: there are mistakes in the text.");
     }
     if (isList(text) || !name) return leave("Saved.", { kind, name: "" });
-    leave([`${name} saved. `, kind === "job" && action({ label: "Run it now", class: "small", role: "run", act: () => run(name) })], { kind, name });
+    leave(
+      [
+        `${name} saved. `,
+        kind === "job" && action({ label: "Run it now", class: "small", role: "run", act: () => run(name) })
+      ],
+      { kind, name });
   }
 
   async function remove() {
-    if (!(await confirm(`Delete ${subject.name}?`, ["All its versions are deleted too.", subject.kind === "pause" && " To choose what becomes of missed runs, resume it first."], "Delete", { danger: true }))) return;
+    if (!(await confirm(`Delete ${subject.name}?`,
+          [
+            "All its versions are deleted too.",
+            subject.kind === "pause" && " To choose what becomes of missed runs, resume it first."
+          ],
+          "Delete", { danger: true }))) {
+      return;
+    }
     await request("DELETE", pathOf(subject.kind, subject.name));
     leave(`${subject.name} deleted.`, subject);
   }
@@ -184,19 +228,30 @@ function form(page, subject, began) {
   }
 
   subscribe(async (digest) => {
-    if (!subject.name || saved || !(digest.more || (isJob ? digest.jobs.includes(subject.name) : digest.cluster))) return;
+    if (!subject.name || saved || !(digest.more || (isJob ? digest.jobs.includes(subject.name) : digest.cluster))) {
+      return;
+    }
     const now = await definitionOf(subject).catch(() => null);
     if (!now || page.signal.aborted || saved || now.version === began.version) return;
-    if (now.text === began.text) began = now; // it was disabled or enabled, or written as it was
-    else show(notes, h("p", { class: "banner amber", role: "status" }, `${subject.name} has changed since you opened it. `, action({ label: "Show", class: "small", role: "read", act: resolveConflict })));
+    if (now.text === began.text) {
+      began = now; // it was disabled or enabled, or written as it was
+    } else {
+      show(notes,
+        h("p", { class: "banner amber", role: "status" }, `${subject.name} has changed since you opened it. `,
+          action({ label: "Show", class: "small", role: "read", act: resolveConflict })));
+    }
   }, page.signal);
 
   const saving = action({ label: "Save", class: "primary", ...needs(subject), act: save });
   saving.title ||= "Ctrl S";
-  const testing = action({ label: "Test run", role: "write", act() {
-    if (isList(field.text())) throw new Error("A test run takes one job, and this text has several.");
-    return test.start(field.text());
-  } });
+  const testing = action({
+    label: "Test run",
+    role: "write",
+    act() {
+      if (isList(field.text())) throw new Error("A test run takes one job, and this text has several.");
+      return test.start(field.text());
+    }
+  });
   testing.title ||= "Run this text once, without saving it (Ctrl Enter)";
   document.addEventListener("keydown", (event) => {
     const button = event.key === "s" ? saving : event.key === "Enter" && isJob ? testing : null;
@@ -206,24 +261,56 @@ function form(page, subject, began) {
   }, { signal: page.signal });
 
   if (kept) {
-    show(notes, h("p", { class: "banner" }, "These are unsaved changes from before. ", h("button", { class: "small", onclick: () => {
-      began = fresh;
-      field.replace(fresh.text);
-      show(notes);
-    } }, "Discard")));
+    show(notes,
+      h("p", { class: "banner" }, "These are unsaved changes from before. ",
+        h("button", {
+          class: "small",
+          onclick: () => {
+            began = fresh;
+            field.replace(fresh.text);
+            show(notes);
+          }
+        },
+          "Discard")));
   }
   result.validate(field.text());
-  requestAnimationFrame(() => document.querySelector(".templates [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" })); // a phone shows only some
+  requestAnimationFrame(() => document.querySelector(".templates [aria-current]")?.scrollIntoView({
+    block: "nearest",
+    inline: "center"
+  })); // a phone shows only some
   const chosen = page.query.get("template") ?? "";
   return h("div", { class: "edit" },
-    h("div", { class: "head" }, h("div", null, h("h1", null, subject.name ? ["Edit ", h("a", { href: home(subject) }, subject.name)] : `New ${subject.kind}`)),
+    h("div", { class: "head" },
+      h("div", null,
+        h("h1", null, subject.name ? ["Edit ", h("a", { href: home(subject) }, subject.name)] : `New ${subject.kind}`)),
       h("div", { class: "actions" }, h("a", { class: "button", href: home(subject) }, "Cancel"),
-        subject.kind !== "scope" && h("button", { type: "button", title: "Compare tomorrow with and without this change; nothing is started", onclick: () => rehearse(field.text()) }, "Rehearse it"),
-        isJob ? testing : subject.name && (subject.kind !== "scope" || may("admin", "*")) && action({ label: "Delete", class: "danger", ...needs({ ...subject, name: "" }), act: remove }), saving)),
-    !subject.name && !page.query.has("copy") && !page.query.has("yaml") && h("div", { class: "templates", role: "navigation", "aria-label": "Templates" },
-      Object.entries(templates).map(([key, [name, text]]) => sections[subjectOf(text).kind] === sections[subject.kind] && h("a", { class: "button small", href: newAddress(subject.kind, key), "aria-current": key === chosen ? "true" : null }, name))),
+        subject.kind !== "scope"
+          && h("button", {
+               type: "button",
+               title: "Compare tomorrow with and without this change; nothing is started",
+               onclick: () => rehearse(field.text())
+             },
+            "Rehearse it"),
+        isJob ? testing
+              : subject.name && (subject.kind !== "scope" || may("admin", "*"))
+            && action({ label: "Delete", class: "danger", ...needs({...subject, name: "" }), act: remove }),
+        saving)),
+    !subject.name && !page.query.has("copy") && !page.query.has("yaml")
+      && h("div", { class: "templates", role: "navigation", "aria-label": "Templates" },
+        Object.entries(templates).map(([key, [name, text]]) => sections[subjectOf(text).kind] === sections[subject.kind]
+            && h("a", {
+                 class: "button small",
+                 href: newAddress(subject.kind, key),
+                 "aria-current": key === chosen ? "true" : null
+               },
+              name))),
     notes,
-    h("div", { class: "halves" }, h("div", null, field.node, h("p", { class: "soft keys-line", id: "editor-keys" }, h("kbd", null, "Ctrl Space"), " suggests, ", h("kbd", null, "Ctrl S"), " saves, ", isJob && [h("kbd", null, "Ctrl Enter"), " tests, "], h("kbd", null, "Tab"), " indents, ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the editor"), isJob && news.node),
+    h("div", { class: "halves" },
+      h("div", null, field.node,
+        h("p", { class: "soft keys-line", id: "editor-keys" }, h("kbd", null, "Ctrl Space"), " suggests, ",
+          h("kbd", null, "Ctrl S"), " saves, ", isJob && [h("kbd", null, "Ctrl Enter"), " tests, "],
+          h("kbd", null, "Tab"), " indents, ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the editor"),
+        isJob && news.node),
       h("div", { class: "aside" }, test.node, result.node)));
 }
 
@@ -274,15 +361,18 @@ async function definitionOf({ kind, name }, signal) {
 async function askWhichVersion({ kind, name }, began, theirs, mine) {
   const [latest] = await get(pathOf(kind, name, "/versions")).catch(() => []);
   const who = latest?.by && latest.by !== "anonymous" ? latest.by : "Somebody";
-  return /** @type {Promise<"theirs" | "mine" | undefined>} */ (openDialog("Conflicting changes", (close) => [
-    h("h2", null, who, " has changed ", name, latest && [" ", time(latest.written_at, { ago: true })]),
-    h("p", { class: "text" }, "Your changes are not lost. These are both versions:"),
-    h("div", { class: "both" },
-      h("section", null, h("h3", null, who === "Somebody" ? "Other changes" : who), difference(began.text, theirs.text)),
-      h("section", null, h("h3", null, "You"), began.text.trimEnd() === mine.trimEnd() ? h("p", { class: "soft" }, "Nothing.") : difference(began.text, mine))),
-    h("footer", null,
-      h("button", { type: "button", onclick: () => close("theirs") }, "Discard mine"),
-      h("button", { type: "button", onclick: () => close("mine") }, "Overwrite with mine"),
-      h("button", { type: "button", class: "primary", autofocus: true, onclick: () => close() }, "Continue editing")),
-  ], "conflict"));
+  return /** @type {Promise<"theirs" | "mine" | undefined>} */ (openDialog("Conflicting changes",
+    (close) => [h("h2", null, who, " has changed ", name, latest && [" ", time(latest.written_at, { ago: true })]),
+      h("p", { class: "text" }, "Your changes are not lost. These are both versions:"),
+      h("div", { class: "both" },
+        h("section", null, h("h3", null, who === "Somebody" ? "Other changes" : who),
+          difference(began.text, theirs.text)),
+        h("section", null, h("h3", null, "You"),
+          began.text.trimEnd() === mine.trimEnd() ? h("p", { class: "soft" }, "Nothing.")
+                                                  : difference(began.text, mine))),
+      h("footer", null, h("button", { type: "button", onclick: () => close("theirs") }, "Discard mine"),
+        h("button", { type: "button", onclick: () => close("mine") }, "Overwrite with mine"),
+        h("button", { type: "button", class: "primary", autofocus: true, onclick: () => close() },
+          "Continue editing"))],
+    "conflict"));
 }

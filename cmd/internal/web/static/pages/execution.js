@@ -1,31 +1,62 @@
 // An execution's page: its outcome, the reason for it, and its output.
 
-import { run } from "../actions.js";
-import { get, jobPath, post } from "../api.js";
-import { confirm, toast } from "../dialog.js";
-import { h } from "../dom.js";
-import { course } from "../executions/attempts.js";
-import { starter } from "../executions/origin.js";
-import { runsOf } from "../job/runs.js";
-import { go } from "../navigation.js";
-import { plain } from "../output/ansi.js";
-import { outputPanel } from "../output/panel.js";
-import { panel } from "../panel.js";
-import { action, badge, editAddress, empty, executionAddress, isBad, isOpen, jobAddress, lasting, sentencesOf, spaced, strip, time, took } from "../parts.js";
-import { subject } from "../state.js";
-import { instant, plural, span } from "../time.js";
+import {run} from "../actions.js";
+import {get, jobPath, post} from "../api.js";
+import {confirm, toast} from "../dialog.js";
+import {h} from "../dom.js";
+import {course} from "../executions/attempts.js";
+import {starter} from "../executions/origin.js";
+import {runsOf} from "../job/runs.js";
+import {go} from "../navigation.js";
+import {plain} from "../output/ansi.js";
+import {outputPanel} from "../output/panel.js";
+import {panel} from "../panel.js";
+import {
+  action,
+  badge,
+  editAddress,
+  empty,
+  executionAddress,
+  isBad,
+  isOpen,
+  jobAddress,
+  lasting,
+  sentencesOf,
+  spaced,
+  strip,
+  time,
+  took
+} from "../parts.js";
+import {subject} from "../state.js";
+import {instant, plural, span} from "../time.js";
 
 /** @typedef {import("../dom.js").Child} Child */
 /** @typedef {import("../../api").Why} Why */
-/** @typedef {import("../../api").Execution & {job_version?: number, retry_at?: string, children?: {job_name: string, execution: string}[]}} Part */
+/**
+ * @typedef {import("../../api").Execution & {job_version?: number, retry_at?: string, children?: {job_name: string,
+ * execution: string}[]}} Part
+ */
 /** @typedef {import("../job/runs.js").Run} Run */
-/** @typedef {{before: Run[], next: Run[], zone?: string, params?: string[]}} Around runs of the job beside this one, the nearest first, the job's zone, and its parameters in order */
+/**
+ * @typedef {{before: Run[], next: Run[], zone?: string, params?: string[]}} Around runs of the job beside this one,
+ * the nearest first, the job's zone, and its parameters in order
+ */
 /** @typedef {{parts: Part[], why: Why | null, part: Part}} Loaded */
 
 /** causes has a label for each cause, and for each kind of trigger. */
 const causes = /** @type {Record<string, string>} */ ({
-  scheduled: "Its schedule", catch_up: "Its schedule, caught up", manual: "Run by hand", chain: "Another job has ended", backfill: "Run by hand for the past", boot: "Its member has started",
-  booking: "A booking", repair: "A repair", ping: "A ping, while it was not due", webhook: "A webhook", file: "A file", message: "A message",
+  scheduled: "Its schedule",
+  catch_up: "Its schedule, caught up",
+  manual: "Run by hand",
+  chain: "Another job has ended",
+  backfill: "Run by hand for the past",
+  boot: "Its member has started",
+  booking: "A booking",
+  repair: "A repair",
+  ping: "A ping, while it was not due",
+  webhook: "A webhook",
+  file: "A file",
+  message: "A message",
 });
 
 /**
@@ -62,29 +93,48 @@ export function open(page) {
     when: (digest) => digest.more || digest.executions.some((x) => x.execution.split(".")[0] === id),
     load: async (signal) => {
       const path = `v1/executions/${encodeURIComponent(id)}`;
-      const [parts, why] = await Promise.all([get(path, { output_size_limit: 1 }, signal).catch(gone), get(`${path}/why`, null, signal).catch(() => null)]);
-      if (!parts) return (loaded = null);
+      const [parts, why] = await Promise.all(
+        [get(path, { output_size_limit: 1 }, signal).catch(gone), get(`${path}/why`, null, signal).catch(() => null)]);
+      if (!parts) {
+        loaded = null;
+        return null;
+      }
       loaded = { parts, why, part: chosen(parts) };
       if (!page.signal.aborted) subject.scope = loaded.part.scope ?? "";
       page.title(`${loaded.part.job_name} ${id}`);
       if (loaded.part.progress?.total) {
         const { itemList } = await import("../executions/items.js");
-        if (!items) place.append((items = itemList(page, id, () => /** @type {Loaded} */ (loaded).part, (x) => output.update(x, query))).node);
+        if (!items) {
+          items = itemList(page, id, () => /** @type {Loaded} */ (loaded).part, (x) => output.update(x, query));
+          place.append(items.node);
+        }
       }
       showOutput();
       if (!around) loadNeighbours(loaded.part);
       return loaded;
     },
-    view: () => !loaded ? empty(`There is no execution ${id}, or it is no longer kept.`, h("a", { href: "#/executions" }, "See the latest")) : [
-      head(loaded, id, around),
-      facts(loaded, around),
-      values(loaded.part, around?.params),
-      (loaded.why?.members?.length ?? 0) > 0 && members(/** @type {Why} */ (loaded.why)),
-      loaded.part.state !== "skipped" && !loaded.part.progress && !loaded.part.problem && course(loaded.parts, {
-        chosen: loaded.part, all, address: (n) => `${executionAddress(/** @type {Loaded} */ (loaded).part.job_name, id)}?slot=${n}`,
-        more: () => { all = true; about.redraw(); },
-      }),
-    ],
+    view: () => {
+      if (!loaded) {
+        return empty(
+          `There is no execution ${id}, or it is no longer kept.`, h("a", { href: "#/executions" }, "See the latest"));
+      }
+      const hasCourse = loaded.part.state !== "skipped" && !loaded.part.progress && !loaded.part.problem;
+      return [
+        head(loaded, id, around),
+        facts(loaded, around),
+        values(loaded.part, around?.params),
+        (loaded.why?.members?.length ?? 0) > 0 && members(/** @type {Why} */ (loaded.why)),
+        hasCourse && course(loaded.parts, {
+          chosen: loaded.part,
+          all,
+          address: (n) => `${executionAddress(/** @type {Loaded} */ (loaded).part.job_name, id)}?slot=${n}`,
+          more: () => {
+            all = true;
+            about.redraw();
+          },
+        }),
+      ];
+    },
   });
 
   const showOutput = () => (items ? items.refresh() : loaded && output.update(loaded.part, query));
@@ -93,16 +143,29 @@ export function open(page) {
   async function loadNeighbours(x) {
     around = { before: [], next: [] };
     const ran = { output_size_limit: 1, skipped: "false", waiting: "false" };
-    const [before, next, job] = await Promise.all([
-      get("v1/executions", { job: x.job_name, before: id, limit: 20, ...ran }, page.signal),
-      get(jobPath(x.job_name, "/executions"), { _sort: "id", _order: "ASC", _start: 0, _end: 8, from: x.created_at, ...ran }, page.signal),
-      get(jobPath(x.job_name), { fields: "timezone,params" }, page.signal).catch(() => null), // it may be deleted
-    ]).catch(() => [[], [], null]);
-    around = { before: runsOf(before), next: runsOf(next).filter((other) => Number(other.id) > Number(id)), zone: job?.timezone, params: Object.keys(job?.params ?? {}) };
+    const [before, next, job] =
+      await Promise
+        .all([
+          get("v1/executions", { job: x.job_name, before: id, limit: 20, ...ran }, page.signal),
+          get(jobPath(x.job_name, "/executions"),
+            { _sort: "id", _order: "ASC", _start: 0, _end: 8, from: x.created_at, ...ran }, page.signal),
+          get(jobPath(x.job_name), { fields: "timezone,params" }, page.signal).catch(() => null), // it may be deleted
+        ])
+        .catch(() => [[], [], null]);
+    around = {
+      before: runsOf(before),
+      next: runsOf(next).filter((other) => Number(other.id) > Number(id)),
+      zone: job?.timezone,
+      params: Object.keys(job?.params ?? {})
+    };
     about.redraw();
   }
 
-  const second = setInterval(() => { if (!document.hidden && loaded?.parts.some(isOpen)) for (const one of [about, items]) one?.redraw(); }, 1000);
+  const second = setInterval(() => {
+    if (!document.hidden && loaded?.parts.some(isOpen)) {
+      for (const one of [about, items]) one?.redraw();
+    }
+  }, 1000);
   page.signal.addEventListener("abort", () => clearInterval(second));
   return {
     node: h("div", { class: "execution" }, about.node, place, output.node),
@@ -123,12 +186,19 @@ export function open(page) {
  */
 function sentence({ parts, why, part }) {
   if (parts.length > 1) {
-    const count = (/** @type {string[]} */ ...states) => parts.filter((x) => states.includes(x.state)).length;
+    const count = (/** @type {string[]} */...states) => parts.filter((x) => states.includes(x.state)).length;
     const failed = count("failed", "lost");
     const running = parts.filter(isOpen).length;
     const cancelled = count("cancelled");
     const of = `of ${parts.length} members`;
-    return [failed ? `Failed on ${failed} ${of}.` : running ? `Running on ${running} ${of}.` : cancelled ? `Cancelled on ${cancelled} ${of}.` : `Succeeded on all ${parts.length} members.`, null];
+    return [
+      failed ? `Failed on ${failed} ${of}.`
+        : running ? `Running on ${running} ${of}.`
+        : cancelled
+        ? `Cancelled on ${cancelled} ${of}.`
+        : `Succeeded on all ${parts.length} members.`,
+      null
+    ];
   }
   const [first = `It is ${part.state}.`, ...more] = why?.text ? sentencesOf(why, true) : [];
   return [first, more.length > 0 && spaced(more)];
@@ -151,34 +221,77 @@ function head(loaded, id, around) {
   const repairable = !open && !part.repaired_by && !part.skipped_to;
   const repairs = () => import("../executions/repair.js");
   /** @param {Run | undefined} to @param {string} text @param {string} name */
-  const neighbour = (to, text, name) => (to ? h("a", { class: "button small", href: executionAddress(job, to.id), title: `${name}: ${to.state}`, "aria-label": `${name}: ${to.state}` }, text) : null);
+  const neighbour = (to, text, name) => (
+    to ? h("a", {
+      class: "button small",
+      href: executionAddress(job, to.id),
+      title: `${name}: ${to.state}`,
+      "aria-label": `${name}: ${to.state}`
+    },
+           text)
+       : null);
   return h("div", { class: "head" },
     h("div", null,
-      h("p", { class: "trail" }, h("a", { href: jobAddress(job) }, job), h("span", { class: "soft" }, `execution ${id}`), badge(open ? (parts.find(isOpen) ?? part).state : part.state), neighbour(around?.before[0], "‹", "Previous run"), neighbour(around?.next[0], "›", "Next run")),
+      h("p", { class: "trail" }, h("a", { href: jobAddress(job) }, job),
+        h("span", { class: "soft" }, `execution ${id}`), badge(open ? (parts.find(isOpen) ?? part).state : part.state),
+        neighbour(around?.before[0], "‹", "Previous run"), neighbour(around?.next[0], "›", "Next run")),
       h("h1", null, first),
-      why?.output && h("pre", { class: "last-words" }, why.output.split("\n").map((line) => plain(line).slice(0, 300)).filter((line) => line.trim()).slice(-3).join("\n")),
+      why?.output
+        && h("pre", { class: "last-words" },
+          why.output.split("\n")
+            .map((line) => plain(line).slice(0, 300))
+            .filter((line) => line.trim())
+            .slice(-3)
+            .join("\n")),
       more && h("p", { class: "soft" }, more),
-      why?.rule && h("p", { class: "soft" }, "Decided by ", h("code", null, why.rule), why.unsaid ? ", which is the default." : ", set in the job.")),
-    h("div", { class: "actions" },
-      releasable.includes(part.wait ?? "") && action({
-        label: "Start anyway", role: "run",
-        act: async () => {
-          if (!(await confirm(`Start execution ${id} of ${job} anyway?`, `It has not started because ${part.waits_for}. It keeps its date; overlap and resources still apply.`, "Start it", { stay: "Go back" }))) return;
-          await post(`v1/executions/${part.group}/release`);
-          toast("Released.");
-        },
-      }),
+      why?.rule
+        && h("p", { class: "soft" }, "Decided by ", h("code", null, why.rule),
+          why.unsaid ? ", which is the default." : ", set in the job.")),
+    h("div", { class: "actions" }, releasable.includes(part.wait ?? "") && action({
+      label: "Start anyway",
+      role: "run",
+      act: async () => {
+        if (!(await confirm(`Start execution ${id} of ${job} anyway?`,
+              `It has not started because ${part.waits_for}. It keeps its date; overlap and resources still apply.`,
+              "Start it", { stay: "Go back" }))) {
+          return;
+        }
+        await post(`v1/executions/${part.group}/release`);
+        toast("Released.");
+      },
+    }),
       open && action({
-        label: "Cancel", role: "run", class: "danger",
+        label: "Cancel",
+        role: "run",
+        class: "danger",
         act: async () => {
-          if (!(await confirm(`Cancel execution ${id} of ${job}?`, part.attempts?.length || part.progress ? "It is stopped on all its members and not retried." : "It will not start.", "Cancel the execution", { danger: true, stay: "Go back" }))) return;
+          if (!(await confirm(`Cancel execution ${id} of ${job}?`,
+                part.attempts?.length || part.progress
+                  ? "It is stopped on all its members and not retried."
+                  : "It will not start.",
+                "Cancel the execution", { danger: true, stay: "Go back" }))) {
+            return;
+          }
           await post(jobPath(job, `/executions/${encodeURIComponent(id)}/cancel`));
           toast("Cancelling.");
         },
       }),
-      repairable && (failed || Boolean(part.children?.length)) && action({ label: failed ? "Retry" : "Retry what failed after it", role: "run", class: failed ? "primary" : "", act: async () => (await repairs()).retry(parts) }),
-      repairable && failed && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
-      action({ label: open ? "Run another" : "Run again", role: "run", act: async () => { const next = await run(job, id); if (next) go(executionAddress(job, next)); } })));
+      repairable && (failed || Boolean(part.children?.length)) && action({
+        label: failed ? "Retry" : "Retry what failed after it",
+        role: "run",
+        class: failed ? "primary" : "",
+        act: async () => (await repairs()).retry(parts)
+      }),
+      repairable && failed
+        && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
+      action({
+        label: open ? "Run another" : "Run again",
+        role: "run",
+        act: async () => {
+          const next = await run(job, id);
+          if (next) go(executionAddress(job, next));
+        }
+      })));
 }
 
 /**
@@ -192,10 +305,15 @@ function facts({ part, parts }, around) {
   const due = instant(part.due);
   const lateBy = due && begun && !part.backfill && !part.repairs ? (begun.getTime() - due.getTime()) / 1000 : 0;
   const lasts = took(part);
-  const usual = (around?.before ?? []).filter((x) => x.state === "succeeded" && x.took).map((x) => x.took).sort((a, b) => a - b);
+  const usual =
+    (around?.before ?? []).filter((x) => x.state === "succeeded" && x.took).map((x) => x.took).sort((a, b) => a - b);
   const typical = usual[Math.floor(usual.length / 2)];
-  const whole = begun && instant(part.finished_at) ? (/** @type {Date} */ (instant(part.finished_at)).getTime() - begun.getTime()) / 1000 : 0;
-  const links = (/** @type {{job_name: string, execution: string, outcome?: string}[]} */ all) => all.map((x) => h("a", { href: executionAddress(x.job_name, x.execution) }, `${x.job_name} ${x.execution}`, x.outcome && h("span", { class: "soft" }, ` ${x.outcome}`)));
+  const whole = begun && instant(part.finished_at)
+    ? (/** @type {Date} */ (instant(part.finished_at)).getTime() - begun.getTime()) / 1000
+    : 0;
+  const links = (/** @type {{job_name: string, execution: string, outcome?: string}[]} */ all) => all.map(
+    (x) => h("a", { href: executionAddress(x.job_name, x.execution) }, `${x.job_name} ${x.execution}`,
+      x.outcome && h("span", { class: "soft" }, ` ${x.outcome}`)));
   /** @type {[string, Child][]} */
   const loaded = [
     ["Cause", part.marked ? "Marked as done" : causes[part.trigger ?? part.cause] ?? part.cause],
@@ -207,21 +325,51 @@ function facts({ part, parts }, around) {
     ["For date", part.date],
     ["Waits for", isOpen(part) && part.waits_for],
     ["After", part.parents?.length && links(part.parents)],
-    ["Chain started by", part.root && part.root !== String(part.group) && !part.parents?.some((x) => x.execution === part.root) && h("a", { href: `#/executions/${part.root}` }, `execution ${part.root}`)],
+    [
+      "Chain started by",
+      part.root && part.root !== String(part.group) && !part.parents?.some((x) => x.execution === part.root)
+        && h("a", { href: `#/executions/${part.root}` }, `execution ${part.root}`)
+    ],
     ["Triggered", part.children?.length && links(part.children)],
-    [part.skipped_to ? "Due from" : part.trigger ? "Arrived" : "Due", due && [at(due), part.skipped_to && [" to ", at(part.skipped_to), ` (${plural(part.skips ?? 1, "time")})`]]],
+    [
+      part.skipped_to ? "Due from"
+        : part.trigger
+        ? "Arrived"
+        : "Due",
+      due && [at(due), part.skipped_to && [" to ", at(part.skipped_to), ` (${plural(part.skips ?? 1, "time")})`]]
+    ],
     ["Created", (!begun || begun.getTime() - new Date(part.created_at).getTime() > 1000) && at(part.created_at)],
     ["Started", begun && [at(begun), lateBy >= 1 && h("span", { class: "amber" }, ` ${span(lateBy)} late`)]],
     ["Ended", begun && instant(part.finished_at) && at(part.finished_at)],
-    [isOpen(part) ? "Running for" : "Took", begun && [isOpen(part) ? lasting(part.started_at) : span(lasts), typical && h("span", { class: lasts > 2 * typical ? "amber" : "soft" }, `, usually ${span(typical)}`), whole > lasts + 1 && h("span", { class: "soft" }, `; ${span(whole)} with all attempts`)]],
-    ["Definition", part.job_version && h("a", { href: jobAddress(job, `?tab=versions&version=${part.job_version}`) }, `version ${part.job_version}`)],
-    ["Nearby runs", around && around.before.length + around.next.length > 0 && strip([...around.next].reverse().concat(part.state === "skipped" ? [] : runsOf([part]), around.before.slice(0, 19 - around.next.length)), job, Math.min(20, around.next.length + around.before.length + 1))],
+    [
+      isOpen(part) ? "Running for" : "Took",
+      begun &&
+        [
+          isOpen(part) ? lasting(part.started_at) : span(lasts),
+          typical && h("span", { class: lasts > 2 * typical ? "amber" : "soft" }, `, usually ${span(typical)}`),
+          whole > lasts + 1 && h("span", { class: "soft" }, `; ${span(whole)} with all attempts`)
+        ]
+    ],
+    [
+      "Definition",
+      part.job_version
+        && h("a", { href: jobAddress(job, `?tab=versions&version=${part.job_version}`) }, `version ${part.job_version}`)
+    ],
+    [
+      "Nearby runs",
+      around && around.before.length + around.next.length > 0
+        && strip([...around.next].reverse().concat(
+                   part.state === "skipped" ? [] : runsOf([part]), around.before.slice(0, 19 - around.next.length)),
+          job, Math.min(20, around.next.length + around.before.length + 1))
+    ],
   ];
-  return h("dl", { class: "about" }, loaded.filter(([, what]) => what).map(([name, what]) => h("div", { "data-key": name }, h("dt", null, name), h("dd", null, what))),
+  return h("dl", { class: "about" }, loaded.filter(([, what]) => what).map(([name,
+    what]) => h("div", { "data-key": name }, h("dt", null, name), h("dd", null, what))),
     parts.flatMap((x) => x.warnings ?? []).slice(0, 3).map((text) => h("p", { class: "amber" }, text)));
 }
 
-const sources = /** @type {Record<string, string>} */ ({ given: "given", root: "from the first job of the chain", default: "the default" });
+const sources = /** @type {Record<string, string>} */ (
+  { given: "given", root: "from the first job of the chain", default: "the default" });
 
 /**
  * values lists the parameters that it got, with their sources, and the results that it hands on.
@@ -231,10 +379,16 @@ const sources = /** @type {Record<string, string>} */ ({ given: "given", root: "
 function values({ values: all = [], results = {} }, order = []) {
   const got = [...all].sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
   /** @type {(title: string, rows: [name: string, text: string, source?: Child][]) => Child} */
-  const list = (title, rows) => rows.length > 0 && h("section", { class: "panel framed" }, h("header", null, h("h2", null, title)), h("div", { class: "body" },
-    h("dl", { class: "facts" }, rows.map(([name, text, source]) => [h("dt", null, name), h("dd", null, h("code", null, text), " ", h("span", { class: "soft" }, source))]))));
+  const list = (title, rows) => rows.length > 0
+    && h("section", { class: "panel framed" }, h("header", null, h("h2", null, title)),
+      h("div", { class: "body" }, h("dl", { class: "facts" }, rows.map(([
+        name, text, source
+      ]) => [h("dt", null, name), h("dd", null, h("code", null, text), " ", h("span", { class: "soft" }, source))]))));
   return h("div", { class: "columns values" },
-    list("Parameters", got.map(({ name, text, source, job, execution }) => [name, text, job && execution ? ["from ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`)] : sources[source]])),
+    list("Parameters",
+      got.map(({ name, text, source, job, execution }) => [name, text,
+                job && execution ? ["from ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`)]
+                                 : sources[source]])),
     list("Results", Object.entries(results)));
 }
 
@@ -246,6 +400,10 @@ function members(why) {
   /** @type {Map<string, string[]>} */
   const lacks = new Map();
   for (const { name, against } of why.members ?? []) lacks.set(against, [...(lacks.get(against) ?? []), name]);
-  return h("ul", { class: "lacks" }, [...lacks].map(([against, names]) => h("li", null,
-    h("b", null, names.length > 8 ? `${names.slice(0, 8).join(", ")} and ${names.length - 8} more` : names.join(", ")), names.length > 1 ? " each " : " ", against || "could run it now")));
+  return h("ul", { class: "lacks" },
+    [...lacks].map(
+      ([against, names]) => h("li", null,
+        h("b", null,
+          names.length > 8 ? `${names.slice(0, 8).join(", ")} and ${names.length - 8} more` : names.join(", ")),
+        names.length > 1 ? " each " : " ", against || "could run it now")));
 }

@@ -1,16 +1,16 @@
 // The executions page: all jobs, latest first, as a list and a timeline.
 
-import { jobPath, post } from "../api.js";
-import { confirm, toast } from "../dialog.js";
-import { h, show } from "../dom.js";
-import { cutNote, warningNotes } from "../executions/cut.js";
-import { clear, filterOf, pastFilter, periodOf, states } from "../executions/filter.js";
-import { byJob, feed, isLive } from "../executions/list.js";
-import { chosenValues, origin } from "../executions/origin.js";
-import { search } from "../executions/search.js";
-import { panel } from "../panel.js";
-import { action, badge, empty, executionAddress, isBad, jobAddress, lasting, reasonText, time } from "../parts.js";
-import { plural, span, when } from "../time.js";
+import {jobPath, post} from "../api.js";
+import {confirm, toast} from "../dialog.js";
+import {h, show} from "../dom.js";
+import {cutNote, warningNotes} from "../executions/cut.js";
+import {clear, filterOf, pastFilter, periodOf, states} from "../executions/filter.js";
+import {byJob, feed, isLive} from "../executions/list.js";
+import {chosenValues, origin} from "../executions/origin.js";
+import {search} from "../executions/search.js";
+import {panel} from "../panel.js";
+import {action, badge, empty, executionAddress, isBad, jobAddress, lasting, reasonText, time} from "../parts.js";
+import {plural, span, when} from "../time.js";
 
 /** @typedef {import("../executions/list.js").Run} Run */
 
@@ -37,8 +37,11 @@ export function open(page) {
 
   /** @type {ReturnType<typeof panel>} */
   const list = panel({
-    signal: page.signal, when: (digest) => all.onChange(digest),
-    load: async (signal) => { await all.load(filterOf(query), signal); },
+    signal: page.signal,
+    when: (digest) => all.onChange(digest),
+    load: async (signal) => {
+      await all.load(filterOf(query), signal);
+    },
     view: () => {
       const held = drawn.size > 0 && list.node.querySelector(".all-runs")?.matches(":hover, :focus-within");
       const wanted = all.runs.filter(fits);
@@ -50,10 +53,21 @@ export function open(page) {
         h("h1", null, verdict(shown, query, all.more)),
         cutNote(all.since, all.more, all.runs.at(-1)?.part.created_at),
         warningNotes(all.warned),
-        shown.length > 0 && h("div", { class: "panel framed by-job" }, h("div", { class: "body" },
-          byJob(shown, { ...shownPeriod(shown), all: allJobs, more: () => { allJobs = true; list.redraw(); } }))),
-        h("div", { class: "executions-news", role: "status" }, fresh > 0 && h("button", { class: "small", onclick: renew }, `Show ${fresh} new`), cancelChosen(), retryChosen()),
-        shown.length > 0 ? h("ul", { class: "rows all-runs", onpointerleave: () => fresh > 0 && renew() }, shown.slice(0, rows).map((run) => row(run, chosen, list.redraw))) : nothing(),
+        shown.length > 0 && h("div", { class: "panel framed by-job" }, h("div", { class: "body" }, byJob(shown, {
+          ...shownPeriod(shown),
+          all: allJobs,
+          more: () => {
+            allJobs = true;
+            list.redraw();
+          }
+        }))),
+        h("div", { class: "executions-news", role: "status" },
+          fresh > 0 && h("button", { class: "small", onclick: renew }, `Show ${fresh} new`), cancelChosen(),
+          retryChosen()),
+        shown.length > 0
+          ? h("ul", { class: "rows all-runs", onpointerleave: () => fresh > 0 && renew() },
+              shown.slice(0, rows).map((run) => row(run, chosen, list.redraw)))
+          : nothing(),
         (shown.length > rows || all.more) && action({ label: "Older", role: "read", class: "older", act: older }),
       ];
     },
@@ -74,12 +88,15 @@ export function open(page) {
   function shownPeriod(runs) {
     const { from, to } = periodOf(query);
     const end = Math.min(Date.now(), to?.getTime() ?? Infinity);
-    return { from: from && !all.more ? from.getTime() : Math.min(...runs.map((run) => run.from), end - 60_000), to: end };
+    return {
+      from: from && !all.more ? from.getTime() : Math.min(...runs.map((run) => run.from), end - 60_000),
+      to: end
+    };
   }
 
   const nothing = () => ([...query].length
-    ? empty("No execution matches.", h("button", { class: "small", onclick: () => clear(page) }, "Show the latest"))
-    : empty("Nothing has run yet.", h("a", { href: "#/jobs" }, "See the jobs")));
+      ? empty("No execution matches.", h("button", { class: "small", onclick: () => clear(page) }, "Show the latest"))
+      : empty("Nothing has run yet.", h("a", { href: "#/jobs" }, "See the jobs")));
 
   async function older() {
     if (all.runs.length <= rows) await all.older(filterOf(query));
@@ -89,19 +106,31 @@ export function open(page) {
 
   function cancelChosen() {
     const runs = all.runs.filter((run) => chosen.has(run.id) && isLive(run));
-    return runs.length > 0 && action({ label: `Cancel ${plural(runs.length, "execution")}`, role: "run", class: "danger small", act: async () => {
-      await cancel(runs);
-      chosen.clear();
-      list.redraw();
-    } });
+    return runs.length > 0 && action({
+      label: `Cancel ${plural(runs.length, "execution")}`,
+      role: "run",
+      class: "danger small",
+      act: async () => {
+        await cancel(runs);
+        chosen.clear();
+        list.redraw();
+      }
+    });
   }
 
   function retryChosen() {
     const runs = all.runs.filter((run) => chosen.has(run.id) && isRetriable(run));
-    return runs.length > 0 && action({ label: `Retry ${plural(runs.length, "execution")}`, role: "run", class: "primary small", act: async () => {
-      if (await (await import("../executions/repair.js")).retryAll(runs.map((run) => run.id).reverse())) chosen.clear();
-      list.redraw();
-    } });
+    return runs.length > 0 && action({
+      label: `Retry ${plural(runs.length, "execution")}`,
+      role: "run",
+      class: "primary small",
+      act: async () => {
+        if (await (await import("../executions/repair.js")).retryAll(runs.map((run) => run.id).reverse())) {
+          chosen.clear();
+        }
+        list.redraw();
+      }
+    });
   }
 
   /** drawQuery shows the filters and, in place of the list, the search that they ask for. */
@@ -110,7 +139,8 @@ export function open(page) {
     searching.abort();
     searching = new AbortController();
     show(bar, pastFilter(page, query));
-    matches.replaceChildren(text ? search(text, filterOf(query), searching.signal) : ""); // show would copy a view that is still being filled
+    matches.replaceChildren(
+      text ? search(text, filterOf(query), searching.signal) : ""); // show would copy a view that is still being filled
     list.node.hidden = Boolean(text);
   }
 
@@ -137,13 +167,21 @@ export function open(page) {
 function verdict(runs, query, more) {
   const { from, to } = periodOf(query);
   const day = (/** @type {Date} */ at) => when(at, undefined, false);
-  const period = from && to ? ` from ${day(from)} to ${day(to)}` : from ? ` since ${day(from)}` : to ? ` until ${day(to)}` : "";
+  const period = from && to ? ` from ${day(from)} to ${day(to)}`
+    : from ? ` since ${day(from)}`
+    : to
+    ? ` until ${day(to)}`
+    : "";
   const only = states.find(([, state]) => state === query.get("state"))?.[0].toLowerCase() ?? "";
   const what = `${only} execution`.trim();
   if (runs.length === 0) return `No ${what}s${period}`;
   const count = (/** @type {string} */ of) => runs.filter((run) => of.split(",").includes(run.state)).length;
-  const counts = query.get("state") ? [] : states.map(([name, state]) => ({ name: name.toLowerCase(), n: count(state) })).filter(({ n }) => n);
-  return `${more ? "The latest " : ""}${plural(runs.length, what)}${period}${counts.length ? `: ${counts.map(({ name, n }) => `${n} ${name}`).join(", ")}` : query.get("state") ? "" : ", none failed"}`;
+  const counts = query.get("state")
+    ? []
+    : states.map(([name, state]) => ({ name: name.toLowerCase(), n: count(state) })).filter(({ n }) => n);
+  const all = `${more ? "The latest " : ""}${plural(runs.length, what)}${period}`;
+  if (counts.length) return `${all}: ${counts.map(({ name, n }) => `${n} ${name}`).join(", ")}`;
+  return query.get("state") ? all : `${all}, none failed`;
 }
 
 /**
@@ -153,11 +191,22 @@ function verdict(runs, query, more) {
 async function cancel(runs) {
   const does = `Cancel ${plural(runs.length, "execution")}`;
   const names = runs.map((run) => `${run.job} ${run.id}`);
-  if (!(await confirm(`${does}?`, h("ul", null, names.slice(0, 10).map((name) => h("li", null, name)), names.length > 10 && h("li", { class: "soft" }, `and ${names.length - 10} more`)), does, { danger: true, stay: "Go back" }))) return;
+  if (!(await confirm(`${does}?`,
+        h("ul", null, names.slice(0, 10).map((name) => h("li", null, name)),
+          names.length > 10 && h("li", { class: "soft" }, `and ${names.length - 10} more`)),
+        does, { danger: true, stay: "Go back" }))) {
+    return;
+  }
   /** @type {string[]} */
   const failed = [];
-  for (const run of runs) await post(jobPath(run.job, `/executions/${run.id}/cancel`)).catch((error) => failed.push(`${run.job} ${run.id}: ${error.message}`));
-  toast(failed.length ? `${failed.length} of ${runs.length} could not be cancelled. ${failed[0]}` : `${plural(runs.length, "execution")} cancelled.`, failed.length ? "bad" : "good");
+  for (const run of runs) {
+    await post(jobPath(run.job, `/executions/${run.id}/cancel`))
+      .catch((error) => failed.push(`${run.job} ${run.id}: ${error.message}`));
+  }
+  toast(failed.length
+      ? `${failed.length} of ${runs.length} could not be cancelled. ${failed[0]}`
+      : `${plural(runs.length, "execution")} cancelled.`,
+    failed.length ? "bad" : "good");
 }
 
 /**
@@ -167,22 +216,30 @@ async function cancel(runs) {
  */
 function row(run, chosen, redraw) {
   const { part, job, id } = run;
-  const why = !isLive(run) ? reasonText(part) : part.retry_at ? ["retries ", time(part.retry_at, { ago: true })] : part.waits_for ?? "";
+  const why = !isLive(run) ? reasonText(part)
+    : part.retry_at
+    ? ["retries ", time(part.retry_at, { ago: true })]
+    : part.waits_for ?? "";
   const cause = part.cause !== "scheduled" && origin(part);
   const values = chosenValues(part);
   return h("li", { "data-key": id, "data-row": true },
     isLive(run) || isRetriable(run) ? h("input", {
-      type: "checkbox", checked: chosen.has(id), "aria-label": `Select ${job} ${id}`,
+      type: "checkbox",
+      checked: chosen.has(id),
+      "aria-label": `Select ${job} ${id}`,
       onchange: (/** @type {Event} */ event) => {
         if (/** @type {HTMLInputElement} */ (event.target).checked) chosen.add(id);
         else chosen.delete(id);
         redraw();
       },
-    }) : h("span"),
-    h("a", { href: executionAddress(job, String(id)), "aria-label": `Execution ${id} of ${job}` }, time(new Date(run.from))),
+    })
+                                    : h("span"),
+    h("a", { href: executionAddress(job, String(id)), "aria-label": `Execution ${id} of ${job}` },
+      time(new Date(run.from))),
     h("a", { class: "of-job", href: jobAddress(job) }, job),
     h("span", null, badge(run.state, (part.skips ?? 0) > 1 ? `skipped ${plural(part.skips ?? 0, "time")}` : undefined)),
     h("span", { class: "why" }, why, why && cause && " · ", cause, values && [" ", values]),
     h("span", { class: "soft member" }, run.parts > 1 ? plural(run.parts, "member") : part.node_name),
-    h("span", { class: "end" }, part.attempts?.length ? (isLive(run) ? lasting(new Date(run.from)) : span((run.to - run.from) / 1000)) : ""));
+    h("span", { class: "end" },
+      part.attempts?.length ? (isLive(run) ? lasting(new Date(run.from)) : span((run.to - run.from) / 1000)) : ""));
 }

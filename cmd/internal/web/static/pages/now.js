@@ -1,16 +1,16 @@
 // The overview: what is wrong, and what is running, waiting and due next.
 
-import { get } from "../api.js";
-import { kinds } from "../attention.js";
-import { density } from "../density.js";
-import { h, show } from "../dom.js";
-import { team } from "../navigation.js";
-import { needingAttention } from "../now/attention.js";
-import { trend } from "../now/trend.js";
-import { panel } from "../panel.js";
-import { dueIn, empty, executionAddress, jobAddress, lasting, time } from "../parts.js";
-import { cluster, others, watch } from "../state.js";
-import { clock, digits, plural } from "../time.js";
+import {get} from "../api.js";
+import {kinds} from "../attention.js";
+import {density} from "../density.js";
+import {h, show} from "../dom.js";
+import {team} from "../navigation.js";
+import {needingAttention} from "../now/attention.js";
+import {trend} from "../now/trend.js";
+import {panel} from "../panel.js";
+import {dueIn, empty, executionAddress, jobAddress, lasting, time} from "../parts.js";
+import {cluster, others, watch} from "../state.js";
+import {clock, digits, plural} from "../time.js";
 
 /** @typedef {import("../../api").Overview} Overview */
 /** @typedef {import("../../api").Execution} Execution */
@@ -28,8 +28,13 @@ export function open(page) {
   watch(() => {
     if (page.signal.aborted) return;
     const { overview, error } = cluster;
-    if (overview) drawVerdict(verdict, overview);
-    else show(verdict, h("h1", { class: "soft", "aria-busy": error ? null : "true" }, error ? "The state of the cluster is unknown." : "Checking…"));
+    if (overview) {
+      drawVerdict(verdict, overview);
+    } else {
+      show(verdict,
+        h("h1", { class: "soft", "aria-busy": error ? null : "true" },
+          error ? "The state of the cluster is unknown." : "Checking…"));
+    }
     show(course, overview && trend(overview));
     course.hidden = !course.firstChild;
     attention.update(overview);
@@ -38,33 +43,58 @@ export function open(page) {
 
   const changed = (/** @type {import("../live.js").Digest} */ digest) => digest.more || digest.executions.length > 0;
   const running = panel({
-    title: "Running", signal: page.signal, when: changed,
+    title: "Running",
+    signal: page.signal,
+    when: changed,
     load: (signal) => get("v1/executions", { limit: 50, state: "running,cancelling", scope: team() }, signal),
-    view: (/** @type {Execution[]} */ all) => all.length === 0 ? empty("Nothing is running.") : h("ul", { class: "rows" }, all.map((x) => h("li", { "data-key": x.id, "data-row": true },
-      h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name), h("span", { class: "soft" }, x.progress?.text ?? x.node_name), h("span", { class: "end" }, "for ", lasting(x.started_at))))),
+    view: (/** @type {Execution[]} */ all) => all.length === 0
+      ? empty("Nothing is running.")
+      : h("ul", { class: "rows" },
+          all.map((x) => h("li", { "data-key": x.id, "data-row": true },
+                    h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name),
+                    h("span", { class: "soft" }, x.progress?.text ?? x.node_name),
+                    h("span", { class: "end" }, "for ", lasting(x.started_at))))),
   });
   const waiting = panel({
-    title: "Waiting", signal: page.signal, when: changed,
+    title: "Waiting",
+    signal: page.signal,
+    when: changed,
     load: (signal) => get("v1/executions", { limit: 50, state: "queued,backoff", scope: team() }, signal),
-    view: (/** @type {Execution[]} */ all) => all.length === 0 ? empty("Nothing is waiting.") : h("ul", { class: "rows stacked" }, all.map((x) => h("li", { "data-key": x.id, "data-row": true },
-      h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name), h("span", { class: "why" }, x.retry_at ? ["retries ", time(x.retry_at, { ago: true })] : (x.waits_for ?? x.reason ?? "")), h("span", { class: "end" }, time(x.created_at, { ago: true }))))),
+    view: (/** @type {Execution[]} */ all) => all.length === 0
+      ? empty("Nothing is waiting.")
+      : h("ul", { class: "rows stacked" },
+          all.map(
+            (x) => h("li", { "data-key": x.id, "data-row": true },
+              h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name),
+              h("span", { class: "why" },
+                x.retry_at ? ["retries ", time(x.retry_at, { ago: true })] : (x.waits_for ?? x.reason ?? "")),
+              h("span", { class: "end" }, time(x.created_at, { ago: true }))))),
   });
   const next = panel({
-    title: "Due next", signal: page.signal, tools: () => h("a", { href: "#/rehearse" }, "What happens tomorrow?"), when: (digest) => digest.more || digest.jobs.length > 0,
+    title: "Due next",
+    signal: page.signal,
+    tools: () => h("a", { href: "#/rehearse" }, "What happens tomorrow?"),
+    when: (digest) => digest.more || digest.jobs.length > 0,
     load: (signal) => {
       const from = new Date();
-      return get("v1/upcoming", { from: from.toISOString(), to: new Date(from.getTime() + ahead).toISOString(), step: "1m", scope: team() }, signal);
+      return get("v1/upcoming",
+        { from: from.toISOString(), to: new Date(from.getTime() + ahead).toISOString(), step: "1m", scope: team() },
+        signal);
     },
-    view: (/** @type {import("../../api").Upcoming} */ upcoming) => [
-      density(upcoming),
-      h("ul", { class: "rows" }, (cluster.overview?.next ?? []).map((due) => h("li", { "data-key": due.job, "data-row": true }, h("a", { href: jobAddress(due.job) }, due.job), h("span", { class: "end" }, dueIn(due.at))))),
-      upcoming.total === 0 && empty("Nothing is due within the hour."),
-    ],
+    view: (/** @type {import("../../api").Upcoming} */ upcoming) => [density(upcoming),
+      h("ul", { class: "rows" },
+        (cluster.overview?.next ?? [])
+          .map((due) => h("li", { "data-key": due.job, "data-row": true },
+                 h("a", { href: jobAddress(due.job) }, due.job), h("span", { class: "end" }, dueIn(due.at))))),
+      upcoming.total === 0 && empty("Nothing is due within the hour.")],
   });
   watch(next.redraw, page.signal); // it lists due times of the overview
   const minute = setInterval(() => document.hidden || next.refresh(), 60_000);
   page.signal.addEventListener("abort", () => clearInterval(minute));
-  return { node: h("div", { class: "now" }, verdict, attention.node, course, figures, h("div", { class: "columns" }, running.node, waiting.node, next.node)) };
+  return {
+    node: h("div", { class: "now" }, verdict, attention.node, course, figures,
+      h("div", { class: "columns" }, running.node, waiting.node, next.node))
+  };
 }
 
 /**
@@ -76,26 +106,42 @@ function drawVerdict(node, o) {
   const counted = Object.keys(kinds).flatMap((kind) => {
     const [n, [, one, several]] = [o.attention_kinds?.[kind] ?? 0, kinds[kind]];
     const only = o.attention?.find((a) => a.kind === kind || (kind === "stranded" && a.stranded));
-    return n === 0 ? [] : [n > 1 ? `${n} jobs ${several}` : `${only ? `job ${only.kind === kind ? only.job : only.stranded?.[0]}` : "1 job"} ${one}`];
+    return n === 0 ? [] : [n > 1
+        ? `${n} jobs ${several}`
+        : `${only ? `job ${only.kind === kind ? only.job : only.stranded?.[0]}` : "1 job"} ${one}`];
   });
-  const parts = [
-    !o.leader && "there is no leader",
-    o.failed.length > 0 && (o.failed.length === 1 ? `member ${o.failed[0]} does not answer` : `${o.failed.length} members do not answer`),
-    ...counted.length > 2 ? [`${digits(o.all_attention)} jobs need attention`] : counted,
-    o.behind.length > 0 && `${plural(o.behind.length, "server")} ${o.behind.length === 1 ? "is" : "are"} behind`,
-    o.schedule_paused && "the schedule is paused",
-  ].filter(Boolean).map(String);
+  const parts =
+    [
+      !o.leader && "there is no leader",
+      o.failed.length > 0
+        && (o.failed.length === 1
+            ? `member ${o.failed[0]} does not answer`
+            : `${o.failed.length} members do not answer`),
+      ...counted.length > 2 ? [`${digits(o.all_attention)} jobs need attention`] : counted,
+      o.behind.length > 0 && `${plural(o.behind.length, "server")} ${o.behind.length === 1 ? "is" : "are"} behind`,
+      o.schedule_paused && "the schedule is paused",
+    ].filter(Boolean)
+      .map(String);
   const sentence = parts.length > 1 ? `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` : parts[0] ?? "";
   const problems = others(o);
   const minor = problems.length === 1 ? "One thing needs attention." : "Some things need attention.";
-  const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`] : problems.length ? ["amber", minor]
-    : cluster.error && cluster.at ? ["soft", `All was well at ${clock(cluster.at)}.`] : ["good", o.all_acknowledged ? "Nothing new needs attention." : "All is well."];
-  show(node,
-    h("h1", { class: kind }, text),
-    counted.length > 2 && h("p", null, Object.keys(kinds).filter((kind) => o.attention_kinds?.[kind]).map((kind) => `${digits(o.attention_kinds?.[kind] ?? 0)} ${kinds[kind][0]}`.replaceAll(" ", "\u00a0")).join(" · ")),
+  const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`]
+    : problems.length ? ["amber", minor]
+    : cluster.error && cluster.at
+    ? ["soft", `All was well at ${clock(cluster.at)}.`]
+    : ["good", o.all_acknowledged ? "Nothing new needs attention." : "All is well."];
+  show(node, h("h1", { class: kind }, text),
+    counted.length > 2
+      && h("p", null,
+        Object.keys(kinds)
+          .filter((kind) => o.attention_kinds?.[kind])
+          .map((kind) => `${digits(o.attention_kinds?.[kind] ?? 0)} ${kinds[kind][0]}`.replaceAll(" ", "\u00a0"))
+          .join(" · ")),
     h("p", { class: "soft" }, o.leader ? [o.leader, " has led since ", time(o.since), ". "] : null,
-      plural(o.members, "member"), ", ", plural(o.servers, "server"), o.no_spare && o.servers > 1 ? "; if one more server fails, there can be no leader" : "", "."),
-    o.jobs === 0 && !o.jobs_unknown && h("p", null, "There are no jobs yet. ", h("a", { href: "#/jobs" }, "Get started")),
+      plural(o.members, "member"), ", ", plural(o.servers, "server"),
+      o.no_spare && o.servers > 1 ? "; if one more server fails, there can be no leader" : "", "."),
+    o.jobs === 0 && !o.jobs_unknown
+      && h("p", null, "There are no jobs yet. ", h("a", { href: "#/jobs" }, "Get started")),
     problems.length > 0 && h("ul", { class: "problems" }, problems.map((problem) => h("li", null, problem))));
 }
 
@@ -106,12 +152,14 @@ function drawVerdict(node, o) {
 function counts(o) {
   const hour = new Date(Date.now() - 3600_000).toISOString().slice(0, 16) + "Z";
   /** @param {number} n @param {string} text @param {string} address @param {string} [kind] */
-  const figure = (n, text, address, kind) => h("a", { class: `figure ${n ? kind ?? "" : ""}`, href: address }, h("b", null, digits(n)), h("span", null, text));
+  const figure = (n, text, address, kind) =>
+    h("a", { class: `figure ${n ? kind ?? "" : ""}`, href: address }, h("b", null, digits(n)), h("span", null, text));
   return [
     figure(o.running, "running", "#/executions?state=running"),
     figure(o.waiting + o.retrying, "waiting", "#/executions?state=queued,backoff"),
     figure(o.last_hour.succeeded, "succeeded in the last hour", `#/executions?state=succeeded&from=${hour}`),
-    figure(o.last_hour.failed + o.last_hour.lost, "failed in the last hour", `#/executions?state=failed,lost&from=${hour}`, "bad"),
+    figure(o.last_hour.failed + o.last_hour.lost, "failed in the last hour",
+      `#/executions?state=failed,lost&from=${hour}`, "bad"),
     figure(o.last_hour.skipped, "skipped in the last hour", `#/executions?state=skipped&from=${hour}`, "amber"),
     figure(o.jobs, o.disabled ? `jobs, ${o.disabled} disabled` : "jobs", "#/jobs"),
   ];

@@ -1,10 +1,10 @@
 // Rehearse: what will happen on a day, and what would a change do to it?
 
-import { events, get, Problem } from "../api.js";
-import { h, show } from "../dom.js";
-import { mistakesOf } from "../edit/preview.js";
-import { form } from "../rehearse/form.js";
-import { result, search, suggestion, trouble as troubled } from "../rehearse/result.js";
+import {events, get, Problem} from "../api.js";
+import {h, show} from "../dom.js";
+import {mistakesOf} from "../edit/preview.js";
+import {form} from "../rehearse/form.js";
+import {result, search, suggestion, trouble as troubled} from "../rehearse/result.js";
 
 /** @typedef {import("../../api").Rehearsal} Rehearsal */
 
@@ -23,7 +23,8 @@ export async function open(page) {
   const results = h("div", { "aria-live": "polite" });
   /** @type {AbortController | null} */
   let asked = null;
-  const wish = form({ query: page.query, members, setQuery: page.setQuery, signal: page.signal, submit: () => rehearse() });
+  const wish =
+    form({ query: page.query, members, setQuery: page.setQuery, signal: page.signal, submit: () => rehearse() });
   const better = search(rehearse);
 
   /** @param {Rehearsal} answer */
@@ -33,7 +34,8 @@ export async function open(page) {
       last = null;
       if (!page.signal.aborted) rehearse();
     };
-    const advice = [found && suggestion(found, outdated), (found || (!answer.before && troubled(answer) > 0)) && better];
+    const advice =
+      [found && suggestion(found, outdated), (found || (!answer.before && troubled(answer) > 0)) && better];
     results.replaceChildren(h("div", null, result(answer, found ? "suggestion" : wish.order().what, advice)));
   }
 
@@ -41,7 +43,8 @@ export async function open(page) {
   async function rehearse(move) {
     const order = wish.order();
     asked?.abort();
-    const mine = (asked = new AbortController());
+    const mine = new AbortController();
+    asked = mine;
     page.signal.addEventListener("abort", () => mine.abort(), { signal: mine.signal });
     show(trouble);
     wish.mark(new Map());
@@ -51,12 +54,18 @@ export async function open(page) {
     cancel.focus();
     try {
       const answers = /** @type {Rehearsal[]} */ ([]);
-      await events("v1/rehearsal", { query: { progress: true, ...order.query, suggest: Boolean(move), move }, body: order.text || undefined, headers: order.text ? { "Content-Type": "text/yaml" } : {}, signal: mine.signal }, (kind, data) => {
-        if (kind === "answer") answers.push(data);
-        if (kind !== "progress" || !data.part) return;
-        progress.value = data.part;
-        show(status, `${Math.round(100 * data.part)} %`);
-      });
+      await events("v1/rehearsal", {
+        query: { progress: true, ...order.query, suggest: Boolean(move), move },
+        body: order.text || undefined,
+        headers: order.text ? { "Content-Type": "text/yaml" } : {},
+        signal: mine.signal
+      },
+        (kind, data) => {
+          if (kind === "answer") answers.push(data);
+          if (kind !== "progress" || !data.part) return;
+          progress.value = data.part;
+          show(status, `${Math.round(100 * data.part)} %`);
+        });
       const [answer] = answers;
       if (!answer) throw new Problem("The rehearsal ended early: the member may have been stopped.", "unreachable", 0);
       last = { asked: JSON.stringify(order), answer };
@@ -75,17 +84,29 @@ export async function open(page) {
 
   /** @param {Error} error */
   function refuse(error) {
-    const all = error instanceof Problem && error.status === 400 ? mistakesOf(error) : [{ message: error instanceof Problem ? error.message : "The connection was lost.", line: undefined, column: undefined }];
+    const all = error instanceof Problem && error.status === 400 ? mistakesOf(error) : [{
+      message: error instanceof Problem ? error.message : "The connection was lost.",
+      line: undefined,
+      column: undefined
+    }];
     wish.mark(new Map(all.flatMap(({ line }) => (line ? [[line, "wrong"]] : []))));
-    show(trouble, h("ul", { class: "mistakes" }, all.map(({ line, column, message }) => h("li", null, line
-      ? h("button", { type: "button", class: "plain", onclick: () => wish.show(line, column) }, h("b", null, `line ${line}`), " ", message) : message))));
+    show(trouble,
+      h("ul", { class: "mistakes" },
+        all.map(
+          ({ line, column, message }) => h("li", null,
+            line ? h("button", { type: "button", class: "plain", onclick: () => wish.show(line, column) },
+                     h("b", null, `line ${line}`), " ", message)
+                 : message))));
   }
 
   if (last?.asked === JSON.stringify(wish.order())) draw(last.answer);
   else if (wish.begins) rehearse();
   return {
     node: h("div", { class: "rehearse" },
-      h("header", { class: "head" }, h("div", null, h("h1", null, "Rehearse a day"), h("p", { class: "soft" }, "See which runs will be late, missed or skipped. No job is started and nothing is changed."))),
+      h("header", { class: "head" },
+        h("div", null, h("h1", null, "Rehearse a day"),
+          h("p", { class: "soft" },
+            "See which runs will be late, missed or skipped. No job is started and nothing is changed."))),
       wish.node, under, trouble, results),
   };
 }

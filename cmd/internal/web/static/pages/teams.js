@@ -1,10 +1,10 @@
 // The teams: for each scope, who has which role, where its jobs run, and how much of its quotas it uses.
 
-import { section } from "../access/section.js";
-import { h } from "../dom.js";
-import { editAddress, newAddress, time } from "../parts.js";
-import { may, me } from "../state.js";
-import { digits } from "../time.js";
+import {section} from "../access/section.js";
+import {h} from "../dom.js";
+import {editAddress, newAddress, time} from "../parts.js";
+import {may, me} from "../state.js";
+import {digits} from "../time.js";
 
 /** @typedef {import("../../api").NamedView} NamedView */
 /** @typedef {import("../dom.js").Child} Child */
@@ -13,12 +13,17 @@ const roles = /** @type {const} */ (["admin", "write", "run", "read"]);
 
 /** @param {import("../navigation.js").Page} page */
 export const open = (page) => section(page, {
-  tab: "teams", path: "v1/scopes", followsRuns: true,
-  about: () => ["A team’s scope says who may see and change its jobs, and where they run. Each role includes those below it.",
-    !me.tokens && " To define one, first add an admin’s token to the members’ configuration: with scopes, every request needs a token."],
+  tab: "teams",
+  path: "v1/scopes",
+  followsRuns: true,
+  about: () =>
+    ["A team’s scope says who may see and change its jobs, and where they run. Each role includes those below it.",
+      !me.tokens
+        && " To define one, first add an admin’s token to the members’ configuration: with scopes, " +
+          "every request needs a token."],
   none: "No scope is defined. Until one is, a job’s scope is only a label.",
-  create: () => me.tokens && may("admin", "*") && h("a", { class: "button", href: newAddress("scope") }, "New team"),
-  view: (/** @type {NamedView[]} */ all) => h("div", { class: "teams" }, all.map(card)),
+  create: () => me.tokens && may("admin", "*") && h("a", {class: "button", href: newAddress("scope")}, "New team"),
+  view: (/** @type {NamedView[]} */ all) => h("div", {class: "teams"}, all.map(card)),
 });
 
 /** @param {NamedView} view */
@@ -27,20 +32,30 @@ function card({ name, definition, text, quotas, by, written_at: written }) {
   /** @param {string} label @param {Child} value */
   const fact = (label, value) => value && [h("dt", null, label), h("dd", null, value)];
   return h("section", { class: "panel framed", "data-key": name, "data-row": true },
-    h("header", null, h("h2", null, name === "*" ? "The whole cluster" : name), mine && h("span", { class: "badge" }, `your role: ${mine}`),
+    h("header", null, h("h2", null, name === "*" ? "The whole cluster" : name),
+      mine && h("span", { class: "badge" }, `your role: ${mine}`),
       h("div", { class: "tools" },
-        name !== "*" && h("a", { class: "button small", href: `?${new URLSearchParams({ scope: name })}#/jobs`, "aria-label": `Jobs of ${name}` }, "Jobs"),
-        mine === "admin" && h("a", { class: "button small", href: editAddress("scope", name), "aria-label": `Edit ${name}` }, "Edit"))),
-    h("div", { class: "body" },
-      definition.description && h("p", null, definition.description),
+        name !== "*"
+          && h("a", {
+               class: "button small",
+               href: `?${new URLSearchParams({ scope: name })}#/jobs`,
+               "aria-label": `Jobs of ${name}`
+             },
+            "Jobs"),
+        mine === "admin"
+          && h(
+            "a", { class: "button small", href: editAddress("scope", name), "aria-label": `Edit ${name}` }, "Edit"))),
+    h("div", { class: "body" }, definition.description && h("p", null, definition.description),
       h("dl", { class: "facts" },
-        roles.map((role) => fact(role, words(definition[role]?.map((who) => (who === "*" ? "everyone who logs in" : who))) ?? h("span", { class: "soft" }, "–"))),
-        fact("Pipelines", definition.pipelines?.map(pipeline)),
-        fact("Tokens that read", words(definition.read_tokens)),
-        name !== "*" && fact("A job", text),
-        fact("Quotas", quotas && h("ul", { class: "quotas" }, quotas.map(quota))),
-        fact("Shared secrets", words(definition.secrets)),
-        fact("Notifies", words([...definition.notify?.map((line) => line.split(" ")[0]) ?? [], ...definition.owner_email ? [definition.owner_email] : []])),
+        roles.map((role) => fact(role,
+                    words(definition[role]?.map((who) => (who === "*" ? "everyone who logs in" : who)))
+                      ?? h("span", { class: "soft" }, "–"))),
+        fact("Pipelines", definition.pipelines?.map(pipeline)), fact("Tokens that read", words(definition.read_tokens)),
+        name !== "*" && fact("A job", text), fact("Quotas", quotas && h("ul", { class: "quotas" }, quotas.map(quota))),
+        fact("Shared secrets", words(definition.secrets)), fact("Notifies", words([
+          ...definition.notify?.map((line) => line.split(" ")[0]) ?? [],
+          ...definition.owner_email ? [definition.owner_email] : []
+        ])),
         fact("Changed", [time(written, { seconds: false }), by && ` by ${by}`]))));
 }
 
@@ -56,5 +71,6 @@ function quota({ quota: name, limit, used, waiting }) {
 const words = (all) => (all?.length ? all.map((word) => h("span", { class: "word" }, word)) : null);
 
 /** @param {import("../../api").Pipeline} pipeline */
-const pipeline = ({ name, role, issuer, claims }) => h("div", null, h("b", null, name), `: ${role}, for runs at ${issuer.replace("https://", "")} with `,
+const pipeline = ({ name, role, issuer, claims }) => h("div", null, h("b", null, name),
+  `: ${role}, for runs at ${issuer.replace("https://", "")} with `,
   words(Object.entries(claims ?? {}).map(([claim, value]) => `${claim}=${value}`)));

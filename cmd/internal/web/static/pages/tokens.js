@@ -1,14 +1,14 @@
 // The cluster's tokens and people's logins: creating and revoking them.
 
-import { nameField, scopeField, section } from "../access/section.js";
-import { address, pathOf, request } from "../api.js";
-import { confirm, openDialog, toast } from "../dialog.js";
-import { h } from "../dom.js";
-import { warnings } from "../executions/cut.js";
-import { ask, choice, labelled, mistakes } from "../form.js";
-import { action, copy, scopeName, time } from "../parts.js";
-import { may, me } from "../state.js";
-import { plural } from "../time.js";
+import {nameField, scopeField, section} from "../access/section.js";
+import {address, pathOf, request} from "../api.js";
+import {confirm, openDialog, toast} from "../dialog.js";
+import {h} from "../dom.js";
+import {warnings} from "../executions/cut.js";
+import {ask, choice, labelled, mistakes} from "../form.js";
+import {action, copy, scopeName, time} from "../parts.js";
+import {may, me} from "../state.js";
+import {plural} from "../time.js";
 
 /** @typedef {import("../../api").Token} Token */
 /** @typedef {() => Promise<void>} Refresh */
@@ -17,8 +17,12 @@ import { plural } from "../time.js";
 const soon = 14 * 24 * 3600 * 1000;
 
 const roles = {
-  read: "see jobs, executions and output", run: "also run, retry and cancel jobs", write: "also change jobs, calendars, pauses and secrets",
-  admin: "also change roles, and revoke tokens", ping: "only report the runs of jobs elsewhere", proxy: "for a proxy that logs people in to the whole cluster",
+  read: "see jobs, executions and output",
+  run: "also run, retry and cancel jobs",
+  write: "also change jobs, calendars, pauses and secrets",
+  admin: "also change roles, and revoke tokens",
+  ping: "only report the runs of jobs elsewhere",
+  proxy: "for a proxy that logs people in to the whole cluster",
   worker: "only admit remote workers",
 };
 
@@ -26,7 +30,8 @@ const roles = {
 const named = 5;
 
 /** @param {readonly string[]} names */
-const someOf = (names) => names.slice(0, named).join(", ") + (names.length > named ? ` and ${names.length - named} more` : "");
+const someOf = (names) =>
+  names.slice(0, named).join(", ") + (names.length > named ? ` and ${names.length - named} more` : "");
 
 /** @param {Token["tags"]} tags */
 const tagWords = (tags) => Object.entries(tags ?? {}).map((tag) => tag.join("="));
@@ -37,21 +42,28 @@ const tagWords = (tags) => Object.entries(tags ?? {}).map((tag) => tag.join("=")
  */
 function parseTags(text) {
   const pairs = text.split(",").filter((tag) => tag.trim()).map((tag) => tag.split("=").map((part) => part.trim()));
-  if (pairs.some((pair) => pair.length !== 2) || new Set(pairs.map(([name]) => name)).size < pairs.length) throw new Error("Tags: expected name=value, separated by commas, and each name once");
+  if (pairs.some((pair) => pair.length !== 2) || new Set(pairs.map(([name]) => name)).size < pairs.length) {
+    throw new Error("Tags: expected name=value, separated by commas, and each name once");
+  }
   return Object.fromEntries(pairs);
 }
 
 /** @param {import("../navigation.js").Page} page */
 export const open = (page) => section(page, {
-  tab: "tokens", path: "v1/tokens",
+  tab: "tokens",
+  path: "v1/tokens",
   about: () => ["A token gives a program one role in one team. ",
-    !me.tokens ? "They protect nothing while callers need none: first add an admin’s token to the members’ configuration."
-      : me.way === "token" ? "Yours cannot create others: log in as a person, or with a token of the configuration." : "Those in the members’ configuration are not listed."],
+    !me.tokens
+      ? "They protect nothing while callers need none: first add an admin’s token to the members’ configuration."
+      : me.way === "token" ? "Yours cannot create others: log in as a person, or with a token of the configuration."
+                           : "Those in the members’ configuration are not listed."],
   none: "There are no tokens.",
-  create: (refresh) => me.tokens && me.way !== "token" && action({ label: "New token", role: "admin", act: () => create(refresh) }),
+  create: (refresh) =>
+    me.tokens && me.way !== "token" && action({label: "New token", role: "admin", act: () => create(refresh)}),
   view: (/** @type {Token[]} */ all, /** @type {Refresh} */ refresh) => {
     const [tokens, logins] = [all.filter((one) => one.scope), all.filter((one) => !one.scope)];
-    const list = (/** @type {Token[]} */ some) => some.length > 0 && h("ul", { class: "entries" }, some.map((one) => row(one, refresh)));
+    const list = (/** @type {Token[]} */ some) =>
+      some.length > 0 && h("ul", { class: "entries" }, some.map((one) => row(one, refresh)));
     return [list(tokens), logins.length > 0 && h("h2", null, "People who are logged in"), list(logins)];
   },
 });
@@ -64,13 +76,31 @@ function row(token, refresh) {
   const { id, name, scope, role, groups, by, expires_at: expires, last_used: used } = token;
   const left = Date.parse(expires) - Date.now();
   const needs = /** @type {const} */ ({ role: "admin", scope: scope ?? "*", class: "small danger" });
+  const words = scope ? [`${role} in ${scopeName(scope)}`, ...tagWords(token.tags)] : groups ?? [];
+  const ofToken = scope && [
+    used ? ` · last used ${used} (UTC)` : " · never used", ` · created by ${by}`,
+    token.workers && ` · admitted ${someOf(token.workers)}`
+  ];
+  const origin = ofToken || [" · logged in ", time(token.created_at, { seconds: false })];
   return h("li", { "data-key": id, "data-row": true },
-    h("div", null, h("b", null, name), " ", (scope ? [`${role} in ${scopeName(scope)}`, ...tagWords(token.tags)] : groups ?? []).map((word) => h("span", { class: "word" }, word)),
-      h("p", { class: "soft" }, h("span", { class: scope && left < soon ? "amber" : null }, left > 0 ? "Expires " : "Expired ", time(expires, { seconds: false })),
-        scope ? [used ? ` · last used ${used} (UTC)` : " · never used", ` · created by ${by}`, token.workers && ` · admitted ${someOf(token.workers)}`] : [" · logged in ", time(token.created_at, { seconds: false })])),
-    may(needs.role, needs.scope) && h("div", { class: "does" },
-      action({ label: scope ? "Revoke" : "Log out", name: scope ? `Revoke ${name} of ${scopeName(scope)}` : `Log out ${name}`, ...needs, act: () => revoke(token).then(refresh) }),
-      !scope && action({ label: "Revoke all", name: `Revoke all of ${name}`, ...needs, act: () => revokeAll(token).then(refresh) })));
+    h("div", null, h("b", null, name), " ", words.map((word) => h("span", { class: "word" }, word)),
+      h("p", { class: "soft" },
+        h("span", { class: scope && left < soon ? "amber" : null }, left > 0 ? "Expires " : "Expired ",
+          time(expires, { seconds: false })),
+        origin)),
+    may(needs.role, needs.scope)
+      && h("div", { class: "does" }, action({
+           label: scope ? "Revoke" : "Log out",
+           name: scope ? `Revoke ${name} of ${scopeName(scope)}` : `Log out ${name}`,
+           ...needs,
+           act: () => revoke(token).then(refresh)
+         }),
+        !scope && action({
+          label: "Revoke all",
+          name: `Revoke all of ${name}`,
+          ...needs,
+          act: () => revokeAll(token).then(refresh)
+        })));
 }
 
 /** @param {Refresh} refresh */
@@ -78,19 +108,38 @@ async function create(refresh) {
   const name = nameField();
   const scope = scopeField("admin");
   const offered = Object.entries(roles).filter(([role]) => !["proxy", "worker"].includes(role) || may("admin", "*"));
-  const buttons = offered.map(([value]) => h("input", { type: "radio", name: "role", value, checked: value === "read" }));
-  const life = h("select", null, [7, 30, 90, 365].map((days) => h("option", { value: `${days}d`, selected: days === 90 }, plural(days, "day"))));
+  const buttons =
+    offered.map(([value]) => h("input", { type: "radio", name: "role", value, checked: value === "read" }));
+  const life = h("select", null,
+    [7, 30, 90, 365].map((days) => h("option", { value: `${days}d`, selected: days === 90 }, plural(days, "day"))));
   const chosen = () => buttons.find((one) => one.checked)?.value;
-  const tags = h("input", { placeholder: "site=berlin", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
-  const forWorkers = h("div", { class: "access-form", hidden: true }, labelled("Tags", tags), h("p", { class: "soft" }, "Its workers get only the jobs that name one of these."));
-  const answer = /** @type {{data: Token, headers: Headers} | undefined} */ (await ask("New token", h("div", { class: "access-form" }, labelled("Name", name), scope.node,
-    h("fieldset", { onchange: () => { forWorkers.hidden = chosen() !== "worker"; } }, h("legend", null, "Role"), offered.map(([role, what], i) => choice(buttons[i], h("span", null, h("b", null, role), " ", h("span", { class: "soft" }, what))))),
-    forWorkers, labelled("Valid for", life)), {
-    does: "Create",
-    act: async () => request("POST", "v1/tokens", {
-      body: { name: name.value.trim(), scope: scope.select.value, role: chosen(), expires: life.value, tags: forWorkers.hidden ? undefined : parseTags(tags.value) },
-    }),
-  }));
+  const tags =
+    h("input", { placeholder: "site=berlin", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
+  const forWorkers = h("div", { class: "access-form", hidden: true }, labelled("Tags", tags),
+    h("p", { class: "soft" }, "Its workers get only the jobs that name one of these."));
+  const answer = /** @type {{data: Token, headers: Headers} | undefined} */ (await ask("New token",
+    h("div", { class: "access-form" }, labelled("Name", name), scope.node,
+      h("fieldset", {
+        onchange: () => {
+          forWorkers.hidden = chosen() !== "worker";
+        }
+      },
+        h("legend", null, "Role"),
+        offered.map(([role, what], i) => choice(
+                      buttons[i], h("span", null, h("b", null, role), " ", h("span", { class: "soft" }, what))))),
+      forWorkers, labelled("Valid for", life)),
+    {
+      does: "Create",
+      act: async () => request("POST", "v1/tokens", {
+        body: {
+          name: name.value.trim(),
+          scope: scope.select.value,
+          role: chosen(),
+          expires: life.value,
+          tags: forWorkers.hidden ? undefined : parseTags(tags.value)
+        },
+      }),
+    }));
   if (answer) await Promise.all([refresh(), reveal(answer.data, warnings(answer.headers))]);
 }
 
@@ -103,33 +152,89 @@ function reveal({ name, role, tags, token = "" }, warned) {
   const here = address("").replace(/\/$/, "");
   /** @param {string} label @param {string} text */
   const line = (label, text) => h("div", { class: "line" }, h("code", { class: "command" }, text),
-    h("button", { type: "button", "aria-label": label, onclick: (/** @type {any} */ { currentTarget }) => copy(text).then(() => { currentTarget.textContent = "Copied"; }, (error) => toast(error.message, "bad")) }, "Copy"));
-  return openDialog("The new token", (close) => [
-    h("h2", null, `The token ${name}`),
-    h("div", { class: "text access-form" }, h("p", null, "Copy it now. The cluster keeps only its hash, and cannot show it again."), line("Copy the token", token),
-      role === "ping" ? [h("p", null, "A job elsewhere reports a success with:"), line("Copy the command", `curl -fsS --retry 5 ${address(`ping/${token}/JOB`)}`)]
-        : role === "worker" ? [h("p", null, "On each worker, save it as /etc/orrery/token, put this in orrery.yml, and start the agent:"),
-          line("Copy the configuration", `connect: ${here.startsWith("https:") ? here : "https://ADDRESS-OF-THE-API"}\nconnect-token-file: /etc/orrery/token`),
-          h("p", null, `They get only the jobs that name ${tagWords(tags).join(" or ")}.`), mistakes(warned, "odd")]
-        : role !== "proxy" && [h("p", null, "For the command line:"), line("Copy the command", `export ORRERY_ADDR=${here} ORRERY_TOKEN=${token}`)]),
-    h("footer", null, h("button", { type: "button", class: "primary", onclick: () => close() }, "Done")),
-  ], "precious");
+    h("button", {
+      type: "button",
+      "aria-label": label,
+      onclick: (/** @type {any} */ { currentTarget }) => copy(text).then(
+        () => {
+          currentTarget.textContent = "Copied";
+        },
+        (error) => toast(error.message, "bad"))
+    },
+      "Copy"));
+  function usage() {
+    if (role === "proxy") return null;
+    if (role === "ping") {
+      return [
+        h("p", null, "A job elsewhere reports a success with:"),
+        line("Copy the command", `curl -fsS --retry 5 ${address(`ping/${token}/JOB`)}`)
+      ];
+    }
+    if (role === "worker") {
+      const connect = here.startsWith("https:") ? here : "https://ADDRESS-OF-THE-API";
+      return [
+        h("p", null, "On each worker, save it as /etc/orrery/token, put this in orrery.yml, and start the agent:"),
+        line("Copy the configuration", `connect: ${connect}\nconnect-token-file: /etc/orrery/token`),
+        h("p", null, `They get only the jobs that name ${tagWords(tags).join(" or ")}.`),
+        mistakes(warned, "odd"),
+      ];
+    }
+    return [
+      h("p", null, "For the command line:"),
+      line("Copy the command", `export ORRERY_ADDR=${here} ORRERY_TOKEN=${token}`)
+    ];
+  }
+  return openDialog("The new token",
+    (close) => [h("h2", null, `The token ${name}`),
+      h("div", { class: "text access-form" },
+        h("p", null, "Copy it now. The cluster keeps only its hash, and cannot show it again."),
+        line("Copy the token", token), usage()),
+      h("footer", null, h("button", { type: "button", class: "primary", onclick: () => close() }, "Done"))],
+    "precious");
+}
+
+/**
+ * effectOfRevoking says what follows if a token is revoked.
+ * @param {Token} token
+ */
+function effectOfRevoking({ name, scope, role, workers }) {
+  if (!scope) return "This login ends. They can log in again while the identity provider lets them.";
+  if (role === "worker") {
+    const staying =
+      workers && `These stay, and keep getting jobs until they are removed on the Cluster page: ${someOf(workers)}. `;
+    return ["It admits no more workers. ", staying, "This cannot be undone."];
+  }
+  const own = me.way === "token" && me.name === `${scope}/${name}`;
+  return [
+    role === "ping" ? "Jobs that ping with it will be reported as missed." : "Whatever uses it loses access at once.",
+    own && " You are logged in with it.", " This cannot be undone."
+  ];
 }
 
 /** @param {Token} token */
-async function revoke({ id, name, scope, role, workers }) {
-  const own = me.way === "token" && me.name === `${scope}/${name}`;
-  const text = !scope ? "This login ends. They can log in again while the identity provider lets them."
-    : role === "worker" ? ["It admits no more workers. ", workers && `These stay, and keep getting jobs until they are removed on the Cluster page: ${someOf(workers)}. `, "This cannot be undone."]
-    : [role === "ping" ? "Jobs that ping with it will be reported as missed." : "Whatever uses it loses access at once.", own && " You are logged in with it.", " This cannot be undone."];
-  if (!(await confirm(scope ? `Revoke ${name}?` : `Log out ${name}?`, text, scope ? "Revoke" : "Log out", { danger: true }))) return;
+async function revoke(token) {
+  const { id, name, scope } = token;
+  const text = effectOfRevoking(token);
+  if (!(await confirm(
+        scope ? `Revoke ${name}?` : `Log out ${name}?`, text, scope ? "Revoke" : "Log out", { danger: true }))) {
+    return;
+  }
   await request("DELETE", pathOf("token", id));
   toast(scope ? `${name} revoked.` : `${name} is logged out.`);
 }
 
 /** @param {Token} login */
 async function revokeAll({ name, person = name }) {
-  if (!(await confirm(`Revoke all of ${name}?`, "All their logins end, and every token that they have created stops working. This cannot be undone.", "Revoke all", { danger: true }))) return;
+  if (!(await confirm(`Revoke all of ${name}?`,
+        "All their logins end, and every token that they have created stops working. This cannot be undone.",
+        "Revoke all", { danger: true }))) {
+    return;
+  }
   const { data } = await request("DELETE", "v1/tokens", { query: { by: person } });
-  toast([`Revoked ${plural(data.ids.length, "token or login", "tokens and logins")}.`, data.workers && ` Their remote workers stay: ${someOf(data.workers)}.`], "good", { stays: Boolean(data.workers) });
+  toast(
+    [
+      `Revoked ${plural(data.ids.length, "token or login", "tokens and logins")}.`,
+      data.workers && ` Their remote workers stay: ${someOf(data.workers)}.`
+    ],
+    "good", { stays: Boolean(data.workers) });
 }
