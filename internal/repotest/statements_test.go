@@ -23,8 +23,6 @@ import (
 var notUnfolded = []string{
 	"cmd/internal/service/gateway",
 	"cmd/internal/service/plan",
-	"cmd/internal/service/status",
-	"cmd/internal/web",
 	"store",
 }
 

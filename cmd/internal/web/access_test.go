@@ -18,7 +18,8 @@ import (
 
 // pages lists every page, with the data of startCompany.
 var pages = map[string]string{
-	"now": "", "jobs": "jobs", "job": "jobs/extract", "edit": "jobs/invoices/edit", "new": "new", "executions": "executions", "execution": "executions/1",
+	"now": "", "jobs": "jobs", "job": "jobs/extract", "edit": "jobs/invoices/edit",
+	"new": "new", "executions": "executions", "execution": "executions/1",
 	"calendar": "calendar", "rehearse": "rehearse", "cluster": "cluster", "teams": "teams",
 }
 
@@ -84,7 +85,10 @@ func TestAccessibility_long(t *testing.T) {
 				t.Error("grey on grey is not seen to be faint: the test sees nothing")
 			}
 			b.Look(390, 844, false)
-			if wide := browsertest.JS[int](b, `document.documentElement.scrollWidth - document.documentElement.clientWidth`); wide > 0 {
+			wide := browsertest.JS[int](
+				b, `document.documentElement.scrollWidth - document.documentElement.clientWidth`,
+			)
+			if wide > 0 {
 				t.Errorf("on a phone the page is %d px too wide: %q", wide, browsertest.JS[[]string](b, beyondTheEdge))
 			}
 		})
@@ -97,7 +101,9 @@ func namelessControls(b *browsertest.Tab) (found []string) {
 	if err != nil {
 		b.T.Fatal(err)
 	}
-	controls := []string{"button", "link", "textbox", "searchbox", "combobox", "checkbox", "radio", "tab", "slider", "dialog"}
+	controls := []string{
+		"button", "link", "textbox", "searchbox", "combobox", "checkbox", "radio", "tab", "slider", "dialog",
+	}
 	for _, node := range tree.Nodes {
 		if node.Ignored || node.Role == nil {
 			continue

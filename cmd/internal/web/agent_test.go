@@ -51,7 +51,9 @@ type member struct {
 // start starts a cluster of one agent.
 func start(t *testing.T, flags ...string) *member {
 	t.Helper()
-	m := launch(t, "", append([]string{"--dev", "--bind-addr", networktest.Address(t), "--rpc-port", networktest.Port(t)}, flags...)...)
+	m := launch(t, "", append([]string{
+		"--dev", "--bind-addr", networktest.Address(t), "--rpc-port", networktest.Port(t),
+	}, flags...)...)
 	m.ready()
 	return m
 }
@@ -90,10 +92,12 @@ func launch(t *testing.T, name string, flags ...string) *member {
 	cmd.Env = append(os.Environ(), "TMPDIR="+cmd.Dir, "HOME="+cmd.Dir)
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Pdeathsig: syscall.SIGTERM, // a test that times out runs no cleanup
-		Setsid:    true,            // Linux shares the processors among sessions, so its rehearsals need not yield to other tests
+		// Linux shares the processors among sessions, so its rehearsals need not yield to other tests.
+		Setsid: true,
 	}
 	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
+	cmd.Stdout = &said
+	cmd.Stderr = &said
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -191,9 +195,12 @@ func (m *member) apply(file string) {
 	}
 }
 
-var running = flag.String("agent", "", "address of an agent with the jobs of startCompany, in place of one that is built and started")
+var running = flag.String(
+	"agent", "", "address of an agent with the jobs of startCompany, in place of one that is built and started",
+)
 
-// startCompany returns one of three servers on which the company of orrery demo, with some more jobs, has worked for a while.
+// startCompany returns one of three servers on which the company of orrery demo, with some more jobs, has worked
+// for a while.
 func startCompany(t *testing.T) *member {
 	t.Helper()
 	if *running != "" {
@@ -204,7 +211,8 @@ func startCompany(t *testing.T) *member {
 	m.run("renew-certificates", 1) // execution 1 has an output in colours, and failed twice
 	m.ask("PUT", "v1/secrets/deploy-key", `{"value": "a-long-random-key"}`)
 	m.apply(filepath.Join("..", "demo", "company.yml"))
-	for _, job := range []string{"take-orders", "count-stock", "update-prices"} { // the pages must hold still while they are checked
+	// The pages must hold still while they are checked.
+	for _, job := range []string{"take-orders", "count-stock", "update-prices"} {
 		m.ask("POST", "v1/jobs/"+job+"/disable", "")
 	}
 	var all sync.WaitGroup

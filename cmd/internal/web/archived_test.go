@@ -25,7 +25,9 @@ func TestPagesContinueInTheArchive_long(t *testing.T) {
 		m.ask("POST", "v1/jobs/report/run?wait=30s", "")
 	}
 	m.ask("POST", "v1/archive/flush", "")
-	for end := time.Now().Add(time.Minute); !strings.Contains(string(m.ask("GET", "v1/archive", "")), `"waiting":0`); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !strings.Contains(
+		string(m.ask("GET", "v1/archive", "")), `"waiting":0`,
+	); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("the rows are not written: %s", m.ask("GET", "v1/archive", ""))
 		}

@@ -53,7 +53,8 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 	playStories(t, []story{{"each kind is shown everywhere", func(m *member, b *browsertest.Tab) {
 		due := time.Now().UTC().Add(4 * time.Second)
 		m.ask("POST", "v1/jobs:apply", strings.NewReplacer(
-			"DIR", dir, "SOON", due.Format("5 4 15 * * *"), "LATER", due.Add(2*time.Hour).Format("15:04"), "HOOK", refuses.URL).Replace(troubles))
+			"DIR", dir, "SOON", due.Format("5 4 15 * * *"), "LATER",
+			due.Add(2*time.Hour).Format("15:04"), "HOOK", refuses.URL).Replace(troubles))
 		for _, job := range []string{"export", "reindex", "reindex", "report"} {
 			m.ask("POST", "v1/jobs/"+job+"/run", "")
 		}

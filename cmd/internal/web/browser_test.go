@@ -76,7 +76,8 @@ func TestTwoPeopleEditOneJob_long(t *testing.T) {
 	one.Says("ben")
 	one.Press("Overwrite with mine")
 	one.Wait(`location.hash === "#/jobs/shared"`)
-	if job := string(m.ask("GET", "v1/jobs/shared", "")); !strings.Contains(job, `"schedule":"@hourly"`) || !strings.Contains(job, `"owner":"anna"`) {
+	job := string(m.ask("GET", "v1/jobs/shared", ""))
+	if !strings.Contains(job, `"schedule":"@hourly"`) || !strings.Contains(job, `"owner":"anna"`) {
 		t.Errorf("what was kept is not there: %s", job)
 	}
 }
@@ -114,7 +115,10 @@ func TestReadersCannotChangeAnything_long(t *testing.T) {
 	for _, name := range []string{"Run now", "Skip next"} {
 		b.Wait(fmt.Sprintf(`[...document.querySelectorAll("main button")].some((b) => b.textContent === %q && b.getAttribute("aria-disabled") === "true" && b.title.includes("role"))`, name))
 	}
-	b.Check("the token is nowhere in the page", fmt.Sprintf(`!document.documentElement.outerHTML.includes(%q) && !document.cookie && !JSON.stringify(localStorage).includes(%q)`, reads, reads))
+	b.Check(
+		"the token is nowhere in the page",
+		fmt.Sprintf(`!document.documentElement.outerHTML.includes(%q) && !document.cookie && !JSON.stringify(localStorage).includes(%q)`, reads, reads),
+	)
 
 	// Once the session has ended, Back does not show what was known before.
 	b.Press("Now")
@@ -124,7 +128,9 @@ func TestReadersCannotChangeAnything_long(t *testing.T) {
 	browsertest.JS[bool](b, `fetch("../v1/session", { method: "DELETE" }).then((r) => r.ok)`)
 	browsertest.JS[bool](b, `(location.hash = "#/jobs", true)`)
 	b.Wait(`document.querySelector(".login")`)
-	browsertest.JS[bool](b, `new Promise((done) => { addEventListener("hashchange", () => done(true)); history.go(-2); })`)
+	browsertest.JS[bool](
+		b, `new Promise((done) => { addEventListener("hashchange", () => done(true)); history.go(-2); })`,
+	)
 	b.Check("only the login is shown", `location.hash === "#/" && document.querySelector(".login") !== null && !document.querySelector(".verdict, .figure")`)
 	b.Fill("Token", reads)
 	b.Press("Log in")
@@ -142,14 +148,19 @@ func TestMarkupStaysText_long(t *testing.T) {
 		quoted, "printf '%s\\n' \""+evil+"\"; printf '%s\\n' \""+evil+"\" >&2; exit 1"))
 	m.run("evil", 1)
 	browser := browsertest.Start(t)
-	for _, path := range []string{"", "jobs", "jobs/evil", "jobs/evil?tab=definition", "jobs/evil/edit", "executions", "jobs/evil/executions/1", "cluster"} {
+	for _, path := range []string{
+		"", "jobs", "jobs/evil", "jobs/evil?tab=definition", "jobs/evil/edit",
+		"executions", "jobs/evil/executions/1", "cluster",
+	} {
 		t.Run(path, func(t *testing.T) {
 			b := browsertest.Open(t, browser, m.page(path), m.url)
 			b.Wait(drawn)
 			if path != "executions" && path != "cluster" {
 				b.Wait(`(document.body.innerText + [...document.querySelectorAll("textarea")].map((t) => t.value).join()).includes("<img")`)
 			}
-			b.Check("it holds text alone", `!window.taken && !document.querySelector("main img, main script, [onerror]")`)
+			b.Check(
+				"it holds text alone", `!window.taken && !document.querySelector("main img, main script, [onerror]")`,
+			)
 		})
 	}
 }
@@ -198,7 +209,8 @@ func TestAThousandEventsASecondLeaveThePageCalm_alone(t *testing.T) {
 	m := start(t)
 	var jobs []string
 	for i := range 200 {
-		jobs = append(jobs, fmt.Sprintf(`{"name":"job-%d","schedule":"@every 1s","executor":"shell","command":"true"}`, i))
+		jobs = append(jobs, fmt.Sprintf(`{"name":"job-%d","schedule":"@every 1s","executor":"shell","command":"true"}`,
+			i))
 	}
 	m.ask("POST", "v1/jobs:apply", "["+strings.Join(jobs, ",")+"]")
 	b := open(t, m, "")
@@ -215,7 +227,10 @@ func TestAThousandEventsASecondLeaveThePageCalm_alone(t *testing.T) {
 	})()`
 	longest := browsertest.JS[float64](b, busy)
 	t.Logf("the page was held up for %.0f ms at most", longest)
-	if n := browsertest.JS[int](b, `performance.getEntriesByType("resource").filter((r) => r.startTime > performance.now() - 3000).length`); n > 40 {
+	n := browsertest.JS[int](
+		b, `performance.getEntriesByType("resource").filter((r) => r.startTime > performance.now() - 3000).length`,
+	)
+	if n > 40 {
 		t.Errorf("the page asked %d times in three seconds", n)
 	}
 }

@@ -21,10 +21,15 @@ func TestCalendarsPausesAndDates_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	playStories(t, []story{
-		{"a calendar is written and moves a job", editsACalendar}, {"a calendar runs out", warnsOfACalendar},
-		{"a pause is planned", plansAPause}, {"a pause is ended", endsAPause}, {"a job is skipped and disabled", skipsAJob},
-		{"a backfill is cancelled", cancelsABackfill}, {"a run keeps its date", runsForADate},
-		{"a rehearsal misses finish_by", rehearsesFinishBy}, {"a chain has latest starts", readsLatestStarts},
+		{"a calendar is written and moves a job", editsACalendar},
+		{"a calendar runs out", warnsOfACalendar},
+		{"a pause is planned", plansAPause},
+		{"a pause is ended", endsAPause},
+		{"a job is skipped and disabled", skipsAJob},
+		{"a backfill is cancelled", cancelsABackfill},
+		{"a run keeps its date", runsForADate},
+		{"a rehearsal misses finish_by", rehearsesFinishBy},
+		{"a chain has latest starts", readsLatestStarts},
 	})
 }
 
@@ -71,7 +76,9 @@ func editsACalendar(m *member, b *browsertest.Tab) {
 
 	goTo(b, "calendar?from=2100-05-05")
 	b.Says("Thu 6 May 2100 Ascension feasts")
-	b.Wait(`[...document.querySelectorAll(".heat .holiday")].map((day) => day.firstChild.textContent).join() === "Thu 6"`)
+	b.Wait(
+		`[...document.querySelectorAll(".heat .holiday")].map((day) => day.firstChild.textContent).join() === "Thu 6"`,
+	)
 	goTo(b, "jobs/invoices")
 	b.Says("instead of Thu (Ascension)")
 
@@ -108,7 +115,10 @@ func plansAPause(m *member, b *browsertest.Tab) {
 		goTo(b, "new?template="+template)
 		b.Says("Creates ")
 	}
-	b.Fill("Definition", "pause: move\nfrom: 2100-03-09T01:30:00Z\nuntil: 2100-03-09T04:00:00Z\njobs: [sync]\nmissed: skip\n")
+	b.Fill(
+		"Definition",
+		"pause: move\nfrom: 2100-03-09T01:30:00Z\nuntil: 2100-03-09T04:00:00Z\njobs: [sync]\nmissed: skip\n",
+	)
 	b.Says("Holds back 2 due times of 1 job")
 	inspect(b, "pause-edit")
 	b.Press("Save")
@@ -133,11 +143,16 @@ func endsAPause(m *member, b *browsertest.Tab) {
 		b.Press("Resume works")
 		b.Wait(fmt.Sprintf(`document.querySelector("dialog .moved")?.innerText.includes(%q)`, job))
 		inspect(b, "resume")
-		browsertest.JS[bool](b, fmt.Sprintf(`([...document.querySelectorAll(".choice")].find((l) => l.textContent === %q).click(), true)`, choice))
+		browsertest.JS[bool](b, fmt.Sprintf(
+			`([...document.querySelectorAll(".choice")].find((l) => l.textContent === %q).click(), true)`,
+			choice,
+		))
 		b.Press("Resume")
 		b.Wait(`!document.querySelector(".banner, dialog")`)
-		m.until("it runs on schedule again", func() bool { return len(executionsOf(m, job, "cause=scheduled&state=succeeded")) > 0 })
-		if n := len(executionsOf(m, job, "cause=catch_up&skipped=false")); runs && n < 3 || !runs && n > 0 {
+		m.until("it runs on schedule again", func() bool {
+			return len(executionsOf(m, job, "cause=scheduled&state=succeeded")) > 0
+		})
+		if n := len(executionsOf(m, job, "cause=catch_up&skipped=false")); (runs && n < 3) || (!runs && n > 0) {
 			m.t.Errorf("%s: %d missed due times ran", choice, n)
 		}
 		m.ask("DELETE", "v1/jobs/"+job, "")
@@ -147,7 +162,11 @@ func endsAPause(m *member, b *browsertest.Tab) {
 }
 
 func skipsAJob(m *member, b *browsertest.Tab) {
-	m.ask("POST", "v1/jobs", `{"name":"mail","schedule":"0 0 8 1-5 3 * 2100","timezone":"Europe/Berlin","command":"true"}`)
+	m.ask(
+		"POST",
+		"v1/jobs",
+		`{"name":"mail","schedule":"0 0 8 1-5 3 * 2100","timezone":"Europe/Berlin","command":"true"}`,
+	)
 	goTo(b, "jobs/mail")
 	b.Press("Skip next")
 	b.Says("mail: Skips the run of Mon 1 Mar 2100 07:00.")
@@ -188,7 +207,9 @@ func cancelsABackfill(m *member, b *browsertest.Tab) {
 	b.Press("Also stop those that run")
 	b.Press("Cancel the backfill")
 	b.Wait(`!document.querySelector(".backfill, dialog")`)
-	m.until("no run is left", func() bool { return len(executionsOf(m, "ledger", "state=queued,running,cancelling")) == 0 })
+	m.until("no run is left", func() bool {
+		return len(executionsOf(m, "ledger", "state=queued,running,cancelling")) == 0
+	})
 }
 
 // runsForADate: a run that failed is repeated for its own date, which releases the job that waits for it.
@@ -240,7 +261,8 @@ func readsLatestStarts(m *member, b *browsertest.Tab) {
 
 	goTo(b, "")
 	b.Wait(`[...document.querySelectorAll(".rows.stacked li")].some((row) => /^poll\b.*import/s.test(row.innerText))`)
-	if waiting := executionsOf(m, "poll", "state=queued"); len(waiting) == 0 || !strings.Contains(waiting[0].WaitsFor, "import") {
+	waiting := executionsOf(m, "poll", "state=queued")
+	if len(waiting) == 0 || !strings.Contains(waiting[0].WaitsFor, "import") {
 		m.t.Errorf("poll does not wait: %+v", waiting)
 	}
 }

@@ -17,32 +17,36 @@ import (
 
 // suggested has texts with ‸ for the caret, and what is offered there.
 var suggested = map[string]struct{ text, want string }{
-	"keys that begin so come first":      {"name: a\ntime‸", "timezone timeout"},
-	"then those that contain it":         {"name: a\ndead‸", "deadline start_deadline"},
-	"no key twice, even one below":       {"name: a\ntime‸\ntimeout: 1h", "timezone"},
-	"a key that is being changed":        {"name: a\nretr‸ies: 1", "retries retry"},
-	"no read-only field":                 {"name: a\nsuccess‸", ""},
-	"keys below a key":                   {"name: a\nretry:\n  backoff:\n    max: 1h\n    ‸", "initial factor jitter"},
-	"back at the outer level":            {"name: a\nretry:\n  backoff:\n    max: 1h\n  ‸", "on node"},
-	"keys in braces":                     {"name: a\ndays: {only: [SUN], ‸}", "except instead"},
-	"braces that are not closed yet":     {"name: a\ndst: {g‸\nowner: b", "gap"},
-	"braces over several lines":          {"name: a\ndst: {\n  gap: skip,\n  ‸\n}", "repeat"},
-	"JSON":                               {`{"name": "a", "overlap": "q‸"}`, "queue"},
-	"keys of an item":                    {"name: a\nneeds:\n- job: b\n  ‸", "on"},
-	"keys of a parameter":                {"name: a\nparams:\n  constructor: {ch‸}", "choices"},
-	"options of the executor":            {"name: a\nexecutor_config:\n  expect‸\nexecutor: http", "expectCode expectBody"},
-	"not those of another":               {"name: a\nexecutor: docker\nexecutor_config:\n  expect‸", ""},
-	"options beside a command":           {"name: a\ncommand: ls\nexecutor_config: {me‸}", "mem_limit timeout"},
-	"options of a broker":                {"name: a\ntriggers:\n- kafka: {top‸}", "topic"},
-	"fixed values, before a comment":     {"name: a\noverlap: ‸  # why", "allow skip queue replace"},
-	"booleans":                           {"name: a\ndisabled: ‸", "true false"},
-	"items that are not there yet":       {"name: a\nnotify: {when: [failure, slow, ‸]}", "recovery missed late"},
-	"jobs":                               {"name: a\nwait_for: [{job: shop-e‸}]", "shop-export"},
-	"calendars":                          {"name: a\ndays:\n  except:\n  - ba‸", "bank-closed"},
-	"resources":                          {"name: a\nuses: {s‸}", "shop-db slots"},
-	"scopes that the user sees":          {"name: a\nscope: ‸", "shop"},
-	"secrets that the user sees":         {"name: a\ntriggers: [{call: ‸}]", "secret://shop-github secret://smtp"},
-	"a secret in any value":              {"name: a\ncommand: ls\nexecutor_config:\n  env:\n    KEY: 'secret://sm‸'", "secret://smtp"},
+	"keys that begin so come first":  {"name: a\ntime‸", "timezone timeout"},
+	"then those that contain it":     {"name: a\ndead‸", "deadline start_deadline"},
+	"no key twice, even one below":   {"name: a\ntime‸\ntimeout: 1h", "timezone"},
+	"a key that is being changed":    {"name: a\nretr‸ies: 1", "retries retry"},
+	"no read-only field":             {"name: a\nsuccess‸", ""},
+	"keys below a key":               {"name: a\nretry:\n  backoff:\n    max: 1h\n    ‸", "initial factor jitter"},
+	"back at the outer level":        {"name: a\nretry:\n  backoff:\n    max: 1h\n  ‸", "on node"},
+	"keys in braces":                 {"name: a\ndays: {only: [SUN], ‸}", "except instead"},
+	"braces that are not closed yet": {"name: a\ndst: {g‸\nowner: b", "gap"},
+	"braces over several lines":      {"name: a\ndst: {\n  gap: skip,\n  ‸\n}", "repeat"},
+	"JSON":                           {`{"name": "a", "overlap": "q‸"}`, "queue"},
+	"keys of an item":                {"name: a\nneeds:\n- job: b\n  ‸", "on"},
+	"keys of a parameter":            {"name: a\nparams:\n  constructor: {ch‸}", "choices"},
+	"options of the executor": {
+		"name: a\nexecutor_config:\n  expect‸\nexecutor: http", "expectCode expectBody",
+	},
+	"not those of another":           {"name: a\nexecutor: docker\nexecutor_config:\n  expect‸", ""},
+	"options beside a command":       {"name: a\ncommand: ls\nexecutor_config: {me‸}", "mem_limit timeout"},
+	"options of a broker":            {"name: a\ntriggers:\n- kafka: {top‸}", "topic"},
+	"fixed values, before a comment": {"name: a\noverlap: ‸  # why", "allow skip queue replace"},
+	"booleans":                       {"name: a\ndisabled: ‸", "true false"},
+	"items that are not there yet":   {"name: a\nnotify: {when: [failure, slow, ‸]}", "recovery missed late"},
+	"jobs":                           {"name: a\nwait_for: [{job: shop-e‸}]", "shop-export"},
+	"calendars":                      {"name: a\ndays:\n  except:\n  - ba‸", "bank-closed"},
+	"resources":                      {"name: a\nuses: {s‸}", "shop-db slots"},
+	"scopes that the user sees":      {"name: a\nscope: ‸", "shop"},
+	"secrets that the user sees":     {"name: a\ntriggers: [{call: ‸}]", "secret://shop-github secret://smtp"},
+	"a secret in any value": {
+		"name: a\ncommand: ls\nexecutor_config:\n  env:\n    KEY: 'secret://sm‸'", "secret://smtp",
+	},
 	"values of tags":                     {"name: a\ntags: {role: ‸}", "db"},
 	"zones":                              {"name: a\ntimezone: berl‸", "Europe/Berlin"},
 	"the kind of the caret's document":   {"name: a\n---\nresource: r\n‸\n---\nname: b", "scope description capacity"},
@@ -98,7 +102,10 @@ func TestTheEditorCompletes_long(t *testing.T) {
 	complete := func(typed, word, key string) {
 		t.Helper()
 		b.Keys(typed)
-		b.Wait(fmt.Sprintf(`document.querySelector(".suggestions:not([hidden]) [aria-selected=true]")?.ariaLabel === %q`, word))
+		b.Wait(fmt.Sprintf(
+			`document.querySelector(".suggestions:not([hidden]) [aria-selected=true]")?.ariaLabel === %q`,
+			word,
+		))
 		press(b, key)
 	}
 	b.Fill("Definition", "name: load\ncommand: ls\n")
@@ -122,7 +129,10 @@ func TestTheEditorCompletes_long(t *testing.T) {
 	}
 	b.Says("Creates load")
 	b.Says("retry.on ↗ retry after any unsuccessful attempt, only after failures, or only after lost ones. Values: any, failure, lost. Default: any.")
-	b.Check("the key links to its section", `document.querySelector(".key-reference a").href.endsWith("/docs/reference.md#failures-and-notifications")`)
+	b.Check(
+		"the key links to its section",
+		`document.querySelector(".key-reference a").href.endsWith("/docs/reference.md#failures-and-notifications")`,
+	)
 
 	b.Keys(kb.Enter + "n")
 	b.Says("retry.node ↗ run the next attempt on any member")
@@ -152,17 +162,27 @@ func TestEveryTemplateIsValid_long(t *testing.T) {
 	o := newOffice(t)
 	o.ask("PUT", "v1/secrets/my-key", `{"value":"a key for the webhook 0123456789"}`)
 	b := o.enter(t, rootToken, "new")
-	names := browsertest.JS[[]string](b, `import("/ui/edit/templates.js").then(({ templates }) => Object.keys(templates))`)
+	names := browsertest.JS[[]string](
+		b, `import("/ui/edit/templates.js").then(({ templates }) => Object.keys(templates))`,
+	)
 	for _, name := range names {
-		browsertest.JS[bool](b, fmt.Sprintf(`(document.querySelector(".edit").remove(), location.hash = "#/new?job=payroll&template=%s", true)`, name))
+		browsertest.JS[bool](b, fmt.Sprintf(
+			`(document.querySelector(".edit").remove(), location.hash = "#/new?job=payroll&template=%s", true)`,
+			name,
+		))
 		b.Wait(`document.querySelector(".effect h2")`)
-		if said := browsertest.JS[string](b, `document.querySelector(".effect").innerText`); !strings.Contains(said, "Creates ") {
+		said := browsertest.JS[string](b, `document.querySelector(".effect").innerText`)
+		if !strings.Contains(said, "Creates ") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
 	b.Press("Jobs")
 	b.Press("New job")
-	for label, says := range map[string]string{"A container": "executor: docker", "A job elsewhere": "executor: elsewhere", "By webhook": "call:"} {
+	for label, says := range map[string]string{
+		"A container":     "executor: docker",
+		"A job elsewhere": "executor: elsewhere",
+		"By webhook":      "call:",
+	} {
 		b.Press(label)
 		b.Wait(fmt.Sprintf(`document.querySelector("textarea")?.value.includes(%q)`, says))
 	}

@@ -16,7 +16,10 @@ import (
 func TestItems_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	playStories(t, []story{{"a thousand items stop, and are repaired", repairsItems}, {"a list is wrong", showsABadList}})
+	playStories(t, []story{
+		{"a thousand items stop, and are repaired", repairsItems},
+		{"a list is wrong", showsABadList},
+	})
 }
 
 func repairsItems(m *member, b *browsertest.Tab) {
@@ -74,7 +77,9 @@ func repairsItems(m *member, b *browsertest.Tab) {
 }
 
 func showsABadList(m *member, b *browsertest.Tab) {
-	m.ask("POST", "v1/jobs", `{"name":"any","params":{"list":{}},"each":{"word":{"from":"list"}},"command":"echo $word"}`)
+	m.ask(
+		"POST", "v1/jobs", `{"name":"any","params":{"list":{}},"each":{"word":{"from":"list"}},"command":"echo $word"}`,
+	)
 	m.ask("POST", "v1/jobs/any/run?wait=1m", `{"list":"a,b"}`)
 	goTo(b, "executions/"+executionsOf(m, "any", "")[0].ID)
 	b.Says("is not a list")

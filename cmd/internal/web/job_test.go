@@ -24,8 +24,12 @@ func TestTheJobsPage_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	playStories(t, []story{
-		{"a pause begins later", showsALaterPause}, {"a webhook is called", showsAWebhook}, {"a file arrives", showsAFile},
-		{"a job elsewhere pings", showsThePingLine}, {"the history comes first", beginsWithTheHistory}, {"parameters change places", comparesTheOrder},
+		{"a pause begins later", showsALaterPause},
+		{"a webhook is called", showsAWebhook},
+		{"a file arrives", showsAFile},
+		{"a job elsewhere pings", showsThePingLine},
+		{"the history comes first", beginsWithTheHistory},
+		{"parameters change places", comparesTheOrder},
 	})
 }
 
@@ -47,9 +51,11 @@ func copied(b *browsertest.Tab, button string) string {
 func showsALaterPause(m *member, b *browsertest.Tab) {
 	now := time.Now().UTC().Truncate(time.Hour)
 	pause := func(from time.Time) {
-		m.ask("PUT", "v1/pauses/works", fmt.Sprintf(`{"jobs":["vacuum"],"from":%q,"until":"2100-03-03T09:00:00Z"}`, from.Format(time.RFC3339)))
+		m.ask("PUT", "v1/pauses/works", fmt.Sprintf(`{"jobs":["vacuum"],"from":%q,"until":"2100-03-03T09:00:00Z"}`,
+			from.Format(time.RFC3339)))
 	}
-	m.ask("POST", "v1/jobs", fmt.Sprintf(`{"name":"vacuum","schedule":"0 %d * * *","timezone":"UTC","command":"true"}`, now.Add(12*time.Hour).Hour()))
+	m.ask("POST", "v1/jobs", fmt.Sprintf(`{"name":"vacuum","schedule":"0 %d * * *","timezone":"UTC","command":"true"}`,
+		now.Add(12*time.Hour).Hour()))
 	pause(now.Add(6 * time.Hour))
 	goTo(b, "jobs/vacuum")
 	shows(b, ".job-head .state", "in a pause from")
@@ -90,7 +96,8 @@ func showsAWebhook(m *member, b *browsertest.Tab) {
 
 func showsAFile(m *member, b *browsertest.Tab) {
 	file := filepath.Join(m.t.TempDir(), "prices.csv")
-	m.ask("POST", "v1/jobs", fmt.Sprintf(`{"name":"import","command":"true","triggers":[{"file":%q,"settle":"1s"}]}`, file))
+	m.ask("POST", "v1/jobs", fmt.Sprintf(`{"name":"import","command":"true","triggers":[{"file":%q,"settle":"1s"}]}`,
+		file))
 	if err := os.WriteFile(file, []byte("sku,price\n"), 0o644); err != nil {
 		m.t.Fatal(err)
 	}
@@ -127,7 +134,10 @@ func beginsWithTheHistory(m *member, b *browsertest.Tab) {
 	b.Wait(drawn + ` && document.querySelectorAll(".history li").length === 10`)
 	for _, width := range []int64{390, 900, 1300} {
 		b.Look(width, 800, false)
-		b.Check(fmt.Sprint("three runs are in view at ", width), `document.querySelectorAll(".history li")[2].getBoundingClientRect().bottom + scrollY < 740`)
+		b.Check(
+			fmt.Sprint("three runs are in view at ", width),
+			`document.querySelectorAll(".history li")[2].getBoundingClientRect().bottom + scrollY < 740`,
+		)
 	}
 	inspect(b, "job")
 	b.Press("Show more")
@@ -165,7 +175,9 @@ func startShop(t *testing.T) (m *member, support string) {
 	m.token = strings.TrimSpace(string(secret))
 	m.ask("PUT", "v1/scopes/shop", `{"run_as":["any"]}`)
 	var made struct{ Token string }
-	if err := json.Unmarshal(m.ask("POST", "v1/tokens", `{"name":"support","scope":"shop","role":"run"}`), &made); err != nil {
+	if err := json.Unmarshal(
+		m.ask("POST", "v1/tokens", `{"name":"support","scope":"shop","role":"run"}`), &made,
+	); err != nil {
 		t.Fatal(err)
 	}
 	return m, made.Token
@@ -206,7 +218,11 @@ params:
 	b.Check("the job offers no editing", writing)
 
 	for i := range 12 {
-		m.ask("POST", "v1/jobs/resend-invoice/run?wait=1m", fmt.Sprintf(`{"order":%d,"email":"customer%d@example.org"}`, 100300+i, i))
+		m.ask(
+			"POST",
+			"v1/jobs/resend-invoice/run?wait=1m",
+			fmt.Sprintf(`{"order":%d,"email":"customer%d@example.org"}`, 100300+i, i),
+		)
 	}
 	shows(b, ".history li", "by admin order=100311")
 	inspect(b, "support-history")
@@ -220,7 +236,11 @@ params:
 	b.Says("Parameters order 100234 given email ann@example.org given format pdf")
 	inspect(b, "support-execution")
 
-	for page, lists := range map[string]string{"Jobs": "resend-invoice", "Calendar": "There are no pauses", "Cluster": "There are no resources"} {
+	for page, lists := range map[string]string{
+		"Jobs":     "resend-invoice",
+		"Calendar": "There are no pauses",
+		"Cluster":  "There are no resources",
+	} {
 		b.Press(page)
 		b.Says(lists)
 		b.Check(page+" offers nothing new", writing)
@@ -265,7 +285,11 @@ func TestNoWordIsBroken_long(t *testing.T) {
 	t.Parallel()
 	m, browser := startCompany(t), browsertest.Start(t)
 	// The widest due times have a year, seconds, and another day in the job's zone.
-	m.ask("POST", "v1/jobs", `{"name":"audit","schedule":"48 28 8 * 3 * 2100","timezone":"Australia/Lord_Howe","command":"true"}`)
+	m.ask(
+		"POST",
+		"v1/jobs",
+		`{"name":"audit","schedule":"48 28 8 * 3 * 2100","timezone":"Australia/Lord_Howe","command":"true"}`,
+	)
 	all := map[string]string{"job in another year": "jobs/audit", "edit in another year": "jobs/audit/edit"}
 	maps.Copy(all, pages)
 	for name, path := range all {

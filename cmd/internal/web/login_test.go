@@ -52,14 +52,24 @@ read: [support]
 func company(t *testing.T) *member {
 	site, address := httptest.NewUnstartedServer(nil), networktest.Address(t)
 	issuer := "http://" + strings.Replace(site.Listener.Addr().String(), "127.0.0.1", "localhost", 1) + "/"
-	clients := map[string]*storage.Client{"orrery": storage.WebClient("orrery", "secret", "http://"+address+"/v1/callback")}
-	site.Config.Handler = exampleop.SetupServer(issuer, directory{storage.NewStorageWithClients(storage.NewUserStore(issuer), clients)}, slog.New(slog.DiscardHandler), false)
+	clients := map[string]*storage.Client{
+		"orrery": storage.WebClient("orrery", "secret", "http://"+address+"/v1/callback"),
+	}
+	site.Config.Handler = exampleop.SetupServer(
+		issuer,
+		directory{storage.NewStorageWithClients(storage.NewUserStore(issuer), clients)},
+		slog.New(slog.DiscardHandler),
+		false,
+	)
 	site.Start()
 	t.Cleanup(site.Close)
 
-	m := launch(t, "", "--dev", "--bind-addr", networktest.Address(t), "--rpc-port", networktest.Port(t), "--api-token", auth.TokenLine("root", "admin", "of root"),
-		"--http-addr", address, "--external-url", "http://"+address, "--oidc-issuer", issuer, "--oidc-client-id", "orrery", "--oidc-client-secret", "secret")
-	m.url, m.token = "http://"+address+"/", "of root"
+	m := launch(t, "", "--dev", "--bind-addr", networktest.Address(t), "--rpc-port",
+		networktest.Port(t), "--api-token", auth.TokenLine("root", "admin", "of root"),
+		"--http-addr", address, "--external-url", "http://"+address, "--oidc-issuer",
+		issuer, "--oidc-client-id", "orrery", "--oidc-client-secret", "secret")
+	m.url = "http://" + address + "/"
+	m.token = "of root"
 	m.ready()
 	m.ask("POST", "v1/jobs:apply", teams)
 	m.run("invoices", 1)
@@ -98,10 +108,16 @@ func TestATeamLogsIn_long(t *testing.T) {
 
 	rows := func(names string) {
 		t.Helper()
-		b.Wait(fmt.Sprintf(`[...document.querySelectorAll(".jobs-rows .name > a")].map((a) => a.textContent).join() === %q`, names))
+		b.Wait(fmt.Sprintf(
+			`[...document.querySelectorAll(".jobs-rows .name > a")].map((a) => a.textContent).join() === %q`,
+			names,
+		))
 	}
 	choose := func(team string) {
-		browsertest.JS[bool](b, fmt.Sprintf(`((s) => { s.value = %q; return s.dispatchEvent(new Event("change")); })(document.querySelector(".team"))`, team))
+		browsertest.JS[bool](b, fmt.Sprintf(
+			`((s) => { s.value = %q; return s.dispatchEvent(new Event("change")); })(document.querySelector(".team"))`,
+			team,
+		))
 	}
 	rows("cart")
 	b.Press("Now")
@@ -116,17 +132,24 @@ func TestATeamLogsIn_long(t *testing.T) {
 	b.Press("Jobs")
 	rows("cart,invoices")
 	disabled := `[...document.querySelectorAll("main button[aria-disabled]")].map((b) => b.title).join()`
-	b.Wait(disabled + ` === "This needs the role run in scope billing.,This needs the role run in scope billing."`) // Run and Retry
+	// Run and Retry.
+	b.Wait(disabled + ` === "This needs the role run in scope billing.,This needs the role run in scope billing."`)
 	b.Press("test-user@zitadel.ch")
 	b.Says("read in billing support write in shop shop-devs")
 	for _, width := range []int64{360, 730, 890, 950, 1070, 1270} {
 		b.Look(width, 800, false)
 		b.Picture(*pictures, fmt.Sprint("teams-", width))
-		b.Check(fmt.Sprint("the frame fits ", width), `document.documentElement.scrollWidth <= innerWidth && document.querySelector(".team").clientWidth > 80`)
+		b.Check(
+			fmt.Sprint("the frame fits ", width),
+			`document.documentElement.scrollWidth <= innerWidth && document.querySelector(".team").clientWidth > 80`,
+		)
 	}
 	b.Press("test-user@zitadel.ch")
 	b.Press("invoices")
-	b.Wait(`document.querySelectorAll(".due-actions [aria-disabled]").length === 3 && ` + disabled + `.includes("write in scope billing")`)
+	b.Wait(
+		`document.querySelectorAll(".due-actions [aria-disabled]").length === 3 && ` +
+			disabled + `.includes("write in scope billing")`,
+	)
 
 	m.ask("PUT", "v1/scopes/billing", `{"scope": "billing", "run_as": ["any"], "write": ["support"]}`)
 	b.Wait(disabled + ` === ""`) // without a reload
@@ -157,7 +180,9 @@ func commandLine(t *testing.T, m *member, visit func(*testing.T, string) *browse
 	home := t.TempDir()
 	orrery := func(args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), program, args...)
-		cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+home, "ORRERY_ADDR="+m.url, "ORRERY_TOKEN=", "BROWSER=true", "SSH_CONNECTION=", "CI=")
+		cmd.Env = append(os.Environ(),
+			"XDG_CONFIG_HOME="+home, "ORRERY_ADDR="+m.url, "ORRERY_TOKEN=", "BROWSER=true", "SSH_CONNECTION=", "CI=",
+		)
 		return cmd
 	}
 	says := func(want string, args ...string) {
@@ -188,7 +213,8 @@ func commandLine(t *testing.T, m *member, visit func(*testing.T, string) *browse
 		} else {
 			b.Says("You are logged in.")
 		}
-		if rest, _ := io.ReadAll(said); cmd.Wait() != nil {
+		rest, _ := io.ReadAll(said)
+		if cmd.Wait() != nil {
 			t.Fatalf("orrery login: %s", rest)
 		}
 		says("invoices", "job", "list")

@@ -18,12 +18,16 @@ func TestBackRestoresTheScrollPosition_long(t *testing.T) {
 	m := start(t)
 	var jobs []string
 	for i := range 300 {
-		jobs = append(jobs, fmt.Sprintf(`{"name":"job-%03d","schedule":"@manually","executor":"shell","command":"true"}`, i))
+		jobs = append(jobs, fmt.Sprintf(
+			`{"name":"job-%03d","schedule":"@manually","executor":"shell","command":"true"}`,
+			i,
+		))
 	}
 	m.ask("POST", "v1/jobs:apply", "["+strings.Join(jobs, ",")+"]")
 	b := open(t, m, "jobs")
 	const row = `[...document.querySelectorAll(".jobs-rows .name a")].find((a) => a.textContent === "job-070")`
-	const inSight = `(() => { const at = ` + row + `?.getBoundingClientRect(); return at && at.top > 0 && at.bottom < innerHeight; })()`
+	const inSight = `(() => { const at = ` + row +
+		`?.getBoundingClientRect(); return at && at.top > 0 && at.bottom < innerHeight; })()`
 	b.Wait(row)
 	browsertest.JS[bool](b, `(`+row+`.scrollIntoView({ block: "center" }), true)`)
 	b.Wait(inSight)

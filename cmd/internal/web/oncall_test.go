@@ -36,7 +36,10 @@ func TestANightOnCall_long(t *testing.T) {
 	var jobs []string
 	for i := range 24 {
 		name := fmt.Sprintf("sync-%02d", i)
-		command := fmt.Sprintf("test -e %s/%s && exit 0; seq 1 9; echo retry retry retry; echo retry retry: timed out; exit 28", n.fixed, name)
+		command := fmt.Sprintf(
+			"test -e %s/%s && exit 0; seq 1 9; echo retry retry retry; echo retry retry: timed out; exit 28",
+			n.fixed, name,
+		)
 		jobs = append(jobs, fmt.Sprintf(`{"name":%q,"schedule":"@manually","timezone":"Asia/Kathmandu","executor":"shell","command":%q,
 			"description":"See [the runbook](%srunbook)."}`, name, command, n.m.url))
 	}
@@ -121,7 +124,10 @@ func (n night) rowsStayInPlace(t *testing.T) {
 	}
 
 	b.Press("3 new")
-	b.Check("the new ones come first, and the resolved one is gone", places+`.slice(0, 5).map((row) => row.slice(5, 7)).join() === "22,21,20,19,17"`)
+	b.Check(
+		"the new ones come first, and the resolved one is gone",
+		places+`.slice(0, 5).map((row) => row.slice(5, 7)).join() === "22,21,20,19,17"`,
+	)
 	b.Says("All 22 jobs that need attention")
 	b.Wait(`[...document.querySelectorAll(".trend a b")].reduce((sum, b) => sum + Number(b.textContent), 0) === 28`)
 	b.Says("Getting worse")
@@ -139,7 +145,8 @@ func (n night) aRunAsksFirst(t *testing.T) {
 	b.Press("Retry sync-22")
 	b.Press("Retry")
 	message(b, `sync-22 \d+ succeeded`)
-	if states := n.list(t, "v1/jobs/sync-22/executions?limit=9", "state"); !slices.Equal(states, []string{"succeeded", "failed"}) {
+	states := n.list(t, "v1/jobs/sync-22/executions?limit=9", "state")
+	if !slices.Equal(states, []string{"succeeded", "failed"}) {
 		t.Errorf("after one run that was declined and one that was not, the executions are %q", states)
 	}
 	b.Press("Hide 1 resolved")
@@ -158,7 +165,10 @@ func (n night) theJobSaysWhy(t *testing.T) {
 	b.Says("5 in a row")
 	b.Wait(`document.querySelector(".failure pre")?.textContent`) // the output is loaded separately
 	b.Check("the last lines are on the first screen", `((pre) => pre.textContent === "7\n8\n9\nretry retry retry\nretry retry: timed out" && pre.getBoundingClientRect().bottom < 500)(document.querySelector(".failure pre"))`)
-	b.Check("the runbook is a link", fmt.Sprintf(`((a) => a.textContent === "the runbook" && a.href === %q)(document.querySelector(".description a"))`, n.m.url+"runbook"))
+	b.Check("the runbook is a link", fmt.Sprintf(
+		`((a) => a.textContent === "the runbook" && a.href === %q)(document.querySelector(".description a"))`,
+		n.m.url+"runbook",
+	))
 
 	started, err := time.Parse(time.RFC3339Nano, n.list(t, "v1/jobs/sync-10/executions?limit=1", "started_at")[0])
 	if err != nil {
@@ -168,7 +178,8 @@ func (n night) theJobSaysWhy(t *testing.T) {
 		browsertest.JS[bool](b, fmt.Sprintf(`((select) => { select.value = %q; return select.dispatchEvent(new Event("change")); })(document.querySelector(".zone-line select"))`, zone))
 	}
 	choose("job")
-	b.Wait(fmt.Sprintf(`document.querySelector(".history time")?.textContent.endsWith(%q)`, started.UTC().Add(5*time.Hour+45*time.Minute).Format("04:05")))
+	b.Wait(fmt.Sprintf(`document.querySelector(".history time")?.textContent.endsWith(%q)`,
+		started.UTC().Add(5*time.Hour+45*time.Minute).Format("04:05")))
 	choose("local")
 
 	b.Press("Full log")
@@ -214,7 +225,9 @@ func (n night) manyRunsAreCancelled(t *testing.T) {
 	b.Press("Run 1 job")
 	b.Press("Close")
 	b.Press("Cancel them")
-	n.m.until("it is cancelled", func() bool { return n.list(t, "v1/jobs/slow/executions?limit=1", "state")[0] == "cancelled" })
+	n.m.until("it is cancelled", func() bool {
+		return n.list(t, "v1/jobs/slow/executions?limit=1", "state")[0] == "cancelled"
+	})
 }
 
 func (n night) pausesAndDrains(t *testing.T) {

@@ -17,8 +17,12 @@ func TestParametersRepairsAndResources_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	playStories(t, []story{
-		{"a run gets parameters", givesParameters}, {"a run is booked and cancelled", booksARun}, {"failed bookings are retried", retriesBookings},
-		{"a chain is repaired", repairsAChain}, {"a run that waits is released", releasesARun}, {"a resource shows who holds it", sharesAResource},
+		{"a run gets parameters", givesParameters},
+		{"a run is booked and cancelled", booksARun},
+		{"failed bookings are retried", retriesBookings},
+		{"a chain is repaired", repairsAChain},
+		{"a run that waits is released", releasesARun},
+		{"a resource shows who holds it", sharesAResource},
 	})
 }
 
@@ -55,7 +59,9 @@ func givesParameters(m *member, b *browsertest.Tab) {
 func booksARun(m *member, b *browsertest.Tab) {
 	m.ask("POST", "v1/jobs", `{"name":"remind","timezone":"Europe/Berlin","command":"true","params":{"customer":{}}}`)
 	for i := range 11 {
-		m.ask("POST", fmt.Sprintf("v1/jobs/remind/bookings?at=2100-04-01T09:%02d&key=later/%d", i, i), `{"customer":"x"}`)
+		m.ask(
+			"POST", fmt.Sprintf("v1/jobs/remind/bookings?at=2100-04-01T09:%02d&key=later/%d", i, i), `{"customer":"x"}`,
+		)
 	}
 	goTo(b, "jobs/remind")
 	b.Press("Run now")
@@ -81,7 +87,9 @@ func booksARun(m *member, b *browsertest.Tab) {
 }
 
 func retriesBookings(m *member, b *browsertest.Tab) {
-	m.ask("POST", "v1/jobs", `{"name":"invoice","command":"test $customer = 42","params":{"customer":{"type":"number"}}}`)
+	m.ask(
+		"POST", "v1/jobs", `{"name":"invoice","command":"test $customer = 42","params":{"customer":{"type":"number"}}}`,
+	)
 	for i := range 3 {
 		m.ask("POST", fmt.Sprintf("v1/jobs/invoice/bookings?key=order-%d", i), `{"customer":7}`)
 	}
@@ -145,7 +153,10 @@ func repairsAChain(m *member, b *browsertest.Tab) {
 
 	goTo(b, "executions/"+failed)
 	b.Says("Repaired by fetch")
-	b.Check("it is not repaired twice", `![...document.querySelectorAll("main button")].some((button) => button.textContent === "Retry")`)
+	b.Check(
+		"it is not repaired twice",
+		`![...document.querySelectorAll("main button")].some((button) => button.textContent === "Retry")`,
+	)
 }
 
 // releasesARun: a run that waits for another job starts anyway, and as a backfill's it is not late.
@@ -172,7 +183,10 @@ func sharesAResource(m *member, b *browsertest.Tab) {
 	b.Press("Save")
 	b.Says("Not used")
 	for _, job := range []string{"backup", "reindex"} {
-		m.ask("POST", "v1/jobs", fmt.Sprintf(`{"name":%q,"schedule":"@manually","uses":{"db1":1},"command":"sleep 600"}`, job))
+		m.ask("POST", "v1/jobs", fmt.Sprintf(
+			`{"name":%q,"schedule":"@manually","uses":{"db1":1},"command":"sleep 600"}`,
+			job,
+		))
 		m.ask("POST", "v1/jobs/"+job+"/run", "")
 		b.Says("Held by backup")
 	}

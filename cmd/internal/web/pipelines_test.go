@@ -28,7 +28,9 @@ pipelines:
 		inspect(b, "team-pipelines")
 		b.Press("Edit finance")
 		b.Says("No changes to finance")
-		b.Fill("Definition", strings.Replace(browsertest.JS[string](b, `document.querySelector("textarea").value`), "refs/heads/main", "refs/heads/*", 1))
+		b.Fill("Definition", strings.Replace(
+			browsertest.JS[string](b, `document.querySelector("textarea").value`), "refs/heads/main", "refs/heads/*", 1,
+		))
 		b.Says("anyone who can push a branch")
 		b.Says("pipelines.deploy.claims.ref")
 		inspect(b, "team-pipelines-edit")

@@ -25,15 +25,20 @@ func TestWritingAndPlanning_long(t *testing.T) {
 	agent, browser := start(t, "--slots", "2"), browsertest.Start(t)
 	jobs := []string{`{"name":"poll","schedule":"0 0 * 9 3 * 2100","executor":"shell","command":"true","metadata":{"orrery/move":"1s"}}`}
 	for i := range 12 {
-		jobs = append(jobs, fmt.Sprintf(`{"name":"dump-%02d","schedule":%q,"executor":"shell","command":"true"}`, i, crowded))
+		jobs = append(jobs, fmt.Sprintf(`{"name":"dump-%02d","schedule":%q,"executor":"shell","command":"true"}`,
+			i, crowded))
 	}
 	agent.ask("POST", "v1/jobs:apply", "["+strings.Join(jobs, ",")+"]")
 	for _, story := range []struct {
 		name string
 		play func(*testing.T, *member, *browsertest.Tab)
 	}{
-		{"a draft is tested", testsADraft}, {"the preview fits its column", fitsThePreview}, {"a quiet minute is offered", takesAQuietMinute},
-		{"a crowd is found and moved", movesACrowd}, {"better times are suggested", takesASuggestion}, {"a chain is a grid", readsAChain},
+		{"a draft is tested", testsADraft},
+		{"the preview fits its column", fitsThePreview},
+		{"a quiet minute is offered", takesAQuietMinute},
+		{"a crowd is found and moved", movesACrowd},
+		{"better times are suggested", takesASuggestion},
+		{"a chain is a grid", readsAChain},
 	} {
 		t.Run(story.name, func(t *testing.T) {
 			m := *agent
@@ -116,7 +121,8 @@ func testsADraft(t *testing.T, m *member, b *browsertest.Tab) {
 	b.Press("Test run")
 	says(".outcome", "succeeded")
 	b.Wait(`document.querySelector(".test-output").innerText.trim().split(/\n+/).join() === ["500 earlier lines not shown", ...Array.from({ length: 2000 }, (_, i) => 501 + i)].join()`)
-	if job, all := string(m.ask("GET", "v1/jobs/report", "")), string(m.ask("GET", "v1/executions", "")); !strings.Contains(job, "echo saved") || all != "[]" || notified.Load() > 0 {
+	job, all := string(m.ask("GET", "v1/jobs/report", "")), string(m.ask("GET", "v1/executions", ""))
+	if !strings.Contains(job, "echo saved") || all != "[]" || notified.Load() > 0 {
 		t.Errorf("the test runs left %d notifications, the job %s and the executions %s", notified.Load(), job, all)
 	}
 
@@ -131,7 +137,10 @@ func testsADraft(t *testing.T, m *member, b *browsertest.Tab) {
 func fitsThePreview(_ *testing.T, m *member, b *browsertest.Tab) {
 	m.ask("POST", "v1/jobs", `{"name":"wide","schedule":"@manually","executor":"shell","command":"echo one\necho two"}`)
 	goTo(b, "jobs/wide/edit")
-	b.Fill("Definition", "name: wide\nschedule: 0 0 12 9 3 * 2100\ntimezone: America/Argentina/Buenos_Aires\nexecutor: shell\ncommand: |\n  echo one\n  pg_dump "+strings.Repeat("--table=orders_of_last_year ", 8)+"\n")
+	b.Fill(
+		"Definition",
+		"name: wide\nschedule: 0 0 12 9 3 * 2100\ntimezone: America/Argentina/Buenos_Aires\nexecutor: shell\ncommand: |\n  echo one\n  pg_dump "+strings.Repeat("--table=orders_of_last_year ", 8)+"\n",
+	)
 	b.Wait(`document.querySelector(".effect .difference") && document.querySelector(".effect .dues")`)
 	for _, width := range []int64{1300, 390} {
 		b.Look(width, 900, false)
@@ -146,7 +155,10 @@ func takesAQuietMinute(_ *testing.T, _ *member, b *browsertest.Tab) {
 	wantUsable(b)
 	b.Press("Use 02:42")
 	b.Says("Runs at 02:42")
-	b.Check("only the schedule has changed, and the hint is gone", `document.querySelector("textarea").value.includes('\nschedule: "0 42 2 9 3 * 2100" # at night\n') && document.querySelector(".crowd").hidden`)
+	b.Check(
+		"only the schedule has changed, and the hint is gone",
+		`document.querySelector("textarea").value.includes('\nschedule: "0 42 2 9 3 * 2100" # at night\n') && document.querySelector(".crowd").hidden`,
+	)
 }
 
 func movesACrowd(_ *testing.T, m *member, b *browsertest.Tab) {
@@ -159,7 +171,8 @@ func movesACrowd(_ *testing.T, m *member, b *browsertest.Tab) {
 	b.Says("dump-10, dump-11")
 
 	b.Press("Move the jobs of 02:00")
-	b.Wait(`document.querySelector("dialog[open] .moved tbody") !== null`) // the page behind it has a link of the same name
+	// The page behind it has a link of the same name.
+	b.Wait(`document.querySelector("dialog[open] .moved tbody") !== null`)
 	b.Press("dump-05")
 	b.Wait(`document.querySelector(".moved tbody")?.innerText.includes("02:59") && document.querySelector("dialog footer").innerText.includes("10 jobs")`) // the first stays, too
 	wantUsable(b)

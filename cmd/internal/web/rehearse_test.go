@@ -58,7 +58,9 @@ func TestWhatThePageOffersCanBeRehearsed_alone(t *testing.T) {
 	browser := browsertest.Start(t)
 	form := browsertest.Open(t, browser, m.page("rehearse"), m.url)
 	form.Wait(drawn)
-	kinds := browsertest.JS[[]string](form, `[...document.querySelector("[name=kind]").options].map(({ value }) => value)`)
+	kinds := browsertest.JS[[]string](
+		form, `[...document.querySelector("[name=kind]").options].map(({ value }) => value)`,
+	)
 	if len(kinds) < 7 {
 		t.Errorf("the page offers %v", kinds)
 	}
@@ -82,7 +84,9 @@ func TestARehearsalCanBeCancelled_alone(t *testing.T) {
 	b.Press("Run the rehearsal")
 	b.Wait(`document.querySelector("progress").value > 0`)
 	b.Press("Cancel")
-	b.Check("it is no longer under way", `document.querySelector(".under-way").hidden && !document.querySelector(".found")`)
+	b.Check(
+		"it is no longer under way", `document.querySelector(".under-way").hidden && !document.querySelector(".found")`,
+	)
 	b.Fill("Hours", "1")
 	b.Press("Run the rehearsal")
 	b.Says("runs start within 1m.")

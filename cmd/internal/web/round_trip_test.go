@@ -105,7 +105,8 @@ func (l *line) admit(r *http.Request) (turn <-chan struct{}, counts bool) {
 func (l *line) only(trips ...[]string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.opened, l.bytes = make(chan struct{}), 0
+	l.opened = make(chan struct{})
+	l.bytes = 0
 	for _, requests := range trips {
 		l.trips = append(l.trips, &trip{requests: requests, arrived: map[int]bool{}, complete: make(chan struct{})})
 	}

@@ -62,7 +62,13 @@ func drawEverySize(b *browsertest.Tab, folder, name string) {
 // pick sets a field for a date or a time, which takes no typed text.
 func pick(b *browsertest.Tab, label, value string) {
 	b.T.Helper()
-	field := fmt.Sprintf(`[...document.querySelectorAll("dialog[open] label")].find((l) => l.textContent === %q)?.control`, label)
+	field := fmt.Sprintf(
+		`[...document.querySelectorAll("dialog[open] label")].find((l) => l.textContent === %q)?.control`,
+		label,
+	)
 	b.Wait(field)
-	browsertest.JS[bool](b, fmt.Sprintf(`((f) => { f.value = %q; return f.dispatchEvent(new Event("input", { bubbles: true })); })(%s)`, value, field))
+	browsertest.JS[bool](b, fmt.Sprintf(
+		`((f) => { f.value = %q; return f.dispatchEvent(new Event("input", { bubbles: true })); })(%s)`,
+		value, field,
+	))
 }

@@ -44,7 +44,8 @@ func TestNoPageStylesTheClassesOfAnother(t *testing.T) {
 				if first := firstOfCSS.FindStringSubmatch(strings.TrimSpace(selector)); first != nil {
 					firsts[first[1]] = name
 				} else {
-					t.Errorf("%s: %q begins with no class, and so is for all pages: that is for ui.css", name, strings.TrimSpace(selector))
+					t.Errorf("%s: %q begins with no class, and so is for all pages: that is for ui.css",
+						name, strings.TrimSpace(selector))
 				}
 			}
 		}

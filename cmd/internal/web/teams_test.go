@@ -49,7 +49,10 @@ func newOffice(t *testing.T) office {
 // issue creates a token that is named after its role.
 func (o office) issue(scope, role string) string {
 	var created struct{ Token string }
-	if err := json.Unmarshal(o.ask("POST", "v1/tokens", fmt.Sprintf(`{"name":%q,"role":%[1]q,"scope":%q}`, role, scope)), &created); err != nil {
+	err := json.Unmarshal(
+		o.ask("POST", "v1/tokens", fmt.Sprintf(`{"name":%q,"role":%[1]q,"scope":%q}`, role, scope)), &created,
+	)
+	if err != nil {
 		o.t.Fatal(err)
 	}
 	return created.Token
@@ -100,7 +103,8 @@ func offers(b *browsertest.Tab, want string) {
 // selectIn chooses an option of the dialog's only select that has it.
 func selectIn(b *browsertest.Tab, value string) {
 	b.T.Helper()
-	browsertest.JS[bool](b, fmt.Sprintf(`(document.querySelector("dialog[open] option[value='%s']").selected = true)`, value))
+	browsertest.JS[bool](b, fmt.Sprintf(`(document.querySelector("dialog[open] option[value='%s']").selected = true)`,
+		value))
 }
 
 func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
@@ -111,7 +115,10 @@ func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 		offers(b, "Teams, Jobs of shop")
 		b.Says("your role: run")
 		b.Says("read everyone who logs in")
-		for page, says := range map[string]string{"secrets": "Secrets are shown to those with the role write.", "tokens": "Tokens are shown to those with the role admin."} {
+		for page, says := range map[string]string{
+			"secrets": "Secrets are shown to those with the role write.",
+			"tokens":  "Tokens are shown to those with the role admin.",
+		} {
 			browsertest.JS[string](b, fmt.Sprintf(`location.hash = "#/%s"`, page))
 			b.Says(says) // and no request is refused, which the browser would log
 		}
@@ -126,7 +133,9 @@ func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 		b.Press("Edit shop")
 		b.Says("No changes to shop")
 		offers(b, "Cancel, Save") // only admins of the cluster delete a team
-		b.Fill("Definition", strings.Replace(browsertest.JS[string](b, `document.querySelector("textarea").value`), "support", "helpdesk", 1))
+		b.Fill("Definition", strings.Replace(
+			browsertest.JS[string](b, `document.querySelector("textarea").value`), "support", "helpdesk", 1,
+		))
 		b.Says("Changes 1 field of shop")
 		inspect(b, "team-edit")
 		b.Press("Save")
@@ -169,7 +178,8 @@ func TestSecretsAreSetReplacedAndDeleted_long(t *testing.T) {
 	printed := func(want string) {
 		t.Helper()
 		o.run("print", 1)
-		if got := string(o.ask("GET", "v1/jobs/print/executions?_end=1&_order=DESC", "")); !strings.Contains(got, want) {
+		got := string(o.ask("GET", "v1/jobs/print/executions?_end=1&_order=DESC", ""))
+		if !strings.Contains(got, want) {
 			t.Errorf("want %q in %s", want, got)
 		}
 	}
@@ -197,7 +207,8 @@ func TestSecretsAreSetReplacedAndDeleted_long(t *testing.T) {
 	b.Press("Replace")
 	b.Says("shop-pem replaced.")
 	printed("(THIRD)")
-	if list := string(o.ask("GET", "v1/secrets", "")); !strings.Contains(list, `"name":"shop-pem","scope":"shop","admin":true`) {
+	list := string(o.ask("GET", "v1/secrets", ""))
+	if !strings.Contains(list, `"name":"shop-pem","scope":"shop","admin":true`) {
 		t.Errorf("it has lost its scope, or is no longer for admins: %s", list)
 	}
 	b.Check("no value is left in the page", `!/third|second/.test(document.documentElement.outerHTML + JSON.stringify([sessionStorage, localStorage])) && !document.querySelector("textarea")`)
@@ -246,7 +257,8 @@ func TestATokenIsShownOnceAndRevoked_long(t *testing.T) {
 	b.Check("the token is gone from the page", fmt.Sprintf(`!document.documentElement.outerHTML.includes(%q)`, token))
 	b.Check("only the one that ends soon is marked", `[...document.querySelectorAll(".entries .amber")].map((n) => n.closest("li").querySelector("b").textContent).join() === "ci"`)
 	inspect(b, "tokens")
-	if own, other := o.statusWith(token, "POST", "v1/jobs/shop-export/run"), o.statusWith(token, "GET", "v1/jobs/payroll"); own != 200 || other != 404 {
+	own, other := o.statusWith(token, "POST", "v1/jobs/shop-export/run"), o.statusWith(token, "GET", "v1/jobs/payroll")
+	if own != 200 || other != 404 {
 		t.Errorf("it runs the shop's job with status %d, and reads another with %d", own, other)
 	}
 	b.Press("Revoke ci of shop")
@@ -340,7 +352,10 @@ func TestFindFindsEachKind_long(t *testing.T) {
 	o.as(t, "admin", rootToken, "", func(_ *testing.T, b *browsertest.Tab) {
 		b.Keys("/")
 		finds(b, "invoice", "job payroll, job shop-resend, team finance")
-		finds(b, "shop", "team shop, job shop-deploy, job shop-export, job shop-resend, resource shop-db, secret shop-github")
+		finds(b,
+			"shop",
+			"team shop, job shop-deploy, job shop-export, job shop-resend, resource shop-db, secret shop-github",
+		)
 		inspect(b, "find")
 		finds(b, "fin-sap", "secret fin-sap")
 		b.Keys(kb.Enter)

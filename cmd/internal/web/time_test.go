@@ -26,9 +26,12 @@ func TestWindowsDatesAndZones_long(t *testing.T) {
 	t.Parallel()
 	playStories(t, []story{
 		{"the form of a pause refuses mistakes", refusesABadPause},
-		{"the pause of one job is its own matter", keepsAJobsPauseToItself}, {"holidays are imported and seen in a month", importsHolidays},
-		{"jobs that wait are matched by date", matchesAChainByDate}, {"a page has one zone", showsOneZone},
-		{"all are selected while a filter loads", selectsWhileFiltering}, {"another pause holds what a resume would run", resumesOneOfTwo},
+		{"the pause of one job is its own matter", keepsAJobsPauseToItself},
+		{"holidays are imported and seen in a month", importsHolidays},
+		{"jobs that wait are matched by date", matchesAChainByDate},
+		{"a page has one zone", showsOneZone},
+		{"all are selected while a filter loads", selectsWhileFiltering},
+		{"another pause holds what a resume would run", resumesOneOfTwo},
 	})
 }
 
@@ -68,8 +71,8 @@ func namedOf(m *member, kind string) (all []api.NamedView) {
 	return all
 }
 
-// TestAWindowIsPlannedFromAPhone_long takes six taps from the first page for a team's developer. An admin needs two more,
-// to choose the team.
+// TestAWindowIsPlannedFromAPhone_long takes six taps from the first page for a team's developer. An admin needs two
+// more, to choose the team.
 func TestAWindowIsPlannedFromAPhone_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
@@ -79,7 +82,8 @@ func TestAWindowIsPlannedFromAPhone_long(t *testing.T) {
 	agent.ask("POST", "v1/jobs:apply", `[{"scope":"shop","run_as":["any"]},{"scope":"finance","run_as":["any"]},
 		{"name":"shop-stock","scope":"shop","schedule":"30 * * * *","command":"true"},{"name":"ledger","scope":"finance","schedule":"30 * * * *","command":"true"}]`)
 	var developer struct{ Token string }
-	if err := json.Unmarshal(agent.ask("POST", "v1/tokens", `{"name":"dev","scope":"shop","role":"write"}`), &developer); err != nil {
+	err := json.Unmarshal(agent.ask("POST", "v1/tokens", `{"name":"dev","scope":"shop","role":"write"}`), &developer)
+	if err != nil {
 		t.Fatal(err)
 	}
 	for who, user := range map[string]struct {
@@ -120,7 +124,10 @@ func plansAWindow(m *member, b *browsertest.Tab, who string) (taps int) {
 	phone.tap("4 h")
 	phone.tap("Run once")
 	b.Says("Holds back 4 due times of 1 job; 1 will run afterwards.")
-	b.Check("there is no warning, and nothing to scroll", `((d) => !d.querySelector(".mistakes") && d.scrollHeight <= d.clientHeight)(document.querySelector("dialog"))`)
+	b.Check(
+		"there is no warning, and nothing to scroll",
+		`((d) => !d.querySelector(".mistakes") && d.scrollHeight <= d.clientHeight)(document.querySelector("dialog"))`,
+	)
 	inspect(b, "pause-form-"+who)
 	b.Look(390, 844, false)
 	phone.tap("Save the pause")
@@ -131,7 +138,9 @@ func plansAWindow(m *member, b *browsertest.Tab, who string) (taps int) {
 	if len(all) != 1 {
 		m.t.Fatalf("the pauses are %+v", all)
 	}
-	if p, w := all[0].Definition, all[0].Window; p.Scope != "shop" || p.Missed != "once" || w.From.Format("15:04") != "22:00" || w.Until.Sub(w.From) != 4*time.Hour {
+	p, w := all[0].Definition, all[0].Window
+	if p.Scope != "shop" || p.Missed != "once" ||
+		w.From.Format("15:04") != "22:00" || w.Until.Sub(w.From) != 4*time.Hour {
 		m.t.Errorf("the pause is %+v, in %+v", p, w)
 	}
 	b.Wait(`document.querySelectorAll(".heat .paused").length === 4`)
@@ -253,7 +262,8 @@ func importsHolidays(m *member, b *browsertest.Tab) {
 	}
 	upload(b, "google.ics", string(google))
 	b.Says("left out, or may be no day off")
-	sheet, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String("2100-05-06;Ascension\r\n2100-05-07;Fête (half day)\r\n2100-05-17;Pentecôte\r\n")
+	sheet, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().
+		String("2100-05-06;Ascension\r\n2100-05-07;Fête (half day)\r\n2100-05-17;Pentecôte\r\n")
 	upload(b, "feasts.csv", sheet)
 	b.Fill("Calendar", "feasts")
 	b.Says("Creates feasts with 2 entries.")
@@ -282,10 +292,14 @@ func importsHolidays(m *member, b *browsertest.Tab) {
 	b.Press("Month")
 	b.Says("May 2100")
 	days := func(selector string) string {
-		return fmt.Sprintf(`[...document.querySelectorAll(".month-days %s > b")].map((day) => day.textContent).join()`, selector)
+		return fmt.Sprintf(`[...document.querySelectorAll(".month-days %s > b")].map((day) => day.textContent).join()`,
+			selector)
 	}
 	b.Wait(days(".holiday") + ` === "6,17" && ` + days(".paused") + ` === "21,22,23"`)
-	b.Check("the job is due on working days", days(".date:has(.starts)")+` === "3,4,5,7,10,11,12,13,14,18,19,20,21,24,25,26,27,28,31"`)
+	b.Check(
+		"the job is due on working days",
+		days(".date:has(.starts)")+` === "3,4,5,7,10,11,12,13,14,18,19,20,21,24,25,26,27,28,31"`,
+	)
 	b.Check("the 1st is a Saturday", `document.querySelector(".month-days .date").offsetLeft === document.querySelectorAll(".month-days .weekday")[5].offsetLeft`)
 	inspect(b, "month")
 	b.Press("Fri 7 May 2100: 1 start")
@@ -322,13 +336,23 @@ func showsOneZone(m *member, b *browsertest.Tab) {
 		}
 	}
 	goTo(b, "jobs/tokyo")
-	shows("UTC", "Mon 1 Mar 2100 23:00 Tue 08:00", "paused until Tue 2 Mar 2100 01:00 (night)", "from Mon 1 Mar 2100 22:00 until Tue 2 Mar 2100 01:00")
+	shows(
+		"UTC",
+		"Mon 1 Mar 2100 23:00 Tue 08:00",
+		"paused until Tue 2 Mar 2100 01:00 (night)",
+		"from Mon 1 Mar 2100 22:00 until Tue 2 Mar 2100 01:00",
+	)
 	inspect(b, "zones")
 	goTo(b, "calendar")
 	shows("UTC", "Will be paused from Mon 1 Mar 2100 22:00 until Tue 2 Mar 2100 01:00: tok*")
 	goTo(b, "jobs/tokyo")
 	choose(b, "Time zone for display", "The job’s")
-	shows("Asia/Tokyo", "Tue 2 Mar 2100 08:00", "paused until 10:00 (night)", "from Tue 2 Mar 2100 07:00 until Tue 2 Mar 2100 10:00")
+	shows(
+		"Asia/Tokyo",
+		"Tue 2 Mar 2100 08:00",
+		"paused until 10:00 (night)",
+		"from Tue 2 Mar 2100 07:00 until Tue 2 Mar 2100 10:00",
+	)
 	goTo(b, "jobs")
 	b.Wait(`document.querySelector(".zone-line b").textContent !== "Asia/Tokyo"`)
 	m.ask("DELETE", "v1/pauses/night", "")
@@ -355,7 +379,9 @@ func selectsWhileFiltering(m *member, b *browsertest.Tab) {
 
 func resumesOneOfTwo(m *member, b *browsertest.Tab) {
 	m.ask("POST", "v1/jobs:apply", `[{"pause":"one","jobs":["beat"],"missed":"all"},{"pause":"two","jobs":["beat"]},{"name":"beat","schedule":"@every 1s","command":"true"}]`)
-	m.until("a due time is held", func() bool { return strings.Contains(string(m.ask("GET", "v1/pauses/one/held", "")), "still_held") })
+	m.until("a due time is held", func() bool {
+		return strings.Contains(string(m.ask("GET", "v1/pauses/one/held", "")), "still_held")
+	})
 	b.Press("Resume one")
 	b.Says("held by two")
 	b.Says("Another pause still holds")

@@ -23,7 +23,13 @@ const (
 // visits holds the budgets of the overview, and checks what a user sees while pages load.
 func visits(t *testing.T, browser context.Context, m *member) {
 	l := newLine(t, m)
-	data := []string{"/v1/session", "/v1/overview", "/v1/upcoming", "/v1/executions?limit=50&state=running", "/v1/executions?limit=50&state=queued"}
+	data := []string{
+		"/v1/session",
+		"/v1/overview",
+		"/v1/upcoming",
+		"/v1/executions?limit=50&state=running",
+		"/v1/executions?limit=50&state=queued",
+	}
 	const loaded = `performance.getEntriesByType("resource")`
 	visit := func(t *testing.T, budget time.Duration, trips ...[]string) *browsertest.Tab {
 		l.only(trips...)
@@ -35,7 +41,11 @@ func visits(t *testing.T, browser context.Context, m *member) {
 		if takes > budget {
 			t.Errorf("the budget is %v", budget)
 		}
-		b.Wait(loaded + `.some((r) => r.name.includes("/ui/pages-")) && ` + loaded + `.some((r) => /\/ui\/(#.*)?$/.test(r.name))`) // both are cached now
+		// Both are cached now.
+		b.Wait(
+			loaded + `.some((r) => r.name.includes("/ui/pages-")) && ` +
+				loaded + `.some((r) => /\/ui\/(#.*)?$/.test(r.name))`,
+		)
 		return b
 	}
 	t.Run("first", func(t *testing.T) {

@@ -26,7 +26,8 @@ var static embed.FS
 
 // policy only allows the pages' own scripts and requests to their own origin.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
-	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'; require-trusted-types-for 'script'; " +
+	"trusted-types 'none'"
 
 // kinds maps file extensions to media types. Browsers only run scripts with the right type, and the types
 // known to the system vary.
@@ -81,8 +82,12 @@ var embedded = sync.OnceValue(func() *site {
 	return s
 })
 
-// lateSheets style nothing that the first script draws. They come with the second, so the first page does not wait for them.
-var lateSheets = []string{"pages/access.css", "pages/calendar.css", "pages/cluster.css", "pages/edit.css", "pages/job.css", "pages/jobs.css", "pages/rehearse.css", "pages/search.css"}
+// lateSheets style nothing that the first script draws. They come with the second, so the first page does not
+// wait for them.
+var lateSheets = []string{
+	"pages/access.css", "pages/calendar.css", "pages/cluster.css", "pages/edit.css",
+	"pages/job.css", "pages/jobs.css", "pages/rehearse.css", "pages/search.css",
+}
 
 // adoptStyles ends the second script. Its parameter is a string of CSS, which the policy forbids in a style element.
 const adoptStyles = `const $sheet = new CSSStyleSheet();
@@ -138,7 +143,12 @@ func (f *File) cached(how string) *File {
 }
 
 func newFile(name string, plain []byte) *File {
-	f := &File{kind: kinds[path.Ext(name)], plain: plain, cache: revalidate, tag: fmt.Sprintf("%.8x", sha256.Sum256(plain))}
+	f := &File{
+		kind:  kinds[path.Ext(name)],
+		plain: plain,
+		cache: revalidate,
+		tag:   fmt.Sprintf("%.8x", sha256.Sum256(plain)),
+	}
 	var packed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression)
 	_, _ = w.Write(plain)

@@ -39,8 +39,10 @@ func TestEachFileHasATypeAndComesWhole(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if got, err := io.ReadAll(body); err != nil || !bytes.Equal(got, f.plain) || response.Header.Get("Content-Type") != f.kind {
-				t.Errorf("%s with gzip %t: %d bytes of %q, %v; want %d of %q", name, takes, len(got), response.Header.Get("Content-Type"), err, len(f.plain), f.kind)
+			got, err := io.ReadAll(body)
+			if err != nil || !bytes.Equal(got, f.plain) || response.Header.Get("Content-Type") != f.kind {
+				t.Errorf("%s with gzip %t: %d bytes of %q, %v; want %d of %q",
+					name, takes, len(got), response.Header.Get("Content-Type"), err, len(f.plain), f.kind)
 			}
 		}
 	}
@@ -52,7 +54,12 @@ func TestCachedFilesAreNotModified(t *testing.T) {
 	if packed.Header.Get("Content-Encoding") != "gzip" || plain.Header.Get("Content-Encoding") != "" {
 		t.Fatalf("not packed for those alone who take it: %v, %v", packed.Header, plain.Header)
 	}
-	for name, want := range map[string]string{"Content-Security-Policy": policy, "Referrer-Policy": "same-origin", "Cache-Control": "no-cache", "Vary": "Accept-Encoding"} {
+	for name, want := range map[string]string{
+		"Content-Security-Policy": policy,
+		"Referrer-Policy":         "same-origin",
+		"Cache-Control":           "no-cache",
+		"Vary":                    "Accept-Encoding",
+	} {
 		if got := plain.Header.Get(name); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
@@ -61,7 +68,8 @@ func TestCachedFilesAreNotModified(t *testing.T) {
 		if again := get(t, f, takes, "If-None-Match", tag); again.StatusCode != http.StatusNotModified {
 			t.Errorf("with gzip %t and ETag %s: %s", takes, tag, again.Status)
 		}
-		if changed := get(t, newFile("a.js", []byte("let b")), takes, "If-None-Match", tag); changed.StatusCode != http.StatusOK {
+		changed := get(t, newFile("a.js", []byte("let b")), takes, "If-None-Match", tag)
+		if changed.StatusCode != http.StatusOK {
 			t.Errorf("with an outdated ETag: %s", changed.Status)
 		}
 	}

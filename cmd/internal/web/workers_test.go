@@ -30,8 +30,13 @@ func TestARemoteWorkerFromItsTokenToItsRemoval_long(t *testing.T) {
 	token := browsertest.JS[string](b, `document.querySelector("dialog code").textContent`)
 	b.Press("Done")
 
-	launch(t, "till", "--node-name", "till", "--data-dir", "data", "--connect", o.url, "--connect-token", token, "--tag", "note=<i>own</i>")
-	o.until("the worker is connected", func() bool { return strings.Contains(string(o.ask("GET", "v1/members", "")), `"note"`) })
+	launch(
+		t, "till", "--node-name", "till", "--data-dir", "data", "--connect", o.url,
+		"--connect-token", token, "--tag", "note=<i>own</i>",
+	)
+	o.until("the worker is connected", func() bool {
+		return strings.Contains(string(o.ask("GET", "v1/members", "")), `"note"`)
+	})
 	b.Says("admitted till")
 	b.Press("Revoke berlin of shop")
 	b.Says("on the Cluster page: till.")

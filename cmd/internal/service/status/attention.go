@@ -20,7 +20,8 @@ import (
 // and what the leader knows of triggers and notifications.
 
 const (
-	// maxDescribed is how many entries of a list get their cause from the executions. The others get that of their kind.
+	// maxDescribed is how many entries of a list get their cause from the executions. The others get that
+	// of their kind.
 	maxDescribed = 500
 
 	// maxChecked is how many waits and triggers of a survey are examined, a few reads each. Further waits are
@@ -60,7 +61,7 @@ func (r *Reporter) Attention(c *gateway.Client, job string) ([]api.Attention, er
 	s, err := r.survey(c, job)
 	all := []api.Attention{}
 	for _, k := range s.concerns {
-		if job == "" || k.Job == job || k.Culprit == job && k.Broken != 0 {
+		if job == "" || k.Job == job || (k.Culprit == job && k.Broken != 0) {
 			all = append(all, s.describe(k, len(all) < maxDescribed))
 		}
 	}
@@ -70,14 +71,19 @@ func (r *Reporter) Attention(c *gateway.Client, job string) ([]api.Attention, er
 // Acknowledge acknowledges all present problems of a job, and returns them. The error is Conflict if it has none.
 func (r *Reporter) Acknowledge(c *gateway.Client, job string, request api.Acknowledge) ([]api.Attention, error) {
 	all, invalid := r.Attention(c, job)
-	a := &orrerypb.Acknowledge{Job: job, Note: request.Note, ForNs: int64(cmp.Or(time.Duration(request.For), attention.AcknowledgedFor))}
+	a := &orrerypb.Acknowledge{
+		Job:   job,
+		Note:  request.Note,
+		ForNs: int64(cmp.Or(time.Duration(request.For), attention.AcknowledgedFor)),
+	}
 	for _, one := range all {
 		if one.Job == job && !slices.Contains(a.Kinds, one.Kind) {
 			a.Kinds = append(a.Kinds, one.Kind)
 		}
 	}
 	if invalid == nil && len(a.Kinds) == 0 {
-		invalid = orrery.Errorf(orrery.Conflict, "job %q does not need attention, so there is nothing to acknowledge", job)
+		invalid = orrery.Errorf(orrery.Conflict, "job %q does not need attention, so there is nothing to acknowledge",
+			job)
 	}
 	if err := c.Unless(invalid).Acknowledge(a); err != nil {
 		return nil, err
@@ -101,7 +107,8 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 	for _, one := range found {
 		next := &concern{Concern: one, open: one.Kind == attention.Waiting, noMember: one.Kind == attention.Unplaced}
 		if one.Kind == attention.Waiting || one.Kind == attention.Unplaced {
-			if checked++; checked <= maxChecked && !s.confirm(next, cluster) {
+			checked++
+			if checked <= maxChecked && !s.confirm(next, cluster) {
 				continue
 			}
 		}
@@ -110,7 +117,8 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 	s.addUnplaceable(r, cluster, job)
 	standing := r.member.Standing()
 	s.addTriggers(standing, cluster, job)
-	if s.cut = cut; standing.Undelivered != nil {
+	s.cut = cut
+	if standing.Undelivered != nil {
 		s.addUndelivered(standing.Undelivered(), job)
 	}
 	s.arrange()
@@ -126,8 +134,10 @@ func (s *survey) confirm(k *concern, cluster explain.Cluster) bool {
 	}
 	job := gateway.DefinitionOf(view)
 	if k.Kind == attention.Unplaced {
-		if k.why = cluster.WaitOf(job).Shortfall; k.why == "" {
-			k.Kind, k.why = attention.Missed, "all members were unavailable or full; one is available now"
+		k.why = cluster.WaitOf(job).Shortfall
+		if k.why == "" {
+			k.Kind = attention.Missed
+			k.why = "all members were unavailable or full; one is available now"
 		}
 		return true
 	}
@@ -136,14 +146,18 @@ func (s *survey) confirm(k *concern, cluster explain.Cluster) bool {
 		return false
 	}
 	shown := api.FromExecution(x)[0]
-	if k.why = cmp.Or(shown.WaitsFor, shown.Reason); !explain.WaitsForMember(x) {
-		if shortfall := cluster.WaitOf(job).Shortfall; shortfall != "" && len(cluster.Members) > 0 { // behind a run that waits for a member
-			k.Kind, k.why = attention.Unplaced, shortfall
+	k.why = cmp.Or(shown.WaitsFor, shown.Reason)
+	if !explain.WaitsForMember(x) {
+		if shortfall := cluster.WaitOf(job).Shortfall; shortfall != "" && len(cluster.Members) > 0 {
+			// Behind a run that waits for a member.
+			k.Kind = attention.Unplaced
+			k.why = shortfall
 		}
 		return true
 	}
 	wait := cluster.WaitOfExecution(x, job)
-	if k.why = wait.String(); wait.Shortfall != "" {
+	k.why = wait.String()
+	if wait.Shortfall != "" {
 		k.Kind = attention.Unplaced
 	}
 	return !wait.InLine() || s.now.Sub(wire.Time(k.SinceNs)) > attention.LongInLine
@@ -178,7 +192,10 @@ func (s *survey) addUnplaceable(r *Reporter, cluster explain.Cluster, only strin
 	for _, name := range names {
 		if view := s.watched(name, only); view != nil && !known[name] {
 			if why := lacksMember(cluster, view.GetState(), gateway.DefinitionOf(view)); why != "" {
-				s.concerns = append(s.concerns, &concern{Concern: store.ConcernOf(view.GetState(), attention.Unplaced, s.now), why: why})
+				s.concerns = append(s.concerns, &concern{
+					Concern: store.ConcernOf(view.GetState(), attention.Unplaced, s.now),
+					why:     why,
+				})
 			}
 		}
 	}
@@ -216,25 +233,32 @@ func (s *survey) addTriggers(standing gateway.Standing, cluster explain.Cluster,
 			}
 			why = "no member watches its triggers: " + why
 		}
-		s.concerns = append(s.concerns, &concern{Concern: store.ConcernOf(view.GetState(), attention.Trigger, s.now), why: why})
+		s.concerns = append(s.concerns, &concern{
+			Concern: store.ConcernOf(view.GetState(), attention.Trigger, s.now),
+			why:     why,
+		})
 	}
 }
 
-// addUndelivered adds the latest failure of each job's notifications. An edit of the job may have cured its own webhook.
+// addUndelivered adds the latest failure of each job's notifications. An edit of the job may have cured
+// its own webhook.
 func (s *survey) addUndelivered(all []gateway.Undelivered, only string) {
 	slices.SortFunc(all, func(a, b gateway.Undelivered) int { return b.At.Compare(a.At) })
 	added := map[string]bool{}
 	for _, u := range all[:min(len(all), maxChecked)] {
 		view := s.watched(u.Job, only)
 		record := view.GetRecord()
-		if view == nil || added[u.Job] || wire.Nanos(u.Made) < record.GetCreatedNs() || u.Own && wire.Nanos(u.Made) < record.GetUpdatedNs() {
+		if view == nil || added[u.Job] || wire.Nanos(u.Made) < record.GetCreatedNs() ||
+			(u.Own && wire.Nanos(u.Made) < record.GetUpdatedNs()) {
 			continue
 		}
 		k := &concern{Concern: store.ConcernOf(view.GetState(), attention.Notification, u.At), ownWebhook: u.Own}
-		if k.SinceNs = wire.Nanos(u.Since); s.c.SeesSecrets(k.Scope) || s.c.Sees(orrery.AllScopes) { // it may name a receiver of the cluster
+		k.SinceNs = wire.Nanos(u.Since)
+		if s.c.SeesSecrets(k.Scope) || s.c.Sees(orrery.AllScopes) { // it may name a receiver of the cluster
 			k.why = u.Err
 		}
-		s.concerns, added[u.Job] = append(s.concerns, k), true
+		s.concerns = append(s.concerns, k)
+		added[u.Job] = true
 	}
 }
 
@@ -249,7 +273,7 @@ func (s *survey) arrange() {
 	s.sortBy((*concern).GetSinceNs) // so that further failures do not change the order
 	leads := map[uint64]*concern{}
 	for _, k := range s.concerns {
-		if lead := leads[k.Broken]; k.Broken != 0 && (lead == nil || lead.Job != lead.Culprit && k.Job == k.Culprit) {
+		if lead := leads[k.Broken]; k.Broken != 0 && (lead == nil || (lead.Job != lead.Culprit && k.Job == k.Culprit)) {
 			leads[k.Broken] = k
 		}
 	}
@@ -273,6 +297,9 @@ func (s *survey) sortBy(at func(*concern) int64) {
 		return -at(k)
 	}
 	slices.SortStableFunc(s.concerns, func(a, b *concern) int {
-		return cmp.Or(cmp.Compare(slices.Index(attention.Kinds, a.Kind), slices.Index(attention.Kinds, b.Kind)), cmp.Compare(key(a), key(b)))
+		return cmp.Or(
+			cmp.Compare(slices.Index(attention.Kinds, a.Kind), slices.Index(attention.Kinds, b.Kind)),
+			cmp.Compare(key(a), key(b)),
+		)
 	})
 }

@@ -22,15 +22,27 @@ type wording struct {
 }
 
 var wordings = map[attention.Kind]wording{
-	attention.Late:         {"its finish_by cannot hold", "is late", "more jobs are late"},
-	attention.Paused:       {"it has failed pause_after times in a row", "was paused by its failures", "more jobs were paused by their failures"},
-	attention.Failed:       {"no details are available", "failed", "more jobs failed"},
-	attention.Missed:       {"it did not start in time", "missed a run", "more jobs missed a run"},
-	attention.Unplaced:     {"no matching member was available", "did not run at its last due time", "more jobs found no member"},
-	attention.Stranded:     {"a job before it has failed", "is stranded", "more jobs are stranded"},
-	attention.Waiting:      {"it has not started", "has waited too long", "more jobs have waited too long"},
-	attention.Trigger:      {"it does not work", "has a trigger that does not work", "more jobs have triggers that do not work"},
-	attention.Notification: {"a receiver does not take it", "has a notification that was not delivered", "more jobs have notifications that were not delivered"},
+	attention.Late: {"its finish_by cannot hold", "is late", "more jobs are late"},
+	attention.Paused: {
+		"it has failed pause_after times in a row",
+		"was paused by its failures",
+		"more jobs were paused by their failures",
+	},
+	attention.Failed: {"no details are available", "failed", "more jobs failed"},
+	attention.Missed: {"it did not start in time", "missed a run", "more jobs missed a run"},
+	attention.Unplaced: {
+		"no matching member was available", "did not run at its last due time", "more jobs found no member",
+	},
+	attention.Stranded: {"a job before it has failed", "is stranded", "more jobs are stranded"},
+	attention.Waiting:  {"it has not started", "has waited too long", "more jobs have waited too long"},
+	attention.Trigger: {
+		"it does not work", "has a trigger that does not work", "more jobs have triggers that do not work",
+	},
+	attention.Notification: {
+		"a receiver does not take it",
+		"has a notification that was not delivered",
+		"more jobs have notifications that were not delivered",
+	},
 }
 
 // maxStranded is how many stranded jobs an entry names. Each also has its own entry in the full list.
@@ -43,13 +55,19 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		Execution: api.FormatID(k.Execution), Failing: api.FromStreak(k.Streak), Cure: cureOf(k),
 	}
 	if by := k.acknowledged; by != nil {
-		a.Acknowledged = &api.Acknowledgement{By: by.Who, Note: by.Note, At: wire.Time(by.AtNs), Until: wire.Time(by.UntilNs)}
+		a.Acknowledged = &api.Acknowledgement{
+			By:    by.Who,
+			Note:  by.Note,
+			At:    wire.Time(by.AtNs),
+			Until: wire.Time(by.UntilNs),
+		}
 	}
 	if k.Join {
 		a.Joins = []string{k.Job}
 	}
 	for _, other := range k.stranded[:min(len(k.stranded), maxStranded)] {
-		if a.Stranded = append(a.Stranded, other.Job); other.Join {
+		a.Stranded = append(a.Stranded, other.Job)
+		if other.Join {
 			a.Joins = append(a.Joins, other.Job)
 		}
 	}
@@ -57,11 +75,14 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 	var x *orrerypb.ExecutionRecord
 	if details {
 		view, _ := s.c.PeekJob(k.Job) // without them, the cause is less exact
-		if job = gateway.DefinitionOf(view); k.Execution != 0 {
+		job = gateway.DefinitionOf(view)
+		if k.Execution != 0 {
 			x, _ = s.c.PeekExecution(k.Execution)
 		}
 	}
-	a.Owner, a.Cause, a.LastLine = job.Owner, cmp.Or(s.causeOf(k, job, x), wordings[k.Kind].cause), lastLine(x)
+	a.Owner = job.Owner
+	a.Cause = cmp.Or(s.causeOf(k, job, x), wordings[k.Kind].cause)
+	a.LastLine = lastLine(x)
 	return a
 }
 
@@ -134,7 +155,13 @@ func whyStranded(k *concern) string {
 // cureOf returns the one thing to do about a concern.
 func cureOf(k *concern) api.Cure {
 	cure := func(action, job string, execution uint64, advice string, command ...string) api.Cure {
-		return api.Cure{Action: action, Job: job, Execution: api.FormatID(execution), Advice: advice, Command: "orrery " + shellquote.Join(command...)}
+		return api.Cure{
+			Action:    action,
+			Job:       job,
+			Execution: api.FormatID(execution),
+			Advice:    advice,
+			Command:   "orrery " + shellquote.Join(command...),
+		}
 	}
 	inspect := func(job, advice string) api.Cure {
 		if job == k.Job && k.open {
@@ -156,11 +183,22 @@ func cureOf(k *concern) api.Cure {
 	case k.Kind == attention.Waiting:
 		return inspect(k.Job, "see what holds it up, and cancel that or add capacity")
 	case k.Repairing != 0:
-		return cure(api.CureInspect, k.Culprit, k.Repairing, "a retry is under way", "execution", "why", api.FormatID(k.Repairing))
+		return cure(
+			api.CureInspect, k.Culprit, k.Repairing, "a retry is under way",
+			"execution", "why", api.FormatID(k.Repairing),
+		)
 	case k.Foreign:
 		return inspect(k.Job, "ask the owners of "+k.Culprit)
 	case k.Elsewhere && k.Culprit != k.Job && k.Broken != 0:
-		return cure(api.CureDone, k.Culprit, k.Broken, "once "+k.Culprit+" has run on its machine, mark it as done", "execution", "done", broken)
+		return cure(
+			api.CureDone,
+			k.Culprit,
+			k.Broken,
+			"once "+k.Culprit+" has run on its machine, mark it as done",
+			"execution",
+			"done",
+			broken,
+		)
 	case k.Elsewhere:
 		return inspect(k.Culprit, "check "+k.Culprit+" on its own machine; a ping that reports a success ends this")
 	case k.Kind == attention.Failed && k.Bookings > 0:

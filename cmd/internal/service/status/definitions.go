@@ -19,23 +19,31 @@ func addCatalog(c *gateway.Client, s *api.Status) error {
 		return err
 	}
 	now := time.Now()
-	s.SchedulePaused, s.WritesPaused, s.Pauses = k.SchedulePaused, k.WritesPaused, k.Windows(k.ShownPauses(), now, now.Add(1), 1)
+	s.Pauses = k.Windows(k.ShownPauses(), now, now.Add(1), 1)
+	s.SchedulePaused = k.SchedulePaused
+	s.WritesPaused = k.WritesPaused
 	if s.SchedulePaused {
 		s.ProblemOf(api.KindPause, "the schedule is paused: run orrery resume to continue")
 	}
 	if s.WritesPaused {
 		s.ProblemOf(api.KindPause, "creating and changing jobs is paused: run orrery resume --writes to continue")
 	}
-	endless := slices.DeleteFunc(slices.Clone(s.Pauses), func(w api.Window) bool { return ends(k.Pause(w.Pause), now) || isForFailures(c, k.Pause(w.Pause)) })
+	endless := slices.DeleteFunc(slices.Clone(s.Pauses), func(w api.Window) bool {
+		return ends(k.Pause(w.Pause), now) || isForFailures(c, k.Pause(w.Pause))
+	})
 	for _, w := range first(endless) {
-		s.ProblemOf(api.KindPause, "pause %s, written by %s, holds %s and has no end: run orrery resume %[1]s, or set until", w.Pause, cmp.Or(w.By, "an unknown user"), w.Whom)
+		s.ProblemOf(
+			api.KindPause, "pause %s, written by %s, holds %s and has no end: run orrery resume %[1]s, or set until",
+			w.Pause, cmp.Or(w.By, "an unknown user"), w.Whom,
+		)
 	}
 	for _, name := range slices.Sorted(maps.Keys(k.Unreadable)) {
 		s.ProblemOf(api.KindPause, "pause %s has no effect until it is edited: %v", name, k.Unreadable[name])
 	}
 	ending, err := runningOut(c, k)
 	for _, calendar := range first(ending) {
-		s.ProblemOf(api.KindCalendar, "%s: add them, since %s uses it", k.Config.Calendars.Warning(calendar.name, k.Today()), calendar.user)
+		s.ProblemOf(api.KindCalendar, "%s: add them, since %s uses it",
+			k.Config.Calendars.Warning(calendar.name, k.Today()), calendar.user)
 	}
 	return err
 }
@@ -44,7 +52,7 @@ func addCatalog(c *gateway.Client, s *api.Status) error {
 func ends(p *orrery.PausePlan, now time.Time) bool {
 	w, _ := orrery.Pauses{p}.At(now)
 	_, continues := orrery.Pauses{p}.At(w.Until)
-	return !p.Until.IsZero() || !w.Until.IsZero() && !continues
+	return !p.Until.IsZero() || (!w.Until.IsZero() && !continues)
 }
 
 // isForFailures reports whether a pause is that of a job's pause_after. The job needs attention for it.
@@ -86,14 +94,17 @@ func addResources(c *gateway.Client, s *api.Status) error {
 	limit := len(s.Problems) + maxItems
 	for _, name := range slices.Sorted(maps.Keys(usages)) {
 		u := usages[name]
-		if i := slices.IndexFunc(u.Waiting, func(w api.Claim) bool { return w.Amount > u.Capacity }); i >= 0 && len(s.Problems) < limit {
-			s.ProblemOf(api.KindResource, "job %s waits for %d of resource %s, whose capacity is %d", u.Waiting[i].Job, u.Waiting[i].Amount, name, u.Capacity)
+		i := slices.IndexFunc(u.Waiting, func(w api.Claim) bool { return w.Amount > u.Capacity })
+		if i >= 0 && len(s.Problems) < limit {
+			s.ProblemOf(api.KindResource, "job %s waits for %d of resource %s, whose capacity is %d",
+				u.Waiting[i].Job, u.Waiting[i].Amount, name, u.Capacity)
 		}
 	}
 	return err
 }
 
-// Measure reports the metrics of calendars, pauses and resources, or none if the state is unavailable. set is an observe.Set.
+// Measure reports the metrics of calendars, pauses and resources, or none if the state is unavailable. set
+// is an observe.Set.
 func Measure(c *gateway.Client, set func(name, help string, counter bool, value float64, labels ...string)) {
 	k, err := c.Catalog()
 	ending, errEnding := runningOut(c, k)
@@ -102,11 +113,39 @@ func Measure(c *gateway.Client, set func(name, help string, counter bool, value 
 		return
 	}
 	for name, u := range usages {
-		set("orrery_resource_capacity", "Capacity of a resource of the cluster.", false, float64(u.Capacity), "resource", name)
-		set("orrery_resource_used", "Amount of a resource that executions hold.", false, float64(u.Used), "resource", name)
-		set("orrery_resource_waiting", "Executions that wait for a resource.", false, float64(u.AllWaiting), "resource", name)
+		set(
+			"orrery_resource_capacity",
+			"Capacity of a resource of the cluster.",
+			false,
+			float64(u.Capacity),
+			"resource",
+			name,
+		)
+		set(
+			"orrery_resource_used",
+			"Amount of a resource that executions hold.",
+			false,
+			float64(u.Used),
+			"resource",
+			name,
+		)
+		set(
+			"orrery_resource_waiting",
+			"Executions that wait for a resource.",
+			false,
+			float64(u.AllWaiting),
+			"resource",
+			name,
+		)
 	}
-	ofAll := slices.DeleteFunc(k.Windows(k.Pauses, time.Now(), time.Now(), 1), func(w api.Window) bool { return !k.Pause(w.Pause).CoversAllJobs() })
-	set("orrery_calendars_running_out", "Calendars in use that have no dates in this year, or in the next if it begins within 60 days.", false, float64(len(ending)))
+	ofAll := slices.DeleteFunc(k.Windows(k.Pauses, time.Now(), time.Now(), 1), func(w api.Window) bool {
+		return !k.Pause(w.Pause).CoversAllJobs()
+	})
+	set(
+		"orrery_calendars_running_out",
+		"Calendars in use that have no dates in this year, or in the next if it begins within 60 days.",
+		false,
+		float64(len(ending)),
+	)
 	set("orrery_pauses_of_all_jobs", "Pauses in force that cover all jobs.", false, float64(len(ofAll)))
 }

@@ -29,8 +29,10 @@ func reportFills(s *api.Status, quotas map[string][]api.QuotaUse, full []*orrery
 		} else if f.GetExhausted() {
 			s.Problem("the cluster has %d %s, the most it keeps, and refuses more: remove some", f.GetUsed(), rowsOf(f))
 		} else {
-			refusing = append(refusing, fmt.Sprintf("scope %s has %d of the cluster's %d %s, and gets no more, so that other scopes find room: remove some",
-				f.GetScope(), f.GetUsed(), f.GetLimit(), rowsOf(f)))
+			refusing = append(refusing,
+				fmt.Sprintf("scope %s has %d of the cluster's %d %s, and gets no more, "+
+					"so that other scopes find room: remove some",
+					f.GetScope(), f.GetUsed(), f.GetLimit(), rowsOf(f)))
 		}
 	}
 	for _, text := range first(refusing) {
@@ -39,16 +41,25 @@ func reportFills(s *api.Status, quotas map[string][]api.QuotaUse, full []*orrery
 	for _, scope := range slices.Sorted(maps.Keys(quotas)) {
 		for _, u := range quotas[scope] {
 			switch isRuns := u.Quota == string(orrery.QuotaRuns); {
-			case u.Used < u.Limit, isRuns && u.Waiting == 0, !isRuns && u.Used == 0: // a quota of 0 is not full, but a rule
+			case u.Used < u.Limit, isRuns && u.Waiting == 0, !isRuns && u.Used == 0:
+				// A quota of 0 is not full, but a rule.
 			case isRuns:
-				used = append(used, fmt.Sprintf("scope %s is at its quota, with %v: an admin of the cluster can raise it", scope, u))
+				used = append(used, fmt.Sprintf(
+					"scope %s is at its quota, with %v: an admin of the cluster can raise it",
+					scope, u,
+				))
 			default:
-				used = append(used, fmt.Sprintf("scope %s is at its quota, with %v, and gets no more: an admin of the cluster can raise it", scope, u))
+				used = append(used, fmt.Sprintf(
+					"scope %s is at its quota, with %v, and gets no more: an admin of the cluster can raise it",
+					scope, u,
+				))
 			}
 		}
 	}
-	if s.Warnings = append(s.Warnings, first(used)...); len(used) > maxItems {
-		s.Warnings = append(s.Warnings, fmt.Sprintf("more quotas are full, %d in all: see orrery scope list", len(used)))
+	s.Warnings = append(s.Warnings, first(used)...)
+	if len(used) > maxItems {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("more quotas are full, %d in all: see orrery scope list",
+			len(used)))
 	}
 }
 
@@ -62,13 +73,21 @@ func describeLoss(f *orrerypb.Fill) string {
 	}
 	switch f.GetOf() {
 	case store.TableAudit:
-		return fmt.Sprintf("the audit log is full, with %d changes, so %s are removed early: set audit-to to keep them elsewhere", f.GetLimit(), whose)
+		return fmt.Sprintf(
+			"the audit log is full, with %d changes, so %s are removed early: set audit-to to keep them elsewhere",
+			f.GetLimit(), whose,
+		)
 	case store.TableHistory:
-		return fmt.Sprintf("the history of executions is full, so %s are removed early, successes first: lower the history of busy jobs, or raise history_max_bytes", whose)
+		return fmt.Sprintf("the history of executions is full, so %s are removed early, successes first: "+
+			"lower the history of busy jobs, or raise history_max_bytes", whose)
 	case store.TableNotifications:
-		return fmt.Sprintf("%d notifications wait, the most that are kept, so %s are dropped: check their receivers", f.GetLimit(), whose)
+		return fmt.Sprintf("%d notifications wait, the most that are kept, so %s are dropped: check their receivers",
+			f.GetLimit(), whose)
 	case store.TableLogins:
-		return fmt.Sprintf("the cluster has %d logins, the most it keeps, so each new one ends an older one: shorten login-lasts", f.GetLimit())
+		return fmt.Sprintf(
+			"the cluster has %d logins, the most it keeps, so each new one ends an older one: shorten login-lasts",
+			f.GetLimit(),
+		)
 	}
 	return ""
 }

@@ -12,12 +12,39 @@ import (
 
 func TestWhatIsSaidOfAFullTable(t *testing.T) {
 	for want, f := range map[string]*orrerypb.Fill{
-		"problem: the cluster has 10 tokens, the most":                           {Of: store.TableTokens, Used: 10, Limit: 10, Exhausted: true},
-		"problem: scope shop has 9 of the cluster's 10 bookings that wait":       {Of: store.TableBookings, Scope: "shop", Used: 9, Limit: 10},
-		"warning: the audit log is full, with 10 changes, so the oldest are":     {Of: store.TableAudit, Used: 10, Limit: 10},
-		"warning: the history of executions is full, so the oldest of scope a,":  {Of: store.TableHistory, Scope: "a", Used: 6, Limit: 10},
-		"warning: 10 notifications wait, the most that are kept, so the oldest ": {Of: store.TableNotifications, Used: 6, Limit: 10},
-		"warning: the cluster has 10 logins":                                     {Of: store.TableLogins, Used: 10, Limit: 10},
+		"problem: the cluster has 10 tokens, the most": {
+			Of:        store.TableTokens,
+			Used:      10,
+			Limit:     10,
+			Exhausted: true,
+		},
+		"problem: scope shop has 9 of the cluster's 10 bookings that wait": {
+			Of:    store.TableBookings,
+			Scope: "shop",
+			Used:  9,
+			Limit: 10,
+		},
+		"warning: the audit log is full, with 10 changes, so the oldest are": {
+			Of:    store.TableAudit,
+			Used:  10,
+			Limit: 10,
+		},
+		"warning: the history of executions is full, so the oldest of scope a,": {
+			Of:    store.TableHistory,
+			Scope: "a",
+			Used:  6,
+			Limit: 10,
+		},
+		"warning: 10 notifications wait, the most that are kept, so the oldest ": {
+			Of:    store.TableNotifications,
+			Used:  6,
+			Limit: 10,
+		},
+		"warning: the cluster has 10 logins": {
+			Of:    store.TableLogins,
+			Used:  10,
+			Limit: 10,
+		},
 	} {
 		var s api.Status
 		reportFills(&s, nil, []*orrerypb.Fill{f})
@@ -41,7 +68,8 @@ func TestAQuotaIsReportedWhenItHoldsSomethingBack(t *testing.T) {
 		{Quota: "runs", Used: 0, Limit: 0, Waiting: 1}: 1,
 	} {
 		var s api.Status
-		if reportFills(&s, map[string][]api.QuotaUse{"shop": {use}}, nil); len(s.Warnings) != want || len(s.Problems) > 0 {
+		reportFills(&s, map[string][]api.QuotaUse{"shop": {use}}, nil)
+		if len(s.Warnings) != want || len(s.Problems) > 0 {
 			t.Errorf("%v: %q %q", use, s.Warnings, s.Problems)
 		}
 	}

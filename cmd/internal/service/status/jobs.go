@@ -62,7 +62,8 @@ func addOrphans(c *gateway.Client, s *api.Status) error {
 			id, x.GetJobName(), x.GetSlots()[i].GetMember(), explain.EndOfOrphan(x, view))
 	}
 	if more := len(all) - maxItems; more > 0 {
-		s.ProblemOf(api.KindJob, "at least %d more executions may still run on machines that have lost their names", more)
+		s.ProblemOf(api.KindJob, "at least %d more executions may still run on machines that have lost their names",
+			more)
 	}
 	return err
 }
@@ -71,7 +72,8 @@ func addOrphans(c *gateway.Client, s *api.Status) error {
 func addBothSides(c *gateway.Client, s *api.Status) error {
 	count, err := c.CountIfKnown(time.Now())
 	for _, job := range first(count.GetBothSides()) {
-		s.ProblemOf(api.KindJob, "job %s runs on both sides: members run it, and it was pinged within the last day. Remove it from its old machine, or the pings from its command", job)
+		s.ProblemOf(api.KindJob, "job %s runs on both sides: members run it, "+
+			"and it was pinged within the last day. Remove it from its old machine, or the pings from its command", job)
 	}
 	return err
 }
@@ -93,12 +95,14 @@ func addEarly(c *gateway.Client, s *api.Status) error {
 		if from, to := store.EarlyRuns(job, now); !from.IsZero() {
 			ahead = ahead || to.After(now)
 			s.Early = append(s.Early, api.EarlyJob{Job: job.GetName(), FirstDue: from, LastDue: to})
-			report(to.After(now), fmt.Sprintf("job %s ran early for %s because the cluster's time was ahead, and does not repeat that by itself: to repeat it, run orrery job rerun-early %[1]s",
+			report(to.After(now), fmt.Sprintf("job %s ran early for %s because the cluster's time was ahead, "+
+				"and does not repeat that by itself: to repeat it, run orrery job rerun-early %[1]s",
 				job.GetName(), explain.DueTimes(from, to)))
 		}
 	}
 	if more := total - len(early); more > 0 {
-		report(ahead, fmt.Sprintf("%d more jobs ran early: see orrery job list --status early, or repeat all with orrery job rerun-early --all", more))
+		report(ahead, fmt.Sprintf("%d more jobs ran early: see orrery job list --status early, "+
+			"or repeat all with orrery job rerun-early --all", more))
 	}
 	return err
 }
@@ -116,7 +120,8 @@ func addDropped(c *gateway.Client, s *api.Status) error {
 		s.Problem("job %s %s, because an upgrade to release f67f7f8 dropped a write: %s", d.Job, d.Effect(), repair)
 	}
 	if len(all) > 0 {
-		s.Problem("jobs with dropped writes: %d; see orrery job dropped, or keep them as they are with orrery job dropped --dismiss", len(all))
+		s.Problem("jobs with dropped writes: %d; see orrery job dropped, "+
+			"or keep them as they are with orrery job dropped --dismiss", len(all))
 	}
 	return err
 }

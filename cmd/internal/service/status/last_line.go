@@ -14,7 +14,9 @@ import (
 const maxLastLine = 300
 
 // controls matches terminal escape sequences and other control characters.
-var controls = regexp.MustCompile(`\x1b(\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(\x07|\x1b\\)?|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f\x7f]`)
+var controls = regexp.MustCompile(
+	`\x1b(\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(\x07|\x1b\\)?|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f\x7f]`,
+)
 
 // lastLine returns the last non-blank line of a failed execution's output, without colors.
 func lastLine(x *orrerypb.ExecutionRecord) string {

@@ -40,7 +40,8 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 		_, votes := lags[m.Name]
 		switch {
 		case slices.Contains(tooOld, m.Name):
-			s.Problem("server %s runs a release that is too old for the cluster's state: upgrade it, or stop it and run orrery member delete %s", m.Name, m.Name)
+			s.Problem("server %s runs a release that is too old for the cluster's state: upgrade it, "+
+				"or stop it and run orrery member delete %s", m.Name, m.Name)
 		case silent[i] && needsOperator(health[i]):
 			s.Problem("%s %s", role, health[i].Reason)
 		case silent[i] && m.Name == s.Leader:
@@ -93,7 +94,8 @@ func checkQuorum(s *api.Status, servers map[string]bool, full, out []string) {
 	case len(out) > 0 && without(out) <= half:
 		s.WorstProblem("nothing is being scheduled until a majority of the servers can write")
 	case len(full) > 0 && without(full) <= half && s.Leader != "":
-		s.WorstProblem("scheduling will stop when the logs of the servers that cannot write are full: free some space on their disks")
+		s.WorstProblem("scheduling will stop when the logs of the servers that cannot write are full: " +
+			"free some space on their disks")
 	}
 }
 

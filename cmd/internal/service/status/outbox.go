@@ -12,7 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// gapReportedFor is how long a loss of rows is a warning, so that it is seen after a week off. The archive keeps naming it.
+// gapReportedFor is how long a loss of rows is a warning, so that it is seen after a week off. The archive
+// keeps naming it.
 const gapReportedFor = 10 * 24 * time.Hour
 
 // addOutbox reports an archive that cannot be written.
@@ -28,10 +29,12 @@ func reportOutbox(s *api.Status, state *orrerypb.ArchiveState, seesAll bool, now
 	switch {
 	case a.Error == "":
 	case seesAll:
-		s.Problem("the archive %s cannot be written, since %s ago: %s; jobs still run, and %d executions and audit entries wait (%d %% of the limit)",
+		s.Problem("the archive %s cannot be written, since %s ago: %s; jobs still run, "+
+			"and %d executions and audit entries wait (%d %% of the limit)",
 			a.URL, api.Ago(a.FailingSince, now), a.Error, a.Waiting, 100*a.WaitingBytes/store.ArchiveOutboxBytes)
 	default:
-		s.Problem("the archive cannot be written, since %s ago; jobs still run, and their history waits", api.Ago(a.FailingSince, now))
+		s.Problem("the archive cannot be written, since %s ago; jobs still run, and their history waits",
+			api.Ago(a.FailingSince, now))
 	}
 	if d := a.Dropped; d != nil && now.Sub(wire.Time(state.DroppedNs)) < gapReportedFor {
 		lost := "executions or audit entries"

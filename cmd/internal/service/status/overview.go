@@ -29,7 +29,8 @@ const (
 func (r *Reporter) Overview(c *gateway.Client) (api.Overview, error) {
 	leader := r.leaderFor(c)
 	return r.overviews.of(fmt.Sprint(leader, c.ReadRights())).get(c.Context(), func() (o api.Overview) {
-		ctx, cancel := context.WithTimeout(context.Background(), overviewTimeout) // other callers share the result, so it must outlive this request
+		// Other callers share the result, so it must outlive this request.
+		ctx, cancel := context.WithTimeout(context.Background(), overviewTimeout)
 		defer cancel()
 		shared := c.Detached(ctx)
 		var err error
@@ -49,7 +50,8 @@ func (r *Reporter) Overview(c *gateway.Client) (api.Overview, error) {
 // buildOverview returns this member's own overview.
 func (r *Reporter) buildOverview(c *gateway.Client) api.Overview {
 	o := api.Overview{At: time.Now(), Waits: []api.Wait{}}
-	if o.Status = r.build(c, true); !o.JobsUnknown {
+	o.Status = r.build(c, true)
+	if !o.JobsUnknown {
 		if err := addCounts(c, &o); err != nil {
 			o.JobsUnknown = true
 			o.Problem("the state of jobs is unknown: %v", err)
@@ -63,7 +65,10 @@ func addCounts(c *gateway.Client, o *api.Overview) error {
 	if err != nil {
 		return err
 	}
-	o.Disabled, o.Running, o.Retrying, o.Waiting = int(n.GetDisabled()), int(n.GetRunning()), int(n.GetRetrying()), int(n.GetHeld()+n.GetReady()+n.GetAwaiting()+n.GetBackfills()+n.GetPaused())
+	o.Disabled = int(n.GetDisabled())
+	o.Running = int(n.GetRunning())
+	o.Retrying = int(n.GetRetrying())
+	o.Waiting = int(n.GetHeld() + n.GetReady() + n.GetAwaiting() + n.GetBackfills() + n.GetPaused())
 	ended := func(outcome orrery.Outcome) int { return int(n.GetEnds()[outcome]) }
 	o.LastHour = api.Ends{
 		Succeeded: ended(orrery.OutcomeSucceeded), Failed: ended(orrery.OutcomeFailed), Lost: ended(orrery.OutcomeLost),
@@ -114,7 +119,9 @@ func countWaits(c *gateway.Client, n *orrerypb.Count) []api.Wait {
 			all = append(all, api.Wait{Why: reason, Count: count})
 		}
 	}
-	slices.SortFunc(all, func(x, y api.Wait) int { return cmp.Or(cmp.Compare(y.Count, x.Count), strings.Compare(x.Why, y.Why)) })
+	slices.SortFunc(all, func(x, y api.Wait) int {
+		return cmp.Or(cmp.Compare(y.Count, x.Count), strings.Compare(x.Why, y.Why))
+	})
 	return all
 }
 

@@ -32,7 +32,9 @@ const (
 
 // get returns the result of scan, which runs in the background, one at a time and for at most scanReuse. With
 // reuse, the result also serves later calls. After an error, the previous result stays.
-func (s *sharedScan[T]) get(ctx context.Context, wait time.Duration, scan func(context.Context) (found []T, reuse bool, err error)) []T {
+func (s *sharedScan[T]) get(
+	ctx context.Context, wait time.Duration, scan func(context.Context) (found []T, reuse bool, err error),
+) []T {
 	s.mu.Lock()
 	if s.running == nil && time.Now().After(s.until) {
 		s.running = make(chan struct{})

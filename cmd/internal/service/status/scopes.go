@@ -17,7 +17,8 @@ import (
 // tokenNotice is how long before its end a status names a token.
 const tokenNotice = 14 * 24 * time.Hour
 
-// addScopes reports scopes that cannot work. It warns of scopes that do not keep their teams apart, and of tokens that are about to expire.
+// addScopes reports scopes that cannot work. It warns of scopes that do not keep their teams apart, and of tokens that
+// are about to expire.
 func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	k, err := c.Catalog()
 	if err != nil {
@@ -27,7 +28,8 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	reports := r.member.Standing().Reports
 	for _, m := range gateway.WithoutRemote(c.Candidates()) {
 		if reports[m.Member].NoParams && len(k.ScopeNames()) > 0 {
-			older = append(older, fmt.Sprintf("member %s has a release without scopes, so it takes none of their jobs, and may show them to its callers: upgrade it", m.Member))
+			older = append(older, fmt.Sprintf("member %s has a release without scopes, "+
+				"so it takes none of their jobs, and may show them to its callers: upgrade it", m.Member))
 		}
 	}
 	users, members := map[string]*orrery.Scope{}, c.Candidates()
@@ -36,16 +38,22 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 		scope := k.Scope(name)
 		unworkable = append(unworkable, explain.Unworkable(c, scope, members)...)
 		if scope.AllowsAnyUser() {
-			open = append(open, fmt.Sprintf("scope %s has run_as: any, so its jobs may run as the agent and take over the cluster: name its users", name))
+			open = append(open, fmt.Sprintf(
+				"scope %s has run_as: any, so its jobs may run as the agent and take over the cluster: name its users",
+				name,
+			))
 			continue
 		}
 		if scope.RunsAsRoot() {
-			open = append(open, fmt.Sprintf("scope %s has root in run_as, which no member allows, since such jobs could take over the cluster: name another user", name))
+			open = append(open, fmt.Sprintf("scope %s has root in run_as, which no member allows, "+
+				"since such jobs could take over the cluster: name another user", name))
 		}
 		for _, entry := range scope.RunAs {
 			user, _, _ := strings.Cut(entry, ":")
 			if first := cmp.Or(users[user], scope); first != scope && mayShareMembers(first, scope) {
-				shared = append(shared, fmt.Sprintf("scopes %s and %s both run as %s, so their jobs can read each other's secrets: give each its own user", first.Name, name, user))
+				shared = append(shared, fmt.Sprintf("scopes %s and %s both run as %s, so their jobs can read each "+
+					"other's secrets: give each its own user",
+					first.Name, name, user))
 			}
 			users[user] = cmp.Or(users[user], scope)
 		}
@@ -56,12 +64,14 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	if len(c.Caller().Rights.Where(orrery.RoleAdmin)) > 0 && k.Has(feature.Scopes) {
 		tokens, _ := c.Tokens() // the other parts report a failure
 		for _, t := range tokens {
-			if left := time.Until(t.ExpiresAt); t.Scope != "" && 0 < left && left < min(tokenNotice, t.ExpiresAt.Sub(t.CreatedAt)/2) {
+			left := time.Until(t.ExpiresAt)
+			if t.Scope != "" && 0 < left && left < min(tokenNotice, t.ExpiresAt.Sub(t.CreatedAt)/2) {
 				cure := "create its successor"
 				if t.Role == api.RoleWorker {
 					cure = "its workers stay, and only new ones need a successor"
 				}
-				ending = append(ending, fmt.Sprintf("token %s of scope %s expires on %s: %s", t.Name, t.Scope, t.ExpiresAt.Format(time.DateOnly), cure))
+				ending = append(ending, fmt.Sprintf("token %s of scope %s expires on %s: %s",
+					t.Name, t.Scope, t.ExpiresAt.Format(time.DateOnly), cure))
 			}
 		}
 	}
@@ -79,8 +89,11 @@ func mayShareMembers(a, b *orrery.Scope) bool {
 // ambiguousRoles warns the admins of a scope of entries from an earlier release that a group can pass for.
 func ambiguousRoles(c *gateway.Client, k gateway.Catalog) (warnings []string) {
 	for _, name := range append([]string{orrery.AllScopes}, k.ScopeNames()...) {
-		if entries := store.AmbiguousEntries(k.Record(api.KindScope, name)); len(entries) > 0 && c.Caller().Rights.May(orrery.RoleAdmin, name) && k.Has(feature.People) {
-			warnings = append(warnings, fmt.Sprintf("scope %s gives a role to %[2]s, and so also to any group of that name: write user:%[2]s or group:%[2]s", name, entries[0]))
+		entries := store.AmbiguousEntries(k.Record(api.KindScope, name))
+		if len(entries) > 0 && c.Caller().Rights.May(orrery.RoleAdmin, name) && k.Has(feature.People) {
+			warnings = append(warnings, fmt.Sprintf("scope %s gives a role to %[2]s, and so also to any group of "+
+				"that name: write user:%[2]s or group:%[2]s",
+				name, entries[0]))
 		}
 	}
 	return warnings

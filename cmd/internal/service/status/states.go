@@ -16,14 +16,17 @@ func checkStates(s *api.Status, members []api.Member, health []api.Health) {
 		if c == nil {
 			continue
 		}
-		if jobs[m.Name] = c.Jobs; c.States != nil && (split == nil || len(c.Silent) < len(split.Silent)) {
+		jobs[m.Name] = c.Jobs
+		if c.States != nil && (split == nil || len(c.Silent) < len(split.Silent)) {
 			split = c
 		}
 		switch {
 		case c.Diverged != 0:
-			s.WorstProblem("the state of server %s has diverged, as found at log index %d: it neither answers from it nor leads, and %s", m.Name, c.Diverged, describeRebuild(c))
+			s.WorstProblem("the state of server %s has diverged, as found at log index %d: "+
+				"it neither answers from it nor leads, and %s", m.Name, c.Diverged, describeRebuild(c))
 		case len(c.Kept) > 0:
-			s.Problem("the state of server %s had diverged and was rebuilt: please report it; inspect the old state, %s in its data-dir, and then delete it", m.Name, strings.Join(c.Kept, ", "))
+			s.Problem("the state of server %s had diverged and was rebuilt: please report it; "+
+				"inspect the old state, %s in its data-dir, and then delete it", m.Name, strings.Join(c.Kept, ", "))
 		}
 	}
 	if split != nil {
@@ -50,9 +53,11 @@ func describeSplit(c *api.Comparison, jobs map[string]int) string {
 			states[i] += fmt.Sprintf(" (jobs: %d)", n)
 		}
 	}
-	text := fmt.Sprintf("the servers have %d different states, and none has a majority: %s; ", len(states), strings.Join(states, ", "))
+	text := fmt.Sprintf("the servers have %d different states, and none has a majority: %s; ",
+		len(states), strings.Join(states, ", "))
 	if len(c.Silent) > 0 {
 		text += "bring back " + strings.Join(c.Silent, " and ") + ", or "
 	}
-	return text + "compare orrery job list on each, and run orrery raft choose-state SERVER to rebuild the others from it"
+	return text +
+		"compare orrery job list on each, and run orrery raft choose-state SERVER to rebuild the others from it"
 }

@@ -13,13 +13,29 @@ func TestStatusNamesStatesThatDiffer(t *testing.T) {
 		s1, s2 *api.Comparison
 		want   []string // a part of each problem
 	}{
-		"equal":      {},
-		"diverged":   {nil, &api.Comparison{Diverged: 7}, []string{"server s2 has diverged, as found at log index 7: it neither answers from it nor leads, and is being rebuilt"}},
-		"no rebuild": {nil, &api.Comparison{Diverged: 7, RebuildError: "disk full", Kept: []string{"old"}}, []string{"cannot be rebuilt yet: disk full"}},
-		"rebuilt":    {&api.Comparison{Kept: []string{"diverged/7.snapshot"}}, nil, []string{"s1 had diverged and was rebuilt: please report it; inspect the old state, diverged/7.snapshot in"}},
+		"equal": {},
+		"diverged": {
+			nil,
+			&api.Comparison{Diverged: 7},
+			[]string{"server s2 has diverged, as found at log index 7: it neither answers from it nor leads, " +
+				"and is being rebuilt"},
+		},
+		"no rebuild": {
+			nil,
+			&api.Comparison{Diverged: 7, RebuildError: "disk full", Kept: []string{"old"}},
+			[]string{"cannot be rebuilt yet: disk full"},
+		},
+		"rebuilt": {
+			&api.Comparison{Kept: []string{"diverged/7.snapshot"}},
+			nil,
+			[]string{
+				"s1 had diverged and was rebuilt: please report it; inspect the old state, diverged/7.snapshot in",
+			},
+		},
 		"no majority": {
 			&api.Comparison{States: pair, Jobs: 248}, &api.Comparison{States: pair, Jobs: 251},
-			[]string{"s1 (jobs: 248), s2 (jobs: 251); compare orrery job list on each, and run orrery raft choose-state SERVER"},
+			[]string{"s1 (jobs: 248), s2 (jobs: 251); compare orrery job list on each, " +
+				"and run orrery raft choose-state SERVER"},
 		},
 		"one is down": {
 			&api.Comparison{States: pair, Silent: []string{"s3"}, Diverged: 7}, nil,
@@ -28,7 +44,11 @@ func TestStatusNamesStatesThatDiffer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var s api.Status
-			checkStates(&s, []api.Member{{Name: "s1"}, {Name: "s2"}}, []api.Health{{Comparison: test.s1}, {Comparison: test.s2}})
+			checkStates(
+				&s,
+				[]api.Member{{Name: "s1"}, {Name: "s2"}},
+				[]api.Health{{Comparison: test.s1}, {Comparison: test.s2}},
+			)
 			if len(s.Problems) != len(test.want) {
 				t.Fatalf("%q", s.Problems)
 			}

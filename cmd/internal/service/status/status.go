@@ -1,6 +1,7 @@
-// Package status finds the problems of a cluster: of its members (members.go, states.go, workers.go), of its jobs (attention.go,
-// worded by cure.go and summary.go; jobs.go), of its pauses, calendars and resources (definitions.go), of its limits and quotas (fills.go), and what only deserves a warning (scopes.go,
-// suspects.go). An overview adds counts for the first page of the web interface.
+// Package status finds the problems of a cluster: of its members (members.go, states.go, workers.go), of its jobs
+// (attention.go, worded by cure.go and summary.go; jobs.go), of its pauses, calendars and resources (definitions.go),
+// of its limits and quotas (fills.go), and what only deserves a warning (scopes.go, suspects.go). An overview adds
+// counts for the first page of the web interface.
 package status
 
 import (
@@ -38,12 +39,14 @@ const Silent = math.MaxUint64
 
 // Peers asks other members. Each call ends after a few seconds.
 type Peers interface {
-	// Status, Overview and Attention ask on behalf of a caller. The error is [ErrNotServed] if the member has no such report.
+	// Status, Overview and Attention ask on behalf of a caller. The error is [ErrNotServed] if the member has
+	// no such report.
 	Status(c *gateway.Client, member string) (api.Status, error)
 	Overview(c *gateway.Client, member string) (api.Overview, error)
 	Attention(c *gateway.Client, member, job string) ([]api.Attention, error)
 
-	// Liveness returns a member's [Reporter.Liveness]. The error is [ErrExpired] if its certificate is refused for its age.
+	// Liveness returns a member's [Reporter.Liveness]. The error is [ErrExpired] if its certificate is refused
+	// for its age.
 	Liveness(ctx context.Context, member string) (api.Health, error)
 }
 
@@ -104,13 +107,22 @@ func reportLeaderError(s *api.Status, leader string, err error) {
 // check adds one kind of facts and problems to a status. It fails if the state cannot be read.
 type check func(*gateway.Client, *api.Status) error
 
-// build returns the status as this member sees it. For an overview it has more about jobs that need attention, and lacks the warnings
-// that need all jobs.
+// build returns the status as this member sees it. For an overview it has more about jobs that need attention, and
+// lacks the warnings that need all jobs.
 func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 	standing := r.member.Standing()
 	s := api.Status{
-		Member: r.self, Leader: standing.Leader, Since: standing.Since, Problems: []string{}, ProblemKinds: []string{},
-		Attention: []api.Attention{}, Failed: []string{}, Behind: []api.Lag{}, Stuck: []api.StuckRun{}, FailedJobs: []api.FailedJob{}, Next: []api.UpcomingStart{},
+		Member:       r.self,
+		Leader:       standing.Leader,
+		Since:        standing.Since,
+		Problems:     []string{},
+		ProblemKinds: []string{},
+		Attention:    []api.Attention{},
+		Failed:       []string{},
+		Behind:       []api.Lag{},
+		Stuck:        []api.StuckRun{},
+		FailedJobs:   []api.FailedJob{},
+		Next:         []api.UpcomingStart{},
 	}
 	if s.Leader == "" {
 		s.Problem("%s knows no leader: %s", s.Member, standing.Waits)
@@ -123,7 +135,10 @@ func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 	r.addMembers(c, &s, standing.TooOld)
 	addWorkers(&s, c.Members(), <-complaints)
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
-	checks := []check{addCatalog, addDropped, addResources, addFills, addOutbox, addNext, r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes}
+	checks := []check{
+		addCatalog, addDropped, addResources, addFills, addOutbox, addNext,
+		r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes,
+	}
 	if !forOverview { // which is built every second
 		checks = append(checks, r.addSuspects)
 	}

@@ -39,7 +39,8 @@ func (r *Reporter) addAttention(forOverview bool) check {
 			if forOverview {
 				a.Recent = api.FromRuns(runs[k.Uid].GetRuns())
 			}
-			if addToLists(s, k, a); k.acknowledged != nil {
+			addToLists(s, k, a)
+			if k.acknowledged != nil {
 				s.Acknowledged = append(s.Acknowledged, a)
 			} else {
 				s.Attention = append(s.Attention, a)
@@ -61,12 +62,17 @@ func (r *Reporter) completeOlder(c *gateway.Client, s *api.Status, forOverview b
 	if !s.JobsUnknown {
 		_ = r.addAttention(forOverview)(c, &own) // without it, the leader's problems stand alone
 	}
-	s.Attention, s.AllAttention, s.AttentionKinds = own.Attention, own.AllAttention, own.AttentionKinds
+	s.Attention = own.Attention
+	s.AllAttention = own.AllAttention
+	s.AttentionKinds = own.AttentionKinds
 	s.OtherProblems = slices.DeleteFunc(slices.Clone(s.Problems), func(problem string) bool {
-		return slices.ContainsFunc(own.Attention, func(a api.Attention) bool { return slices.Contains(strings.Fields(problem), a.Job) })
+		return slices.ContainsFunc(own.Attention, func(a api.Attention) bool {
+			return slices.Contains(strings.Fields(problem), a.Job)
+		})
 	})
 	if len(s.Problems) == 0 {
-		s.Problems, s.ProblemKinds = append(s.Problems, own.Problems...), append(s.ProblemKinds, own.ProblemKinds...)
+		s.Problems = append(s.Problems, own.Problems...)
+		s.ProblemKinds = append(s.ProblemKinds, own.ProblemKinds...)
 	}
 }
 
@@ -95,14 +101,23 @@ func viewsOf(concerns []*concern) (views []*orrerypb.JobView) {
 
 // isFailing reports whether a concern is about a job whose last run has failed.
 func (k *concern) isFailing() bool {
-	return k.Kind == attention.Failed && (k.Streak != nil || k.Bookings == 0) || k.Kind == attention.Paused && k.Streak != nil
+	return (k.Kind == attention.Failed && (k.Streak != nil || k.Bookings == 0)) ||
+		(k.Kind == attention.Paused && k.Streak != nil)
 }
 
 // addToLists adds a concern to the list that a status has for its kind, acknowledged or not.
 func addToLists(s *api.Status, k *concern, a api.Attention) {
 	switch {
 	case k.isFailing():
-		failed := api.FailedJob{Job: a.Job, Execution: a.Execution, At: a.At, Owner: a.Owner, Scope: a.Scope, LastLine: a.LastLine, Recent: a.Recent}
+		failed := api.FailedJob{
+			Job:       a.Job,
+			Execution: a.Execution,
+			At:        a.At,
+			Owner:     a.Owner,
+			Scope:     a.Scope,
+			LastLine:  a.LastLine,
+			Recent:    a.Recent,
+		}
 		if a.Execution != "" {
 			failed.Why = a.Cause
 		}
@@ -135,7 +150,8 @@ func (s *survey) addTotals(to *api.Status) {
 			to.AllUnplaced++
 		}
 	}
-	to.AllAttention, to.AllAcknowledged = len(open), len(acknowledged)
+	to.AllAttention = len(open)
+	to.AllAcknowledged = len(acknowledged)
 }
 
 // addProblems adds a sentence for the first entries of each kind, and one with the number of the others.
@@ -148,15 +164,18 @@ func (s *survey) addProblems(to *api.Status) {
 	}
 	said := map[attention.Kind]int{}
 	for _, a := range to.Attention {
-		if said[a.Kind]++; said[a.Kind] <= maxItems {
+		said[a.Kind]++
+		if said[a.Kind] <= maxItems {
 			to.AttentionProblem(api.KindJob, "%s", s.sentence(a))
 		}
 		if more := all[a.Kind] - maxItems; said[a.Kind] == maxItems && more > 0 {
-			to.AttentionProblem(api.KindJob, "%d %s: see orrery job list --status attention", more, wordings[a.Kind].more)
+			to.AttentionProblem(api.KindJob, "%d %s: see orrery job list --status attention",
+				more, wordings[a.Kind].more)
 		}
 	}
 	if s.cut {
-		to.ProblemOf(api.KindJob, "more than %d jobs need attention; the others are neither listed nor counted", to.AllAttention)
+		to.ProblemOf(api.KindJob, "more than %d jobs need attention; the others are neither listed nor counted",
+			to.AllAttention)
 	}
 }
 
@@ -172,7 +191,8 @@ func (s *survey) sentence(a api.Attention) string {
 	case a.Kind == attention.Waiting, a.Kind == attention.Unplaced && a.At.Equal(s.now):
 		text = fmt.Sprintf("execution %s of %s has waited for %s", a.Execution, a.Job, api.Ago(a.Since, s.now))
 	}
-	if text += ": " + a.Cause; len(a.Stranded) > 0 {
+	text += ": " + a.Cause
+	if len(a.Stranded) > 0 {
 		text += "; also stranded: " + strings.Join(a.Stranded, ", ")
 	}
 	if a.Cure.Advice == "" {
@@ -182,7 +202,9 @@ func (s *survey) sentence(a api.Attention) string {
 }
 
 // MeasureAttention reports, on the leader, how many jobs need attention, and the first limit of them by name.
-func (r *Reporter) MeasureAttention(c *gateway.Client, limit int, set func(name, help string, counter bool, value float64, labels ...string)) {
+func (r *Reporter) MeasureAttention(
+	c *gateway.Client, limit int, set func(name, help string, counter bool, value float64, labels ...string),
+) {
 	if r.member.Leader() != r.self {
 		return
 	}
@@ -193,7 +215,14 @@ func (r *Reporter) MeasureAttention(c *gateway.Client, limit int, set func(name,
 	var totals api.Status
 	s.addTotals(&totals)
 	for _, kind := range attention.Kinds {
-		set("orrery_jobs_needing_attention", "Jobs that need attention, by their most urgent reason; only on the leader.", false, float64(totals.AttentionKinds[kind]), "kind", kind)
+		set(
+			"orrery_jobs_needing_attention",
+			"Jobs that need attention, by their most urgent reason; only on the leader.",
+			false,
+			float64(totals.AttentionKinds[kind]),
+			"kind",
+			kind,
+		)
 	}
 	seen := map[[2]string]bool{} // a job can be stranded behind several
 	for _, k := range s.concerns {
@@ -206,7 +235,9 @@ func (r *Reporter) MeasureAttention(c *gateway.Client, limit int, set func(name,
 			value = 0
 		}
 		cure := cureOf(k)
-		set("orrery_job_attention", "1 for each reason why a job needs attention, 0 once that is acknowledged; only on the leader.", false, value,
+		set("orrery_job_attention",
+			"1 for each reason why a job needs attention, 0 once that is acknowledged; only on the leader.",
+			false, value,
 			"job_name", k.Job, "kind", k.Kind, "cure", cure.Action, "cure_job", cure.Job)
 	}
 }

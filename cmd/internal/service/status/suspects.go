@@ -37,7 +37,9 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 	if err != nil {
 		return nil
 	}
-	members := slices.DeleteFunc(c.Candidates(), func(m orrery.Candidate) bool { return slices.Contains(s.Failed, m.Member) })
+	members := slices.DeleteFunc(c.Candidates(), func(m orrery.Candidate) bool {
+		return slices.Contains(s.Failed, m.Member)
+	})
 	variables := r.withheld.Check(c.Context(), k, gateway.WithoutRemote(members)) // a status does not wait for those
 	var lacking, changed, moved, intruding []string
 	for _, j := range r.suspects(c, scanWait) {
@@ -50,7 +52,8 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 		case c.SeesSecrets(scope):
 			lacking = append(lacking, "job "+j.job.Name+" "+lack.String())
 		default:
-			lacking = append(lacking, "job "+j.job.Name+" uses a variable of the agent that jobs do not inherit: the status names it to callers with the role write")
+			lacking = append(lacking, "job "+j.job.Name+" uses a variable of the agent that jobs do not inherit: "+
+				"the status names it to callers with the role write")
 		}
 		if intrusion := k.Intrusion(&j.job, members); intrusion != "" {
 			intruding = append(intruding, "job "+j.job.Name+" "+intrusion)
@@ -59,19 +62,29 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 			moved = append(moved, "job "+j.job.Name+" "+j.dates)
 		}
 		for _, change := range j.changes {
-			changed = append(changed, "job "+j.job.Name+" was stored before release 1.0.0: "+change+"; its next change ends this warning")
+			changed = append(changed,
+				"job "+j.job.Name+" was stored before release 1.0.0: "+change+"; its next change ends this warning")
 		}
 	}
-	s.Warnings = append(s.Warnings, firstOf(intruding, "%d more jobs without a defined scope run as the user of one: orrery job export | orrery job plan -f - names all")...)
-	s.Warnings = append(s.Warnings, firstOf(lacking, "%d more jobs use variables that they do not inherit: orrery job export | orrery job plan -f - names all")...)
-	s.Warnings = append(s.Warnings, firstOf(moved, "%d more jobs have due times that depend on their rules: orrery job export shows the key rules")...)
-	s.Warnings = append(s.Warnings, firstOf(changed, "%d more such warnings about jobs that were stored before release 1.0.0")...)
+	s.Warnings = append(s.Warnings, firstOf(intruding, "%d more jobs without a defined scope run as the user of "+
+		"one: orrery job export | orrery job plan -f - names all")...)
+	s.Warnings = append(s.Warnings, firstOf(
+		lacking,
+		"%d more jobs use variables that they do not inherit: orrery job export | orrery job plan -f - names all",
+	)...)
+	s.Warnings = append(s.Warnings, firstOf(
+		moved, "%d more jobs have due times that depend on their rules: orrery job export shows the key rules",
+	)...)
+	s.Warnings = append(s.Warnings,
+		firstOf(changed, "%d more such warnings about jobs that were stored before release 1.0.0")...)
 	return nil
 }
 
 // suspects returns the result of a scan of all jobs, or of the previous one if that takes longer than wait.
 func (r *Reporter) suspects(c *gateway.Client, wait time.Duration) []suspect {
-	return r.scan.get(c.Context(), wait, func(ctx context.Context) ([]suspect, bool, error) { return findSuspects(c.Detached(ctx).AsMember()) })
+	return r.scan.get(c.Context(), wait, func(ctx context.Context) ([]suspect, bool, error) {
+		return findSuspects(c.Detached(ctx).AsMember())
+	})
 }
 
 // firstOf shortens a list to maxItems, and a line with the number of the others.
@@ -92,34 +105,40 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 	var afterFailure []orrery.Job  // older jobs that run after a failure
 	cluster := explain.Of(c, k, c.Candidates())
 	now := time.Now()
-	err = c.JobPages(&orrerypb.ListJobsRequest{Disabled: gateway.OnlyEnabled}, gateway.All, func(page []*orrerypb.JobView, total int) bool {
-		reuse = total > gateway.PageSize
-		for _, v := range page {
-			job := gateway.DefinitionOf(v)
-			j := suspect{job: placedLike(job), variables: job.OuterVariables()}
-			j.noMember = lacksMember(cluster, v.GetState(), job) != ""
-			j.dates = describeDates(job, v.GetRecord().GetDatesMoved(), k.Config, now)
-			if job.StartDeadline > 0 {
-				deadlines[job.Name] = true
-			}
-			if store.PredatesRelease1(v.GetRecord()) {
-				j.changes = changesSince(job, k.Config, now)
-				if slices.ContainsFunc(job.Needs, onFailure) {
-					afterFailure = append(afterFailure, j.job)
+	err = c.JobPages(
+		&orrerypb.ListJobsRequest{Disabled: gateway.OnlyEnabled},
+		gateway.All,
+		func(page []*orrerypb.JobView, total int) bool {
+			reuse = total > gateway.PageSize
+			for _, v := range page {
+				job := gateway.DefinitionOf(v)
+				j := suspect{job: placedLike(job), variables: job.OuterVariables()}
+				j.noMember = lacksMember(cluster, v.GetState(), job) != ""
+				j.dates = describeDates(job, v.GetRecord().GetDatesMoved(), k.Config, now)
+				if job.StartDeadline > 0 {
+					deadlines[job.Name] = true
+				}
+				if store.PredatesRelease1(v.GetRecord()) {
+					j.changes = changesSince(job, k.Config, now)
+					if slices.ContainsFunc(job.Needs, onFailure) {
+						afterFailure = append(afterFailure, j.job)
+					}
+				}
+				if j.noMember || j.variables != nil || j.changes != nil || j.dates != "" || k.Scopes.MayIntrude(&job) {
+					found = append(found, j)
 				}
 			}
-			if j.noMember || j.variables != nil || j.changes != nil || j.dates != "" || k.Scopes.MayIntrude(&job) {
-				found = append(found, j)
-			}
-		}
-		return len(found)+len(afterFailure) < maxSuspects
-	})
+			return len(found)+len(afterFailure) < maxSuspects
+		},
+	)
 	if err != nil {
 		return nil, reuse, err
 	}
 	for _, job := range afterFailure {
-		if i := slices.IndexFunc(job.Needs, func(n orrery.Need) bool { return onFailure(n) && deadlines[n.Job] }); i >= 0 {
-			const change = "it no longer runs when a job that it needs misses its start_deadline, which is a skip now; on: always includes that"
+		i := slices.IndexFunc(job.Needs, func(n orrery.Need) bool { return onFailure(n) && deadlines[n.Job] })
+		if i >= 0 {
+			const change = "it no longer runs when a job that it needs misses its start_deadline, " +
+				"which is a skip now; on: always includes that"
 			found = append(found, suspect{job: job, changes: []string{change}})
 		}
 	}
@@ -142,19 +161,21 @@ func changesSince(j orrery.Job, cfg orrery.ClusterConfig, now time.Time) (all []
 		all = append(all, "elsewhere is a built-in executor now, which runs nothing; rename the plugin")
 	}
 	if _, has := j.Processors[orrery.ProcessorFiles]; has {
-		all = append(all, "its new log files have mode 0600, so for a log collector run chgrp GROUP DIR and chmod g+rxs DIR")
+		all = append(all,
+			"its new log files have mode 0600, so for a log collector run chgrp GROUP DIR and chmod g+rxs DIR")
 	}
 	if len(j.Needs) > 0 && j.StartsAt.After(now) {
 		all = append(all, "it no longer runs after other jobs before its starts_at")
 	}
-	if cfg.Notify.Before && strings.ContainsFunc(j.Name, func(r rune) bool { return r > unicode.MaxASCII }) { // healthchecks gets the starts
+	if cfg.Notify.Before && strings.ContainsFunc(j.Name, func(r rune) bool { return r > unicode.MaxASCII }) {
+		// Healthchecks gets the starts.
 		all = append(all, "if it reports to healthchecks.io, its slug ends in a checksum now")
 	}
 	return all
 }
 
-// describeDates says that release 1.1.0 has moved the due times of a job, or that the current rules would. It returns "" if
-// neither is so within a year.
+// describeDates says that release 1.1.0 has moved the due times of a job, or that the current rules would. It returns
+// "" if neither is so within a year.
 func describeDates(j orrery.Job, moved bool, cfg orrery.ClusterConfig, now time.Time) string {
 	if !jobs.KeepsRules(j) || !jobs.CountsWorkingDates(j) {
 		return ""
@@ -162,12 +183,14 @@ func describeDates(j orrery.Job, moved bool, cfg orrery.ClusterConfig, now time.
 	other := j
 	other.Rules = schedule.Rules6
 	if was, is, differs := jobs.FirstMove(other, j, cfg, now); moved && differs {
-		return fmt.Sprintf("was stored by release 1.0.0, and 1.1.0 has moved its dates, such as %s to %s: write rules: 6 for the former dates, or rules: 8 to count W in the month of the run's date", was, is)
+		return fmt.Sprintf("was stored by release 1.0.0, and 1.1.0 has moved its dates, such as %s to %s: "+
+			"write rules: 6 for the former dates, or rules: 8 to count W in the month of the run's date", was, is)
 	}
 	other.Rules = schedule.CurrentRules
 	other.Former = jobs.Replacing(other, j, cfg, now)
 	if is, would, differs := jobs.FirstMove(j, other, cfg, now); differs {
-		return fmt.Sprintf("counts W by the rules %d of an earlier release, not in the month of the run's date: rules: 8 corrects that, and moves the run of %s to %s", j.Rules, is, would)
+		return fmt.Sprintf("counts W by the rules %d of an earlier release, not in the month of the run's date: "+
+			"rules: 8 corrects that, and moves the run of %s to %s", j.Rules, is, would)
 	}
 	return ""
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
-// outputPatience is how long output or a snapshot may wait for the archive before that is a problem: longer than a bucket's
-// maintenance or a rolling restart.
+// outputPatience is how long output or a snapshot may wait for the archive before that is a problem: longer than a
+// bucket's maintenance or a rolling restart.
 const outputPatience = 15 * time.Minute
 
 // checkOutput reports output that waits for the archive, and output that never got there.
@@ -21,11 +21,13 @@ func checkOutput(s *api.Status, members []api.Member, health []api.Health) {
 			continue
 		}
 		if time.Duration(u.Waited) >= outputPatience {
-			waiting = append(waiting, fmt.Sprintf("output has waited on %s for %s to be archived (attempts: %d): its log has the cause",
-				m.Name, api.Ago(time.Time{}, time.Time{}.Add(time.Duration(u.Waited))), u.Waiting))
+			waiting = append(waiting,
+				fmt.Sprintf("output has waited on %s for %s to be archived (attempts: %d): its log has the cause",
+					m.Name, api.Ago(time.Time{}, time.Time{}.Add(time.Duration(u.Waited))), u.Waiting))
 		}
 		if u.Dropped > 0 {
-			dropped = append(dropped, fmt.Sprintf("%s has dropped output before it was archived (attempts: %d): raise its spool-max-bytes or spool-max-age", m.Name, u.Dropped))
+			dropped = append(dropped, fmt.Sprintf("%s has dropped output before it was archived (attempts: %d): "+
+				"raise its spool-max-bytes or spool-max-age", m.Name, u.Dropped))
 		}
 	}
 	for _, problem := range first(waiting) {
@@ -33,7 +35,8 @@ func checkOutput(s *api.Status, members []api.Member, health []api.Health) {
 	}
 	s.Warnings = append(s.Warnings, first(dropped)...)
 	if n := max(len(waiting), len(dropped)); n > maxItems {
-		s.Warnings = append(s.Warnings, fmt.Sprintf("more members have output that is not archived, at least %d in all", n))
+		s.Warnings = append(s.Warnings, fmt.Sprintf("more members have output that is not archived, at least %d in all",
+			n))
 	}
 }
 

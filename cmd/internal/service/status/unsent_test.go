@@ -14,10 +14,16 @@ func TestUnsentOutput(t *testing.T) {
 		unsent           *api.UnsentOutput
 		problem, warning string
 	}{
-		"none":          {},
-		"a short wait":  {unsent: &api.UnsentOutput{Waiting: 3, Waited: api.Duration(14 * time.Minute)}},
-		"a long wait":   {unsent: &api.UnsentOutput{Waiting: 3, Waited: api.Duration(80 * time.Minute)}, problem: "output has waited on w1 for 1h20m to be archived (attempts: 3)"},
-		"it is dropped": {unsent: &api.UnsentOutput{Dropped: 2}, warning: "w1 has dropped output before it was archived (attempts: 2)"},
+		"none":         {},
+		"a short wait": {unsent: &api.UnsentOutput{Waiting: 3, Waited: api.Duration(14 * time.Minute)}},
+		"a long wait": {
+			unsent:  &api.UnsentOutput{Waiting: 3, Waited: api.Duration(80 * time.Minute)},
+			problem: "output has waited on w1 for 1h20m to be archived (attempts: 3)",
+		},
+		"it is dropped": {
+			unsent:  &api.UnsentOutput{Dropped: 2},
+			warning: "w1 has dropped output before it was archived (attempts: 2)",
+		},
 	} {
 		var s api.Status
 		checkOutput(&s, []api.Member{{Name: "w1"}}, []api.Health{{Unsent: c.unsent}})
@@ -32,13 +38,17 @@ func TestUnsentOutput(t *testing.T) {
 func TestUnsentSnapshot(t *testing.T) {
 	problems := func(failing time.Duration, withCause bool) string {
 		var s api.Status
-		checkSnapshot(&s, gateway.Standing{SnapshotError: "s3://acme is full", SnapshotFailing: time.Now().Add(-failing)}, withCause)
+		checkSnapshot(&s, gateway.Standing{
+			SnapshotError:   "s3://acme is full",
+			SnapshotFailing: time.Now().Add(-failing),
+		}, withCause)
 		return strings.Join(s.Problems, "")
 	}
 	if early := problems(time.Minute, true); early != "" {
 		t.Errorf("after a minute: %s", early)
 	}
-	if admin, team := problems(time.Hour, true), problems(time.Hour, false); !strings.HasSuffix(admin, ": s3://acme is full") || team == "" || strings.Contains(team, "acme") {
+	admin, team := problems(time.Hour, true), problems(time.Hour, false)
+	if !strings.HasSuffix(admin, ": s3://acme is full") || team == "" || strings.Contains(team, "acme") {
 		t.Errorf("after an hour: %q, and without the cause %q", admin, team)
 	}
 }

@@ -34,7 +34,8 @@ var troubles = []struct {
 	},
 	{
 		func(h api.Health) bool { return h.Unsent != nil && h.Unsent.Dropped > 0 },
-		"remote workers that have dropped output before it was archived: %s; raise their spool-max-bytes or spool-max-age",
+		"remote workers that have dropped output before it was archived: %s; " +
+			"raise their spool-max-bytes or spool-max-age",
 	},
 }
 
@@ -86,9 +87,11 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 	}
 	s.Failed = append(s.Failed, down...)
 	if len(down) == 1 {
-		s.ProblemOf(api.KindWorker, "remote worker %s is not connected: check its agent, whose log has the cause; if it is gone for good, run orrery member delete %[1]s", down[0])
+		s.ProblemOf(api.KindWorker, "remote worker %s is not connected: check its agent, whose log has the cause; "+
+			"if it is gone for good, run orrery member delete %[1]s", down[0])
 	} else if len(down) > 1 {
-		s.ProblemOf(api.KindWorker, "remote workers %s are not connected: check their agents, whose logs have the cause, and the address in their connect; "+
+		s.ProblemOf(api.KindWorker, "remote workers %s are not connected: check their agents, "+
+			"whose logs have the cause, and the address in their connect; "+
 			"if one is gone for good, run orrery member delete NAME", api.ListNames(down))
 	}
 	warn := func(format string, names []string) {
