@@ -19,13 +19,6 @@ import (
 //   - An && that is an operand of || stands in parentheses.
 //   - An assignment has at most two values on its right.
 
-// notUnfolded lists the folders that do not follow the rules yet.
-var notUnfolded = []string{
-	"cmd/internal/service/gateway",
-	"cmd/internal/service/plan",
-	"store",
-}
-
 // What a breach of each rule is reported as.
 const (
 	hiddenStatement = "move this statement before the if or switch: it does more than set a variable to be tested"
@@ -130,9 +123,6 @@ func TestEachStepIsAStatement(t *testing.T) {
 	err := fs.WalkDir(os.DirFS("."), ".", func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
-		}
-		if d.IsDir() && slices.Contains(notUnfolded, p) {
-			return fs.SkipDir
 		}
 		if d.IsDir() && (p == "out" || p == ".git" || d.Name() == "testdata") {
 			return fs.SkipDir
