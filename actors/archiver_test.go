@@ -105,7 +105,7 @@ func TestArchiverRepeatsAFailedWrite(t *testing.T) {
 	work := sealedWork
 	work.Flush = 1
 	env.give(ArchiveWorkChanged{work})
-	port.beginWrite(t, env, work) // a flush ends the pause
+	port.beginWrite(t, env, work)   // a flush ends the pause
 	work.Endpoint = "https://other" // a new address ends a write that hangs
 	env.give(ArchiveWorkChanged{work})
 	if write := port.beginWrite(t, env, work); write.Location.Endpoint != work.Endpoint {

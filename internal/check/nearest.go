@@ -46,9 +46,9 @@ func editDistance(a, b string, swapCost int) int {
 			}
 		}
 		spare := before
-before = row
-row = next
-next = spare
+		before = row
+		row = next
+		next = spare
 	}
 	return row[len(b)]
 }
