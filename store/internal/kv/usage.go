@@ -1,7 +1,7 @@
 package kv
 
 import (
-	"fmt"
+	"encoding/binary"
 	"maps"
 	"math"
 	"slices"
@@ -134,7 +134,7 @@ func (u *Usage) Longest(includes func(group string) bool) *Account {
 	if most == "" {
 		return nil
 	}
-	return u.accounts[most[rankDigits:]]
+	return u.accounts[most[rankBytes:]]
 }
 
 // Holding is what a group of owners has of a table.
@@ -258,7 +258,11 @@ func (u *Usage) rerank(owner string, from, to int64) {
 	}
 }
 
-const rankDigits = 16
+const rankBytes = 8
 
 // rankKey sorts owners by their number of rows.
-func rankKey(rows int64, owner string) string { return fmt.Sprintf("%016x", uint64(rows)) + owner }
+func rankKey(rows int64, owner string) string {
+	var count [rankBytes]byte
+	binary.BigEndian.PutUint64(count[:], uint64(rows))
+	return string(count[:]) + owner
+}

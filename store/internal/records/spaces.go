@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -219,7 +220,7 @@ var (
 // The declarations above fill these, and nothing changes them afterwards.
 var (
 	spaces  = map[string]*Space{} // by prefix
-	bundled []string              // prefixes
+	bundled [256][]string         // prefixes, by their first byte
 )
 
 func declare(s Space) *Space {
@@ -228,7 +229,7 @@ func declare(s Space) *Space {
 	}
 	spaces[s.Prefix] = &s
 	if s.Bundled {
-		bundled = append(bundled, s.Prefix)
+		bundled[s.Prefix[0]] = append(bundled[s.Prefix[0]], s.Prefix)
 	}
 	return &s
 }
@@ -244,10 +245,13 @@ func SpaceOf(key string) *Space { return spaces[cmp.Or(kv.SpaceOf(key), key)] }
 // NewMap returns an empty map for these spaces. Close it, or its goroutine leaks.
 func NewMap() (*kv.Map, error) { return kv.Open(isBundled) }
 
-// isBundled is called for every access, so it compares a few prefixes instead of looking up the space.
+// isBundled is called for every access, so it avoids the look-up of [SpaceOf].
 func isBundled(key string) bool {
-	for _, prefix := range bundled {
-		if len(key) >= len(prefix) && key[0] == prefix[0] && key[:len(prefix)] == prefix {
+	if key == "" {
+		return false
+	}
+	for _, prefix := range bundled[key[0]] {
+		if strings.HasPrefix(key, prefix) {
 			return true
 		}
 	}
