@@ -63,9 +63,16 @@ func TestACommandWithoutARowStopsTheServer(t *testing.T) {
 			t.Errorf("%v: panic %q", command, got)
 		}
 	}
-	row, body := table.Find(&orrerypb.Command{Body: &orrerypb.Command_Fire{}})
-	if !row.Apply(nil, body).Changed {
-		t.Error("the declared command was not applied")
+}
+
+// A function that builds a body may return a nil wrapper beside its error.
+func TestAnEmptyBodyHasItsRow(t *testing.T) {
+	table := NewTable([]Row[*Context]{Declare(complete())})
+	for _, wrapper := range []*orrerypb.Command_Fire{nil, {}} {
+		row, body := table.Find(&orrerypb.Command{Body: wrapper})
+		if !row.Apply(nil, body).Changed {
+			t.Errorf("%#v was not applied", wrapper)
+		}
 	}
 }
 

@@ -46,14 +46,24 @@ func (UnknownCommand) Error() string {
 // Find returns the row of a command, and the body to call its functions with. If the command has no body that is
 // declared, the row's Apply panics with [UnknownCommand].
 func (t *Table[T]) Find(command *orrerypb.Command) (row *Row[T], body proto.Message) {
-	if command.GetBody() != nil {
-		// The oneof's wrapper has one field.
-		body = reflect.ValueOf(command.Body).Elem().Field(0).Interface().(proto.Message)
-		if row = t.rows[reflect.TypeOf(body)]; row != nil {
-			return row, body
-		}
+	body = bodyOf(command)
+	if row = t.rows[reflect.TypeOf(body)]; row != nil {
+		return row, body
 	}
 	return &t.unknown, command
+}
+
+// bodyOf returns the message in a command's oneof, or nil if that is not set. A wrapper that is nil or empty still has
+// a kind, and gives a nil message of its type.
+func bodyOf(command *orrerypb.Command) proto.Message {
+	if command.GetBody() == nil {
+		return nil
+	}
+	wrapper := reflect.ValueOf(command.Body)
+	if wrapper.IsNil() {
+		wrapper = reflect.New(wrapper.Type().Elem())
+	}
+	return wrapper.Elem().Field(0).Interface().(proto.Message)
 }
 
 // Declares reports whether the table has the row of a command.
