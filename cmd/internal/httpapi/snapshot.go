@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -64,9 +65,6 @@ func saveSnapshot(c *call) error {
 	return c.api.backend.Backup(c.r.Context(), slowWriter{c.w, c})
 }
 
-// lastOldVersion is the version of the state of 1.1.0, the last release whose command line discards a newer snapshot.
-const lastOldVersion = 7
-
 // needsOldForm reports whether the client would discard a snapshot of the state as it is. While the state has an old
 // release's version, its snapshots stay as they are: a roll back needs them.
 func (c *call) needsOldForm() bool {
@@ -78,10 +76,13 @@ func (c *call) needsOldForm() bool {
 	if err != nil {
 		return true // this release restores the old form of every version
 	}
-	if settings.StateVersion() == lastOldVersion {
+	if settings.Has(feature.Rules) { // newer than 1.1.0, the last release whose command line discards a newer snapshot
+		return true
+	}
+	if settings.Has(feature.PackedSnapshots) {
 		c.oldClientRisk = "1.0.0 discards the snapshot until all servers are upgraded"
 	}
-	return settings.StateVersion() > lastOldVersion
+	return false
 }
 
 func saveInOldForm(c *call) error {

@@ -110,9 +110,6 @@ func checkFiltersApplied(req *orrerypb.ListExecutionsRequest, response *orrerypb
 	return nil
 }
 
-// StateVersion returns the version that the state was raised to.
-func (s Settings) StateVersion() uint32 { return s.version }
-
 // Has reports whether the state has a feature.
 func (s Settings) Has(f feature.Feature) bool { return feature.Has(s.version, f) }
 
