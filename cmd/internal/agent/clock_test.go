@@ -64,13 +64,16 @@ func TestEarlyRunsRepeatOnlyOnRequest_long(t *testing.T) {
 	if problems := strings.Join(status.Problems, "\n"); strings.Count(problems, "job left ran early for ") != 1 {
 		t.Errorf("the problems do not name left once:\n%s", problems)
 	}
-	for path, want := range map[string]string{
-		"/v1/jobs?status=early": `"name":"left"`,
-		"/v1/jobs/left/why?due=" + left.LastDue.UTC().Format(time.RFC3339): "run orrery job rerun-early left",
-		"/v1/jobs/left/why": "run orrery job rerun-early left",
-	} {
-		if got := r.must("GET", path, nil); strings.Count(got, want) != 1 {
-			t.Errorf("%s: want %q once in %s", path, want, got)
+	if early := r.must("GET", "/v1/jobs?status=early", nil); strings.Count(early, `"name":"left"`) != 1 {
+		t.Errorf("the early jobs do not have left once: %s", early)
+	}
+	for _, query := range []string{"", "?due=" + left.LastDue.UTC().Format(time.RFC3339)} {
+		var why api.Why
+		if err := json.Unmarshal([]byte(r.must("GET", "/v1/jobs/left/why"+query, nil)), &why); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Count(why.Text, "run orrery job rerun-early left") != 1 {
+			t.Errorf("why%s does not give the advice once: %s", query, why.Text)
 		}
 	}
 	next := r.must("GET", "/v1/jobs/left/next?count=60", nil)

@@ -40,7 +40,7 @@ func formatNanos(ns int64) string { return formatTime(wire.Time(ns)) }
 
 // formatExecution names an execution, with a mark.
 func formatExecution(id uint64) string {
-	number := fmt.Sprint(id)
+	number := api.FormatID(id)
 	return mark(markExecution, number, "execution "+number)
 }
 
