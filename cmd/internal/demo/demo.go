@@ -52,6 +52,9 @@ func Run(ctx context.Context, o Options) (err error) {
 		say("Running the last %d nights…", nights)
 		key, err = c.openCompany(starting)
 	}
+	if err != nil {
+		awaitSignal(ctx)
+	}
 	if ctx.Err() != nil {
 		return nil
 	} else if err != nil {
@@ -92,3 +95,15 @@ Things to try:
 
 Ctrl-C stops the demo and removes its files.
 `
+
+// signalDelay is how long a busy machine may take to turn a signal into the end of a context.
+const signalDelay = time.Second
+
+// awaitSignal waits briefly for ctx to end. A signal from the terminal also reaches an agent that was just forked and
+// has not left the process group yet. Its exit may be noticed before the signal, and is then no failure.
+func awaitSignal(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(signalDelay):
+	}
+}
