@@ -1,11 +1,13 @@
 package agent_test
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
@@ -104,6 +106,13 @@ func TestAgentMovesToNewCluster_long(t *testing.T) {
 	s.must("POST", "/v1/jobs/long/run", nil)
 	s.until("process", func() bool { return exists(started) })
 
+	// Quick restarts take the incarnation ahead of the clock, from which an empty data-dir gets its first one.
+	var incarnation int64
+	_, logged, _ := strings.Cut(s.log.String(), " incarnation=")
+	if _, err := fmt.Sscan(logged, &incarnation); err != nil {
+		t.Fatal(err)
+	}
+	s.until("the clock has passed the incarnation", func() bool { return time.Now().Unix() > incarnation })
 	s.stopCleanly()
 	if err := os.RemoveAll(server.DataDir); err != nil {
 		t.Fatal(err)
