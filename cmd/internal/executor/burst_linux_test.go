@@ -104,6 +104,9 @@ func TestOnlyAReadIsRepeatedIfAPreparedConnectionBreaks(t *testing.T) {
 		if s.requests.Load() != requests || r.Succeeded != (method == "GET") {
 			t.Errorf("%s: %d requests, want %d; succeeded: %t", method, s.requests.Load(), requests, r.Succeeded)
 		}
+		if saysRepeated(r) != (requests == 2) {
+			t.Errorf("%s: the output is %q", method, r.Output)
+		}
 		s.CloseClientConnections()
 	}
 }

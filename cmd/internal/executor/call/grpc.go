@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"unicode"
 
 	"google.golang.org/grpc"
@@ -24,6 +25,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	reflectpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
+	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -145,7 +147,9 @@ func identityMetadata(i task.Identity, own metadata.MD) metadata.MD {
 
 // do calls the method, and writes each response as a line of JSON.
 func (c *grpcCall) do(ctx context.Context, out *task.Output) error {
-	conn, err := grpc.NewClient(c.Address, grpc.WithTransportCredentials(c.security), grpc.WithDisableServiceConfig())
+	sends := &grpcSends{method: "/" + c.Service + "/" + c.Method}
+	conn, err := grpc.NewClient(c.Address, grpc.WithTransportCredentials(c.security),
+		grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(), grpc.WithStatsHandler(sends))
 	if err != nil {
 		return stepFailed(err, "call %s", c.Address)
 	}
@@ -168,7 +172,7 @@ func (c *grpcCall) do(ctx context.Context, out *task.Output) error {
 	var server peer.Peer
 	stream, err := conn.NewStream(metadata.NewOutgoingContext(ctx, c.allMetadata),
 		&grpc.StreamDesc{ServerStreams: true},
-		"/"+c.Service+"/"+c.Method, grpc.Peer(&server), grpc.MaxCallRecvMsgSize(maxMessage))
+		sends.method, grpc.Peer(&server), grpc.MaxCallRecvMsgSize(maxMessage))
 	if err == nil {
 		err = stream.SendMsg(request)
 	}
@@ -178,11 +182,32 @@ func (c *grpcCall) do(ctx context.Context, out *task.Output) error {
 			writeResponse(out, protojson.MarshalOptions{Resolver: types}, response)
 		}
 	}
+	if sends.count.Load() > 1 {
+		out.Note(spool.Repeated + "the server had not accepted the call")
+	}
 	if server.Addr == nil {
 		return c.connectError(err)
 	}
 	return c.checkStatus(err, out)
 }
+
+// grpcSends counts how often a method is sent. Even without retries, gRPC repeats a call once if it was never
+// written, or if the server says that it has not begun it: with REFUSED_STREAM or GOAWAY.
+type grpcSends struct {
+	method string
+	count  atomic.Int32
+}
+
+// HandleRPC implements [stats.Handler].
+func (s *grpcSends) HandleRPC(_ context.Context, event stats.RPCStats) {
+	if header, ok := event.(*stats.OutHeader); ok && header.FullMethod == s.method {
+		s.count.Add(1)
+	}
+}
+
+func (*grpcSends) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
+func (*grpcSends) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (*grpcSends) HandleConn(context.Context, stats.ConnStats)                       {}
 
 // writeResponse writes a response. If it cannot be shown, the call may still succeed.
 func writeResponse(out *task.Output, form protojson.MarshalOptions, response proto.Message) {

@@ -21,12 +21,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // httpExecutor is the http executor. Calls with the same TLS options share connections, except calls
-// that may change something: http.Transport repeats a request if a reused connection breaks,
-// although the first one may have been carried out. On a new connection it is only sent once.
+// that may change something: those cannot be repeated if the server closes an idle connection under them.
 type httpExecutor struct {
 	mu         sync.Mutex
 	transports map[transportKey]*preparedTransport
@@ -168,7 +168,7 @@ func (c *httpExecutor) transport(key transportKey) (*preparedTransport, error) {
 	t.MaxIdleConnsPerHost = 1024
 	t.IdleConnTimeout = idleConnTimeout
 	t.DisableKeepAlives = key.noReuse
-	c.transports[key] = &preparedTransport{shared: t, prepared: map[origin]*connections{}}
+	c.transports[key] = &preparedTransport{shared: resend.New(t), prepared: map[origin]*connections{}}
 	return c.transports[key], nil
 }
 
@@ -182,7 +182,7 @@ func (c *httpCall) do(ctx context.Context, out *task.Output) error {
 			c.request.Method, orrery.RedactURL(c.config["url"]), redactOptions(c.config)))
 	}
 	policy := redirectPolicy{jobHeaders: c.jobHeaders, redirectPost: c.redirectPost, body: c.config["body"], out: out}
-	client := &http.Client{Transport: c.transport, CheckRedirect: policy.check}
+	client := &http.Client{Transport: notingTransport{c.transport, out}, CheckRedirect: policy.check}
 	response, err := client.Do(c.request.WithContext(ctx))
 	if err != nil {
 		return fmt.Errorf("call failed: %w", withoutURL(err))
@@ -203,6 +203,21 @@ func (c *httpCall) do(ctx context.Context, out *task.Output) error {
 		return fmt.Errorf("response does not match %q", c.config["expectBody"])
 	}
 	return nil
+}
+
+// notingTransport sends the requests of one attempt, and notes each repeat in its output.
+type notingTransport struct {
+	*preparedTransport
+	out *task.Output
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (t notingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, repeated, err := t.send(r)
+	if repeated {
+		t.out.Note(spool.Repeated + "the " + r.Method + " got no response, and may have arrived twice")
+	}
+	return response, err
 }
 
 // read reads a response to its end, whatever its length, and reports whether it matches.
@@ -243,7 +258,7 @@ func withoutURL(err error) error {
 		err = e.Err
 	}
 	if errors.Is(err, io.EOF) {
-		return errors.New("the server closed the connection without a response")
+		return resend.ErrNoResponse
 	}
 	return err
 }

@@ -6,10 +6,11 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 )
 
 // Before a burst, a member opens a connection for each call that it expects, as browsers do for a page. Nothing is
@@ -30,7 +31,7 @@ func originOf(u *url.URL) origin { return origin{u.Scheme, net.JoinHostPort(u.Ho
 
 // preparedTransport is a transport that first uses the connections that were opened for a burst.
 type preparedTransport struct {
-	shared *http.Transport
+	shared *resend.Transport
 
 	mu       sync.Mutex
 	prepared map[origin]*connections
@@ -58,46 +59,17 @@ func (c *preparedConn) closeIfDone() {
 	}
 }
 
-// RoundTrip implements [http.RoundTripper]. Like [http.Transport], it repeats a request that only reads if an idle
-// connection turns out to be broken.
-func (t *preparedTransport) RoundTrip(r *http.Request) (response *http.Response, err error) {
+// send sends a request as [resend.Transport.Send] does. Only one that reads may arrive twice.
+func (t *preparedTransport) send(r *http.Request) (response *http.Response, repeated bool, err error) {
+	o := resend.Options{Repeatable: isSafe(r.Method)}
 	if conn := t.reserve(r.URL); conn != nil {
-		response, err = conn.RoundTrip(r)
-		conn.waiting.Add(-1)
-		conn.closeIfDone()
-	} else if response, err = t.shared.RoundTrip(r); !closedAsIdle(err) {
-		return response, err
+		o.Conn = conn.ClientConn
+		defer func() {
+			conn.waiting.Add(-1)
+			conn.closeIfDone()
+		}()
 	}
-	if err != nil && !t.shared.DisableKeepAlives && r.Context().Err() == nil {
-		if again := rewound(r); again != nil {
-			return t.shared.RoundTrip(again)
-		}
-	}
-	return response, err
-}
-
-// rewound returns a request for sending it again, or nil if its body cannot be read twice.
-func rewound(r *http.Request) *http.Request {
-	if r.Body == nil || r.Body == http.NoBody {
-		return r
-	}
-	if r.GetBody == nil {
-		return nil
-	}
-	body, err := r.GetBody()
-	if err != nil {
-		return nil
-	}
-	again := *r
-	again.Body = body
-	return &again
-}
-
-// closedAsIdle reports whether [http.Transport] has lost a response without a body: it counts the connection as idle
-// before it hands that over, and its timer can close it in between.
-func closedAsIdle(err error) bool {
-	const idlePhrase = "http: idle connection timeout" // net/http does not export this error
-	return err != nil && strings.HasSuffix(err.Error(), idlePhrase)
+	return t.shared.Send(r, o)
 }
 
 // reserve returns a prepared connection for one request, or nil.
@@ -167,7 +139,7 @@ func (t *preparedTransport) capacity(c *connections) (calls int) {
 }
 
 func (t *preparedTransport) dial(ctx context.Context, to origin, c *connections) bool {
-	conn, err := t.shared.NewClientConn(ctx, to.scheme, to.address)
+	conn, err := t.shared.Pool.NewClientConn(ctx, to.scheme, to.address)
 	if err != nil {
 		return false
 	}

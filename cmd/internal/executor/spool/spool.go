@@ -18,6 +18,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -290,6 +291,9 @@ const (
 	StillRunning = "still running: "
 )
 
+// Repeated is the prefix of the line about a call or a message that was sent more than once.
+const Repeated = "sent again: "
+
 // Own formats a line from Orrery within an attempt's output.
 func Own(text string) []byte { return []byte(own + text + "\n") }
 
@@ -333,7 +337,10 @@ func WrittenByAll(shown []byte, succeeded bool) []byte {
 	var written []byte
 	for line := range bytes.Lines(shown) {
 		isWhy := !succeeded && bytes.HasSuffix(line, []byte(follows))
-		if !isWhy && !bytes.HasPrefix(line, []byte(own+Ended)) && !bytes.HasPrefix(line, []byte(own+StillRunning)) {
+		isNote := slices.ContainsFunc([]string{Ended, StillRunning, Repeated}, func(prefix string) bool {
+			return bytes.HasPrefix(line, []byte(own+prefix))
+		})
+		if !isWhy && !isNote {
 			written = append(written, line...)
 		}
 	}

@@ -403,6 +403,7 @@ func TestWrittenByAll(t *testing.T) {
 		{"the result; output:\n42\n", true, "the result; output:\n42\n"},
 		{"done\norrery: ended with the job: sleep (pid 7)\n", true, "done\n"},
 		{"done\norrery: still running: sleep (pid 7)\n", true, "done\n"},
+		{"orrery: sent again: the GET got no response\n{}", true, "{}"},
 		{"orrery: connection refused\n", true, "orrery: connection refused\n"},
 	} {
 		if got := string(spool.WrittenByAll([]byte(c.shown), c.succeeded)); got != c.want {
