@@ -212,6 +212,9 @@ func deliver(ctx context.Context, client *gomail.Client, msg *gomail.Msg) error 
 	err = client.SendWithSMTPClient(conn, msg)
 	_ = client.CloseWithSMTPClient(conn)
 	_ = conn.Close()
+	if msg.IsDelivered() { // the library also reports a failure of the RSET that follows
+		return nil
+	}
 	return err
 }
 

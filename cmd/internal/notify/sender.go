@@ -24,6 +24,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -130,6 +131,7 @@ type Sender struct {
 	cfg       Config
 	hooks     atomic.Pointer[Hooks]
 	client    *http.Client
+	transport *resend.Transport
 	roots     *x509.CertPool // for mail servers; nil: the system's
 	receivers *receivers
 	batcher   *batcher
@@ -148,21 +150,36 @@ func New(cfg Config) *Sender {
 	s := &Sender{cfg: cfg, receivers: newReceivers(), batcher: newBatcher(), inFlight: make(chan struct{}, maxInFlight)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Reload(cfg.Hooks)
-	s.client = &http.Client{
-		CheckRedirect: checkRedirect,
-		Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment,
-			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-				return cfg.Network.Dial(ctx, address)
-			},
-			ForceAttemptHTTP2: true, MaxIdleConns: maxInFlight, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
-			MaxResponseHeaderBytes: 64 << 10,
+	s.transport = resend.New(&http.Transport{
+		Proxy: http.ProxyFromEnvironment,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return cfg.Network.Dial(ctx, address)
 		},
-	}
+		ForceAttemptHTTP2: true, MaxIdleConns: maxInFlight, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
+		MaxResponseHeaderBytes: 64 << 10,
+	})
+	s.client = &http.Client{CheckRedirect: checkRedirect, Transport: loggingTransport{s.transport, cfg.Log}}
 	if cfg.Leads != nil {
 		s.work.Go(s.repeat)
 	}
 	return s
+}
+
+// loggingTransport repeats a request once if a shared connection breaks under it, and logs that. The Notifier would
+// repeat it too, but later, and perhaps on the next connection that a firewall has forgotten.
+type loggingTransport struct {
+	*resend.Transport
+	log *slog.Logger
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, repeated, err := t.Send(r, resend.Options{Repeatable: true})
+	if repeated { // the URL may be secret
+		t.log.Info("notification got no response, and was sent again on a new connection",
+			"notification", r.Header.Get(HeaderNotification))
+	}
+	return response, err
 }
 
 // clusterName returns the name of the cluster in alerts; "" if it has none yet.
@@ -186,7 +203,7 @@ func (s *Sender) Close() {
 	s.cancel()
 	s.mu.Unlock()
 	s.work.Wait()
-	s.client.CloseIdleConnections()
+	s.transport.Pool.CloseIdleConnections()
 }
 
 // Notify sends a notification and delivers exactly one actors.NotifyDone, unless the Sender is
