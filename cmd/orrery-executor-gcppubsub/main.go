@@ -7,9 +7,13 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 
 	"cloud.google.com/go/pubsub/v2"
+	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
+	"github.com/googleapis/gax-go/v2"
 	"github.com/hashicorp/go-plugin"
+	"google.golang.org/api/option"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
@@ -77,7 +81,7 @@ func send(ctx context.Context, options map[string]string) (summary string, err e
 	}
 	o := set.Read(options)
 	project, topic := o.Text("project"), o.Text("topic")
-	message := &pubsub.Message{Data: o.Bytes("data"), Attributes: map[string]string{}}
+	message := &pubsubpb.PubsubMessage{Data: o.Bytes("data"), Attributes: map[string]string{}}
 	for _, a := range o.Object("attributes") {
 		message.Attributes[a.Name] = a.Value
 	}
@@ -88,16 +92,19 @@ func send(ctx context.Context, options map[string]string) (summary string, err e
 		message.Attributes[traceAttribute] = trace
 	}
 
-	client, err := pubsub.NewClient(ctx, project)
+	client, err := pubsub.NewClient(ctx, project, option.WithGRPCDialOption(grpc.WithDisableRetry()))
 	if err != nil {
 		return "", fmt.Errorf("open project %s: %w", project, err)
 	}
 	defer client.Close()
-	publisher := client.Publisher(topic)
-	defer publisher.Stop()
-	id, err := publisher.Publish(ctx, message).Get(ctx)
+	// A pubsub.Publisher would repeat the request for a minute, and the topic keeps each copy. This call only waits
+	// that long for a connection.
+	name := client.Publisher(topic).String()
+	response, err := client.TopicAdminClient.Publish(ctx,
+		&pubsubpb.PublishRequest{Topic: name, Messages: []*pubsubpb.PubsubMessage{message}},
+		gax.WithRetry(nil), gax.WithGRPCOptions(grpc.WaitForReady(true)))
 	if err != nil {
-		return "", fmt.Errorf("send to %s: %s", publisher, status.Convert(err).Message())
+		return "", fmt.Errorf("send to %s: %s", name, status.Convert(err).Message())
 	}
-	return fmt.Sprintf("sent to %s: message %s", publisher, id), nil
+	return fmt.Sprintf("sent to %s: message %s", name, strings.Join(response.GetMessageIds(), ", ")), nil
 }

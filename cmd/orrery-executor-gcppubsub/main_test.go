@@ -7,11 +7,14 @@ import (
 	"encoding/json"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
 	"cloud.google.com/go/pubsub/v2/pstest"
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
@@ -24,6 +27,32 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Exit(m.Run())
+}
+
+// failsOnce counts requests, and answers the first with a code.
+type failsOnce struct {
+	code     codes.Code
+	arrivals atomic.Int32
+}
+
+func (f *failsOnce) React(any) (handled bool, response any, err error) {
+	if f.arrivals.Add(1) > 1 {
+		return false, nil, nil
+	}
+	return true, &pubsubpb.PublishResponse{}, status.Error(f.code, "perhaps stored")
+}
+
+func TestAMessageIsSentOnce(t *testing.T) {
+	for _, code := range []codes.Code{codes.Unavailable, codes.Internal, codes.DeadlineExceeded} {
+		reactor := &failsOnce{code: code}
+		server := pstest.NewServer(pstest.ServerReactorOption{FuncName: "Publish", Reactor: reactor})
+		defer server.Close()
+		t.Setenv("PUBSUB_EMULATOR_HOST", server.Addr)
+		_, err := send(t.Context(), map[string]string{"project": "shop", "topic": "orders", "data": "aGVsbG8="})
+		if err == nil || reactor.arrivals.Load() != 1 {
+			t.Errorf("%v: it arrived %d times: %v", code, reactor.arrivals.Load(), err)
+		}
+	}
 }
 
 // TestMessages calls this plugin through the agent's side of plugins. It sends to Google's fake of the
