@@ -12757,8 +12757,9 @@ type AskHash struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"` // that asks
 	Round         uint64                 `protobuf:"varint,2,opt,name=round,proto3" json:"round,omitempty"`
-	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"` // of an entry that it has applied
-	Term          uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`   // of that entry
+	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`                                // of an entry that it has applied
+	Term          uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`                                  // of that entry
+	KnowsCopies   bool                   `protobuf:"varint,5,opt,name=knows_copies,json=knowsCopies,proto3" json:"knows_copies,omitempty"` // it reads HashKnown.copy. Releases up to 1.1.0 do not, and get no answer from a copy
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12821,6 +12822,13 @@ func (x *AskHash) GetTerm() uint64 {
 	return 0
 }
 
+func (x *AskHash) GetKnowsCopies() bool {
+	if x != nil {
+		return x.KnowsCopies
+	}
+	return false
+}
+
 // HashKnown answers AskHash once the entry is applied. There is no answer if it was applied too long ago.
 type HashKnown struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12829,6 +12837,7 @@ type HashKnown struct {
 	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
 	Hash          uint64                 `protobuf:"varint,4,opt,name=hash,proto3" json:"hash,omitempty"`     // of its state after that entry
 	Chosen        uint64                 `protobuf:"varint,5,opt,name=chosen,proto3" json:"chosen,omitempty"` // the index at which an operator chose its state; 0: none did
+	Copy          bool                   `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"`     // its state came from a snapshot that it did not take itself, and has not been confirmed since
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12896,6 +12905,13 @@ func (x *HashKnown) GetChosen() uint64 {
 		return x.Chosen
 	}
 	return 0
+}
+
+func (x *HashKnown) GetCopy() bool {
+	if x != nil {
+		return x.Copy
+	}
+	return false
 }
 
 // WatchedTrigger is a trigger of a job on files or on a broker, with all that is needed to book its runs.
@@ -22802,18 +22818,20 @@ const file_orrery_proto_rawDesc = "" +
 	"\aWatches\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\x04R\x04hash\x123\n" +
 	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"a\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\x84\x01\n" +
 	"\aAskHash\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x14\n" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
-	"\x04term\x18\x04 \x01(\x04R\x04term\"{\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\x12!\n" +
+	"\fknows_copies\x18\x05 \x01(\bR\vknowsCopies\"\x8f\x01\n" +
 	"\tHashKnown\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x14\n" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x04 \x01(\x04R\x04hash\x12\x16\n" +
-	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\"\xd6\x04\n" +
+	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\x12\x12\n" +
+	"\x04copy\x18\x06 \x01(\bR\x04copy\"\xd6\x04\n" +
 	"\x0eWatchedTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12/\n" +
