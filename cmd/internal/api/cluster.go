@@ -137,6 +137,7 @@ type Comparison struct {
 
 	States [][]string `json:"states,omitempty" doc:"the servers, grouped by state; present while none has a majority"`
 	Silent []string   `json:"silent,omitempty" doc:"with states: the servers that did not answer"`
+	Copies []string   `json:"copies,omitempty" doc:"with states: the servers whose state is a copy, and does not count toward a majority"`
 
 	Kept []string `json:"kept,omitempty" doc:"files in its data-dir with states that were replaced, oldest first"`
 }

@@ -374,6 +374,8 @@ export interface Comparison {
   states?: Array<Array<string>>;
   /** with states: the servers that did not answer */
   silent?: Array<string>;
+  /** with states: the servers whose state is a copy, and does not count toward a majority */
+  copies?: Array<string>;
   /** files in its data-dir with states that were replaced, oldest first */
   kept?: Array<string>;
 }
