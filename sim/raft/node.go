@@ -56,6 +56,7 @@ type Node struct {
 	incoming *snapshot  // being received from a leader, or nil
 	adopting *snapshot  // being written by Rebuild, or nil
 	withheld bool       // no snapshots are sent
+	copied   uint64     // see Copied
 
 	// Reused, because servers exchange heartbeats constantly.
 	scratch  message // what Receive decodes into

@@ -24,6 +24,7 @@ func (n *Node) Rebuild(index, term uint64, data []byte, done func(err string)) {
 		return
 	}
 	n.adopting = s
+	n.writeCopied(index)
 	for piece := range slices.Chunk(data, n.cfg.PieceBytes) {
 		n.writePiece(s, piece)
 	}

@@ -199,6 +199,9 @@ func wanted(n *Node) int {
 	if n.term > 0 {
 		count++
 	}
+	if n.copied != 0 {
+		count++
+	}
 	if n.snap != nil {
 		count += int(n.snap.pieces) + 1
 	}

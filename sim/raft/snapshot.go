@@ -270,6 +270,7 @@ func (n *Node) received(p *peer, s *snapshot) {
 	s.whole = true
 	n.lastID++
 	s.id = n.lastID
+	n.writeCopied(s.index)
 	data := s.data
 	s.data = make([]byte, 0, len(data))
 	for len(data) > 0 {

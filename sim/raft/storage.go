@@ -13,6 +13,7 @@ import (
 // What a server keeps on its disk, by key:
 //
 //	raft/vote                  the term, and the candidate voted for
+//	raft/copied                the index of a snapshot from another server, until it is confirmed
 //	raft/log/INDEX             an entry: its term, the term of the entry before, its data
 //	raft/snap/ID/PIECE         a part of a snapshot
 //	raft/snap/ID/head          its metadata; written after all parts
@@ -20,6 +21,7 @@ import (
 // Numbers in keys have 16 hexadecimal digits, so that keys sort as numbers do.
 const (
 	voteKey    = "raft/vote"
+	copiedKey  = "raft/copied"
 	logPrefix  = "raft/log/"
 	snapPrefix = "raft/snap/"
 	headName   = "head"
@@ -204,6 +206,8 @@ func (n *Node) recover(records []disk.Record) {
 		switch {
 		case r.Key == voteKey:
 			n.recoverVote(r.Value)
+		case r.Key == copiedKey:
+			n.copied, _ = binary.Uvarint(r.Value)
 		case strings.HasPrefix(r.Key, logPrefix):
 			index, ok := numberIn(strings.TrimPrefix(r.Key, logPrefix))
 			e := decodeEntry(r.Value)
@@ -258,6 +262,9 @@ func (n *Node) recoverLog(logged map[uint64]*diskEntry) {
 func (n *Node) rewrite(logged map[uint64]*diskEntry) {
 	if n.term > 0 {
 		n.writeVote()
+	}
+	if n.copied != 0 {
+		n.writeCopied(n.copied)
 	}
 	if s := n.snap; s != nil {
 		for i, data := range s.parts {
@@ -314,7 +321,7 @@ func (n *Node) owns(key string) bool {
 				return s != nil && s.id == number
 			})
 	}
-	return key == voteKey
+	return key == voteKey || (key == copiedKey && n.copied != 0)
 }
 
 // recoverSnapshot finds the newest complete snapshot.
