@@ -35,6 +35,10 @@ func logBytesAllowed(snapshot int64) int64 { return max(minLogBytes, snapshot/2)
 // the snapshot, which then is the cheaper way. The disk frees no less than a segment anyway.
 func logBytesKept(snapshot int64) int64 { return max(segmentBytes, snapshot/2) }
 
+// fallbackBytesKept returns how much of the log may stay so that the older snapshot can replace a damaged one of that
+// size. Snapshots are due much sooner; the log between two is longer only after a burst, or if some have failed.
+func fallbackBytesKept(snapshot int64) int64 { return 4 * logBytesKept(snapshot) }
+
 // growth measures the entries that were delivered since the state was last restored. The zero value has seen none.
 type growth struct {
 	last  mark
@@ -81,6 +85,26 @@ func (g *growth) entriesIn(bytes int64) (n uint64) {
 		}
 	}
 	return n + unmeasuredKept
+}
+
+// compactsUpTo returns the last entry to delete from a log that begins at first, when raft asks for those up to
+// wanted. The entries after the older snapshot stay, or all of them if there is only one.
+func (l *Log) compactsUpTo(first, wanted uint64) uint64 {
+	r := l.transport.raft.Load()
+	all, err := l.snapshots.List()
+	if r == nil || r.ReloadableConfig().SnapshotThreshold != byGrowth || err != nil || len(all) == 0 {
+		return wanted
+	}
+	older := uint64(0)
+	if len(all) > 1 {
+		older = all[1].Index
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if first > older+1 || l.growth.after(older) > fallbackBytesKept(all[0].Size) {
+		return wanted
+	}
+	return min(wanted, older)
 }
 
 // compactLoop takes the snapshots that become due. Its pauses are random, so that the servers rarely take them at once.

@@ -145,7 +145,7 @@ func callerCluster(rpc raft.RPC) (cluster string, committed bool) {
 }
 
 // errForeign is the reply to RPCs from another cluster.
-var errForeign = errors.New("the caller belongs to another cluster: to join this one, start it with an empty data-dir")
+var errForeign = errors.New("the caller belongs to another cluster: to join this one, start it with an empty data-dir, and keep the old one for its jobs")
 
 // admit returns nil if an RPC comes from this server's cluster. A server whose cluster has
 // committed nothing, or that has none, joins the caller's: a caller that lists it as a voter has

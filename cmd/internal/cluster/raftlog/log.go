@@ -12,6 +12,11 @@
 // answers, which a leader that was suspended finds in its sockets. A server that cannot write, or
 // started without a log and has not caught up, does not count toward the quorum.
 //
+// # When files are damaged
+//
+// A damaged snapshot is set aside if the one before it and the log have the same state. After any other
+// damage the log does not open: it saves what remains of the state as a backup, and says how to go on.
+//
 // # When the quorum is lost
 //
 // If a majority of the servers is permanently lost, stop the others. In the log directory of
@@ -121,6 +126,7 @@ type Log struct {
 	mustCatchUp    atomic.Bool  // the value of behindKey
 	withholdsState atomic.Bool  // see WithholdState
 	rebuilding     atomic.Bool  // no snapshots are taken
+	recovering     atomic.Bool  // a peers file is being applied
 
 	delivering sync.Mutex // held by raft's calls of the state machine, and by Rebuild in their place
 
@@ -170,6 +176,9 @@ type Log struct {
 	ids         atomic.Pointer[identity] // the current one, see id
 	identityMu  sync.Mutex               // for changes of ids
 	bootstrapMu sync.Mutex               // held while asking or answering about a bootstrap
+
+	origin   atomic.Pointer[origin] // the current one
+	originMu sync.Mutex             // for changes of origin
 }
 
 type proposal struct {
@@ -178,7 +187,7 @@ type proposal struct {
 }
 
 // Open opens the log and its storage. The server then takes part in elections, but nothing is
-// delivered before Start. A damaged directory is reported and never deleted.
+// delivered before Start. Nothing is deleted from a damaged directory; the error says how to go on.
 func Open(cfg Config) (*Log, error) {
 	l := &Log{
 		cfg:        cfg,
@@ -199,6 +208,9 @@ func Open(cfg Config) (*Log, error) {
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	if err := l.open(); err != nil {
 		l.stop()
+		if cfg.Dir != "" && errors.As(err, new(damageError)) {
+			err = fmt.Errorf("%w; %s", err, advise(cfg.Dir, cfg.Self, salvage(cfg.Dir)))
+		}
 		return nil, fmt.Errorf("open the raft log of %s: %w", cfg.Self, err)
 	}
 	return l, nil
@@ -223,21 +235,17 @@ func (l *Log) open() (err error) {
 		}
 	}()
 	l.wal, _ = l.disk.logFile.(*walFile)
-	l.snapshots = snapshotStore{l.disk.snapshots}
+	l.snapshots = snapshotStore{tracedSnapshots{l.disk.snapshots, l}}
 	if l.cfg.Watch != nil {
 		l.disk = watched(l.disk, l.cfg.Watch)
 	}
 	l.disk = newStorage(guardedLog{l.disk.logFile, l}, l.disk.snapshots)
-	l.initialSnapshot, err = l.snapshots.newest()
-	if err != nil {
-		return err
+	for _, load := range []func() error{l.loadOrigin, l.openInitialSnapshot, l.loadIdentity, l.loadBehind} {
+		if err := reading(load); err != nil {
+			return err
+		}
 	}
-	if err := l.loadIdentity(); err != nil {
-		return err
-	}
-	if err := l.loadBehind(); err != nil {
-		return err
-	}
+	l.limitCopied()
 	config := raftConfig(l.cfg)
 	config.Logger = logger
 	l.transport = newTransport(l, logger, time.Duration(max(1, l.cfg.Multiplier))*rpcTimeout)
@@ -246,10 +254,12 @@ func (l *Log) open() (err error) {
 			_ = l.transport.Close()
 		}
 	}()
+	l.recovering.Store(true)
 	if err := l.recover(config); err != nil {
 		return err
 	}
-	if err := l.openRaft(config); err != nil {
+	l.recovering.Store(false)
+	if err := reading(func() error { return l.openRaft(config) }); err != nil {
 		return err
 	}
 	l.transport.raft.Store(l.raft)
@@ -267,12 +277,6 @@ func (l *Log) open() (err error) {
 }
 
 func (l *Log) openRaft(config *raft.Config) (err error) {
-	defer func() { // raft panics at an entry that it cannot read
-		if damage := recover(); damage != nil {
-			err = fmt.Errorf("the log cannot be read: %v; empty %s to get the state from the other servers",
-				damage, l.cfg.Dir)
-		}
-	}()
 	l.raft, err = raft.NewRaft(
 		config, clusterIDLearner{machine{l}}, l.disk.cached, termStore{l.disk, l}, l.snapshots, l.transport,
 	)

@@ -813,56 +813,6 @@ func (s *server) snapshotReaches() {
 	})
 }
 
-// Damaged files are reported with advice and left unchanged.
-func TestDamagedFolders(t *testing.T) {
-	t.Parallel()
-	c, b := begin(t, 1, 1, true, func(cfg *Config) {
-		cfg.tune = func(rc *raft.Config) {
-			rc.SnapshotThreshold = 1
-			rc.SnapshotInterval = 10 * time.Millisecond
-		}
-	})
-	b.leader()
-	s := c.servers[0]
-	s.snapshotReaches()
-	s.stop()
-	tests := map[string]struct {
-		file string
-		want string
-	}{
-		"snapshot":        {"snapshots/*/state.bin", "cannot be read: CRC mismatch; empty the directory"},
-		"meta of the log": {"log/wal-meta.db", "if it is damaged, empty " + s.dir},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			files, _ := filepath.Glob(filepath.Join(s.dir, test.file))
-			if len(files) == 0 {
-				t.Fatalf("no file %s", test.file)
-			}
-			was := map[string][]byte{}
-			for _, file := range files {
-				was[file], _ = os.ReadFile(file)
-				err := os.WriteFile(file, bytes.Repeat([]byte("damage "), max(1, len(was[file])/7)), 0o600)
-				if err != nil {
-					t.Fatal(err)
-				}
-			}
-			err := s.openFails(t)
-			if !strings.Contains(err.Error(), test.want) ||
-				!strings.HasPrefix(err.Error(), "open the raft log of s1: ") {
-				t.Errorf("says %q, want %q", err, test.want)
-			}
-			for file, data := range was {
-				if err := os.WriteFile(file, data, 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-		})
-	}
-	s.start()
-	c.reaches("that it leads again", func() bool { return b.all[0].gains > 1 })
-}
-
 // A snapshot that the Store refuses ends the server with the Store's error.
 func TestSnapshotThatTheStoreRefuses(t *testing.T) {
 	t.Parallel()

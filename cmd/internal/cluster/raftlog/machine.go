@@ -286,6 +286,9 @@ func (t *pendingSnapshot) requestNext() {
 
 // Persist implements [raft.FSMSnapshot].
 func (t *pendingSnapshot) Persist(sink raft.SnapshotSink) error {
+	if traced, ok := sink.(*tracedSink); ok {
+		traced.own = true
+	}
 	for {
 		var p snapshotChunk
 		select {
@@ -337,8 +340,7 @@ func (s snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error
 	return meta, &snapshotReader{from, meta}, nil
 }
 
-// newest opens the newest snapshot, or returns nil. If it cannot be read, that is an error, as
-// the log before it is gone.
+// newest opens the newest snapshot, or returns nil.
 func (s snapshotStore) newest() (*snapshotReader, error) {
 	all, err := s.List()
 	if err != nil || len(all) == 0 {
@@ -346,10 +348,7 @@ func (s snapshotStore) newest() (*snapshotReader, error) {
 	}
 	_, from, err := s.Open(all[0].ID)
 	if err != nil {
-		return nil, fmt.Errorf(
-			"snapshot %s cannot be read: %w; empty the directory to get the state from the other servers",
-			all[0].ID, err,
-		)
+		return nil, fmt.Errorf("snapshot %s cannot be read: %w", all[0].ID, err)
 	}
 	return from.(*snapshotReader), nil
 }

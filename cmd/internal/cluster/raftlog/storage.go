@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -36,15 +37,19 @@ type storage struct {
 // entry has up to a megabyte.
 const entriesCached = 128
 
-// snapshotsKept is two, so that a snapshot can still be sent while the next one is taken.
+// snapshotsKept is two, so that a snapshot can still be sent while the next one is taken, and replace it if it is
+// damaged.
 const snapshotsKept = 2
+
+// logFolder has raft-wal's files.
+const logFolder = "log"
 
 // openStorage opens or creates the directory; "" means in memory.
 func openStorage(dir string, logger hclog.Logger) (s storage, err error) {
 	if dir == "" {
 		return newMemory(), nil
 	}
-	snapshots := filepath.Join(dir, "snapshots")
+	snapshots := filepath.Join(dir, snapshotsFolder)
 	if err := os.MkdirAll(snapshots, 0o700); err != nil {
 		return storage{}, err
 	}
@@ -55,17 +60,34 @@ func openStorage(dir string, logger hclog.Logger) (s storage, err error) {
 	if err != nil {
 		return storage{}, fmt.Errorf("snapshot directory: %w", err)
 	}
-	file, err := openFile(filepath.Join(dir, "log"), logger)
+	var file logFile
+	err = reading(func() (err error) {
+		if err = checkMetaFile(dir); err == nil {
+			file, err = openFile(filepath.Join(dir, logFolder), logger)
+		}
+		return err
+	})
 	if errors.Is(err, syscall.ENOSPC) {
-		return storage{}, fmt.Errorf("log directory %s: %w: free some space", filepath.Join(dir, "log"), err)
+		return storage{}, fmt.Errorf("log directory %s: %w: free some space", filepath.Join(dir, logFolder), err)
 	}
 	if err != nil {
-		return storage{}, fmt.Errorf(
-			"log directory %s: %w; if it is damaged, empty %s to get the state from the other servers",
-			filepath.Join(dir, "log"), err, dir,
-		)
+		return storage{}, fmt.Errorf("log directory %s: %w", filepath.Join(dir, logFolder), err)
 	}
 	return newStorage(file, fileStore), nil
+}
+
+// checkMetaFile fails if metaFile is missing and no other server has the log. raft-wal would delete all entries.
+func checkMetaFile(dir string) error {
+	_, err := os.Stat(filepath.Join(dir, logFolder, metaFile))
+	if !errors.Is(err, os.ErrNotExist) || runtime.GOOS == "wasip1" { // see openFile
+		return nil
+	}
+	hasEntries := false
+	scanLog(dir, func(*raft.Log) { hasEntries = true })
+	if hasEntries && len(votersIn(dir)) <= 1 {
+		return errors.New(metaFile + " is missing")
+	}
+	return nil
 }
 
 func newStorage(file logFile, snapshots raft.SnapshotStore) storage {
@@ -263,6 +285,21 @@ func (g guardedLog) StoreLogs(entries []*raft.Log) error {
 		g.l.failedWrite.Store(w)
 	}
 	return err
+}
+
+// DeleteRange implements [raft.LogStore]. A range that ends before the last entry is a compaction.
+func (g guardedLog) DeleteRange(from, to uint64) error {
+	last, err := g.LastIndex()
+	if err != nil {
+		return err
+	}
+	if to < last {
+		to = g.l.compactsUpTo(from, to)
+	}
+	if to < from {
+		return nil
+	}
+	return g.logFile.DeleteRange(from, to)
 }
 
 // IsMonotonic implements [raft.MonotonicLogStore], as the store below does.

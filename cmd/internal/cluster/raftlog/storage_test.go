@@ -376,7 +376,7 @@ func TestAFlippedBitIsDetected(t *testing.T) {
 	flip()
 	err := s.openFails(t)
 	if !strings.Contains(err.Error(), "of the log is damaged on disk") ||
-		!strings.Contains(err.Error(), "empty "+s.dir) {
+		!strings.Contains(err.Error(), "delete nothing: move "+s.dir) {
 		t.Errorf("says %q", err)
 	}
 	flip() // back

@@ -39,12 +39,7 @@ type walFile struct {
 	truncateFrom uint64 // raft has deleted the entries from here on; 0: none
 }
 
-func openFile(dir string, logger hclog.Logger) (file logFile, err error) {
-	defer func() { // bbolt panics on some kinds of damage
-		if damage := recover(); damage != nil {
-			err = fmt.Errorf("%v", damage)
-		}
-	}()
+func openFile(dir string, logger hclog.Logger) (logFile, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
