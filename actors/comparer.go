@@ -32,12 +32,19 @@ const (
 	KnobIgnoreDivergence = "ignore-divergence"
 )
 
+const knobCountCopies = "count-copies"
+
 var comparerKnobs = orrery.Knobs{
 	{Name: KnobSkipWrite, Component: "Store", Breaks: "the server m1 does not apply the writing of a job named skipped-by-m1, and the leader that of skipped-by-leader"},
 	{
 		Name:      KnobIgnoreDivergence,
 		Component: "Comparer",
 		Breaks:    "a server whose state differs from the majority's continues to use it",
+	},
+	{
+		Name:      knobCountCopies,
+		Component: "Comparer",
+		Breaks:    "a state that was copied from another server counts toward the majority of states",
 	},
 }
 
@@ -47,6 +54,11 @@ var comparerKnobs = orrery.Knobs{
 //
 // It never changes the server's log, term or vote, or reports a rebuild before the new state is
 // durable and the Store has read it.
+//
+// It should also have the methods Copied() uint64 and Confirm(index uint64), or a copy of another server's state
+// counts like any state. Copied returns the index of the latest snapshot that the server got from elsewhere, from
+// before the Store reads it, in every incarnation. It returns 0 if there was none, or once Confirm was called with that
+// index or a later one. Confirm may be lost.
 type Replica interface {
 	// SetDiverged records, for [Ports.Diverged], the index at which the state was found to have
 	// diverged, or 0 if it agrees again. In between, the server sends no snapshots to others.
@@ -55,6 +67,12 @@ type Replica interface {
 	// Rebuild keeps the state for inspection, and replaces it with a snapshot of another server's.
 	// The answer is Rebuilt, to the Comparer; it is not called again before that.
 	Rebuild(from string)
+}
+
+// copyTracker is the optional part of a [Replica].
+type copyTracker interface {
+	Copied() uint64
+	Confirm(index uint64)
 }
 
 // Rebuilt answers Replica.Rebuild, and is emitted. Err is "" if the state was replaced.
@@ -85,6 +103,7 @@ type Compared struct {
 	Jobs    int        // in this server's state
 	Groups  [][]string // the voters that answered, by state
 	Silent  []string   // those that did not
+	Copies  []string   // those in Groups whose state is a copy, and so has no vote
 }
 
 // comparerWake is the Comparer's timer. turn is the Comparer's ref when the timer was set.
@@ -99,6 +118,9 @@ type comparerWake struct{ turn uint64 }
 //	   └───────────────────────────────────────────────────────────────────────────┘
 //
 // Only a verdict of VerdictDiverged takes a state out of use, and only VerdictAgrees puts it back.
+//
+// A state that came from another server's snapshot repeats that server's errors, so it has no vote. It gets one when
+// counting it can outvote nobody: once all voters have that state, a majority without copies has, or it is chosen.
 type Comparer struct {
 	env     Env
 	log     store.Log
@@ -106,6 +128,7 @@ type Comparer struct {
 
 	diverged  uint64        // the index at which the state was found to have diverged; 0: it has not
 	verdict   Verdict       // the latest one that was not unknown
+	doubted   bool          // it has diverged or is part of a split, and has neither agreed nor been rebuilt since
 	choosing  bool          // ChooseState arrived; the next round sets chosen
 	chosen    uint64        // the index at which this state was chosen; 0: it is not
 	rebuildAt time.Duration // by Boot: the earliest time for the next rebuild
@@ -124,7 +147,7 @@ type comparison struct {
 
 // NewComparer returns the Comparer of a server. diverged is [Ports.Diverged].
 func NewComparer(env Env, log store.Log, replica Replica, diverged uint64) *Comparer {
-	return &Comparer{env: env, log: log, replica: replica, diverged: diverged}
+	return &Comparer{env: env, log: log, replica: replica, diverged: diverged, doubted: diverged != 0}
 }
 
 // Receive handles one message.
@@ -137,7 +160,7 @@ func (c *Comparer) Receive(msg any) {
 	case HashRead:
 		if m.Asked == nil {
 			c.ask(m)
-		} else if m.Known {
+		} else if m.Known && (m.Asked.GetKnowsCopies() || !c.isCopy()) { // an older release would count a copy
 			c.env.Send(Address{Member: m.Asked.GetMember(), Actor: ComparerName}, c.hashKnown(m.Asked.GetRound(), m))
 		}
 	case *orrerypb.AskHash:
@@ -150,6 +173,7 @@ func (c *Comparer) Receive(msg any) {
 		c.choosing = c.verdict == VerdictSplit
 	case Rebuilt:
 		c.env.Emit(m)
+		c.doubted = c.doubted && m.Err != ""
 		c.rebuildAt = c.env.Boot() + rebuildEvery
 		c.wait(compareSoon)
 	default:
@@ -205,7 +229,9 @@ func (c *Comparer) ask(own HashRead) {
 		if name != c.env.Self() {
 			c.env.Send(
 				Address{Member: name, Actor: ComparerName},
-				&orrerypb.AskHash{Member: c.env.Self(), Round: c.ref, Index: own.Index, Term: own.Term},
+				&orrerypb.AskHash{
+					Member: c.env.Self(), Round: c.ref, Index: own.Index, Term: own.Term, KnowsCopies: true,
+				},
 			)
 		}
 	}
@@ -213,7 +239,15 @@ func (c *Comparer) ask(own HashRead) {
 }
 
 func (c *Comparer) hashKnown(round uint64, read HashRead) *orrerypb.HashKnown {
-	return &orrerypb.HashKnown{Member: c.env.Self(), Round: round, Index: read.Index, Hash: read.Hash, Chosen: c.chosen}
+	return &orrerypb.HashKnown{
+		Member: c.env.Self(), Round: round, Index: read.Index, Hash: read.Hash, Chosen: c.chosen, Copy: c.isCopy(),
+	}
+}
+
+// isCopy reports whether this server's state is a copy that has no vote yet.
+func (c *Comparer) isCopy() bool {
+	tracker, tracks := c.replica.(copyTracker)
+	return tracks && tracker.Copied() != 0 && !c.env.Knob(knobCountCopies)
 }
 
 func (c *Comparer) answered(m *orrerypb.HashKnown) {
@@ -231,21 +265,32 @@ func (c *Comparer) answered(m *orrerypb.HashKnown) {
 func (c *Comparer) conclude() {
 	r := c.round
 	verdict, source := r.decide()
+	proven := verdict == VerdictAgrees
+	if verdict == VerdictUnknown && !c.doubted && r.isUncontested() {
+		verdict = VerdictAgrees
+	}
 	if verdict == VerdictUnknown || c.env.Knob(KnobIgnoreDivergence) {
 		c.wait(compareSoon)
 		return
 	}
-	if verdict == VerdictDiverged || r.isMajority(r.own.Hash) {
+	if proven && c.isCopy() {
+		c.replica.(copyTracker).Confirm(r.own.Index)
+	}
+	if verdict == VerdictDiverged || r.prevails(r.own.Hash) {
 		c.choosing = false
 		c.chosen = 0
 	}
 	c.verdict = verdict
+	c.doubted = verdict != VerdictAgrees
 	if verdict == VerdictDiverged && c.diverged == 0 {
 		c.setDiverged(r.own.Index)
 	} else if verdict == VerdictAgrees && c.diverged != 0 {
 		c.setDiverged(0)
 	}
-	c.env.Emit(Compared{Verdict: verdict, Index: r.own.Index, Jobs: r.own.Jobs, Groups: r.groups(), Silent: r.silent()})
+	c.env.Emit(Compared{
+		Verdict: verdict, Index: r.own.Index, Jobs: r.own.Jobs,
+		Groups: r.groups(), Silent: r.silent(), Copies: r.copies(),
+	})
 	switch {
 	case source != "" && r.own.Leader != c.env.Self() && c.env.Boot() >= c.rebuildAt:
 		c.nextStep()
@@ -272,15 +317,15 @@ func (r *comparison) decide() (verdict Verdict, source string) {
 		}
 		return VerdictDiverged, chosen.GetMember()
 	}
-	if r.isMajority(r.own.Hash) {
+	if r.prevails(r.own.Hash) {
 		return VerdictAgrees, ""
 	}
-	if leader := r.answers[r.own.Leader]; leader != nil && r.isMajority(leader.GetHash()) {
+	if leader := r.answers[r.own.Leader]; leader != nil && r.prevails(leader.GetHash()) {
 		return VerdictDiverged, r.own.Leader
 	}
 	groups := r.groups()
 	switch {
-	case slices.ContainsFunc(groups, func(g []string) bool { return 2*len(g) > len(r.voters) }):
+	case slices.ContainsFunc(groups, func(g []string) bool { return r.prevails(r.answers[g[0]].GetHash()) }):
 		return VerdictDiverged, ""
 	case len(groups) > 1:
 		return VerdictSplit, ""
@@ -299,15 +344,38 @@ func (r *comparison) chosen() (last *orrerypb.HashKnown) {
 	return last
 }
 
-// isMajority reports whether more than half of all voters have a hash.
-func (r *comparison) isMajority(hash uint64) bool {
-	n := 0
+// count returns how many voters have a hash, and how many of those are no copies.
+func (r *comparison) count(hash uint64) (all, votes int) {
 	for _, a := range r.answers {
-		if a.GetHash() == hash {
-			n++
+		if a.GetHash() != hash {
+			continue
+		}
+		all++
+		if !a.GetCopy() {
+			votes++
 		}
 	}
-	return 2*n > len(r.voters)
+	return all, votes
+}
+
+// prevails reports whether all voters have a hash, or more than half of them without counting copies.
+func (r *comparison) prevails(hash uint64) bool {
+	all, votes := r.count(hash)
+	return all == len(r.voters) || 2*votes > len(r.voters)
+}
+
+// isUncontested reports whether more than half of all voters answered, each with this server's hash. With copies among
+// them that proves nothing, but it is enough to use a state that nobody has doubted while a server is down.
+func (r *comparison) isUncontested() bool {
+	all, _ := r.count(r.own.Hash)
+	return all == len(r.answers) && 2*all > len(r.voters)
+}
+
+// copies returns the voters that answered for a copy, by name.
+func (r *comparison) copies() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.answers)), func(name string) bool {
+		return !r.answers[name].GetCopy()
+	})
 }
 
 // groups returns the servers that answered, by state, in the order of their names.

@@ -26,7 +26,16 @@ type comparerHarness struct {
 	log      *votersLog
 	own      HashRead // what the Store answers
 	diverged uint64
+	copied   uint64
 	rebuilds []string
+}
+
+func (c *comparerHarness) Copied() uint64 { return c.copied }
+
+func (c *comparerHarness) Confirm(index uint64) {
+	if c.copied <= index {
+		c.copied = 0
+	}
 }
 
 func (c *comparerHarness) SetDiverged(index uint64) { c.diverged = index }
@@ -51,12 +60,13 @@ func (c *comparerHarness) ask() (asked []sentMessage) {
 }
 
 // round runs a round. There is a word for each other voter: its hash, a letter, followed by a digit if it
-// was chosen at that index; or - for no answer.
+// was chosen at that index and by ' if it is a copy; or - for no answer.
 func (c *comparerHarness) round(answers string) (verdict Verdict) {
 	asked := c.ask()
 	for i, word := range strings.Fields(answers) {
 		q := asked[i].Msg.(*orrerypb.AskHash)
 		known := &orrerypb.HashKnown{Member: asked[i].To.Member, Round: q.Round, Index: q.Index, Hash: uint64(word[0])}
+		word, known.Copy = strings.CutSuffix(word, "'")
 		if word != "-" {
 			if len(word) > 1 {
 				known.Chosen = uint64(word[1] - '0')
@@ -108,6 +118,90 @@ func TestVerdictsOfAComparison(t *testing.T) {
 					got, c.diverged, c.rebuilds, test.want, test.from)
 			}
 		})
+	}
+}
+
+func TestACopyHasNoVote(t *testing.T) {
+	const three, five = "m1 m2 m3", "m1 m2 m3 m4 m5"
+	for name, test := range map[string]struct {
+		voters, answers string // m1 has the state a, and m2 leads
+		copied          uint64 // m1's, which compares at index 50
+		want            Verdict
+		stillCopied     uint64
+	}{
+		"the leader and its copy":          {three, "b b'", 0, VerdictSplit, 0},
+		"it and its copy":                  {three, "b a'", 0, VerdictSplit, 0},
+		"it is the copy":                   {three, "a b", 40, VerdictSplit, 40},
+		"two votes and two copies of five": {five, "b b b' b'", 0, VerdictSplit, 0},
+		"three votes of five":              {five, "b b b b'", 0, VerdictDiverged, 0},
+		"a copy is outvoted":               {three, "b b", 40, VerdictDiverged, 40},
+		"all agree":                        {three, "a a", 40, VerdictAgrees, 0},
+		"all agree, and all are copies":    {three, "a' a'", 40, VerdictAgrees, 0},
+		"a majority agrees without it":     {five, "a a a b", 40, VerdictAgrees, 0},
+		"its state is chosen":              {three, "a1 b", 40, VerdictAgrees, 0},
+		"one that may differ is down":      {three, "a -", 40, VerdictAgrees, 40},
+		"the copy came during the round":   {three, "a a", 60, VerdictAgrees, 60},
+		"a non-voter differs from all":     {"m2 m3", "b b'", 0, VerdictDiverged, 0},
+		"alone":                            {"m1", "", 40, VerdictAgrees, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newComparerHarness(test.voters, 0)
+			c.copied = test.copied
+			got := c.round(test.answers)
+			if got != test.want || c.copied != test.stillCopied {
+				t.Errorf("verdict %d, a copy from %d; want %d and %d", got, c.copied, test.want, test.stillCopied)
+			}
+		})
+	}
+}
+
+func TestACopyEndsNoDoubt(t *testing.T) {
+	c := newComparerHarness("m1 m2 m3", 0)
+	c.round("b a'")
+	if got := c.round("- a'"); got != VerdictUnknown {
+		t.Errorf("the other state of a split is down: verdict %d", got)
+	}
+	c.round("b1 a'")
+	c.give(Rebuilt{From: "m2", Err: "no answer"})
+	c.round("- a'")
+	if c.diverged == 0 {
+		t.Error("its own copy has put it back in use")
+	}
+	if c = newComparerHarness("m1 m2 m3", 50); c.round("- a'") != VerdictUnknown {
+		t.Error("its own copy has put it back in use after a restart")
+	}
+}
+
+func TestARebuiltStateIsUsedWhileAServerIsDown(t *testing.T) {
+	c := newComparerHarness("m1 m2 m3", 0)
+	c.round("b b")
+	c.copied = 50
+	c.own.Hash = 'b'
+	c.give(Rebuilt{From: "m2"})
+	c.round("b -")
+	if c.diverged != 0 || c.copied != 50 {
+		t.Errorf("diverged at %d, a copy from %d", c.diverged, c.copied)
+	}
+}
+
+// Release 1.1.0 counts every answer.
+func TestACopyAnswersOnlyThoseWhoKnowCopies(t *testing.T) {
+	c := newComparerHarness("m1 m2 m3", 0)
+	today := c.ask()[0].Msg.(*orrerypb.AskHash)
+	former := &orrerypb.AskHash{Member: "m2"}
+	answers := func(asked *orrerypb.AskHash) []sentMessage {
+		c.give(HashRead{Asked: asked, Known: true})
+		return c.taken()
+	}
+	if sent := answers(former); len(sent) != 1 {
+		t.Errorf("a state that is no copy sent %v", sent)
+	}
+	c.copied = 40
+	if sent := answers(former); sent != nil {
+		t.Errorf("a copy sent %v to an older release", sent)
+	}
+	if sent := answers(today); len(sent) != 1 || !sent[0].Msg.(*orrerypb.HashKnown).GetCopy() {
+		t.Errorf("a copy sent %v", sent)
 	}
 }
 

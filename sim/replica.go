@@ -46,6 +46,9 @@ func (p *replicaPort) SetDiverged(index uint64) {
 	p.agent.disk.Write([]disk.Record{{Key: divergedKey, Value: binary.AppendUvarint(nil, index)}}, func(string) {})
 }
 
+func (p *replicaPort) Copied() uint64       { return p.agent.raft.Copied() }
+func (p *replicaPort) Confirm(index uint64) { p.agent.raft.Confirm(index) }
+
 func (p *replicaPort) Rebuild(from string) {
 	p.rebuilds = p.rebuilds + 1
 	p.from = from

@@ -78,6 +78,19 @@ func (r *replica) SetDiverged(index uint64) {
 	}
 }
 
+// Copied is an optional method of [actors.Replica].
+func (r *replica) Copied() uint64 { return r.m.raft.Copied() }
+
+// Confirm is an optional method of [actors.Replica]. Like SetDiverged, it may wait for the disk.
+func (r *replica) Confirm(index uint64) {
+	if err := r.m.raft.Confirm(index); err != nil { // the next comparison tries again
+		r.m.log.Debug("cannot record yet that the copied state is confirmed", "error", err)
+	} else if r.Copied() == 0 {
+		r.m.log.Info("the state that this server has copied is confirmed, and counts when states are compared",
+			"index", index)
+	}
+}
+
 // Rebuild implements [actors.Replica].
 func (r *replica) Rebuild(from string) {
 	r.rebuilds.Go(func() {
@@ -145,7 +158,7 @@ func (r *replica) observe(event any) {
 	case actors.Compared:
 		if e.Verdict == actors.VerdictSplit && r.last.Verdict != actors.VerdictSplit {
 			r.m.log.Error("the states of the servers differ, and none has a majority: see orrery status",
-				"index", e.Index, "states", fmt.Sprint(e.Groups), "silent", e.Silent)
+				"index", e.Index, "states", fmt.Sprint(e.Groups), "silent", e.Silent, "copies", e.Copies)
 		}
 		r.last = e
 		r.at = time.Now()
@@ -178,6 +191,7 @@ func (r *replica) report() *api.Comparison {
 	if split {
 		c.States = r.last.Groups
 		c.Silent = r.last.Silent
+		c.Copies = r.last.Copies
 	}
 	for _, name := range r.files {
 		c.Kept = append(c.Kept, keptFolder+"/"+name)

@@ -181,6 +181,68 @@ func TestTheOperatorChoosesAmongThreeStates_long(t *testing.T) {
 	}
 }
 
+// takesOver makes a server the leader, while only one other is up.
+func (r *running) takesOver(other *running) {
+	r.t.Helper()
+	leads := func(s *running) bool { code, _ := s.ask("GET", "/v1/isleader", nil); return code == http.StatusOK }
+	r.until("the leadership", func() bool {
+		if leads(other) {
+			_ = other.operator().TransferLeader(r.t.Context()) // it is asked again
+		}
+		return leads(r)
+	})
+}
+
+// m1 leads with a wrong state, and m3 is replaced. The restore has emptied the logs, so m3 needs m1's snapshot.
+func TestAReplacedServerDoesNotOutvoteTheRightState_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	const job, confirmed = "skipped-by-m1", "has copied is confirmed"
+	cfgs, servers := skippingTrio(t)
+	m1, m2 := servers[0], servers[1]
+	m1.restore([]byte(m1.must("GET", "/v1/snapshot", nil)), false)
+	for _, s := range servers {
+		s.logs(confirmed)
+	}
+	servers[2].stopCleanly()
+	if err := os.RemoveAll(filepath.Join(cfgs[2].DataDir, "raft")); err != nil {
+		t.Fatal(err)
+	}
+	m2.takesOver(m1)
+	ran := filepath.Join(t.TempDir(), "ran")
+	m2.must("PUT", "/v1/jobs/"+job, shell(job, "@manually", "echo started >> "+ran))
+	m1.takesOver(m2)
+	m1.must("GET", "/v1/snapshot", nil)
+
+	var m3 *running
+	for life := range 2 {
+		if life > 0 {
+			m3.stopCleanly()
+		}
+		m3 = beginSkipping(t, cfgs[2])
+		m3.logs("none has a majority")
+		m2.statusSays("m1 and m3 (jobs: 0), m2 (jobs: 1); a copied state has no vote, and m3 started from a copy")
+		now := float64(time.Now().Unix())
+		m2.until("a comparison", func() bool { return m2.metric("orrery_state_compared_timestamp_seconds") > now+2 })
+		if strings.Contains(m2.log.String(), "has diverged") || !m2.has(job) {
+			t.Fatal("the right state was outvoted")
+		}
+	}
+
+	if err := m2.operator().ChooseState(t.Context(), "m2"); err != nil {
+		t.Fatal(err)
+	}
+	m2.statusSays("the state of server m1 had diverged and was rebuilt")
+	m2.statusSays("the state of server m3 had diverged and was rebuilt")
+	m3.logs(confirmed)
+	m1.must("POST", "/v1/jobs/"+job+"/run", nil)
+	m1.until("one start", func() bool { return len(linesOf(ran)) == 1 })
+
+	// The copies count again: they outvote m2 without an operator.
+	m1.putManual("skipped-by-m2")
+	m1.statusSays("the state of server m2 had diverged and was rebuilt")
+}
+
 func TestARestoreRaisesNoFalseAlarm_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()

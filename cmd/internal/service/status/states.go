@@ -55,6 +55,9 @@ func describeSplit(c *api.Comparison, jobs map[string]int) string {
 	}
 	text := fmt.Sprintf("the servers have %d different states, and none has a majority: %s; ",
 		len(states), strings.Join(states, ", "))
+	if len(c.Copies) > 0 {
+		text += "a copied state has no vote, and " + strings.Join(c.Copies, " and ") + " started from a copy; "
+	}
 	if len(c.Silent) > 0 {
 		text += "bring back " + strings.Join(c.Silent, " and ") + ", or "
 	}

@@ -37,6 +37,10 @@ func TestStatusNamesStatesThatDiffer(t *testing.T) {
 			[]string{"s1 (jobs: 248), s2 (jobs: 251); compare orrery job list on each, " +
 				"and run orrery raft choose-state SERVER"},
 		},
+		"a copy": {
+			nil, &api.Comparison{States: [][]string{{"s1", "s3"}, {"s2"}}, Copies: []string{"s3"}},
+			[]string{"s1 and s3, s2 (jobs: 0); a copied state has no vote, and s3 started from a copy; compare"},
+		},
 		"one is down": {
 			&api.Comparison{States: pair, Silent: []string{"s3"}, Diverged: 7}, nil,
 			[]string{"s1 (jobs: 0), s2; bring back s3, or compare", "waits for a majority or your choice"},
