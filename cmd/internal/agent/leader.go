@@ -152,7 +152,7 @@ func (m *clusterMember) reconcile(ctx context.Context) {
 				if !reported[name] {
 					reported[name] = true
 					m.log.Error(
-						"ignoring a server of another cluster: to make it join, start it with an empty data-dir",
+						"ignoring a server of another cluster: to make it join, start it with an empty data-dir, and keep the old one for its jobs",
 						"server", name,
 					)
 				}

@@ -48,7 +48,8 @@ func (m *clusterMember) noLeaderReason() string {
 func (v clusterView) String() string {
 	text := v.summary()
 	if others := foreign(v.servers, v.self); len(others) > 0 && len(v.voters) > 0 {
-		text += "; " + joinNames(others) + " in another cluster: to join it, start this server with an empty data-dir"
+		text += "; " + joinNames(others) + " in another cluster: to join it, start this server with an empty data-dir" +
+			", and keep the old one for its jobs"
 	}
 	if len(v.unanswered) > 0 {
 		text += "; asked " + strings.Join(v.unanswered[:min(len(v.unanswered), maxNames)], ", ")

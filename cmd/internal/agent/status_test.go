@@ -67,7 +67,7 @@ func TestNoLeaderReason(t *testing.T) {
 			voters:  []string{"s1", "s2", "s3"},
 			servers: []raftlog.Server{one, two, gone},
 		},
-		"1 of 2 voting servers here, 2 needed; missing: s3; s2 in another cluster: to join it, start this server with an empty data-dir": {
+		"1 of 2 voting servers here, 2 needed; missing: s3; s2 in another cluster: to join it, start this server with an empty data-dir, and keep the old one for its jobs": {
 			self: "s1", server: true, expect: 2, voters: []string{"s1", "s3"},
 			servers: []raftlog.Server{
 				{Name: "s1", Alive: true, Cluster: "one"},

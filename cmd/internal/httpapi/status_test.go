@@ -183,7 +183,8 @@ func TestStatusOfMembers(t *testing.T) {
 			"a",
 			[]api.Member{a, b, server("b2"), foreign},
 			false,
-			[]string{"server f belongs to another cluster: to make it join this one, start it with an empty data-dir"},
+			[]string{"server f belongs to another cluster: to make it join this one, start it with an empty data-dir" +
+				", and keep the old one for its jobs"},
 			nil,
 		},
 		"a drain that is forgotten": {

@@ -414,7 +414,7 @@ const otherClusterPhrase = "is a server of another cluster"
 
 // errForeign is returned when joining another cluster.
 var errForeign = errors.New("it belongs to another cluster, and this server already has one with its own state: " +
-	"to join it, start with an empty data-dir")
+	"to join it, start with an empty data-dir, and keep the old one for its jobs")
 
 // NotifyMerge implements [memberlist.MergeDelegate]. It ignores dead members and this member's
 // earlier incarnation, which others may list for a day after a cluster was recovered without them.

@@ -26,8 +26,8 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 	lags := r.member.Lags()
 	for i, m := range members {
 		if m.Foreign {
-			s.Problem("server %s belongs to another cluster: to make it join this one, start it with an empty data-dir",
-				m.Name)
+			s.Problem("server %s belongs to another cluster: to make it join this one, start it with an empty data-dir"+
+				", and keep the old one for its jobs", m.Name)
 			continue
 		}
 		s.Members++
