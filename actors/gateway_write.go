@@ -344,6 +344,7 @@ func versionWanted(r *orrerypb.Request) bool {
 		*orrerypb.Request_RemoveSecret,
 		*orrerypb.Request_CancelBackfill,
 		*orrerypb.Request_CancelBooking,
+		*orrerypb.Request_SettleHeld,
 		*orrerypb.Request_SetArchive,
 		*orrerypb.Request_FlushArchive,
 		*orrerypb.Request_WriteWorker,
@@ -384,6 +385,9 @@ func (g *Gateway) versionRead(m VersionRead) {
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_CancelBooking:
 		command.Body = &orrerypb.Command_CancelBooking{CancelBooking: b.CancelBooking}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_SettleHeld:
+		command.Body = &orrerypb.Command_SettleHeld{SettleHeld: b.SettleHeld}
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Repair:
 		command.Body = &orrerypb.Command_Repair{Repair: b.Repair}

@@ -184,6 +184,7 @@ func (l Link) booking(m *orrerypb.ClientRequest) (*orrerypb.ClientRequest, error
 				OtherKey:  b.OtherKey,
 				Source:    b.Source,
 				Size:      b.Size,
+				ArrivedNs: b.ArrivedNs,
 				Member:    l.Worker,
 				Unchecked: true,
 			}},

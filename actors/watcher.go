@@ -63,6 +63,11 @@ type MessageArrived struct {
 	Given    orrery.Given
 	Counted  bool           // it has come back before, and its broker drops what comes back too often
 	Body     *orrerypb.Body // for a retry; nil: every parameter got a value
+
+	// After a restore, a message that may have run in the former cluster is held. It cannot have if it reached
+	// its broker after the restore, or if the broker knows that it was never delivered.
+	Stored time.Time // by the broker; zero: unknown
+	IsNew  bool
 }
 
 // ListenStalled reports why a subscription may miss messages, until Listening follows. It stays open.
@@ -344,6 +349,8 @@ func (a *Watcher) arrived(w *watch, m MessageArrived) {
 	w.failures = 0
 	w.message.OtherKey = m.OtherKey
 	w.message.Body = m.Body
+	w.message.ArrivedNs = wire.Nanos(m.Stored)
+	w.message.IsNew = m.IsNew
 	w.arrived = a.env.Boot()
 	w.counted = m.Counted
 	w.unsure = false

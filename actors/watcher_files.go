@@ -189,6 +189,10 @@ func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 	r.Member = a.env.Self()
 	r.OtherKey = otherKey
 	r.Size = file.Size
+	r.ArrivedNs = wire.Nanos(file.Arrived)
+	if file.Changed.Before(file.Arrived) { // it lay there while the member did not watch
+		r.ArrivedNs = wire.Nanos(file.Changed)
+	}
 	setFileValues(r, wire.ToParams(w.spec.GetParams()))
 	return r
 }

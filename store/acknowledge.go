@@ -76,7 +76,7 @@ func unacknowledge(j *job, cured func(attention.Kind) bool) {
 
 // curedBySuccess reports whether a successful run of the job ends a problem of a kind.
 func (j *job) curedBySuccess(kind attention.Kind) bool {
-	return kind != attention.Trigger && kind != attention.Notification &&
+	return kind != attention.Trigger && kind != attention.Notification && kind != attention.Held &&
 		(kind != attention.Failed || j.BookingsFailed == 0)
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -13,7 +14,7 @@ func loadBooking(t *tx, uid uint64, key string) *orrerypb.Booking {
 	return records.Load[orrerypb.Booking](t, records.Bookings.Key(uid, key))
 }
 
-// firstBooking returns the earliest booking of a job in the index of waiting or of done ones, or 0 and "".
+// firstBooking returns the earliest booking of a job in one of their indices, or 0 and "".
 func firstBooking(t *tx, index records.ByOwnerAndTime, uid uint64) (at int64, key string) {
 	if first := records.FirstKey(t, index.Of(uid)); first != "" {
 		_, at, key = index.Split(first)
@@ -23,10 +24,15 @@ func firstBooking(t *tx, index records.ByOwnerAndTime, uid uint64) (at int64, ke
 
 // bookingIndexKey returns the index key of a booking, or "" while its execution is open.
 func bookingIndexKey(uid uint64, key string, b *orrerypb.Booking) string {
-	if b.Execution != 0 && b.Outcome == 0 {
+	switch {
+	case b.Outcome != 0:
+		return records.DoneBookings.Key(uid, b.AtNs, key)
+	case b.Execution != 0:
 		return ""
+	case b.Held:
+		return records.HeldBookings.Key(uid, b.AtNs, key)
 	}
-	return ifElse(isWaiting(b), records.WaitingBookings, records.DoneBookings).Key(uid, b.AtNs, key)
+	return records.WaitingBookings.Key(uid, b.AtNs, key)
 }
 
 // setBooking replaces a booking, with its index keys and counters. nil deletes it.
@@ -37,6 +43,9 @@ func (c *transaction) setBooking(j *job, key string, b *orrerypb.Booking) {
 			j.Bookings += by
 		} else if b.Outcome != 0 {
 			j.BookingsDone += by
+		}
+		if b.Held {
+			j.BookingsHeld += by
 		}
 		if c.listsAsFailed(b) {
 			j.BookingsFailed += by
@@ -121,11 +130,12 @@ func (c *transaction) markBookings(j *job) {
 	}
 }
 
-// dropBooking forgets a job's oldest done booking or, if there is none, its first waiting one.
+// dropBooking forgets a job's oldest done booking or, if there is none, its first waiting or held one.
 func (c *transaction) dropBooking(j *job) {
 	_, done := firstBooking(c.Tx, records.DoneBookings, j.Uid)
 	_, waiting := firstBooking(c.Tx, records.WaitingBookings, j.Uid)
-	c.setBooking(j, cmp.Or(done, waiting), nil)
+	_, held := firstBooking(c.Tx, records.HeldBookings, j.Uid)
+	c.setBooking(j, cmp.Or(done, waiting, held), nil)
 	c.markBookings(j)
 	c.releaseJob(j)
 }
@@ -145,3 +155,8 @@ func (c *transaction) makeSpaceForBooking() bool {
 	}
 	return true
 }
+
+var (
+	bookingExecution = peek.FieldOf((*orrerypb.Booking)(nil), "execution")
+	bookingOutcome   = peek.FieldOf((*orrerypb.Booking)(nil), "outcome")
+)

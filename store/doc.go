@@ -23,7 +23,8 @@
 //	history.go  it is kept, until retention.go drops it
 //
 // A run leaves that path in cancel.go, withdraw.go, unplaced.go, start_deadline.go, stranded.go and orphan.go. Jobs are
-// written in job_*.go, and calendars, pauses, resources and scopes in named.go. Reads are in query*.go.
+// written in job_*.go, and calendars, pauses, resources and scopes in named.go. Reads are in query*.go, and
+// restores in backup*.go.
 //
 // # Below it
 //

@@ -155,12 +155,9 @@ func TestSealedResultsGoByItem(t *testing.T) {
 	}
 }
 
-// A run from a backup goes on, unless the replaced state has run it further: its items must not run twice.
-func TestARestoredRunGoesOnUnlessItHasSince(t *testing.T) {
-	for since, want := range map[string]orrery.Outcome{
-		"jobs":      orrery.OutcomeNone,
-		"done 1 ok": orrery.OutcomeCancelled,
-	} {
+// A run from a backup continues where the replaced state has it: its items must not run twice.
+func TestARestoredRunContinuesWhereItIs(t *testing.T) {
+	for since, succeeded := range map[string]uint32{"jobs": 0, "done 1 ok": 1} {
 		s := turnsScript(t, "put a shards=3 parallel=1", "run a", "assign 1 on=m1")
 		backup := written(s.state, 100)
 		s.run(since)
@@ -172,7 +169,10 @@ func TestARestoredRunGoesOnUnlessItHasSince(t *testing.T) {
 		if err := s.state.Restore(&raised); err != nil {
 			t.Fatal(err)
 		}
-		if x := s.wholeExecution(1); orrery.Outcome(x.Outcome) != want || len(x.Slots) != 3 {
+		if err := s.state.CheckInvariants(); err != nil {
+			t.Error(err)
+		}
+		if x := s.wholeExecution(1); x.Outcome != 0 || x.Progress.Succeeded != succeeded || len(x.Slots) != 3 {
 			t.Errorf("after %q the restored run is %v", since, x)
 		}
 	}

@@ -133,7 +133,7 @@ func (a *checker) checkDecisions() {
 	decided := make(map[uint64]int64)
 	for _, x := range a.executions {
 		cause := orrery.CauseKind(x.Cause)
-		if (cause != orrery.CauseScheduled && cause != orrery.CauseCatchUp) || x.Early {
+		if (cause != orrery.CauseScheduled && cause != orrery.CauseCatchUp) || x.Early || x.CarriedOver {
 			continue
 		}
 		before, some := decided[x.Uid]
@@ -156,14 +156,14 @@ func (a *checker) checkCauses() {
 		case orrery.CauseChain:
 			cause = fmt.Sprintf("parent %d", x.Parent)
 		case orrery.CauseBooking:
-			a.must(x.Outcome != 0 || loadBooking(a.t, x.Uid, x.Booking).GetExecution() == x.Id,
+			a.must(x.Outcome != 0 || x.CarriedOver || loadBooking(a.t, x.Uid, x.Booking).GetExecution() == x.Id,
 				"execution %d is not that of its booking", x.Id)
 		case orrery.CauseRepair:
 			cause = fmt.Sprintf("repair of %d", x.Repairs)
 		case orrery.CauseManual:
 			cause = "request " + x.RequestId
 		}
-		if cause == "" || cause == "request " {
+		if cause == "" || cause == "request " || x.CarriedOver {
 			continue
 		}
 		cause = fmt.Sprintf("job %d, %s", x.Uid, cause)

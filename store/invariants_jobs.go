@@ -56,9 +56,11 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 	_, needed := records.FirstID(a.t, records.Edges.Of(j.Name))
 	a.must(!j.Over || (j.NextNs == 0 && needed && def.Record.Job.Ephemeral),
 		"job %q is over but is due, not needed or not ephemeral", j.Name)
-	a.must(j.Version-j.Oldest < versionsKept || j.Oldest == 0, "job %q keeps its versions from %d to %d",
-		j.Name, j.Oldest, j.Version)
-	for version := cmp.Or(j.Oldest, j.Version); version <= j.Version; version++ {
+	versions := keptVersions(a.t, j.Uid, j.Oldest, j.Version)
+	hasJumped := a.s.meta.Restored != nil && j.Version > versionGap
+	hasAll := versions[0] == cmp.Or(j.Oldest, j.Version) && (hasJumped || len(versions) == int(j.Version-versions[0]+1))
+	a.must(len(versions) <= versionsKept && hasAll, "job %q keeps the versions %v", j.Name, versions)
+	for _, version := range versions {
 		a.want[records.Definitions.Key(j.Uid, version)] = ""
 	}
 	a.want[records.Names.Key(j.Name)] = records.Number(j.Uid)
@@ -141,7 +143,7 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	}
 	for _, id := range openIDs(a.t, j.Uid) {
 		x := loadExecution(a.t, id)
-		if x.JobVersion != j.Version || x.Revision > 0 ||
+		if x.JobVersion != j.Version || x.Revision > 0 || x.CarriedOver ||
 			(def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual) {
 			return
 		}
@@ -201,7 +203,7 @@ func (a *checker) checkUses(j *orrerypb.JobState, def *Definition) {
 
 // checkBookings compares a job with its bookings.
 func (a *checker) checkBookings(j *orrerypb.JobState) {
-	var waiting, done, failed uint64
+	var waiting, held, done, failed uint64
 	prefix := records.Bookings.Of(j.Uid)
 	a.t.Scan(prefix, "", func(row, _ string) bool {
 		b := loadBooking(a.t, j.Uid, row[len(prefix):])
@@ -216,6 +218,10 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 				done++
 			}
 		}
+		if b.Held {
+			a.must(isWaiting(b) && a.s.has(feature.Restores), "the booking %s cannot be held", row)
+			held++
+		}
 		if isFailure(b.Outcome) && a.s.has(feature.BookingRetries) {
 			a.want[failedKey(j.Uid, row[len(prefix):], b)] = ""
 			failed++
@@ -226,6 +232,7 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 	a.must(j.Bookings == waiting && j.BookingsDone == done && j.BookedNs == first,
 		"job %q has %d waiting bookings from %d on, and %d done; it counts others", j.Name, waiting, first, done)
 	a.must(j.BookingsFailed == failed, "job %q has %d failed bookings, and counts %d", j.Name, failed, j.BookingsFailed)
+	a.must(j.BookingsHeld == held, "job %q has %d held bookings, and counts %d", j.Name, held, j.BookingsHeld)
 	m := storedMarks(j)
 	a.must(m == marksOf(a.t, j, a.s.definition(a.t, j.Uid, j.Version)),
 		"job %q has the wrong positions for its bookings: %+v", j.Name, m)
@@ -250,6 +257,7 @@ func (a *checker) checkJobIndex() {
 	for name, sets := range map[string][2][]uint64{
 		"disabled": {is.disabled.Keys(), want.disabled.Keys()},
 		"failing":  {is.failing.Keys(), want.failing.Keys()},
+		"holding":  {is.holding.Keys(), want.holding.Keys()},
 		"unsure":   {is.maybeUnplaced.Keys(), want.maybeUnplaced.Keys()},
 	} {
 		a.must(slices.Equal(sets[0], sets[1]), "the index of %s jobs has %v, want %v", name, sets[0], sets[1])

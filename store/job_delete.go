@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -67,7 +66,7 @@ func (c *transaction) remove(j *job, reason orrery.Reason) {
 			c.abandon(x)
 		}
 	}
-	for version := cmp.Or(j.Oldest, j.Version); version <= j.Version; version++ {
+	for _, version := range keptVersions(c.Tx, j.Uid, j.Oldest, j.Version) {
 		c.releaseVersion(j, version)
 	}
 	c.releaseJob(j)

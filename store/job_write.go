@@ -132,7 +132,7 @@ func (c *transaction) newJob(name string) *job {
 // setVersion makes a new version of a job current. record has the definition and its author.
 func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64) {
 	record.Uid = j.Uid
-	record.Version = j.Version + 1
+	record.Version = 1
 	record.CreatedNs = c.At
 	record.UpdatedNs = c.At
 	record.Index = c.Index
@@ -141,6 +141,7 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	}
 	former := j.def
 	if former != nil {
+		record.Version = c.nextVersion(j.Version, former.Record.UpdatedNs)
 		record.CreatedNs = former.Record.CreatedNs
 	}
 	j.def = c.s.define(c.s.shown(c.Tx, record))
@@ -250,37 +251,6 @@ func (c *transaction) emitWritten(j *job, kind string) {
 	if j.Over {
 		c.emitJob(j, &orrerypb.Event{Kind: EventJobOver})
 	}
-}
-
-// A job keeps its latest versions, to look up or restore them.
-const (
-	versionsKept     = 20      // including the current one
-	versionBytesKept = 1 << 18 // in total; the current and the previous one are always kept
-)
-
-// keepFormer keeps the previous version of a job, and drops old versions beyond the limits.
-func (c *transaction) keepFormer(j *job, former uint64) {
-	if !c.Has(feature.FormerVersions) {
-		c.releaseVersion(j, former)
-		return
-	}
-	kept := j.Oldest
-	if kept == 0 {
-		kept = former
-	}
-	oldest, bytes := former, 0
-	for version := j.Version; version >= kept; version-- {
-		record, _ := c.Tx.Get(records.Definitions.Key(j.Uid, version))
-		if bytes += len(record); version < former && (bytes > versionBytesKept || j.Version-version >= versionsKept) {
-			break
-		}
-		oldest = min(oldest, version)
-	}
-	j.Oldest = oldest
-	for version := kept; version < oldest; version++ {
-		c.releaseVersion(j, version)
-	}
-	c.saveJob(j)
 }
 
 // importTally imports the counts of a new job from Dkron or another cluster. An existing job

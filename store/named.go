@@ -138,7 +138,7 @@ func (c *transaction) putVersion(
 ) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
 		Named:         named,
-		Version:       former.GetVersion() + 1,
+		Version:       c.nextVersion(former.GetVersion(), former.GetUpdatedNs()),
 		UpdatedNs:     c.Meta.LastAtNs,
 		Author:        c.Author,
 		Revision:      c.nextRevision(),

@@ -132,6 +132,7 @@ func TestARestoreKeepsNamedPauses(t *testing.T) {
 	}
 	old := newScript()
 	defer old.state.Close()
+	replaced.meta = &orrerypb.StateMeta{Version: 7} // a later one raises the backup
 	if !old.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: replaced}).Pauses.Schedule {
 		t.Error("a backup that cannot have named pauses is not paused")
 	}

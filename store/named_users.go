@@ -19,7 +19,9 @@ func (c *transaction) setHead(j *job, next int64) {
 }
 
 // holdable reports whether a job has anything that a pause could hold back.
-func holdable(j *orrerypb.JobState) bool { return enabled(j) && (j.NextNs != 0 || j.Bookings > 0) }
+func holdable(j *orrerypb.JobState) bool {
+	return enabled(j) && (j.NextNs != 0 || j.Bookings > j.BookingsHeld)
+}
 
 // hold hides a job from the Scheduler until a pause ends or changes. If pause is "", it releases the job.
 func (c *transaction) hold(j *job, pause string, until int64) {

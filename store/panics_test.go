@@ -38,6 +38,38 @@ func TestNoOrdinaryCommandPanics(t *testing.T) {
 	})
 }
 
+// The backup is of an earlier point, or of a cluster that was rebuilt from one. Each state has open work.
+func TestARestoreOfAnyWorkKeepsTheInvariants(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		o := &ordinary{machine: &machine{term: 1, now: 1, ends: map[int64]*orrerypb.DayCount{}}}
+		o.use(openState(t))
+		defer func() { _ = o.servers[0].Close() }()
+		o.raise(t, Version)
+		propose := func(t *rapid.T) { o.apply(t, o.entry(t)) }
+		steps := []func(*rapid.T){
+			o.job, o.run, propose, propose, propose,
+			func(t *rapid.T) { o.apply(t, o.of(o.assign(t))) },
+			func(t *rapid.T) { o.apply(t, o.of(o.finish(t))) },
+			func(t *rapid.T) { o.apply(t, o.of(o.chain(t))) },
+		}
+		work := func() {
+			for range rapid.IntRange(10, 30).Draw(t, "steps") {
+				o.now++
+				steps[rapid.IntRange(0, len(steps)-1).Draw(t, "step")](t)
+			}
+			o.check(t)
+		}
+		work()
+		o.backup = written(o.servers[0], 512)
+		for range 2 {
+			work()
+			o.restore(t)
+			o.check(t)
+		}
+		work()
+	})
+}
+
 // ordinary is a machine with one server.
 type ordinary struct {
 	*machine

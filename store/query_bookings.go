@@ -42,7 +42,7 @@ func (s *State) Booked(now time.Time, limit int) (jobs []BookedJob, next time.Ti
 	return jobs, next
 }
 
-// bookings lists the waiting, the done or the failed bookings of a job by time, or returns one by its key.
+// bookings lists the waiting, held, done or failed bookings of a job by time, or returns one by its key.
 func (q query) bookings(req *orrerypb.ListBookingsRequest, r *orrerypb.Response) error {
 	uid, ok := q.lookup(req.Job)
 	if !ok {
@@ -64,8 +64,11 @@ func (q query) bookings(req *orrerypb.ListBookingsRequest, r *orrerypb.Response)
 	}
 	j, limit := loadJob(q.t, uid), int(min(cmp.Or(req.Limit, bookingsListed), bookingsListed))
 	index := records.WaitingBookings
-	r.Total = j.Bookings
+	r.Total = j.Bookings - j.BookingsHeld
 	switch {
+	case req.Held:
+		index = records.HeldBookings
+		r.Total = j.BookingsHeld
 	case req.Failed:
 		index = records.FailedBookings
 		r.Total = j.BookingsFailed

@@ -55,6 +55,12 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 	s := newSession(t)
 	refuses := httptest.NewServer(http.NotFoundHandler())
 	defer refuses.Close()
+	s.apply(chargeJob)
+	s.do("job disable charge")
+	s.do("job run charge --key inv-42 -p customer=42")
+	snapshot := s.save()
+	s.do("job delete charge")
+	s.restore(snapshot)
 	due := time.Now().UTC().Add(4 * time.Second)
 	soon := due.Format("5 4 15 * * *")
 	s.apply(diamond + fmt.Sprintf(`
@@ -78,6 +84,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 			`execution retry \d+`,
 		},
 		attention.Paused:       {"statements", "exit code 60", "retry", `execution retry \d+`},
+		attention.Held:         {"charge", "1 may have run", "release_bookings", "booking release charge --all"},
 		attention.Failed:       {"enrich", "exit code 4", "retry", `execution retry \d+`},
 		attention.Missed:       {"nas", "no ping arrived in time", "inspect", "execution why nas"},
 		attention.Unplaced:     {"train", "gpu", "edit", "job export train"},
@@ -128,7 +135,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 			places["job list --status attention"], summaries["status"])
 	}
 
-	s.do("job acknowledge hours payroll statements enrich nas train reindex upload tells --note known")
+	s.do("job acknowledge charge hours payroll statements enrich nas train reindex upload tells --note known")
 	s.do("status", "all is well", `KNOWN +nas \(missed\): acknowledged by .*: known`)
 	s.do("job list --status attention -o json", `^\[\]`)
 	s.do("job list --status acknowledged", `load .* stranded .*acknowledged by`)

@@ -17,7 +17,8 @@ import (
 func bookingCommand() *cobra.Command {
 	cmd := group("booking", "Inspect, cancel and retry booked runs", bookingListCommand(), bookingRetryCommand(),
 		oneBookingCommand("get", "Show a booking, up to a week after its run", (*client.Client).Booking),
-		oneBookingCommand("cancel", "Cancel a booking that is waiting", (*client.Client).CancelBooking))
+		oneBookingCommand("cancel", "Cancel a booking that is waiting", (*client.Client).CancelBooking),
+		releaseHeld.command(), discardHeld.command())
 	cmd.Long = "Inspect, cancel and retry bookings: the runs that `job run --at` or --key, a call, a file or a message asked for."
 	return cmd
 }
@@ -27,12 +28,15 @@ func bookingListCommand() *cobra.Command {
 	var q client.BookingQuery
 	cmd := withClient(&cobra.Command{
 		Use:               "list JOB",
-		Short:             "List the waiting or the failed bookings of a job, earliest first",
+		Short:             "List the waiting, failed or held bookings of a job, earliest first",
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeFirst(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if q.Limit < 1 {
 			return usagef("--limit %d: expected at least 1", q.Limit)
+		}
+		if q.Failed && q.Held {
+			return usagef("expected either --failed or --held")
 		}
 		return show(cmd, s, func(ctx context.Context) ([]api.Booking, error) {
 			all, total, err := c.Bookings(ctx, names[0], q)
@@ -45,6 +49,7 @@ func bookingListCommand() *cobra.Command {
 	s.addFlags(cmd, true)
 	cmd.Flags().IntVar(&q.Limit, "limit", 50, "maximum number to show")
 	cmd.Flags().BoolVar(&q.Failed, "failed", false, "list those whose last run has failed or was lost")
+	cmd.Flags().BoolVar(&q.Held, "held", false, "list those that a restore holds")
 	return cmd
 }
 

@@ -101,10 +101,15 @@ func (s session) pollFor(patience time.Duration, try func() error) {
 	}
 }
 
-// newSession starts a cluster of one server.
+// newSession begins a long test with a cluster of one server.
 func newSession(t *testing.T) session {
 	longtest.Only(t)
 	t.Parallel()
+	return startSession(t)
+}
+
+// startSession starts a cluster of one server.
+func startSession(t *testing.T) session {
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -20,7 +19,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
@@ -222,128 +220,6 @@ func isText(begin []byte) bool {
 		!bytes.ContainsFunc(begin, func(r rune) bool {
 			return (unicode.IsControl(r) && !unicode.IsSpace(r)) || r == utf8.RuneError
 		})
-}
-
-func snapshotRestoreCommand() *cobra.Command {
-	var force, runMissed bool
-	var source snapshotSource
-	cmd := withClient(&cobra.Command{
-		Use:   "restore FILE",
-		Short: "Replace the cluster's state with a snapshot",
-		Long: "Replace all jobs, executions and settings of the cluster with those of a snapshot. Anything written\n" +
-			"since the snapshot is lost, and the results of executions that started since are discarded. If the\n" +
-			"cluster or the snapshot is paused, the cluster stays paused. FILE can be - for stdin.\n\n" +
-			"Due times since the snapshot, and executions that were running or waiting in it, may already have run.\n" +
-			"They are listed and skipped; --run-missed handles them by each job's misfire and on_lost policies\n" +
-			"instead. Without --force the command only prints that list.\n\n" + fromArchiveHelp,
-		Args: checkArgs(cobra.ExactArgs(1)),
-	}, func(cmd *cobra.Command, c *client.Client, files []string) error {
-		path, remove, err := source.fetch(cmd, files[0], true)
-		if err != nil {
-			return err
-		}
-		defer remove()
-		if path == "-" { // it is read several times
-			copied, err := copyToTemp(cmd.InOrStdin())
-			if err != nil {
-				return err
-			}
-			defer os.Remove(copied)
-			path = copied
-		}
-		info, err := inspectSnapshot(path)
-		if err != nil {
-			return err
-		}
-		contains, restored := "a state", "the snapshot"
-		if info.Note == "" {
-			contains = fmt.Sprintf("%d jobs", *info.Jobs)
-			restored = fmt.Sprintf("%d jobs and %d executions", *info.Jobs, *info.Executions)
-		} else { // the cluster may run that release
-			fmt.Fprintln(cmd.ErrOrStderr(), "note:", info.Note)
-		}
-		switch plan, err := planRestore(cmd.Context(), c, path); {
-		case err == nil:
-			if err := showRestorePlan(cmd.ErrOrStderr(), plan, runMissed); err != nil {
-				return err
-			}
-		case orrery.CodeOf(err) == orrery.NotFound:
-			fmt.Fprintln(cmd.ErrOrStderr(), "warning: the cluster runs an older release: restoring runs the work missed since the snapshot, and lifts any pause")
-		case force:
-			return err
-		default:
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cannot list the work missed since the snapshot: %v\n", err)
-		}
-		if !force {
-			return usagef("%s contains %s as of index %d: add --force to replace the cluster's state with it",
-				displayName(files[0]), contains, info.Index)
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if err := c.RestoreSnapshot(cmd.Context(), f, runMissed); err != nil {
-			return err
-		}
-		fmt.Fprintln(cmd.ErrOrStderr(), "restored", restored)
-		if strings.Contains(files[0], "://") {
-			fmt.Fprintln(
-				cmd.ErrOrStderr(),
-				"a restore does not set the archive: for a new cluster to read and continue it, run orrery archive set",
-			)
-		}
-		return nil
-	})
-	source.addFlags(cmd)
-	cmd.Flags().BoolVar(&force, "force", false, "really replace the cluster's state")
-	cmd.Flags().BoolVar(&runMissed, "run-missed", false, "run the work that was due or unfinished since the snapshot")
-	return cmd
-}
-
-func planRestore(ctx context.Context, c *client.Client, path string) (api.RestorePlan, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return api.RestorePlan{}, err
-	}
-	defer f.Close()
-	return c.PlanRestore(ctx, f)
-}
-
-// showRestorePlan lists the work missed since a snapshot, and what will happen to it.
-func showRestorePlan(w io.Writer, plan api.RestorePlan, runMissed bool) error {
-	if plan.Jobs > 0 {
-		t := printer.Table{Columns: []string{"JOB", "FIRST MISSED", "LAST MISSED", "OPEN", "TO RUN"}}
-		for _, m := range plan.Missed {
-			t.Add(m.Job, m.From, m.To, m.Open, m.Runs)
-		}
-		if err := t.Print(w); err != nil {
-			return err
-		}
-		if more := plan.Jobs - len(plan.Missed); more > 0 {
-			fmt.Fprintf(w, "and %d more jobs\n", more)
-		}
-		if runMissed {
-			fmt.Fprintf(w, "executions that run because of --run-missed: %d\n", plan.Runs)
-		} else {
-			fmt.Fprintf(w, "all of this is skipped; executions that --run-missed would run: %d\n", plan.Runs)
-		}
-	}
-	if len(plan.Tokens) > 0 {
-		fmt.Fprintf(w, "these tokens of the snapshot become valid, even if they were revoked since: %s\n",
-			strings.Join(plan.Tokens, ", "))
-	}
-	if len(plan.Workers) > 0 {
-		fmt.Fprintf(w, "these remote workers of the snapshot may connect, even if they were deleted since: %s\n",
-			strings.Join(plan.Workers, ", "))
-	}
-	if plan.SchedulePaused {
-		fmt.Fprintln(w, "the schedule stays paused until orrery resume")
-	}
-	if plan.WritesPaused {
-		fmt.Fprintln(w, "creating and changing jobs stays paused until orrery resume --writes")
-	}
-	return nil
 }
 
 // copyToTemp copies a stream to a temporary file and returns its path.

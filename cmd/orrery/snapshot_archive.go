@@ -45,12 +45,8 @@ func (s snapshotSource) fetch(cmd *cobra.Command, arg string, skipIDs bool) (pat
 		}
 		return arg, func() {}, nil
 	}
-	name := ""
-	s.location.URL = arg
-	if i := strings.LastIndex(arg, "/"+archive.SnapshotsFolder); i >= 0 && strings.HasSuffix(arg, ".snapshot") {
-		s.location.URL = arg[:i]
-		name = arg[i+1:]
-	}
+	var name string
+	s.location.URL, name = splitSnapshotURL(arg)
 	bucket, err := archive.Open(s.location, network.System())
 	if err != nil {
 		return "", nil, err
@@ -74,6 +70,14 @@ func (s snapshotSource) fetch(cmd *cobra.Command, arg string, skipIDs bool) (pat
 		return "", nil, errors.Join(err, os.Remove(f.Name()))
 	}
 	return f.Name(), func() { _ = os.Remove(f.Name()) }, nil
+}
+
+// splitSnapshotURL returns the address of an archive, and the name of a snapshot in it or "".
+func splitSnapshotURL(url string) (address, name string) {
+	if i := strings.LastIndex(url, "/"+archive.SnapshotsFolder); i >= 0 && strings.HasSuffix(url, ".snapshot") {
+		return url[:i], url[i+1:]
+	}
+	return url, ""
 }
 
 // archiveListTimeout is how long a wrong address may keep the user waiting.

@@ -148,8 +148,8 @@ func TestRestoreListsMissedWork(t *testing.T) {
 	defer server.Close()
 	t.Setenv("ORRERY_ADDR", server.URL)
 	for _, test := range []struct{ flags, says string }{
-		{"", "all of this is skipped; executions that --run-missed would run: 7"},
-		{"--force", "all of this is skipped"},
+		{"", "are skipped; executions that --run-missed would run: 7"},
+		{"--force", "may run again"},
 		{"--force --run-missed", "executions that run because of --run-missed: 7"},
 	} {
 		_, stderr, code := run(

@@ -118,6 +118,7 @@ groups:
             {{ $labels.job_name }}
             {{- if eq $labels.kind "late" }} is late for its finish_by
             {{- else if eq $labels.kind "paused" }} was paused by its failures
+            {{- else if eq $labels.kind "held" }} has bookings that a restore holds
             {{- else if eq $labels.kind "failed" }} has bookings that failed
             {{- else if eq $labels.kind "missed" }} missed a run
             {{- else if eq $labels.kind "unplaced" }} has no member that can run it
@@ -126,6 +127,7 @@ groups:
             {{- else }} has a {{ $labels.kind }} that does not work{{ end }}
           description: >-
             {{ if eq $labels.cure "retry" }}Run `orrery job retry {{ $labels.cure_job }}`.
+            {{ else if eq $labels.cure "release_bookings" }}Check `orrery booking list {{ $labels.cure_job }} --held`, and release or discard each.
             {{ else if eq $labels.cure "retry_bookings" }}Run `orrery booking retry {{ $labels.cure_job }} --failed`.
             {{ else if eq $labels.cure "run" }}Run `orrery job run {{ $labels.cure_job }}`.
             {{ end }}`orrery job list --status attention` shows the cause and the cure, and `orrery job acknowledge {{ $labels.job_name }}` resolves the alert meanwhile.

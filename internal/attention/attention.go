@@ -16,6 +16,7 @@ type Kind = string
 const (
 	Late         Kind = "late"         // its finish_by cannot hold, or has not held
 	Paused       Kind = "paused"       // by its pause_after
+	Held         Kind = "held"         // a restore holds bookings that may have run
 	Failed       Kind = "failed"       // its last run, or a booking
 	Missed       Kind = "missed"       // a due time did not run, or got no ping
 	Unplaced     Kind = "unplaced"     // no member can run it
@@ -26,7 +27,7 @@ const (
 )
 
 // Kinds lists all kinds, the most urgent first.
-var Kinds = []Kind{Late, Paused, Failed, Missed, Unplaced, Stranded, Waiting, Trigger, Notification}
+var Kinds = []Kind{Late, Paused, Held, Failed, Missed, Unplaced, Stranded, Waiting, Trigger, Notification}
 
 const (
 	// LongWait is how long an execution may wait for a member, or for other runs of its job.

@@ -141,4 +141,5 @@ const (
 	Rules     // definitions record their rules; the keys holds, resource_queue and slash
 	KeptFits  // a waiting execution keeps its version if its values do not fit an edit
 	TestHolds // test runs hold resources
+	Restores  // a restore holds bookings, carries runs over, and lets versions jump
 )

@@ -7,7 +7,7 @@ import (
 )
 
 // domainType matches a type of the domain as Go prints it.
-var domainType = regexp.MustCompile(`\b(?:check|instrument|execution|schedule|option|placement|job|pause|access)\.\w+`)
+var domainType = regexp.MustCompile(`\b(?:check|instrument|execution|schedule|option|placement|job|pause|access|restore)\.\w+`)
 
 // renamed lists the types that package orrery exports under another name.
 var renamed = map[string]string{
@@ -30,6 +30,9 @@ func TypeName(t reflect.Type) string { return PublicName(t.String()) }
 // PublicName is [TypeName] for a type that is already printed.
 func PublicName(printed string) string {
 	return domainType.ReplaceAllStringFunc(printed, func(name string) string {
+		if own, ok := strings.CutPrefix(name, "restore."); ok { // they need the wire format, which orrery does not import
+			return "store.Restore" + own
+		}
 		if public, ok := renamed[name]; ok {
 			return "orrery." + public
 		}

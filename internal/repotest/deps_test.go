@@ -34,6 +34,7 @@ var mayImport = map[string][]string{
 	"internal/gate":         {"internal/execution", "proto/orrerypb"},
 	"internal/snapshotfile": {"internal/check", "proto/orrerypb"},
 	"internal/execution":    {"internal/check"},
+	"internal/restore":      {"internal/check", "internal/execution", "proto/orrerypb"},
 	"internal/schedule":     {"internal/check", "internal/execution"},
 	"internal/option":       {"internal/check", "internal/schedule"},
 	"internal/placement":    {"internal/check", "internal/execution", "internal/option"},
@@ -47,11 +48,13 @@ var mayImport = map[string][]string{
 	".": {"internal/check", "internal/instrument", "internal/execution", "internal/schedule", "internal/option",
 		"internal/placement", "internal/job", "internal/pause", "internal/access"},
 
-	"proto/orrerypb":         {},
-	"proto":                  {".", "internal/placement", "proto/orrerypb"},
-	"store/internal/kv":      {"internal/snapshotfile"},
-	"store/internal/peek":    {},
-	"store/internal/records": {"internal/snapshotfile", "proto/orrerypb", "store/internal/kv"},
+	"proto/orrerypb":      {},
+	"proto":               {".", "internal/placement", "proto/orrerypb"},
+	"store/internal/kv":   {"internal/snapshotfile"},
+	"store/internal/peek": {},
+	"store/internal/records": {
+		"internal/restore", "internal/snapshotfile", "proto/orrerypb", "store/internal/kv", "store/internal/peek",
+	},
 	"store/internal/snapshot": {
 		"internal/feature", "internal/snapshotfile", "proto", "proto/orrerypb",
 		"store/internal/kv", "store/internal/records",
@@ -71,7 +74,7 @@ var mayImport = map[string][]string{
 			"snapshot", "listing", "fired", "teams", "requests", "notices", "archive", "audit", "access", "secrets",
 		),
 		"internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule",
-		"internal/snapshotfile"),
+		"internal/restore", "internal/snapshotfile"),
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {

@@ -69,7 +69,8 @@ func ForOldClients(w io.Writer, from io.Reader) error {
 	if err := r.ReadHeader(h); err != nil {
 		return err
 	}
-	if err := writeFrame(w, Header, &orrerypb.SnapshotHeader{Format: Plain, Index: h.Index, Term: h.Term}); err != nil {
+	plain := &orrerypb.SnapshotHeader{Format: Plain, Index: h.Index, Term: h.Term, Cluster: h.Cluster}
+	if err := writeFrame(w, Header, plain); err != nil {
 		return err
 	}
 	var added orrerypb.SnapshotTrailer

@@ -2489,6 +2489,7 @@ type Command struct {
 	//	*Command_Archived
 	//	*Command_WriteWorker
 	//	*Command_HoldForTest
+	//	*Command_SettleHeld
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2971,6 +2972,15 @@ func (x *Command) GetHoldForTest() *HoldForTest {
 	return nil
 }
 
+func (x *Command) GetSettleHeld() *SettleHeld {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SettleHeld); ok {
+			return x.SettleHeld
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -3155,6 +3165,10 @@ type Command_HoldForTest struct {
 	HoldForTest *HoldForTest `protobuf:"bytes,300,opt,name=hold_for_test,json=holdForTest,proto3,oneof"` // version 8
 }
 
+type Command_SettleHeld struct {
+	SettleHeld *SettleHeld `protobuf:"bytes,310,opt,name=settle_held,json=settleHeld,proto3,oneof"`
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -3244,6 +3258,8 @@ func (*Command_Archived) isCommand_Body() {}
 func (*Command_WriteWorker) isCommand_Body() {}
 
 func (*Command_HoldForTest) isCommand_Body() {}
+
+func (*Command_SettleHeld) isCommand_Body() {}
 
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
@@ -4849,6 +4865,67 @@ func (x *CancelBooking) GetKey() string {
 	return ""
 }
 
+// SettleHeld releases or discards bookings that a restore holds.
+type SettleHeld struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`  // "": the earliest, as many as one command takes
+	Run           bool                   `protobuf:"varint,3,opt,name=run,proto3" json:"run,omitempty"` // otherwise they are discarded
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettleHeld) Reset() {
+	*x = SettleHeld{}
+	mi := &file_orrery_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettleHeld) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettleHeld) ProtoMessage() {}
+
+func (x *SettleHeld) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettleHeld.ProtoReflect.Descriptor instead.
+func (*SettleHeld) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *SettleHeld) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *SettleHeld) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *SettleHeld) GetRun() bool {
+	if x != nil {
+		return x.Run
+	}
+	return false
+}
+
 // OutboxKey names a row of the chain outbox: for a join of one need, parent is the
 // execution that ended; for several it is the root execution.
 type OutboxKey struct {
@@ -4861,7 +4938,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4873,7 +4950,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4886,7 +4963,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -4914,7 +4991,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4926,7 +5003,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4939,7 +5016,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -4961,7 +5038,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4973,7 +5050,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4986,7 +5063,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -5028,7 +5105,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5040,7 +5117,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5053,7 +5130,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -5086,7 +5163,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5098,7 +5175,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5111,7 +5188,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -5133,7 +5210,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5145,7 +5222,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5158,7 +5235,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -5198,7 +5275,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5210,7 +5287,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5223,7 +5300,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -5244,7 +5321,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5256,7 +5333,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5269,7 +5346,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -5305,7 +5382,7 @@ type MarkOrphan struct {
 
 func (x *MarkOrphan) Reset() {
 	*x = MarkOrphan{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5317,7 +5394,7 @@ func (x *MarkOrphan) String() string {
 func (*MarkOrphan) ProtoMessage() {}
 
 func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5330,7 +5407,7 @@ func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkOrphan.ProtoReflect.Descriptor instead.
 func (*MarkOrphan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *MarkOrphan) GetAttempt() *AttemptRef {
@@ -5360,7 +5437,7 @@ type RerunEarly struct {
 
 func (x *RerunEarly) Reset() {
 	*x = RerunEarly{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5372,7 +5449,7 @@ func (x *RerunEarly) String() string {
 func (*RerunEarly) ProtoMessage() {}
 
 func (x *RerunEarly) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5385,7 +5462,7 @@ func (x *RerunEarly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunEarly.ProtoReflect.Descriptor instead.
 func (*RerunEarly) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RerunEarly) GetJob() string {
@@ -5429,7 +5506,7 @@ type Acknowledge struct {
 
 func (x *Acknowledge) Reset() {
 	*x = Acknowledge{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5441,7 +5518,7 @@ func (x *Acknowledge) String() string {
 func (*Acknowledge) ProtoMessage() {}
 
 func (x *Acknowledge) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5454,7 +5531,7 @@ func (x *Acknowledge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledge.ProtoReflect.Descriptor instead.
 func (*Acknowledge) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Acknowledge) GetJob() string {
@@ -5500,7 +5577,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5512,7 +5589,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5525,7 +5602,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -5582,7 +5659,7 @@ type AttentionRequest struct {
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5594,7 +5671,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5607,7 +5684,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -5647,7 +5724,7 @@ type Concern struct {
 	Elsewhere       bool                   `protobuf:"varint,11,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`  // the culprit runs elsewhere
 	Join            bool                   `protobuf:"varint,12,opt,name=join,proto3" json:"join,omitempty"`            // stranded: only a repair starts the job, not another run of the culprit
 	Streak          *Streak                `protobuf:"bytes,13,opt,name=streak,proto3" json:"streak,omitempty"`         // absent unless the job's last run failed or was lost
-	Bookings        uint64                 `protobuf:"varint,14,opt,name=bookings,proto3" json:"bookings,omitempty"`    // that have failed
+	Bookings        uint64                 `protobuf:"varint,14,opt,name=bookings,proto3" json:"bookings,omitempty"`    // that have failed, or are held
 	Late            *Forecast              `protobuf:"bytes,15,opt,name=late,proto3" json:"late,omitempty"`
 	Acknowledgement *Acknowledgement       `protobuf:"bytes,16,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"` // of the job, whatever its kinds
 	Repairing       uint64                 `protobuf:"varint,17,opt,name=repairing,proto3" json:"repairing,omitempty"`            // the open execution that has taken the place of the broken one; 0: none
@@ -5657,7 +5734,7 @@ type Concern struct {
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5669,7 +5746,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5682,7 +5759,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Concern) GetJob() string {
@@ -5815,7 +5892,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5827,7 +5904,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5840,7 +5917,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -5865,7 +5942,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5877,7 +5954,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5890,7 +5967,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Hold) GetPause() string {
@@ -5945,7 +6022,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5957,7 +6034,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5970,7 +6047,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -5992,7 +6069,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6004,7 +6081,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6017,7 +6094,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -6060,7 +6137,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6072,7 +6149,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6085,7 +6162,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -6168,7 +6245,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6180,7 +6257,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6193,7 +6270,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -6220,7 +6297,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6232,7 +6309,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6245,7 +6322,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -6264,7 +6341,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6276,7 +6353,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6289,7 +6366,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -6310,7 +6387,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6322,7 +6399,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6335,7 +6412,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -6370,7 +6447,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6382,7 +6459,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6395,7 +6472,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -6434,7 +6511,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6446,7 +6523,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6459,7 +6536,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -6508,7 +6585,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6520,7 +6597,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6533,7 +6610,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -6556,7 +6633,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6568,7 +6645,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6581,7 +6658,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PutSecret) GetName() string {
@@ -6622,7 +6699,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6634,7 +6711,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6647,7 +6724,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -6681,7 +6758,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6693,7 +6770,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6706,7 +6783,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -6807,7 +6884,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6819,7 +6896,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6832,7 +6909,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Note) GetAction() string {
@@ -6871,7 +6948,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6883,7 +6960,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6896,7 +6973,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -6949,7 +7026,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6961,7 +7038,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6974,7 +7051,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -7032,7 +7109,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7044,7 +7121,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7057,7 +7134,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -7084,7 +7161,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7096,7 +7173,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7109,7 +7186,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -7139,13 +7216,15 @@ type Answer struct {
 	Stale         bool                   `protobuf:"varint,80,opt,name=stale,proto3" json:"stale,omitempty"`                                  // Assign, version 7: an execution had followed an edit, and must be placed again
 	Scope         string                 `protobuf:"bytes,140,opt,name=scope,proto3" json:"scope,omitempty"`                                  // version 7: of what a client has changed, or tried to; not stored
 	Rows          uint64                 `protobuf:"varint,170,opt,name=rows,proto3" json:"rows,omitempty"`                                   // SetArchive: those that were dropped unwritten. FlushArchive: those that wait
+	Settled       uint64                 `protobuf:"varint,310,opt,name=settled,proto3" json:"settled,omitempty"`                             // of SettleHeld, as is the following: how many it has released or discarded
+	StillHeld     uint64                 `protobuf:"varint,311,opt,name=still_held,json=stillHeld,proto3" json:"still_held,omitempty"`        // of that job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7157,7 +7236,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7170,7 +7249,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Answer) GetCode() string {
@@ -7292,6 +7371,20 @@ func (x *Answer) GetRows() uint64 {
 	return 0
 }
 
+func (x *Answer) GetSettled() uint64 {
+	if x != nil {
+		return x.Settled
+	}
+	return 0
+}
+
+func (x *Answer) GetStillHeld() uint64 {
+	if x != nil {
+		return x.StillHeld
+	}
+	return 0
+}
+
 type StateMeta struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Version           uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of Apply, raised by RaiseVersion
@@ -7329,13 +7422,14 @@ type StateMeta struct {
 	UnownedCut        *HistoryCut            `protobuf:"bytes,151,opt,name=unowned_cut,json=unownedCut,proto3" json:"unowned_cut,omitempty"`        // version 7: of jobs that were deleted or had left the scope, and of earlier versions
 	SkippedSeven      bool                   `protobuf:"varint,280,opt,name=skipped_seven,json=skippedSeven,proto3" json:"skipped_seven,omitempty"` // version 8: the state never had version 7
 	TestHolds         []*TestHold            `protobuf:"bytes,300,rep,name=test_holds,json=testHolds,proto3" json:"test_holds,omitempty"`           // version 8: oldest first
+	Restored          *Restored              `protobuf:"bytes,310,opt,name=restored,proto3" json:"restored,omitempty"`                              // version 8; absent: no snapshot was restored
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7347,7 +7441,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7360,7 +7454,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -7608,6 +7702,74 @@ func (x *StateMeta) GetTestHolds() []*TestHold {
 	return nil
 }
 
+func (x *StateMeta) GetRestored() *Restored {
+	if x != nil {
+		return x.Restored
+	}
+	return nil
+}
+
+// Restored is what a state knows of the restores that it has come from.
+type Restored struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AtNs          int64                  `protobuf:"varint,1,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`                         // of the latest; no definition of its snapshot was written later
+	VersionFloor  uint64                 `protobuf:"varint,2,opt,name=version_floor,json=versionFloor,proto3" json:"version_floor,omitempty"` // the next version of such a definition lies above this
+	Clusters      []string               `protobuf:"bytes,3,rep,name=clusters,proto3" json:"clusters,omitempty"`                              // the ids of the clusters that wrote the snapshots, oldest first; the latest are kept
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Restored) Reset() {
+	*x = Restored{}
+	mi := &file_orrery_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Restored) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Restored) ProtoMessage() {}
+
+func (x *Restored) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Restored.ProtoReflect.Descriptor instead.
+func (*Restored) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *Restored) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *Restored) GetVersionFloor() uint64 {
+	if x != nil {
+		return x.VersionFloor
+	}
+	return 0
+}
+
+func (x *Restored) GetClusters() []string {
+	if x != nil {
+		return x.Clusters
+	}
+	return nil
+}
+
 // JobRecord is one version of a job; it never changes.
 type JobRecord struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -7632,7 +7794,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7644,7 +7806,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7657,7 +7819,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -7837,13 +7999,15 @@ type JobState struct {
 	SkipsAside       uint64                 `protobuf:"varint,152,opt,name=skips_aside,json=skipsAside,proto3" json:"skips_aside,omitempty"`                    // likewise, of skips_kept
 	FormerNames      []*FormerName          `protobuf:"bytes,160,rep,name=former_names,json=formerNames,proto3" json:"former_names,omitempty"`                  // version 7: oldest first; the first one and the latest are kept
 	UsualItems       *UsualItems            `protobuf:"bytes,240,opt,name=usual_items,json=usualItems,proto3" json:"usual_items,omitempty"`                     // version 7; absent: none of its runs has had items
+	BookingsHeld     uint64                 `protobuf:"varint,310,opt,name=bookings_held,json=bookingsHeld,proto3" json:"bookings_held,omitempty"`              // version 8: of those that wait, the ones that a restore holds
+	DoubtUntilNs     int64                  `protobuf:"varint,311,opt,name=doubt_until_ns,json=doubtUntilNs,proto3" json:"doubt_until_ns,omitempty"`            // version 8: a file or message that had arrived by then may have run before a restore; 0: none
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7855,7 +8019,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7868,7 +8032,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -8354,6 +8518,20 @@ func (x *JobState) GetUsualItems() *UsualItems {
 	return nil
 }
 
+func (x *JobState) GetBookingsHeld() uint64 {
+	if x != nil {
+		return x.BookingsHeld
+	}
+	return 0
+}
+
+func (x *JobState) GetDoubtUntilNs() int64 {
+	if x != nil {
+		return x.DoubtUntilNs
+	}
+	return 0
+}
+
 // UsualItems describes the items or members of a job's latest run that fanned out, for rehearsals.
 type UsualItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8365,7 +8543,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8377,7 +8555,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8390,7 +8568,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -8419,7 +8597,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8431,7 +8609,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8444,7 +8622,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *FormerName) GetName() string {
@@ -8480,7 +8658,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8492,7 +8670,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8505,7 +8683,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -8544,7 +8722,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8556,7 +8734,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8569,7 +8747,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -8632,7 +8810,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8644,7 +8822,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8657,7 +8835,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Forecast) GetJob() string {
@@ -8736,7 +8914,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8748,7 +8926,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8761,7 +8939,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -8818,7 +8996,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8830,7 +9008,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8843,7 +9021,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -8935,7 +9113,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8947,7 +9125,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8960,7 +9138,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -9044,7 +9222,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9056,7 +9234,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9069,7 +9247,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -9158,17 +9336,18 @@ type ExecutionRecord struct {
 	// Version 7, as are the following. It is set once the slots of a job with each, parallel or stop_after exist, and for an
 	// empty list. The slots of such an execution are only in the answer to GetExecution and in the archive, not in lists.
 	Progress      *Progress `protobuf:"bytes,220,opt,name=progress,proto3" json:"progress,omitempty"`
-	Problem       string    `protobuf:"bytes,221,opt,name=problem,proto3" json:"problem,omitempty"`                 // why it failed with the reason parameters before it had slots: what is wrong with its list or values
-	Rerun         []*Item   `protobuf:"bytes,222,rep,name=rerun,proto3" json:"rerun,omitempty"`                     // of a repair, until it has slots: the items that it runs, or the indices of its members
-	Total         uint32    `protobuf:"varint,223,opt,name=total,proto3" json:"total,omitempty"`                    // how many items or members its first run had, if it is a repair or has progress; 0: as many as it has slots
-	ByIndex       bool      `protobuf:"varint,224,opt,name=by_index,json=byIndex,proto3" json:"by_index,omitempty"` // its results are objects by the indices of its items, as their texts do not make names
+	Problem       string    `protobuf:"bytes,221,opt,name=problem,proto3" json:"problem,omitempty"`                             // why it failed with the reason parameters before it had slots: what is wrong with its list or values
+	Rerun         []*Item   `protobuf:"bytes,222,rep,name=rerun,proto3" json:"rerun,omitempty"`                                 // of a repair, until it has slots: the items that it runs, or the indices of its members
+	Total         uint32    `protobuf:"varint,223,opt,name=total,proto3" json:"total,omitempty"`                                // how many items or members its first run had, if it is a repair or has progress; 0: as many as it has slots
+	ByIndex       bool      `protobuf:"varint,224,opt,name=by_index,json=byIndex,proto3" json:"by_index,omitempty"`             // its results are objects by the indices of its items, as their texts do not make names
+	CarriedOver   bool      `protobuf:"varint,310,opt,name=carried_over,json=carriedOver,proto3" json:"carried_over,omitempty"` // version 8: a restore took it from the state that it replaced
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9180,7 +9359,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9193,7 +9372,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -9700,6 +9879,13 @@ func (x *ExecutionRecord) GetByIndex() bool {
 	return false
 }
 
+func (x *ExecutionRecord) GetCarriedOver() bool {
+	if x != nil {
+		return x.CarriedOver
+	}
+	return false
+}
+
 // Item is an element of the list of a run, or the position of one of its members.
 type Item struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9711,7 +9897,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9723,7 +9909,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9736,7 +9922,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -9780,7 +9966,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9792,7 +9978,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9805,7 +9991,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -9948,7 +10134,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9960,7 +10146,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9973,7 +10159,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -10031,7 +10217,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10043,7 +10229,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10056,7 +10242,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Parent) GetJob() string {
@@ -10161,7 +10347,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10173,7 +10359,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10186,7 +10372,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -10305,7 +10491,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10317,7 +10503,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10330,7 +10516,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -10419,7 +10605,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10431,7 +10617,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10444,7 +10630,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -10513,7 +10699,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10525,7 +10711,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10538,7 +10724,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -10604,7 +10790,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10616,7 +10802,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10629,7 +10815,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -10701,7 +10887,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10713,7 +10899,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10726,7 +10912,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -10853,7 +11039,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10865,7 +11051,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10878,7 +11064,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -10917,7 +11103,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10929,7 +11115,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10942,7 +11128,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -11010,7 +11196,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11022,7 +11208,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11035,7 +11221,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -11155,13 +11341,14 @@ type Booking struct {
 	Body          *Body                  `protobuf:"bytes,91,opt,name=body,proto3" json:"body,omitempty"`                   // until a run has succeeded
 	Job           string                 `protobuf:"bytes,92,opt,name=job,proto3" json:"job,omitempty"`                     // only in answers to a search
 	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                // version 7, with due_ns: of that run, which owns the values and the body
+	Held          bool                   `protobuf:"varint,310,opt,name=held,proto3" json:"held,omitempty"`                 // version 8: it may have run before a restore, and waits for a person
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11173,7 +11360,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11186,7 +11373,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Booking) GetKey() string {
@@ -11301,6 +11488,13 @@ func (x *Booking) GetScope() string {
 	return ""
 }
 
+func (x *Booking) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
 // Body is a call or message in which a parameter had no value that fits. A retry reads it again.
 type Body struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11313,7 +11507,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11325,7 +11519,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11338,7 +11532,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Body) GetContent() []byte {
@@ -11379,7 +11573,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11391,7 +11585,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11404,7 +11598,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -11476,7 +11670,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11488,7 +11682,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11501,7 +11695,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -11553,7 +11747,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11565,7 +11759,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11578,7 +11772,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -11666,13 +11860,14 @@ type SnapshotHeader struct {
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
 	Index         uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	Term          uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	Cluster       string                 `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"` // the id of the cluster whose backup it is; "": unknown, as up to release 1.1.0 and in a log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11684,7 +11879,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11697,7 +11892,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -11721,6 +11916,13 @@ func (x *SnapshotHeader) GetTerm() uint64 {
 	return 0
 }
 
+func (x *SnapshotHeader) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
 // SnapshotChunk holds records, ascending by key over the whole snapshot. keys and values may be
 // interleaved.
 type SnapshotChunk struct {
@@ -11733,7 +11935,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11745,7 +11947,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11758,7 +11960,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -11785,7 +11987,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11797,7 +11999,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11810,7 +12012,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -11870,7 +12072,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11882,7 +12084,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11895,7 +12097,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -12145,7 +12347,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12157,7 +12359,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12170,7 +12372,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -12264,7 +12466,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12276,7 +12478,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12289,7 +12491,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -12521,7 +12723,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12533,7 +12735,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12546,7 +12748,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -12585,7 +12787,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12597,7 +12799,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12610,7 +12812,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -12703,7 +12905,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12715,7 +12917,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12728,7 +12930,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -12766,7 +12968,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12778,7 +12980,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12791,7 +12993,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *AskHash) GetMember() string {
@@ -12844,7 +13046,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12856,7 +13058,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12869,7 +13071,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -12916,25 +13118,27 @@ func (x *HashKnown) GetCopy() bool {
 
 // WatchedTrigger is a trigger of a job on files or on a broker, with all that is needed to book its runs.
 type WatchedTrigger struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
-	Trigger       *JobTrigger            `protobuf:"bytes,3,opt,name=trigger,proto3" json:"trigger,omitempty"`
-	Params        map[string]*Param      `protobuf:"bytes,4,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Secrets       map[string][]byte      `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the trigger, as in RunAttempt
-	SinceNs       int64                  `protobuf:"varint,6,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`                                                           // since when the job has had it
-	EachMember    bool                   `protobuf:"varint,7,opt,name=each_member,json=eachMember,proto3" json:"each_member,omitempty"`                                                  // the job runs on all members, so each has its own files
-	Former        []*FormerTrigger       `protobuf:"bytes,8,rep,name=former,proto3" json:"former,omitempty"`                                                                             // what these select counts from their time, the rest from since_ns
-	GivesBack     bool                   `protobuf:"varint,9,opt,name=gives_back,json=givesBack,proto3" json:"gives_back,omitempty"`                                                     // a message that cannot start returns to its broker, and the leader knows only_asks
-	Confinement   *Confinement           `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"`                                                                  // of its job
-	FirstName     string                 `protobuf:"bytes,160,opt,name=first_name,json=firstName,proto3" json:"first_name,omitempty"`                                                    // version 7: of a job that was renamed; brokers know its position by that name
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Job            string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Uid            uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	Trigger        *JobTrigger            `protobuf:"bytes,3,opt,name=trigger,proto3" json:"trigger,omitempty"`
+	Params         map[string]*Param      `protobuf:"bytes,4,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Secrets        map[string][]byte      `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the trigger, as in RunAttempt
+	SinceNs        int64                  `protobuf:"varint,6,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`                                                           // since when the job has had it
+	EachMember     bool                   `protobuf:"varint,7,opt,name=each_member,json=eachMember,proto3" json:"each_member,omitempty"`                                                  // the job runs on all members, so each has its own files
+	Former         []*FormerTrigger       `protobuf:"bytes,8,rep,name=former,proto3" json:"former,omitempty"`                                                                             // what these select counts from their time, the rest from since_ns
+	GivesBack      bool                   `protobuf:"varint,9,opt,name=gives_back,json=givesBack,proto3" json:"gives_back,omitempty"`                                                     // a message that cannot start returns to its broker, and the leader knows only_asks
+	Confinement    *Confinement           `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"`                                                                  // of its job
+	FirstName      string                 `protobuf:"bytes,160,opt,name=first_name,json=firstName,proto3" json:"first_name,omitempty"`                                                    // version 7: of a job that was renamed; brokers know its position by that name
+	DoubtUntilNs   int64                  `protobuf:"varint,310,opt,name=doubt_until_ns,json=doubtUntilNs,proto3" json:"doubt_until_ns,omitempty"`                                        // version 8: of its job
+	FormerClusters []string               `protobuf:"bytes,311,rep,name=former_clusters,json=formerClusters,proto3" json:"former_clusters,omitempty"`                                     // version 8: those of Restored; brokers know their positions by these ids
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12946,7 +13150,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12959,7 +13163,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -13039,6 +13243,20 @@ func (x *WatchedTrigger) GetFirstName() string {
 	return ""
 }
 
+func (x *WatchedTrigger) GetDoubtUntilNs() int64 {
+	if x != nil {
+		return x.DoubtUntilNs
+	}
+	return 0
+}
+
+func (x *WatchedTrigger) GetFormerClusters() []string {
+	if x != nil {
+		return x.FormerClusters
+	}
+	return nil
+}
+
 // FormerTrigger is a pattern or a subject that an edit has replaced. What it had not booked yet still runs, if its
 // successor selects that too.
 type FormerTrigger struct {
@@ -13052,7 +13270,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13064,7 +13282,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13077,7 +13295,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -13112,7 +13330,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13124,7 +13342,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13137,7 +13355,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -13166,7 +13384,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13178,7 +13396,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13191,7 +13409,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -13219,7 +13437,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13231,7 +13449,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13244,7 +13462,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -13274,7 +13492,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13286,7 +13504,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13299,7 +13517,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -13338,7 +13556,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13350,7 +13568,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13363,7 +13581,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -13443,7 +13661,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13455,7 +13673,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13468,7 +13686,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -13697,7 +13915,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13709,7 +13927,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13722,7 +13940,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -13773,7 +13991,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13785,7 +14003,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13798,7 +14016,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -13841,7 +14059,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13853,7 +14071,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13866,7 +14084,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Confinement) GetScope() string {
@@ -13904,7 +14122,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13916,7 +14134,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13929,7 +14147,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -13983,7 +14201,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13995,7 +14213,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14008,7 +14226,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -14066,7 +14284,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14078,7 +14296,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14091,7 +14309,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -14135,7 +14353,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14147,7 +14365,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14160,7 +14378,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -14198,7 +14416,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14210,7 +14428,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14223,7 +14441,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -14271,7 +14489,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14283,7 +14501,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14296,7 +14514,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -14324,7 +14542,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14336,7 +14554,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14349,7 +14567,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -14412,7 +14630,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14424,7 +14642,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14437,7 +14655,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -14527,6 +14745,7 @@ type Request struct {
 	//	*Request_WriteWorker
 	//	*Request_ListWorkers
 	//	*Request_HoldForTest
+	//	*Request_SettleHeld
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -14534,7 +14753,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14546,7 +14765,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14559,7 +14778,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Request) GetRequestId() string {
@@ -15108,6 +15327,15 @@ func (x *Request) GetHoldForTest() *HoldForTest {
 	return nil
 }
 
+func (x *Request) GetSettleHeld() *SettleHeld {
+	if x != nil {
+		if x, ok := x.Body.(*Request_SettleHeld); ok {
+			return x.SettleHeld
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -15338,6 +15566,10 @@ type Request_HoldForTest struct {
 	HoldForTest *HoldForTest `protobuf:"bytes,300,opt,name=hold_for_test,json=holdForTest,proto3,oneof"`
 }
 
+type Request_SettleHeld struct {
+	SettleHeld *SettleHeld `protobuf:"bytes,310,opt,name=settle_held,json=settleHeld,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -15450,6 +15682,8 @@ func (*Request_ListWorkers) isRequest_Body() {}
 
 func (*Request_HoldForTest) isRequest_Body() {}
 
+func (*Request_SettleHeld) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -15461,7 +15695,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15473,7 +15707,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15486,7 +15720,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -15515,7 +15749,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15527,7 +15761,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15540,7 +15774,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -15573,7 +15807,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15585,7 +15819,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15598,7 +15832,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -15663,7 +15897,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15675,7 +15909,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15688,7 +15922,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Objection) GetKind() string {
@@ -15730,7 +15964,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15742,7 +15976,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15755,7 +15989,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Detach) GetJob() string {
@@ -15788,7 +16022,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15800,7 +16034,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15813,7 +16047,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -15876,7 +16110,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15888,7 +16122,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15901,7 +16135,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -15939,7 +16173,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15951,7 +16185,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15964,7 +16198,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Pipeline) GetName() string {
@@ -16014,7 +16248,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16026,7 +16260,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16039,7 +16273,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -16075,7 +16309,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16087,7 +16321,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16100,7 +16334,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -16130,7 +16364,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16142,7 +16376,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16155,7 +16389,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -16203,7 +16437,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16215,7 +16449,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16228,7 +16462,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *JobRequest) GetName() string {
@@ -16259,7 +16493,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16271,7 +16505,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16284,7 +16518,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -16326,7 +16560,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16338,7 +16572,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16351,7 +16585,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RunRequest) GetName() string {
@@ -16384,7 +16618,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16396,7 +16630,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16409,7 +16643,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -16430,7 +16664,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16442,7 +16676,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16455,7 +16689,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -16496,7 +16730,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16508,7 +16742,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16521,7 +16755,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -16592,7 +16826,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16604,7 +16838,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16617,7 +16851,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -16654,7 +16888,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16666,7 +16900,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16679,7 +16913,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -16712,7 +16946,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16724,7 +16958,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16737,7 +16971,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -16758,7 +16992,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16770,7 +17004,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16783,7 +17017,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -16811,7 +17045,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16823,7 +17057,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16836,7 +17070,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -16871,7 +17105,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16883,7 +17117,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16896,7 +17130,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -16931,7 +17165,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16943,7 +17177,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16956,7 +17190,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -17002,7 +17236,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17014,7 +17248,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17027,7 +17261,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -17183,7 +17417,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17195,7 +17429,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17208,7 +17442,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -17242,7 +17476,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17254,7 +17488,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17267,7 +17501,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -17297,7 +17531,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17309,7 +17543,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17322,7 +17556,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -17368,7 +17602,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17380,7 +17614,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17393,7 +17627,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -17450,7 +17684,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17462,7 +17696,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17475,7 +17709,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -17519,7 +17753,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17531,7 +17765,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17544,7 +17778,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -17579,7 +17813,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17591,7 +17825,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17604,7 +17838,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -17633,7 +17867,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17645,7 +17879,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17658,7 +17892,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -17694,7 +17928,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17706,7 +17940,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17719,7 +17953,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -17774,7 +18008,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17786,7 +18020,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17799,7 +18033,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -17966,15 +18200,16 @@ func (x *ListExecutionsRequest) GetPart() *ListPart {
 type ListSecretsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
-	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`    // only these; none: all
-	Sealed        bool                   `protobuf:"varint,3,opt,name=sealed,proto3" json:"sealed,omitempty"` // with names: include their sealed values, for a test run
+	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`                                  // only these; none: all
+	Sealed        bool                   `protobuf:"varint,3,opt,name=sealed,proto3" json:"sealed,omitempty"`                               // with names: include their sealed values, for a test run
+	WithoutMark   []byte                 `protobuf:"bytes,310,opt,name=without_mark,json=withoutMark,proto3" json:"without_mark,omitempty"` // version 8: only those whose sealed value does not begin with this
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17986,7 +18221,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17999,7 +18234,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -18023,6 +18258,13 @@ func (x *ListSecretsRequest) GetSealed() bool {
 	return false
 }
 
+func (x *ListSecretsRequest) GetWithoutMark() []byte {
+	if x != nil {
+		return x.WithoutMark
+	}
+	return nil
+}
+
 // ListNamedRequest asks for named definitions, by kind and name.
 type ListNamedRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -18037,7 +18279,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18049,7 +18291,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18062,7 +18304,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -18115,16 +18357,18 @@ type BookRequest struct {
 	// Version 7: the key that the same file had before an edit of the job's targets, or the same message in an earlier
 	// release. If that is booked with the same member, nothing is stored.
 	OtherKey      string `protobuf:"bytes,80,opt,name=other_key,json=otherKey,proto3" json:"other_key,omitempty"`
-	OnlyAsks      bool   `protobuf:"varint,81,opt,name=only_asks,json=onlyAsks,proto3" json:"only_asks,omitempty"` // version 7, with needs_room: store nothing, even if it could start
-	Body          *Body  `protobuf:"bytes,90,opt,name=body,proto3" json:"body,omitempty"`                          // version 7
-	Size          int64  `protobuf:"varint,260,opt,name=size,proto3" json:"size,omitempty"`                        // of the file in source; the leader computes a remote worker's values from it
+	OnlyAsks      bool   `protobuf:"varint,81,opt,name=only_asks,json=onlyAsks,proto3" json:"only_asks,omitempty"`     // version 7, with needs_room: store nothing, even if it could start
+	Body          *Body  `protobuf:"bytes,90,opt,name=body,proto3" json:"body,omitempty"`                              // version 7
+	Size          int64  `protobuf:"varint,260,opt,name=size,proto3" json:"size,omitempty"`                            // of the file in source; the leader computes a remote worker's values from it
+	ArrivedNs     int64  `protobuf:"varint,310,opt,name=arrived_ns,json=arrivedNs,proto3" json:"arrived_ns,omitempty"` // version 8: since when its file or message may have been there; 0: unknown
+	IsNew         bool   `protobuf:"varint,311,opt,name=is_new,json=isNew,proto3" json:"is_new,omitempty"`             // version 8: its broker knows that no other cluster has got it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18136,7 +18380,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18149,7 +18393,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *BookRequest) GetName() string {
@@ -18243,6 +18487,20 @@ func (x *BookRequest) GetSize() int64 {
 	return 0
 }
 
+func (x *BookRequest) GetArrivedNs() int64 {
+	if x != nil {
+		return x.ArrivedNs
+	}
+	return 0
+}
+
+func (x *BookRequest) GetIsNew() bool {
+	if x != nil {
+		return x.IsNew
+	}
+	return false
+}
+
 // PingRequest reports on a run of a job elsewhere.
 type PingRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -18264,7 +18522,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18276,7 +18534,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18289,7 +18547,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *PingRequest) GetName() string {
@@ -18403,13 +18661,14 @@ type ListBookingsRequest struct {
 	AfterKey      string                 `protobuf:"bytes,6,opt,name=after_key,json=afterKey,proto3" json:"after_key,omitempty"`
 	Limit         uint64                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`   // 0: as many as fit
 	Search        string                 `protobuf:"bytes,92,opt,name=search,proto3" json:"search,omitempty"` // version 7: instead of job, those of all jobs with this in their key. The answer is cut if not all keys were examined
+	Held          bool                   `protobuf:"varint,310,opt,name=held,proto3" json:"held,omitempty"`   // version 8: those that a restore holds instead
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18421,7 +18680,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18434,7 +18693,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -18507,6 +18766,13 @@ func (x *ListBookingsRequest) GetSearch() string {
 	return ""
 }
 
+func (x *ListBookingsRequest) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
 // ResourceUseRequest asks who holds and who waits for resources, of the cluster or of members.
 type ResourceUseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -18519,7 +18785,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18531,7 +18797,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18544,7 +18810,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -18585,7 +18851,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18597,7 +18863,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18610,7 +18876,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -18679,7 +18945,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18691,7 +18957,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18704,7 +18970,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -18769,7 +19035,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18781,7 +19047,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18794,7 +19060,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -19091,7 +19357,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19103,7 +19369,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19116,7 +19382,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -19166,7 +19432,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19178,7 +19444,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19191,7 +19457,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -19231,7 +19497,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19243,7 +19509,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19256,7 +19522,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *Run) GetId() uint64 {
@@ -19332,7 +19598,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19344,7 +19610,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19357,7 +19623,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -19483,7 +19749,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19495,7 +19761,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19508,7 +19774,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -19543,7 +19809,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19555,7 +19821,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19568,7 +19834,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *SecretView) GetName() string {
@@ -19652,7 +19918,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19664,7 +19930,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19677,7 +19943,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -19758,7 +20024,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19770,7 +20036,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19783,7 +20049,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *Fill) GetOf() string {
@@ -19841,7 +20107,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19853,7 +20119,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19866,7 +20132,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -19920,7 +20186,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19932,7 +20198,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19945,7 +20211,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *TestHold) GetId() string {
@@ -20013,7 +20279,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20025,7 +20291,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20038,7 +20304,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -20124,7 +20390,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20136,7 +20402,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20149,7 +20415,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -20201,7 +20467,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20213,7 +20479,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20226,7 +20492,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -20375,7 +20641,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20387,7 +20653,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20400,7 +20666,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -20443,7 +20709,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20455,7 +20721,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20468,7 +20734,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -20561,7 +20827,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20573,7 +20839,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20586,7 +20852,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -20631,7 +20897,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20643,7 +20909,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20656,7 +20922,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -20690,7 +20956,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20702,7 +20968,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20715,7 +20981,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -20734,7 +21000,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20746,7 +21012,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20759,7 +21025,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -20771,7 +21037,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20783,7 +21049,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20796,7 +21062,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -20808,7 +21074,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20820,7 +21086,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20833,7 +21099,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -20848,7 +21114,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20860,7 +21126,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20873,7 +21139,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *Archived) GetName() string {
@@ -20915,7 +21181,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20927,7 +21193,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20940,7 +21206,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -21020,7 +21286,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21032,7 +21298,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21045,7 +21311,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -21097,7 +21363,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21109,7 +21375,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21122,7 +21388,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -21172,7 +21438,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21184,7 +21450,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21197,7 +21463,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -21232,7 +21498,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21244,7 +21510,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21257,7 +21523,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -21336,7 +21602,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21348,7 +21614,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21361,7 +21627,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -21416,7 +21682,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21428,7 +21694,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21441,7 +21707,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -21475,7 +21741,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21487,7 +21753,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21500,7 +21766,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -21813,7 +22079,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x8a\x14\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xc5\x14\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -21877,7 +22143,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04seal\x18\xad\x01 \x01(\v2\x0f.orrery.v1.SealH\x00R\x04seal\x122\n" +
 	"\barchived\x18\xae\x01 \x01(\v2\x13.orrery.v1.ArchivedH\x00R\barchived\x12<\n" +
 	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorker\x12=\n" +
-	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTestB\x06\n" +
+	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTest\x129\n" +
+	"\vsettle_held\x18\xb6\x02 \x01(\v2\x15.orrery.v1.SettleHeldH\x00R\n" +
+	"settleHeldB\x06\n" +
 	"\x04body\"\xfd\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -22002,7 +22270,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04date\x18\x04 \x01(\x05R\x04date\"3\n" +
 	"\rCancelBooking\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\"9\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"B\n" +
+	"\n" +
+	"SettleHeld\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x10\n" +
+	"\x03run\x18\x03 \x01(\bR\x03run\"9\n" +
 	"\tOutboxKey\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\x04R\x06parent\x12\x14\n" +
 	"\x05child\x18\x02 \x01(\x04R\x05child\"5\n" +
@@ -22172,7 +22445,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
 	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
 	"\aDrained\x12\"\n" +
-	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\x9d\x03\n" +
+	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xd8\x03\n" +
 	"\x06Answer\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x10\n" +
@@ -22192,7 +22465,11 @@ const file_orrery_proto_rawDesc = "" +
 	"loginsLeft\x12\x14\n" +
 	"\x05stale\x18P \x01(\bR\x05stale\x12\x15\n" +
 	"\x05scope\x18\x8c\x01 \x01(\tR\x05scope\x12\x13\n" +
-	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\"\xf8\t\n" +
+	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\x12\x19\n" +
+	"\asettled\x18\xb6\x02 \x01(\x04R\asettled\x12\x1e\n" +
+	"\n" +
+	"still_held\x18\xb7\x02 \x01(\x04R\tstillHeld\"\xaa\n" +
+	"\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -22236,7 +22513,12 @@ const file_orrery_proto_rawDesc = "" +
 	"unownedCut\x12$\n" +
 	"\rskipped_seven\x18\x98\x02 \x01(\bR\fskippedSeven\x123\n" +
 	"\n" +
-	"test_holds\x18\xac\x02 \x03(\v2\x13.orrery.v1.TestHoldR\ttestHolds\"\xf4\x03\n" +
+	"test_holds\x18\xac\x02 \x03(\v2\x13.orrery.v1.TestHoldR\ttestHolds\x120\n" +
+	"\brestored\x18\xb6\x02 \x01(\v2\x13.orrery.v1.RestoredR\brestored\"`\n" +
+	"\bRestored\x12\x13\n" +
+	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12#\n" +
+	"\rversion_floor\x18\x02 \x01(\x04R\fversionFloor\x12\x1a\n" +
+	"\bclusters\x18\x03 \x03(\tR\bclusters\"\xf4\x03\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -22257,7 +22539,7 @@ const file_orrery_proto_rawDesc = "" +
 	"legacyKept\x12\x15\n" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
-	"datesMoved\"\xf4\x11\n" +
+	"datesMoved\"\xc1\x12\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -22338,7 +22620,9 @@ const file_orrery_proto_rawDesc = "" +
 	"skipsAside\x129\n" +
 	"\fformer_names\x18\xa0\x01 \x03(\v2\x15.orrery.v1.FormerNameR\vformerNames\x127\n" +
 	"\vusual_items\x18\xf0\x01 \x01(\v2\x15.orrery.v1.UsualItemsR\n" +
-	"usualItems\";\n" +
+	"usualItems\x12$\n" +
+	"\rbookings_held\x18\xb6\x02 \x01(\x04R\fbookingsHeld\x12%\n" +
+	"\x0edoubt_until_ns\x18\xb7\x02 \x01(\x03R\fdoubtUntilNs\";\n" +
 	"\n" +
 	"UsualItems\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x17\n" +
@@ -22403,7 +22687,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa1\x13\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xc5\x13\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -22487,7 +22771,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\aproblem\x18\xdd\x01 \x01(\tR\aproblem\x12&\n" +
 	"\x05rerun\x18\xde\x01 \x03(\v2\x0f.orrery.v1.ItemR\x05rerun\x12\x15\n" +
 	"\x05total\x18\xdf\x01 \x01(\rR\x05total\x12\x1a\n" +
-	"\bby_index\x18\xe0\x01 \x01(\bR\abyIndex\x1aM\n" +
+	"\bby_index\x18\xe0\x01 \x01(\bR\abyIndex\x12\"\n" +
+	"\fcarried_over\x18\xb6\x02 \x01(\bR\vcarriedOver\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -22649,7 +22934,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04tags\x18\x85\x02 \x03(\v2 .orrery.v1.TokenRecord.TagsEntryR\x04tags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xad\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc2\x03\n" +
 	"\aBooking\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
@@ -22667,7 +22952,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06due_ns\x18Z \x01(\x03R\x05dueNs\x12#\n" +
 	"\x04body\x18[ \x01(\v2\x0f.orrery.v1.BodyR\x04body\x12\x10\n" +
 	"\x03job\x18\\ \x01(\tR\x03job\x12\x14\n" +
-	"\x05scope\x18d \x01(\tR\x05scope\"]\n" +
+	"\x05scope\x18d \x01(\tR\x05scope\x12\x13\n" +
+	"\x04held\x18\xb6\x02 \x01(\bR\x04held\"]\n" +
 	"\x04Body\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\bR\x06sealed\x12#\n" +
@@ -22700,11 +22986,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18\n" +
 	" \x01(\tR\x05scope\x12 \n" +
 	"\varchive_row\x18\xaa\x01 \x01(\x04R\n" +
-	"archiveRow\"R\n" +
+	"archiveRow\"l\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
-	"\x04term\x18\x03 \x01(\x04R\x04term\";\n" +
+	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x18\n" +
+	"\acluster\x18\x04 \x01(\tR\acluster\";\n" +
 	"\rSnapshotChunk\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\fR\x06values\"?\n" +
@@ -22831,7 +23118,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x04 \x01(\x04R\x04hash\x12\x16\n" +
 	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\x12\x12\n" +
-	"\x04copy\x18\x06 \x01(\bR\x04copy\"\xd6\x04\n" +
+	"\x04copy\x18\x06 \x01(\bR\x04copy\"\xa7\x05\n" +
 	"\x0eWatchedTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12/\n" +
@@ -22846,7 +23133,9 @@ const file_orrery_proto_rawDesc = "" +
 	"gives_back\x18\t \x01(\bR\tgivesBack\x128\n" +
 	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x12\x1e\n" +
 	"\n" +
-	"first_name\x18\xa0\x01 \x01(\tR\tfirstName\x1aK\n" +
+	"first_name\x18\xa0\x01 \x01(\tR\tfirstName\x12%\n" +
+	"\x0edoubt_until_ns\x18\xb6\x02 \x01(\x03R\fdoubtUntilNs\x12(\n" +
+	"\x0fformer_clusters\x18\xb7\x02 \x03(\tR\x0eformerClusters\x1aK\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a:\n" +
@@ -22984,7 +23273,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x81\x1b\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xbc\x1b\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -23060,7 +23349,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\tschedules\x18\xc8\x01 \x01(\v2\x1b.orrery.v1.SchedulesRequestH\x00R\tschedules\x12<\n" +
 	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorker\x12C\n" +
 	"\flist_workers\x18\x85\x02 \x01(\v2\x1d.orrery.v1.ListWorkersRequestH\x00R\vlistWorkers\x12=\n" +
-	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTestB\x06\n" +
+	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTest\x129\n" +
+	"\vsettle_held\x18\xb6\x02 \x01(\v2\x15.orrery.v1.SettleHeldH\x00R\n" +
+	"settleHeldB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -23303,13 +23594,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\abooking\x18\x97\x01 \x01(\tR\abooking\x12\x0f\n" +
 	"\x02by\x18\x98\x01 \x01(\tR\x02by\x12#\n" +
 	"\fcompleteness\x18\x99\x01 \x01(\bR\fcompleteness\x12(\n" +
-	"\x04part\x18\xc8\x01 \x01(\v2\x13.orrery.v1.ListPartR\x04part\"b\n" +
+	"\x04part\x18\xc8\x01 \x01(\v2\x13.orrery.v1.ListPartR\x04part\"\x86\x01\n" +
 	"\x12ListSecretsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\x12\x16\n" +
-	"\x06sealed\x18\x03 \x01(\bR\x06sealed\"\x88\x01\n" +
+	"\x06sealed\x18\x03 \x01(\bR\x06sealed\x12\"\n" +
+	"\fwithout_mark\x18\xb6\x02 \x01(\fR\vwithoutMark\"\x88\x01\n" +
 	"\x10ListNamedRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -23317,7 +23609,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06former\x18\x04 \x01(\bR\x06former\x12\x14\n" +
-	"\x05after\x18\x05 \x01(\tR\x05after\"\xe6\x02\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\"\x9e\x03\n" +
 	"\vBookRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x10\n" +
@@ -23332,7 +23624,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\tother_key\x18P \x01(\tR\botherKey\x12\x1b\n" +
 	"\tonly_asks\x18Q \x01(\bR\bonlyAsks\x12#\n" +
 	"\x04body\x18Z \x01(\v2\x0f.orrery.v1.BodyR\x04body\x12\x13\n" +
-	"\x04size\x18\x84\x02 \x01(\x03R\x04size\"\xf4\x01\n" +
+	"\x04size\x18\x84\x02 \x01(\x03R\x04size\x12\x1e\n" +
+	"\n" +
+	"arrived_ns\x18\xb6\x02 \x01(\x03R\tarrivedNs\x12\x16\n" +
+	"\x06is_new\x18\xb7\x02 \x01(\bR\x05isNew\"\xf4\x01\n" +
 	"\vPingRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tuuid_hash\x18\x02 \x01(\tR\buuidHash\x12\x16\n" +
@@ -23343,7 +23638,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06output\x18\a \x01(\fR\x06output\x12\x1c\n" +
 	"\ttruncated\x18\b \x01(\bR\ttruncated\x12\x12\n" +
 	"\x04from\x18\t \x01(\tR\x04fromB\b\n" +
-	"\x06signal\"\xff\x01\n" +
+	"\x06signal\"\x94\x02\n" +
 	"\x13ListBookingsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -23356,7 +23651,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\bafter_ns\x18\x05 \x01(\x03R\aafterNs\x12\x1b\n" +
 	"\tafter_key\x18\x06 \x01(\tR\bafterKey\x12\x14\n" +
 	"\x05limit\x18\a \x01(\x04R\x05limit\x12\x16\n" +
-	"\x06search\x18\\ \x01(\tR\x06search\"h\n" +
+	"\x06search\x18\\ \x01(\tR\x06search\x12\x13\n" +
+	"\x04held\x18\xb6\x02 \x01(\bR\x04held\"h\n" +
 	"\x12ResourceUseRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -23654,7 +23950,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 260)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 262)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*Each)(nil),                   // 1: orrery.v1.Each
@@ -23704,254 +24000,256 @@ var file_orrery_proto_goTypes = []any{
 	(*Book)(nil),                   // 45: orrery.v1.Book
 	(*Ping)(nil),                   // 46: orrery.v1.Ping
 	(*CancelBooking)(nil),          // 47: orrery.v1.CancelBooking
-	(*OutboxKey)(nil),              // 48: orrery.v1.OutboxKey
-	(*Assign)(nil),                 // 49: orrery.v1.Assign
-	(*AssignItem)(nil),             // 50: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),         // 51: orrery.v1.SlotAssignment
-	(*Finish)(nil),                 // 52: orrery.v1.Finish
-	(*FinishItem)(nil),             // 53: orrery.v1.FinishItem
-	(*Lost)(nil),                   // 54: orrery.v1.Lost
-	(*LostItem)(nil),               // 55: orrery.v1.LostItem
-	(*MarkOrphan)(nil),             // 56: orrery.v1.MarkOrphan
-	(*RerunEarly)(nil),             // 57: orrery.v1.RerunEarly
-	(*Acknowledge)(nil),            // 58: orrery.v1.Acknowledge
-	(*Acknowledgement)(nil),        // 59: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 60: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 61: orrery.v1.Concern
-	(*Holds)(nil),                  // 62: orrery.v1.Holds
-	(*Hold)(nil),                   // 63: orrery.v1.Hold
-	(*Release)(nil),                // 64: orrery.v1.Release
-	(*Cancel)(nil),                 // 65: orrery.v1.Cancel
-	(*Forget)(nil),                 // 66: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 67: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 68: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 69: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 70: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 71: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 72: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 73: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 74: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 75: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 76: orrery.v1.WriteToken
-	(*Note)(nil),                   // 77: orrery.v1.Note
-	(*MoveDue)(nil),                // 78: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 79: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 80: orrery.v1.SetClock
-	(*Drained)(nil),                // 81: orrery.v1.Drained
-	(*Answer)(nil),                 // 82: orrery.v1.Answer
-	(*StateMeta)(nil),              // 83: orrery.v1.StateMeta
-	(*JobRecord)(nil),              // 84: orrery.v1.JobRecord
-	(*JobState)(nil),               // 85: orrery.v1.JobState
-	(*UsualItems)(nil),             // 86: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 87: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 88: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 89: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 90: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 91: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 92: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 93: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 94: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 95: orrery.v1.ExecutionRecord
-	(*Item)(nil),                   // 96: orrery.v1.Item
-	(*Progress)(nil),               // 97: orrery.v1.Progress
-	(*Watch)(nil),                  // 98: orrery.v1.Watch
-	(*Parent)(nil),                 // 99: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 100: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 101: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 102: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 103: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),          // 104: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 105: orrery.v1.Notification
-	(*DayCount)(nil),               // 106: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 107: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 108: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 109: orrery.v1.Booking
-	(*Body)(nil),                   // 110: orrery.v1.Body
-	(*NamedRecord)(nil),            // 111: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 112: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 113: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 114: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 115: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 116: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 117: orrery.v1.Event
-	(*Envelope)(nil),               // 118: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 119: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 120: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 121: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 122: orrery.v1.Watches
-	(*AskHash)(nil),                // 123: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 124: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 125: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 126: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 127: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 128: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 129: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),          // 130: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 131: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 132: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 133: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 134: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 135: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 136: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 137: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 138: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 139: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 140: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 141: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 142: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 143: orrery.v1.ClientReply
-	(*Request)(nil),                // 144: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 145: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 146: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 147: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 148: orrery.v1.Objection
-	(*Detach)(nil),                 // 149: orrery.v1.Detach
-	(*RenameJob)(nil),              // 150: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 151: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 152: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 153: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 154: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 155: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 156: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 157: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 158: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 159: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 160: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 161: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 162: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 163: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 164: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 165: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 166: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 167: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 168: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 169: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 170: orrery.v1.ListPart
-	(*ListRest)(nil),               // 171: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 172: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 173: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 174: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 175: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 176: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 177: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 178: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 179: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 180: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 181: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 182: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 183: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 184: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 185: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 186: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 187: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 188: orrery.v1.Response
-	(*JobRuns)(nil),                // 189: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 190: orrery.v1.Streak
-	(*Run)(nil),                    // 191: orrery.v1.Run
-	(*Count)(nil),                  // 192: orrery.v1.Count
-	(*ReadyJob)(nil),               // 193: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 194: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 195: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 196: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 197: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 198: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 199: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 200: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 201: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 202: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 203: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 204: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 205: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 206: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 207: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 208: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 209: orrery.v1.Seal
-	(*Archived)(nil),               // 210: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 211: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 212: orrery.v1.NamedView
-	(*JobView)(nil),                // 213: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 214: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 215: orrery.v1.WorkerRecord
-	(*WriteWorker)(nil),            // 216: orrery.v1.WriteWorker
-	(*AdmitWorker)(nil),            // 217: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 218: orrery.v1.ListWorkersRequest
-	nil,                            // 219: orrery.v1.Job.TagsEntry
-	nil,                            // 220: orrery.v1.Job.MetadataEntry
-	nil,                            // 221: orrery.v1.Job.LabelsEntry
-	nil,                            // 222: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 223: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 224: orrery.v1.Job.ParamsEntry
-	nil,                            // 225: orrery.v1.Job.UsesEntry
-	nil,                            // 226: orrery.v1.Each.ParamsEntry
-	nil,                            // 227: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 228: orrery.v1.Values.PlainEntry
-	nil,                            // 229: orrery.v1.Values.SealedEntry
-	nil,                            // 230: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 231: orrery.v1.Processor.ConfigEntry
-	nil,                            // 232: orrery.v1.Scope.MembersEntry
-	nil,                            // 233: orrery.v1.Scope.QuotasEntry
-	nil,                            // 234: orrery.v1.Pause.MembersEntry
-	nil,                            // 235: orrery.v1.Result.ResultsEntry
-	nil,                            // 236: orrery.v1.Handed.SealedEntry
-	nil,                            // 237: orrery.v1.Repair.ResultsEntry
-	nil,                            // 238: orrery.v1.Repair.SealedEntry
-	nil,                            // 239: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 240: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 241: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 242: orrery.v1.Parent.ResultsEntry
-	nil,                            // 243: orrery.v1.Notification.SecretsEntry
-	nil,                            // 244: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 245: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 246: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 247: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 248: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 249: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 250: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 251: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 252: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 253: orrery.v1.Confinement.MembersEntry
-	nil,                            // 254: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 255: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 256: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 257: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 258: orrery.v1.TestHold.UsesEntry
-	nil,                            // 259: orrery.v1.WorkerRecord.TagsEntry
+	(*SettleHeld)(nil),             // 48: orrery.v1.SettleHeld
+	(*OutboxKey)(nil),              // 49: orrery.v1.OutboxKey
+	(*Assign)(nil),                 // 50: orrery.v1.Assign
+	(*AssignItem)(nil),             // 51: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),         // 52: orrery.v1.SlotAssignment
+	(*Finish)(nil),                 // 53: orrery.v1.Finish
+	(*FinishItem)(nil),             // 54: orrery.v1.FinishItem
+	(*Lost)(nil),                   // 55: orrery.v1.Lost
+	(*LostItem)(nil),               // 56: orrery.v1.LostItem
+	(*MarkOrphan)(nil),             // 57: orrery.v1.MarkOrphan
+	(*RerunEarly)(nil),             // 58: orrery.v1.RerunEarly
+	(*Acknowledge)(nil),            // 59: orrery.v1.Acknowledge
+	(*Acknowledgement)(nil),        // 60: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 61: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 62: orrery.v1.Concern
+	(*Holds)(nil),                  // 63: orrery.v1.Holds
+	(*Hold)(nil),                   // 64: orrery.v1.Hold
+	(*Release)(nil),                // 65: orrery.v1.Release
+	(*Cancel)(nil),                 // 66: orrery.v1.Cancel
+	(*Forget)(nil),                 // 67: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 68: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 69: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 70: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 71: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 72: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 73: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 74: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 75: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 76: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 77: orrery.v1.WriteToken
+	(*Note)(nil),                   // 78: orrery.v1.Note
+	(*MoveDue)(nil),                // 79: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 80: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 81: orrery.v1.SetClock
+	(*Drained)(nil),                // 82: orrery.v1.Drained
+	(*Answer)(nil),                 // 83: orrery.v1.Answer
+	(*StateMeta)(nil),              // 84: orrery.v1.StateMeta
+	(*Restored)(nil),               // 85: orrery.v1.Restored
+	(*JobRecord)(nil),              // 86: orrery.v1.JobRecord
+	(*JobState)(nil),               // 87: orrery.v1.JobState
+	(*UsualItems)(nil),             // 88: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 89: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 90: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 91: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 92: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 93: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 94: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 95: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 96: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 97: orrery.v1.ExecutionRecord
+	(*Item)(nil),                   // 98: orrery.v1.Item
+	(*Progress)(nil),               // 99: orrery.v1.Progress
+	(*Watch)(nil),                  // 100: orrery.v1.Watch
+	(*Parent)(nil),                 // 101: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 102: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 103: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 104: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 105: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),          // 106: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 107: orrery.v1.Notification
+	(*DayCount)(nil),               // 108: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 109: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 110: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 111: orrery.v1.Booking
+	(*Body)(nil),                   // 112: orrery.v1.Body
+	(*NamedRecord)(nil),            // 113: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 114: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 115: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 116: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 117: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 118: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 119: orrery.v1.Event
+	(*Envelope)(nil),               // 120: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 121: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 122: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 123: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 124: orrery.v1.Watches
+	(*AskHash)(nil),                // 125: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 126: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 127: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 128: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 129: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 130: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 131: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),          // 132: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 133: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 134: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 135: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 136: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 137: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 138: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 139: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 140: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 141: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 142: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 143: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 144: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 145: orrery.v1.ClientReply
+	(*Request)(nil),                // 146: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 147: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 148: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 149: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 150: orrery.v1.Objection
+	(*Detach)(nil),                 // 151: orrery.v1.Detach
+	(*RenameJob)(nil),              // 152: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 153: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 154: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 155: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 156: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 157: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 158: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 159: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 160: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 161: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 162: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 163: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 164: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 165: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 166: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 167: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 168: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 169: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 170: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 171: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 172: orrery.v1.ListPart
+	(*ListRest)(nil),               // 173: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 174: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 175: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 176: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 177: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 178: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 179: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 180: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 181: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 182: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 183: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 184: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 185: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 186: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 187: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 188: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 189: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 190: orrery.v1.Response
+	(*JobRuns)(nil),                // 191: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 192: orrery.v1.Streak
+	(*Run)(nil),                    // 193: orrery.v1.Run
+	(*Count)(nil),                  // 194: orrery.v1.Count
+	(*ReadyJob)(nil),               // 195: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 196: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 197: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 198: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 199: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 200: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 201: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 202: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 203: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 204: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 205: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 206: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 207: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 208: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 209: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 210: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 211: orrery.v1.Seal
+	(*Archived)(nil),               // 212: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 213: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 214: orrery.v1.NamedView
+	(*JobView)(nil),                // 215: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 216: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 217: orrery.v1.WorkerRecord
+	(*WriteWorker)(nil),            // 218: orrery.v1.WriteWorker
+	(*AdmitWorker)(nil),            // 219: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 220: orrery.v1.ListWorkersRequest
+	nil,                            // 221: orrery.v1.Job.TagsEntry
+	nil,                            // 222: orrery.v1.Job.MetadataEntry
+	nil,                            // 223: orrery.v1.Job.LabelsEntry
+	nil,                            // 224: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 225: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 226: orrery.v1.Job.ParamsEntry
+	nil,                            // 227: orrery.v1.Job.UsesEntry
+	nil,                            // 228: orrery.v1.Each.ParamsEntry
+	nil,                            // 229: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 230: orrery.v1.Values.PlainEntry
+	nil,                            // 231: orrery.v1.Values.SealedEntry
+	nil,                            // 232: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 233: orrery.v1.Processor.ConfigEntry
+	nil,                            // 234: orrery.v1.Scope.MembersEntry
+	nil,                            // 235: orrery.v1.Scope.QuotasEntry
+	nil,                            // 236: orrery.v1.Pause.MembersEntry
+	nil,                            // 237: orrery.v1.Result.ResultsEntry
+	nil,                            // 238: orrery.v1.Handed.SealedEntry
+	nil,                            // 239: orrery.v1.Repair.ResultsEntry
+	nil,                            // 240: orrery.v1.Repair.SealedEntry
+	nil,                            // 241: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 242: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 243: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 244: orrery.v1.Parent.ResultsEntry
+	nil,                            // 245: orrery.v1.Notification.SecretsEntry
+	nil,                            // 246: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 247: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 248: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 249: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 250: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 251: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 252: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 253: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 254: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 255: orrery.v1.Confinement.MembersEntry
+	nil,                            // 256: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 257: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 258: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 259: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 260: orrery.v1.TestHold.UsesEntry
+	nil,                            // 261: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	219, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	220, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	221, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	221, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	222, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	223, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	7,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	8,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	222, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	223, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	224, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	225, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	9,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	6,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	8,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	224, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	226, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	3,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	225, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	227, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	1,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
-	226, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	227, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	228, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	229, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	228, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	229, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	230, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	231, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	10,  // 18: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	10,  // 19: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	230, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	231, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	232, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	233, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	15,  // 22: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	13,  // 23: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	232, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	234, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	14,  // 25: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	152, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	233, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	154, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	235, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	6,   // 28: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	234, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	236, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	18,  // 30: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	235, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	237, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 32: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	236, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	238, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	24,  // 34: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	25,  // 35: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	26,  // 36: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -23960,23 +24258,23 @@ var file_orrery_proto_depIdxs = []int32{
 	33,  // 39: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
 	34,  // 40: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
 	37,  // 41: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	49,  // 42: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	52,  // 43: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	54,  // 44: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	65,  // 45: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	66,  // 46: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	69,  // 47: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	70,  // 48: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	71,  // 49: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	81,  // 50: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	73,  // 51: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	74,  // 52: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	75,  // 53: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	77,  // 54: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	78,  // 55: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	68,  // 56: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	50,  // 42: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	53,  // 43: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	55,  // 44: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	66,  // 45: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	67,  // 46: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	70,  // 47: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	71,  // 48: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	72,  // 49: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	82,  // 50: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	74,  // 51: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	75,  // 52: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	76,  // 53: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	78,  // 54: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	79,  // 55: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	69,  // 56: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	30,  // 57: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	80,  // 58: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	81,  // 58: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	29,  // 59: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	41,  // 60: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	42,  // 61: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
@@ -23984,316 +24282,319 @@ var file_orrery_proto_depIdxs = []int32{
 	45,  // 63: orrery.v1.Command.book:type_name -> orrery.v1.Book
 	47,  // 64: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
 	43,  // 65: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	76,  // 66: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	77,  // 66: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	46,  // 67: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	149, // 68: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	150, // 69: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
-	56,  // 70: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
-	57,  // 71: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	62,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	64,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
-	58,  // 74: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	206, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	207, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	208, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	209, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	210, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	216, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	199, // 81: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
-	0,   // 82: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	27,  // 83: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	17,  // 84: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	31,  // 85: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	12,  // 86: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	28,  // 87: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	32,  // 88: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	27,  // 89: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	17,  // 90: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	27,  // 91: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	17,  // 92: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	35,  // 93: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	17,  // 94: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	36,  // 95: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	39,  // 96: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	48,  // 97: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	40,  // 98: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	38,  // 99: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	36,  // 100: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	27,  // 101: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	4,   // 102: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	4,   // 103: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	40,  // 104: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	161, // 105: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	237, // 106: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	4,   // 107: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	238, // 108: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	90,  // 109: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	89,  // 110: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	182, // 111: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	27,  // 112: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	183, // 113: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	27,  // 114: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	17,  // 115: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	50,  // 116: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	51,  // 117: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	36,  // 118: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	53,  // 119: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	22,  // 120: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 121: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	55,  // 122: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	22,  // 123: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 124: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	27,  // 125: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	41,  // 126: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	190, // 127: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	90,  // 128: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	59,  // 129: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	63,  // 130: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	67,  // 131: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	16,  // 132: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	72,  // 133: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 134: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	27,  // 135: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	108, // 136: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	79,  // 137: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	16,  // 138: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	201, // 139: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	178, // 140: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	178, // 141: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	198, // 142: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	0,   // 143: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	26,  // 144: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	126, // 145: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	94,  // 146: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	94,  // 147: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	89,  // 148: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	90,  // 149: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	88,  // 150: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	88,  // 151: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	59,  // 152: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	178, // 153: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	87,  // 154: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	86,  // 155: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	91,  // 156: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	161, // 157: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	93,  // 158: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	42,  // 159: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	26,  // 160: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	99,  // 161: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	100, // 162: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	98,  // 163: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	4,   // 164: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	4,   // 165: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	26,  // 166: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	239, // 167: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	240, // 168: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	20,  // 169: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	241, // 170: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	5,   // 171: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	97,  // 172: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	96,  // 173: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	242, // 174: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	4,   // 175: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	101, // 176: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	21,  // 177: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	96,  // 178: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	19,  // 179: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	48,  // 180: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	99,  // 181: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	4,   // 182: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	99,  // 183: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	4,   // 184: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	82,  // 185: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	10,  // 186: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	95,  // 187: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	243, // 188: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	90,  // 189: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	26,  // 190: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	26,  // 191: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	244, // 192: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	4,   // 193: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	26,  // 194: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	110, // 195: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	12,  // 196: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	26,  // 197: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	111, // 198: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	16,  // 199: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	26,  // 200: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	22,  // 201: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	198, // 202: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	120, // 203: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	245, // 204: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	246, // 205: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	22,  // 206: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	125, // 207: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	3,   // 208: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	247, // 209: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	248, // 210: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	126, // 211: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	135, // 212: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	3,   // 213: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	22,  // 214: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	249, // 215: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	250, // 216: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	99,  // 217: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	251, // 218: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	4,   // 219: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	135, // 220: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	20,  // 221: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	134, // 222: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	252, // 223: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	135, // 224: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	253, // 225: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	22,  // 226: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 227: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 228: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 229: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 230: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 231: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	144, // 232: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	188, // 233: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	26,  // 234: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	155, // 235: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	156, // 236: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	157, // 237: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	158, // 238: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	164, // 239: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	165, // 240: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	69,  // 241: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	166, // 242: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	169, // 243: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	179, // 244: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	187, // 245: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	160, // 246: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	167, // 247: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	159, // 248: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	168, // 249: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	74,  // 250: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	75,  // 251: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	180, // 252: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	77,  // 253: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	186, // 254: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	169, // 255: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	175, // 256: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	176, // 257: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	177, // 258: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	153, // 259: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	154, // 260: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	29,  // 261: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	181, // 262: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	158, // 263: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	161, // 264: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	42,  // 265: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	162, // 266: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	163, // 267: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	182, // 268: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	47,  // 269: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	184, // 270: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	185, // 271: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	43,  // 272: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	76,  // 273: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	145, // 274: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	146, // 275: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	147, // 276: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	149, // 277: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	151, // 278: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	183, // 279: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	156, // 280: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	64,  // 281: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	60,  // 282: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	58,  // 283: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	206, // 284: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	207, // 285: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	211, // 286: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	173, // 287: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	216, // 288: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	218, // 289: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	199, // 290: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	254, // 291: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	12,  // 292: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	30,  // 293: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	27,  // 294: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	17,  // 295: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	255, // 296: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	155, // 297: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	156, // 298: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 299: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	31,  // 300: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	4,   // 301: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	4,   // 302: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	256, // 303: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	257, // 304: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	170, // 305: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	172, // 306: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	172, // 307: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	84,  // 308: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	170, // 309: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	4,   // 310: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	110, // 311: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	82,  // 312: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	213, // 313: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	95,  // 314: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	16,  // 315: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	106, // 316: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	194, // 317: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	113, // 318: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	189, // 319: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	192, // 320: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	212, // 321: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	92,  // 322: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	90,  // 323: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	109, // 324: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	195, // 325: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	5,   // 326: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	108, // 327: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	14,  // 328: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	148, // 329: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	72,  // 330: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	61,  // 331: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	171, // 332: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	174, // 333: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	196, // 334: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	196, // 335: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	201, // 336: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	203, // 337: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	215, // 338: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	191, // 339: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	190, // 340: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	193, // 341: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	26,  // 342: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	197, // 343: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	197, // 344: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	258, // 345: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	198, // 346: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	198, // 347: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	200, // 348: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	205, // 349: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	204, // 350: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	202, // 351: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	95,  // 352: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	113, // 353: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	204, // 354: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	200, // 355: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	111, // 356: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	111, // 357: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	84,  // 358: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	85,  // 359: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	84,  // 360: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	132, // 361: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	19,  // 362: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	259, // 363: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	217, // 364: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	11,  // 365: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	2,   // 366: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	2,   // 367: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 368: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	2,   // 369: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	11,  // 370: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	371, // [371:371] is the sub-list for method output_type
-	371, // [371:371] is the sub-list for method input_type
-	371, // [371:371] is the sub-list for extension type_name
-	371, // [371:371] is the sub-list for extension extendee
-	0,   // [0:371] is the sub-list for field type_name
+	151, // 68: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	152, // 69: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	57,  // 70: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
+	58,  // 71: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	63,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	65,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	59,  // 74: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
+	208, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	209, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	210, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	211, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	212, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	218, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	201, // 81: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	48,  // 82: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
+	0,   // 83: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	27,  // 84: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	17,  // 85: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	31,  // 86: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	12,  // 87: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	28,  // 88: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	32,  // 89: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	27,  // 90: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	17,  // 91: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	27,  // 92: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	17,  // 93: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	35,  // 94: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	17,  // 95: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	36,  // 96: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	39,  // 97: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	49,  // 98: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	40,  // 99: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	38,  // 100: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	36,  // 101: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	27,  // 102: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	4,   // 103: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	4,   // 104: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	40,  // 105: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	163, // 106: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	239, // 107: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	4,   // 108: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	240, // 109: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	92,  // 110: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	91,  // 111: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	184, // 112: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	27,  // 113: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	185, // 114: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	27,  // 115: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	17,  // 116: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	51,  // 117: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	52,  // 118: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	36,  // 119: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	54,  // 120: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	22,  // 121: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 122: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	56,  // 123: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	22,  // 124: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 125: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	27,  // 126: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	41,  // 127: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	192, // 128: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	92,  // 129: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	60,  // 130: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	64,  // 131: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	68,  // 132: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	16,  // 133: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	73,  // 134: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 135: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	27,  // 136: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	110, // 137: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	80,  // 138: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	16,  // 139: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	203, // 140: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	180, // 141: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	180, // 142: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	200, // 143: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	85,  // 144: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	0,   // 145: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	26,  // 146: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	128, // 147: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	96,  // 148: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	96,  // 149: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	91,  // 150: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	92,  // 151: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	90,  // 152: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	90,  // 153: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	60,  // 154: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	180, // 155: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	89,  // 156: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	88,  // 157: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	93,  // 158: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	163, // 159: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	95,  // 160: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	42,  // 161: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	26,  // 162: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	101, // 163: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	102, // 164: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	100, // 165: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	4,   // 166: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	4,   // 167: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	26,  // 168: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	241, // 169: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	242, // 170: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	20,  // 171: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	243, // 172: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	5,   // 173: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	99,  // 174: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	98,  // 175: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	244, // 176: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	4,   // 177: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	103, // 178: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	21,  // 179: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	98,  // 180: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	19,  // 181: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	49,  // 182: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	101, // 183: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	4,   // 184: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	101, // 185: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	4,   // 186: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	83,  // 187: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	10,  // 188: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	97,  // 189: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	245, // 190: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	92,  // 191: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	26,  // 192: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	26,  // 193: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	246, // 194: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	4,   // 195: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	26,  // 196: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	112, // 197: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	12,  // 198: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	26,  // 199: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	113, // 200: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	16,  // 201: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	26,  // 202: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	22,  // 203: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	200, // 204: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	122, // 205: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	247, // 206: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	248, // 207: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	22,  // 208: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	127, // 209: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	3,   // 210: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	249, // 211: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	250, // 212: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	128, // 213: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	137, // 214: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	3,   // 215: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	22,  // 216: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	251, // 217: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	252, // 218: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	101, // 219: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	253, // 220: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	4,   // 221: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	137, // 222: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	20,  // 223: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	136, // 224: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	254, // 225: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	137, // 226: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	255, // 227: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	22,  // 228: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 229: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 230: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 231: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 232: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 233: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	146, // 234: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	190, // 235: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	26,  // 236: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	157, // 237: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	158, // 238: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	159, // 239: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	160, // 240: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	166, // 241: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	167, // 242: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	70,  // 243: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	168, // 244: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	171, // 245: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	181, // 246: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	189, // 247: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	162, // 248: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	169, // 249: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	161, // 250: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	170, // 251: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	75,  // 252: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	76,  // 253: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	182, // 254: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	78,  // 255: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	188, // 256: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	171, // 257: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	177, // 258: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	178, // 259: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	179, // 260: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	155, // 261: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	156, // 262: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	29,  // 263: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	183, // 264: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	160, // 265: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	163, // 266: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	42,  // 267: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	164, // 268: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	165, // 269: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	184, // 270: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	47,  // 271: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	186, // 272: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	187, // 273: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	43,  // 274: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	77,  // 275: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	147, // 276: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	148, // 277: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	149, // 278: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	151, // 279: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	153, // 280: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	185, // 281: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	158, // 282: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	65,  // 283: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	61,  // 284: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	59,  // 285: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	208, // 286: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	209, // 287: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	213, // 288: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	175, // 289: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	218, // 290: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	220, // 291: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	201, // 292: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	48,  // 293: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	256, // 294: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	12,  // 295: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	30,  // 296: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	27,  // 297: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	17,  // 298: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	257, // 299: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	157, // 300: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	158, // 301: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 302: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	31,  // 303: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	4,   // 304: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	4,   // 305: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	258, // 306: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	259, // 307: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	172, // 308: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	174, // 309: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	174, // 310: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	86,  // 311: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	172, // 312: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	4,   // 313: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	112, // 314: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	83,  // 315: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	215, // 316: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	97,  // 317: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	16,  // 318: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	108, // 319: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	196, // 320: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	115, // 321: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	191, // 322: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	194, // 323: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	214, // 324: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	94,  // 325: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	92,  // 326: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	111, // 327: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	197, // 328: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	5,   // 329: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	110, // 330: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	14,  // 331: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	150, // 332: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	73,  // 333: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	62,  // 334: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	173, // 335: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	176, // 336: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	198, // 337: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	198, // 338: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	203, // 339: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	205, // 340: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	217, // 341: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	193, // 342: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	192, // 343: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	195, // 344: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	26,  // 345: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	199, // 346: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	199, // 347: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	260, // 348: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	200, // 349: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	200, // 350: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	202, // 351: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	207, // 352: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	206, // 353: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	204, // 354: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	97,  // 355: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	115, // 356: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	206, // 357: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	202, // 358: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	113, // 359: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	113, // 360: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	86,  // 361: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	87,  // 362: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	86,  // 363: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	134, // 364: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	19,  // 365: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	261, // 366: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	219, // 367: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	11,  // 368: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	2,   // 369: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	2,   // 370: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 371: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	2,   // 372: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	11,  // 373: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	374, // [374:374] is the sub-list for method output_type
+	374, // [374:374] is the sub-list for method input_type
+	374, // [374:374] is the sub-list for extension type_name
+	374, // [374:374] is the sub-list for extension extendee
+	0,   // [0:374] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -24348,6 +24649,7 @@ func file_orrery_proto_init() {
 		(*Command_Archived)(nil),
 		(*Command_WriteWorker)(nil),
 		(*Command_HoldForTest)(nil),
+		(*Command_SettleHeld)(nil),
 	}
 	file_orrery_proto_msgTypes[37].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
@@ -24355,14 +24657,14 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[76].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[77].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[144].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[146].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -24419,24 +24721,25 @@ func file_orrery_proto_init() {
 		(*Request_WriteWorker)(nil),
 		(*Request_ListWorkers)(nil),
 		(*Request_HoldForTest)(nil),
+		(*Request_SettleHeld)(nil),
 	}
-	file_orrery_proto_msgTypes[183].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[185].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[199].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[201].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[203].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[205].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[216].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[218].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 	}
@@ -24446,7 +24749,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   260,
+			NumMessages:   262,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

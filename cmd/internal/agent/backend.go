@@ -16,7 +16,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Every member has the following methods of [httpapi.Backend].
@@ -213,20 +212,6 @@ func (b backend) ChooseState() error {
 		return orrery.Invalidf("%s is not a server, and has no state", b.name)
 	}
 	return b.replica.choose()
-}
-
-func (b backend) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
-	if b.raft == nil {
-		return errNoServer
-	}
-	return b.raft.Restore(ctx, r, runMissed)
-}
-
-func (b backend) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, error) {
-	if b.raft == nil {
-		return store.Restoration{}, errNoServer
-	}
-	return b.raft.PlanRestore(ctx, r)
 }
 
 var errNoServer = orrery.Errorf(orrery.Unavailable, "this member is not a server")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -22,7 +23,7 @@ func TestBackendWithoutRaft(t *testing.T) {
 		"to remove one":  b.RemovePeer(t.Context(), "s1"),
 		"to hand over":   b.TransferLeadership(t.Context()),
 		"a backup":       b.Backup(t.Context(), io.Discard),
-		"to restore one": b.Restore(t.Context(), strings.NewReader(""), false),
+		"to restore one": b.Restore(t.Context(), strings.NewReader(""), api.RestoreOptions{}),
 	} {
 		if !errors.Is(err, errNoServer) {
 			t.Errorf("asked for %s it says %v", what, err)

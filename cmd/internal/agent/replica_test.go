@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -254,7 +255,7 @@ func TestARestoreRaisesNoFalseAlarm_long(t *testing.T) {
 	}
 	servers[0].putManual("after")
 	servers[0].until("the restore", func() bool {
-		return servers[0].operator().RestoreSnapshot(t.Context(), bytes.NewReader(backup.Bytes()), false) == nil
+		return servers[0].operator().RestoreSnapshot(t.Context(), bytes.NewReader(backup.Bytes()), api.RestoreOptions{}) == nil
 	})
 	for _, s := range servers {
 		s.until("the restored state", func() bool { return s.has("before") && !s.has("after") })

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	orreryclient "github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 )
 
@@ -27,7 +28,7 @@ func (r *running) restore(snapshot []byte, runMissed bool) {
 	r.t.Helper()
 	var err error
 	r.until("restore", func() bool {
-		err = r.operator().RestoreSnapshot(r.t.Context(), bytes.NewReader(snapshot), runMissed)
+		err = r.operator().RestoreSnapshot(r.t.Context(), bytes.NewReader(snapshot), api.RestoreOptions{RunMissed: runMissed})
 		return orrery.CodeOf(err) != orrery.Unavailable
 	})
 	if err != nil {
@@ -79,7 +80,7 @@ func TestRestoreRepeatsNoRun(t *testing.T) {
 
 	r = start(t, devConfig(t)) // a new cluster cannot know
 	r.must("GET", "/v1/jobs?consistent=true", nil)
-	plan, err := r.operator().PlanRestore(t.Context(), bytes.NewReader(snapshot))
+	plan, err := r.operator().PlanRestore(t.Context(), bytes.NewReader(snapshot), api.RestoreOptions{})
 	if err != nil || len(plan.Missed) != 1 || plan.Missed[0].Job != "bill" || plan.Runs < 3 {
 		t.Fatalf("the plan is %+v, %v", plan, err)
 	}

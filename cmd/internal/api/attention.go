@@ -7,7 +7,7 @@ type Attention struct {
 	Job   string `json:"job"`
 	Scope string `json:"scope,omitempty"`
 	Owner string `json:"owner,omitempty"`
-	Kind  string `json:"kind" enum:"late,paused,failed,missed,unplaced,stranded,waiting,trigger,notification" doc:"most urgent first"`
+	Kind  string `json:"kind" enum:"late,paused,held,failed,missed,unplaced,stranded,waiting,trigger,notification" doc:"most urgent first"`
 	Cause string `json:"cause" doc:"a clause, such as: no ping arrived in time"`
 	Cure  Cure   `json:"cure"`
 
@@ -27,7 +27,7 @@ type Attention struct {
 
 // Cure is the one thing to do about an [Attention].
 type Cure struct {
-	Action    string `json:"action" enum:"retry,retry_bookings,run,done,edit,inspect" doc:"retry the execution or mark it as done; retry the job's failed bookings, run or edit it; inspect: the cure is outside the cluster, or needs a decision"`
+	Action    string `json:"action" enum:"retry,retry_bookings,release_bookings,run,done,edit,inspect" doc:"retry the execution or mark it as done; retry the job's failed bookings, release or discard its held ones, run or edit it; inspect: the cure is outside the cluster, or needs a decision"`
 	Job       string `json:"job" doc:"that the action is for; often an earlier one in the chain"`
 	Execution string `json:"execution,omitempty"`
 	Advice    string `json:"advice,omitempty" doc:"what to do, as a clause, where the action does not say it"`
@@ -36,12 +36,13 @@ type Cure struct {
 
 // The actions of a [Cure].
 const (
-	CureRetry         = "retry"
-	CureRetryBookings = "retry_bookings"
-	CureRun           = "run"
-	CureDone          = "done"
-	CureEdit          = "edit"
-	CureInspect       = "inspect"
+	CureRetry           = "retry"
+	CureRetryBookings   = "retry_bookings"
+	CureReleaseBookings = "release_bookings"
+	CureRun             = "run"
+	CureDone            = "done"
+	CureEdit            = "edit"
+	CureInspect         = "inspect"
 )
 
 // String returns the advice and the command.

@@ -7,7 +7,7 @@ type Booking struct {
 	Job       string    `json:"job"`
 	Key       string    `json:"key"`
 	At        time.Time `json:"at" doc:"when it is due; once it has ended, when it ended"`
-	State     string    `json:"state" enum:"waiting,started,succeeded,failed,lost,cancelled,skipped"`
+	State     string    `json:"state" enum:"waiting,held,started,succeeded,failed,lost,cancelled,skipped" doc:"held: it may have run before a restore, and waits to be released or discarded"`
 	Execution string    `json:"execution,omitempty" doc:"its run, or the last repair of that; absent while it waits, or if it was cancelled"`
 	Reason    string    `json:"reason,omitempty" doc:"why its run did not succeed, as in an execution"`
 	Error     string    `json:"error,omitempty" doc:"why the values of its call, file or message do not fit the job"`
@@ -17,4 +17,10 @@ type Booking struct {
 	Caller    string    `json:"caller,omitempty" doc:"who called the webhook, as in an execution"`
 	Member    string    `json:"member,omitempty" doc:"member that has the file"`
 	By        string    `json:"by,omitempty" doc:"name of the API token"`
+}
+
+// Settled is the result of releasing or discarding held bookings.
+type Settled struct {
+	Settled int `json:"settled" doc:"how many this request has released or discarded; at most 1,000"`
+	Held    int `json:"held" doc:"how many of the job are still held"`
 }

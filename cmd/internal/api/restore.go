@@ -3,8 +3,19 @@ package api
 import (
 	"time"
 
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/store"
 )
+
+// RestoreOptions are the choices of a restore.
+type RestoreOptions struct {
+	RunMissed bool
+	Access    restore.Access
+	Archive   ArchiveAddress // that knows what has run since; zero: the one that the snapshot names
+}
+
+// ArchiveAddress is where an archive is.
+type ArchiveAddress struct{ URL, Endpoint, Region string }
 
 // RestorePlan says what restoring a snapshot would do, besides replacing the state.
 type RestorePlan struct {
@@ -15,8 +26,16 @@ type RestorePlan struct {
 	Runs   int         `json:"runs" doc:"number of executions that run_missed would start"`
 	Missed []MissedJob `json:"missed" doc:"the first 10,000 of these jobs, by name"`
 
-	Tokens  []string `json:"tokens,omitempty" doc:"tokens of the snapshot that are valid again, as scope/name; only an empty cluster takes them"`
-	Workers []string `json:"workers,omitempty" doc:"remote workers of the snapshot that may connect again; only an empty cluster takes them"`
+	Tokens  []string `json:"tokens,omitempty" doc:"tokens of the snapshot that are valid again, as scope/name"`
+	Workers []string `json:"workers,omitempty" doc:"remote workers of the snapshot that may connect again"`
+
+	Own             bool     `json:"own" doc:"the snapshot is of this cluster, or of one that this cluster was restored from"`
+	Access          string   `json:"access" enum:"cluster,snapshot" doc:"whose roles, tokens, remote workers and secrets the cluster has afterwards"`
+	Archive         string   `json:"archive,omitempty" doc:"address of the archive that was asked what has happened since the snapshot"`
+	ArchiveWarnings []string `json:"archive_warnings,omitempty" doc:"what of it could not be read"`
+
+	Changes     []RestoreChange `json:"changes" doc:"all effects but those on due times; the first 10,000"`
+	MoreChanges int             `json:"more_changes,omitempty" doc:"number of the others"`
 }
 
 // MissedJob describes the work that a job has missed since a snapshot.
@@ -28,8 +47,8 @@ type MissedJob struct {
 	Runs int       `json:"runs" doc:"number of executions that run_missed would start"`
 }
 
-// maxMissedJobs bounds the jobs in a plan to about a megabyte.
-const maxMissedJobs = 10_000
+// maxPlanRows bounds each list of a plan to about a megabyte, besides its names.
+const maxPlanRows = 10_000
 
 // FromRestoration converts the store's report on a restore to its JSON form.
 func FromRestoration(r store.Restoration) RestorePlan {
@@ -40,10 +59,24 @@ func FromRestoration(r store.Restoration) RestorePlan {
 		Missed:         []MissedJob{},
 		Tokens:         r.Tokens,
 		Workers:        r.Workers,
+		Own:            r.Plan.Own,
+		Access:         string(r.Plan.Access),
+		Changes:        []RestoreChange{},
+	}
+	if archived := r.Plan.Archived; archived != nil {
+		plan.Archive = archived.Archive
+		plan.ArchiveWarnings = archived.Warnings
+	}
+	for _, change := range r.Plan.Changes() {
+		if len(plan.Changes) < maxPlanRows {
+			plan.Changes = append(plan.Changes, fromChange(change))
+		} else {
+			plan.MoreChanges++
+		}
 	}
 	for _, m := range r.Missed {
 		plan.Runs += m.Runs
-		if len(plan.Missed) < maxMissedJobs {
+		if len(plan.Missed) < maxPlanRows {
 			plan.Missed = append(plan.Missed, MissedJob{
 				Job:  m.Job,
 				From: m.From.UTC(),

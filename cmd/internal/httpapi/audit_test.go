@@ -234,6 +234,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true,
 		"releaseExecution": true, "retryExecution": true, "markDone": true,
 		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
+		"releaseBookings": true, "discardBookings": true,
 		"book": true, "setArchive": true, "flushArchive": true, "deleteArchive": true,
 	}
 	// Privileged, but read-only.

@@ -57,11 +57,10 @@ type Backend interface {
 	// the states differ and none has a majority.
 	ChooseState() error
 
-	// Backup is only called on servers, Restore and PlanRestore only on the leader. Restore skips the work that
-	// was missed since the snapshot, unless runMissed is set. PlanRestore changes nothing.
+	// Backup is only called on servers, Restore and PlanRestore only on the leader. PlanRestore changes nothing.
 	Backup(context.Context, io.Writer) error
-	Restore(ctx context.Context, snapshot io.Reader, runMissed bool) error
-	PlanRestore(ctx context.Context, snapshot io.Reader) (store.Restoration, error)
+	Restore(ctx context.Context, snapshot io.Reader, how api.RestoreOptions) error
+	PlanRestore(ctx context.Context, snapshot io.Reader, how api.RestoreOptions) (store.Restoration, error)
 
 	// Recording describes the recording of this member's latest decisions.
 	Recording() (api.Recording, error)

@@ -64,6 +64,24 @@ var bookingRoutes = []operation{{
 	body:     bodyValues,
 	response: typeOf[[]api.Execution](),
 	handler:  plain(retryBooking),
+}, {
+	method:   "POST",
+	path:     "/v1/jobs/{job}/bookings:release",
+	id:       "releaseBookings",
+	summary:  "let bookings run that a restore holds",
+	needs:    runScope,
+	common:   prettyWrite,
+	response: typeOf[api.Settled](),
+	handler:  withParams(settleHeld(true)),
+}, {
+	method:   "POST",
+	path:     "/v1/jobs/{job}/bookings:discard",
+	id:       "discardBookings",
+	summary:  "end bookings that a restore holds, without running them",
+	needs:    runScope,
+	common:   prettyWrite,
+	response: typeOf[api.Settled](),
+	handler:  withParams(settleHeld(false)),
 }}
 
 type bookParams struct {
@@ -86,6 +104,7 @@ type listBookingsParams struct {
 	Limit    int      `query:"limit" default:"100" max:"500" doc:"number of bookings; default 100, at most 500"`
 	Done     bool     `query:"done" doc:"those that have ended, instead of those that wait"`
 	Failed   bool     `query:"failed" doc:"those whose last run has failed or was lost, instead of those that wait"`
+	Held     bool     `query:"held" doc:"those that a restore holds, instead of those that wait"`
 	After    api.Time `query:"after" doc:"for the next page: at of the last booking"`
 	AfterKey string   `query:"after_key" doc:"with after: key of the last booking"`
 }
@@ -95,6 +114,7 @@ func listBookings(c *call, q listBookingsParams) error {
 		Job:      c.r.PathValue("job"),
 		Done:     q.Done,
 		Failed:   q.Failed,
+		Held:     q.Held,
 		AfterNs:  wire.Nanos(q.After.Time),
 		AfterKey: q.AfterKey,
 		Limit:    uint64(q.Limit),
@@ -129,4 +149,14 @@ func retryBooking(c *call) error {
 		return err
 	}
 	return c.replyRepair(runs.RetryBooking(c.client(), c.r.PathValue("job"), c.r.PathValue("key"), values))
+}
+
+type settleHeldParams struct {
+	Key string `query:"key" doc:"of one booking; default: the earliest 1,000"`
+}
+
+func settleHeld(run bool) func(*call, settleHeldParams) error {
+	return func(c *call, q settleHeldParams) error {
+		return c.reply(c.client().SettleHeld(&orrerypb.SettleHeld{Job: c.r.PathValue("job"), Key: q.Key, Run: run}))
+	}
 }

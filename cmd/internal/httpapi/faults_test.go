@@ -54,9 +54,11 @@ func (m *failingBackend) ChooseState() error                       { return m.ne
 func (m *failingBackend) Peers() ([]api.Peer, error)               { return []api.Peer{}, m.next() }
 func (m *failingBackend) Recording() (api.Recording, error)        { return api.Recording{Limit: 1}, m.next() }
 
-func (m *failingBackend) Restore(context.Context, io.Reader, bool) error { return m.next() }
+func (m *failingBackend) Restore(context.Context, io.Reader, api.RestoreOptions) error {
+	return m.next()
+}
 
-func (m *failingBackend) PlanRestore(context.Context, io.Reader) (store.Restoration, error) {
+func (m *failingBackend) PlanRestore(context.Context, io.Reader, api.RestoreOptions) (store.Restoration, error) {
 	return store.Restoration{}, m.next()
 }
 

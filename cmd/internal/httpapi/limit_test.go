@@ -104,7 +104,7 @@ func TestSlowUploads(t *testing.T) {
 // slowRestorer takes as long as the restore of a large state.
 type slowRestorer struct{ alone }
 
-func (slowRestorer) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, error) {
+func (slowRestorer) PlanRestore(ctx context.Context, r io.Reader, _ api.RestoreOptions) (store.Restoration, error) {
 	_, err := io.Copy(io.Discard, r)
 	time.Sleep(3 * writeTimeout)
 	return store.Restoration{}, errors.Join(err, ctx.Err())

@@ -438,6 +438,9 @@ var cells = map[string]cell{
 	"retryBooking":   {path: "/v1/jobs/%-fails/bookings/$id/retry", prepare: bookingFails},
 	"cancelBooking":  {path: "/v1/jobs/%-job/bookings/%-spare", prepare: sending("POST", aBooking, "")},
 
+	"releaseBookings": {path: "/v1/jobs/%-job/bookings:release"},
+	"discardBookings": {path: "/v1/jobs/%-job/bookings:discard"},
+
 	"convertCalendar":      {body: "2100-01-01,New Year"},
 	"listCalendars":        {},
 	"showCalendar":         {path: "/v1/calendars/%-days"},

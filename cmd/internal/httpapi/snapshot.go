@@ -7,7 +7,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -35,12 +37,12 @@ var snapshotRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/snapshot:plan",
 	id:       "planRestore",
-	summary:  "preview a restore: the missed work that it would skip, or run with run_missed",
+	summary:  "preview a restore: all that it would run, hold, stop, drop or revive",
 	needs:    adminCluster,
 	common:   prettyOnly,
 	body:     bodyStream,
 	response: typeOf[api.RestorePlan](),
-	handler:  plain(planRestore),
+	handler:  withParams(planRestore),
 }}
 
 // saveSnapshot sends a snapshot of the leader's state. If it fails midway, the connection is aborted.
@@ -100,27 +102,50 @@ func saveInOldForm(c *call) error {
 	return cmp.Or(err, <-copied)
 }
 
-type restoreSnapshotParams struct {
-	RunMissed bool `query:"run_missed" doc:"run the work that was due or open since the snapshot, according to each job's misfire and on_lost"`
+type restoreParams struct {
+	RunMissed bool   `query:"run_missed" doc:"run the work that was due or open since the snapshot, according to each job's misfire and on_lost, and hold nothing"`
+	Access    string `query:"access" doc:"whose roles, tokens, remote workers and secrets to have: cluster or snapshot; default: the cluster's if the snapshot is its own"`
+	Archive   string `query:"archive" doc:"address of the archive that knows what has run since; default: the one that the snapshot names"`
+	Endpoint  string `query:"endpoint" doc:"of that archive"`
+	Region    string `query:"region" doc:"of that archive"`
+}
+
+func (q restoreParams) options() (how api.RestoreOptions, err error) {
+	at := api.ArchiveAddress{URL: q.Archive, Endpoint: q.Endpoint, Region: q.Region}
+	if at != (api.ArchiveAddress{}) {
+		if err := archive.Location(at).Validate(); err != nil {
+			return how, orrery.Invalidf("archive: %v", err)
+		}
+	}
+	access, err := restore.ParseAccess(q.Access)
+	return api.RestoreOptions{RunMissed: q.RunMissed, Access: access, Archive: at}, err
 }
 
 // restoreSnapshot replaces the state of the cluster.
-func restoreSnapshot(c *call, q restoreSnapshotParams) error {
+func restoreSnapshot(c *call, q restoreParams) error {
+	how, err := q.options()
+	if err != nil {
+		return err
+	}
 	if done, err := toLeader(c); done {
 		return err
 	}
-	if err := c.api.backend.Restore(c.r.Context(), slowBody{c}, q.RunMissed); err != nil {
+	if err := c.api.backend.Restore(c.r.Context(), slowBody{c}, how); err != nil {
 		return err
 	}
 	return c.json(http.StatusOK, "restored")
 }
 
 // planRestore says what restoreSnapshot would do.
-func planRestore(c *call) error {
+func planRestore(c *call, q restoreParams) error {
+	how, err := q.options()
+	if err != nil {
+		return err
+	}
 	if done, err := toLeader(c); done {
 		return err
 	}
-	r, err := c.api.backend.PlanRestore(c.r.Context(), slowBody{c})
+	r, err := c.api.backend.PlanRestore(c.r.Context(), slowBody{c}, how)
 	if err != nil {
 		return err
 	}

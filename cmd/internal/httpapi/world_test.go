@@ -373,17 +373,18 @@ func (m *member) Lags() map[string]uint64 { return m.lags }
 func (m *member) Peers() ([]api.Peer, error) {
 	return []api.Peer{{Node: "a", ID: "a", Address: "127.0.0.1:6868", Leader: true, Voter: true}}, nil
 }
-func (m *member) Restore(_ context.Context, r io.Reader, runMissed bool) error {
+func (m *member) Restore(_ context.Context, r io.Reader, how api.RestoreOptions) error {
 	text, err := io.ReadAll(r)
-	if runMissed {
+	if how.RunMissed {
 		text = append(text, " and run what was missed"...)
 	}
 	m.called("restore %s", text)
 	return err
 }
-func (m *member) PlanRestore(_ context.Context, r io.Reader) (store.Restoration, error) {
+func (m *member) PlanRestore(_ context.Context, r io.Reader, _ api.RestoreOptions) (store.Restoration, error) {
 	text, err := io.ReadAll(r)
-	return store.Restoration{Missed: []store.Missed{{Job: string(text), Open: 1, Runs: 1}}}, err
+	missed := []store.Missed{{Job: string(text), Open: 1, Runs: 1}}
+	return store.Restoration{Missed: missed, Plan: store.RestorePlan{Access: "cluster"}}, err
 }
 
 // reply is a recorded response.

@@ -66,7 +66,7 @@ export interface Attention {
   scope?: string;
   owner?: string;
   /** most urgent first */
-  kind: "late" | "paused" | "failed" | "missed" | "unplaced" | "stranded" | "waiting" | "trigger" | "notification";
+  kind: "late" | "paused" | "held" | "failed" | "missed" | "unplaced" | "stranded" | "waiting" | "trigger" | "notification";
   /** a clause, such as: no ping arrived in time */
   cause: string;
   cure: Cure;
@@ -170,7 +170,8 @@ export interface Booking {
   key: string;
   /** when it is due; once it has ended, when it ended */
   at: string;
-  state: "waiting" | "started" | "succeeded" | "failed" | "lost" | "cancelled" | "skipped";
+  /** held: it may have run before a restore, and waits to be released or discarded */
+  state: "waiting" | "held" | "started" | "succeeded" | "failed" | "lost" | "cancelled" | "skipped";
   /** its run, or the last repair of that; absent while it waits, or if it was cancelled */
   execution?: string;
   /** why its run did not succeed, as in an execution */
@@ -392,8 +393,8 @@ export interface Crowd {
 }
 
 export interface Cure {
-  /** retry the execution or mark it as done; retry the job's failed bookings, run or edit it; inspect: the cure is outside the cluster, or needs a decision */
-  action: "retry" | "retry_bookings" | "run" | "done" | "edit" | "inspect";
+  /** retry the execution or mark it as done; retry the job's failed bookings, release or discard its held ones, run or edit it; inspect: the cure is outside the cluster, or needs a decision */
+  action: "retry" | "retry_bookings" | "release_bookings" | "run" | "done" | "edit" | "inspect";
   /** that the action is for; often an earlier one in the chain */
   job: string;
   execution?: string;
@@ -1661,6 +1662,21 @@ export interface Rerun {
   next?: string;
 }
 
+export interface RestoreChange {
+  /** most urgent first */
+  effect: "run" | "hold" | "stop" | "continue" | "skip" | "unreadable" | "drop" | "revive" | "revert" | "keep";
+  /** job, booking, trigger, execution, backfill, notification, secret, token, login, worker, roles, settings, calendar, pause, resource or scope */
+  kind: string;
+  /** that the bookings or executions belong to */
+  job?: string;
+  count: number;
+  /** up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs */
+  names: Array<string>;
+  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "call_key";
+  /** the effect and its reason, as a clause */
+  why: string;
+}
+
 export interface RestorePlan {
   /** the schedule is paused afterwards: it is now, or was in the snapshot */
   schedule_paused: boolean;
@@ -1672,10 +1688,22 @@ export interface RestorePlan {
   runs: number;
   /** the first 10,000 of these jobs, by name */
   missed: Array<MissedJob>;
-  /** tokens of the snapshot that are valid again, as scope/name; only an empty cluster takes them */
+  /** tokens of the snapshot that are valid again, as scope/name */
   tokens?: Array<string>;
-  /** remote workers of the snapshot that may connect again; only an empty cluster takes them */
+  /** remote workers of the snapshot that may connect again */
   workers?: Array<string>;
+  /** the snapshot is of this cluster, or of one that this cluster was restored from */
+  own: boolean;
+  /** whose roles, tokens, remote workers and secrets the cluster has afterwards */
+  access: "cluster" | "snapshot";
+  /** address of the archive that was asked what has happened since the snapshot */
+  archive?: string;
+  /** what of it could not be read */
+  archive_warnings?: Array<string>;
+  /** all effects but those on due times; the first 10,000 */
+  changes: Array<RestoreChange>;
+  /** number of the others */
+  more_changes?: number;
 }
 
 export interface Retry {
@@ -1761,6 +1789,13 @@ export interface Session {
   member: string;
   /** the connection to this member does not use TLS: the token can be intercepted */
   clear?: boolean;
+}
+
+export interface Settled {
+  /** how many this request has released or discarded; at most 1,000 */
+  settled: number;
+  /** how many of the job are still held */
+  held: number;
 }
 
 export interface Span {

@@ -47,8 +47,28 @@ func (k Kept) Replace(t *kv.Tx, meta *orrerypb.StateMeta) {
 	}
 }
 
-// Revive is for a backup that is restored into an empty cluster at a time, in Unix nanoseconds. It drops the logins and
-// the expired tokens. It returns the tokens that are valid again, as scope/name, and the workers whose keys are.
+// DropToken removes a token of a backup, and reports whether there was one with that name in the scope.
+func DropToken(t *kv.Tx, scope, name string) bool {
+	found := slices.DeleteFunc(allTokens(t), func(token *orrerypb.TokenRecord) bool {
+		return token.Scope != scope || token.Name != name
+	})
+	dropTokens(t, found...)
+	return len(found) > 0
+}
+
+// VoidWorker removes a remote worker of a backup at a time, in Unix nanoseconds. It reports whether that was a member.
+func VoidWorker(t *kv.Tx, name string, at int64) bool {
+	w := LoadWorker(t, name)
+	if !IsMember(w) {
+		return false
+	}
+	w.RemovedNs = max(at, 1)
+	PutWorker(t, w)
+	return true
+}
+
+// Revive is for a backup whose access is restored at a time, in Unix nanoseconds. It drops the logins and the expired
+// tokens. It returns the tokens that are valid again, as scope/name, and the workers whose keys are.
 func Revive(t *kv.Tx, at int64) (tokens, workers []string) {
 	for _, token := range allTokens(t) {
 		if token.Scope != "" && token.ExpiresNs > at {

@@ -10,7 +10,9 @@ package archive
 
 import (
 	"cmp"
+	"slices"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
@@ -51,6 +53,7 @@ var (
 type Outbox struct {
 	*apply.Context
 	Limits Limits
+	Urgent []string // the actions of the audit entries that are written without delay
 }
 
 // IsOn reports whether an archive is set.
@@ -76,7 +79,8 @@ func (o Outbox) AddAudit(entry *orrerypb.AuditRecord) {
 		return
 	}
 	entry.ArchiveRow = o.add(&orrerypb.ArchiveRow{AtNs: entry.AtNs, Body: &orrerypb.ArchiveRow_Audit{Audit: entry}})
-	if entry.Action == ActionSet || entry.Action == ActionFlush { // they include their own entry
+	ownEntry := entry.Action == ActionSet || entry.Action == ActionFlush // they include it
+	if ownEntry || (o.Has(feature.Restores) && slices.Contains(o.Urgent, entry.Action)) {
 		o.Meta.Archive.Flush = entry.ArchiveRow
 	}
 }

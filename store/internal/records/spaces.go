@@ -32,51 +32,87 @@ type Space struct {
 	// Bundled saves memory where records are small and come by the million. A key or value from such a space keeps its
 	// whole bundle in memory.
 	Bundled bool
+
+	// Restore is zero for a derived space, which follows the others.
+	Restore Restore
 }
 
 // The whole cluster.
 var (
 	// Meta has the settings and counters.
-	Meta = Single{declare(Space{Prefix: snapshotfile.MetaKey, Record: (*orrerypb.StateMeta)(nil)})}
+	Meta = Single{declare(Space{
+		Prefix: snapshotfile.MetaKey, Record: (*orrerypb.StateMeta)(nil),
+		Restore: named(FromBoth, settingsSubject),
+	})}
 
 	// InForce has the pauses of jobs that are in force. It is absent if there are none.
-	InForce = Single{declare(Space{Prefix: "in-force", Record: (*orrerypb.Holds)(nil)})}
+	InForce = Single{declare(Space{
+		Prefix: "in-force", Record: (*orrerypb.Holds)(nil),
+		Restore: unnamed(FromSnapshot, "the next leader computes it from the pauses"),
+	})}
 
 	// Days counts the ends of executions, by the start of their day.
-	Days = ByInstant{declare(Space{Prefix: "day/", Record: (*orrerypb.DayCount)(nil)})}
+	Days = ByInstant{declare(Space{
+		Prefix: "day/", Record: (*orrerypb.DayCount)(nil),
+		Restore: unnamed(FromSnapshot, "it only counts the history"),
+	})}
 
 	// Boots has the last boot of each member's machine that was handled.
-	Boots = ByName{declare(Space{Prefix: "boot/", Record: (*orrerypb.Boot)(nil)})}
+	Boots = ByName{declare(Space{
+		Prefix: "boot/", Record: (*orrerypb.Boot)(nil),
+		Restore: unnamed(FromBoth, "the cluster's win, so no job runs twice for a boot"),
+	})}
 
 	// Requests has the answers that retries get, by request id.
-	Requests = ByName{declare(Space{Prefix: "request/", Record: (*orrerypb.RequestRecord)(nil), Bundled: true})}
+	Requests = ByName{declare(Space{
+		Prefix: "request/", Record: (*orrerypb.RequestRecord)(nil), Bundled: true,
+		Restore: unnamed(FromSnapshot, "a retry of an earlier request that has no answer is refused"),
+	})}
 
 	// RequestAges has the same request ids, by when they were issued.
 	RequestAges = ByTimeAndName{declare(Space{Prefix: "asked/", Derived: true, Bundled: true})}
 
 	// Notifications has those that wait to be sent.
-	Notifications = ByID{declare(Space{Prefix: "note/", Record: (*orrerypb.Notification)(nil)})}
+	Notifications = ByID{declare(Space{
+		Prefix: "note/", Record: (*orrerypb.Notification)(nil),
+		Restore: named(FromEither, notificationSubject),
+	})}
 
 	// Audit is the audit log.
-	Audit = ByTime{declare(Space{Prefix: "audit/", Record: (*orrerypb.AuditRecord)(nil), Bundled: true})}
+	Audit = ByTime{declare(Space{
+		Prefix: "audit/", Record: (*orrerypb.AuditRecord)(nil), Bundled: true,
+		Restore: unnamed(FromBoth, "no entry is lost"),
+	})}
 
 	// Archive is the archive's outbox, by the number of each row.
-	Archive = ByID{declare(Space{Prefix: "archive/", Record: (*orrerypb.ArchiveRow)(nil)})}
+	Archive = ByID{declare(Space{
+		Prefix: "archive/", Record: (*orrerypb.ArchiveRow)(nil),
+		Restore: unnamed(FromCluster, "the snapshot's rows are for the archive of its own cluster"),
+	})}
 )
 
 // Access.
 var (
 	// Tokens has tokens and logins.
-	Tokens = ByID{declare(Space{Prefix: "token/", Record: (*orrerypb.TokenRecord)(nil)})}
+	Tokens = ByID{declare(Space{
+		Prefix: "token/", Record: (*orrerypb.TokenRecord)(nil),
+		Restore: named(FromEither, tokenSubject),
+	})}
 
 	// TokenHashes has their ids, by their hash in hexadecimal.
 	TokenHashes = ByName{declare(Space{Prefix: "hash/", Derived: true})}
 
 	// Workers has the remote workers, including removed ones.
-	Workers = ByName{declare(Space{Prefix: "worker/", Record: (*orrerypb.WorkerRecord)(nil)})}
+	Workers = ByName{declare(Space{
+		Prefix: "worker/", Record: (*orrerypb.WorkerRecord)(nil),
+		Restore: named(FromEither, workerSubject),
+	})}
 
 	// Secrets has the sealed secrets.
-	Secrets = ByName{declare(Space{Prefix: "secret/", Record: (*orrerypb.SecretRecord)(nil)})}
+	Secrets = ByName{declare(Space{
+		Prefix: "secret/", Record: (*orrerypb.SecretRecord)(nil),
+		Restore: named(FromBoth, secretSubject),
+	})}
 
 	// SecretUsers has the uids of the jobs that refer to each secret, whether it is set or not.
 	SecretUsers = ByNameAndID{declare(Space{Prefix: "uses/", Derived: true})}
@@ -85,7 +121,10 @@ var (
 // Calendars, pauses, resources and scopes. Their keys contain a ref: the kind, a slash, and the name.
 var (
 	// Named has the versions of each.
-	Named = ByNameAndID{declare(Space{Prefix: "named/", Record: (*orrerypb.NamedRecord)(nil)})}
+	Named = ByNameAndID{declare(Space{
+		Prefix: "named/", Record: (*orrerypb.NamedRecord)(nil),
+		Restore: named(FromBoth, namedSubject),
+	})}
 
 	// Users has the uids of the jobs that name a calendar or a resource, or that a pause holds.
 	Users = ByNameAndID{declare(Space{Prefix: "user/", Derived: true})}
@@ -94,19 +133,31 @@ var (
 	UserCounts = ByName{declare(Space{Prefix: "users/", Derived: true})}
 
 	// Walks has the last of these uids that the leader has examined since the definition changed.
-	Walks = ByName{declare(Space{Prefix: "walk/"})}
+	Walks = ByName{declare(Space{
+		Prefix:  "walk/",
+		Restore: unnamed(FromSnapshot, "it is the leader's progress"),
+	})}
 )
 
 // Jobs. Unless a space says otherwise, its ids are their uids.
 var (
 	// Jobs has their states. A deleted job stays while anything refers to it.
-	Jobs = ByID{declare(Space{Prefix: "job/", Record: (*orrerypb.JobState)(nil)})}
+	Jobs = ByID{declare(Space{
+		Prefix: "job/", Record: (*orrerypb.JobState)(nil),
+		Restore: named(FromBoth, jobSubject),
+	})}
 
 	// Definitions has the versions of each job: the current one, recent ones, and those of open executions.
-	Definitions = ByOwner{declare(Space{Prefix: "def/", Record: (*orrerypb.JobRecord)(nil)})}
+	Definitions = ByOwner{declare(Space{
+		Prefix: "def/", Record: (*orrerypb.JobRecord)(nil),
+		Restore: unnamed(FromBoth, "the plan names their jobs"),
+	})}
 
 	// Dropped has the confirmed writes that the replay of an old log has lost, by the name of their job.
-	Dropped = ByName{declare(Space{Prefix: "dropped/", Record: (*orrerypb.DroppedWrite)(nil)})}
+	Dropped = ByName{declare(Space{
+		Prefix: "dropped/", Record: (*orrerypb.DroppedWrite)(nil),
+		Restore: unnamed(FromSnapshot, "status lists them"),
+	})}
 
 	// Names has the uid of the job that currently has each name.
 	Names = ByName{declare(Space{Prefix: "name/", Derived: true, Bundled: true})}
@@ -130,22 +181,40 @@ var (
 // Executions. Unless a space says otherwise, its ids are theirs, and its owners are the uids of their jobs.
 var (
 	// Executions has the open ones and the history.
-	Executions = ByID{declare(Space{Prefix: "exec/", Record: (*orrerypb.ExecutionRecord)(nil)})}
+	Executions = ByID{declare(Space{
+		Prefix: "exec/", Record: (*orrerypb.ExecutionRecord)(nil),
+		Restore: unnamed(FromBoth, "the plan names each open one as it is settled"),
+	})}
 
 	// Slots has the slots of each open execution that fans out, by their number.
-	Slots = ByOwner{declare(Space{Prefix: "slot/", Record: (*orrerypb.SlotRecord)(nil)})}
+	Slots = ByOwner{declare(Space{
+		Prefix: "slot/", Record: (*orrerypb.SlotRecord)(nil),
+		Restore: unnamed(FromBoth, "they follow their execution"),
+	})}
 
 	// LargeFields has the other fields of such an execution that grow with its slots.
-	LargeFields = ByID{declare(Space{Prefix: "shelf/", Record: (*orrerypb.ExecutionRecord)(nil)})}
+	LargeFields = ByID{declare(Space{
+		Prefix: "shelf/", Record: (*orrerypb.ExecutionRecord)(nil),
+		Restore: unnamed(FromBoth, "they follow their execution"),
+	})}
 
 	// ChainOutbox has the chain decisions that are due, by the parent execution and the uid of the child.
-	ChainOutbox = ByOwner{declare(Space{Prefix: "outbox/", Record: (*orrerypb.OutboxRow)(nil)})}
+	ChainOutbox = ByOwner{declare(Space{
+		Prefix: "outbox/", Record: (*orrerypb.OutboxRow)(nil),
+		Restore: unnamed(FromSnapshot, "they count as missed work of their job"),
+	})}
 
 	// Trees has the chains that are in progress, by their root.
-	Trees = ByID{declare(Space{Prefix: "tree/", Record: (*orrerypb.TreeRecord)(nil)})}
+	Trees = ByID{declare(Space{
+		Prefix: "tree/", Record: (*orrerypb.TreeRecord)(nil),
+		Restore: unnamed(FromSnapshot, "they follow their executions"),
+	})}
 
 	// Backfills has those that are in progress, and the latest others.
-	Backfills = ByID{declare(Space{Prefix: "backfill/", Record: (*orrerypb.BackfillRecord)(nil)})}
+	Backfills = ByID{declare(Space{
+		Prefix: "backfill/", Record: (*orrerypb.BackfillRecord)(nil),
+		Restore: named(FromSnapshot, backfillSubject),
+	})}
 
 	// Open has the executions that are not closed.
 	Open = ByJobVersion{declare(Space{Prefix: "open/", Derived: true})}
@@ -196,10 +265,16 @@ var (
 // Bookings. Their owners are the uids of their jobs, and their names are their keys.
 var (
 	// Bookings has all of them.
-	Bookings = ByOwnerAndName{declare(Space{Prefix: "book/", Record: (*orrerypb.Booking)(nil)})}
+	Bookings = ByOwnerAndName{declare(Space{
+		Prefix: "book/", Record: (*orrerypb.Booking)(nil),
+		Restore: unnamed(FromBoth, "the plan names each that waits as it is settled"),
+	})}
 
 	// WaitingBookings has those that have not started.
 	WaitingBookings = ByOwnerAndTime{declare(Space{Prefix: "booked/", Derived: true})}
+
+	// HeldBookings has those that a restore holds, in place of WaitingBookings.
+	HeldBookings = ByOwnerAndTime{declare(Space{Prefix: "doubt/", Derived: true})}
 
 	// DoneBookings has those that have ended.
 	DoneBookings = ByOwnerAndTime{declare(Space{Prefix: "spent/", Derived: true})}

@@ -2,11 +2,13 @@ package secrets
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -23,13 +25,17 @@ type Query struct {
 	JobName  func(uid uint64) string
 }
 
+var secretSealed = peek.FieldOf((*orrerypb.SecretRecord)(nil), "sealed")
+
 // List returns the requested secrets that the reader may know of, or all of those by name. Their sealed values are only
 // included on request, and only if the request names them.
 func (q Query) List(req *orrerypb.ListSecretsRequest) (views []*orrerypb.SecretView) {
 	names := req.Names
 	if len(names) == 0 {
-		q.Tx.Scan(records.Secrets.Prefix, "", func(key, _ string) bool {
-			names = append(names, records.Secrets.Name(key))
+		q.Tx.Scan(records.Secrets.Prefix, "", func(key, value string) bool {
+			if len(req.WithoutMark) == 0 || !strings.HasPrefix(peek.Bytes(value, secretSealed), string(req.WithoutMark)) {
+				names = append(names, records.Secrets.Name(key))
+			}
 			return true
 		})
 	}

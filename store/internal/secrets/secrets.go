@@ -25,6 +25,15 @@ func Load(t *kv.Tx, name string) *orrerypb.SecretRecord {
 	return records.Load[orrerypb.SecretRecord](t, records.Secrets.Key(name))
 }
 
+// All returns all secrets, by name.
+func All(t *kv.Tx) (all []*orrerypb.SecretRecord) {
+	t.Scan(records.Secrets.Prefix, "", func(key, _ string) bool {
+		all = append(all, records.Load[orrerypb.SecretRecord](t, key))
+		return true
+	})
+	return all
+}
+
 // Sealed returns the sealed values of the named secrets for a job of a scope. A secret that is not set is missing, and
 // one that the job may not use is empty. admin says that an admin wrote the job. The result is nil if none is set.
 func Sealed(t *kv.Tx, scopes *access.Scopes, scope string, names []string, admin bool) (sealed map[string][]byte) {

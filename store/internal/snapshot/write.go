@@ -26,6 +26,7 @@ const PackedFrom = 50_000
 type Point struct {
 	Index, Term uint64
 	Version     uint32
+	Cluster     string // that the state is a backup of; "": unknown, or it is none
 }
 
 // Bugs are faults that tests and simulations plant. Each also disables the checks of the writer and the reader, which
@@ -56,7 +57,7 @@ func NewWriter(content *kv.Map, at Point, bugs Bugs) Writer {
 	}
 	return Writer{
 		cut:    content.Cut(),
-		header: &orrerypb.SnapshotHeader{Format: format, Index: at.Index, Term: at.Term},
+		header: &orrerypb.SnapshotHeader{Format: format, Index: at.Index, Term: at.Term, Cluster: at.Cluster},
 		whole:  orrerypb.SnapshotTrailer{Records: uint64(content.Len()), Hash: content.Hash()},
 		bugs:   bugs,
 	}

@@ -28,6 +28,7 @@ func (c *Client) Book(ctx context.Context, job, at, key string, values map[strin
 // BookingQuery selects a page of a job's bookings. Its zero value is the first page of those that wait.
 type BookingQuery struct {
 	Failed bool        // those whose last run has failed or was lost instead
+	Held   bool        // those that a restore holds instead
 	After  api.Booking // the last of the previous page
 	Limit  int         // 0: the server's default
 }
@@ -37,6 +38,9 @@ func (c *Client) Bookings(ctx context.Context, job string, q BookingQuery) (all 
 	v := query("limit", api.FormatID(uint64(q.Limit)))
 	if q.Failed {
 		v.Set("failed", "true")
+	}
+	if q.Held {
+		v.Set("held", "true")
 	}
 	if q.After.Key != "" {
 		v.Set("after", q.After.At.Format(time.RFC3339Nano))
@@ -55,6 +59,15 @@ func (c *Client) Booking(ctx context.Context, job, key string) (b api.Booking, e
 // CancelBooking cancels a booking that waits, and returns it.
 func (c *Client) CancelBooking(ctx context.Context, job, key string) (b api.Booking, err error) {
 	return b, c.do(ctx, http.MethodDelete, jobPath(job, "bookings", key), nil, &b)
+}
+
+// SettleHeld releases or discards a booking that a restore holds or, without a key, a batch of a job's earliest.
+func (c *Client) SettleHeld(ctx context.Context, job, key string, run bool) (s api.Settled, err error) {
+	path := jobPath(job) + "/bookings:discard"
+	if run {
+		path = jobPath(job) + "/bookings:release"
+	}
+	return s, c.doWith(ctx, http.MethodPost, path, query("key", key), nil, &s)
 }
 
 // RetryBooking runs a booking again, with values in the place of those of their names, and returns the repair.

@@ -409,9 +409,9 @@ func (c *Client) SaveRecording(ctx context.Context, member string, plain bool, t
 	return c.download(ctx, "/v1/members/"+url.PathEscape(member)+"/recording/file", flag("plain", plain), to)
 }
 
-// RestoreSnapshot replaces the cluster's state. With runMissed, work that was missed since the snapshot runs.
-func (c *Client) RestoreSnapshot(ctx context.Context, from io.Reader, runMissed bool) error {
-	response, err := c.upload(ctx, "/v1/snapshot", flag("run_missed", runMissed), from)
+// RestoreSnapshot replaces the cluster's state.
+func (c *Client) RestoreSnapshot(ctx context.Context, from io.Reader, how api.RestoreOptions) error {
+	response, err := c.upload(ctx, "/v1/snapshot", restoreQuery(how), from)
 	if err != nil {
 		return err
 	}
@@ -419,8 +419,10 @@ func (c *Client) RestoreSnapshot(ctx context.Context, from io.Reader, runMissed 
 }
 
 // PlanRestore returns what RestoreSnapshot would do. The error is NotFound if the cluster runs an older release.
-func (c *Client) PlanRestore(ctx context.Context, from io.Reader) (plan api.RestorePlan, err error) {
-	response, err := c.upload(ctx, "/v1/snapshot:plan", nil, from)
+func (c *Client) PlanRestore(
+	ctx context.Context, from io.Reader, how api.RestoreOptions,
+) (plan api.RestorePlan, err error) {
+	response, err := c.upload(ctx, "/v1/snapshot:plan", restoreQuery(how), from)
 	if failed := new(failure); errors.As(err, &failed) && failed.status == http.StatusNotFound {
 		return plan, orrery.Errorf(orrery.NotFound, "%v", err)
 	}
@@ -429,6 +431,17 @@ func (c *Client) PlanRestore(ctx context.Context, from io.Reader) (plan api.Rest
 	}
 	defer response.Body.Close()
 	return plan, json.NewDecoder(response.Body).Decode(&plan)
+}
+
+func restoreQuery(how api.RestoreOptions) url.Values {
+	v := query("access", string(how.Access))
+	set(v, "archive", how.Archive.URL)
+	set(v, "endpoint", how.Archive.Endpoint)
+	set(v, "region", how.Archive.Region)
+	if how.RunMissed {
+		v.Set("run_missed", "true")
+	}
+	return v
 }
 
 func (c *Client) upload(ctx context.Context, path string, query url.Values, from io.Reader) (*http.Response, error) {

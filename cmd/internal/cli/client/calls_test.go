@@ -191,13 +191,13 @@ func TestCallsAreRequests(t *testing.T) {
 			c.Snapshot(ctx, io.Discard)
 		},
 		"POST /v1/snapshot state": func(ctx context.Context, c *Client) {
-			c.RestoreSnapshot(ctx, strings.NewReader("state"), false)
+			c.RestoreSnapshot(ctx, strings.NewReader("state"), api.RestoreOptions{})
 		},
 		"POST /v1/snapshot?run_missed=true state": func(ctx context.Context, c *Client) {
-			c.RestoreSnapshot(ctx, strings.NewReader("state"), true)
+			c.RestoreSnapshot(ctx, strings.NewReader("state"), api.RestoreOptions{RunMissed: true})
 		},
 		"POST /v1/snapshot:plan state": func(ctx context.Context, c *Client) {
-			c.PlanRestore(ctx, strings.NewReader("state"))
+			c.PlanRestore(ctx, strings.NewReader("state"), api.RestoreOptions{})
 		},
 		"GET /v1/members/m/recording": func(ctx context.Context, c *Client) { c.Recording(ctx, "m") },
 		"GET /v1/members/m/recording/file?plain=true": func(ctx context.Context, c *Client) {

@@ -70,7 +70,7 @@ func TestCallsWithoutKeyAreNotRetried(t *testing.T) {
 		"join":     func(c *Client) error { _, err := c.Join(context.Background()); return err },
 		"transfer": func(c *Client) error { return c.TransferLeader(context.Background()) },
 		"restore": func(c *Client) error {
-			return c.RestoreSnapshot(context.Background(), strings.NewReader("x"), false)
+			return c.RestoreSnapshot(context.Background(), strings.NewReader("x"), api.RestoreOptions{})
 		},
 	} {
 		r := &replies{all: []func(http.ResponseWriter){status(503, "no leader")}}

@@ -18,19 +18,21 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Backup writes a snapshot of this server's current state. The leader's is the most recent. It
-// is complete if the error is nil.
+// is complete if the error is nil, and names the cluster.
 func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 	from, err := l.snapshot(ctx)
 	if err != nil {
 		return withCode("back up the state", err)
 	}
 	defer from.Close()
-	if _, err := io.Copy(w, from); err != nil {
+	if err := snapshotfile.NameCluster(w, from, l.Cluster()); err != nil {
 		return orrery.Errorf(orrery.Unavailable, "back up the state: %v", err)
 	}
 	return nil
@@ -61,18 +63,33 @@ func (l *Log) snapshot(ctx context.Context) (from io.ReadCloser, err error) {
 // must be chosen before raft assigns it, while entries are still being appended.
 const restoreGap = 1 << 20
 
+// Terms say how a snapshot is restored. The zero value leaves out missed work, and knows only the two states.
+type Terms struct {
+	RunMissed bool
+
+	// With returns all options but the cluster's id. It is called while the cluster still works, and may take its time.
+	With func(backup *store.State) restore.Options
+}
+
+func (t Terms) options(backup *store.State, cluster string) (with restore.Options) {
+	if t.With != nil {
+		with = t.With(backup)
+	}
+	with.Cluster = cluster
+	return with
+}
+
 // Restore replaces the cluster's state with a snapshot from Backup, of this cluster or another.
 // Only the leader can do that, one at a time, and it steps down afterwards. See
-// [store.State.Adapt] for what is kept of the replaced state. Work that was missed since the
-// snapshot is left out, unless runMissed is set.
+// [store.State.Adapt] for what is kept of the replaced state.
 //
 // The error is Invalid if the snapshot is corrupt or of a newer format or version, and
 // Unavailable for other failures that changed nothing. Unknown means that the state may or may
 // not have been replaced.
-func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
+func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done store.Restoration, err error) {
 	const what = "restore the state"
 	if !l.replacing.CompareAndSwap(false, true) { // two would choose the same index
-		return orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
+		return done, orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
 	}
 	started := false
 	end := func() {
@@ -86,22 +103,24 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 	}()
 	backup, term, err := l.readBackup(what, r)
 	if err != nil {
-		return err
+		return done, err
 	}
 	defer backup.Close()
+	with := terms.options(backup, l.Cluster())
 	l.refuseProposals(true) // a due time that fired from now on would fire again in the restored state
 	if err := l.do(ctx, l.flush); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "%s: %v", what, err)
+		return done, orrery.Errorf(orrery.Unavailable, "%s: %v", what, err)
 	}
 	as, err := l.readCurrent(ctx, what)
 	if err != nil {
-		return err
+		return done, err
 	}
 	index := l.raft.LastIndex() + restoreGap
 	as.Index = index + 1
 	as.Term = term
-	as.SkipMissed = !runMissed
-	backup.Adapt(as)
+	as.SkipMissed = !terms.RunMissed
+	as.With = with
+	done = backup.Adapt(as)
 	var raised bytes.Buffer
 	snapshot := backup.Snapshot()
 	_, _ = snapshot.WriteTo(&raised) // writes to a buffer cannot fail
@@ -130,11 +149,11 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 	if l.leaderTerm() == 0 && l.raft.State() == raft.Leader {
 		l.stepDown()
 	}
-	return withCode(what, err)
+	return done, withCode(what, err)
 }
 
 // PlanRestore returns what Restore would do now, and changes nothing. Its errors are those of Restore.
-func (l *Log) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, error) {
+func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (store.Restoration, error) {
 	const what = "plan a restore"
 	if !l.replacing.CompareAndSwap(false, true) { // each needs the memory of two states
 		return store.Restoration{}, orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
@@ -145,11 +164,14 @@ func (l *Log) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, 
 		return store.Restoration{}, err
 	}
 	defer backup.Close()
+	with := terms.options(backup, l.Cluster())
 	as, err := l.readCurrent(ctx, what)
 	if err != nil {
 		return store.Restoration{}, err
 	}
 	as.Index, as.Term = backup.Index(), backup.Term()
+	as.SkipMissed = !terms.RunMissed
+	as.With = with
 	return backup.Adapt(as), nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,7 +47,7 @@ func TestARestoreOutlastsAHandover(t *testing.T) {
 		var backup bytes.Buffer
 		err := log.Backup(ctx, &backup)
 		done <- errors.Join(
-			err, log.Restore(ctx, &during{bytes.NewReader(backup.Bytes()), log.TransferLeadership}, false),
+			err, restoreInto(ctx, log, &during{bytes.NewReader(backup.Bytes()), log.TransferLeadership}),
 		)
 	}()
 	c.reaches("the end of the restore", func() bool { return len(done) == 1 })
@@ -77,9 +78,9 @@ func TestConcurrentRestores(t *testing.T) {
 	}
 	var other error
 	go func() {
-		done <- log.Restore(ctx, &during{bytes.NewReader(backup.Bytes()), func() {
-			other = log.Restore(ctx, bytes.NewReader(backup.Bytes()), false)
-		}}, false)
+		done <- restoreInto(ctx, log, &during{bytes.NewReader(backup.Bytes()), func() {
+			other = restoreInto(ctx, log, bytes.NewReader(backup.Bytes()))
+		}})
 	}()
 	c.reaches("the end of both", func() bool { return len(done) == 1 })
 	if err := <-done; err != nil || orrery.CodeOf(other) != orrery.Unavailable {
@@ -110,7 +111,7 @@ func TestNothingIsCommittedDuringARestore(t *testing.T) {
 		log.Propose(7, book.term, []byte("too late"))
 		return []byte("state"), true
 	}
-	go func() { done <- log.Restore(t.Context(), &backup, false) }()
+	go func() { done <- restoreInto(t.Context(), log, &backup) }()
 	c.reaches("the end of the restore", func() bool { return len(done) == 1 })
 	if err := <-done; err == nil {
 		t.Fatal("the restore has not failed")
@@ -162,4 +163,10 @@ func TestPeersFile(t *testing.T) {
 			t.Errorf("%s: %v\nwant %s, and what to write", name, err, c.want)
 		}
 	}
+}
+
+// restoreInto restores a snapshot on the default terms.
+func restoreInto(ctx context.Context, l *Log, snapshot io.Reader) error {
+	_, err := l.Restore(ctx, snapshot, Terms{})
+	return err
 }

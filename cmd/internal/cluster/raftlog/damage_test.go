@@ -180,7 +180,7 @@ func TestNoFallbackAcrossAReplacedState(t *testing.T) {
 	t.Parallel()
 	restore := func(p *patient) {
 		backup := p.snapshots(1)
-		p.do("the restore", func() error { return p.log.Restore(p.t.Context(), &backup, false) })
+		p.do("the restore", func() error { return restoreInto(p.t.Context(), p.log, &backup) })
 	}
 	for name, test := range map[string]struct {
 		replace func(*patient)
@@ -314,7 +314,7 @@ func TestACopyIsKnownUntilItIsConfirmed(t *testing.T) {
 	if p.log.Copied() != 0 {
 		t.Fatal("its own snapshot counts as a copy")
 	}
-	p.do("the restore", func() error { return p.log.Restore(t.Context(), &backup, false) })
+	p.do("the restore", func() error { return restoreInto(t.Context(), p.log, &backup) })
 	index, s := p.log.Copied(), p.c.servers[1]
 	p.c.reaches("an installed snapshot", func() bool { return p.states[1].state.Index() >= restoreGap })
 	for _, step := range []struct{ confirm, want uint64 }{{index - 1, index}, {index, 0}} {

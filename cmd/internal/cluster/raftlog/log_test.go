@@ -657,7 +657,7 @@ func TestBackupIsRestored(t *testing.T) {
 
 			damaged := append(bytes.Clone(backup.Bytes()), "more"...)
 			err := do("the restore of a damaged backup", func(l *Log) error {
-				return l.Restore(ctx, bytes.NewReader(damaged), false)
+				return restoreInto(ctx, l, bytes.NewReader(damaged))
 			})
 			if orrery.CodeOf(err) != orrery.Invalid ||
 				!strings.Contains(err.Error(), "unexpected data after the trailer") {
@@ -670,7 +670,7 @@ func TestBackupIsRestored(t *testing.T) {
 			lead := b.leader()
 			term := b.all[lead].term
 			if err := do("the restore", func(l *Log) error {
-				return l.Restore(ctx, bytes.NewReader(backup.Bytes()), false)
+				return restoreInto(ctx, l, bytes.NewReader(backup.Bytes()))
 			}); err != nil {
 				t.Fatal(err)
 			}
@@ -703,7 +703,7 @@ func TestOnlyTheLeaderRestores(t *testing.T) {
 	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.tune = steady })
 	c.servers[0].elect()
 	lead := b.leader()
-	err := c.servers[(lead+1)%3].log.Restore(t.Context(), strings.NewReader(""), false)
+	err := restoreInto(t.Context(), c.servers[(lead+1)%3].log, strings.NewReader(""))
 	if orrery.CodeOf(err) != orrery.Unavailable {
 		t.Errorf("a follower restores: %v", err)
 	}

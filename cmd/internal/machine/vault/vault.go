@@ -60,13 +60,20 @@ func derive(secret []byte, label string, size int) []byte {
 	return key
 }
 
+// Mark returns the bytes with which the values begin that this vault has sealed. Without a key, none begins so.
+func (v *Vault) Mark() []byte {
+	if v.aead == nil {
+		return make([]byte, header)
+	}
+	return append([]byte{formatVersion}, v.keyID...)
+}
+
 // Seal encrypts a value. The result differs each time. Without a cluster key, the error has code Invalid.
 func (v *Vault) Seal(name, value string) ([]byte, error) {
 	if v.aead == nil {
 		return nil, orrery.Invalidf("secret %q: the cluster has no encryption key: configure the same `encrypt` on all members (create one with `orrery keygen`)", name)
 	}
-	sealed := append([]byte{formatVersion}, v.keyID...)
-	return v.aead.Seal(sealed, nil, []byte(value), []byte(name)), nil
+	return v.aead.Seal(v.Mark(), nil, []byte(value), []byte(name)), nil
 }
 
 // Open decrypts the value of a secret. Errors have code Invalid, give the reason and never contain the

@@ -21,7 +21,7 @@ func Outlook(c *gateway.Client, name string) (o api.Outlook, err error) {
 	}
 	job, state := gateway.DefinitionOf(view), view.GetState()
 	o.Warnings = WaitWarnings(c, job, k.Config)
-	o.Bookings = int(state.GetBookings())
+	o.Bookings = int(state.GetBookings() - state.GetBookingsHeld())
 	o.Pauses = api.NotNull(k.Windows(k.Pauses.OfJob(job.Name, job.Scope()), time.Now(), time.Time{}, 1))
 	for _, name := range job.Days.Calendars() {
 		o.Warnings = append(o.Warnings, k.Config.Calendars.Warning(name, k.Today()))

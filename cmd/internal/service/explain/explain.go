@@ -116,10 +116,14 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 		return finish(why), err
 	}
 	why.Text += c.aboutEarlyRuns(view.GetState(), why.Due)
-	if state := view.GetState(); state.GetBookings() > 0 {
-		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.",
-			state.GetBookings(), formatNanos(state.GetBookedNs()))
-		why.Text += c.aboutHeldBookings(view)
+	state := view.GetState()
+	if held := state.GetBookingsHeld(); held > 0 {
+		why.Text += fmt.Sprintf(" Bookings that may have run before a restore, and are held: %d. "+
+			"See orrery booking list %s --held.", held, state.GetName())
+	}
+	if waiting := state.GetBookings() - state.GetBookingsHeld(); waiting > 0 {
+		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.", waiting, formatNanos(state.GetBookedNs()))
+		why.Text += c.aboutLateBookings(view)
 	}
 	about, err := c.aboutParents(wire.ToJob(view.GetRecord().GetJob()))
 	why.Text += about

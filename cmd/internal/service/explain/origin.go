@@ -57,8 +57,8 @@ func (c Cluster) aboutValues(r *orrerypb.ExecutionRecord) (text string) {
 	return text
 }
 
-// aboutHeldBookings says, with a leading space, why the first booking of a job waits past its time, or returns "".
-func (c Cluster) aboutHeldBookings(v *orrerypb.JobView) string {
+// aboutLateBookings says, with a leading space, why the first booking of a job waits past its time, or returns "".
+func (c Cluster) aboutLateBookings(v *orrerypb.JobView) string {
 	switch {
 	case wire.Time(v.GetState().GetBookedNs()).After(c.Now):
 		return ""

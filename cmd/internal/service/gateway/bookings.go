@@ -4,7 +4,9 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -16,6 +18,11 @@ func (c *Client) Bookings(r *orrerypb.ListBookingsRequest) (page []*orrerypb.Boo
 			return nil, 0, false, cmp.Or[error](
 				err, orrery.Errorf(orrery.Conflict, "failed bookings are listed once all servers run this release"),
 			)
+		}
+	}
+	if r.GetHeld() { // an older server would list those that wait
+		if s, err := c.Settings(); err != nil || !s.Has(feature.Restores) {
+			return nil, 0, false, err
 		}
 	}
 	if r.GetSearch() != "" {
@@ -67,4 +74,17 @@ func (c *Client) CancelBooking(job, key string) error {
 		},
 	})
 	return err
+}
+
+// SettleHeld releases or discards bookings that a restore holds.
+func (c *Client) SettleHeld(command *orrerypb.SettleHeld) (api.Settled, error) {
+	action := restore.ActionDiscard
+	if command.GetRun() {
+		action = restore.ActionRelease
+	}
+	done, err := c.write(change{
+		action: action, target: command.GetJob(),
+		body: &orrerypb.Request{Body: &orrerypb.Request_SettleHeld{SettleHeld: command}},
+	})
+	return api.Settled{Settled: int(done.GetSettled()), Held: int(done.GetStillHeld())}, err
 }

@@ -28,6 +28,18 @@ func (c *Client) Secrets(names ...string) ([]*orrerypb.SecretView, error) {
 	return response.GetSecrets(), err
 }
 
+// UnreadableSecrets describes the secrets that were encrypted with another key than this member's. It finds none until
+// all servers are upgraded.
+func (c *Client) UnreadableSecrets() ([]*orrerypb.SecretView, error) {
+	if s, err := c.Settings(); err != nil || !s.Has(feature.Restores) {
+		return nil, err
+	}
+	request := secretsRequest(nil, false)
+	request.GetListSecrets().WithoutMark = c.gateway.vault.Mark()
+	response, err := c.read(request)
+	return response.GetSecrets(), err
+}
+
 // SealedSecrets is Secrets with their encrypted values.
 func (c *Client) SealedSecrets(names []string) ([]*orrerypb.SecretView, error) {
 	response, err := c.read(secretsRequest(names, true))

@@ -205,6 +205,8 @@ func fromBooking(job string, b *orrerypb.Booking) api.Booking {
 		booking.State = outcome.String()
 	} else if booking.Execution != "" {
 		booking.State = "started"
+	} else if b.GetHeld() {
+		booking.State = "held"
 	}
 	booking.Trigger, booking.Caller = api.TriggerOf(b.GetKey(), b.GetSource(), b.GetAuthor())
 	booking.Values = api.FromValues(store.ShowValues(given.List()))

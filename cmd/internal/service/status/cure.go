@@ -28,6 +28,7 @@ var wordings = map[attention.Kind]wording{
 		"was paused by its failures",
 		"more jobs were paused by their failures",
 	},
+	attention.Held:   {"they may have run", "has bookings that a restore holds", "more jobs have held bookings"},
 	attention.Failed: {"no details are available", "failed", "more jobs failed"},
 	attention.Missed: {"it did not start in time", "missed a run", "more jobs missed a run"},
 	attention.Unplaced: {
@@ -91,6 +92,8 @@ func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord
 	switch k.Kind {
 	case attention.Late:
 		return s.whyLate(k, job)
+	case attention.Held:
+		return fmt.Sprintf("%d may have run before the restore", k.Bookings)
 	case attention.Stranded:
 		return whyStranded(k)
 	case attention.Failed, attention.Paused:
@@ -172,6 +175,10 @@ func cureOf(k *concern) api.Cure {
 	edit := func(advice string) api.Cure { return cure(api.CureEdit, k.Job, 0, advice, "job", "export", k.Job) }
 	broken := api.FormatID(k.Broken)
 	switch {
+	case k.Kind == attention.Held:
+		advice := "check orrery " + shellquote.Join("booking", "list", k.Job, "--held") +
+			", discard those that have run, and release the others"
+		return cure(api.CureReleaseBookings, k.Job, 0, advice, "booking", "release", k.Job, "--all")
 	case k.Kind == attention.Trigger:
 		return edit("repair what it watches, or edit the trigger")
 	case k.Kind == attention.Notification && k.ownWebhook:

@@ -149,3 +149,16 @@ func Measure(c *gateway.Client, set func(name, help string, counter bool, value 
 	)
 	set("orrery_pauses_of_all_jobs", "Pauses in force that cover all jobs.", false, float64(len(ofAll)))
 }
+
+// addUnreadable adds the secrets that a restore has brought from a cluster with another key.
+func addUnreadable(c *gateway.Client, s *api.Status) error {
+	all, err := c.UnreadableSecrets()
+	for _, secret := range first(all) {
+		s.Problem("secret %[1]s cannot be read, as it was encrypted with another encrypt key; jobs that use it: %[2]d; "+
+			"run orrery secret set %[1]s, or start all members with that key", secret.GetName(), secret.GetUses())
+	}
+	if more := len(all) - maxItems; more > 0 {
+		s.Problem("%d more secrets cannot be read", more)
+	}
+	return err
+}

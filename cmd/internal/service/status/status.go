@@ -136,7 +136,7 @@ func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 	addWorkers(&s, c.Members(), <-complaints)
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{
-		addCatalog, addDropped, addResources, addFills, addOutbox, addNext,
+		addCatalog, addDropped, addUnreadable, addResources, addFills, addOutbox, addNext,
 		r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes,
 	}
 	if !forOverview { // which is built every second

@@ -1,0 +1,89 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// evidenceTimeout is how long a restore reads the archive: some millions of runs, and half of what a client waits.
+const evidenceTimeout = 30 * time.Second
+
+func (b backend) Restore(ctx context.Context, r io.Reader, how api.RestoreOptions) error {
+	if b.raft == nil {
+		return errNoServer
+	}
+	done, err := b.raft.Restore(ctx, r, b.restoreTerms(ctx, how))
+	if err != nil {
+		return err
+	}
+	b.log.Warn("a snapshot was restored", "own", done.Plan.Own, "access", done.Plan.Access, "run_missed", how.RunMissed)
+	for _, change := range api.FromRestoration(done).Changes {
+		b.log.Info("effect of the restore",
+			"effect", change.Effect, "kind", change.Kind, "job", change.Job, "count", change.Count,
+			"names", change.FirstNames(), "reason", change.Reason)
+	}
+	return nil
+}
+
+func (b backend) PlanRestore(ctx context.Context, r io.Reader, how api.RestoreOptions) (store.Restoration, error) {
+	if b.raft == nil {
+		return store.Restoration{}, errNoServer
+	}
+	return b.raft.PlanRestore(ctx, r, b.restoreTerms(ctx, how))
+}
+
+func (b backend) restoreTerms(ctx context.Context, how api.RestoreOptions) raftlog.Terms {
+	return raftlog.Terms{RunMissed: how.RunMissed, With: func(backup *store.State) restore.Options {
+		with := restore.Options{Access: how.Access, Opens: func(name string, sealed []byte) bool {
+			_, err := b.vault.Open(name, sealed)
+			return err == nil
+		}}
+		at := how.Archive
+		if at.URL == "" {
+			own := backup.Meta().GetArchive().GetLocation()
+			at = api.ArchiveAddress{URL: own.GetUrl(), Endpoint: own.GetEndpoint(), Region: own.GetRegion()}
+		}
+		if at.URL != "" {
+			with.Archived = b.readEvidence(ctx, archive.Location(at), backup)
+		}
+		return with
+	}}
+}
+
+// readEvidence returns what an archive knows of the time since a backup, as far as it can be read.
+func (b backend) readEvidence(ctx context.Context, at archive.Location, backup *store.State) *restore.Evidence {
+	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
+	defer cancel()
+	evidence, missing := restore.NewEvidence(backup.Meta()), archive.Page{}
+	bucket, err := archive.Open(at, b.opts.Network)
+	if err == nil {
+		evidence, missing = archive.ReadEvidence(ctx, bucket, backup.Meta(), firstOpen(backup))
+		err = missing.Away
+		missing.Away = nil
+	}
+	evidence.Archive = at.URL
+	evidence.Warnings = missing.Warnings()
+	if err != nil {
+		evidence.Warnings = append(evidence.Warnings, fmt.Sprintf("%s cannot read all of it: %v", b.name, err))
+	}
+	return evidence
+}
+
+// firstOpen returns the lowest id of a state's open executions, or 0.
+func firstOpen(s *store.State) uint64 {
+	request := &orrerypb.ListExecutionsRequest{Open: true, Ascending: true, Limit: 1}
+	open := s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: request}}).GetExecutions()
+	if len(open) == 0 {
+		return 0
+	}
+	return open[0].GetId()
+}

@@ -1,0 +1,80 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/internal/restore"
+)
+
+// RestoreChange is one effect of a restore on some things of a kind.
+type RestoreChange struct {
+	Effect string   `json:"effect" enum:"run,hold,stop,continue,skip,unreadable,drop,revive,revert,keep" doc:"most urgent first"`
+	Kind   string   `json:"kind" doc:"job, booking, trigger, execution, backfill, notification, secret, token, login, worker, roles, settings, calendar, pause, resource or scope"`
+	Job    string   `json:"job,omitempty" doc:"that the bookings or executions belong to"`
+	Count  int      `json:"count"`
+	Names  []string `json:"names" doc:"up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs"`
+	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,call_key"`
+	Why    string   `json:"why" doc:"the effect and its reason, as a clause"`
+}
+
+// NamesShown is how many names of a change fit a line.
+const NamesShown = 5
+
+// FirstNames returns the first names, and the number of the others.
+func (c RestoreChange) FirstNames() string {
+	shown := c.Names[:min(len(c.Names), NamesShown)]
+	if more := c.Count - len(shown); more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(shown, ", "), more)
+	}
+	return strings.Join(shown, ", ")
+}
+
+func fromChange(c restore.Change) RestoreChange {
+	change := RestoreChange{
+		Effect: string(c.Effect), Kind: c.Kind, Job: c.Job, Count: c.Count, Names: c.Names, Reason: string(c.Reason),
+	}
+	for _, w := range changeWords {
+		if w.effect == c.Effect && w.reason == c.Reason && (w.kind == "" || w.kind == c.Kind) {
+			change.Why = w.why
+			break
+		}
+	}
+	return change
+}
+
+// changeWords words the changes. The first row that fits counts, and one without a kind fits all.
+var changeWords = []struct {
+	effect restore.Effect
+	kind   string
+	reason restore.Reason
+	why    string
+}{
+	{restore.Run, restore.KindTrigger, "", "files and messages that are not known to have run start now, and may run twice"},
+	{restore.Run, "", "", "starts now, although it may have run"},
+	{restore.Run, "", restore.NotDue, "starts at its time"},
+	{restore.Run, "", restore.StillWaits, "has not run, and starts at its time"},
+	{restore.Run, "", restore.WasOpen, "starts, or follows on_lost, although it may have run"},
+	{restore.Hold, restore.KindTrigger, "", "earlier files and messages are held unless it is known whether they have run"},
+	{restore.Hold, "", "", "may have run, or have been cancelled"},
+	{restore.Stop, "", restore.Since, "began after the snapshot, and is cancelled"},
+	{restore.Stop, "", restore.WasOpen, "was open in the snapshot, and may have run since"},
+	{restore.Stop, "", restore.HasRun, "was open in the snapshot, and has run since"},
+	{restore.Continue, "", "", "is open now, and stays so"},
+	{restore.Skip, "", restore.HasRun, "has run since the snapshot"},
+	{restore.Skip, "", restore.Cancelled, "was cancelled since the snapshot"},
+	{restore.Unreadable, "", "", "was encrypted with another encrypt key: its jobs fail until it is set again"},
+	{restore.Drop, restore.KindBooking, "", "waits in this cluster, and will not run"},
+	{restore.Drop, "", "", "is in this cluster now, and gone afterwards"},
+	{restore.Drop, "", restore.Since, "was booked after the snapshot, and no run is known: check it, and book it again"},
+	{restore.Drop, "", restore.Revoked, "was revoked or changed since the snapshot, and does not come back"},
+	{restore.Drop, "", restore.NotInCluster, "is only in the snapshot, and does not come back"},
+	{restore.Revive, restore.KindToken, "", "is valid, even if it was revoked unknown to the archive"},
+	{restore.Revive, restore.KindWorker, "", "may connect, even if it was deleted unknown to the archive"},
+	{restore.Revive, restore.KindNotification, "", "waits to be sent, and may have been"},
+	{restore.Revive, "", "", "comes from the snapshot"},
+	{restore.Revive, "", restore.Outdated, "was changed since, and has its old value: set it again"},
+	{restore.Revive, "", restore.CallKey, "lets callers start jobs: set it again if it was rotated since"},
+	{restore.Revert, "", "", "becomes as in the snapshot"},
+	{restore.Keep, "", "", "stays as in this cluster, although the snapshot differs"},
+}

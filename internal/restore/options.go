@@ -1,0 +1,40 @@
+package restore
+
+import "github.com/orrery-scheduler/orrery/internal/check"
+
+// Access says whose roles, tokens, remote workers and secrets a cluster has after a restore.
+type Access string
+
+// The choices.
+const (
+	AccessByID       Access = "" // the cluster's if the snapshot is its own, and otherwise the snapshot's
+	AccessOfCluster  Access = "cluster"
+	AccessOfSnapshot Access = "snapshot"
+)
+
+// ParseAccess reads a choice. The error has the code Invalid.
+func ParseAccess(text string) (Access, error) {
+	switch a := Access(text); a {
+	case AccessByID, AccessOfCluster, AccessOfSnapshot:
+		return a, nil
+	}
+	return "", check.Invalidf("access %.40q: expected cluster or snapshot", text)
+}
+
+// Options are what a restore gets besides the two states. The zero value knows nothing more.
+type Options struct {
+	Cluster string // the id of the cluster that is restored; "": unknown
+	Access  Access
+
+	// Archived is what the archive knows of the time since the snapshot; nil: nothing.
+	Archived *Evidence
+
+	// Opens reports whether the cluster can decrypt a secret; nil: it can.
+	Opens func(name string, sealed []byte) bool
+}
+
+// The actions of the audit log for the bookings that a restore holds.
+const (
+	ActionRelease = "release_booking"
+	ActionDiscard = "discard_booking"
+)

@@ -1,0 +1,22 @@
+package snapshotfile
+
+import (
+	"io"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// NameCluster copies a snapshot, and writes the id of its cluster into the header. Releases up to 1.1.0 ignore that.
+// It checks nothing after the header. Errors are those of [Reader], or of w.
+func NameCluster(w io.Writer, from io.Reader, cluster string) error {
+	r, h := NewReader(from), new(orrerypb.SnapshotHeader)
+	if err := r.ReadHeader(h); err != nil {
+		return err
+	}
+	h.Cluster = cluster
+	if err := writeFrame(w, Header, h); err != nil {
+		return err
+	}
+	_, err := io.Copy(w, r.from)
+	return err
+}

@@ -1,0 +1,183 @@
+package store
+
+import (
+	"slices"
+
+	protobuf "google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/secrets"
+)
+
+// A restore brings back no access that is known to be revoked. A cluster that restores its own backup knows all of that,
+// and keeps its roles, tokens, remote workers and secrets. Another takes those of the backup, less what the archive
+// has seen revoked.
+
+// revocations are the actions that may take access away. They reach the archive at once, for a rebuild to find.
+var revocations = []string{
+	ActionRevokeToken, ActionRemoveMember, ActionPutScope, ActionDeleteScope, ActionSetSecret, ActionRemoveSecret,
+}
+
+// chooseAccess returns whose access the restored state has. If the ids do not tell, a cluster keeps what it has.
+func (r *restorer) chooseAccess() restore.Access {
+	hasAccess := !r.as.Work.access.IsEmpty() || r.as.Work.catalog.Scoped()
+	switch {
+	case r.as.With.Access != restore.AccessByID:
+		return r.as.With.Access
+	case r.plan.Own, hasAccess && !r.knowsIDs():
+		return restore.AccessOfCluster
+	}
+	return restore.AccessOfSnapshot
+}
+
+// settleAccess returns the tokens and workers of the backup that are valid again.
+func (c backupTransaction) settleAccess() (tokens, workers []string) {
+	if c.plan.Access == restore.AccessOfCluster {
+		c.keepAccess()
+		c.keepSecrets()
+	} else {
+		c.revokeAgain()
+		c.Meta.LastToken = max(c.Meta.LastToken, c.as.Work.meta.GetLastToken())
+		tokens, workers = access.Revive(c.Tx, c.At)
+	}
+	c.nameSecrets()
+	return tokens, workers
+}
+
+// raiseFor raises the version for something of the replaced state. All servers offer its version. That takes one step:
+// a stop at version 7 would give the definitions its rules.
+func (c backupTransaction) raiseFor(f feature.Feature) {
+	c.raiseVersion(&orrerypb.RaiseVersion{Version: max(f.Version(), c.as.Work.meta.GetVersion())})
+}
+
+// keepAccess writes the scopes, tokens and remote workers of the replaced state. Scopes that only the backup has keep
+// confining their jobs, but give no roles.
+func (c backupTransaction) keepAccess() {
+	replaced := c.as.Work
+	if replaced.catalog.Scoped() || replaced.access.HasTokens() {
+		c.raiseVersion(&orrerypb.RaiseVersion{Version: feature.Scopes.Version()})
+	}
+	if replaced.access.HasWorkers() {
+		c.raiseFor(feature.Workers)
+	}
+	replaced.access.Replace(c.Tx, c.Meta)
+	for _, ref := range c.s.catalog.refs(wire.KindScope) {
+		if replaced.catalog.current(ref) == nil {
+			c.dropRoles(ref, restore.NotInCluster)
+		}
+	}
+	for _, ref := range replaced.catalog.refs(wire.KindScope) {
+		scope := replaced.catalog.current(ref)
+		if access.AdmitsPrograms(scope.Named.Team) {
+			c.raiseFor(feature.Pipelines)
+		}
+		if len(scope.Named.Team.GetQuotas()) > 0 {
+			c.raiseFor(feature.Quotas)
+		}
+		c.restoreNamed(scope)
+	}
+}
+
+// dropRoles takes the roles, pipelines and read_tokens from a scope of the backup, if it has that scope.
+func (c backupTransaction) dropRoles(ref string, reason restore.Reason) {
+	scope := protobuf.CloneOf(c.s.catalog.current(ref))
+	team := scope.GetNamed().GetTeam()
+	if len(team.GetRoles()) == 0 && !access.AdmitsPrograms(team) {
+		return
+	}
+	team.Roles = nil
+	team.Pipelines = nil
+	team.ReadTokens = nil
+	c.restoreNamed(scope)
+	c.name(restore.Drop, subject{restore.KindRoles, scope.Named.Name}, reason)
+}
+
+// keepSecrets writes the secrets of the replaced state. Those that only the backup has come back for its jobs, unless
+// they are the keys of webhooks that the cluster has removed, or there is no room for them.
+func (c backupTransaction) keepSecrets() {
+	kept, callKeys := map[string]bool{}, c.s.callKeys(c.Tx)
+	for _, secret := range c.as.Work.secrets {
+		c.raiseFor(feature.Secrets)
+		c.Tx.Put(records.Secrets.Key(secret.Name), records.Encode(secret))
+		kept[secret.Name] = true
+	}
+	for _, secret := range secrets.All(c.Tx) {
+		switch {
+		case kept[secret.Name]:
+		case callKeys[secret.Name] && c.plan.Own:
+			c.dropSecret(secret.Name)
+		case c.Tx.Count(records.Secrets.Prefix) > secrets.MaxSecrets:
+			c.Tx.Del(records.Secrets.Key(secret.Name))
+		}
+	}
+}
+
+func (c backupTransaction) dropSecret(name string) {
+	c.Tx.Del(records.Secrets.Key(name))
+	c.name(restore.Drop, subject{restore.KindSecret, name}, restore.Revoked)
+}
+
+// revokeAgain repeats the revocations since the backup, unless the operator has asked for the backup's access. The
+// audit log does not say what a scope or a secret was changed to, so any change counts as one.
+func (c backupTransaction) revokeAgain() {
+	if c.as.With.Access == restore.AccessOfSnapshot {
+		return
+	}
+	callKeys := c.s.callKeys(c.Tx)
+	for _, row := range c.since {
+		switch row.Action {
+		case ActionRevokeToken:
+			if access.DropToken(c.Tx, row.Scope, row.About) {
+				c.name(restore.Drop, subject{restore.KindToken, row.Scope + "/" + row.About}, restore.Revoked)
+			}
+		case ActionRemoveMember:
+			if access.VoidWorker(c.Tx, row.About, c.At) {
+				c.name(restore.Drop, subject{restore.KindWorker, row.About}, restore.Revoked)
+			}
+		case ActionPutScope, ActionDeleteScope:
+			c.dropRoles(refOf(wire.KindScope, row.About), restore.Revoked)
+		case ActionSetSecret, ActionRemoveSecret:
+			switch secret := (subject{restore.KindSecret, row.About}); {
+			case c.named[secret] || secrets.Load(c.Tx, row.About) == nil:
+			case callKeys[row.About]:
+				c.dropSecret(row.About)
+			default:
+				c.name(restore.Revive, secret, restore.Outdated)
+			}
+		}
+	}
+}
+
+// nameSecrets adds the secrets to the plan that cannot be read, and those that let callers start jobs again.
+func (c backupTransaction) nameSecrets() {
+	callKeys, opens := c.s.callKeys(c.Tx), c.as.With.Opens
+	for _, secret := range secrets.All(c.Tx) {
+		isKept := slices.ContainsFunc(c.as.Work.secrets, func(kept *orrerypb.SecretRecord) bool {
+			return kept.Name == secret.Name && slices.Equal(kept.Sealed, secret.Sealed)
+		})
+		s := subject{restore.KindSecret, secret.Name}
+		switch {
+		case opens != nil && !opens(secret.Name, secret.Sealed):
+			c.name(restore.Unreadable, s, "")
+		case callKeys[secret.Name] && !(isKept && c.as.Work.callKeys[secret.Name]):
+			c.name(restore.Revive, s, restore.CallKey)
+		}
+	}
+}
+
+// callKeys returns the names of the secrets that are set, and with which callers start jobs.
+func (s *State) callKeys(t *tx) map[string]bool {
+	keys := map[string]bool{}
+	for _, secret := range secrets.All(t) {
+		isKeyOf := func(uid uint64) bool {
+			return slices.Contains(s.definition(t, uid, loadJob(t, uid).Version).Job.CallSecrets(), secret.Name)
+		}
+		keys[secret.Name] = slices.ContainsFunc(records.AllIDs(t, records.SecretUsers.Of(secret.Name)), isKeyOf)
+	}
+	return keys
+}

@@ -1,0 +1,230 @@
+package store
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	protobuf "google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// A booking that waits in a backup may have run since, and so may a file or message that the backup has never heard of.
+// The replaced state and the archive are the witnesses. What they have seen run does not run again, and what they cannot
+// vouch for is held.
+
+// bookingID identifies a booking in the restored state.
+type bookingID struct {
+	uid uint64
+	key string
+}
+
+// certainty is what is known of a booking that waits.
+type certainty int
+
+const (
+	unknown     certainty = iota // it may have run if its time has come
+	stillWaits                   // the replaced state has not started it
+	interrupted                  // it had an open execution in the backup
+	rebooked                     // its time or its values have changed since
+	cancelled
+)
+
+func (c backupTransaction) nameBooking(effect restore.Effect, job, key string, reason restore.Reason) {
+	c.plan.Add(restore.Change{Effect: effect, Kind: restore.KindBooking, Job: job, Reason: reason}, key)
+}
+
+// settleBookings decides about all bookings, once the executions are settled.
+func (c backupTransaction) settleBookings() {
+	if !c.Has(feature.Bookings) {
+		return
+	}
+	c.learnFromArchive()
+	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
+		if replaced := c.as.Work.jobs[uid]; len(replaced.bookings) > 0 && !replaced.deleted {
+			c.learnFromJob(replaced)
+		}
+	}
+	c.learnFromAudit()
+	var waiting []bookingID
+	for _, index := range []records.ByOwnerAndTime{records.WaitingBookings, records.HeldBookings} {
+		c.Tx.Scan(index.Prefix, "", func(row, _ string) bool {
+			uid, _, key := index.Split(row)
+			waiting = append(waiting, bookingID{uid, key})
+			return true
+		})
+	}
+	for _, id := range waiting {
+		if j := c.job(id.uid); !j.Deleted {
+			c.settleBooking(j, id.key)
+		}
+	}
+}
+
+// waitAgain takes a booking back to before its run. values and due are those of that run.
+func (c backupTransaction) waitAgain(j *job, key string, b *orrerypb.Booking, x *orrerypb.ExecutionRecord) {
+	c.setBooking(j, key, &orrerypb.Booking{
+		AtNs: cmp.Or(x.DueNs, c.At), Values: x.Given,
+		Dated: b.Dated, Date: b.Date, Source: b.Source, Member: b.Member, SeenBy: b.SeenBy, Author: b.Author, Body: b.Body,
+	})
+}
+
+func (c backupTransaction) learnFromArchive() {
+	jobs := restore.JobsIn(c.as.With.Archived)
+	for _, uid := range slices.Sorted(maps.Keys(jobs)) {
+		j := c.archivedJob(uid, jobs[uid])
+		if j == nil {
+			continue
+		}
+		for _, key := range slices.Sorted(maps.Keys(jobs[uid].Bookings)) {
+			c.learnRun(j, key, protobuf.CloneOf(jobs[uid].Bookings[key]), true)
+		}
+	}
+}
+
+// archivedJob returns the job of the backup that the archive has under a uid, or else the one with its name, or nil.
+func (c backupTransaction) archivedJob(uid uint64, archived *restore.JobEvidence) *job {
+	if j := c.job(uid); j != nil && !j.Deleted {
+		return j
+	}
+	return c.jobNamed(archived.Name)
+}
+
+// counterpart returns the job of the backup that a job of the replaced state is, or else one with its name, or nil.
+func (c backupTransaction) counterpart(replaced *replacedJob) *job {
+	if j := c.job(replaced.uid); j != nil && c.plan.Own && c.as.Work.isSame(c.Tx, j.JobState) {
+		return j
+	}
+	for _, name := range replaced.names {
+		if j := c.jobNamed(name); j != nil {
+			return j
+		}
+	}
+	return nil
+}
+
+// learnFromJob takes the bookings of a job of the replaced state. Those that wait there only continue in their own cluster.
+func (c backupTransaction) learnFromJob(replaced *replacedJob) {
+	j := c.counterpart(replaced)
+	for _, row := range replaced.bookings {
+		b := new(orrerypb.Booking)
+		records.Decode(row.value, b)
+		switch {
+		case isWaiting(b) && (j == nil || !c.plan.Own):
+			c.nameBooking(restore.Drop, replaced.names[0], row.key, "")
+		case j == nil, c.bookings[bookingID{j.Uid, row.key}] == stillWaits:
+		case isWaiting(b):
+			if former := loadBooking(c.Tx, j.Uid, row.key); isWaiting(former) || (former == nil && c.makeSpaceForBooking()) {
+				c.setBooking(j, row.key, b)
+				c.bookings[bookingID{j.Uid, row.key}] = stillWaits
+			}
+		default:
+			c.learnRun(j, row.key, b, c.plan.Own)
+		}
+	}
+}
+
+// learnRun records a booking as a witness has seen it after it had started. If the witness continues the history of the
+// backup, its later run replaces an earlier one, such as a failure that was retried since.
+func (c backupTransaction) learnRun(j *job, key string, b *orrerypb.Booking, continues bool) {
+	former := loadBooking(c.Tx, j.Uid, key)
+	switch {
+	case former == nil && !c.makeSpaceForBooking():
+		return
+	case former == nil, isWaiting(former):
+		reason := ifElse(b.Execution != 0, restore.HasRun, restore.Cancelled)
+		c.nameBooking(restore.Skip, j.Name, key, reason)
+	case former.Outcome == 0, !continues, b.Execution <= former.Execution:
+		return
+	}
+	if b.Outcome == 0 { // its run was not carried over
+		b.AtNs = c.At
+		b.Outcome = uint32(orrery.OutcomeLost)
+		b.Reason = string(orrery.ReasonRestored)
+	}
+	if isFailure(b.Outcome) && b.DueNs == 0 && isWaiting(former) && c.Has(feature.BookingRetries) {
+		b.DueNs = former.AtNs
+		b.Values = former.Values
+		b.Scope = j.Scope
+	}
+	c.setBooking(j, key, b)
+}
+
+// learnFromAudit notes what users have done to bookings since the backup. A booking that only the audit log has is lost.
+func (c backupTransaction) learnFromAudit() {
+	type name struct{ job, key string }
+	last, order := map[name]certainty{}, []name(nil)
+	for _, row := range c.since {
+		if row.Action != ActionBookJob && row.Action != ActionCancelBooking {
+			continue
+		}
+		if _, seen := last[name{row.Job, row.About}]; !seen {
+			order = append(order, name{row.Job, row.About})
+		}
+		last[name{row.Job, row.About}] = ifElse(row.Action == ActionBookJob, rebooked, cancelled)
+	}
+	for _, n := range order {
+		switch j := c.jobNamed(n.job); {
+		case j == nil:
+		case loadBooking(c.Tx, j.Uid, n.key) == nil && last[n] == rebooked:
+			c.nameBooking(restore.Drop, j.Name, n.key, restore.Since)
+		case c.bookings[bookingID{j.Uid, n.key}] != stillWaits:
+			c.bookings[bookingID{j.Uid, n.key}] = last[n]
+		}
+	}
+}
+
+// settleBooking decides about a booking that waits, and of which no run is known.
+func (c backupTransaction) settleBooking(j *job, key string) {
+	b, known := loadBooking(c.Tx, j.Uid, key), c.bookings[bookingID{j.Uid, key}]
+	switch {
+	case known == cancelled:
+		c.withdrawBooking(j, key, b)
+		c.nameBooking(restore.Skip, j.Name, key, restore.Cancelled)
+	case known == stillWaits && !b.Held:
+		c.nameBooking(restore.Run, j.Name, key, restore.StillWaits)
+	case known == unknown && !b.Held && b.AtNs > c.At:
+		c.nameBooking(restore.Run, j.Name, key, restore.NotDue)
+	case c.holdsDoubtful():
+		b.Held = true
+		c.setBooking(j, key, b)
+		c.nameBooking(restore.Hold, j.Name, key, "")
+	default:
+		if b.Held {
+			c.releaseBooking(j, key, b, c.At)
+		}
+		c.nameBooking(restore.Run, j.Name, key, "")
+	}
+}
+
+// holdsDoubtful reports whether work that may have run is held. Until all servers are upgraded, it cannot be.
+func (c backupTransaction) holdsDoubtful() bool { return c.as.SkipMissed && c.Has(feature.Restores) }
+
+// settleTriggers has the files and messages held that arrived before the restore, unless their job has lived through
+// that time in this cluster, and so knows their keys.
+func (c backupTransaction) settleTriggers() {
+	var uids []uint64
+	c.Tx.Scan(records.Watches.Prefix, "", func(key, _ string) bool {
+		uids = append(uids, records.Watches.Owner(key))
+		return true
+	})
+	for _, uid := range slices.Compact(uids) {
+		j := c.job(uid)
+		if c.plan.Own && c.as.Work.isSame(c.Tx, j.JobState) {
+			j.DoubtUntilNs = max(j.DoubtUntilNs, c.as.Work.jobs[uid].doubtUntil)
+		} else {
+			j.DoubtUntilNs = c.At
+			effect := ifElse(c.holdsDoubtful(), restore.Hold, restore.Run)
+			c.plan.Add(restore.Change{Effect: effect, Kind: restore.KindTrigger}, j.Name)
+		}
+		if !c.holdsDoubtful() {
+			j.DoubtUntilNs = 0
+		}
+		c.saveJob(j)
+	}
+}

@@ -1,0 +1,201 @@
+package store
+
+import (
+	"cmp"
+	"strconv"
+
+	protobuf "google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// The processes of the replaced state outlive a restore. So their executions are carried over into the restored state,
+// where they count for overlap and resources until they have ended. One whose job is not in the backup is stopped.
+
+func (c backupTransaction) nameExecution(effect restore.Effect, x *orrerypb.ExecutionRecord, reason restore.Reason) {
+	change := restore.Change{Effect: effect, Kind: restore.KindExecution, Job: x.JobName, Reason: reason}
+	c.plan.Add(change, strconv.FormatUint(x.Id, 10))
+}
+
+// twinOf returns the execution of the backup that is an earlier point of a run, or nil.
+func (c backupTransaction) twinOf(run openRun) *execution {
+	if x := c.execution(run.Id); x != nil && !x.closed() && x.CreatedNs == run.CreatedNs && x.Uid == run.Uid {
+		return x
+	}
+	return nil
+}
+
+// carriedRun is a run of the replaced state, and what it has become.
+type carriedRun struct {
+	run  openRun
+	x    *execution // nil: it had not started
+	stop bool
+}
+
+// settleExecutions decides about the open executions of both states.
+func (c backupTransaction) settleExecutions() {
+	runs := c.carryRuns()
+	c.settleOpen(runs)
+	for _, r := range runs {
+		if r.x == nil {
+			c.dropUnstarted(r.run)
+			continue
+		}
+		key := BookingKeyOf(r.run.ExecutionRecord)
+		if j := c.job(r.x.Uid); r.run.booking != nil && !c.hasOpenBooking(j, key) {
+			c.setBooking(j, key, protobuf.CloneOf(r.run.booking))
+		}
+		if r.stop {
+			c.stopAttempts(r.x, orrery.ReasonRestored)
+		}
+	}
+}
+
+// hasOpenBooking reports whether a key of a job belongs to an execution that has not ended.
+func (c backupTransaction) hasOpenBooking(j *job, key string) bool {
+	b := loadBooking(c.Tx, j.Uid, key)
+	return b.GetExecution() != 0 && b.Outcome == 0
+}
+
+// carryRuns stores the executions that have started in the replaced state, and have not ended. It returns them, with
+// those that have not started.
+func (c backupTransaction) carryRuns() (runs []carriedRun) {
+	gone := map[uint64]*job{} // by their uids in the replaced state
+	for _, run := range c.as.Work.open {
+		j, twin := c.counterpart(c.as.Work.jobs[run.Uid]), c.twinOf(run)
+		if twin != nil {
+			j = c.job(twin.Uid)
+		}
+		switch {
+		case twin != nil && c.continues(twin):
+		case !hasSlots(run.ExecutionRecord):
+			runs = append(runs, carriedRun{run: run})
+		case !c.Has(feature.Restores):
+			c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
+		case twin == nil && c.execution(run.Id) != nil: // its member knows it by that id, so it cannot be followed
+			c.recordStopped(run, j)
+		case j != nil && j.Uid == run.Uid && c.plan.Own && c.as.Work.isSame(c.Tx, j.JobState):
+			runs = append(runs, carriedRun{run: run, x: c.carry(run, j, twin)})
+			c.nameExecution(restore.Continue, run.ExecutionRecord, "")
+		default:
+			if j == nil {
+				j = c.deletedJob(gone, run)
+			}
+			runs = append(runs, carriedRun{run: run, x: c.carry(run, j, twin), stop: true})
+			c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
+		}
+	}
+	return runs
+}
+
+// deletedJob returns a deleted job for the history of a run whose job is not in the backup.
+func (c backupTransaction) deletedJob(made map[uint64]*job, run openRun) *job {
+	if made[run.Uid] == nil {
+		j := c.newJob(run.JobName)
+		c.Tx.Del(records.Names.Key(j.Name))
+		j.Deleted = true
+		j.Scope = run.Scope
+		j.Version = run.JobVersion
+		j.def = c.carryDefinition(run, j)
+		c.saveJob(j)
+		made[run.Uid] = j
+	}
+	return made[run.Uid]
+}
+
+// carryDefinition stores the version under which a run has started, with its own number unless the job has another
+// version of that number.
+func (c backupTransaction) carryDefinition(run openRun, j *job) *Definition {
+	definition := protobuf.CloneOf(run.definition)
+	definition.Uid = j.Uid
+	for {
+		stored := loadDefinition(c.Tx, j.Uid, definition.Version)
+		if stored == nil && (definition.Version >= j.Version || definition.Version < j.Oldest) {
+			c.Tx.Put(records.Definitions.Key(j.Uid, definition.Version), records.Encode(definition))
+			stored = definition
+		}
+		if protobuf.Equal(stored.GetJob(), definition.Job) {
+			return c.s.definition(c.Tx, j.Uid, definition.Version)
+		}
+		definition.Version = max(definition.Version, j.Version) + 1
+	}
+}
+
+// carry stores a run as an execution of a job. It takes the place of its twin in a chain or a backfill. Without one, the
+// backup knows nothing of those, and it begins a chain of its own.
+func (c backupTransaction) carry(run openRun, j *job, twin *execution) *execution {
+	x := &execution{ExecutionRecord: protobuf.CloneOf(run.ExecutionRecord), def: c.carryDefinition(run, j)}
+	x.Uid = j.Uid
+	x.JobName = j.Name
+	x.JobVersion = x.def.Record.Version
+	x.CarriedOver = true
+	x.UnderQuota = c.isUnderQuota(x)
+	if twin == nil {
+		x.Root = x.Id
+		x.Backfill = 0
+		x.Parallel = 0
+	} else {
+		c.vacate(twin)
+	}
+	c.executions[x.Id] = x
+	for i, slot := range run.apart {
+		x.keep(&storedSlot{SlotRecord: protobuf.CloneOf(slot), number: i, counted: countOf(slot)})
+		c.saveSlot(x, i)
+	}
+	if run.large != "" {
+		c.Tx.Put(records.LargeFields.Key(x.Id), run.large)
+	}
+	j.LastSkip = 0
+	c.save(x)
+	if twin != nil {
+		c.releaseVersion(j, twin.JobVersion)
+	}
+	return x
+}
+
+// vacate removes what an open execution has besides its record, which the caller replaces.
+func (c backupTransaction) vacate(x *execution) {
+	if slotsApart(x.ExecutionRecord) {
+		for i := range c.slots(x) {
+			c.Tx.Del(x.stored[i].timer.key)
+		}
+		c.gather(x)
+	}
+	c.reindex(x, nil)
+	c.setCounts(x, counts{})
+	x.gone = true
+}
+
+// dropUnstarted ends an execution that waits in the replaced state, and not in the backup. One that was made for a
+// booking has certainly not run, so in its own cluster the booking waits again.
+func (c backupTransaction) dropUnstarted(run openRun) {
+	j, key := c.counterpart(c.as.Work.jobs[run.Uid]), BookingKeyOf(run.ExecutionRecord)
+	switch {
+	case run.Elsewhere: // it only expects a ping
+	case run.booking != nil && j != nil && c.plan.Own && c.Has(feature.Bookings) && !c.hasOpenBooking(j, key):
+		c.waitAgain(j, key, run.booking, run.ExecutionRecord)
+		c.bookings[bookingID{j.Uid, key}] = stillWaits
+	default:
+		c.recordStopped(run, j)
+	}
+}
+
+// recordStopped names a run that is not carried over, and adds it to the history of its job under a new id. j may be nil.
+func (c backupTransaction) recordStopped(run openRun, j *job) {
+	c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
+	if j == nil || !c.Has(feature.Restores) {
+		return
+	}
+	x := c.newExecution(j, orrery.CauseKind(run.Cause))
+	x.CarriedOver = true
+	x.CreatedNs = cmp.Or(run.CreatedNs, c.At)
+	x.DueNs = run.DueNs
+	x.Date = run.Date
+	x.Given = run.Given
+	x.Author = run.Author
+	c.stopAttempts(x, orrery.ReasonRestored)
+}

@@ -1,0 +1,150 @@
+package store
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// A restore and its preview are the same code, so the plan cannot differ from what happens. Work is named where it is
+// settled. All else is found by comparing the subjects that the key spaces declare.
+
+// restorer adapts a backup, in several transactions.
+type restorer struct {
+	state  *State
+	as     Raised
+	plan   restore.Plan
+	missed map[string]*Missed
+
+	since []*orrerypb.AuditRecord // the changes since the backup that are known, oldest first
+	named map[subject]bool        // what the plan has named, with a reason that no comparison would find
+
+	bookings map[bookingID]certainty // of those that wait; the zero value is unknown
+}
+
+// backupTransaction is one step of a restore.
+type backupTransaction struct {
+	*transaction
+	*restorer
+}
+
+// step runs a transaction at the time of the restore.
+func (r *restorer) step(do func(c backupTransaction)) {
+	r.state.kv.Update(func(t *tx) {
+		c := backupTransaction{newTransaction(r.state, t), r}
+		c.At = r.as.Floor.UnixNano()
+		do(c)
+		c.flush()
+	})
+}
+
+// name adds a subject to the plan, in place of what a comparison would say about it.
+func (r *restorer) name(effect restore.Effect, s subject, reason restore.Reason) {
+	r.plan.Add(restore.Change{Effect: effect, Kind: s.kind, Reason: reason}, s.name)
+	r.named[s] = true
+}
+
+// isOwn reports whether the backup is of the cluster that it replaces, or of one that this was restored from. If the
+// backup has no id, it is enough that the two have an entry of the audit log or a job in common.
+func (r *restorer) isOwn() (own bool) {
+	if r.knowsIDs() {
+		ids := append([]string{r.as.With.Cluster}, r.as.Work.meta.GetRestored().GetClusters()...)
+		return slices.ContainsFunc(ids, func(id string) bool { return originOf(id) == originOf(r.state.backupOf) })
+	}
+	r.state.kv.View(func(t *tx) {
+		own = slices.ContainsFunc(r.as.Audit, func(row *orrerypb.AuditRecord) bool {
+			_, shared := t.Get(records.Audit.Key(row.AtNs, row.Id))
+			return shared
+		})
+		t.Scan(records.Jobs.Prefix, "", func(key, _ string) bool {
+			j := loadJob(t, records.LastNumber(key))
+			own = own || (r.as.Work.isSame(t, j) && slices.Contains(r.as.Work.jobs[j.Uid].names, j.Name))
+			return !own
+		})
+	})
+	return own
+}
+
+func (r *restorer) knowsIDs() bool { return r.state.backupOf != "" && r.as.With.Cluster != "" }
+
+// originOf returns the part of a cluster's id that stays when it recovers from a lost quorum.
+func originOf(id string) string {
+	origin, _, _ := strings.Cut(id, "-")
+	return origin
+}
+
+// changesSince returns the entries of the audit log that the backup lacks, from the archive and from its own cluster.
+func (r *restorer) changesSince() []*orrerypb.AuditRecord {
+	since := restore.AuditIn(r.as.With.Archived)
+	for _, row := range r.as.Audit {
+		if r.plan.Own && restore.IsSince(row, r.state.meta) {
+			since = append(since, row)
+		}
+	}
+	slices.SortStableFunc(since, func(a, b *orrerypb.AuditRecord) int { return cmp.Compare(a.Id, b.Id) })
+	return since
+}
+
+// subject is the kind and the name of a [records.Subject].
+type subject struct{ kind, name string }
+
+// inventory has a hash of the content of each subject of a state, which is not 0.
+type inventory map[subject]uint64
+
+func inventoryOf(t *tx) inventory {
+	all := inventory{}
+	for _, space := range records.All() {
+		if space.Restore.Subject == nil {
+			continue
+		}
+		t.Scan(space.Prefix, "", func(key, value string) bool {
+			if s := space.Restore.Subject(t, key, value); s.Kind != "" {
+				all[subject{s.Kind, s.Name}] = snapshotfile.RecordHash("", s.Content) | 1
+			}
+			return true
+		})
+	}
+	return all
+}
+
+// compare names each subject in which the restored state differs from the replaced one, or from the backup.
+func (r *restorer) compare(backup inventory) {
+	var restored inventory
+	r.state.kv.View(func(t *tx) { restored = inventoryOf(t) })
+	replaced, changes := r.as.Work.subjects, map[subject]restore.Change{}
+	for _, subjects := range []inventory{backup, replaced, restored} {
+		for s := range subjects {
+			if change := changeOf(backup[s], replaced[s], restored[s]); change.Effect != "" && !r.named[s] {
+				change.Kind = s.kind
+				changes[s] = change
+			}
+		}
+	}
+	byName := func(a, b subject) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind)) }
+	for _, s := range slices.SortedFunc(maps.Keys(changes), byName) {
+		r.plan.Add(changes[s], s.name)
+	}
+}
+
+// changeOf returns what has happened to a subject, given its hashes in the three inventories. It may be nothing.
+func changeOf(backup, replaced, restored uint64) restore.Change {
+	switch {
+	case restored == 0 && replaced == 0:
+		return restore.Change{Effect: restore.Drop, Reason: restore.NotInCluster}
+	case restored == 0:
+		return restore.Change{Effect: restore.Drop}
+	case replaced == 0:
+		return restore.Change{Effect: restore.Revive}
+	case restored != replaced:
+		return restore.Change{Effect: restore.Revert}
+	case restored != backup:
+		return restore.Change{Effect: restore.Keep}
+	}
+	return restore.Change{}
+}
