@@ -13,6 +13,7 @@ import {may} from "./state.js";
 export const kinds = /** @type {Record<string, [label: string, one: string, several: string]>} */ ({
   late: ["late", "is late", "are late"],
   paused: ["paused by failures", "was paused by its failures", "were paused by their failures"],
+  held: ["held bookings", "has held bookings", "have held bookings"],
   failed: ["failed", "is failing", "are failing"],
   missed: ["missed", "missed a run", "missed a run"],
   unplaced: ["no member", "has no member", "have no member"],
@@ -46,6 +47,9 @@ export const mostUrgent = (all) => all?.find((a) => !a.acknowledged) ?? all?.[0]
  */
 export const sentence = (clause) => `${clause.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase())}.`;
 
+/** heldAdvice replaces that of the API, which is for the command line. */
+const heldAdvice = "Discard those that have run, and release the others.";
+
 /**
  * consequences says what else waits for the cure, what to do where no button says it, and who knows of it.
  * @param {Attention} a
@@ -54,7 +58,7 @@ export const sentence = (clause) => `${clause.replace(/^[a-z](?=[a-z]* )/, (lett
 export const consequences = (a) => [a.stranded?.length
     ? h("p", null, "Stranded behind it: ", a.stranded.map((job, i) => [i > 0 && ", ", jobLink(job)]), ".")
     : null,
-  a.cure.advice && h("p", {class: "soft"}, sentence(a.cure.advice)),
+  a.cure.advice && h("p", {class: "soft"}, a.cure.action === "release_bookings" ? heldAdvice : sentence(a.cure.advice)),
   a.acknowledged
     && h("p", {class: "known"}, `Acknowledged by ${a.acknowledged.by} `, time(a.acknowledged.at, {ago: true}),
       a.acknowledged.note && [": ", h("q", null, a.acknowledged.note)])];
@@ -93,6 +97,8 @@ export function cureButton(a, o = {}) {
       return may("write", a.scope ?? "") && link("Edit", jobAddress(job, "/edit"));
     case "retry_bookings":
       return job !== o.page && link("Retry bookings", jobAddress(job));
+    case "release_bookings":
+      return job !== o.page && link("Review bookings", jobAddress(job));
   }
   return execution ? link("See why", executionAddress(job, execution)) : link("See why", jobAddress(job, "?tab=why"));
 }

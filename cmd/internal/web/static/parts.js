@@ -67,6 +67,7 @@ const words = /** @type {Record<string, [string, string]>} */ ({
   skipped: ["↷", "skipped"],
   running: ["▶", "running"],
   queued: ["…", "waiting"],
+  held: ["‖", "held"],
   backoff: ["↻", "retries soon"],
   cancelling: ["⊘", "being cancelled"],
   untriggered: ["·", "never ran"],

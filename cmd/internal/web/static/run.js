@@ -7,7 +7,7 @@ import {ask, labelled} from "./form.js";
 import {zoneOf} from "./job/due.js";
 import {subscribe} from "./live.js";
 import {paramFields} from "./params.js";
-import {action, executionAddress, isBad, isOpen, linked, reasonText, time} from "./parts.js";
+import {action, executionAddress, isBad, isOpen, jobAddress, linked, reasonText, time} from "./parts.js";
 import {isRedacted} from "./markers.js";
 import {plural} from "./time.js";
 
@@ -99,7 +99,13 @@ async function start(job, values, date) {
  */
 async function book(job, values, query) {
   /** @type {import("../api").Booking} */
-  const { at, execution } = await post(jobPath(job, "/bookings"), values, query);
+  const { at, execution, state } = await post(jobPath(job, "/bookings"), values, query);
+  if (!execution && state !== "waiting") {
+    const link = h("a", { href: jobAddress(job, `?${new URLSearchParams({ booking: query.key })}`) }, query.key);
+    toast(["Nothing was booked: the booking ", link, state === "held" ? " is held by a restore." : ` was ${state}.`],
+      "bad");
+    return;
+  }
   toast(execution
       ? ["This booking has its run: ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`), "."]
       : [`${job} is booked for `, time(at), "."]);

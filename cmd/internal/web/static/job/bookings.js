@@ -8,8 +8,9 @@ import {ask} from "../form.js";
 import {touches} from "../live.js";
 import {panel} from "../panel.js";
 import {valueLines} from "../params.js";
-import {action, empty, executionAddress, time} from "../parts.js";
+import {action, badge, empty, executionAddress, time} from "../parts.js";
 import {digits} from "../time.js";
+import {heldButtons} from "./held.js";
 
 /** @typedef {import("../../api").Booking} Booking */
 
@@ -81,14 +82,15 @@ export function bookings(page, job) {
         chosenValues(booking)),
       h("span", { class: "end" },
         execution ? h("a", { href: executionAddress(job, execution) }, `execution ${execution}: ${state}`)
-          : state === "waiting"
-          ? action({
+          : state === "waiting" ? action({
               label: "Cancel",
               name: `Cancel the booking ${key}`,
               role: "run",
               class: "small",
               act: () => cancel(key)
             })
+          : state === "held"
+          ? [badge(state), " ", heldButtons(booking, list.refresh)]
           : state,
         (state === "failed" || state === "lost") && [
           " ",

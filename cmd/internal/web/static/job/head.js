@@ -232,8 +232,8 @@ async function remove(job) {
     },
       h("h2", null, `Delete ${name}?`),
       h("p", null,
-        "All its versions are deleted too. Running executions continue; waiting ones are cancelled. " +
-          "To keep the job, disable it instead."),
+        "All its versions are deleted too. Running executions continue; waiting ones and held bookings are " +
+          "cancelled. To keep the job, disable it instead."),
       h("label", null, h("span", null, "Type ", h("code", null, name), " to confirm"), field),
       h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), does));
   });

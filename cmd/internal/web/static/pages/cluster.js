@@ -236,6 +236,8 @@ const words = /** @type {Record<string, string>} */ ({
   retry_execution: "retried",
   mark_done: "marked as done",
   cancel_booking: "cancelled a booking of",
+  release_booking: "released bookings of",
+  discard_booking: "discarded bookings of",
   set_secret: "set the secret",
   remove_secret: "removed the secret",
   leave: "made a member leave",
@@ -329,6 +331,9 @@ function subject(row) {
         row.job),
       row.action === "run_job" && [" ", h("a", { href: executionAddress(row.job, row.execution) }, row.execution)]
     ];
+  }
+  if (row.job && (row.action === "release_booking" || row.action === "discard_booking")) {
+    return [h("a", { href: jobAddress(row.job) }, row.job), ` (${row.about})`]; // a key, or how many
   }
   if (row.job) {
     return row.action === "delete_job" ? h("b", null, row.job) : h("a", { href: jobAddress(row.job) }, row.job);

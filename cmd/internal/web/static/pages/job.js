@@ -7,6 +7,7 @@ import {bookings} from "../job/bookings.js";
 import {chain} from "../job/chain.js";
 import {dueTimes, why, zoneOf} from "../job/due.js";
 import {head} from "../job/head.js";
+import {heldBookings} from "../job/held.js";
 import {history} from "../job/history.js";
 import {dueActions, outlook} from "../job/outlook.js";
 import {chart, ran, runsOf} from "../job/runs.js";
@@ -59,11 +60,12 @@ export function open(page) {
       rest.hidden = !summary;
       if (!summary) return gone(name);
       related = summary.attention.flatMap((a) => [a.job, a.cure.job]);
+      held.expect(summary.attention.some((a) => a.job === name && a.kind === "held"));
       page.title(summary.job.displayname || name);
       if (zone.job !== zoneOf(summary.job) || subject.scope !== scopeOf(summary.job)) {
         zone.job = zoneOf(summary.job);
         subject.scope = scopeOf(summary.job);
-        for (const part of [due, notices, booked, ...Object.values(opened)]) part.redraw?.();
+        for (const part of [due, notices, booked, held, ...Object.values(opened)]) part.redraw?.();
       }
       const { since } = summary; // of the runs before it, mostly failures are kept
       const runs =
@@ -99,10 +101,10 @@ export function open(page) {
       ];
     },
   });
-  const [notices, booked] = [outlook(page, name), bookings(page, name)];
+  const [notices, booked, held] = [outlook(page, name), bookings(page, name), heldBookings(page, name)];
   const strip = h("div", { class: "tabs", role: "navigation", "aria-label": "About this job" });
   const holder = h("div", { class: "body" });
-  rest.append(notices.node,
+  rest.append(notices.node, held.node,
     h("div", { class: "job-parts" }, h("section", { class: "panel framed" }, strip, holder),
       h("div", { class: "job-side" }, due.node, booked.node, lastRuns), chain(page, name).node));
   /** @type {Record<string, Tab>} */
@@ -138,7 +140,7 @@ export function open(page) {
   }, page.signal);
   watch(() => { // the leader, the pause and the cluster's zone show here
     if (page.signal.aborted) return;
-    for (const part of [top, due, notices, booked]) part.redraw();
+    for (const part of [top, due, notices, booked, held]) part.redraw();
   }, page.signal);
   return { node: h("div", { class: "job" }, top.node, rest), queryChanged };
 }
