@@ -411,8 +411,8 @@ func jobRestoreCommand() *cobra.Command {
 func versionOf(all []api.Version, number string) (api.Version, error) {
 	i := slices.IndexFunc(all, func(v api.Version) bool { return strconv.FormatUint(v.Version, 10) == number })
 	if i < 0 {
-		return api.Version{}, orrery.Errorf(orrery.NotFound, "job %q has no version %q: expected %d to %d",
-			all[0].Job.Name, number, all[len(all)-1].Version, all[0].Version)
+		return api.Version{}, orrery.Errorf(orrery.NotFound, "job %q has no version %q: expected %s",
+			all[0].Job.Name, number, describeVersions(all, func(v api.Version) uint64 { return v.Version }))
 	}
 	return all[i], nil
 }

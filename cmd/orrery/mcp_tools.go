@@ -64,6 +64,14 @@ var tools = []tool{
 		narrow:  "set state",
 	},
 	{
+		name:    "bookings",
+		command: "booking list",
+		job:     "name of the job",
+		flags:   "failed held limit",
+		needs:   "job",
+		narrow:  "lower limit",
+	},
+	{
 		name:    "logs",
 		command: "logs",
 		job:     "name of a job, or a pattern such as backup-*; default: all jobs",

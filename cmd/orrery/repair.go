@@ -125,11 +125,16 @@ func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execu
 	if err != nil {
 		return api.Execution{}, err
 	}
-	if len(found) == 0 {
-		return api.Execution{}, orrery.Errorf(orrery.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s",
-			job)
+	if len(found) > 0 {
+		return found[0], nil
 	}
-	return found[0], nil
+	if held := countHeld(ctx, c, job); held > 0 {
+		return api.Execution{}, orrery.Errorf(orrery.NotFound,
+			"job %q has no failed execution, but a restore holds %s: see %s",
+			job, printer.Plural(held, "booking"), listHeld(job))
+	}
+	return api.Execution{}, orrery.Errorf(orrery.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s",
+		job)
 }
 
 // retryEach retries jobs, executions or bookings and shows their repairs. An error does not keep the others
