@@ -67,8 +67,8 @@ func (k namedKind) getCommand() *cobra.Command {
 			return len(given) == 1 || strconv.FormatUint(v.Version, 10) == given[1]
 		})
 		if i < 0 {
-			return orrery.Errorf(orrery.NotFound, "%s %q has no version %q: expected %d to %d",
-				k.name, given[0], given[1], all[len(all)-1].Version, all[0].Version)
+			return orrery.Errorf(orrery.NotFound, "%s %q has no version %q: expected %s",
+				k.name, given[0], given[1], describeVersions(all, func(v api.NamedView) uint64 { return v.Version }))
 		}
 		if format == "json" {
 			return writeJSON(cmd.OutOrStdout(), all[i].Definition)

@@ -60,7 +60,8 @@ func printWaiters(cmd *cobra.Command, c *client.Client, job, id string) {
 func printCancelled(cmd *cobra.Command, c *client.Client, job string) {
 	waiting, _ := c.Executions(cmd.Context(), client.ExecutionQuery{Job: job, State: "queued"})
 	outlook, _ := c.Outlook(cmd.Context(), job)
-	if work := api.DescribeWaiting(len(waiting), outlook.Bookings); work != "" {
+	bookings := outlook.Bookings + countHeld(cmd.Context(), c, job)
+	if work := api.DescribeWaiting(len(waiting), bookings); work != "" {
 		printWarnings(cmd.ErrOrStderr(), "job", job, []string{"deleting it cancels " + work})
 	}
 }
