@@ -84,7 +84,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 			`execution retry \d+`,
 		},
 		attention.Paused:       {"statements", "exit code 60", "retry", `execution retry \d+`},
-		attention.Held:         {"charge", "1 may have run", "release_bookings", "booking release charge --all"},
+		attention.Held:         {"charge", "1 may have run", "release_bookings", "booking list charge --held"},
 		attention.Failed:       {"enrich", "exit code 4", "retry", `execution retry \d+`},
 		attention.Missed:       {"nas", "no ping arrived in time", "inspect", "execution why nas"},
 		attention.Unplaced:     {"train", "gpu", "edit", "job export train"},

@@ -43,6 +43,10 @@ func bookingListCommand() *cobra.Command {
 			if total > len(all) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "showing %d of %d bookings\n", len(all), total)
 			}
+			if q.Held && total > 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "each may have run: settle them with orrery booking release %[1]s, "+
+					"or orrery booking discard %[1]s, and their keys or --all\n", names[0])
+			}
 			return all, err
 		}, bookingTable)
 	})

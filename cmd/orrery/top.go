@@ -323,11 +323,7 @@ func (v *topView) sections(now time.Time) (all []topSection) {
 		if !a.Since.IsZero() {
 			since = api.Ago(a.Since, now)
 		}
-		cure := a.Cure.Command
-		if a.Cure.Action == api.CureReleaseBookings { // without its advice, that command would run work twice
-			cure = listHeld(a.Job)
-		}
-		attention.Add(a.Job, a.Kind, since, a.Cause, cure, orDash(a.LastLine))
+		attention.Add(a.Job, a.Kind, since, a.Cause, a.Cure.Command, orDash(a.LastLine))
 		for _, job := range a.Stranded {
 			attention.Add(job, "stranded", since, "behind "+a.Cure.Job, a.Cure.Command, "-")
 			listed[job] = true

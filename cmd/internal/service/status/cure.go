@@ -176,9 +176,8 @@ func cureOf(k *concern) api.Cure {
 	broken := api.FormatID(k.Broken)
 	switch {
 	case k.Kind == attention.Held:
-		advice := "check orrery " + shellquote.Join("booking", "list", k.Job, "--held") +
-			", discard those that have run, and release the others"
-		return cure(api.CureReleaseBookings, k.Job, 0, advice, "booking", "release", k.Job, "--all")
+		const advice = "discard those that have run, and release the others"
+		return cure(api.CureReleaseBookings, k.Job, 0, advice, "booking", "list", k.Job, "--held")
 	case k.Kind == attention.Trigger:
 		return edit("repair what it watches, or edit the trigger")
 	case k.Kind == attention.Notification && k.ownWebhook:

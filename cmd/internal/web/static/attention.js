@@ -47,9 +47,6 @@ export const mostUrgent = (all) => all?.find((a) => !a.acknowledged) ?? all?.[0]
  */
 export const sentence = (clause) => `${clause.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase())}.`;
 
-/** heldAdvice replaces that of the API, which is for the command line. */
-const heldAdvice = "Discard those that have run, and release the others.";
-
 /**
  * consequences says what else waits for the cure, what to do where no button says it, and who knows of it.
  * @param {Attention} a
@@ -58,7 +55,7 @@ const heldAdvice = "Discard those that have run, and release the others.";
 export const consequences = (a) => [a.stranded?.length
     ? h("p", null, "Stranded behind it: ", a.stranded.map((job, i) => [i > 0 && ", ", jobLink(job)]), ".")
     : null,
-  a.cure.advice && h("p", {class: "soft"}, a.cure.action === "release_bookings" ? heldAdvice : sentence(a.cure.advice)),
+  a.cure.advice && h("p", {class: "soft"}, sentence(a.cure.advice)),
   a.acknowledged
     && h("p", {class: "known"}, `Acknowledged by ${a.acknowledged.by} `, time(a.acknowledged.at, {ago: true}),
       a.acknowledged.note && [": ", h("q", null, a.acknowledged.note)])];
