@@ -7715,6 +7715,7 @@ type Restored struct {
 	AtNs          int64                  `protobuf:"varint,1,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`                         // of the latest; no definition of its snapshot was written later
 	VersionFloor  uint64                 `protobuf:"varint,2,opt,name=version_floor,json=versionFloor,proto3" json:"version_floor,omitempty"` // the next version of such a definition lies above this
 	Clusters      []string               `protobuf:"bytes,3,rep,name=clusters,proto3" json:"clusters,omitempty"`                              // the ids of the clusters that wrote the snapshots, oldest first; the latest are kept
+	TakenOverNs   int64                  `protobuf:"varint,4,opt,name=taken_over_ns,json=takenOverNs,proto3" json:"taken_over_ns,omitempty"`  // of the latest restore of another cluster's snapshot; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7768,6 +7769,13 @@ func (x *Restored) GetClusters() []string {
 		return x.Clusters
 	}
 	return nil
+}
+
+func (x *Restored) GetTakenOverNs() int64 {
+	if x != nil {
+		return x.TakenOverNs
+	}
+	return 0
 }
 
 // JobRecord is one version of a job; it never changes.
@@ -13132,6 +13140,7 @@ type WatchedTrigger struct {
 	FirstName      string                 `protobuf:"bytes,160,opt,name=first_name,json=firstName,proto3" json:"first_name,omitempty"`                                                    // version 7: of a job that was renamed; brokers know its position by that name
 	DoubtUntilNs   int64                  `protobuf:"varint,310,opt,name=doubt_until_ns,json=doubtUntilNs,proto3" json:"doubt_until_ns,omitempty"`                                        // version 8: of its job
 	FormerClusters []string               `protobuf:"bytes,311,rep,name=former_clusters,json=formerClusters,proto3" json:"former_clusters,omitempty"`                                     // version 8: those of Restored; brokers know their positions by these ids
+	TakenOverNs    int64                  `protobuf:"varint,312,opt,name=taken_over_ns,json=takenOverNs,proto3" json:"taken_over_ns,omitempty"`                                           // version 8: that of Restored; what those clusters do with later messages does not count
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -13255,6 +13264,13 @@ func (x *WatchedTrigger) GetFormerClusters() []string {
 		return x.FormerClusters
 	}
 	return nil
+}
+
+func (x *WatchedTrigger) GetTakenOverNs() int64 {
+	if x != nil {
+		return x.TakenOverNs
+	}
+	return 0
 }
 
 // FormerTrigger is a pattern or a subject that an edit has replaced. What it had not booked yet still runs, if its
@@ -22514,11 +22530,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\rskipped_seven\x18\x98\x02 \x01(\bR\fskippedSeven\x123\n" +
 	"\n" +
 	"test_holds\x18\xac\x02 \x03(\v2\x13.orrery.v1.TestHoldR\ttestHolds\x120\n" +
-	"\brestored\x18\xb6\x02 \x01(\v2\x13.orrery.v1.RestoredR\brestored\"`\n" +
+	"\brestored\x18\xb6\x02 \x01(\v2\x13.orrery.v1.RestoredR\brestored\"\x84\x01\n" +
 	"\bRestored\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12#\n" +
 	"\rversion_floor\x18\x02 \x01(\x04R\fversionFloor\x12\x1a\n" +
-	"\bclusters\x18\x03 \x03(\tR\bclusters\"\xf4\x03\n" +
+	"\bclusters\x18\x03 \x03(\tR\bclusters\x12\"\n" +
+	"\rtaken_over_ns\x18\x04 \x01(\x03R\vtakenOverNs\"\xf4\x03\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -23118,7 +23135,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x04 \x01(\x04R\x04hash\x12\x16\n" +
 	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\x12\x12\n" +
-	"\x04copy\x18\x06 \x01(\bR\x04copy\"\xa7\x05\n" +
+	"\x04copy\x18\x06 \x01(\bR\x04copy\"\xcc\x05\n" +
 	"\x0eWatchedTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12/\n" +
@@ -23135,7 +23152,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"first_name\x18\xa0\x01 \x01(\tR\tfirstName\x12%\n" +
 	"\x0edoubt_until_ns\x18\xb6\x02 \x01(\x03R\fdoubtUntilNs\x12(\n" +
-	"\x0fformer_clusters\x18\xb7\x02 \x03(\tR\x0eformerClusters\x1aK\n" +
+	"\x0fformer_clusters\x18\xb7\x02 \x03(\tR\x0eformerClusters\x12#\n" +
+	"\rtaken_over_ns\x18\xb8\x02 \x01(\x03R\vtakenOverNs\x1aK\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a:\n" +
