@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,14 +20,18 @@ import (
 
 // listenToKafka consumes a topic in a consumer group. Only the offsets of booked records are committed.
 func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
-	options, err := kafkaOptions(s, o)
+	topic := o.Text("topic")
+	connection, err := kafkaConnection(s, o)
 	if err != nil {
+		return err
+	}
+	if err := inheritOffsets(ctx, s, topic, connection); err != nil {
 		return err
 	}
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	health := &kafkaHealth{subscription: s, topic: o.Text("topic")}
-	client, err := kgo.NewClient(append(options, kgo.WithContext(life))...)
+	health := &kafkaHealth{subscription: s, topic: topic}
+	client, err := kgo.NewClient(slices.Concat(connection, kafkaGroup(s, topic), []kgo.Opt{kgo.WithContext(life)})...)
 	if err != nil {
 		return err
 	}
@@ -51,6 +56,7 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 				id:     fmt.Sprintf("%s:%d:%d:%d", r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()),
 				source: fmt.Sprintf("offset %d of %s, partition %d", r.Offset, r.Topic, r.Partition),
 				body:   r.Value,
+				stored: plausible(r.Timestamp),
 			}, check); err != nil {
 				return err
 			}
@@ -64,13 +70,9 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 	return err
 }
 
-func kafkaOptions(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
-	topic := o.Text("topic")
-	var secure *tls.Config
-	options := []kgo.Opt{
-		kgo.ClientID("orrery"),
-		kgo.SeedBrokers(o.Servers("brokerAddress")...),
-		kgo.RequestRetries(2),
+// kafkaGroup returns the options with which a client consumes a topic.
+func kafkaGroup(s *subscription, topic string) []kgo.Opt {
+	return []kgo.Opt{
 		kgo.ConsumeTopics(topic),
 		kgo.ConsumerGroup(s.group(topic)),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(start(s.trigger.GetSinceNs()).UnixMilli())),
@@ -79,6 +81,16 @@ func kafkaOptions(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
 		kgo.AutoCommitMarks(),
 		kgo.AutoCommitInterval(time.Second),
 		kgo.SessionTimeout(3 * checkEvery),
+	}
+}
+
+// kafkaConnection returns the options with which a client reaches the brokers.
+func kafkaConnection(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
+	var secure *tls.Config
+	options := []kgo.Opt{
+		kgo.ClientID("orrery"),
+		kgo.SeedBrokers(o.Servers("brokerAddress")...),
+		kgo.RequestRetries(2),
 		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 			defer cancel()

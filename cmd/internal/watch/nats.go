@@ -52,6 +52,7 @@ func listenToNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) 
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-tick.C:
+			l.showLife(ctx)
 		}
 	}
 }
@@ -67,6 +68,7 @@ type natsListener struct {
 	end     context.CancelCauseFunc
 
 	unmarked map[string]jetstream.ConsumerConfig // by stream: the consumers without natsReadsAll
+	queues   []jetstream.Stream                  // the work queues that it reads
 }
 
 // readNewStreams begins to read the streams that have the subject and are not read yet. One that cannot be read does
@@ -85,8 +87,9 @@ func (l *natsListener) readNewStreams(ctx context.Context) error {
 		}
 		stream, err := l.js.Stream(ctx, name)
 		var consumer jetstream.Consumer
+		var past natsPast
 		if err == nil {
-			consumer, err = l.consumer(ctx, stream, notBefore())
+			consumer, past, err = l.consumer(ctx, stream, notBefore())
 		}
 		problem = cmp.Or(problem, err)
 		if err == nil {
@@ -94,7 +97,10 @@ func (l *natsListener) readNewStreams(ctx context.Context) error {
 			if config := consumer.CachedInfo().Config; config.Description == "" {
 				l.unmarked[name] = config
 			}
-			readers = append(readers, func() { l.end(l.read(ctx, consumer, isWorkQueue(stream))) })
+			if isWorkQueue(stream) {
+				l.queues = append(l.queues, stream)
+			}
+			readers = append(readers, func() { l.end(l.read(ctx, consumer, past, isWorkQueue(stream))) })
 		}
 	}
 	if len(l.reading) == 0 {
@@ -112,7 +118,7 @@ func (l *natsListener) readNewStreams(ctx context.Context) error {
 
 // read books the messages of one stream. Those of a work queue run however old they are: no other consumer
 // would get them.
-func (l *natsListener) read(ctx context.Context, consumer jetstream.Consumer, workQueue bool) error {
+func (l *natsListener) read(ctx context.Context, consumer jetstream.Consumer, past natsPast, workQueue bool) error {
 	var filteredUntil time.Time // older messages are only there because the consumer began early, for a former subject
 	if !workQueue && l.trigger.GetFormer() != nil {
 		filteredUntil = consumer.CachedInfo().Created
@@ -124,7 +130,7 @@ func (l *natsListener) read(ctx context.Context, consumer jetstream.Consumer, wo
 		if errors.Is(err, nats.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
 			_, err = consumer.Info(ctx)
 		} else if err == nil {
-			err = l.take(ctx, m, filteredUntil)
+			err = l.take(ctx, m, past, filteredUntil)
 		}
 		if err != nil {
 			return err
@@ -134,12 +140,16 @@ func (l *natsListener) read(ctx context.Context, consumer jetstream.Consumer, wo
 }
 
 // take books a message and acknowledges it.
-func (l *natsListener) take(ctx context.Context, m jetstream.Msg, filteredUntil time.Time) error {
+func (l *natsListener) take(ctx context.Context, m jetstream.Msg, past natsPast, filteredUntil time.Time) error {
 	stored, err := m.Metadata()
 	if err != nil {
 		return err
 	}
 	if stored.Timestamp.Before(filteredUntil) && stored.Timestamp.Before(actors.WatchedSince(l.trigger, m.Subject())) {
+		return m.Ack()
+	}
+	booked, isNew := past.judge(m.Subject(), stored.Sequence.Stream, stored.Timestamp)
+	if booked {
 		return m.Ack()
 	}
 	if err = await(ctx, l.lock, m.InProgress); err == nil {
@@ -148,6 +158,8 @@ func (l *natsListener) take(ctx context.Context, m jetstream.Msg, filteredUntil 
 			id:     fmt.Sprintf("%s:%d:%d", stored.Stream, stored.Sequence.Stream, stored.Timestamp.UnixNano()),
 			source: fmt.Sprintf("message %d of %s", stored.Sequence.Stream, m.Subject()),
 			body:   m.Data(),
+			stored: stored.Timestamp,
+			isNew:  isNew,
 		}, m.InProgress)
 	}
 	if err != nil {

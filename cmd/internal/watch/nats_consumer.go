@@ -80,11 +80,32 @@ func (l *natsListener) markReadsAll(ctx context.Context) {
 	clear(l.unmarked)
 }
 
-// consumer finds or creates the job's consumer. A new one skips what is older than notBefore, except in a work queue.
-// The server deletes one that is left unused.
+// consumer finds or creates the job's consumer, and returns it with its past.
 func (l *natsListener) consumer(
 	ctx context.Context, stream jetstream.Stream, notBefore time.Time,
+) (jetstream.Consumer, natsPast, error) {
+	consumer, err := stream.Consumer(ctx, l.group(l.subject))
+	if errors.Is(err, jetstream.ErrConsumerNotFound) {
+		consumer, err = l.createConsumer(ctx, stream, notBefore)
+	}
+	if errors.Is(err, jetstream.ErrConsumerExists) { // another member was faster
+		consumer, err = stream.Consumer(ctx, l.group(l.subject))
+	}
+	if err != nil {
+		return nil, natsPast{}, err
+	}
+	return l.withPast(ctx, stream, consumer)
+}
+
+// createConsumer creates a consumer that skips what is older than notBefore, except in a work queue. The server deletes
+// one that is left unused.
+func (l *natsListener) createConsumer(
+	ctx context.Context, stream jetstream.Stream, notBefore time.Time,
 ) (jetstream.Consumer, error) {
+	past, found, err := l.lookBack(ctx, stream)
+	if err != nil {
+		return nil, err
+	}
 	config := jetstream.ConsumerConfig{
 		Durable:           l.group(l.subject),
 		FilterSubject:     l.subject,
@@ -92,14 +113,16 @@ func (l *natsListener) consumer(
 		AckWait:           3 * checkEvery,
 		InactiveThreshold: orrery.BookingKept,
 		Description:       natsReadsAll,
+		Metadata:          l.metadata(nil, past),
 	}
-	if consumer, err := stream.Consumer(ctx, config.Durable); !errors.Is(err, jetstream.ErrConsumerNotFound) {
-		return consumer, err
-	}
-	if !isWorkQueue(stream) {
-		config.OptStartTime = new(l.startIn(ctx, stream, notBefore).UTC())
+	if isWorkQueue(stream) {
+		config.Metadata[natsAliveKey] = stream.CachedInfo().TimeStamp.Format(time.RFC3339Nano)
+		err = l.freeQueue(ctx, stream, past, found)
+	} else {
+		config.OptStartTime = new(latest(l.startIn(ctx, stream, notBefore), l.resumeAt(ctx, stream, found)).UTC())
 		config.DeliverPolicy = jetstream.DeliverByStartTimePolicy
-	} else if err := l.removeFormerConsumers(ctx, stream); err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	consumer, err := stream.CreateConsumer(ctx, config)
@@ -150,10 +173,8 @@ func (l *natsListener) removeFormerConsumers(ctx context.Context, queue jetstrea
 			former = append(former, c.Name)
 		}
 	}
-	for _, name := range former {
-		if err := queue.DeleteConsumer(ctx, name); err != nil && !errors.Is(err, jetstream.ErrConsumerNotFound) {
-			return err
-		}
+	if err := deleteConsumers(ctx, queue, former); err != nil {
+		return err
 	}
 	return list.Err()
 }

@@ -89,7 +89,7 @@ func (c *rabbitConsumer) serve(ctx context.Context, s *subscription) error {
 			}
 			c.held = &d
 		}
-		if err := s.book(ctx, fromRabbitMQ(c.queue, *c.held), c.failure); err != nil {
+		if err := s.book(ctx, s.withDoubt(c.queue, fromRabbitMQ(c.queue, *c.held)), c.failure); err != nil {
 			return err
 		}
 		if c.held.Ack(false) != nil {
@@ -122,19 +122,39 @@ func (c *rabbitConsumer) giveBack() error {
 // of an order.
 func fromRabbitMQ(queue string, d amqp.Delivery) message {
 	_, counted := d.Headers["x-delivery-count"] // by a quorum queue
-	counted = counted && d.Redelivered
+	m := message{body: d.Body, counted: counted && d.Redelivered, stored: plausible(d.Timestamp), isNew: !d.Redelivered}
 	if d.MessageId == "" { // a redelivery cannot be distinguished from a new message
-		return message{id: queue + ":" + rand.Text(), source: "a message of " + queue, body: d.Body, counted: counted}
+		m.id, m.source = queue+":"+rand.Text(), "a message of "+queue
+		return m
 	}
 	content := sha256.Sum256(fmt.Appendf(nil, "%q %q %s", d.RoutingKey, d.Type, d.Body))
-	m := message{
-		id:      fmt.Sprintf("%s:%s:%.8x", queue, d.MessageId, content),
-		source:  "message " + d.MessageId + " of " + queue,
-		body:    d.Body,
-		counted: counted,
-	}
+	m.id = fmt.Sprintf("%s:%s:%.8x", queue, d.MessageId, content)
+	m.source = "message " + d.MessageId + " of " + queue
 	if d.Redelivered {
 		m.formerID = queue + ":" + d.MessageId
+	}
+	return m
+}
+
+// withDoubt dates a message without a time before the restore, if it comes again before any new one has come: a queue
+// puts what the former cluster had got at its head, where it stays while the job is paused. Members forget what they
+// have got when they restart, so this ends after a week.
+func (s *subscription) withDoubt(queue string, m message) message {
+	type key struct {
+		uid   uint64
+		doubt int64
+		queue string
+	}
+	k := key{s.trigger.GetUid(), s.trigger.GetDoubtUntilNs(), queue}
+	restored := time.Unix(0, k.doubt)
+	if time.Since(restored) > orrery.BookingKept {
+		return m
+	}
+	if m.isNew {
+		s.caughtUp.Store(k, true)
+	}
+	if _, caughtUp := s.caughtUp.Load(k); !caughtUp && m.stored.IsZero() {
+		m.stored = restored
 	}
 	return m
 }

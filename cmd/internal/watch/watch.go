@@ -48,6 +48,8 @@ type Config struct {
 	Upgraded time.Time
 
 	stallsAfter time.Duration // for tests; 0: kafkaStallsAfter
+	aliveEvery  time.Duration // for tests; 0: natsAliveEvery
+	goneAfter   time.Duration // for tests; 0: natsGoneAfter
 }
 
 // Sources implements [actors.Sources]. No method blocks, except Stop.
@@ -62,6 +64,8 @@ type Sources struct {
 	subscriptions map[uint64]*subscription
 	scans         map[uint64]*series
 	keepers       []*keeper
+
+	caughtUp sync.Map // see subscription
 }
 
 // New returns sources that watch nothing yet.
@@ -88,6 +92,9 @@ type subscription struct {
 	cancel  context.CancelFunc
 	keeper  *keeper // of its queue; may be nil
 
+	// caughtUp has a key for each queue in doubt from which the member has got a new message. Only restores add any.
+	caughtUp *sync.Map
+
 	masks    *strings.Replacer // of its secrets
 	reported any               // see report
 }
@@ -96,6 +103,7 @@ type subscription struct {
 func (s *Sources) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
 	ctx, cancel := context.WithCancel(s.running)
 	sub := &subscription{Config: s.cfg, ref: ref, trigger: trigger, acked: make(chan struct{}, 1), cancel: cancel}
+	sub.caughtUp = &s.caughtUp
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.subscriptions[ref], sub.keeper = sub, s.keeperOf(trigger)
@@ -206,8 +214,19 @@ type message struct {
 	source string // names it for users
 	body   []byte
 
-	counted  bool   // see [actors.MessageArrived]
+	counted  bool // see [actors.MessageArrived], as for the next two
+	stored   time.Time
+	isNew    bool
 	formerID string // under which a member of release 1.0.0 may have booked it; "": the same
+}
+
+// plausible returns the time that a publisher has given a message, or zero if it is missing or cannot be true, as with
+// a wrong unit. Clocks may differ by a minute.
+func plausible(stored time.Time) time.Time {
+	if stored.Unix() <= 0 || time.Until(stored) > time.Minute {
+		return time.Time{}
+	}
+	return stored
 }
 
 // keyOf returns the key of the booking for a message's id, or "" for none.
@@ -236,6 +255,8 @@ func (s *subscription) book(ctx context.Context, m message, hold func() error) e
 		Given:    given,
 		Counted:  m.counted,
 		Body:     s.Vault.KeepBody(m.body, params, len(values)),
+		Stored:   m.stored,
+		IsNew:    m.isNew,
 	})
 	return await(ctx, s.acked, hold)
 }
@@ -261,8 +282,11 @@ func await(ctx context.Context, signal <-chan struct{}, hold func() error) error
 var notInGroupName = regexp.MustCompile(`[^\w-]+`)
 
 // group returns the name under which members share the messages of a topic. Edits of the job keep it.
-func (s *subscription) group(topic string) string {
-	return s.groupPrefix() + groupIdentity(s.Cluster(), s.trigger.GetUid(), topic)
+func (s *subscription) group(topic string) string { return s.groupIn(s.Cluster(), topic) }
+
+// groupIn returns the name that the job's group has in some cluster.
+func (s *subscription) groupIn(cluster, topic string) string {
+	return s.groupPrefix() + groupIdentity(cluster, s.trigger.GetUid(), topic)
 }
 
 func groupIdentity(cluster string, uid uint64, topic string) string {

@@ -129,7 +129,10 @@ type testBroker struct {
 	restart func()
 }
 
-func natsBroker(t *testing.T) testBroker {
+func natsBroker(t *testing.T) testBroker { return natsBrokerWith(t) }
+
+// natsBrokerWith has other users than bob, who may do anything.
+func natsBrokerWith(t *testing.T, users ...*natsserver.User) testBroker {
 	o := &natsserver.Options{
 		Host:      "127.0.0.1",
 		Port:      must(strconv.Atoi(networktest.Port(t))),
@@ -137,8 +140,7 @@ func natsBroker(t *testing.T) testBroker {
 		NoLog:     true,
 		JetStream: true,
 		StoreDir:  t.TempDir(),
-		Username:  "bob",
-		Password:  "hidden",
+		Users:     append(users, &natsserver.User{Username: "bob", Password: "hidden"}),
 	}
 	var server *natsserver.Server
 	start := func() {
