@@ -186,7 +186,7 @@ func (c backupTransaction) settleBooking(j *job, key string) {
 	case known == cancelled:
 		c.withdrawBooking(j, key, b)
 		c.nameBooking(restore.Skip, j.Name, key, restore.Cancelled)
-	case known == stillWaits && !b.Held:
+	case known == stillWaits && !b.Held && (c.sawAll() || b.AtNs > c.At):
 		c.nameBooking(restore.Run, j.Name, key, restore.StillWaits)
 	case known == unknown && !b.Held && b.AtNs > c.At:
 		c.nameBooking(restore.Run, j.Name, key, restore.NotDue)
@@ -215,7 +215,7 @@ func (c backupTransaction) settleTriggers() {
 	})
 	for _, uid := range slices.Compact(uids) {
 		j := c.job(uid)
-		if c.plan.Own && c.as.Work.isSame(c.Tx, j.JobState) {
+		if c.sawAll() && c.as.Work.isSame(c.Tx, j.JobState) {
 			j.DoubtUntilNs = max(j.DoubtUntilNs, c.as.Work.jobs[uid].doubtUntil)
 		} else {
 			j.DoubtUntilNs = c.At

@@ -50,12 +50,13 @@ func (r *restorer) name(effect restore.Effect, s subject, reason restore.Reason)
 	r.named[s] = true
 }
 
-// isOwn reports whether the backup is of the cluster that it replaces, or of one that this was restored from. If the
+// isOwn reports whether the backup is of the cluster that it replaces, or of one that this has succeeded since. If the
 // backup has no id, it is enough that the two have an entry of the audit log or a job in common.
 func (r *restorer) isOwn() (own bool) {
 	if r.knowsIDs() {
-		ids := append([]string{r.as.With.Cluster}, r.as.Work.meta.GetRestored().GetClusters()...)
-		return slices.ContainsFunc(ids, func(id string) bool { return originOf(id) == originOf(r.state.backupOf) })
+		restored := r.as.Work.meta.GetRestored()
+		isFormer := slices.ContainsFunc(restored.GetClusters(), r.isBackupOf)
+		return r.isBackupOf(r.as.With.Cluster) || (isFormer && r.state.meta.LastAtNs <= restored.GetTakenOverNs())
 	}
 	r.state.kv.View(func(t *tx) {
 		own = slices.ContainsFunc(r.as.Audit, func(row *orrerypb.AuditRecord) bool {
@@ -73,10 +74,20 @@ func (r *restorer) isOwn() (own bool) {
 
 func (r *restorer) knowsIDs() bool { return r.state.backupOf != "" && r.as.With.Cluster != "" }
 
-// originOf returns the part of a cluster's id that stays when it recovers from a lost quorum.
-func originOf(id string) string {
-	origin, _, _ := strings.Cut(id, "-")
-	return origin
+// isBackupOf reports whether the backup names a cluster. The end of an id changes when it recovers from a lost quorum.
+func (r *restorer) isBackupOf(cluster string) bool {
+	origin, _, _ := strings.Cut(cluster, "-")
+	named, _, _ := strings.Cut(r.state.backupOf, "-")
+	return origin == named
+}
+
+// sawAll reports whether the replaced state has seen all that ran since the backup. A cluster that it was restored
+// from may have lived on, as the original of a standby does.
+func (r *restorer) sawAll() bool {
+	if r.knowsIDs() {
+		return r.isBackupOf(r.as.With.Cluster)
+	}
+	return r.plan.Own && r.as.Work.meta.GetRestored() == nil
 }
 
 // changesSince returns the entries of the audit log that the backup lacks, from the archive and from its own cluster.

@@ -17,11 +17,12 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// restoring is a backup of the cluster OLD, and the terms on which it is restored at 01:00.
+// restoring is a backup of the cluster OLD, and the terms on which it is restored.
 type restoring struct {
 	t         *testing.T
 	backup    []byte
 	meta      *orrerypb.StateMeta
+	at        time.Duration
 	runMissed bool
 	with      restore.Options
 }
@@ -33,7 +34,7 @@ func backUp(t *testing.T, s *script) *restoring {
 	}
 	meta := new(orrerypb.StateMeta)
 	records.Decode(records.Encode(s.state.Meta()), meta)
-	return &restoring{t: t, backup: named.Bytes(), meta: meta}
+	return &restoring{t: t, backup: named.Bytes(), meta: meta, at: time.Hour}
 }
 
 // readArchive lets the restore know the rows that a state has for its archive.
@@ -59,7 +60,7 @@ func (r *restoring) into(cluster string, replaced *script) (*script, []string) {
 	}
 	with.Cluster = cluster
 	done := adapted.Adapt(Raised{
-		Index: 500, Term: 2, Floor: epoch.Add(time.Hour), SkipMissed: !r.runMissed, With: with,
+		Index: 500, Term: 2, Floor: epoch.Add(r.at), SkipMissed: !r.runMissed, With: with,
 		Above: is.Counters, Audit: is.Audit, Pauses: is.Pauses, Work: is.Work,
 	})
 	s := scripted(r.t)
@@ -69,7 +70,7 @@ func (r *restoring) into(cluster string, replaced *script) (*script, []string) {
 	if err := s.state.CheckInvariants(); err != nil {
 		r.t.Fatal(err)
 	}
-	s.now = time.Hour + time.Second
+	s.now = r.at + time.Second
 	s.index = 1000
 	s.term = 2
 	var lines []string
@@ -212,6 +213,27 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		got, _ := r.into("OLD", s)
 		wantLines(t, bookingsOf(got, "charge"), "k succeeded")
 	})
+}
+
+// The standby was restored for a drill, and the original lived on.
+func TestAStandbyDoesNotVouchForItsOriginal(t *testing.T) {
+	original := scripted(t, "put load files=/in/*", "book load k at=90m")
+	drill := backUp(t, original)
+	standby, _ := drill.into("NEW", scripted(t))
+	if w := standby.state.Watches()[0].Watch; w.TakenOverNs != ns(time.Hour) {
+		t.Errorf("the members are told %v", w)
+	}
+	drill.at = 3 * time.Hour
+	_, plan := drill.into("NEW", standby)
+	wantLines(t, plan, "hold booking load k", "hold trigger load")
+
+	original.now = 2 * time.Hour
+	original.writer("later", "*")
+	newer := backUp(t, original)
+	newer.at = 3 * time.Hour
+	if _, plan := newer.into("NEW", standby); !slices.Contains(plan, "revive token */later") {
+		t.Errorf("the standby keeps its outdated access: %q", plan)
+	}
 }
 
 func TestAHeldBookingWaitsForAPerson(t *testing.T) {

@@ -79,7 +79,7 @@ const (
 
 // Plan is all that a restore does, besides skipping due times. The zero value does nothing.
 type Plan struct {
-	Own    bool   // the snapshot is of this cluster, or of one that this cluster was restored from
+	Own    bool   // the snapshot is of this cluster, or of one that this cluster has succeeded since
 	Access Access // whose access the cluster has afterwards
 
 	// Archived is what the archive knew; nil: none was read.

@@ -29,7 +29,7 @@ type RestorePlan struct {
 	Tokens  []string `json:"tokens,omitempty" doc:"tokens of the snapshot that are valid again, as scope/name"`
 	Workers []string `json:"workers,omitempty" doc:"remote workers of the snapshot that may connect again"`
 
-	Own             bool     `json:"own" doc:"the snapshot is of this cluster, or of one that this cluster was restored from"`
+	Own             bool     `json:"own" doc:"the snapshot is of this cluster, or of one that this cluster has succeeded since"`
 	Access          string   `json:"access" enum:"cluster,snapshot" doc:"whose roles, tokens, remote workers and secrets the cluster has afterwards"`
 	Archive         string   `json:"archive,omitempty" doc:"address of the archive that was asked what has happened since the snapshot"`
 	ArchiveWarnings []string `json:"archive_warnings,omitempty" doc:"what of it could not be read"`
