@@ -113,6 +113,7 @@ type Dispatcher struct {
 	unplaced      unplaced
 	retries       []*retry // by execution and slot
 	capacityFreed bool     // capacity may have become free in this Receive
+	awaitsRelease bool     // a retry would rather have a member on which capacity is reserved
 	edits         edits
 	holds         holds
 	lines         lines
@@ -426,6 +427,7 @@ func (d *Dispatcher) tick() {
 	d.raiseVersion()
 	for _, m := range d.membersByName() {
 		m.claims = 0
+		d.lookUpStrays(m)
 		d.advanceAttempts(m)
 		d.offerToAbsent(m)
 	}

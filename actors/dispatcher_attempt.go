@@ -272,10 +272,8 @@ func (d *Dispatcher) reconcile(m *member) {
 	for _, h := range m.inventory {
 		_, fence := wire.ToAttempt(h.GetAttempt())
 		held[fence] = true
-		if !h.GetEnded() && m.attempts[fence] == nil {
-			d.addStray(m, h.GetAttempt())
-		}
 	}
+	d.addStrays(m)
 	m.inventory = nil
 	m.unreconciled = false
 	for _, a := range m.byFence() {

@@ -63,14 +63,14 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 	if d.env.Knob(KnobAckBeforeCommit) {
 		d.acknowledge(m.GetMember(), fence)
 	}
-	d.forgetStray(m.GetMember(), m.GetAttempt())
+	awaited := d.strayEnded(m.GetMember(), m.GetAttempt())
 	if a := d.current(m); a != nil {
 		a.ended = true
 		d.setHeld(a, true)
 		p := a.execution.GetProgress()
 		d.finishes.urgent = d.finishes.urgent || p.GetWaiting()+p.GetDue() > 0
 	} else {
-		if fromRemote(m) {
+		if fromRemote(m) && !awaited {
 			// A result that is dropped here is repeated. Results that are known to be due come first.
 			sender := d.members[m.GetMember()]
 			if sender == nil {
@@ -142,6 +142,7 @@ func (f finishProposed) settle(d *Dispatcher, p Proposed) {
 	for _, item := range f.batch {
 		fence := orrery.Fence(item.GetAttempt().GetFence())
 		delete(d.finishes.known, report{item.GetMember(), fence})
+		d.resultApplied(item)
 		d.acknowledge(item.GetMember(), fence)
 	}
 }

@@ -168,6 +168,8 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			d.awaitOffer(a)
 			d.unplaced.forget(execution)
 			d.readSlot(id.Execution, id.Slot)
+		case store.EventAttemptResumed:
+			d.attemptResumed(e)
 		case store.EventSlotDue:
 			d.slotDue(execution, id.Slot)
 		case store.EventSlotsHeld, store.EventSlotsStopped:
@@ -179,6 +181,9 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 				d.lines.leaked = append(d.lines.leaked, a.job.Uses)
 			}
 			d.drop(fence)
+			if e.GetKind() == store.EventAttemptLost {
+				d.keepAsStray(a, e)
+			}
 			if e.GetKind() != store.EventAttemptWithdrawn {
 				if first, end := d.retriesOf(execution); first < end { // they may be all that is left of it
 					d.toRead[execution] = true
@@ -266,12 +271,12 @@ func (d *Dispatcher) executionsRead(m ExecutionsRead) {
 	}
 	for _, id := range ids {
 		je := read[id]
-		d.resolveStrays(id, je)
 		d.retryRead(id, je)
 		d.lineRead(id, je)
 		d.unplacedRead(id, je)
 		if je.Execution != nil {
 			d.mirror(je)
 		}
+		d.resolveStrays(id, je)
 	}
 }

@@ -126,7 +126,7 @@ func (d *Dispatcher) eligible(m *member) bool {
 		return m.known && m.roster.Status == MemberAlive
 	}
 	refuses := m.refused && d.env.Boot()-m.refusedAt < freshBeats*d.config.HeartbeatEvery
-	return d.inTouch(m) && !m.offers.absent && !refuses && m.known &&
+	return d.inTouch(m) && !m.offers.absent && !refuses && m.known && !d.awaitsReport(m) &&
 		m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
 }
 
@@ -203,6 +203,10 @@ func (d *Dispatcher) endDoubt(stamp int64) {
 }
 
 func (d *Dispatcher) release(places []reservation) {
+	if d.awaitsRelease && len(places) > 0 {
+		d.awaitsRelease = false
+		d.capacityFreed = true
+	}
 	for _, p := range places {
 		if m := d.members[p.place.GetMember()]; m != nil {
 			m.reserved = max(0, m.reserved-p.cost)

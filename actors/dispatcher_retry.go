@@ -155,7 +155,12 @@ func (d *Dispatcher) placeRetries(candidates []orrery.Candidate, round *round, l
 }
 
 func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
-	places := d.reserve(candidates, d.chooseRetry(r, candidates), costOf(r.read.Definition.Job.Executor))
+	names := d.chooseRetry(r, candidates)
+	if lags(names, candidates) && !lags(d.chooseRetry(r, d.unreserved(candidates)), candidates) {
+		d.awaitsRelease = true
+		return
+	}
+	places := d.reserve(candidates, names, costOf(r.read.Definition.Job.Executor))
 	if places == nil {
 		return
 	}
@@ -165,6 +170,23 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 		Execution: uint64(r.execution),
 		Slots:     []*orrerypb.SlotAssignment{{Slot: uint32(r.slot), N: uint32(r.n + 1), Place: places[0].place}},
 	}, places: places})
+}
+
+// lags reports whether a chosen member is one that gets work last.
+func lags(chosen []string, candidates []orrery.Candidate) bool {
+	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool {
+		return c.Lags && slices.Contains(chosen, c.Member)
+	})
+}
+
+// unreserved returns the candidates without what pending proposals reserve. An attempt counts twice from its event to
+// the answer to its proposal, so a member can seem full for a moment.
+func (d *Dispatcher) unreserved(candidates []orrery.Candidate) []orrery.Candidate {
+	all := slices.Clone(candidates)
+	for i := range all {
+		all[i].Running = d.members[all[i].Member].load
+	}
+	return all
 }
 
 // chooseRetry chooses the member for a slot's next attempt by the job's policy. A retry that stays

@@ -331,7 +331,8 @@ func (d *Dispatcher) missesMessages(m *member) bool {
 // takes seconds to notice a dead member, and the previous leader usually is one.
 func (d *Dispatcher) allConfirmed() bool {
 	self := d.members[d.env.Self()]
-	return (self == nil || self.confirmed) && d.othersConfirmed()
+	return (self == nil || self.confirmed) && d.othersConfirmed() &&
+		!slices.ContainsFunc(d.membersByName(), d.awaitsReport)
 }
 
 func (d *Dispatcher) othersConfirmed() bool {

@@ -36,6 +36,7 @@ const (
 	KnobTrustSuccessor        = "trust-successor"
 	KnobStepAtOnce            = "step-at-once"
 	KnobSendWithoutOffer      = "send-without-offer"
+	knobPlaceBeforeReport     = "place-before-report"
 
 	KnobForgetDue                   = "forget-due"
 	KnobForgetSlow                  = "forget-slow"
@@ -105,6 +106,11 @@ var Knobs = append(orrery.Knobs{
 		Name:      KnobTrustSuccessor,
 		Component: "lease",
 		Breaks:    "the dispatcher declares attempts lost as soon as another machine has taken their member's name",
+	},
+	{
+		Name:      knobPlaceBeforeReport,
+		Component: "Dispatcher",
+		Breaks:    "the dispatcher places attempts on a member that is back, before the state has what it reports",
 	},
 	{
 		Name:      KnobStepAtOnce,

@@ -641,5 +641,6 @@ func Kinds() []any {
 		startProposed{},
 		clockProposed{},
 		markProposed{},
+		resumeProposed{},
 	}, append(watcherKinds(), archiverKinds()...)...)
 }

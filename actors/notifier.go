@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -295,6 +296,11 @@ func (n *Notifier) rowsRead(rows []*orrerypb.Notification) {
 		switch row.GetKind() {
 		case store.NotificationMissed, store.NotificationBefore, store.NotificationSlow:
 			n.previous[noticeAboutOf(row)] = fresh
+		case store.NotificationAfter:
+			outcome := orrery.Outcome(row.GetOutcome())
+			if outcome == orrery.OutcomeLost || outcome == orrery.OutcomeFailed {
+				n.previous[noticeAboutOf(row)] = fresh // a member that comes back may correct it
+			}
 		}
 		if !held {
 			heap.Push(&n.waiting, fresh)

@@ -419,6 +419,7 @@ var interests = map[string][]string{
 	store.EventAttemptEnded:        {DispatcherName},
 	store.EventAttemptLost:         {DispatcherName},
 	store.EventAttemptWithdrawn:    {DispatcherName, SchedulerName}, // its slot may be due immediately
+	store.EventAttemptResumed:      {DispatcherName, SchedulerName}, // its execution has timers again
 	store.EventSlotDue:             {DispatcherName},
 	store.EventSlotsHeld:           {DispatcherName},
 	store.EventSlotsStopped:        {DispatcherName},

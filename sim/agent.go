@@ -402,6 +402,7 @@ func (p notifyPort) Notify(n *orrerypb.Notification) {
 			Had: done.Err == "" || now("notify-fails-late"),
 			At:  w.now, ID: n.GetId(), Execution: orrery.ExecutionID(n.GetExecution()),
 			Job: n.GetJob(), Kind: n.GetKind(), Own: n.GetWebhook() != nil,
+			Corrects: n.GetKind() == store.NotificationAfter && n.GetRecord().GetFormerOutcome() != 0,
 		})
 		if !now("notify-hangs") {
 			l.lane.run(func() { l.host.post(actors.NotifierName, done) })

@@ -57,13 +57,14 @@ func (c *transaction) addTrouble(j *job, news orrery.News) {
 	c.saveJob(j)
 }
 
-// otherIsSlow reports whether another open execution of the job was reported as slow.
+// otherIsSlow reports whether another open execution of the job was reported as slow. One that has ended before
+// does not hold back a recovery again.
 func (c *transaction) otherIsSlow(j *job, x *execution) bool {
 	if orrery.News(j.Trouble)&orrery.NewsSlow == 0 {
 		return false
 	}
 	for _, id := range openIDs(c.Tx, j.Uid) {
-		if id != x.Id && c.execution(id).GetWatch().GetSlow() {
+		if other := c.execution(id); id != x.Id && other.GetWatch().GetSlow() && !isReopened(other.ExecutionRecord) {
 			return true
 		}
 	}

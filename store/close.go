@@ -28,6 +28,11 @@ func (c *transaction) closeIfDone(x *execution) {
 		}
 	}
 	outcome := orrery.Outcome(worst.Outcome)
+	if outcome == orrery.OutcomeSucceeded && x.Progress.GetStopped() && c.Has(feature.Resume) {
+		// The losses that stop_after counted were taken back, but the slots that it has skipped need a repair.
+		c.close(x, orrery.OutcomeLost, orrery.ReasonSilent)
+		return
+	}
 	c.close(x, outcome, c.closeReason(x, worst))
 }
 
@@ -106,7 +111,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	if x.SkippedToNs == 0 { // a gap of due times is not an end
 		c.chain(x, handed)
 	}
-	if outcome != orrery.OutcomeSkipped {
+	if outcome != orrery.OutcomeSkipped && x.Outcome != x.FormerOutcome {
 		c.notifyEnd(x, end)
 	}
 	c.recordEnd(j, x)

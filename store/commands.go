@@ -31,7 +31,7 @@ var commands = apply.NewTable(
 		setPausedCommand, holdsCommand, releaseCommand, holdForTestCommand, settleHeldCommand,
 
 		// Attempts.
-		assignCommand, finishCommand, lostCommand, markOrphanCommand,
+		assignCommand, finishCommand, lostCommand, resumeCommand, markOrphanCommand,
 
 		// What ends runs early.
 		cancelCommand, cancelBookingCommand, cancelBackfillCommand,

@@ -21,15 +21,23 @@ func (c *transaction) countDay(outcome orrery.Outcome) {
 	}
 	switch outcome {
 	case orrery.OutcomeSucceeded:
-		c.today().Succeeded++
+		c.dayOf(c.At).Succeeded++
 	case orrery.OutcomeFailed, orrery.OutcomeLost:
-		c.today().Failed++
+		c.dayOf(c.At).Failed++
 	}
 }
 
-// today returns the count for the day of the current command.
-func (c *transaction) today() *orrerypb.DayCount {
-	start := records.DayOf(c.At)
+// uncountDay takes back a failure that was counted at a time.
+func (c *transaction) uncountDay(at int64) {
+	c.flushDay()
+	if records.Load[orrerypb.DayCount](c.Tx, records.Days.Key(records.DayOf(at))).GetFailed() > 0 {
+		c.dayOf(at).Failed--
+	}
+}
+
+// dayOf returns the count for the day of a stamp.
+func (c *transaction) dayOf(at int64) *orrerypb.DayCount {
+	start := records.DayOf(at)
 	if c.day != nil && c.day.DayNs == start {
 		return c.day
 	}

@@ -20,6 +20,7 @@
 //	close.go    the execution ends, and notify.go and alerts.go report that
 //	chain.go    the jobs after it run
 //	repair.go   it runs again, if a user asks for that
+//	resume.go   or it continues, if a member comes back with a lost attempt; reopen.go takes its end back
 //	history.go  it is kept, until retention.go drops it
 //
 // A run leaves that path in cancel.go, withdraw.go, unplaced.go, start_deadline.go, stranded.go and orphan.go. Jobs are

@@ -25,7 +25,7 @@ type endCounts struct {
 type end struct {
 	at int64
 	endKind
-	n uint64
+	n uint64 // 0: one is taken back
 }
 
 type endKind struct {
@@ -40,6 +40,9 @@ type endCount struct {
 
 // add adds an end, which counts once its entry is applied.
 func (e *endCounts) add(at int64, kind endKind) { e.fresh = append(e.fresh, end{at, kind, 1}) }
+
+// takeBack is the inverse of add.
+func (e *endCounts) takeBack(at int64, kind endKind) { e.fresh = append(e.fresh, end{at, kind, 0}) }
 
 // settle counts the ends of an entry that was applied.
 func (e *endCounts) settle() {
@@ -58,8 +61,12 @@ func (e *endCounts) count(one end) {
 	if c.start < start || c.by == nil {
 		*c = endCount{start, map[endKind]uint64{}}
 	}
-	if c.start == start {
+	switch {
+	case c.start != start:
+	case one.n > 0:
 		c.by[one.endKind] += one.n
+	case c.by[one.endKind] > 0:
+		c.by[one.endKind]--
 	}
 }
 

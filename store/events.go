@@ -54,7 +54,7 @@ const (
 
 	EventExecutionCreated = "execution_created" // execution, due, date, parent, root
 	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank; lined, if it uses resources
-	EventLeftLine         = "left_line"         // it no longer waits for resources, or for other ones
+	EventLeftLine         = "left_line"         // it no longer waits for resources, or for other ones; reason: overlap
 	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
 
 	// Closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause, lined.
@@ -99,6 +99,9 @@ const (
 	EventAttemptWithdrawn = "attempt_withdrawn" // it never started, and its slot is placed again: reason
 	EventAttemptOrphaned  = "attempt_orphaned"  // another machine has its member's name, and it may still run
 	EventAttemptFound     = "attempt_found"     // its own machine has the name again
+
+	// It is no longer lost, and its execution is open: its member is back with it. If that has its result, its end follows.
+	EventAttemptResumed = "attempt_resumed"
 
 	EventOutboxAdded   = "outbox_added"   // a chain decision is due: job is the child; parent, root
 	EventOutboxSettled = "outbox_settled" // it was carried out: execution, parent, root

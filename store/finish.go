@@ -19,6 +19,9 @@ var finishCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Finish]{
 // finish records the results of attempts, and decides what follows.
 func (c *transaction) finish(command *orrerypb.Finish) *orrerypb.Answer {
 	answer := apply.Unchanged()
+	for _, item := range command.Items { // all first, so that an execution ends once for all its slots
+		c.resumeForResult(item)
+	}
 	for _, item := range command.Items {
 		x, i, attempt := c.attempt(item.Attempt)
 		if attempt == nil || !c.isOwnResult(item, attempt) {
@@ -74,18 +77,14 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 	c.afterAttempt(x, i, how)
 }
 
-// attachLate records the result of an attempt that was declared lost. It changes no outcome,
-// counter or chain.
+// attachLate records the result of an attempt that stays lost. It changes no outcome, counter or chain.
 func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
 	a.Result = withTail(result)
 	a.Late = true
 	if a.Result == nil {
 		a.Result = &orrerypb.Result{}
 	}
-	if c.Knob("late-counts") {
-		c.job(x.Uid).SuccessCount++
-		c.saveJob(c.job(x.Uid))
-	}
+	c.plantLateCount(x)
 	if x.Progress != nil {
 		boundLate(x.Progress, a)
 	}
@@ -93,6 +92,14 @@ func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord,
 	c.save(x)
 	c.archive(x)
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded, Late: true})
+}
+
+// plantLateCount counts the result of a lost attempt as one more success, if the knob says so.
+func (c *transaction) plantLateCount(x *execution) {
+	if c.Knob("late-counts") {
+		c.job(x.Uid).SuccessCount++
+		c.saveJob(c.job(x.Uid))
+	}
 }
 
 // outcomeOf returns the outcome for a result. A process ended by its machine, lease or agent did
@@ -138,7 +145,7 @@ func (c *transaction) lost(command *orrerypb.Lost) *orrerypb.Answer {
 		if attempt == nil || attempt.Outcome != uint32(orrery.OutcomeNone) {
 			continue
 		}
-		if c.neverStarted(item) {
+		if c.neverStarted(item, attempt) {
 			c.withdraw(x, i, item.Reason)
 			answer.Changed = true
 			continue

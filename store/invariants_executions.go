@@ -32,7 +32,7 @@ func (a *checker) checkExecution(x *orrerypb.ExecutionRecord) {
 		a.want[records.Definitions.Key(x.Uid, x.JobVersion)] = ""
 		a.must(x.UnderQuota == (!x.Elsewhere && a.s.catalog.limitsRuns(x.Scope)),
 			"execution %d has missed a change of its scope's quota", x.Id)
-		if x.Root != x.Id {
+		if countsInTree(x) {
 			a.trees[x.Root]++
 		}
 		a.backfills[x.Backfill] = a.backfills[x.Backfill].plus(countsOf(x))
@@ -87,11 +87,22 @@ func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
 	}
 	inProgress, limit := p.Due+p.Running+p.Backoff, uint32(def.Job.Parallel.Of(int(x.Total)))
 	stopped := x.Cancelling != "" || (def.Job.StopAfter > 0 && int(p.Failed) >= def.Job.StopAfter)
-	a.must(inProgress <= limit, "execution %d has %d slots in progress, parallel allows %d", x.Id, inProgress, limit)
-	a.must(p.Waiting == 0 || p.Held != "" || inProgress == limit || p.Due >= maxDue,
+	a.must(inProgress <= limit+outOfTurn(x), "execution %d has %d slots in progress, parallel allows %d",
+		x.Id, inProgress, limit)
+	a.must(p.Waiting == 0 || p.Held != "" || inProgress >= limit || p.Due >= maxDue,
 		"execution %d: slots wait although they may start", x.Id)
 	a.must(p.Held == "" || p.Due == 0, "execution %d: slots are due although it is held", x.Id)
 	a.must(!stopped || p.Waiting+p.Due == 0, "execution %d: slots may still start although it was stopped", x.Id)
+}
+
+// outOfTurn returns how many slots of an execution run again after they had ended. Others may have got their turn.
+func outOfTurn(x *orrerypb.ExecutionRecord) (n uint32) {
+	for _, slot := range x.Slots {
+		if slot.Final && slot.State == uint32(orrery.StateRunning) {
+			n++
+		}
+	}
+	return n
 }
 
 func (a *checker) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int, slot *orrerypb.SlotRecord) {
@@ -156,7 +167,8 @@ func (a *checker) checkCauses() {
 		case orrery.CauseChain:
 			cause = fmt.Sprintf("parent %d", x.Parent)
 		case orrery.CauseBooking:
-			a.must(x.Outcome != 0 || x.CarriedOver || loadBooking(a.t, x.Uid, x.Booking).GetExecution() == x.Id,
+			mayLackIt := x.Outcome != 0 || x.CarriedOver || isReopened(x)
+			a.must(mayLackIt || loadBooking(a.t, x.Uid, x.Booking).GetExecution() == x.Id,
 				"execution %d is not that of its booking", x.Id)
 		case orrery.CauseRepair:
 			cause = fmt.Sprintf("repair of %d", x.Repairs)

@@ -128,7 +128,8 @@ func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
 }
 
 // checkOverlap checks that no execution waits that may start, and that the overlap policy is
-// not exceeded. The latter only applies if all open executions fired under the current version.
+// not exceeded. The latter only applies if all open executions fired under the current version,
+// and none was reopened.
 func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	ends := a.s.has(feature.JobEnds)
 	for _, lane := range []string{laneCurrent, laneSerial} {
@@ -143,7 +144,7 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	}
 	for _, id := range openIDs(a.t, j.Uid) {
 		x := loadExecution(a.t, id)
-		if x.JobVersion != j.Version || x.Revision > 0 || x.CarriedOver ||
+		if x.JobVersion != j.Version || x.Revision > 0 || x.CarriedOver || isReopened(x) ||
 			(def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual) {
 			return
 		}

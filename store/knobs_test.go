@@ -61,6 +61,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"retry-for-ever": {"put a\n run a\n assign 1 on=m1\n done 1 fail", invariants},
 		"no-backoff":     {"put a retries=1\n run a\n assign 1 on=m1\n done 1 fail", invariants},
 		"ignore-cancel":  {"put a retries=1\n run a\n assign 1 on=m1\n cancel 1\n done 1 fail", invariants},
+		"lost-is-final":  {"raise-version 8\n put a\n run a\n assign 1 on=m1\n lost 1\n done 1 ok\n jobs", script},
 		"late-counts":    {"put a\n run a\n assign 1 on=m1\n lost 1\n done 1 ok\n jobs", script},
 		"fence-reuse":    {"put a\n run a\n assign 1 on=m1\n run a\n assign 2 on=m1", invariants},
 		"keep-outbox-row": {

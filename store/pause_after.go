@@ -21,17 +21,21 @@ func FailurePause(job *orrerypb.JobState) string {
 }
 
 // countFailures pauses a job that has failed pause_after times in a row. Manual runs do not count, so
-// trying a fix never pauses a job. The pause ends with the success of any run that has begun during it.
+// trying a fix never pauses a job. The pause ends with the success of any run that has begun during it, or of the
+// lost run that has caused it. An execution that is reopened has been counted.
 func (c *transaction) countFailures(j *job, x *execution) {
 	switch {
 	case j.Deleted:
 	case x.Outcome == uint32(orrery.OutcomeSucceeded):
 		j.Failures = 0
-		if !beganBefore(x, j.PausedAfterFence) {
+		if isReopened(x.ExecutionRecord) && x.Pause != "" {
+			x.Pause = ""
+			c.endFailurePause(j)
+		} else if !beganBefore(x, j.PausedAfterFence) {
 			c.endFailurePause(j)
 		}
 	case !isFailure(x.Outcome) || j.def.Job.PauseAfter == 0 || c.Knob("never-pause-after"):
-	case !byHand(x) && x.Backfill == 0:
+	case !byHand(x) && x.Backfill == 0 && !isReopened(x.ExecutionRecord):
 		j.Failures++
 		if j.Failures >= uint64(j.def.Job.PauseAfter) {
 			c.beginFailurePause(j, x)

@@ -164,15 +164,20 @@ func (c *transaction) newRepair(old *execution) *execution {
 		c.save(old)
 		c.archive(old)
 	}
-	tree := loadTree(c.Tx, x.Root)
+	c.reopenTree(old)
+	return x
+}
+
+// reopenTree makes the tree of an unsuccessful execution wait for another end in its place.
+func (c *transaction) reopenTree(old *execution) {
+	tree := loadTree(c.Tx, old.Root)
 	if tree == nil || (c.Knob("repair-forgets-tree") && tree.Open == 0) {
-		tree = &orrerypb.TreeRecord{Root: x.Root}
+		tree = &orrerypb.TreeRecord{Root: old.Root}
 	}
 	tree.Open = tree.Open + 1
 	tree.Repaired = true
 	tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == old.Id })
 	c.saveTree(tree)
-	return x
 }
 
 // rerunFailed limits a repair to the members or items that have not succeeded, and carries the results of

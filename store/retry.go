@@ -38,7 +38,7 @@ func (c *transaction) closeSlot(x *execution, i int, outcome orrery.Outcome) {
 
 // shouldRetry reports whether a slot gets another attempt.
 func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how orrery.Outcome) bool {
-	if how == orrery.OutcomeSucceeded || lastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
+	if how == orrery.OutcomeSucceeded || slot.Final || lastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
 		return false
 	}
 	if c.Knob("retry-for-ever") {
@@ -55,18 +55,20 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 }
 
 // backOff makes a slot wait for its next attempt. The state stores a duration, so a change of
-// leaders and clocks at most doubles the wait.
+// leaders and clocks at most doubles the wait. After a resumed attempt, the back-off that began with its loss continues.
 func (c *transaction) backOff(x *execution, i int) {
 	slot := c.slot(x, i)
 	slot.State = uint32(orrery.StateBackoff)
-	slot.BackoffForNs = backoffFor(x.def, x.Id, i, slot.N)
-	slot.BackoffSetNs = c.At
-	slot.BackoffTerm = c.s.term
+	last := lastAttempt(slot)
+	if !last.Resumed {
+		slot.BackoffForNs = backoffFor(x.def, x.Id, i, slot.N)
+		slot.BackoffSetNs = c.At
+		slot.BackoffTerm = c.s.term
+	}
 	if c.Knob("no-backoff") {
 		slot.BackoffForNs = 0
 	}
 	c.saveSlot(x, i)
-	last := slot.Attempts[len(slot.Attempts)-1]
 	c.emitAttempt(x, i, last, &orrerypb.Event{Kind: EventBackoffSet, ForNs: slot.BackoffForNs})
 }
 

@@ -13,8 +13,8 @@ import (
 
 // neverStarted reports whether a lost attempt certainly never started. Its member cannot know that of an attempt
 // from a restored backup: the replaced state may have its result.
-func (c *transaction) neverStarted(item *orrerypb.LostItem) bool {
-	return c.Has(feature.Withdrawals) && item.Unstarted &&
+func (c *transaction) neverStarted(item *orrerypb.LostItem, a *orrerypb.AttemptRecord) bool {
+	return c.Has(feature.Withdrawals) && item.Unstarted && !a.Resumed &&
 		item.Attempt.GetFence()/restoreGap == c.Meta.LastFence/restoreGap
 }
 

@@ -142,4 +142,5 @@ const (
 	KeptFits  // a waiting execution keeps its version if its values do not fit an edit
 	TestHolds // test runs hold resources
 	Restores  // a restore holds bookings, carries runs over, and lets versions jump
+	Resume    // an attempt is no longer lost if its member comes back with it before another is assigned
 )

@@ -2490,6 +2490,7 @@ type Command struct {
 	//	*Command_WriteWorker
 	//	*Command_HoldForTest
 	//	*Command_SettleHeld
+	//	*Command_Resume
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2981,6 +2982,15 @@ func (x *Command) GetSettleHeld() *SettleHeld {
 	return nil
 }
 
+func (x *Command) GetResume() *Resume {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Resume); ok {
+			return x.Resume
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -3169,6 +3179,10 @@ type Command_SettleHeld struct {
 	SettleHeld *SettleHeld `protobuf:"bytes,310,opt,name=settle_held,json=settleHeld,proto3,oneof"`
 }
 
+type Command_Resume struct {
+	Resume *Resume `protobuf:"bytes,85,opt,name=resume,proto3,oneof"` // version 8
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -3260,6 +3274,8 @@ func (*Command_WriteWorker) isCommand_Body() {}
 func (*Command_HoldForTest) isCommand_Body() {}
 
 func (*Command_SettleHeld) isCommand_Body() {}
+
+func (*Command_Resume) isCommand_Body() {}
 
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
@@ -5424,6 +5440,59 @@ func (x *MarkOrphan) GetUndo() bool {
 	return false
 }
 
+// Resume takes back the loss of an attempt: its member is back, and still runs it.
+type Resume struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Attempt       *AttemptRef            `protobuf:"bytes,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Place         *Place                 `protobuf:"bytes,2,opt,name=place,proto3" json:"place,omitempty"` // who says so
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Resume) Reset() {
+	*x = Resume{}
+	mi := &file_orrery_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Resume) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Resume) ProtoMessage() {}
+
+func (x *Resume) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Resume.ProtoReflect.Descriptor instead.
+func (*Resume) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *Resume) GetAttempt() *AttemptRef {
+	if x != nil {
+		return x.Attempt
+	}
+	return nil
+}
+
+func (x *Resume) GetPlace() *Place {
+	if x != nil {
+		return x.Place
+	}
+	return nil
+}
+
 // RerunEarly repeats the early runs of a job. Their due times that are still ahead become due again.
 type RerunEarly struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5437,7 +5506,7 @@ type RerunEarly struct {
 
 func (x *RerunEarly) Reset() {
 	*x = RerunEarly{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5449,7 +5518,7 @@ func (x *RerunEarly) String() string {
 func (*RerunEarly) ProtoMessage() {}
 
 func (x *RerunEarly) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5462,7 +5531,7 @@ func (x *RerunEarly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunEarly.ProtoReflect.Descriptor instead.
 func (*RerunEarly) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RerunEarly) GetJob() string {
@@ -5506,7 +5575,7 @@ type Acknowledge struct {
 
 func (x *Acknowledge) Reset() {
 	*x = Acknowledge{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5518,7 +5587,7 @@ func (x *Acknowledge) String() string {
 func (*Acknowledge) ProtoMessage() {}
 
 func (x *Acknowledge) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5531,7 +5600,7 @@ func (x *Acknowledge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledge.ProtoReflect.Descriptor instead.
 func (*Acknowledge) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Acknowledge) GetJob() string {
@@ -5577,7 +5646,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5589,7 +5658,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5602,7 +5671,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -5659,7 +5728,7 @@ type AttentionRequest struct {
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5671,7 +5740,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5684,7 +5753,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -5734,7 +5803,7 @@ type Concern struct {
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5746,7 +5815,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5759,7 +5828,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Concern) GetJob() string {
@@ -5892,7 +5961,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5904,7 +5973,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5917,7 +5986,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -5942,7 +6011,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5954,7 +6023,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5967,7 +6036,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Hold) GetPause() string {
@@ -6022,7 +6091,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6034,7 +6103,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6047,7 +6116,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -6069,7 +6138,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6081,7 +6150,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6094,7 +6163,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -6137,7 +6206,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6149,7 +6218,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6162,7 +6231,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -6245,7 +6314,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6257,7 +6326,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6270,7 +6339,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -6297,7 +6366,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6309,7 +6378,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6322,7 +6391,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -6341,7 +6410,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6353,7 +6422,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6366,7 +6435,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -6387,7 +6456,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6399,7 +6468,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6412,7 +6481,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -6447,7 +6516,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6459,7 +6528,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6472,7 +6541,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -6511,7 +6580,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6523,7 +6592,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6536,7 +6605,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -6585,7 +6654,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6597,7 +6666,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6610,7 +6679,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -6633,7 +6702,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6645,7 +6714,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6658,7 +6727,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PutSecret) GetName() string {
@@ -6699,7 +6768,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6711,7 +6780,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6724,7 +6793,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -6758,7 +6827,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6770,7 +6839,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6783,7 +6852,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -6884,7 +6953,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6896,7 +6965,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6909,7 +6978,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Note) GetAction() string {
@@ -6948,7 +7017,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6960,7 +7029,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6973,7 +7042,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -7026,7 +7095,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7038,7 +7107,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7051,7 +7120,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -7109,7 +7178,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7190,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7203,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -7161,7 +7230,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7173,7 +7242,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7186,7 +7255,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -7224,7 +7293,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7236,7 +7305,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7249,7 +7318,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Answer) GetCode() string {
@@ -7429,7 +7498,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7441,7 +7510,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7454,7 +7523,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -7722,7 +7791,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7734,7 +7803,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7747,7 +7816,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Restored) GetAtNs() int64 {
@@ -7802,7 +7871,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7814,7 +7883,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7827,7 +7896,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -8015,7 +8084,7 @@ type JobState struct {
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8027,7 +8096,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8040,7 +8109,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -8551,7 +8620,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8563,7 +8632,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8576,7 +8645,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -8605,7 +8674,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8617,7 +8686,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8630,7 +8699,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *FormerName) GetName() string {
@@ -8666,7 +8735,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8678,7 +8747,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8691,7 +8760,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -8730,7 +8799,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8742,7 +8811,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8755,7 +8824,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -8818,7 +8887,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8830,7 +8899,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8843,7 +8912,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Forecast) GetJob() string {
@@ -8922,7 +8991,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8934,7 +9003,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8947,7 +9016,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -9004,7 +9073,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9016,7 +9085,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9029,7 +9098,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -9121,7 +9190,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9133,7 +9202,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9146,7 +9215,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -9230,7 +9299,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9242,7 +9311,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9255,7 +9324,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -9334,6 +9403,7 @@ type ExecutionRecord struct {
 	Forced         bool                   `protobuf:"varint,83,opt,name=forced,proto3" json:"forced,omitempty"`                                                                                                             // a person has released it, so nothing holds it again
 	Revision       uint32                 `protobuf:"varint,84,opt,name=revision,proto3" json:"revision,omitempty"`                                                                                                         // how often an edit or a hold has changed its timers
 	WasHeld        bool                   `protobuf:"varint,85,opt,name=was_held,json=wasHeld,proto3" json:"was_held,omitempty"`                                                                                            // a hold has delayed it
+	FormerOutcome  uint32                 `protobuf:"varint,86,opt,name=former_outcome,json=formerOutcome,proto3" json:"former_outcome,omitempty"`                                                                          // version 8: that it had when a resumed attempt last reopened it; 0: none did
 	RepairsBooking string                 `protobuf:"bytes,90,opt,name=repairs_booking,json=repairsBooking,proto3" json:"repairs_booking,omitempty"`                                                                        // version 7: of a repair, the key of the booking whose run it replaces
 	HandOver       *HandOver              `protobuf:"bytes,91,opt,name=hand_over,json=handOver,proto3" json:"hand_over,omitempty"`                                                                                          // version 7: only while it is open, from when it has slots
 	SealedResults  map[string][]byte      `protobuf:"bytes,92,rep,name=sealed_results,json=sealedResults,proto3" json:"sealed_results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 7: with marked; see Handed
@@ -9355,7 +9425,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9367,7 +9437,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9380,7 +9450,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -9803,6 +9873,13 @@ func (x *ExecutionRecord) GetWasHeld() bool {
 	return false
 }
 
+func (x *ExecutionRecord) GetFormerOutcome() uint32 {
+	if x != nil {
+		return x.FormerOutcome
+	}
+	return 0
+}
+
 func (x *ExecutionRecord) GetRepairsBooking() string {
 	if x != nil {
 		return x.RepairsBooking
@@ -9905,7 +9982,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9917,7 +9994,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9930,7 +10007,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -9974,7 +10051,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9986,7 +10063,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9999,7 +10076,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -10142,7 +10219,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10154,7 +10231,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10167,7 +10244,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -10225,7 +10302,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10237,7 +10314,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10250,7 +10327,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Parent) GetJob() string {
@@ -10343,6 +10420,7 @@ type SlotRecord struct {
 	Attempts     []*AttemptRecord       `protobuf:"bytes,9,rep,name=attempts,proto3" json:"attempts,omitempty"`
 	BackoffTerm  uint64                 `protobuf:"varint,10,opt,name=backoff_term,json=backoffTerm,proto3" json:"backoff_term,omitempty"` // of the leader that stamped backoff_set_ns
 	Orphaned     bool                   `protobuf:"varint,80,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // version 7: see MarkOrphan; only while it runs
+	Final        bool                   `protobuf:"varint,81,opt,name=final,proto3" json:"final,omitempty"`                                // version 8: it had ended before its attempt was resumed, so no other follows
 	Handed       *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                               // version 7: by its last attempt. A closed execution keeps only what is sealed
 	// Version 7: set in an execution with Progress, and in a repair on several members. With n = 0 the slot has not started:
 	// in StateBackoff it is due, and in StateClosed the outcome is skipped (stop_after), lost (its member was absent),
@@ -10355,7 +10433,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10367,7 +10445,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10380,7 +10458,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -10460,6 +10538,13 @@ func (x *SlotRecord) GetOrphaned() bool {
 	return false
 }
 
+func (x *SlotRecord) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
 func (x *SlotRecord) GetHanded() *Handed {
 	if x != nil {
 		return x.Handed
@@ -10492,6 +10577,7 @@ type AttemptRecord struct {
 	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
 	Result        *Result                `protobuf:"bytes,8,opt,name=result,proto3" json:"result,omitempty"`
 	Late          bool                   `protobuf:"varint,9,opt,name=late,proto3" json:"late,omitempty"`             // the result came after it was declared lost; it changed nothing
+	Resumed       bool                   `protobuf:"varint,80,opt,name=resumed,proto3" json:"resumed,omitempty"`      // version 8: it was declared lost, and its member has come back with it
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // version 7: of its member, if that is a remote worker
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10499,7 +10585,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10511,7 +10597,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10524,7 +10610,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -10590,6 +10676,13 @@ func (x *AttemptRecord) GetLate() bool {
 	return false
 }
 
+func (x *AttemptRecord) GetResumed() bool {
+	if x != nil {
+		return x.Resumed
+	}
+	return false
+}
+
 func (x *AttemptRecord) GetAdmission() uint64 {
 	if x != nil {
 		return x.Admission
@@ -10613,7 +10706,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10625,7 +10718,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10638,7 +10731,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -10707,7 +10800,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10719,7 +10812,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10732,7 +10825,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -10798,7 +10891,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10810,7 +10903,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10823,7 +10916,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -10895,7 +10988,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10907,7 +11000,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10920,7 +11013,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -11047,7 +11140,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11059,7 +11152,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11072,7 +11165,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -11111,7 +11204,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11123,7 +11216,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11136,7 +11229,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -11204,7 +11297,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11216,7 +11309,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11229,7 +11322,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -11356,7 +11449,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11368,7 +11461,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11381,7 +11474,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Booking) GetKey() string {
@@ -11515,7 +11608,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11527,7 +11620,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11540,7 +11633,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Body) GetContent() []byte {
@@ -11581,7 +11674,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11593,7 +11686,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11606,7 +11699,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -11678,7 +11771,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11690,7 +11783,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11703,7 +11796,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -11755,7 +11848,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11767,7 +11860,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11780,7 +11873,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -11875,7 +11968,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11887,7 +11980,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11900,7 +11993,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -11943,7 +12036,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11955,7 +12048,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11968,7 +12061,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -11995,7 +12088,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12007,7 +12100,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12020,7 +12113,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -12080,7 +12173,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12092,7 +12185,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12105,7 +12198,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -12355,7 +12448,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12367,7 +12460,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12380,7 +12473,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -12474,7 +12567,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12486,7 +12579,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12499,7 +12592,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -12731,7 +12824,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12743,7 +12836,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12756,7 +12849,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -12795,7 +12888,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12807,7 +12900,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12820,7 +12913,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -12913,7 +13006,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12925,7 +13018,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12938,7 +13031,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -12976,7 +13069,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12988,7 +13081,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13001,7 +13094,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *AskHash) GetMember() string {
@@ -13054,7 +13147,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13066,7 +13159,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13079,7 +13172,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -13147,7 +13240,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13159,7 +13252,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13172,7 +13265,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -13286,7 +13379,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13298,7 +13391,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13311,7 +13404,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -13346,7 +13439,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13358,7 +13451,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13371,7 +13464,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -13400,7 +13493,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13412,7 +13505,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13425,7 +13518,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -13453,7 +13546,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13465,7 +13558,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13478,7 +13571,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -13508,7 +13601,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13520,7 +13613,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13533,7 +13626,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -13572,7 +13665,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13584,7 +13677,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13597,7 +13690,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -13677,7 +13770,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13689,7 +13782,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13702,7 +13795,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -13931,7 +14024,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13943,7 +14036,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13956,7 +14049,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -14007,7 +14100,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14019,7 +14112,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14032,7 +14125,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -14075,7 +14168,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14087,7 +14180,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14100,7 +14193,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Confinement) GetScope() string {
@@ -14138,7 +14231,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14150,7 +14243,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14163,7 +14256,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -14217,7 +14310,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14229,7 +14322,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14242,7 +14335,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -14300,7 +14393,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14312,7 +14405,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14325,7 +14418,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -14369,7 +14462,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14381,7 +14474,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14394,7 +14487,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -14432,7 +14525,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14444,7 +14537,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14457,7 +14550,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -14505,7 +14598,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14517,7 +14610,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14530,7 +14623,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -14558,7 +14651,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14570,7 +14663,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14583,7 +14676,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -14646,7 +14739,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14658,7 +14751,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14671,7 +14764,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -14769,7 +14862,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14781,7 +14874,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14794,7 +14887,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Request) GetRequestId() string {
@@ -15711,7 +15804,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15723,7 +15816,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15736,7 +15829,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -15765,7 +15858,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15777,7 +15870,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15790,7 +15883,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -15823,7 +15916,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15835,7 +15928,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15848,7 +15941,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -15913,7 +16006,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15925,7 +16018,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15938,7 +16031,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Objection) GetKind() string {
@@ -15980,7 +16073,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15992,7 +16085,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16005,7 +16098,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Detach) GetJob() string {
@@ -16038,7 +16131,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16050,7 +16143,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16063,7 +16156,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -16126,7 +16219,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16138,7 +16231,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16151,7 +16244,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -16189,7 +16282,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16201,7 +16294,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16214,7 +16307,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *Pipeline) GetName() string {
@@ -16264,7 +16357,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16276,7 +16369,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16289,7 +16382,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -16325,7 +16418,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16337,7 +16430,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16350,7 +16443,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -16380,7 +16473,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16392,7 +16485,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16405,7 +16498,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -16453,7 +16546,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16465,7 +16558,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16478,7 +16571,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *JobRequest) GetName() string {
@@ -16509,7 +16602,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16521,7 +16614,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16534,7 +16627,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -16576,7 +16669,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16588,7 +16681,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16601,7 +16694,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RunRequest) GetName() string {
@@ -16634,7 +16727,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16646,7 +16739,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16659,7 +16752,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -16680,7 +16773,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16692,7 +16785,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16705,7 +16798,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -16746,7 +16839,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16758,7 +16851,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16771,7 +16864,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -16842,7 +16935,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16854,7 +16947,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16867,7 +16960,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -16904,7 +16997,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16916,7 +17009,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16929,7 +17022,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -16962,7 +17055,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16974,7 +17067,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16987,7 +17080,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -17008,7 +17101,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17020,7 +17113,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17033,7 +17126,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -17061,7 +17154,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17073,7 +17166,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17086,7 +17179,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -17121,7 +17214,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17133,7 +17226,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17146,7 +17239,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -17181,7 +17274,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17193,7 +17286,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17206,7 +17299,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -17252,7 +17345,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17264,7 +17357,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17277,7 +17370,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -17433,7 +17526,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17445,7 +17538,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17458,7 +17551,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -17492,7 +17585,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17504,7 +17597,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17517,7 +17610,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -17547,7 +17640,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17559,7 +17652,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17572,7 +17665,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -17618,7 +17711,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17630,7 +17723,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17643,7 +17736,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -17700,7 +17793,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17712,7 +17805,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17725,7 +17818,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -17769,7 +17862,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17781,7 +17874,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17794,7 +17887,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -17829,7 +17922,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17841,7 +17934,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17854,7 +17947,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -17883,7 +17976,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17895,7 +17988,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17908,7 +18001,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -17944,7 +18037,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17956,7 +18049,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17969,7 +18062,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -18024,7 +18117,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18036,7 +18129,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18049,7 +18142,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -18225,7 +18318,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18237,7 +18330,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18250,7 +18343,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -18295,7 +18388,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18307,7 +18400,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18320,7 +18413,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -18384,7 +18477,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18396,7 +18489,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18409,7 +18502,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *BookRequest) GetName() string {
@@ -18538,7 +18631,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18550,7 +18643,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18563,7 +18656,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *PingRequest) GetName() string {
@@ -18684,7 +18777,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18696,7 +18789,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18709,7 +18802,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -18801,7 +18894,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18813,7 +18906,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18826,7 +18919,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -18867,7 +18960,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18879,7 +18972,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18892,7 +18985,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -18961,7 +19054,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18973,7 +19066,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18986,7 +19079,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -19051,7 +19144,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19063,7 +19156,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19076,7 +19169,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -19373,7 +19466,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19385,7 +19478,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19398,7 +19491,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -19448,7 +19541,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19460,7 +19553,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19473,7 +19566,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -19513,7 +19606,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19525,7 +19618,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19538,7 +19631,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *Run) GetId() uint64 {
@@ -19614,7 +19707,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19626,7 +19719,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19639,7 +19732,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -19765,7 +19858,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19777,7 +19870,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19790,7 +19883,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -19825,7 +19918,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19837,7 +19930,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19850,7 +19943,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *SecretView) GetName() string {
@@ -19934,7 +20027,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19946,7 +20039,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19959,7 +20052,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -20040,7 +20133,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20052,7 +20145,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20065,7 +20158,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *Fill) GetOf() string {
@@ -20123,7 +20216,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20135,7 +20228,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20148,7 +20241,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -20202,7 +20295,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20214,7 +20307,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20227,7 +20320,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *TestHold) GetId() string {
@@ -20295,7 +20388,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20307,7 +20400,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20320,7 +20413,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -20406,7 +20499,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20418,7 +20511,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20431,7 +20524,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -20483,7 +20576,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20495,7 +20588,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20508,7 +20601,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -20657,7 +20750,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20669,7 +20762,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20682,7 +20775,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -20725,7 +20818,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20737,7 +20830,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20750,7 +20843,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -20843,7 +20936,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20855,7 +20948,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20868,7 +20961,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -20913,7 +21006,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20925,7 +21018,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20938,7 +21031,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -20972,7 +21065,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20984,7 +21077,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20997,7 +21090,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -21016,7 +21109,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21028,7 +21121,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21041,7 +21134,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -21053,7 +21146,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21065,7 +21158,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21078,7 +21171,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -21090,7 +21183,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21102,7 +21195,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21115,7 +21208,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -21130,7 +21223,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21142,7 +21235,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21155,7 +21248,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *Archived) GetName() string {
@@ -21197,7 +21290,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21209,7 +21302,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21222,7 +21315,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -21302,7 +21395,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21314,7 +21407,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21327,7 +21420,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -21379,7 +21472,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21391,7 +21484,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21404,7 +21497,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -21454,7 +21547,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21466,7 +21559,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21479,7 +21572,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -21514,7 +21607,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21526,7 +21619,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21539,7 +21632,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -21618,7 +21711,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21630,7 +21723,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21643,7 +21736,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -21698,7 +21791,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21710,7 +21803,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21723,7 +21816,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -21757,7 +21850,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21769,7 +21862,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21782,7 +21875,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -22095,7 +22188,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xc5\x14\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xf2\x14\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -22161,7 +22254,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorker\x12=\n" +
 	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTest\x129\n" +
 	"\vsettle_held\x18\xb6\x02 \x01(\v2\x15.orrery.v1.SettleHeldH\x00R\n" +
-	"settleHeldB\x06\n" +
+	"settleHeld\x12+\n" +
+	"\x06resume\x18U \x01(\v2\x11.orrery.v1.ResumeH\x00R\x06resumeB\x06\n" +
 	"\x04body\"\xfd\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -22325,7 +22419,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"MarkOrphan\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x12\n" +
-	"\x04undo\x18\x02 \x01(\bR\x04undo\"\x91\x01\n" +
+	"\x04undo\x18\x02 \x01(\bR\x04undo\"a\n" +
+	"\x06Resume\x12/\n" +
+	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12&\n" +
+	"\x05place\x18\x02 \x01(\v2\x10.orrery.v1.PlaceR\x05place\"\x91\x01\n" +
 	"\n" +
 	"RerunEarly\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
@@ -22704,7 +22801,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xc5\x13\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xec\x13\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -22774,7 +22871,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\aheld_by\x18R \x01(\tR\x06heldBy\x12\x16\n" +
 	"\x06forced\x18S \x01(\bR\x06forced\x12\x1a\n" +
 	"\brevision\x18T \x01(\rR\brevision\x12\x19\n" +
-	"\bwas_held\x18U \x01(\bR\awasHeld\x12'\n" +
+	"\bwas_held\x18U \x01(\bR\awasHeld\x12%\n" +
+	"\x0eformer_outcome\x18V \x01(\rR\rformerOutcome\x12'\n" +
 	"\x0frepairs_booking\x18Z \x01(\tR\x0erepairsBooking\x120\n" +
 	"\thand_over\x18[ \x01(\v2\x13.orrery.v1.HandOverR\bhandOver\x12T\n" +
 	"\x0esealed_results\x18\\ \x03(\v2-.orrery.v1.ExecutionRecord.SealedResultsEntryR\rsealedResults\x12(\n" +
@@ -22842,7 +22940,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0eitems_left_out\x18\xdc\x01 \x01(\rR\fitemsLeftOut\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xce\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe4\x03\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -22856,11 +22954,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\battempts\x18\t \x03(\v2\x18.orrery.v1.AttemptRecordR\battempts\x12!\n" +
 	"\fbackoff_term\x18\n" +
 	" \x01(\x04R\vbackoffTerm\x12\x1a\n" +
-	"\borphaned\x18P \x01(\bR\borphaned\x12)\n" +
+	"\borphaned\x18P \x01(\bR\borphaned\x12\x14\n" +
+	"\x05final\x18Q \x01(\bR\x05final\x12)\n" +
 	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\x12$\n" +
 	"\x04item\x18\xdc\x01 \x01(\v2\x0f.orrery.v1.ItemR\x04item\x12 \n" +
 	"\vresults_cut\x18\xdd\x01 \x01(\bR\n" +
-	"resultsCut\"\x97\x02\n" +
+	"resultsCut\"\xb1\x02\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -22871,7 +22970,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\aoutcome\x18\x06 \x01(\rR\aoutcome\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12)\n" +
 	"\x06result\x18\b \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x12\n" +
-	"\x04late\x18\t \x01(\bR\x04late\x12\x1d\n" +
+	"\x04late\x18\t \x01(\bR\x04late\x12\x18\n" +
+	"\aresumed\x18P \x01(\bR\aresumed\x12\x1d\n" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xf4\x01\n" +
 	"\tOutboxRow\x12&\n" +
 	"\x03key\x18\x01 \x01(\v2\x14.orrery.v1.OutboxKeyR\x03key\x12\x12\n" +
@@ -23968,7 +24068,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 262)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 263)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*Each)(nil),                   // 1: orrery.v1.Each
@@ -24028,246 +24128,247 @@ var file_orrery_proto_goTypes = []any{
 	(*Lost)(nil),                   // 55: orrery.v1.Lost
 	(*LostItem)(nil),               // 56: orrery.v1.LostItem
 	(*MarkOrphan)(nil),             // 57: orrery.v1.MarkOrphan
-	(*RerunEarly)(nil),             // 58: orrery.v1.RerunEarly
-	(*Acknowledge)(nil),            // 59: orrery.v1.Acknowledge
-	(*Acknowledgement)(nil),        // 60: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 61: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 62: orrery.v1.Concern
-	(*Holds)(nil),                  // 63: orrery.v1.Holds
-	(*Hold)(nil),                   // 64: orrery.v1.Hold
-	(*Release)(nil),                // 65: orrery.v1.Release
-	(*Cancel)(nil),                 // 66: orrery.v1.Cancel
-	(*Forget)(nil),                 // 67: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 68: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 69: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 70: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 71: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 72: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 73: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 74: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 75: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 76: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 77: orrery.v1.WriteToken
-	(*Note)(nil),                   // 78: orrery.v1.Note
-	(*MoveDue)(nil),                // 79: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 80: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 81: orrery.v1.SetClock
-	(*Drained)(nil),                // 82: orrery.v1.Drained
-	(*Answer)(nil),                 // 83: orrery.v1.Answer
-	(*StateMeta)(nil),              // 84: orrery.v1.StateMeta
-	(*Restored)(nil),               // 85: orrery.v1.Restored
-	(*JobRecord)(nil),              // 86: orrery.v1.JobRecord
-	(*JobState)(nil),               // 87: orrery.v1.JobState
-	(*UsualItems)(nil),             // 88: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 89: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 90: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 91: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 92: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 93: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 94: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 95: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 96: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 97: orrery.v1.ExecutionRecord
-	(*Item)(nil),                   // 98: orrery.v1.Item
-	(*Progress)(nil),               // 99: orrery.v1.Progress
-	(*Watch)(nil),                  // 100: orrery.v1.Watch
-	(*Parent)(nil),                 // 101: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 102: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 103: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 104: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 105: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),          // 106: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 107: orrery.v1.Notification
-	(*DayCount)(nil),               // 108: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 109: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 110: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 111: orrery.v1.Booking
-	(*Body)(nil),                   // 112: orrery.v1.Body
-	(*NamedRecord)(nil),            // 113: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 114: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 115: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 116: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 117: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 118: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 119: orrery.v1.Event
-	(*Envelope)(nil),               // 120: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 121: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 122: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 123: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 124: orrery.v1.Watches
-	(*AskHash)(nil),                // 125: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 126: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 127: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 128: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 129: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 130: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 131: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),          // 132: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 133: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 134: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 135: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 136: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 137: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 138: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 139: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 140: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 141: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 142: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 143: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 144: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 145: orrery.v1.ClientReply
-	(*Request)(nil),                // 146: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 147: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 148: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 149: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 150: orrery.v1.Objection
-	(*Detach)(nil),                 // 151: orrery.v1.Detach
-	(*RenameJob)(nil),              // 152: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 153: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 154: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 155: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 156: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 157: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 158: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 159: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 160: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 161: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 162: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 163: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 164: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 165: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 166: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 167: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 168: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 169: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 170: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 171: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 172: orrery.v1.ListPart
-	(*ListRest)(nil),               // 173: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 174: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 175: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 176: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 177: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 178: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 179: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 180: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 181: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 182: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 183: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 184: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 185: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 186: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 187: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 188: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 189: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 190: orrery.v1.Response
-	(*JobRuns)(nil),                // 191: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 192: orrery.v1.Streak
-	(*Run)(nil),                    // 193: orrery.v1.Run
-	(*Count)(nil),                  // 194: orrery.v1.Count
-	(*ReadyJob)(nil),               // 195: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 196: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 197: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 198: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 199: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 200: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 201: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 202: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 203: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 204: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 205: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 206: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 207: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 208: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 209: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 210: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 211: orrery.v1.Seal
-	(*Archived)(nil),               // 212: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 213: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 214: orrery.v1.NamedView
-	(*JobView)(nil),                // 215: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 216: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 217: orrery.v1.WorkerRecord
-	(*WriteWorker)(nil),            // 218: orrery.v1.WriteWorker
-	(*AdmitWorker)(nil),            // 219: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 220: orrery.v1.ListWorkersRequest
-	nil,                            // 221: orrery.v1.Job.TagsEntry
-	nil,                            // 222: orrery.v1.Job.MetadataEntry
-	nil,                            // 223: orrery.v1.Job.LabelsEntry
-	nil,                            // 224: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 225: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 226: orrery.v1.Job.ParamsEntry
-	nil,                            // 227: orrery.v1.Job.UsesEntry
-	nil,                            // 228: orrery.v1.Each.ParamsEntry
-	nil,                            // 229: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 230: orrery.v1.Values.PlainEntry
-	nil,                            // 231: orrery.v1.Values.SealedEntry
-	nil,                            // 232: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 233: orrery.v1.Processor.ConfigEntry
-	nil,                            // 234: orrery.v1.Scope.MembersEntry
-	nil,                            // 235: orrery.v1.Scope.QuotasEntry
-	nil,                            // 236: orrery.v1.Pause.MembersEntry
-	nil,                            // 237: orrery.v1.Result.ResultsEntry
-	nil,                            // 238: orrery.v1.Handed.SealedEntry
-	nil,                            // 239: orrery.v1.Repair.ResultsEntry
-	nil,                            // 240: orrery.v1.Repair.SealedEntry
-	nil,                            // 241: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 242: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 243: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 244: orrery.v1.Parent.ResultsEntry
-	nil,                            // 245: orrery.v1.Notification.SecretsEntry
-	nil,                            // 246: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 247: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 248: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 249: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 250: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 251: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 252: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 253: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 254: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 255: orrery.v1.Confinement.MembersEntry
-	nil,                            // 256: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 257: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 258: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 259: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 260: orrery.v1.TestHold.UsesEntry
-	nil,                            // 261: orrery.v1.WorkerRecord.TagsEntry
+	(*Resume)(nil),                 // 58: orrery.v1.Resume
+	(*RerunEarly)(nil),             // 59: orrery.v1.RerunEarly
+	(*Acknowledge)(nil),            // 60: orrery.v1.Acknowledge
+	(*Acknowledgement)(nil),        // 61: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 62: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 63: orrery.v1.Concern
+	(*Holds)(nil),                  // 64: orrery.v1.Holds
+	(*Hold)(nil),                   // 65: orrery.v1.Hold
+	(*Release)(nil),                // 66: orrery.v1.Release
+	(*Cancel)(nil),                 // 67: orrery.v1.Cancel
+	(*Forget)(nil),                 // 68: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 69: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 70: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 71: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 72: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 73: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 74: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 75: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 76: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 77: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 78: orrery.v1.WriteToken
+	(*Note)(nil),                   // 79: orrery.v1.Note
+	(*MoveDue)(nil),                // 80: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 81: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 82: orrery.v1.SetClock
+	(*Drained)(nil),                // 83: orrery.v1.Drained
+	(*Answer)(nil),                 // 84: orrery.v1.Answer
+	(*StateMeta)(nil),              // 85: orrery.v1.StateMeta
+	(*Restored)(nil),               // 86: orrery.v1.Restored
+	(*JobRecord)(nil),              // 87: orrery.v1.JobRecord
+	(*JobState)(nil),               // 88: orrery.v1.JobState
+	(*UsualItems)(nil),             // 89: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 90: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 91: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 92: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 93: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 94: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 95: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 96: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 97: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 98: orrery.v1.ExecutionRecord
+	(*Item)(nil),                   // 99: orrery.v1.Item
+	(*Progress)(nil),               // 100: orrery.v1.Progress
+	(*Watch)(nil),                  // 101: orrery.v1.Watch
+	(*Parent)(nil),                 // 102: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 103: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 104: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 105: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 106: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),          // 107: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 108: orrery.v1.Notification
+	(*DayCount)(nil),               // 109: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 110: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 111: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 112: orrery.v1.Booking
+	(*Body)(nil),                   // 113: orrery.v1.Body
+	(*NamedRecord)(nil),            // 114: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 115: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 116: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 117: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 118: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 119: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 120: orrery.v1.Event
+	(*Envelope)(nil),               // 121: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 122: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 123: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 124: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 125: orrery.v1.Watches
+	(*AskHash)(nil),                // 126: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 127: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 128: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 129: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 130: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 131: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 132: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),          // 133: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 134: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 135: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 136: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 137: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 138: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 139: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 140: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 141: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 142: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 143: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 144: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 145: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 146: orrery.v1.ClientReply
+	(*Request)(nil),                // 147: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 148: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 149: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 150: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 151: orrery.v1.Objection
+	(*Detach)(nil),                 // 152: orrery.v1.Detach
+	(*RenameJob)(nil),              // 153: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 154: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 155: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 156: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 157: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 158: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 159: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 160: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 161: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 162: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 163: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 164: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 165: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 166: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 167: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 168: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 169: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 170: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 171: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 172: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 173: orrery.v1.ListPart
+	(*ListRest)(nil),               // 174: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 175: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 176: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 177: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 178: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 179: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 180: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 181: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 182: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 183: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 184: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 185: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 186: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 187: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 188: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 189: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 190: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 191: orrery.v1.Response
+	(*JobRuns)(nil),                // 192: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 193: orrery.v1.Streak
+	(*Run)(nil),                    // 194: orrery.v1.Run
+	(*Count)(nil),                  // 195: orrery.v1.Count
+	(*ReadyJob)(nil),               // 196: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 197: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 198: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 199: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 200: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 201: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 202: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 203: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 204: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 205: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 206: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 207: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 208: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 209: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 210: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 211: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 212: orrery.v1.Seal
+	(*Archived)(nil),               // 213: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 214: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 215: orrery.v1.NamedView
+	(*JobView)(nil),                // 216: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 217: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 218: orrery.v1.WorkerRecord
+	(*WriteWorker)(nil),            // 219: orrery.v1.WriteWorker
+	(*AdmitWorker)(nil),            // 220: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 221: orrery.v1.ListWorkersRequest
+	nil,                            // 222: orrery.v1.Job.TagsEntry
+	nil,                            // 223: orrery.v1.Job.MetadataEntry
+	nil,                            // 224: orrery.v1.Job.LabelsEntry
+	nil,                            // 225: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 226: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 227: orrery.v1.Job.ParamsEntry
+	nil,                            // 228: orrery.v1.Job.UsesEntry
+	nil,                            // 229: orrery.v1.Each.ParamsEntry
+	nil,                            // 230: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 231: orrery.v1.Values.PlainEntry
+	nil,                            // 232: orrery.v1.Values.SealedEntry
+	nil,                            // 233: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 234: orrery.v1.Processor.ConfigEntry
+	nil,                            // 235: orrery.v1.Scope.MembersEntry
+	nil,                            // 236: orrery.v1.Scope.QuotasEntry
+	nil,                            // 237: orrery.v1.Pause.MembersEntry
+	nil,                            // 238: orrery.v1.Result.ResultsEntry
+	nil,                            // 239: orrery.v1.Handed.SealedEntry
+	nil,                            // 240: orrery.v1.Repair.ResultsEntry
+	nil,                            // 241: orrery.v1.Repair.SealedEntry
+	nil,                            // 242: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 243: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 244: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 245: orrery.v1.Parent.ResultsEntry
+	nil,                            // 246: orrery.v1.Notification.SecretsEntry
+	nil,                            // 247: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 248: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 249: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 250: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 251: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 252: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 253: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 254: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 255: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 256: orrery.v1.Confinement.MembersEntry
+	nil,                            // 257: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 258: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 259: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 260: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 261: orrery.v1.TestHold.UsesEntry
+	nil,                            // 262: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	221, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	222, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	223, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	222, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	223, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	224, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	7,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	8,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	224, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	225, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	225, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	226, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	9,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	6,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	8,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	226, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	227, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	3,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	227, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	228, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	1,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
-	228, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	229, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	230, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	231, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	229, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	230, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	231, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	232, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	10,  // 18: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	10,  // 19: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	232, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	233, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	233, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	234, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	15,  // 22: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	13,  // 23: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	234, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	235, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	14,  // 25: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	154, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	235, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	155, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	236, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	6,   // 28: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	236, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	237, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	18,  // 30: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	237, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	238, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 32: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	238, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	239, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	24,  // 34: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	25,  // 35: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	26,  // 36: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -24279,20 +24380,20 @@ var file_orrery_proto_depIdxs = []int32{
 	50,  // 42: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
 	53,  // 43: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
 	55,  // 44: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	66,  // 45: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	67,  // 46: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	70,  // 47: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	71,  // 48: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	72,  // 49: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	82,  // 50: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	74,  // 51: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	75,  // 52: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	76,  // 53: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	78,  // 54: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	79,  // 55: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	69,  // 56: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	67,  // 45: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	68,  // 46: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	71,  // 47: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	72,  // 48: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	73,  // 49: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	83,  // 50: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	75,  // 51: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	76,  // 52: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	77,  // 53: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	79,  // 54: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	80,  // 55: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	70,  // 56: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	30,  // 57: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	81,  // 58: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	82,  // 58: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	29,  // 59: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	41,  // 60: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	42,  // 61: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
@@ -24300,319 +24401,322 @@ var file_orrery_proto_depIdxs = []int32{
 	45,  // 63: orrery.v1.Command.book:type_name -> orrery.v1.Book
 	47,  // 64: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
 	43,  // 65: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	77,  // 66: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	78,  // 66: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	46,  // 67: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	151, // 68: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	152, // 69: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	152, // 68: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	153, // 69: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
 	57,  // 70: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
-	58,  // 71: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	63,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	65,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
-	59,  // 74: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	208, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	209, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	210, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	211, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	212, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	218, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	201, // 81: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	59,  // 71: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	64,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	66,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	60,  // 74: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
+	209, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	210, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	211, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	212, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	213, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	219, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	202, // 81: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
 	48,  // 82: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
-	0,   // 83: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	27,  // 84: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	17,  // 85: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	31,  // 86: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	12,  // 87: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	28,  // 88: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	32,  // 89: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	27,  // 90: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	17,  // 91: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	27,  // 92: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	17,  // 93: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	35,  // 94: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	17,  // 95: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	36,  // 96: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	39,  // 97: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	49,  // 98: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	40,  // 99: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	38,  // 100: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	36,  // 101: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	27,  // 102: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	4,   // 103: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	4,   // 104: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	40,  // 105: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	163, // 106: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	239, // 107: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	4,   // 108: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	240, // 109: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	92,  // 110: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	91,  // 111: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	184, // 112: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	27,  // 113: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	185, // 114: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	27,  // 115: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	17,  // 116: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	51,  // 117: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	52,  // 118: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	36,  // 119: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	54,  // 120: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	22,  // 121: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 122: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	56,  // 123: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	22,  // 124: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 125: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	27,  // 126: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	41,  // 127: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	192, // 128: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	92,  // 129: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	60,  // 130: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	64,  // 131: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	68,  // 132: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	16,  // 133: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	73,  // 134: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 135: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	27,  // 136: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	110, // 137: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	80,  // 138: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	16,  // 139: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	203, // 140: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	180, // 141: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	180, // 142: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	200, // 143: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	85,  // 144: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
-	0,   // 145: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	26,  // 146: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	128, // 147: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	96,  // 148: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	96,  // 149: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	91,  // 150: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	92,  // 151: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	90,  // 152: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	90,  // 153: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	60,  // 154: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	180, // 155: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	89,  // 156: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	88,  // 157: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	93,  // 158: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	163, // 159: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	95,  // 160: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	42,  // 161: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	26,  // 162: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	101, // 163: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	102, // 164: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	100, // 165: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	4,   // 166: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	4,   // 167: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	26,  // 168: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	241, // 169: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	242, // 170: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	20,  // 171: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	243, // 172: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	5,   // 173: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	99,  // 174: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	98,  // 175: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	244, // 176: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	4,   // 177: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	103, // 178: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	21,  // 179: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	98,  // 180: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	19,  // 181: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	49,  // 182: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	101, // 183: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	4,   // 184: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	101, // 185: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	4,   // 186: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	83,  // 187: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	10,  // 188: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	97,  // 189: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	245, // 190: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	92,  // 191: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	26,  // 192: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	26,  // 193: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	246, // 194: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	4,   // 195: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	26,  // 196: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	112, // 197: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	12,  // 198: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	26,  // 199: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	113, // 200: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	16,  // 201: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	26,  // 202: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	22,  // 203: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	200, // 204: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	122, // 205: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	247, // 206: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	248, // 207: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	22,  // 208: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	127, // 209: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	3,   // 210: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	249, // 211: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	250, // 212: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	128, // 213: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	137, // 214: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	3,   // 215: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	22,  // 216: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	251, // 217: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	252, // 218: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	101, // 219: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	253, // 220: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	4,   // 221: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	137, // 222: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	20,  // 223: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	136, // 224: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	254, // 225: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	137, // 226: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	255, // 227: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	22,  // 228: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 229: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 230: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 231: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 232: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 233: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	146, // 234: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	190, // 235: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	26,  // 236: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	157, // 237: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	158, // 238: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	159, // 239: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	160, // 240: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	166, // 241: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	167, // 242: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	70,  // 243: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	168, // 244: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	171, // 245: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	181, // 246: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	189, // 247: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	162, // 248: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	169, // 249: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	161, // 250: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	170, // 251: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	75,  // 252: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	76,  // 253: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	182, // 254: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	78,  // 255: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	188, // 256: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	171, // 257: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	177, // 258: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	178, // 259: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	179, // 260: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	155, // 261: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	156, // 262: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	29,  // 263: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	183, // 264: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	160, // 265: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	163, // 266: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	42,  // 267: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	164, // 268: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	165, // 269: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	184, // 270: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	47,  // 271: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	186, // 272: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	187, // 273: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	43,  // 274: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	77,  // 275: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	147, // 276: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	148, // 277: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	149, // 278: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	151, // 279: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	153, // 280: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	185, // 281: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	158, // 282: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	65,  // 283: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	61,  // 284: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	59,  // 285: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	208, // 286: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	209, // 287: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	213, // 288: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	175, // 289: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	218, // 290: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	220, // 291: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	201, // 292: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	48,  // 293: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	256, // 294: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	12,  // 295: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	30,  // 296: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	27,  // 297: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	17,  // 298: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	257, // 299: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	157, // 300: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	158, // 301: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 302: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	31,  // 303: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	4,   // 304: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	4,   // 305: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	258, // 306: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	259, // 307: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	172, // 308: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	174, // 309: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	174, // 310: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	86,  // 311: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	172, // 312: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	4,   // 313: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	112, // 314: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	83,  // 315: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	215, // 316: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	97,  // 317: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	16,  // 318: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	108, // 319: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	196, // 320: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	115, // 321: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	191, // 322: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	194, // 323: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	214, // 324: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	94,  // 325: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	92,  // 326: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	111, // 327: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	197, // 328: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	5,   // 329: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	110, // 330: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	14,  // 331: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	150, // 332: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	73,  // 333: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	62,  // 334: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	173, // 335: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	176, // 336: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	198, // 337: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	198, // 338: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	203, // 339: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	205, // 340: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	217, // 341: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	193, // 342: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	192, // 343: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	195, // 344: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	26,  // 345: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	199, // 346: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	199, // 347: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	260, // 348: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	200, // 349: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	200, // 350: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	202, // 351: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	207, // 352: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	206, // 353: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	204, // 354: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	97,  // 355: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	115, // 356: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	206, // 357: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	202, // 358: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	113, // 359: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	113, // 360: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	86,  // 361: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	87,  // 362: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	86,  // 363: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	134, // 364: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	19,  // 365: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	261, // 366: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	219, // 367: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	11,  // 368: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	2,   // 369: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	2,   // 370: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 371: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	2,   // 372: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	11,  // 373: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	374, // [374:374] is the sub-list for method output_type
-	374, // [374:374] is the sub-list for method input_type
-	374, // [374:374] is the sub-list for extension type_name
-	374, // [374:374] is the sub-list for extension extendee
-	0,   // [0:374] is the sub-list for field type_name
+	58,  // 83: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
+	0,   // 84: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	27,  // 85: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	17,  // 86: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	31,  // 87: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	12,  // 88: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	28,  // 89: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	32,  // 90: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	27,  // 91: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	17,  // 92: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	27,  // 93: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	17,  // 94: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	35,  // 95: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	17,  // 96: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	36,  // 97: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	39,  // 98: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	49,  // 99: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	40,  // 100: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	38,  // 101: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	36,  // 102: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	27,  // 103: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	4,   // 104: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	4,   // 105: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	40,  // 106: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	164, // 107: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	240, // 108: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	4,   // 109: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	241, // 110: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	93,  // 111: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	92,  // 112: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	185, // 113: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	27,  // 114: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	186, // 115: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	27,  // 116: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	17,  // 117: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	51,  // 118: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	52,  // 119: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	36,  // 120: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	54,  // 121: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	22,  // 122: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 123: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	56,  // 124: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	22,  // 125: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 126: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 127: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
+	36,  // 128: orrery.v1.Resume.place:type_name -> orrery.v1.Place
+	27,  // 129: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	41,  // 130: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	193, // 131: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	93,  // 132: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	61,  // 133: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	65,  // 134: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	69,  // 135: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	16,  // 136: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	74,  // 137: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 138: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	27,  // 139: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	111, // 140: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	81,  // 141: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	16,  // 142: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	204, // 143: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	181, // 144: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	181, // 145: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	201, // 146: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	86,  // 147: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	0,   // 148: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	26,  // 149: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	129, // 150: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	97,  // 151: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	97,  // 152: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	92,  // 153: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	93,  // 154: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	91,  // 155: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	91,  // 156: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	61,  // 157: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	181, // 158: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	90,  // 159: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	89,  // 160: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	94,  // 161: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	164, // 162: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	96,  // 163: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	42,  // 164: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	26,  // 165: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	102, // 166: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	103, // 167: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	101, // 168: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	4,   // 169: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	4,   // 170: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	26,  // 171: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	242, // 172: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	243, // 173: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	20,  // 174: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	244, // 175: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	5,   // 176: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	100, // 177: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	99,  // 178: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	245, // 179: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	4,   // 180: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	104, // 181: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	21,  // 182: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	99,  // 183: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	19,  // 184: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	49,  // 185: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	102, // 186: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	4,   // 187: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	102, // 188: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	4,   // 189: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	84,  // 190: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	10,  // 191: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	98,  // 192: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	246, // 193: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	93,  // 194: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	26,  // 195: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	26,  // 196: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	247, // 197: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	4,   // 198: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	26,  // 199: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	113, // 200: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	12,  // 201: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	26,  // 202: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	114, // 203: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	16,  // 204: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	26,  // 205: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	22,  // 206: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	201, // 207: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	123, // 208: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	248, // 209: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	249, // 210: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	22,  // 211: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	128, // 212: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	3,   // 213: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	250, // 214: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	251, // 215: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	129, // 216: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	138, // 217: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	3,   // 218: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	22,  // 219: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	252, // 220: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	253, // 221: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	102, // 222: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	254, // 223: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	4,   // 224: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	138, // 225: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	20,  // 226: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	137, // 227: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	255, // 228: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	138, // 229: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	256, // 230: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	22,  // 231: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 232: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 233: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 234: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 235: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 236: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	147, // 237: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	191, // 238: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	26,  // 239: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	158, // 240: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	159, // 241: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	160, // 242: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	161, // 243: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	167, // 244: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	168, // 245: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	71,  // 246: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	169, // 247: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	172, // 248: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	182, // 249: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	190, // 250: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	163, // 251: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	170, // 252: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	162, // 253: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	171, // 254: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	76,  // 255: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	77,  // 256: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	183, // 257: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	79,  // 258: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	189, // 259: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	172, // 260: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	178, // 261: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	179, // 262: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	180, // 263: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	156, // 264: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	157, // 265: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	29,  // 266: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	184, // 267: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	161, // 268: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	164, // 269: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	42,  // 270: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	165, // 271: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	166, // 272: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	185, // 273: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	47,  // 274: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	187, // 275: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	188, // 276: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	43,  // 277: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	78,  // 278: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	148, // 279: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	149, // 280: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	150, // 281: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	152, // 282: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	154, // 283: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	186, // 284: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	159, // 285: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	66,  // 286: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	62,  // 287: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	60,  // 288: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	209, // 289: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	210, // 290: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	214, // 291: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	176, // 292: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	219, // 293: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	221, // 294: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	202, // 295: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	48,  // 296: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	257, // 297: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	12,  // 298: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	30,  // 299: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	27,  // 300: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	17,  // 301: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	258, // 302: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	158, // 303: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	159, // 304: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 305: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	31,  // 306: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	4,   // 307: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	4,   // 308: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	259, // 309: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	260, // 310: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	173, // 311: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	175, // 312: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	175, // 313: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	87,  // 314: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	173, // 315: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	4,   // 316: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	113, // 317: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	84,  // 318: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	216, // 319: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	98,  // 320: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	16,  // 321: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	109, // 322: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	197, // 323: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	116, // 324: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	192, // 325: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	195, // 326: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	215, // 327: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	95,  // 328: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	93,  // 329: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	112, // 330: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	198, // 331: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	5,   // 332: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	111, // 333: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	14,  // 334: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	151, // 335: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	74,  // 336: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	63,  // 337: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	174, // 338: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	177, // 339: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	199, // 340: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	199, // 341: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	204, // 342: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	206, // 343: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	218, // 344: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	194, // 345: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	193, // 346: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	196, // 347: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	26,  // 348: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	200, // 349: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	200, // 350: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	261, // 351: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	201, // 352: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	201, // 353: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	203, // 354: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	208, // 355: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	207, // 356: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	205, // 357: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	98,  // 358: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	116, // 359: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	207, // 360: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	203, // 361: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	114, // 362: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	114, // 363: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	87,  // 364: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	88,  // 365: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	87,  // 366: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	135, // 367: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	19,  // 368: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	262, // 369: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	220, // 370: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	11,  // 371: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	2,   // 372: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	2,   // 373: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 374: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	2,   // 375: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	11,  // 376: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	377, // [377:377] is the sub-list for method output_type
+	377, // [377:377] is the sub-list for method input_type
+	377, // [377:377] is the sub-list for extension type_name
+	377, // [377:377] is the sub-list for extension extendee
+	0,   // [0:377] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -24668,6 +24772,7 @@ func file_orrery_proto_init() {
 		(*Command_WriteWorker)(nil),
 		(*Command_HoldForTest)(nil),
 		(*Command_SettleHeld)(nil),
+		(*Command_Resume)(nil),
 	}
 	file_orrery_proto_msgTypes[37].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
@@ -24675,14 +24780,14 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[77].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[78].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[146].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[147].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -24741,23 +24846,23 @@ func file_orrery_proto_init() {
 		(*Request_HoldForTest)(nil),
 		(*Request_SettleHeld)(nil),
 	}
-	file_orrery_proto_msgTypes[185].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[186].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[201].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[202].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[205].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[206].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[218].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[219].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 	}
@@ -24767,7 +24872,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   262,
+			NumMessages:   263,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -16,6 +16,8 @@ type effects struct {
 	births []*orrerypb.Event          // the first event of each new execution
 	ends   map[uint64]*orrerypb.Event // by execution
 
+	endsAgain map[uint64][]*orrerypb.Event // the later ends of executions that the entry has reopened
+
 	runs, closed int // how many of the reference's have been matched
 }
 
@@ -32,12 +34,34 @@ func (j *judge) effectsOf(c *promise.Commit) *effects {
 			if !created[id] && j.runs[id] == nil {
 				e.births = append(e.births, event)
 			}
-			e.ends[id] = event
-		case "decided", "attempt_assigned", "attempt_ended", "attempt_lost", "attempt_withdrawn":
+			e.addEnd(event)
+		case "decided", "attempt_assigned", "attempt_ended", "attempt_lost", "attempt_withdrawn", "attempt_resumed":
 			e.events = append(e.events, event)
 		}
 	}
 	return e
+}
+
+func (e *effects) addEnd(end *orrerypb.Event) {
+	id := end.GetExecution()
+	if e.ends[id] == nil {
+		e.ends[id] = end
+		return
+	}
+	if e.endsAgain == nil {
+		e.endsAgain = map[uint64][]*orrerypb.Event{}
+	}
+	e.endsAgain[id] = append(e.endsAgain[id], end)
+}
+
+// takeEnd removes and returns the first end of an execution, or nil.
+func (e *effects) takeEnd(id uint64) *orrerypb.Event {
+	end := e.ends[id]
+	delete(e.ends, id)
+	if later := e.endsAgain[id]; len(later) > 0 {
+		e.ends[id], e.endsAgain[id] = later[0], later[1:]
+	}
+	return end
 }
 
 // take removes and returns the first event that matches and has one of some kinds, or nil.
@@ -119,18 +143,7 @@ func (j *judge) matchEnds(e *effects) {
 			j.breach("%s was given to %s without a reason", j.name(r), event.GetMember())
 		}
 	}
-	for _, r := range j.ref.Closed[e.closed:] {
-		end := e.ends[j.ids[r]]
-		delete(e.ends, j.ids[r])
-		delete(j.spent, r)
-		switch outcome := outcomes[end.GetOutcome()]; {
-		case end == nil:
-			j.breach("%s had to end as %s, but stayed open", j.name(r), ending(r.Outcome, r.Reason))
-		case outcome != r.Outcome || (r.Reason != "" && end.GetReason() != r.Reason):
-			j.breach("%s had to end as %s, but ended as %s",
-				j.name(r), ending(r.Outcome, r.Reason), ending(outcome, end.GetReason()))
-		}
-	}
+	j.matchClosed(e)
 	var first *orrerypb.Event
 	for _, end := range e.ends {
 		if first == nil || end.GetNth() < first.GetNth() {
@@ -141,6 +154,22 @@ func (j *judge) matchEnds(e *effects) {
 		j.breach("%s ended as %s without a reason",
 			j.name(j.runs[first.GetExecution()]), ending(outcomes[first.GetOutcome()], first.GetReason()))
 	}
+}
+
+// matchClosed requires that the runs which the reference has closed so far have ended in the same way.
+func (j *judge) matchClosed(e *effects) {
+	for _, r := range j.ref.Closed[e.closed:] {
+		end := e.takeEnd(j.ids[r])
+		delete(j.spent, r)
+		switch outcome := outcomes[end.GetOutcome()]; {
+		case end == nil:
+			j.breach("%s had to end as %s, but stayed open", j.name(r), ending(r.Outcome, r.Reason))
+		case outcome != r.Outcome || (r.Reason != "" && end.GetReason() != r.Reason):
+			j.breach("%s had to end as %s, but ended as %s",
+				j.name(r), ending(r.Outcome, r.Reason), ending(outcome, end.GetReason()))
+		}
+	}
+	e.closed = len(j.ref.Closed)
 }
 
 func ending(outcome reference.Outcome, reason string) string {

@@ -60,6 +60,8 @@ func noticeOf(e promise.Effect) notice {
 	n := notice{e.Job, uint64(e.Execution), e.Kind, e.Own}
 	if e.Start {
 		n.kind = "before"
+	} else if e.Corrects {
+		n.kind = "corrected"
 	} else if n.kind == "" {
 		n.kind = "after"
 	}

@@ -16,6 +16,7 @@ import (
 type processes struct {
 	byFence map[uint64]*promise.Process
 	parts   map[uint64]*reference.Part // by the fence of their attempt, until that has ended
+	lost    map[uint64]*reference.Part // by the fence of a lost attempt, until that is resumed
 	prompt  map[*reference.Part]bool   // see mustBePrompt
 	coming  []sighting                 // the latest first
 }
@@ -31,6 +32,7 @@ func processesOf(h *promise.History) processes {
 	ps := processes{
 		byFence: map[uint64]*promise.Process{},
 		parts:   map[uint64]*reference.Part{},
+		lost:    map[uint64]*reference.Part{},
 		prompt:  map[*reference.Part]bool{},
 	}
 	for i := range h.Processes {
@@ -175,11 +177,7 @@ func (j *judge) lose(e *orrerypb.Event) {
 	case prompt && !j.members[part.Member].Faulty:
 		j.breach("%s was lost (%s), but %s was healthy", j.name(part.Run), e.GetReason(), part.Member)
 	default:
-		j.check(
-			j.ref.Report(part, reference.Result{Reason: e.GetReason()}),
-			"%s was lost (%s)",
-			j.name(part.Run),
-			e.GetReason(),
-		)
+		j.attempts.lost[fence] = part
+		j.check(j.ref.Lose(part, e.GetReason()), "%s was lost (%s)", j.name(part.Run), e.GetReason())
 	}
 }

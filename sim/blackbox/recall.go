@@ -90,6 +90,8 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 		j.ref.RecallDue(job, cmp.Or(j.time(e.GetNextNs()), reference.Never))
 	case "execution_created", "skipped":
 		j.recallRun(c, e, causes[e.GetCause()])
+	case "attempt_resumed":
+		j.recallResume(c, e)
 	}
 	if r := j.runs[e.GetExecution()]; r != nil && r.Phase != reference.Closed {
 		j.recallChange(c, r, e)
@@ -157,6 +159,9 @@ func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Ev
 	case "attempt_ended", "attempt_lost":
 		if j.end(attempt.GetFence()) != nil {
 			j.ref.RecallAttemptEnd(part, outcomes[e.GetOutcome()], resultOf(c, e))
+			if e.GetKind() == "attempt_lost" {
+				j.attempts.lost[attempt.GetFence()] = part
+			}
 		}
 	case "attempt_withdrawn":
 		if j.end(attempt.GetFence()) != nil {

@@ -32,6 +32,9 @@ func Timely(
 	for i := 0; i < len(h.Commits) && j.going(); i++ {
 		if c := &h.Commits[i]; c.Entry != nil && c.Entry.GetTerm() == c.Term {
 			j.advance(c.At)
+			if c.Term != j.term {
+				j.term, j.ref.Led = c.Term, j.ref.Now
+			}
 			j.commit(c)
 		}
 	}
@@ -57,6 +60,7 @@ type judge struct {
 	askedDate map[string]string // of runs by hand, by request
 
 	now     time.Duration // real time
+	term    uint64        // of the latest commit
 	clock   clusterClock
 	periods []period // that have not ended
 	steady  bool     // it is within the first of them

@@ -117,6 +117,10 @@ func (t *checker) withoutRoom(j *job) (all []span) {
 				edges[max(x.created.at, x.freed.at)]++
 				edges[h.from.at]--
 			}
+			for _, turn := range x.formerTurns {
+				edges[turn.from.at]++
+				edges[turn.to.at]--
+			}
 			if x.permitted.happened() {
 				edges[x.permitted.at]++
 				edges[end.at]--
@@ -169,7 +173,7 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 		return "started at " + Moment(end.at) + " instead of " + Moment(w.wall(b.due))
 	case v == nil || v.def.Disabled || w.ledger().pausedAt(v, end) || w.ledger().schedulerPausedAt(end):
 		return "started at " + Moment(end.at) + ", while its job was paused or disabled"
-	case w.orEnd(x.permitted).at > end.at && x.holds == nil &&
+	case w.orEnd(x.firstPermitted()).at > end.at && x.holds == nil &&
 		x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
 		return "became an execution at " + Moment(end.at) + ", when its job had no room"
 	case x.chosen != nil && member != "" && x.chosen[0] != member &&

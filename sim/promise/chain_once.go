@@ -125,7 +125,7 @@ func (w *chainWalk) closed(x *execution) {
 		tr = &tree{root: x.root, open: 1}
 		w.trees[x.root] = tr
 	}
-	if x.cause == orrery.CauseRepair {
+	if x.cause == orrery.CauseRepair || x.formerEnds != nil {
 		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *execution) bool { return y.job == x.job })
 	}
 	if len(dependents) > 0 {
@@ -226,6 +226,9 @@ func (w *chainWalk) chained(s *chainDecision, p point) {
 	}
 	d.taken = s
 	w.parents[x] = d.parents
+	for _, former := range x.formerEnds {
+		w.parents[former] = d.parents
+	}
 	w.checkRefusal(x)
 }
 

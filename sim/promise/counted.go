@@ -28,6 +28,7 @@ func counted(t *checker) {
 			*of(s.GetUid()) = Counter{Successes: s.GetSuccessCount(), Errors: s.GetErrorCount()}
 		}
 	}
+	ends := map[*execution]int{}
 	for i := range t.Commits {
 		for _, e := range t.Commits[i].Events {
 			switch e.GetKind() {
@@ -37,6 +38,10 @@ func counted(t *checker) {
 				x := t.ledger().byID[orrery.ExecutionID(e.GetExecution())]
 				if x == nil { // it was created before the history began
 					x = &execution{outcome: orrery.Outcome(e.GetOutcome())}
+				}
+				ends[x]++
+				if ends[x] <= len(x.formerEnds) {
+					continue // it is taken back
 				}
 				c := of(e.GetUid())
 				successes, errors := x.tally()
@@ -61,6 +66,7 @@ type jobHistory struct {
 	runs    int    // ended runs since the history was cleared
 	skips   int
 	failure uint64 // the latest
+	void    bool   // it was taken back, so the latest is any other
 	least   int    // the smallest number of runs that the history had to keep
 	most    int    // the largest number of runs that it could keep, apart from the latest failure and those set aside
 
@@ -89,7 +95,8 @@ type jobHistories struct {
 	raised bool // to the version that keeps skips apart
 	byAge  bool // to the version that keeps failures by age
 	older  map[uint64]bool
-	until  uint64 // the first entry that removed executions because of age or total size; 0: none
+	ended  map[uint64]bool // by execution
+	until  uint64          // the first entry that removed executions because of age or total size; 0: none
 }
 
 // checkHistories compares the job histories that clients read with the log, at the index
@@ -126,7 +133,7 @@ func (t *checker) checkHistories() {
 					s.GetKept()-s.GetSkipsKept(), past.byAgeAtLeast())
 			case !past.byAge && s.GetRunsAside()+s.GetSkipsAside() > 0 && !s.GetMoved():
 				fail("keeps %d executions beyond its limit", s.GetRunsAside()+s.GetSkipsAside())
-			case s.GetLastFailure() != past.failure:
+			case (s.GetLastFailure() == past.failure) == past.void:
 				fail("failed last in execution %d; it was %d", s.GetLastFailure(), past.failure)
 			case int(s.GetSkipCount()) != past.skips:
 				fail("was skipped %d times; it was %d", s.GetSkipCount(), past.skips)
@@ -152,7 +159,7 @@ func (p *jobHistories) at(uid, index uint64) (past jobHistory, known bool) {
 }
 
 func (t *checker) readJobHistories() *jobHistories {
-	p := &jobHistories{byUID: map[uint64][]jobHistory{}, older: map[uint64]bool{}}
+	p := &jobHistories{byUID: map[uint64][]jobHistory{}, older: map[uint64]bool{}, ended: map[uint64]bool{}}
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		for _, e := range c.Events {
@@ -224,7 +231,13 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 		}
 	case store.EventSkipped, store.EventExecutionClosed:
 		p.older[e.GetUid()] = p.older[e.GetUid()] || !p.raised
+		p.ended[e.GetExecution()] = true
 		change(func(past *jobHistory) { past.closed(e) })
+	case store.EventAttemptResumed:
+		if p.ended[e.GetExecution()] {
+			delete(p.ended, e.GetExecution())
+			change(func(past *jobHistory) { past.reopened(e) })
+		}
 	}
 }
 
@@ -235,6 +248,7 @@ func (p *jobHistory) closed(e *orrerypb.Event) {
 		return
 	case e.GetOutcome() == uint32(orrery.OutcomeFailed), e.GetOutcome() == uint32(orrery.OutcomeLost):
 		p.failure = e.GetExecution()
+		p.void = false
 		if p.byAge {
 			p.failures = p.failures + 1
 			p.others = 0
@@ -243,4 +257,11 @@ func (p *jobHistory) closed(e *orrerypb.Event) {
 		p.others++
 	}
 	p.runs++
+}
+
+// reopened takes a failure out of the history. What it has displaced does not return.
+func (p *jobHistory) reopened(e *orrerypb.Event) {
+	p.runs = min(p.runs, p.least) - 1
+	p.failures = max(p.failures-1, 0)
+	p.void = p.void || p.failure == e.GetExecution()
 }

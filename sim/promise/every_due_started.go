@@ -143,7 +143,11 @@ func (t *checker) checkUnplaced() {
 			continue
 		}
 		t.checks++
-		if waited := at - x.permitted.at; waited < patience-patience/10 { // a clock may be this much too fast
+		since := x.permitted
+		if at < since.at {
+			since = x.firstPermitted()
+		}
+		if waited := at - since.at; waited < patience-patience/10 { // a clock may be this much too fast
 			t.violation(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one",
 				x.id, x.job.name, waited, patience)
 		}

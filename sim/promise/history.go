@@ -288,6 +288,7 @@ type Effect struct {
 	Start     bool   // it is about the start of the execution; otherwise see Kind
 	Kind      string // as in package store; "" is the start or the end, according to Start
 	Own       bool   // to the job's own webhook instead of the members'
+	Corrects  bool   // it is about another end of an execution that was reopened
 }
 
 // key identifies the notification: the start or the end of an execution, or a problem with it.
@@ -296,6 +297,8 @@ func (e *Effect) key() notificationKey {
 	switch {
 	case e.Start:
 		kind = store.NotificationBefore
+	case e.Corrects:
+		kind = notificationCorrected
 	case kind == "", kind == store.NotificationClosed:
 		kind = store.NotificationAfter
 	}

@@ -62,7 +62,7 @@ type fact struct {
 	deleted *job
 	closed  *execution
 	chained *chainDecision
-	repair  *execution // that was created
+	repair  *execution // that was created, or reopened: its end will replace another
 }
 
 // chainDecision is a committed chain decision.
@@ -95,6 +95,7 @@ type job struct {
 	deleted    point
 	decisions  []*decision
 	executions []*execution
+	formerEnds []*execution // of all of them
 	bookings   []*booking
 	keys       map[string]*booking // the latest with each key
 	warnings   []warning
@@ -195,12 +196,15 @@ type execution struct {
 	released    point             // when its turn in a backfill last came
 	steppedBack bool              // it has given that turn to a regular run
 	permitted   point             // when overlap allowed it to start
+	formerTurns []pause           // in which it was permitted, until a resumed attempt took that back
 	ready       point             // when it last began to wait for its first members
 	policy      *version          // current then
 	closed      point
-	cancelled   point // when further attempts were ruled out
-	sparesSkips bool  // it ended under a version in which an attempt that never started is no error
-	dropped     bool  // it was cancelled with its backfill before it started
+	formerEnds  []*execution // copies from each time that it was reopened
+	reopened    point        // of such a copy
+	cancelled   point        // when further attempts were ruled out
+	sparesSkips bool         // it ended under a version in which an attempt that never started is no error
+	dropped     bool         // it was cancelled with its backfill before it started
 	outcome     orrery.Outcome
 	reason      orrery.Reason
 	skippedBy   *version // current when it was skipped
@@ -242,6 +246,8 @@ type attempt struct {
 	reported  point         // the first committed Finish, with or without an effect
 	ended     point         // when its result was recorded, perhaps late
 	lost      point         // when it was declared lost before that
+	firstLost point         // when it was first declared lost, even if it was resumed since
+	resumed   point         // when its loss was last taken back; lost has not happened then
 	lostFor   orrery.Reason // why it was declared lost
 	withdrawn point         // when the state withdrew it, as it never started; it is not in x.attempts then
 	outcome   orrery.Outcome

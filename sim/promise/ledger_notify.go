@@ -37,8 +37,12 @@ func (r *reader) requireEnd(x *execution) {
 	case r.raised < newsFrom:
 		own, members := x.version.def.Notify.NotifiesEnd(r.config.Notify, x.outcome)
 		r.require(x, store.NotificationAfter, own, members)
-	default:
+	case x.formerEnds == nil:
 		r.requireNews(x, store.NotificationAfter, r.endOf(x))
+	case x.formerEnds[len(x.formerEnds)-1].outcome == x.outcome:
+		r.endOf(x)
+	default:
+		r.requireNews(x, notificationCorrected, r.endOf(x))
 	}
 	if x.outcome != orrery.OutcomeSkipped && !x.dropped {
 		x.job.ended = x.outcome
@@ -84,7 +88,7 @@ func (r *reader) requireNews(x *execution, kind string, o orrery.Occasion) bool 
 // is the recovery, unless another execution is slow.
 func (r *reader) endOf(x *execution) orrery.Occasion {
 	o := orrery.Occasion{Ended: x.outcome}
-	if x.slow.happened() {
+	if x.slow.happened() && x.formerEnds == nil {
 		x.job.slow--
 	}
 	switch x.outcome {

@@ -231,6 +231,10 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventLeftLine:
 		x := r.execution(e)
 		x.steppedBack = x.backfill != nil
+		if e.GetReason() == string(orrery.ReasonOverlap) {
+			x.formerTurns = append(x.formerTurns, pause{from: x.permitted, to: r.point})
+			x.permitted = point{}
+		}
 	case store.EventReleased:
 		r.released(r.execution(e))
 	case store.EventHeld:
@@ -257,6 +261,9 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventExecutionReady:
 		x := r.execution(e)
 		r.permit(x)
+		if len(x.attempts) == 0 {
+			x.chosen = nil // all were withdrawn, and its members are chosen again
+		}
 		if !x.assigned {
 			x.ready = r.point
 		}
@@ -267,7 +274,9 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventSlow:
 		x := r.execution(e)
 		x.slow = r.point
-		x.job.slow++
+		if x.formerEnds == nil {
+			x.job.slow++
+		}
 		r.trouble(x.job, orrery.NewsSlow)
 		r.requireNews(x, store.NotificationSlow, orrery.Occasion{News: orrery.NewsSlow})
 	case store.EventCancelling:
@@ -276,6 +285,8 @@ func (r *reader) event(e *orrerypb.Event) {
 		}
 	case store.EventAttemptAssigned, store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
 		r.attempted(e)
+	case store.EventAttemptResumed:
+		r.resumed(e)
 	case store.EventOutboxSettled:
 		x := r.execution(e)
 		x.cause = orrery.CauseChain
@@ -623,6 +634,7 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	case e.GetKind() == store.EventAttemptLost:
 		a.lostFor = orrery.Reason(e.GetReason())
 		a.lost = r.point
+		a.firstLost = cmp.Or(a.firstLost, r.point)
 		a.outcome = orrery.OutcomeLost
 	case !a.ended.happened():
 		a.result = r.result(e.GetAttempt())

@@ -192,6 +192,7 @@ func (n deliveries) checkUnasked(x *execution) {
 // notificationVerbs describes what each kind of notification reports.
 var notificationVerbs = map[string]string{
 	store.NotificationBefore: "started", store.NotificationAfter: "ended",
+	notificationCorrected:    "ended again",
 	store.NotificationMissed: "missed its time", store.NotificationSlow: "run too long",
 }
 

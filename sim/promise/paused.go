@@ -172,11 +172,12 @@ func (t *checker) checkPauseAfter(j *job) {
 	failures := 0
 	want := false
 	began := point{}
+	causes := map[orrery.ExecutionID]bool{} // of pauses; one that succeeds after all ends the pause
 	pausedAt := func(p point) bool {
 		pause, exists := t.ledger().catalogAt(p).pauses[name]
 		return exists && pause.Resumed.IsZero()
 	}
-	ends := slices.DeleteFunc(slices.Clone(j.executions), func(x *execution) bool {
+	ends := slices.DeleteFunc(slices.Clone(j.withFormerEnds()), func(x *execution) bool {
 		return !x.closed.happened() || j.deleted.before(x.closed)
 	})
 	slices.SortFunc(ends, func(a, b *execution) int { return a.closed.seq - b.closed.seq })
@@ -184,20 +185,21 @@ func (t *checker) checkPauseAfter(j *job) {
 		t.checks++
 		limit := j.versionAt(x.closed).def.PauseAfter
 		counts := (x.outcome == orrery.OutcomeFailed || x.outcome == orrery.OutcomeLost) && limit > 0 &&
-			x.cause != orrery.CauseManual && x.cause != orrery.CauseRepair && x.backfill == nil
+			x.cause != orrery.CauseManual && x.cause != orrery.CauseRepair && x.backfill == nil && x.formerEnds == nil
 		if i == 0 || ends[i-1].closed.at < x.closed.at {
 			want = pausedAt(t.pointAt(x.closed.at - 1)) // a user may have resumed it
 		}
 		if x.outcome == orrery.OutcomeSucceeded {
 			older := len(x.attempts) > 0 && x.attempts[0].assigned.before(began) &&
 				began.happened() && t.raised(version7) < began.at
-			failures, want = 0, want && older
+			failures, want = 0, want && older && !causes[x.id]
 		} else if counts {
 			failures++
 			if failures >= limit && !want {
 				failures = 0
 				want = true
 				began = x.closed
+				causes[x.id] = true
 			}
 		}
 		last := i+1 == len(ends) || ends[i+1].closed.at > x.closed.at

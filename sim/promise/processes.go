@@ -101,7 +101,7 @@ func (t *checker) mayOverlap(p *Process, at time.Duration) bool {
 // lostBy reports whether the attempt of a process was declared lost by a given time.
 func (t *checker) lostBy(p *Process, at time.Duration) bool {
 	a := t.ledger().assignmentOf(p)
-	return a != nil && a.lost.happened() && a.lost.at <= at
+	return a != nil && a.firstLost.happened() && a.firstLost.at <= at
 }
 
 // span formats the time during which a process ran.
@@ -243,7 +243,7 @@ func (t *checker) checkQueue(x *execution) {
 			y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) || y.heldAt(x.closed) ||
 			(y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed))
 		if y == x || y.job != x.job || serial || !y.created.before(x.closed) ||
-			y.permitted.before(x.closed) || y.closed.before(x.closed) {
+			y.hadTurnAt(x.closed) || y.closed.before(x.closed) {
 			continue
 		}
 		others++

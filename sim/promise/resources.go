@@ -86,7 +86,7 @@ func capacityRespected(t *checker) {
 func (a *attempt) heldSince() point {
 	since := a.assigned
 	for _, b := range slices.Backward(a.x.attempts) {
-		if b.assigned.before(since) && !b.over().before(since) && !a.x.hasItems() {
+		if b.assigned.before(since) && !b.over().before(since) && !b.firstLost.before(since) && !a.x.hasItems() {
 			since = b.assigned
 		}
 	}

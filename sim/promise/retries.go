@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -20,6 +21,7 @@ func retriesBounded(t *checker) {
 			t.checks++
 			t.checkRetry(x, a)
 			t.checkLostAfter(x, a)
+			t.checkReturn(x, a)
 			held.check(x, a)
 		}
 	}
@@ -92,9 +94,10 @@ func (t *checker) checkLostAfter(x *execution, a *attempt) {
 // difference of clocks.
 func (t *checker) checkSpacing(former, a *attempt, retry orrery.Retry, fail func(string, ...any)) {
 	delay := retry.Delay(former.id.N, uint64(a.x.id)<<16|uint64(a.id.Slot))
-	spacing, tolerance := time.Duration(a.assigned.stamp-former.over().stamp), time.Duration(0)
-	if former.over().term != a.assigned.term || former.over().set != a.assigned.set {
-		spacing, tolerance = max(spacing, a.assigned.at-former.over().at), 2*t.Config.WithDefaults().MaxClockSkew
+	since := cmp.Or(former.firstLost, former.over()) // the back-off after a loss continues
+	spacing, tolerance := time.Duration(a.assigned.stamp-since.stamp), time.Duration(0)
+	if since.term != a.assigned.term || since.set != a.assigned.set {
+		spacing, tolerance = max(spacing, a.assigned.at-since.at), 2*t.Config.WithDefaults().MaxClockSkew
 	}
 	if spacing < delay-tolerance {
 		fail("%v after attempt %v was over; the back-off is %v", spacing, former.id, delay)

@@ -89,7 +89,11 @@ func (x *execution) holdEnded() point {
 }
 
 // openAt reports whether an execution was open just before a point.
-func (x *execution) openAt(p point) bool { return x.created.before(p) && !x.closed.before(p) }
+func (x *execution) openAt(p point) bool {
+	return x.created.before(p) && !x.closed.before(p) && !slices.ContainsFunc(x.formerEnds, func(y *execution) bool {
+		return y.closed.before(p) && !y.reopened.before(p)
+	})
+}
 
 // versionAt returns the version in force just before a point, or nil.
 func (j *job) versionAt(p point) *version {
@@ -114,7 +118,7 @@ func (l *ledger) named(name string, p point) *version {
 // endOn returns the execution of a job that last ended on a date before a point, or nil. Skips do not count. With a
 // backfill, only its executions do.
 func (j *job) endOn(date orrery.Date, p point, b *backfill) (last *execution) {
-	for _, x := range j.executions {
+	for _, x := range j.withFormerEnds() {
 		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && x.reason != "over" &&
 			!x.dropped && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
 			last = x
@@ -161,7 +165,7 @@ func (t *checker) awaited(x *execution, p point) (name string, since point) {
 // date. It is p if one still has work.
 func (t *checker) lastStir(v *version, p point) point {
 	last := v.point
-	for _, x := range v.job.executions {
+	for _, x := range v.job.withFormerEnds() {
 		if x.openAt(p) {
 			return p
 		} else if x.closed.before(p) {
@@ -196,7 +200,7 @@ func later(p, q point) point {
 // checkWait checks the end of an execution's wait: not too early, not too late, and never beside a later one for the
 // same date.
 func (w *timekeeping) checkWait(x *execution) {
-	end := w.orEnd(x.freed, x.permitted, x.closed)
+	end := w.orEnd(x.freed, x.firstPermitted(), x.closed)
 	if !x.waiting.happened() {
 		end = x.created
 	}

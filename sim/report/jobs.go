@@ -168,6 +168,13 @@ func (r *jobReader) event(at int64, e *orrerypb.Event) {
 		r.addBar(attemptKey{id, fence}, e.GetJob(), e.GetMember(), at)
 	case store.EventAttemptEnded, store.EventAttemptLost:
 		r.over(at, e)
+	case store.EventAttemptResumed:
+		id, fence := wire.ToAttempt(e.GetAttempt())
+		if i, ok := r.bar[attemptKey{id, fence}]; ok {
+			r.bars[i].Over = -1
+			r.bars[i].Outcome = 0
+			r.bars[i].Reason = -1
+		}
 	}
 }
 

@@ -287,6 +287,9 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 		if a.GetLate() {
 			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d was declared lost and ended later: %s",
 				a.GetN(), describeResult(a)))
+		} else if a.GetResumed() && a.GetOutcome() != uint32(orrery.OutcomeLost) {
+			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d counted as lost until %s came back with it",
+				a.GetN(), a.GetMember()))
 		}
 	}
 	if len(s.GetAttempts()) == 0 {

@@ -26,6 +26,7 @@ import (
 // report describes an execution for mail and services.
 type report struct {
 	orrery.Notice
+	suffix      string      // of its idempotency key
 	id          uint64      // of the notification
 	uid         uint64      // of the job
 	at          time.Time   // time of the event
@@ -71,6 +72,7 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 		event: eventOf(n), recovers: orrery.News(n.GetRecovers()),
 		owner: job.OwnerEmail, always: job.Notify.On == orrery.NotifyAlways,
 	}
+	r.suffix = keySuffix(n)
 	r.member = r.NodeName
 	switch r.event {
 	case orrery.NewsMissed:

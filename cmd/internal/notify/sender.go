@@ -3,6 +3,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -267,7 +268,7 @@ func (s *Sender) send(ctx context.Context, n *orrerypb.Notification, hook orrery
 func (s *Sender) post(ctx context.Context, service Service, r *report, m message) error {
 	return s.exchange(ctx, service.receiver(), service.accepts, func() (*http.Request, error) {
 		service.cluster = s.clusterName()
-		return s.requestOf(ctx, service.hook(r, m), r.id, r.Execution, r.Kind)
+		return s.requestOf(ctx, service.hook(r, m), r.id, r.Execution, cmp.Or(r.suffix, r.Kind))
 	})
 }
 
@@ -367,7 +368,15 @@ func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orr
 	if err != nil {
 		return nil, err
 	}
-	return s.requestOf(ctx, hook, n.GetId(), n.GetExecution(), kindOf(n))
+	return s.requestOf(ctx, hook, n.GetId(), n.GetExecution(), keySuffix(n))
+}
+
+// keySuffix tells the notifications of one execution apart. An end that corrects a loss is no duplicate of it.
+func keySuffix(n *orrerypb.Notification) string {
+	if kindOf(n) == store.NotificationAfter && n.GetRecord().GetFormerOutcome() != 0 {
+		return kindOf(n) + "-" + orrery.Outcome(n.GetOutcome()).String()
+	}
+	return kindOf(n)
 }
 
 // requestOf returns the request for the filled-in webhook of a notification. Its idempotency key
@@ -406,6 +415,11 @@ func newRequest(ctx context.Context, hook orrery.Webhook) (*http.Request, error)
 	return request, nil
 }
 
+// isTakenBack reports whether an execution no longer has the end that a notification is about.
+func isTakenBack(n *orrerypb.Notification, x *orrerypb.ExecutionRecord) bool {
+	return kindOf(n) == store.NotificationAfter && x.GetFormerOutcome() != 0 && x.GetOutcome() != n.GetOutcome()
+}
+
 // record returns the execution and its values, or nil if it is no longer kept.
 func (s *Sender) record(
 	ctx context.Context, n *orrerypb.Notification,
@@ -418,6 +432,8 @@ func (s *Sender) record(
 		return nil, nil, fmt.Errorf("read execution %d: %s", n.GetExecution(), err)
 	}
 	switch answer := response.GetAnswer(); {
+	case len(response.GetExecutions()) == 1 && isTakenBack(n, response.GetExecutions()[0]):
+		return n.GetRecord(), response.GetValues(), nil
 	case len(response.GetExecutions()) == 1:
 		return response.GetExecutions()[0], response.GetValues(), nil
 	case orrery.Code(answer.GetCode()) == orrery.NotFound:

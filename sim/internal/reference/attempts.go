@@ -22,6 +22,10 @@ type Part struct {
 	retryAt, retryBy           time.Duration
 	stranded                   bool   // the member that its retry needs is gone
 	retried                    bool   // an attempt did not succeed
+	resumed                    bool   // its latest attempt had been lost
+	final                      bool   // and had ended it, so no other follows
+	provisional                bool   // its latest attempt is lost, and its member has not reported on it
+	retriedBefore              bool   // retried, before that loss
 	former                     string // the member of the attempt before
 	result                     Result
 	outcome                    Outcome
@@ -107,6 +111,7 @@ func (s *Scheduler) Retry(p *Part, member string) error {
 	p.State = Assigned
 	p.assigned = s.Now
 	p.stranded = false
+	p.resumed = false
 	return err
 }
 
@@ -185,6 +190,7 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 	defer s.settle(r.Job)
 	s.free(p)
 	p.result = result
+	p.provisional = false
 	outcome := Failed
 	switch {
 	case result.Reason == "":
@@ -205,6 +211,9 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 	switch {
 	case r.stopping != "":
 		s.endPart(p, stopOutcome(r.stopping), r.stopping)
+	case r.retries(p, outcome) && p.resumed: // the back-off after its loss continues
+		p.State = Idle
+		p.retryBy = max(p.retryBy, s.Now)
 	case r.retries(p, outcome):
 		delay := r.Def.backoff(p.N)
 		jitter := delay * time.Duration(r.Def.Backoff.Jitter) / time.Duration(scenario.Always)
@@ -254,7 +263,7 @@ func (p *Part) explains(reason string) error {
 }
 
 func (r *Run) retries(p *Part, outcome Outcome) bool {
-	if p.N > r.Def.Retries || r.Job.deleted || r.superseded || p.result.Reason == "parameters" {
+	if p.N > r.Def.Retries || p.final || r.Job.deleted || r.superseded || p.result.Reason == "parameters" {
 		return false
 	}
 	if outcome == Lost {

@@ -19,6 +19,7 @@
 //	items.go      the items of a run, and when its parts become due
 //	attempts.go   processes, time limits and retries
 //	outcome.go    how a run ends; with chain.go and values.go for what follows
+//	resume.go     a member comes back with a lost attempt
 //	notify.go     notifications; with finish_by.go
 //
 // play.go and recall.go have no rules.

@@ -9,7 +9,7 @@ import (
 
 // Notice is a notification. The cluster has receivers for every start and end.
 type Notice struct {
-	Kind string // before, after, missed, slow or late
+	Kind string // before, after, corrected (another end), missed, slow or late
 	Job  *Job
 	Run  *Run // nil for late
 	Own  bool // to the job's own webhook, instead of the cluster's receivers
@@ -58,13 +58,20 @@ func (s *Scheduler) notifyEnd(r *Run) {
 	}
 	t, v := &r.Job.trouble, r.Def
 	recovery := r.Outcome == Succeeded && r.backfill == nil && t.any &&
-		!slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow })
+		!slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow && o.former == Open })
 	t.any = (t.any && !recovery) || r.failed()
 	if recovery {
 		t.missed = 0
 	}
+	if r.Outcome == r.former {
+		return
+	}
 	wanted := v.wantsAll() || (v.NotifyOn == scenario.NotifyFailure && r.failed())
-	s.notify("after", r.Job, r, (v.NotifyOn != "" && wanted) || (v.wantsAlerts() && (r.failed() || recovery)), wanted)
+	kind := "after"
+	if r.former != Open {
+		kind = "corrected"
+	}
+	s.notify(kind, r.Job, r, (v.NotifyOn != "" && wanted) || (v.wantsAlerts() && (r.failed() || recovery)), wanted)
 }
 
 // reportMissed reports a run that did not start in time. A job that keeps missing is reported once a day: after 20

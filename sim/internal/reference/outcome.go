@@ -22,6 +22,10 @@ func (s *Scheduler) moveOn(r *Run) {
 		if r.stopping != "" && worst.outcome == stopOutcome(r.stopping) {
 			worst.reason = r.stopping
 		}
+		if worst.outcome == Succeeded && slices.ContainsFunc(r.Parts, (*Part).stoppedBefore) {
+			s.close(r, Lost, "silent") // the loss that stop_after counted was taken back
+			return
+		}
 		s.close(r, worst.outcome, worst.reason)
 	}
 }

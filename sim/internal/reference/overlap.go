@@ -21,6 +21,9 @@ func (j *Job) room() int {
 // serial reports whether a run waits for others of its kind, whatever the policy, and is never skipped by it.
 func (r *Run) serial() bool { return r.Cause == CatchUp || r.Cause == Repaired }
 
+// ignoresOverlap reports whether a run starts whatever the policy, as Dkron's runs by hand do.
+func (r *Run) ignoresOverlap() bool { return r.Cause == Manual && r.Job.Compat == scenario.CompatDkron }
+
 // fills reports whether a run takes up room in its job: from when it is ready until it ends.
 func (r *Run) fills() bool { return r.Phase >= Ready }
 
@@ -55,7 +58,7 @@ func (s *Scheduler) enqueue(r *Run) {
 	others := where(j.open, func(o *Run) bool { return o != r && o.Phase >= Queued && o.backfill == nil })
 	queue := where(others, func(o *Run) bool { return o.Phase == Queued && !o.serial() })
 	switch {
-	case r.hasRoom(), r.Cause == Manual && j.Compat == scenario.CompatDkron:
+	case r.hasRoom(), r.ignoresOverlap():
 		s.makeReady(r)
 	case r.hasDueTime() && j.Overlap != scenario.OverlapReplace && j.onlyLacksMembers():
 		s.applyMisfire(r)

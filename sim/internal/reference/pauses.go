@@ -184,14 +184,16 @@ func (s *Scheduler) countFailure(r *Run) {
 	case j.deleted:
 	case r.Outcome == Succeeded:
 		j.failures = 0
-		if p != nil && !r.older {
+		if p != nil && (!r.older || r.paused) {
 			s.deletePause(name)
 		}
-	case r.failed() && j.PauseAfter > 0 && r.Cause != Manual && r.Cause != Repaired && r.backfill == nil:
+	case r.failed() && j.PauseAfter > 0 && r.Cause != Manual && r.Cause != Repaired && r.backfill == nil &&
+		r.former == Open:
 		j.failures++
 		if j.failures >= j.PauseAfter && (p == nil || p.resumed != 0) {
 			j.failures = 0
-			for _, o := range j.open {
+			r.paused = true
+			for _, o := range slices.Concat(j.open, where(s.Closed, func(o *Run) bool { return o.Job == j && o.failed() })) {
 				o.older = slices.ContainsFunc(o.Parts, func(p *Part) bool { return p.N > 0 })
 			}
 			s.addPause(&pause{

@@ -140,6 +140,7 @@ func (s *Scheduler) RecallAttempt(r *Run, part, n int, member string) *Part {
 	p.State = Assigned
 	p.assigned = s.Now
 	p.stranded = false
+	p.resumed = false
 	return p
 }
 

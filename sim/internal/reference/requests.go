@@ -189,6 +189,7 @@ func (s *Scheduler) endBackfills() {
 			slices.ContainsFunc(s.follows, func(f *Follow) bool { return f.backfill == b })
 		if len(open) == 0 && !busy {
 			s.backfills = without(s.backfills, b)
+			clear(b.ends)
 		} else if !busy {
 			for _, r := range open {
 				s.close(r, Skipped, "unmet")

@@ -26,6 +26,7 @@ type Scheduler struct {
 	Cluster
 
 	Now     time.Duration // callers set it before each call
+	Led     time.Duration // when the cluster last got a new leader; callers set it
 	Runs    []*Run        // all, in the order of their creation
 	Closed  []*Run        // in the order of their ends
 	Notices []Notice
@@ -136,8 +137,10 @@ type Run struct {
 	shift      time.Duration // how far the time was stepped since its creation
 	forced     bool          // a user has released it
 	wasHeld    bool
-	starved    bool // it has been overtaken for too long
-	older      bool // it had started when pause_after last paused its job
+	starved    bool    // it has been overtaken for too long
+	older      bool    // it had started when pause_after last paused its job
+	paused     bool    // its end has paused its job
+	former     Outcome // that it had when it was last reopened
 	missed     bool
 	slow       bool
 	pinned     []string // it runs on exactly these members

@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// reconnectBeats is how many heartbeats a new leader may give the members before it reports that a run has none.
+const reconnectBeats = 4
+
 // unplacedStep says when a run that cannot start has waited too long for a member. It may wait for the cluster's
 // resources without a limit, and a retry for any member.
 func (s *Scheduler) unplacedStep(c claim) Step {
@@ -22,7 +25,7 @@ func (s *Scheduler) unplacedStep(c claim) Step {
 		if len(cluster) > 0 && s.redefined > r.ready { // it may have had a member until then
 			return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, s.redefined + 2*(s.misfireAfter()+heartbeat)}
 		}
-		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, at + heartbeat}
+		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, max(at, s.Led+reconnectBeats*heartbeat) + heartbeat}
 	case p == nil && r.Cause == CatchUp && r.followsMisfire() && (len(cluster) == 0 || !mayRun):
 		at := r.Due + r.Job.window()
 		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, max(at, r.ready) + s.misfireAfter() + heartbeat}

@@ -185,6 +185,8 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 		o.log.Warn(logMessages[e.GetKind()], job, "from", wire.Time(e.GetDueNs()), "to", wire.Time(e.GetSkippedToNs()))
 	case store.EventAttemptOrphaned:
 		o.log.Warn(logMessages[e.GetKind()], job, execution, "member", e.GetMember())
+	case store.EventAttemptResumed:
+		o.log.Info("attempt no longer lost: its member is back", job, execution, "member", e.GetMember())
 	case store.EventDueMoved, store.EventDueAgain:
 		o.log.Info(logMessages[e.GetKind()], job, "from", wire.Time(e.GetDueNs()), "to", wire.Time(e.GetNextNs()))
 	case store.EventSkipped:

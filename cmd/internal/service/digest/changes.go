@@ -138,7 +138,7 @@ func (c *changes) event(e *orrerypb.Event) {
 		if !e.GetLate() {
 			state = orrery.StateRunning.String()
 		}
-	case store.EventSlotsHeld, store.EventSlotsStopped:
+	case store.EventSlotsHeld, store.EventSlotsStopped, store.EventAttemptResumed:
 		state = orrery.StateRunning.String()
 	case store.EventBackoffSet:
 		state = orrery.StateBackoff.String()

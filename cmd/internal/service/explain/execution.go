@@ -448,7 +448,21 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 	if len(r.GetSlots()) == 1 {
 		parts = append(parts, whyRetried(slots[0])...)
 	}
+	if i := slices.IndexFunc(r.GetSlots(), c.mayStillReport); i >= 0 && r.GetRepairedBy() == 0 {
+		parts = append(parts, fmt.Sprintf("%s is disconnected, and may still come back with the result.",
+			r.GetSlots()[i].GetMember()))
+	}
 	return strings.Join(parts, " "), decided
+}
+
+// mayStillReport reports whether a slot has ended as lost on a remote worker that has been silent since.
+func (c Cluster) mayStillReport(s *orrerypb.SlotRecord) bool {
+	if len(s.GetAttempts()) == 0 || orrery.Outcome(s.GetOutcome()) != orrery.OutcomeLost {
+		return false
+	}
+	last := s.GetAttempts()[len(s.GetAttempts())-1]
+	return orrery.Reason(last.GetReason()) == orrery.ReasonSilent && last.GetResult() == nil &&
+		slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
 }
 
 // whySlot explains the state of an execution on one member.
@@ -503,6 +517,8 @@ func (c Cluster) whySlot(
 			s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
 	case orrery.Reason(last.GetReason()) == orrery.ReasonParameters:
 		return "It did not start" + because(last.GetReason(), "") + ". That is never retried.", rule{}
+	case s.GetFinal() && outcome == orrery.OutcomeFailed && int(s.GetN()) <= job.Retry.Max:
+		return ended + ". It had already ended as lost, so it was not retried.", ruleOf("on_lost", job.OnLost, false)
 	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
 		return ended + ".", ruleOf("on_lost", job.OnLost, false)
 	case int(s.GetN()) <= job.Retry.Max && job.Retry.On != orrery.RetryOnAny:

@@ -1,0 +1,98 @@
+package actors
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// cutOff starts the job on w1, which is then silent until its attempt is lost.
+func (k *dispatcherHarness) cutOff() (orrery.ExecutionID, *orrerypb.RunAttempt) {
+	k.t.Helper()
+	id := k.trigger()
+	run := k.theRun("w1")
+	k.starts("w1", run)
+	k.passing(40*time.Second, "m1")
+	k.wantLost(id, orrery.ReasonSilent)
+	k.forget()
+	return id, run
+}
+
+func TestAReturningMemberGetsNoWorkBeforeItsResultIsApplied(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Retry: orrery.Retry{Max: 1}}, "w1")
+	id, run := k.cutOff()
+	k.elapsed(id, 0, 1)
+	next := k.trigger()
+	k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt, Ended: true})
+	k.passing(3*time.Second, "m1", "w1")
+	if runs := k.runs("w1"); len(runs) > 0 {
+		t.Fatalf("before its result, it got %v", runs)
+	}
+	k.finishes("w1", run, orrery.Result{Succeeded: true})
+	k.passing(time.Second, "m1", "w1")
+	if x := k.execution(id); orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSucceeded || x.GetSlots()[0].GetN() != 1 {
+		t.Errorf("the execution is %v", x)
+	}
+	k.wantSlot(next, 0, orrery.StateRunning, 1, "w1")
+}
+
+// The acknowledgement may have crossed the inventory, so the member does not send the result again.
+func TestAResultThatTheStateHasHoldsUpNoMember(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1")
+	_, run := k.cutOff()
+	k.finishes("w1", run, orrery.Result{Reason: orrery.ReasonCutOff})
+	k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt, Ended: true})
+	next := k.trigger()
+	k.wantSlot(next, 0, orrery.StateRunning, 1, "w1")
+}
+
+func TestAReturningMembersAttemptHoldsItsLockAgain(t *testing.T) {
+	job := orrery.Job{Tags: inBerlin, Delivery: orrery.DeliveryAtLeastOnce, Uses: amounts{"db": 1}}
+	k := remoteHarness(t, job, "w1")
+	k.setCapacity("db", 1)
+	id, run := k.cutOff()
+	next := k.trigger()
+	k.fate = FateRefused
+	k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
+	k.fate = FateApplied
+	k.passing(3*time.Second, "m1", "w1")
+	k.wantRunning(id)
+
+	k.cancels(id, orrery.ReasonUser)
+	if len(heardBy[*orrerypb.CancelAttempt](k, "w1")) == 0 {
+		t.Error("it cannot be cancelled")
+	}
+	k.finishes("w1", run, orrery.Result{Reason: orrery.ReasonUser})
+	k.passing(time.Second, "m1", "w1")
+	k.wantRunning(next)
+}
+
+func TestAMemberThatReturnsDuringItsLossIsHeard(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1")
+	id := k.trigger()
+	run := k.theRun("w1")
+	k.starts("w1", run)
+	k.held = true
+	k.passing(40*time.Second, "m1")
+	k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
+	k.held = false
+	for _, p := range k.waiting {
+		k.commit(p, FateApplied)
+	}
+	k.settle()
+	k.wantSlot(id, 0, orrery.StateRunning, 1, "w1")
+	if a := k.execution(id).GetSlots()[0].GetAttempts()[0]; !a.GetResumed() {
+		t.Errorf("it was never lost: %v", a)
+	}
+}
+
+func TestAWorkerResumesOnlyItsOwnAttempts(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1", "w2")
+	k.passing(5*time.Second, "m1", "w1")
+	id, run := k.cutOff()
+	k.open("w2", &orrerypb.HeldAttempt{Attempt: run.Attempt})
+	k.finishes("w2", run, orrery.Result{Succeeded: true})
+	k.wantLost(id, orrery.ReasonSilent)
+}

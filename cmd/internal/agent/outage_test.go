@@ -1,0 +1,146 @@
+package agent_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
+)
+
+// branchLine is a TCP proxy that can be cut.
+type branchLine struct {
+	url string
+
+	mu    sync.Mutex
+	down  bool
+	conns []net.Conn
+}
+
+func newBranchLine(t *testing.T, to string) *branchLine {
+	listener := succeed(net.Listen("tcp", "127.0.0.1:0"))
+	l := &branchLine{url: "http://" + listener.Addr().String()}
+	t.Cleanup(func() {
+		listener.Close()
+		l.setDown(true)
+	})
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			l.connect(conn, succeed(url.Parse(to)).Host)
+		}
+	}()
+	return l
+}
+
+func (l *branchLine) connect(near net.Conn, address string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.down {
+		near.Close()
+		return
+	}
+	far, err := net.Dial("tcp", address)
+	if err != nil {
+		near.Close()
+		return
+	}
+	l.conns = append(l.conns, near, far)
+	pass := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from) // an error ends the connection, like its end
+		to.Close()
+	}
+	go pass(near, far)
+	go pass(far, near)
+}
+
+// setDown closes all connections, and refuses or allows new ones.
+func (l *branchLine) setDown(down bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.down = down
+	for _, conn := range l.conns {
+		conn.Close()
+	}
+	l.conns = nil
+}
+
+func TestAWorkerComesBackWithWhatWasLost_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	s, dir := startGuarded(t, guarded(t, devConfig(t)))[0], t.TempDir()
+	token, line := s.workerToken("berlin", "1h"), newBranchLine(t, s.api)
+	s.must("PUT", "/v1/cluster/config", map[string]string{"lost_after": "12s"})
+	startWorker(t, workerConfig(t, line.url, token))
+	heard := &witness.Log{}
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, key, _ := strings.Cut(r.Header.Get("Idempotency-Key"), "-after")
+		_, _ = io.WriteString(heard, "after"+key+" ") // a Log does not fail
+	}))
+	defer receiver.Close()
+
+	starts := func(job string) int { return strings.Count(strings.Join(linesOf(filepath.Join(dir, job)), ""), "x") }
+	put := func(job, until, more string) {
+		const script = "cd %s; echo x >> %s; while [ -e %[2]s ] && [ ! -e %s ]; do sleep 0.05; done"
+		command := fmt.Sprintf(script, dir, job, until)
+		s.putRemote(job, command, `"on_lost": "retry", "kill_grace": "1s", `+more)
+	}
+	latest := func(job string) api.Execution {
+		all := decoded[[]api.Execution](s, "GET", "/v1/jobs/"+job+"/executions")
+		return slices.MaxFunc(all, func(a, b api.Execution) int { return a.StartedAt.Compare(b.StartedAt) })
+	}
+	becomes := func(job, state string) {
+		t.Helper()
+		s.until(job+" to be "+state, func() bool { return latest(job).State == state })
+	}
+	put("charge", "cut", manually+`, "retries": 1`)
+	put("export", "cut", manually+`, "notify": {"on": "always", "after": {"url": "`+receiver.URL+`"}}`)
+	put("load", "cut", `"needs": [{"job": "export"}]`)
+	put("tidy", "cut", `"needs": [{"job": "export", "on": "always"}], "tags": {"server": "true"}`)
+	put("sync", "never", manually+`, "delivery": "at_least_once", "overlap": "skip"`)
+	for _, job := range []string{"charge", "export", "sync"} {
+		s.must("POST", "/v1/jobs/"+job+"/run", nil)
+		s.until("the start of "+job, func() bool { return starts(job) == 1 })
+	}
+	syncing := latest("sync").ID
+
+	line.setDown(true)
+	save(t, filepath.Join(dir, "cut"), "")
+	becomes("charge", "backoff")
+	becomes("export", "lost")
+	becomes("sync", "lost")
+	s.gets("/v1/executions/"+syncing+"/why", "may still come back with the result")
+	s.until("the job after the loss", func() bool { return starts("tidy") == 1 })
+	s.until("the retry to be due", func() bool { return latest("charge").RetryAt.Before(time.Now()) })
+
+	line.setDown(false)
+	becomes("charge", "succeeded")
+	becomes("export", "succeeded")
+	s.until("the job after the success", func() bool { return starts("load") == 1 })
+	s.until("both notifications", func() bool { return heard.String() == "after after-succeeded " })
+	becomes("sync", "running")
+	s.must("POST", "/v1/jobs/sync/run", nil)
+	s.logs("reason=overlap")
+	s.must("POST", "/v1/jobs/sync/executions/"+syncing+"/cancel", nil)
+	s.gets("/v1/jobs/sync/executions/"+syncing, `"state":"cancelled"`)
+	s.gets("/v1/jobs/export", `"error_count":0`)
+	for _, job := range []string{"charge", "export", "load", "tidy", "sync"} {
+		if n := starts(job); n != 1 {
+			t.Errorf("%s started %d times", job, n)
+		}
+	}
+}

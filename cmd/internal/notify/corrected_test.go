@@ -1,0 +1,24 @@
+package notify
+
+import (
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+func TestACorrectedEndHasItsOwnKey(t *testing.T) {
+	lost, succeeded := uint32(orrery.OutcomeLost), uint32(orrery.OutcomeSucceeded)
+	now := &orrerypb.ExecutionRecord{Outcome: succeeded, FormerOutcome: lost}
+	loss := &orrerypb.Notification{
+		Kind: store.NotificationAfter, Outcome: lost, Record: &orrerypb.ExecutionRecord{Outcome: lost},
+	}
+	success := &orrerypb.Notification{Kind: store.NotificationAfter, Outcome: succeeded, Record: now}
+	if first, second := keySuffix(loss), keySuffix(success); first != "after" || second != "after-succeeded" {
+		t.Errorf("the keys end in %q and %q", first, second)
+	}
+	if !isTakenBack(loss, now) || isTakenBack(success, now) {
+		t.Error("a loss that is delivered late would describe the success")
+	}
+}

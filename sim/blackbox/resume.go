@@ -1,0 +1,88 @@
+package blackbox
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/internal/reference"
+	"github.com/orrery-scheduler/orrery/sim/promise"
+)
+
+// versionsKept is how many versions of a job the cluster keeps. A run that has ended cannot continue under an older one.
+const versionsKept = 20
+
+// resumeForResult requires that a result ends an attempt whose loss is provisional. A late result shows that the
+// history still has the execution.
+func (j *judge) resumeForResult(item *orrerypb.FinishItem, e *effects) {
+	ref := item.GetAttempt()
+	part := j.attempts.lost[ref.GetFence()]
+	if part == nil || j.resume(ref, e) != nil {
+		return
+	}
+	late := e.take("attempt_ended", func(e *orrerypb.Event) bool {
+		return e.GetLate() && e.GetAttempt().GetFence() == ref.GetFence()
+	})
+	if late == nil {
+		return
+	}
+	delete(j.attempts.lost, ref.GetFence())
+	r := part.Run
+	outdated := r.Phase == reference.Closed && j.versions[r.Job.Version]-j.versions[r.Def] >= versionsKept
+	if part.Provisional(int(ref.GetN())) && reference.Decides(reportedReason(e.commit, late)) && !outdated {
+		j.breach("%s stayed lost, although %s came back with its result before another attempt was assigned",
+			j.name(r), part.Member)
+	}
+}
+
+// resume takes back the loss of an attempt if the cluster has, and then returns its part.
+func (j *judge) resume(ref *orrerypb.AttemptRef, e *effects) *reference.Part {
+	part := j.attempts.lost[ref.GetFence()]
+	if part == nil || e.take("attempt_resumed", withFence(ref.GetFence())) == nil {
+		return nil
+	}
+	j.matchClosed(e) // the entry may have closed its run
+	j.check(j.resumePart(part, ref), "%s was resumed on %s", j.name(part.Run), part.Member)
+	return part
+}
+
+// recallResume is like resume, for a reference that only follows.
+func (j *judge) recallResume(c *promise.Commit, e *orrerypb.Event) {
+	part := j.attempts.lost[e.GetAttempt().GetFence()]
+	if part == nil {
+		return
+	}
+	part.Run.Recalled = true
+	_ = j.resumePart(part, e.GetAttempt()) // a run that is recalled is not judged
+	if slices.ContainsFunc(c.Entry.GetCommands(), func(command *orrerypb.Command) bool {
+		return command.GetResume().GetAttempt().GetFence() == e.GetAttempt().GetFence()
+	}) {
+		j.ref.ReclaimTurn(part.Run)
+	}
+}
+
+func (j *judge) resumePart(part *reference.Part, ref *orrerypb.AttemptRef) error {
+	ps, fence := &j.attempts, ref.GetFence()
+	delete(ps.lost, fence)
+	ps.parts[fence] = part
+	p, launched := ps.byFence[fence], j.now
+	if p != nil {
+		launched = p.Started
+	}
+	err := j.ref.ResumeAttempt(part, int(ref.GetN()), launched)
+	if p != nil && p.Ended >= 0 && p.Ended <= j.now {
+		j.ref.Exit(part)
+	}
+	return err
+}
+
+// reportedReason returns the reason in the result behind a late end. The event has that of the loss.
+func reportedReason(c *promise.Commit, late *orrerypb.Event) string {
+	for _, command := range c.Entry.GetCommands() {
+		for _, item := range command.GetFinish().GetItems() {
+			if item.GetMember() == late.GetMember() && item.GetAttempt().GetFence() == late.GetAttempt().GetFence() {
+				return item.GetResult().GetReason()
+			}
+		}
+	}
+	return late.GetReason()
+}

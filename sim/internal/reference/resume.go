@@ -1,0 +1,96 @@
+package reference
+
+import (
+	"errors"
+	"slices"
+	"time"
+)
+
+// Lose records that an attempt is lost without a word from its member. That is provisional: see [Scheduler.ResumeAttempt]. It
+// fails if nothing explains the loss.
+func (s *Scheduler) Lose(p *Part, reason string) error {
+	retried := p.retried
+	err := s.Report(p, Result{Reason: reason})
+	p.provisional = true
+	p.retriedBefore = retried
+	return err
+}
+
+// Provisional reports whether the member of a lost attempt, the part's n-th, can still decide how it ends. A repair, a
+// cancellation and the next attempt make the loss final.
+func (p *Part) Provisional(n int) bool {
+	r := p.Run
+	return p.provisional && p.N == n && p.State >= Idle && r.repairedBy == nil && r.stopping == "" && !r.Job.deleted &&
+		(r.backfill == nil || !r.backfill.stopped)
+}
+
+// Decides reports whether a result with that reason says more about an attempt than that it is lost.
+func Decides(reason string) bool {
+	return !slices.Contains(lossReasons, reason) && reason != "start_deadline"
+}
+
+// ResumeAttempt takes back the loss of a part's n-th attempt, whose member has come back with it. Its process has run since
+// launched. If its run had ended, it is open again. It fails if the loss was final.
+func (s *Scheduler) ResumeAttempt(p *Part, n int, launched time.Duration) (err error) {
+	if !p.Provisional(n) && !p.Run.Recalled {
+		err = errors.New("its loss was final")
+	}
+	if p.Run.Phase == Closed {
+		s.reopen(p.Run)
+	}
+	p.final = p.State == Ended
+	p.State = Running
+	p.launched = launched
+	p.retried = p.retriedBefore
+	p.provisional = false
+	p.resumed = true
+	p.stranded = false
+	return err
+}
+
+// reopen takes back the end of a run. Jobs that have followed it do not follow again.
+func (s *Scheduler) reopen(r *Run) {
+	byAge := func(a, b *Run) int { return a.number - b.number }
+	r.Phase = Started
+	r.former = r.Outcome
+	r.Outcome = Open
+	r.Reason = ""
+	r.tree.open++
+	r.tree.ended = without(r.tree.ended, r)
+	s.open = append(s.open, r)
+	r.Job.open = append(r.Job.open, r)
+	slices.SortFunc(s.open, byAge)
+	slices.SortFunc(r.Job.open, byAge)
+	if b := r.backfill; b != nil && !slices.Contains(s.backfills, b) {
+		s.backfills = append(s.backfills, b)
+	}
+}
+
+// ReclaimTurn follows the resumption of an attempt that still runs. The parts and runs that got their turn by its loss
+// wait again, unless they have a member.
+func (s *Scheduler) ReclaimTurn(r *Run) {
+	excess := len(where(r.Parts, func(p *Part) bool { return p.State <= Idle })) - r.Def.width(r.Parts[0].Total)
+	for _, p := range slices.Backward(r.Parts) {
+		if r.FansOut() && excess > 0 && p.State == Idle && p.N == 0 {
+			p.State = Pending
+			excess--
+		}
+	}
+	for _, o := range slices.Backward(r.Job.open) {
+		if o.Phase != Ready || o.ignoresOverlap() {
+			continue
+		}
+		o.Phase = Queued
+		if o.hasRoom() {
+			o.Phase = Ready
+			continue
+		}
+		o.unplaced = false
+		if o.backfill != nil {
+			o.began = Never
+		}
+	}
+}
+
+// stoppedBefore reports whether stop_after has kept a part from starting.
+func (p *Part) stoppedBefore() bool { return p.N == 0 && p.outcome == Skipped }

@@ -1,0 +1,124 @@
+package promise
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// resumedFrom is the version of Apply since which a loss is provisional until another attempt is assigned.
+const resumedFrom = 8
+
+// notificationCorrected stands for the notification of an end that differs from the one before.
+const notificationCorrected = "corrected"
+
+// resumed takes back the loss of an attempt, and the end of its execution.
+func (r *reader) resumed(e *orrerypb.Event) {
+	a := r.attempt(wire.ToAttempt(e.GetAttempt()))
+	if a == nil {
+		return
+	}
+	a.resumed = r.point
+	a.lost = point{}
+	a.outcome = orrery.OutcomeNone
+	if a.x.closed.happened() {
+		r.reopen(a.x)
+	}
+}
+
+// reopen makes an execution open again. What followed from its end refers to a copy from now on.
+func (r *reader) reopen(x *execution) {
+	former := *x
+	former.reopened = r.point
+	for i := range r.facts {
+		if r.facts[i].closed == x {
+			r.facts[i].closed = &former
+		}
+	}
+	if !r.predatesHistory(x) {
+		r.facts = append(r.facts, fact{point: r.point, repair: x})
+	}
+	x.formerEnds = append(x.formerEnds, &former)
+	x.job.formerEnds = append(x.job.formerEnds, &former)
+	x.closed = point{}
+	x.outcome = orrery.OutcomeNone
+	x.reason = ""
+	x.job.open++
+	r.open++
+	r.mostOpen = max(r.mostOpen, r.open)
+}
+
+// withFormerEnds returns the executions of a job, and a copy for each end that was taken back. The slice must not be
+// modified.
+func (j *job) withFormerEnds() []*execution {
+	if j.formerEnds == nil {
+		return j.executions
+	}
+	return slices.Concat(j.executions, j.formerEnds)
+}
+
+// firstPermitted returns when the overlap policy first let an execution start, even if that was taken back.
+func (x *execution) firstPermitted() point {
+	if len(x.formerTurns) > 0 {
+		return x.formerTurns[0].from
+	}
+	return x.permitted
+}
+
+// hadTurnAt reports whether the overlap policy had let an execution start by a point, and that was not taken back.
+func (x *execution) hadTurnAt(p point) bool {
+	return x.permitted.before(p) ||
+		slices.ContainsFunc(x.formerTurns, func(turn pause) bool { return turn.from.before(p) && p.before(turn.to) })
+}
+
+// checkReturn checks an attempt that stayed lost although its process went on, or succeeded. Its member must not have
+// got the retry, and must not have run it for long in a calm cluster. The promise timely judges results.
+func (t *checker) checkReturn(x *execution, a *attempt) {
+	p := t.ledger().processOf(a.id, a.fence)
+	if p == nil || !a.lost.happened() || a.lostFor != orrery.ReasonSilent || t.hasLied(a.member, t.End) ||
+		t.wasReplaced(a.member) || a.lost.at < t.raised(resumedFrom) {
+		return
+	}
+	i := slices.IndexFunc(x.attempts, func(b *attempt) bool { return b.id.Slot == a.id.Slot && b.id.N == a.id.N+1 })
+	if i >= 0 {
+		next := x.attempts[i]
+		if next.member == a.member && (a.result.GetSucceeded() || (!p.Exclusive && p.until() > next.assigned.at)) {
+			t.violation(next.assigned.at, "attempt %v of %s was assigned to %s at %s, which had come back with attempt %v",
+				next.id, x.job.name, a.member, moment(next.assigned.at), a.id)
+		}
+		return
+	}
+	due := max(a.lost.at, t.Healed) + CalmBound(t.Config, Params{})
+	if due < min(p.until(), t.requiredUntil()) && t.InCore(a.member) && !t.mayBeFinal(x) {
+		t.violation(due, "attempt %v of %s still ran on %s at %s, long after that was back, but stayed lost",
+			a.id, x.job.name, a.member, moment(due))
+	}
+}
+
+func (t *checker) wasReplaced(member string) bool {
+	return slices.ContainsFunc(t.Faults, func(f Fault) bool {
+		return f.Verb == Replaced && slices.Contains(f.Members, member)
+	})
+}
+
+// mayBeFinal reports whether anything but a retry may have made the losses of an execution final: a cancellation, a
+// repair, or that the state no longer has it or its version.
+func (t *checker) mayBeFinal(x *execution) bool {
+	const versionsKept = 20
+	current := x.job.current()
+	stopped := x.cancelled.happened() || x.outcome == orrery.OutcomeCancelled || x.reason == orrery.ReasonDeadline ||
+		(x.ofBackfill() && x.backfill.stopped.happened())
+	if stopped || current == nil || current.number-x.version.number >= versionsKept ||
+		slices.ContainsFunc(x.job.versions, func(v *version) bool { return v.def.History != 0 }) ||
+		slices.ContainsFunc(x.job.executions, func(y *execution) bool { return y.repairs == x }) {
+		return true
+	}
+	return slices.ContainsFunc(t.Commits, func(c Commit) bool {
+		return c.At >= x.closed.at && slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool {
+			return e.GetKind() == store.EventHistoryForgotten || e.GetKind() == store.EventHistoryCleared
+		})
+	})
+}

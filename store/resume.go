@@ -1,0 +1,111 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+)
+
+// The loss of an attempt is provisional until its slot has another. If its member comes back with it, the attempt is
+// resumed: it is running again, and its result ends it like any other. A slot that had ended gets no further attempt,
+// since other executions may have its turn by now.
+
+var resumeCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Resume]{
+	Since:     feature.Resume,
+	AdminOnly: true,
+	Apply:     (*transaction).resumeRunning,
+	NoAudit:   apply.Internal,
+})
+
+// resumeRunning resumes an attempt that still runs. Only silence can have hidden that: a member that has reported a
+// loss itself must not reopen an execution at will.
+func (c *transaction) resumeRunning(command *orrerypb.Resume) *orrerypb.Answer {
+	x, i, a := c.attempt(command.Attempt)
+	if a == nil || a.Member != command.Place.GetMember() || a.Admission != command.Place.GetAdmission() ||
+		a.Reason != string(orrery.ReasonSilent) || !c.isProvisional(x, i, a) {
+		return apply.Unchanged()
+	}
+	c.slot(x, i).Incarnation = command.Place.Incarnation
+	c.resume(x, i)
+	c.reclaimTurn(x)
+	return apply.Changed()
+}
+
+// resumeForResult resumes a lost attempt if a result says how it has ended. The caller must end it.
+func (c *transaction) resumeForResult(item *orrerypb.FinishItem) {
+	if !c.Has(feature.Resume) || outcomeOf(item.Result) == orrery.OutcomeLost || c.missedStart(item.Result) {
+		return
+	}
+	if x, i, a := c.attempt(item.Attempt); a != nil && c.isOwnResult(item, a) && c.isProvisional(x, i, a) {
+		c.resume(x, i)
+		c.plantLateCount(x)
+	}
+}
+
+// isProvisional reports whether an attempt is lost, and nothing has made that final: another attempt, a repair, a
+// cancellation, or the end of its job or its version.
+func (c *transaction) isProvisional(x *execution, i int, a *orrerypb.AttemptRecord) bool {
+	if a.Outcome != uint32(orrery.OutcomeLost) || a.Result != nil || a != lastAttempt(c.slot(x, i)) {
+		return false
+	}
+	return x.RepairedBy == 0 && x.Cancelling == "" && !c.cancellationOf(x).GetRunning() &&
+		!x.Elsewhere && x.def != nil && !c.job(x.Uid).Deleted && !c.Knob("lost-is-final")
+}
+
+// resume takes back the loss of a slot's last attempt.
+func (c *transaction) resume(x *execution, i int) {
+	if x.closed() {
+		c.reopen(x)
+	}
+	slot := c.slot(x, i)
+	slot.Final = slot.State == uint32(orrery.StateClosed)
+	slot.State = uint32(orrery.StateRunning)
+	slot.Outcome = 0
+	slot.Orphaned = false
+	a := lastAttempt(slot)
+	a.Resumed = true
+	a.Outcome = 0
+	a.Reason = ""
+	a.EndedNs = 0
+	x.Reason = ""
+	c.saveSlot(x, i)
+	c.save(x)
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptResumed, Incarnation: slot.Incarnation})
+	if x.Progress != nil {
+		c.holdSlots(c.job(x.Uid), x)
+	}
+}
+
+// reclaimTurn makes the slots and executions wait again that got their turn through a loss, and have no member yet.
+func (c *transaction) reclaimTurn(x *execution) {
+	if p := x.Progress; p != nil {
+		for i, slot := range slices.Backward(c.slots(x)) {
+			if slot.N == 0 && slot.State == uint32(orrery.StateBackoff) && p.Due+p.Running+p.Backoff > p.Parallel {
+				c.deferSlot(x, i)
+			}
+		}
+		c.save(x)
+	}
+	j := c.job(x.Uid)
+	for _, id := range slices.Backward(openIDs(c.Tx, j.Uid)) {
+		if other := c.execution(id); other.Ready && !bypassesOverlap(j, other) && c.exceedsOverlap(j, other) {
+			c.emitExecution(other, &orrerypb.Event{Kind: EventLeftLine, Reason: string(orrery.ReasonOverlap)})
+			other.Ready = false
+			c.holdBack(other)
+		}
+	}
+}
+
+// exceedsOverlap reports whether an execution that occupies its job could not start beside the others.
+func (c *transaction) exceedsOverlap(j *job, x *execution) bool {
+	lane := laneOf(x.ExecutionRecord)
+	others := &orrerypb.JobState{Open: j.Open - 1, Waiting: j.Waiting, Serial: j.Serial, SerialWaiting: j.SerialWaiting}
+	if lane == laneSerial {
+		others.Serial--
+	}
+	return !mayStart(others, j.def, overlapOf(j.def, c.Has(feature.JobEnds)), lane) ||
+		(lane == laneBackfill && j.Backfills-j.BackfillsWaiting > uint64(x.Parallel))
+}
