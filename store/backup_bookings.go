@@ -139,7 +139,9 @@ func (c backupTransaction) learnRun(j *job, key string, b *orrerypb.Booking, con
 	case former == nil, isWaiting(former):
 		reason := ifElse(b.Execution != 0, restore.HasRun, restore.Cancelled)
 		c.nameBooking(restore.Skip, j.Name, key, reason)
-	case former.Outcome == 0, !continues, b.Execution <= former.Execution:
+	case former.Outcome == 0, !continues, b.Execution < former.Execution:
+		return
+	case b.Execution == former.Execution && b.Outcome != uint32(orrery.OutcomeSucceeded): // or its loss was taken back
 		return
 	}
 	if b.Outcome == 0 { // its run was not carried over

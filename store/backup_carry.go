@@ -29,6 +29,13 @@ func (c backupTransaction) twinOf(run openRun) *execution {
 	return nil
 }
 
+// isLostInBackup reports whether a run had ended as lost in the backup, and was resumed since. Its member will report
+// it again.
+func (c backupTransaction) isLostInBackup(run openRun) bool {
+	x := c.execution(run.Id)
+	return x != nil && x.closed() && x.CreatedNs == run.CreatedNs && isReopened(run.ExecutionRecord)
+}
+
 // carriedRun is a run of the replaced state, and what it has become.
 type carriedRun struct {
 	run  openRun
@@ -76,6 +83,8 @@ func (c backupTransaction) carryRuns() (runs []carriedRun) {
 			runs = append(runs, carriedRun{run: run})
 		case !c.Has(feature.Restores):
 			c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
+		case c.isLostInBackup(run):
+			c.nameExecution(restore.Continue, run.ExecutionRecord, "")
 		case twin == nil && c.execution(run.Id) != nil: // its member knows it by that id, so it cannot be followed
 			c.recordStopped(run, j)
 		case j != nil && j.Uid == run.Uid && c.plan.Own && c.as.Work.isSame(c.Tx, j.JobState):
@@ -138,7 +147,9 @@ func (c backupTransaction) carry(run openRun, j *job, twin *execution) *executio
 		x.Root = x.Id
 		x.Backfill = 0
 		x.Parallel = 0
+		x.FormerOutcome = 0
 	} else {
+		x.FormerOutcome = twin.FormerOutcome // which tells whether its tree counts it
 		c.vacate(twin)
 	}
 	c.executions[x.Id] = x

@@ -213,6 +213,13 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		got, _ := r.into("OLD", s)
 		wantLines(t, bookingsOf(got, "charge"), "k succeeded")
 	})
+	t.Run("nor is a loss that was taken back", func(t *testing.T) {
+		s := scripted(t, "put charge", "book charge k", "assign 1 on=m1", "lost 1")
+		r := backUp(t, s)
+		s.do(t, "done 1 ok")
+		got, _ := r.into("OLD", s)
+		wantLines(t, bookingsOf(got, "charge"), "k succeeded")
+	})
 }
 
 // The standby was restored for a drill, and the original lived on.

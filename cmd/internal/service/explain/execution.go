@@ -448,15 +448,22 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 	if len(r.GetSlots()) == 1 {
 		parts = append(parts, whyRetried(slots[0])...)
 	}
-	if i := slices.IndexFunc(r.GetSlots(), c.mayStillReport); i >= 0 && r.GetRepairedBy() == 0 {
-		parts = append(parts, fmt.Sprintf("%s is disconnected, and may still come back with the result.",
-			r.GetSlots()[i].GetMember()))
+	if member := c.MayStillReport(r); member != "" {
+		parts = append(parts, member+" is disconnected, and may still come back with the result.")
 	}
 	return strings.Join(parts, " "), decided
 }
 
-// mayStillReport reports whether a slot has ended as lost on a remote worker that has been silent since.
-func (c Cluster) mayStillReport(s *orrerypb.SlotRecord) bool {
+// MayStillReport returns a disconnected worker that may come back with the result of a lost execution, or "".
+func (c Cluster) MayStillReport(r *orrerypb.ExecutionRecord) string {
+	if i := slices.IndexFunc(r.GetSlots(), c.isLostInSilence); i >= 0 && r.GetRepairedBy() == 0 {
+		return r.GetSlots()[i].GetMember()
+	}
+	return ""
+}
+
+// isLostInSilence reports whether a slot has ended as lost on a remote worker that has been silent since.
+func (c Cluster) isLostInSilence(s *orrerypb.SlotRecord) bool {
 	if len(s.GetAttempts()) == 0 || orrery.Outcome(s.GetOutcome()) != orrery.OutcomeLost {
 		return false
 	}

@@ -45,7 +45,8 @@ type concern struct {
 type survey struct {
 	c        *gateway.Client
 	now      time.Time
-	zone     string     // of the cluster
+	zone     string // of the cluster
+	cluster  explain.Cluster
 	concerns []*concern // most urgent first
 	cut      bool       // there are more
 }
@@ -103,20 +104,21 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 		return s, err
 	}
 	s.zone = k.Config.Zone
-	cluster, checked := explain.Of(c, k, c.Candidates()), 0
+	s.cluster = explain.Of(c, k, c.Candidates())
+	checked := 0
 	for _, one := range found {
 		next := &concern{Concern: one, open: one.Kind == attention.Waiting, noMember: one.Kind == attention.Unplaced}
 		if one.Kind == attention.Waiting || one.Kind == attention.Unplaced {
 			checked++
-			if checked <= maxChecked && !s.confirm(next, cluster) {
+			if checked <= maxChecked && !s.confirm(next, s.cluster) {
 				continue
 			}
 		}
 		s.concerns = append(s.concerns, next)
 	}
-	s.addUnplaceable(r, cluster, job)
+	s.addUnplaceable(r, s.cluster, job)
 	standing := r.member.Standing()
-	s.addTriggers(standing, cluster, job)
+	s.addTriggers(standing, s.cluster, job)
 	s.cut = cut
 	if standing.Undelivered != nil {
 		s.addUndelivered(standing.Undelivered(), job)

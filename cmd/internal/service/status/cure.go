@@ -81,6 +81,9 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 			x, _ = s.c.PeekExecution(k.Execution)
 		}
 	}
+	if member := s.cluster.MayStillReport(x); member != "" && a.Cure.Advice == "" {
+		a.Cure.Advice = "wait for " + member + ", which may come back with the result; only if it cannot, retry"
+	}
 	a.Owner = job.Owner
 	a.Cause = cmp.Or(s.causeOf(k, job, x), wordings[k.Kind].cause)
 	a.LastLine = lastLine(x)
