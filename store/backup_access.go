@@ -129,7 +129,7 @@ func (c backupTransaction) revokeAgain() {
 		return
 	}
 	callKeys := c.s.callKeys(c.Tx)
-	for _, row := range c.since {
+	for _, row := range restore.AuditIn(c.evidence) {
 		switch row.Action {
 		case ActionRevokeToken:
 			if access.DropToken(c.Tx, row.Scope, row.About) {

@@ -44,12 +44,12 @@ func (c backupTransaction) settleBookings() {
 	if !c.Has(feature.Bookings) {
 		return
 	}
-	c.learnFromArchive()
 	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
 		if replaced := c.as.Work.jobs[uid]; len(replaced.bookings) > 0 && !replaced.deleted {
 			c.learnFromJob(replaced)
 		}
 	}
+	c.learnFromEnds()
 	c.learnFromAudit()
 	var waiting []bookingID
 	for _, index := range []records.ByOwnerAndTime{records.WaitingBookings, records.HeldBookings} {
@@ -66,33 +66,36 @@ func (c backupTransaction) settleBookings() {
 	}
 }
 
-// waitAgain takes a booking back to before its run. values and due are those of that run.
+// waitAgain takes a booking back to before its run x. Items that have succeeded there will not run again.
 func (c backupTransaction) waitAgain(j *job, key string, b *orrerypb.Booking, x *orrerypb.ExecutionRecord) {
 	c.setBooking(j, key, &orrerypb.Booking{
-		AtNs: cmp.Or(x.DueNs, c.At), Values: x.Given,
+		AtNs: cmp.Or(x.DueNs, c.At), Values: x.Given, Continues: ifElse(x.Progress.GetSucceeded() > 0, x.Id, 0),
 		Dated: b.Dated, Date: b.Date, Source: b.Source, Member: b.Member, SeenBy: b.SeenBy, Author: b.Author, Body: b.Body,
 	})
 }
 
-func (c backupTransaction) learnFromArchive() {
-	jobs := restore.JobsIn(c.as.With.Archived)
+// learnFromEnds takes the keys of the runs that have ended since the backup, also under a job that was deleted.
+func (c backupTransaction) learnFromEnds() {
+	jobs := restore.JobsIn(c.evidence)
 	for _, uid := range slices.Sorted(maps.Keys(jobs)) {
-		j := c.archivedJob(uid, jobs[uid])
+		j := c.witnessedJob(uid, jobs[uid])
 		if j == nil {
 			continue
 		}
 		for _, key := range slices.Sorted(maps.Keys(jobs[uid].Bookings)) {
-			c.learnRun(j, key, protobuf.CloneOf(jobs[uid].Bookings[key]), true)
+			if c.bookings[bookingID{j.Uid, key}] != stillWaits || !c.sawAll() { // or it is a new use of the key
+				c.learnRun(j, key, protobuf.CloneOf(jobs[uid].Bookings[key]), true)
+			}
 		}
 	}
 }
 
-// archivedJob returns the job of the backup that the archive has under a uid, or else the one with its name, or nil.
-func (c backupTransaction) archivedJob(uid uint64, archived *restore.JobEvidence) *job {
+// witnessedJob returns the job of the backup that a witness has under a uid, or else the one with its name, or nil.
+func (c backupTransaction) witnessedJob(uid uint64, seen *restore.JobEvidence) *job {
 	if j := c.job(uid); j != nil && !j.Deleted {
 		return j
 	}
-	return c.jobNamed(archived.Name)
+	return c.jobNamed(seen.Name)
 }
 
 // counterpart returns the job of the backup that a job of the replaced state is, or else one with its name, or nil.
@@ -161,7 +164,7 @@ func (c backupTransaction) learnRun(j *job, key string, b *orrerypb.Booking, con
 func (c backupTransaction) learnFromAudit() {
 	type name struct{ job, key string }
 	last, order := map[name]certainty{}, []name(nil)
-	for _, row := range c.since {
+	for _, row := range restore.AuditIn(c.evidence) {
 		if row.Action != ActionBookJob && row.Action != ActionCancelBooking {
 			continue
 		}
@@ -184,6 +187,10 @@ func (c backupTransaction) learnFromAudit() {
 // settleBooking decides about a booking that waits, and of which no run is known.
 func (c backupTransaction) settleBooking(j *job, key string) {
 	b, known := loadBooking(c.Tx, j.Uid, key), c.bookings[bookingID{j.Uid, key}]
+	reason := ifElse(known == rebooked, restore.Rebooked, "")
+	if known != cancelled && !c.opensValues(b.Values) {
+		c.nameBooking(restore.Unreadable, j.Name, key, "")
+	}
 	switch {
 	case known == cancelled:
 		c.withdrawBooking(j, key, b)
@@ -195,13 +202,23 @@ func (c backupTransaction) settleBooking(j *job, key string) {
 	case c.holdsDoubtful():
 		b.Held = true
 		c.setBooking(j, key, b)
-		c.nameBooking(restore.Hold, j.Name, key, "")
+		c.nameBooking(restore.Hold, j.Name, key, reason)
 	default:
 		if b.Held {
 			c.releaseBooking(j, key, b, c.At)
 		}
-		c.nameBooking(restore.Run, j.Name, key, "")
+		c.nameBooking(restore.Run, j.Name, key, reason)
 	}
+}
+
+// opensValues reports whether the cluster can decrypt all secret values.
+func (c backupTransaction) opensValues(values *orrerypb.Values) bool {
+	for name, sealed := range values.GetSealed() {
+		if opens := c.as.With.Opens; opens != nil && !opens(orrery.SealedName(name), sealed) {
+			return false
+		}
+	}
+	return true
 }
 
 // holdsDoubtful reports whether work that may have run is held. Until all servers are upgraded, it cannot be.

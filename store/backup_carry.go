@@ -21,12 +21,13 @@ func (c backupTransaction) nameExecution(effect restore.Effect, x *orrerypb.Exec
 	c.plan.Add(change, strconv.FormatUint(x.Id, 10))
 }
 
-// twinOf returns the execution of the backup that is an earlier point of a run, or nil.
+// twinOf returns the execution of the backup that is an earlier point of a run, or nil. For a run that has started in the
+// backup's own cluster, that may be a new one: see [backupTransaction.standIn].
 func (c backupTransaction) twinOf(run openRun) *execution {
-	if x := c.execution(run.Id); x != nil && !x.closed() && x.CreatedNs == run.CreatedNs && x.Uid == run.Uid {
-		return x
+	if c.execution(run.Id) == nil && !(c.plan.Own && hasSlots(run.ExecutionRecord)) {
+		return nil
 	}
-	return nil
+	return c.standIn(run.ExecutionRecord)
 }
 
 // isLostInBackup reports whether a run had ended as lost in the backup, and was resumed since. Its member will report
@@ -149,6 +150,7 @@ func (c backupTransaction) carry(run openRun, j *job, twin *execution) *executio
 		x.Parallel = 0
 		x.FormerOutcome = 0
 	} else {
+		x.Backfill = twin.Backfill
 		x.FormerOutcome = twin.FormerOutcome // which tells whether its tree counts it
 		c.vacate(twin)
 	}
@@ -170,12 +172,7 @@ func (c backupTransaction) carry(run openRun, j *job, twin *execution) *executio
 
 // vacate removes what an open execution has besides its record, which the caller replaces.
 func (c backupTransaction) vacate(x *execution) {
-	if slotsApart(x.ExecutionRecord) {
-		for i := range c.slots(x) {
-			c.Tx.Del(x.stored[i].timer.key)
-		}
-		c.gather(x)
-	}
+	c.dropSlots(x)
 	c.reindex(x, nil)
 	c.setCounts(x, counts{})
 	x.gone = true
@@ -195,13 +192,20 @@ func (c backupTransaction) dropUnstarted(run openRun) {
 	}
 }
 
-// recordStopped names a run that is not carried over, and adds it to the history of its job under a new id. j may be nil.
+// recordStopped names a run that is not carried over, and adds it to the history of its job, under a new id if the
+// backup has its own. j may be nil.
 func (c backupTransaction) recordStopped(run openRun, j *job) {
 	c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
 	if j == nil || !c.Has(feature.Restores) {
 		return
 	}
-	x := c.newExecution(j, orrery.CauseKind(run.Cause))
+	create := func() *execution { return c.newExecution(j, orrery.CauseKind(run.Cause)) }
+	var x *execution
+	if c.execution(run.Id) == nil {
+		x = c.withID(run.Id, create)
+	} else {
+		x = create()
+	}
 	x.CarriedOver = true
 	x.CreatedNs = cmp.Or(run.CreatedNs, c.At)
 	x.DueNs = run.DueNs

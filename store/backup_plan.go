@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
@@ -22,8 +21,8 @@ type restorer struct {
 	plan   restore.Plan
 	missed map[string]*Missed
 
-	since []*orrerypb.AuditRecord // the changes since the backup that are known, oldest first
-	named map[subject]bool        // what the plan has named, with a reason that no comparison would find
+	evidence *restore.Evidence // of the archive, and of the cluster if the backup is its own
+	named    map[subject]bool  // what the plan has named, with a reason that no comparison would find
 
 	bookings map[bookingID]certainty // of those that wait; the zero value is unknown
 }
@@ -74,11 +73,9 @@ func (r *restorer) isOwn() (own bool) {
 
 func (r *restorer) knowsIDs() bool { return r.state.backupOf != "" && r.as.With.Cluster != "" }
 
-// isBackupOf reports whether the backup names a cluster. The end of an id changes when it recovers from a lost quorum.
+// isBackupOf reports whether the backup names a cluster.
 func (r *restorer) isBackupOf(cluster string) bool {
-	origin, _, _ := strings.Cut(cluster, "-")
-	named, _, _ := strings.Cut(r.state.backupOf, "-")
-	return origin == named
+	return snapshotfile.SameCluster(cluster, r.state.backupOf)
 }
 
 // sawAll reports whether the replaced state has seen all that ran since the backup. A cluster that it was restored
@@ -88,18 +85,6 @@ func (r *restorer) sawAll() bool {
 		return r.isBackupOf(r.as.With.Cluster)
 	}
 	return r.plan.Own && r.as.Work.meta.GetRestored() == nil
-}
-
-// changesSince returns the entries of the audit log that the backup lacks, from the archive and from its own cluster.
-func (r *restorer) changesSince() []*orrerypb.AuditRecord {
-	since := restore.AuditIn(r.as.With.Archived)
-	for _, row := range r.as.Audit {
-		if r.plan.Own && restore.IsSince(row, r.state.meta) {
-			since = append(since, row)
-		}
-	}
-	slices.SortStableFunc(since, func(a, b *orrerypb.AuditRecord) int { return cmp.Compare(a.Id, b.Id) })
-	return since
 }
 
 // subject is the kind and the name of a [records.Subject].
@@ -122,6 +107,17 @@ func inventoryOf(t *tx) inventory {
 		})
 	}
 	return all
+}
+
+// nameEnabled names the jobs that are disabled in the replaced state, and will run again.
+func (c backupTransaction) nameEnabled() {
+	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
+		if replaced := c.as.Work.jobs[uid]; replaced.disabled && !replaced.deleted {
+			if j := c.jobNamed(replaced.names[0]); j != nil && !j.Disabled {
+				c.name(restore.Revert, subject{restore.KindJob, j.Name}, restore.Enabled)
+			}
+		}
+	}
 }
 
 // compare names each subject in which the restored state differs from the replaced one, or from the backup.

@@ -176,8 +176,8 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		r, s := charges(t)
 		got, plan := r.into("OLD-RECOVERED", s)
 		wantLines(t, plan,
-			"run booking charge late,future,planned still_waits", "stop execution charge 1 has_run",
-			"skip booking charge cancelled cancelled", "skip booking charge new,open,ran has_run")
+			"run booking charge late,future,planned still_waits",
+			"skip booking charge cancelled cancelled", "skip booking charge open,new,ran has_run", "skip execution charge 1 has_run")
 		wantLines(t, bookingsOf(got, "charge"),
 			"future waits", "late waits", "new failed", "open succeeded", "planned waits", "ran succeeded")
 	})
@@ -186,8 +186,8 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		r.readArchive(s)
 		got, plan := r.into("NEW", scripted(t))
 		wantLines(t, plan,
-			"run booking charge future not_due", "hold booking charge late", "stop execution charge 1 has_run",
-			"skip booking charge cancelled cancelled", "skip booking charge new,open,ran has_run",
+			"run booking charge future not_due", "hold booking charge late",
+			"skip booking charge cancelled cancelled", "skip booking charge open,new,ran has_run", "skip execution charge 1 has_run",
 			"drop booking charge planned since", "revive job charge")
 		wantLines(t, bookingsOf(got, "charge"), "future waits", "late held", "new failed", "open succeeded", "ran succeeded")
 	})
@@ -220,6 +220,78 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		got, _ := r.into("OLD", s)
 		wantLines(t, bookingsOf(got, "charge"), "k succeeded")
 	})
+}
+
+func TestARestoreRepeatsTheEndsThatAreKnown(t *testing.T) {
+	prepare := func() (*restoring, *script) {
+		s := scripted(t, "set-archive file:///a", "put repaired", "put root", "put mid needs=root", "put leaf needs=mid",
+			"put breaks", "put stranded needs=breaks", "put dates schedule=@daily", "put hook", "put manual")
+		s.now = 72 * time.Hour
+		s.do(t, "book repaired k", "work 1 fail", "run root", "run breaks", "fill dates from=1 to=1")
+		r := backUp(t, s)
+		r.at = 80 * time.Hour
+		s.do(t, "retry 1", "work 5 ok", "work 2 ok", "chain 2 mid", "work 6 ok", "work 3 fail", "work 4 ok",
+			"book hook z1 source=call", "work 7 ok", "delete hook", "chain 6 leaf", "assign 8 on=m1", "run manual by=ann")
+		return r, s
+	}
+	check := func(got *script) {
+		t.Helper()
+		var problems []string
+		request := &orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{}}}
+		for _, c := range got.state.Answer(request).Concerns {
+			problems = append(problems, c.Job+" "+c.Kind)
+		}
+		wantLines(t, problems, "breaks failed", "stranded stranded")
+		begins(t, got.run("retry 1"), "conflict")
+		wantLines(t, bookingsOf(got, "hook"), "z1 succeeded")
+		got.state.kv.View(func(tx *tx) {
+			if b := loadBackfill(tx, 4); b.ClosedNs == 0 || len(b.Jobs[0].FailedDates) > 0 {
+				t.Errorf("the backfill is %v", b)
+			}
+		})
+	}
+	r, s := prepare()
+	got, _ := r.into("OLD", s)
+	check(got)
+	if x := got.wholeExecution(8); x.Root != 2 || x.Outcome != 0 {
+		t.Errorf("the last job of the chain is %v", x)
+	}
+
+	r, s = prepare()
+	r.readArchive(s)
+	got, plan := r.into("NEW", scripted(t))
+	check(got)
+	for _, line := range []string{"drop execution leaf 6 follows", "drop execution manual 9 since"} {
+		if !slices.Contains(plan, line) {
+			t.Errorf("%q is not in %q", line, plan)
+		}
+	}
+}
+
+func TestAReleasedBookingRunsOnlyItsOpenItems(t *testing.T) {
+	s := scripted(t, "put a each=x,y,z parallel=1", "book a k", "assign 1 on=m1", "done 1 ok")
+	s, _ = backUp(t, s).into("NEW", scripted(t))
+	s.do(t, "release-held a", "start a")
+	var items []string
+	for _, item := range s.wholeExecution(s.state.Meta().LastExecution).Rerun {
+		items = append(items, item.Text)
+	}
+	wantLines(t, items, "y", "z")
+}
+
+func TestThePlanNamesWhatComesBackInAnotherForm(t *testing.T) {
+	s := scripted(t, "set-archive file:///a", "put a", "book a moved at=2h by=ann")
+	s.within(func(c *transaction) {
+		values := &orrerypb.Values{Sealed: map[string][]byte{"card": []byte("sealed")}}
+		c.setBooking(c.job(1), "secret", &orrerypb.Booking{AtNs: ns(5 * time.Hour), Values: values})
+	})
+	r := backUp(t, s)
+	s.do(t, "book a moved at=3h by=ann")
+	r.readArchive(s)
+	r.with.Opens = func(string, []byte) bool { return false }
+	_, plan := r.into("NEW", scripted(t, "put a disabled"))
+	wantLines(t, plan, "run booking a secret not_due", "hold booking a moved rebooked", "unreadable booking a secret",
+		"revert job a enabled")
 }
 
 // The standby was restored for a drill, and the original lived on.

@@ -19,6 +19,7 @@ type Work struct {
 	meta       *orrerypb.StateMeta
 	jobs       map[uint64]*replacedJob // by uid, with the deleted ones
 	executions map[uint64]progress
+	closed     []string               // the records of those that have ended
 	open       []openRun              // by id
 	lastRun    map[string]int64       // by job name: the latest due time that has an execution
 	chained    map[chainLink]bool     // the jobs that have run within chains
@@ -41,6 +42,7 @@ type replacedJob struct {
 	names      []string // its own, and then the former ones that no job has now
 	created    int64
 	deleted    bool
+	disabled   bool
 	doubtUntil int64
 	bookings   []record // by their own keys
 }
@@ -116,6 +118,8 @@ func (w *Work) readExecutions(t *tx) {
 			run := openRunOf(t, x)
 			w.open = append(w.open, run)
 			slots = slices.Concat(slots, run.apart)
+		} else {
+			w.closed = append(w.closed, value)
 		}
 		w.executions[x.Id] = progressOf(x, slots)
 		if restore.RanDueTime(x) {
@@ -152,7 +156,7 @@ func (w *Work) readJobs(t *tx) {
 		records.Decode(value, j)
 		job := &replacedJob{
 			uid: j.Uid, names: []string{j.Name}, created: createdOf(t, j), deleted: j.Deleted,
-			doubtUntil: j.DoubtUntilNs,
+			disabled: j.Disabled, doubtUntil: j.DoubtUntilNs,
 		}
 		w.jobs[j.Uid] = job
 		if j.Deleted {

@@ -103,6 +103,20 @@ func (c *transaction) releaseBooking(j *job, key string, b *orrerypb.Booking, no
 	forgetHeld(j)
 }
 
+// continueItems limits the run of a booking to the items that had not succeeded when a restore cancelled its last one. If
+// that has left the history, all run.
+func (c *transaction) continueItems(x *execution, b *orrerypb.Booking) {
+	if b.Continues == 0 {
+		return
+	}
+	if old := c.execution(b.Continues); old != nil && old.closed() && old.Uid == x.Uid {
+		x.ByMember = old.ByMember
+		x.ByIndex = old.ByIndex
+		c.rerunFailed(x, old.ExecutionRecord)
+	}
+	b.Continues = 0
+}
+
 // discardBooking ends a booking that has not started, and keeps its key.
 func (c *transaction) discardBooking(j *job, key string, b *orrerypb.Booking) {
 	b.Held = false

@@ -126,7 +126,7 @@ func (a *checker) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int,
 	}
 	a.must((slot.State == uint32(orrery.StateClosed)) == (slot.Outcome != 0), "%s: state %d with outcome %d",
 		name, slot.State, slot.Outcome)
-	if def == nil {
+	if def == nil || (x.CarriedOver && x.Outcome != 0) { // it may have run under a later version
 		return
 	}
 	a.must(int(slot.N) <= 1+def.Job.Retry.Max, "%s is at attempt %d of %d", name, slot.N, 1+def.Job.Retry.Max)

@@ -183,9 +183,11 @@ func printWitnesses(w io.Writer, plan api.RestorePlan) {
 	case plan.Own:
 	case plan.Archive == "":
 		fmt.Fprintln(w, "without an archive, nothing is known of what was booked, run, cancelled or revoked since the snapshot")
-	default:
-		fmt.Fprintf(w, "the archive %s knows what was done since the snapshot, but may lack the last hour\n", plan.Archive)
+	case len(plan.ArchiveWarnings) == 0:
+		fmt.Fprintf(w, "the archive %s knows the runs that have ended since the snapshot, except perhaps in the last hour\n",
+			plan.Archive)
 	}
+	fmt.Fprintln(w, "runs that began after the snapshot and have ended leave the history, unless the archive has them")
 	for _, warning := range plan.ArchiveWarnings {
 		fmt.Fprintf(w, "warning: the archive %s: %s\n", plan.Archive, warning)
 	}
@@ -239,7 +241,7 @@ func (f restoreFlags) printMissed(w io.Writer, plan api.RestorePlan) error {
 	if plan.Jobs == 0 {
 		return nil
 	}
-	t := printer.Table{Columns: []string{"JOB", "FIRST MISSED", "LAST MISSED", "OPEN", "TO RUN"}}
+	t := printer.Table{Columns: []string{"JOB", "DUE FROM", "DUE TO", "OPEN", "TO RUN"}}
 	for _, m := range plan.Missed {
 		t.Add(m.Job, m.From, m.To, m.Open, m.Runs)
 	}

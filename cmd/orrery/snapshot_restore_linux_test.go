@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -84,6 +85,26 @@ func TestARunOutlivesARestore_long(t *testing.T) {
 	s.write("go", "")
 	s.until("execution get "+payroll, "succeeded")
 	s.untilFile("starts", "payroll", "newer")
+}
+
+func TestARestoreIgnoresTheArchiveOfAnotherCluster_long(t *testing.T) {
+	other := newSession(t)
+	other.apply(chargeJob)
+	other.do("archive set file://" + other.dir)
+	other.poll(func() error {
+		if stored, _ := filepath.Glob(filepath.Join(other.dir, "snapshots", "*.snapshot")); len(stored) == 0 {
+			return errors.New("the archive has no snapshot")
+		}
+		return nil
+	})
+	other.do("job run charge --key inv-42 -p customer=42 --wait")
+	other.do("archive flush")
+
+	s := startSession(t)
+	s.apply(chargeJob)
+	s.restore(s.save()+" --archive file://"+other.dir, "is of another cluster than the snapshot")
+	s.do("job run charge --key inv-42 -p customer=7")
+	s.untilFile("charged", "7")
 }
 
 // status returns the status of a request with one header.

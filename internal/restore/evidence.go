@@ -10,15 +10,15 @@ import (
 )
 
 // Evidence is what the rows of an archive say of the time since a snapshot. It keeps only what a restore needs, so its
-// size grows with the jobs, the bookings and the audit log, and not with the runs. It is not safe for concurrent use.
+// size grows with the jobs, the bookings and the audit log, and not with the due times. It is not safe for concurrent use.
 type Evidence struct {
 	Archive  string   // its address
 	Warnings []string // what could not be read, in sentences
 
-	jobs  map[uint64]*JobEvidence // by uid
-	ended map[uint64]int64        // the executions of the snapshot that have ended: when each was created, by id
-
 	snapshot *orrerypb.StateMeta
+	jobs     map[uint64]*JobEvidence         // by uid
+	ends     map[uint64]*orrerypb.ArchiveRow // of the executions in the snapshot's chains, by id
+	byHand   map[uint64]bool                 // the runs by hand that have ended
 	audit    map[auditKey]*orrerypb.AuditRecord
 }
 
@@ -27,7 +27,6 @@ type JobEvidence struct {
 	Name     string                       // one that it has had
 	LastDue  int64                        // the latest due time that has run, in Unix nanoseconds
 	Bookings map[string]*orrerypb.Booking // by key, as their last runs have left them
-	After    map[uint64]bool              // the roots of the snapshot's chains in which it has run
 
 	rows map[string]uint64 // the number of the row that each booking is from
 }
@@ -41,7 +40,8 @@ type auditKey struct {
 func NewEvidence(snapshot *orrerypb.StateMeta) *Evidence {
 	return &Evidence{
 		jobs:     map[uint64]*JobEvidence{},
-		ended:    map[uint64]int64{},
+		ends:     map[uint64]*orrerypb.ArchiveRow{},
+		byHand:   map[uint64]bool{},
 		snapshot: snapshot,
 		audit:    map[auditKey]*orrerypb.AuditRecord{},
 	}
@@ -49,16 +49,27 @@ func NewEvidence(snapshot *orrerypb.StateMeta) *Evidence {
 
 // Add takes note of a row. Rows may come in any order, and more than once.
 func (e *Evidence) Add(row *orrerypb.ArchiveRow) {
-	if entry := row.GetAudit(); entry != nil && IsSince(entry, e.snapshot) {
+	if entry := row.GetAudit(); entry != nil && isSince(entry, e.snapshot) {
 		e.audit[auditKey{entry.AtNs, entry.Id}] = entry
 	}
-	if x := row.GetExecution(); x != nil {
-		e.addExecution(x, row.Number)
+	x := row.GetExecution()
+	if x == nil || (x.Id <= e.snapshot.GetLastExecution() && x.ClosedNs < e.snapshot.GetLastAtNs()) {
+		return
 	}
+	if execution.Reason(x.Reason) == execution.ReasonRestored { // an earlier restore has only guessed that end
+		return
+	}
+	if x.Root <= e.snapshot.GetLastExecution() && row.Number >= e.ends[x.Id].GetNumber() {
+		e.ends[x.Id] = row
+	}
+	if execution.CauseKind(x.Cause) == execution.CauseManual {
+		e.byHand[x.Id] = true
+	}
+	e.addExecution(x, row.Number)
 }
 
-// IsSince reports whether an entry of an audit log was made after the snapshot with these counters.
-func IsSince(entry *orrerypb.AuditRecord, snapshot *orrerypb.StateMeta) bool {
+// isSince reports whether an entry of an audit log was made after the snapshot with these counters.
+func isSince(entry *orrerypb.AuditRecord, snapshot *orrerypb.StateMeta) bool {
 	return entry.Id > snapshot.GetLastAudit()
 }
 
@@ -66,18 +77,12 @@ func (e *Evidence) addExecution(x *orrerypb.ExecutionRecord, row uint64) {
 	j := e.jobs[x.Uid]
 	if j == nil {
 		j = &JobEvidence{
-			Name: x.JobName, Bookings: map[string]*orrerypb.Booking{}, After: map[uint64]bool{}, rows: map[string]uint64{},
+			Name: x.JobName, Bookings: map[string]*orrerypb.Booking{}, rows: map[string]uint64{},
 		}
 		e.jobs[x.Uid] = j
 	}
-	if x.Id <= e.snapshot.GetLastExecution() {
-		e.ended[x.Id] = x.CreatedNs
-	}
 	if RanDueTime(x) {
 		j.LastDue = max(j.LastDue, x.DueNs)
-	}
-	if x.Root != x.Id && x.Root <= e.snapshot.GetLastExecution() {
-		j.After[x.Root] = true
 	}
 	key := cmp.Or(x.Booking, x.RepairsBooking)
 	isLater := cmp.Or(cmp.Compare(x.Id, j.Bookings[key].GetExecution()), cmp.Compare(row, j.rows[key])) > 0
@@ -94,13 +99,23 @@ func RanDueTime(x *orrerypb.ExecutionRecord) bool {
 	return started && (cause == execution.CauseScheduled || cause == execution.CauseCatchUp)
 }
 
-// bookingOf returns the booking that a closed execution leaves behind. The archive has no secret values.
+// LacksValues reports whether an execution has lost its secret values, as those in the archive have.
+func LacksValues(x *orrerypb.ExecutionRecord) bool {
+	for _, sealed := range x.Given.GetSealed() {
+		if len(sealed) == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// bookingOf returns the booking that a closed execution leaves behind.
 func bookingOf(x *orrerypb.ExecutionRecord) *orrerypb.Booking {
 	b := &orrerypb.Booking{
 		AtNs: x.ClosedNs, Date: x.Date, Source: x.Source, Author: x.Author, Member: x.Prefers, SeenBy: x.SeenBy,
 		Execution: x.Id, Outcome: x.Outcome, Reason: x.Reason,
 	}
-	if x.Outcome != uint32(execution.OutcomeSucceeded) && len(x.Given.GetSealed()) == 0 {
+	if x.Outcome != uint32(execution.OutcomeSucceeded) && !LacksValues(x) {
 		b.DueNs = x.DueNs
 		b.Values = x.Given
 		b.Scope = x.Scope
@@ -108,28 +123,27 @@ func bookingOf(x *orrerypb.ExecutionRecord) *orrerypb.Booking {
 	return b
 }
 
-// JobsIn returns what each job has run, by uid; nothing for nil. It must not be modified.
-func JobsIn(e *Evidence) map[uint64]*JobEvidence {
-	if e == nil {
-		return nil
+// JobsIn returns what each job has run, by uid. It must not be modified.
+func JobsIn(e *Evidence) map[uint64]*JobEvidence { return e.jobs }
+
+// EndsIn returns the ends of the snapshot's executions, of their repairs and of the jobs after them, by id. They must not
+// be modified.
+func EndsIn(e *Evidence) (ends []*orrerypb.ExecutionRecord) {
+	for _, id := range slices.Sorted(maps.Keys(e.ends)) {
+		ends = append(ends, e.ends[id].GetExecution())
 	}
-	return e.jobs
+	return ends
 }
 
-// HasEnded reports whether there is evidence that an execution of the snapshot has ended. e may be nil.
-func HasEnded(e *Evidence, x *orrerypb.ExecutionRecord) bool {
-	if e == nil {
-		return false
-	}
-	created, ended := e.ended[x.Id]
-	return ended && created == x.CreatedNs
+// UnendedIn returns the audit entries of the runs by hand whose ends are not known, oldest first.
+func UnendedIn(e *Evidence) []*orrerypb.AuditRecord {
+	return slices.DeleteFunc(AuditIn(e), func(entry *orrerypb.AuditRecord) bool {
+		return entry.Action != ActionRunJob || entry.Execution == 0 || e.byHand[entry.Execution]
+	})
 }
 
-// AuditIn returns the entries of the audit log since the snapshot, oldest first; none for nil.
+// AuditIn returns the entries of the audit log since the snapshot, oldest first.
 func AuditIn(e *Evidence) []*orrerypb.AuditRecord {
-	if e == nil {
-		return nil
-	}
 	return slices.SortedFunc(maps.Values(e.audit), func(a, b *orrerypb.AuditRecord) int {
 		return cmp.Or(cmp.Compare(a.Id, b.Id), cmp.Compare(a.AtNs, b.AtNs))
 	})

@@ -26,15 +26,16 @@ type Options struct {
 	Cluster string // the id of the cluster that is restored; "": unknown
 	Access  Access
 
-	// Archived is what the archive knows of the time since the snapshot; nil: nothing.
+	// Archived is what the archive knows of the time since the snapshot; nil: nothing. The restore adds to it.
 	Archived *Evidence
 
 	// Opens reports whether the cluster can decrypt a secret; nil: it can.
 	Opens func(name string, sealed []byte) bool
 }
 
-// The actions of the audit log for the bookings that a restore holds.
+// The actions of the audit log for a run by hand, and for the bookings that a restore holds.
 const (
+	ActionRunJob  = "run_job"
 	ActionRelease = "release_booking"
 	ActionDiscard = "discard_booking"
 )

@@ -57,6 +57,9 @@ const (
 	Revoked      Reason = "revoked"        // it was revoked, removed or changed since the snapshot
 	NotInCluster Reason = "not_in_cluster" // only the snapshot has it, and it stays out
 	Outdated     Reason = "outdated"       // a secret has changed since, and its new value is lost
+	Rebooked     Reason = "rebooked"       // a booking was replaced since, and its new time and values are lost
+	Follows      Reason = "follows"        // a job was to run after an execution
+	Enabled      Reason = "enabled"        // a job is disabled now, and enabled afterwards
 	CallKey      Reason = "call_key"       // a secret lets a webhook's caller start a job
 )
 

@@ -11443,6 +11443,7 @@ type Booking struct {
 	Job           string                 `protobuf:"bytes,92,opt,name=job,proto3" json:"job,omitempty"`                     // only in answers to a search
 	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                // version 7, with due_ns: of that run, which owns the values and the body
 	Held          bool                   `protobuf:"varint,310,opt,name=held,proto3" json:"held,omitempty"`                 // version 8: it may have run before a restore, and waits for a person
+	Continues     uint64                 `protobuf:"varint,311,opt,name=continues,proto3" json:"continues,omitempty"`       // version 8, while it waits: its run that a restore has cancelled, if items of it had succeeded
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11594,6 +11595,13 @@ func (x *Booking) GetHeld() bool {
 		return x.Held
 	}
 	return false
+}
+
+func (x *Booking) GetContinues() uint64 {
+	if x != nil {
+		return x.Continues
+	}
+	return 0
 }
 
 // Body is a call or message in which a parameter had no value that fits. A retry reads it again.
@@ -23051,7 +23059,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04tags\x18\x85\x02 \x03(\v2 .orrery.v1.TokenRecord.TagsEntryR\x04tags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc2\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe1\x03\n" +
 	"\aBooking\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
@@ -23070,7 +23078,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04body\x18[ \x01(\v2\x0f.orrery.v1.BodyR\x04body\x12\x10\n" +
 	"\x03job\x18\\ \x01(\tR\x03job\x12\x14\n" +
 	"\x05scope\x18d \x01(\tR\x05scope\x12\x13\n" +
-	"\x04held\x18\xb6\x02 \x01(\bR\x04held\"]\n" +
+	"\x04held\x18\xb6\x02 \x01(\bR\x04held\x12\x1d\n" +
+	"\tcontinues\x18\xb7\x02 \x01(\x04R\tcontinues\"]\n" +
 	"\x04Body\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\bR\x06sealed\x12#\n" +

@@ -1,15 +1,19 @@
 package agent
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -66,6 +70,9 @@ func (b backend) readEvidence(ctx context.Context, at archive.Location, backup *
 	evidence, missing := restore.NewEvidence(backup.Meta()), archive.Page{}
 	bucket, err := archive.Open(at, b.opts.Network)
 	if err == nil {
+		err = checkWriter(ctx, bucket, backup)
+	}
+	if err == nil {
 		evidence, missing = archive.ReadEvidence(ctx, bucket, backup.Meta(), firstOpen(backup))
 		err = missing.Away
 		missing.Away = nil
@@ -73,9 +80,24 @@ func (b backend) readEvidence(ctx context.Context, at archive.Location, backup *
 	evidence.Archive = at.URL
 	evidence.Warnings = missing.Warnings()
 	if err != nil {
-		evidence.Warnings = append(evidence.Warnings, fmt.Sprintf("%s cannot read all of it: %v", b.name, err))
+		evidence.Warnings = append(evidence.Warnings, fmt.Sprintf("%s cannot use all of it, so more may be held: %v", b.name, err))
 	}
 	return evidence
+}
+
+// checkWriter refuses an archive that is known to be of another cluster than a backup: its ids and keys mean other runs.
+func checkWriter(ctx context.Context, bucket archive.Bucket, backup *store.State) error {
+	snapshot := backup.Snapshot()
+	defer snapshot.Close()
+	first, _ := snapshot.Next(1)
+	cluster := snapshotfile.ClusterOf(bytes.NewReader(first))
+	writer := archive.WriterAt(ctx, bucket, time.Unix(0, backup.Meta().GetLastAtNs()))
+	lineage := append([]string{cluster}, backup.Meta().GetRestored().GetClusters()...)
+	isWriter := func(id string) bool { return snapshotfile.SameCluster(id, writer) }
+	if cluster != "" && writer != "" && !slices.ContainsFunc(lineage, isWriter) {
+		return errors.New("it is of another cluster than the snapshot, and is ignored")
+	}
+	return nil
 }
 
 // firstOpen returns the lowest id of a state's open executions, or 0.

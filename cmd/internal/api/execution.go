@@ -345,7 +345,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonShutdown:      "%s was stopped",
 	orrery.ReasonStartFailed:   "its process could not be started",
 	orrery.ReasonOver:          "its job had expired or completed",
-	orrery.ReasonRestored:      "an earlier snapshot was restored, and it may have run since that snapshot was taken",
+	orrery.ReasonRestored:      "an earlier snapshot was restored; if that had it, it may have run since",
 	orrery.ReasonNoPing:        "no ping arrived in time",
 	reasonStopAfter:            "too many others had failed",
 	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",

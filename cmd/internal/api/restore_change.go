@@ -14,7 +14,7 @@ type RestoreChange struct {
 	Job    string   `json:"job,omitempty" doc:"that the bookings or executions belong to"`
 	Count  int      `json:"count"`
 	Names  []string `json:"names" doc:"up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs"`
-	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,call_key"`
+	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,rebooked,follows,enabled,call_key"`
 	Why    string   `json:"why" doc:"the effect and its reason, as a clause"`
 }
 
@@ -52,20 +52,27 @@ var changeWords = []struct {
 }{
 	{restore.Run, restore.KindTrigger, "", "files and messages that are not known to have run start now, and may run twice"},
 	{restore.Run, "", "", "starts now, although it may have run"},
+	{restore.Run, "", restore.Rebooked, "was booked again since, but starts at its old time, with its old values"},
 	{restore.Run, "", restore.NotDue, "starts at its time"},
 	{restore.Run, "", restore.StillWaits, "has not run, and starts at its time"},
 	{restore.Run, "", restore.WasOpen, "starts, or follows on_lost, although it may have run"},
-	{restore.Hold, restore.KindTrigger, "", "earlier files and messages are held unless it is known whether they have run"},
+	{restore.Hold, restore.KindTrigger, "", "earlier files and messages are held if they may have run; acknowledged messages do not come again, even if their run was lost"},
 	{restore.Hold, "", "", "may have run, or have been cancelled"},
+	{restore.Hold, "", restore.Rebooked, "was booked again since, and has its old time and values"},
 	{restore.Stop, "", restore.Since, "began after the snapshot, and is cancelled"},
 	{restore.Stop, "", restore.WasOpen, "was open in the snapshot, and may have run since"},
-	{restore.Stop, "", restore.HasRun, "was open in the snapshot, and has run since"},
 	{restore.Continue, "", "", "is open now, and stays so"},
+	{restore.Skip, restore.KindExecution, restore.HasRun, "has ended since the snapshot, and keeps its outcome"},
 	{restore.Skip, "", restore.HasRun, "has run since the snapshot"},
-	{restore.Skip, "", restore.Cancelled, "was cancelled since the snapshot"},
+	{restore.Skip, "", restore.Cancelled, "was cancelled or skipped since the snapshot"},
+	{restore.Unreadable, restore.KindBooking, "", "has a value that was encrypted with another encrypt key: cancel it, and book it again"},
 	{restore.Unreadable, "", "", "was encrypted with another encrypt key: its jobs fail until it is set again"},
 	{restore.Drop, restore.KindBooking, "", "waits in this cluster, and will not run"},
 	{restore.Drop, "", "", "is in this cluster now, and gone afterwards"},
+	{restore.Drop, restore.KindExecution, restore.Since, "was started by hand after the snapshot, and no end is known: check it"},
+	{restore.Drop, restore.KindExecution, restore.Follows, "the job was to run after it, and is skipped: check it, and retry that skip"},
+	{restore.Drop, restore.KindBackfill, restore.NotInCluster, "ends: orrery job backfill lists the dates that are left"},
+	{restore.Drop, restore.KindSecret, restore.Revoked, "is the key of a webhook, and was changed or deleted since: set it again"},
 	{restore.Drop, "", restore.Since, "was booked after the snapshot, and no run is known: check it, and book it again"},
 	{restore.Drop, "", restore.Revoked, "was revoked or changed since the snapshot, and does not come back"},
 	{restore.Drop, "", restore.NotInCluster, "is only in the snapshot, and does not come back"},
@@ -76,5 +83,6 @@ var changeWords = []struct {
 	{restore.Revive, "", restore.Outdated, "was changed since, and has its old value: set it again"},
 	{restore.Revive, "", restore.CallKey, "lets callers start jobs: set it again if it was rotated since"},
 	{restore.Revert, "", "", "becomes as in the snapshot"},
+	{restore.Revert, "", restore.Enabled, "becomes as in the snapshot, where it is enabled"},
 	{restore.Keep, "", "", "stays as in this cluster, although the snapshot differs"},
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -34,6 +36,27 @@ func ReadEvidence(ctx context.Context, b Bucket, snapshot *orrerypb.StateMeta, f
 		}
 	}
 	return evidence, missing
+}
+
+// WriterAt returns the id of the cluster that wrote to an archive at a time, by its latest snapshot up to then, or else
+// its first. It is "" if that is not known.
+func WriterAt(ctx context.Context, b Bucket, at time.Time) string {
+	all, err := Snapshots(ctx, b)
+	if err != nil || len(all) == 0 {
+		return ""
+	}
+	chosen := all[0]
+	for _, s := range all {
+		if !s.At.After(at) {
+			chosen = s
+		}
+	}
+	object, err := b.Get(ctx, chosen.Name())
+	if err != nil {
+		return ""
+	}
+	defer object.Close()
+	return snapshotfile.ClusterOf(object)
 }
 
 // add takes what another page lacks since a time, in Unix nanoseconds.

@@ -89,6 +89,8 @@ func (v *Vault) Open(name string, sealed []byte) (string, error) {
 		return v.openResult(param, sealed)
 	case len(sealed) < header || sealed[0] != formatVersion:
 		return "", orrery.Invalidf("secret %q: this release does not know its format: upgrade this member or set it again with `orrery secret set %s`", name, name)
+	case !bytes.Equal(sealed[1:header], v.keyID) && isParam:
+		return "", orrery.Invalidf("parameter %q: it was encrypted with another `encrypt` key: retry with `-p %[1]s`", param)
 	case !bytes.Equal(sealed[1:header], v.keyID):
 		return "", orrery.Invalidf(
 			"secret %q: it was encrypted with another `encrypt` key: set it again with `orrery secret set %s`",

@@ -1,0 +1,132 @@
+package store
+
+import (
+	"math"
+
+	protobuf "google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// What was open or had failed in a backup may have ended, or been repaired, since. Where a witness has seen that, the
+// restore repeats the end, so that chains, backfills and attention follow it, and nothing offers that work again.
+
+// gatherEvidence returns what the archive knows of the time since the backup, with what its own cluster does.
+func (r *restorer) gatherEvidence() *restore.Evidence {
+	evidence := r.as.With.Archived
+	if evidence == nil {
+		evidence = restore.NewEvidence(r.state.meta)
+	}
+	if !r.plan.Own {
+		return evidence
+	}
+	for _, value := range r.as.Work.closed {
+		x := new(orrerypb.ExecutionRecord)
+		records.Decode(value, x)
+		evidence.Add(&orrerypb.ArchiveRow{Number: math.MaxUint64, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})
+	}
+	for _, row := range r.as.Audit {
+		evidence.Add(&orrerypb.ArchiveRow{Body: &orrerypb.ArchiveRow_Audit{Audit: protobuf.CloneOf(row)}})
+	}
+	return evidence
+}
+
+// replayEnds ends the executions of the backup, their repairs and the jobs after them, as they are known to have.
+func (c backupTransaction) replayEnds() {
+	if !c.Has(feature.Restores) {
+		return
+	}
+	for _, seen := range restore.EndsIn(c.evidence) {
+		x := c.standIn(seen)
+		if x == nil {
+			continue
+		}
+		reason := ifElse(hasSlots(seen) || seen.Marked, restore.HasRun, restore.Cancelled)
+		c.nameExecution(restore.Skip, seen, reason)
+		if key, b := c.bookingOf(x); b != nil {
+			c.nameBooking(restore.Skip, x.JobName, key, reason)
+		}
+		c.endAs(x, seen)
+	}
+}
+
+// standIn returns the open execution that stands for one of a witness, or nil: itself at an earlier point, or else a new
+// one with its id, as the repair or the next job of one that the backup has. The caller must save a new one.
+func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *execution {
+	if x := c.execution(seen.Id); x != nil {
+		return ifElse(!x.closed() && x.CreatedNs == seen.CreatedNs && x.Uid == seen.Uid, x, nil)
+	}
+	if j := c.job(seen.Uid); j == nil || j.Deleted || !c.Has(feature.Restores) {
+		return nil
+	}
+	if old := c.execution(seen.Repairs); old != nil && old.closed() && old.RepairedBy == 0 && old.Uid == seen.Uid {
+		return c.withID(seen.Id, func() *execution { return c.newRepair(old) })
+	}
+	for _, parent := range []uint64{seen.Parent, seen.Root} { // that of a join is its root
+		row := records.Load[orrerypb.OutboxRow](c.Tx, records.ChainOutbox.Key(parent, seen.Uid))
+		if row.GetRoot() == seen.Root && orrery.CauseKind(seen.Cause) == orrery.CauseChain {
+			return c.withID(seen.Id, func() *execution {
+				_, x := c.takeFromOutbox(row.Key)
+				return x
+			})
+		}
+	}
+	return nil
+}
+
+// withID creates one execution under an id that is free.
+func (c backupTransaction) withID(id uint64, create func() *execution) *execution {
+	last := c.Meta.LastExecution
+	c.Meta.LastExecution = id - 1
+	x := create()
+	c.Meta.LastExecution = last
+	return x
+}
+
+// endAs closes an execution with the attempts and the outcome that a witness has seen, and at that time.
+func (c backupTransaction) endAs(x *execution, seen *orrerypb.ExecutionRecord) {
+	c.dropSlots(x)
+	own, ended := x.ExecutionRecord, protobuf.CloneOf(seen)
+	ended.JobName = own.JobName
+	ended.JobVersion = own.JobVersion
+	ended.Backfill = own.Backfill
+	ended.FormerOutcome = own.FormerOutcome
+	if restore.LacksValues(seen) {
+		ended.Given = own.Given
+	}
+	ended.Inherited = own.Inherited
+	ended.Values = nil
+	ended.RepairedBy = 0
+	ended.Aside = false
+	ended.CarriedOver = true
+	x.ExecutionRecord = ended
+
+	now := c.At
+	c.At = seen.ClosedNs
+	c.close(x, orrery.Outcome(seen.Outcome), orrery.Reason(seen.Reason))
+	c.At = now
+}
+
+// dropSlots removes the records and the timers of an execution's slots, if it has them apart.
+func (c backupTransaction) dropSlots(x *execution) {
+	if !slotsApart(x.ExecutionRecord) {
+		return
+	}
+	for i := range c.slots(x) {
+		c.Tx.Del(x.stored[i].timer.key)
+	}
+	c.gather(x)
+}
+
+// nameLostRuns names the runs by hand since the backup of which neither the state nor a witness knows more.
+func (c backupTransaction) nameLostRuns() {
+	for _, row := range restore.UnendedIn(c.evidence) {
+		if _, known := c.as.Work.executions[row.Execution]; !known || !c.plan.Own {
+			c.nameExecution(restore.Drop, &orrerypb.ExecutionRecord{Id: row.Execution, JobName: row.Job}, restore.Since)
+		}
+	}
+}
