@@ -113,6 +113,9 @@ func (c backupTransaction) counterpart(replaced *replacedJob) *job {
 
 // learnFromJob takes the bookings of a job of the replaced state. Those that wait there only continue in their own cluster.
 func (c backupTransaction) learnFromJob(replaced *replacedJob) {
+	if c.Knob("restore-forgets-keys") {
+		return
+	}
 	j := c.counterpart(replaced)
 	for _, row := range replaced.bookings {
 		b := new(orrerypb.Booking)
@@ -201,7 +204,7 @@ func (c backupTransaction) settleBooking(j *job, key string) {
 		c.nameBooking(restore.Run, j.Name, key, restore.NotDue)
 	case c.holdsDoubtful():
 		b.Held = true
-		c.setBooking(j, key, b)
+		c.setBooking(j, key, ifElse(c.Knob("restore-drops-held"), nil, b))
 		c.nameBooking(restore.Hold, j.Name, key, reason)
 	default:
 		if b.Held {
@@ -222,7 +225,9 @@ func (c backupTransaction) opensValues(values *orrerypb.Values) bool {
 }
 
 // holdsDoubtful reports whether work that may have run is held. Until all servers are upgraded, it cannot be.
-func (c backupTransaction) holdsDoubtful() bool { return c.as.SkipMissed && c.Has(feature.Restores) }
+func (c backupTransaction) holdsDoubtful() bool {
+	return c.as.SkipMissed && c.Has(feature.Restores) && !c.Knob("restore-holds-nothing")
+}
 
 // settleTriggers has the files and messages held that arrived before the restore, unless their job has lived through
 // that time in this cluster, and so knows their keys.
