@@ -1,8 +1,6 @@
 package store
 
 import (
-	"math"
-
 	protobuf "google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
@@ -27,7 +25,7 @@ func (r *restorer) gatherEvidence() *restore.Evidence {
 	for _, value := range r.as.Work.closed {
 		x := new(orrerypb.ExecutionRecord)
 		records.Decode(value, x)
-		evidence.Add(&orrerypb.ArchiveRow{Number: math.MaxUint64, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})
+		evidence.Add(&orrerypb.ArchiveRow{Number: restore.Latest, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})
 	}
 	for _, row := range r.as.Audit {
 		evidence.Add(&orrerypb.ArchiveRow{Body: &orrerypb.ArchiveRow_Audit{Audit: protobuf.CloneOf(row)}})

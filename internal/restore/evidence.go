@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
@@ -16,6 +17,7 @@ type Evidence struct {
 	Warnings []string // what could not be read, in sentences
 
 	snapshot *orrerypb.StateMeta
+	lastID   uint64
 	jobs     map[uint64]*JobEvidence         // by uid
 	ends     map[uint64]*orrerypb.ArchiveRow // of the executions in the snapshot's chains, by id
 	byHand   map[uint64]bool                 // the runs by hand that have ended
@@ -47,8 +49,15 @@ func NewEvidence(snapshot *orrerypb.StateMeta) *Evidence {
 	}
 }
 
+// Latest is the number for a row that is from a state, and so replaces those of the archive.
+const Latest = math.MaxUint64
+
 // Add takes note of a row. Rows may come in any order, and more than once.
 func (e *Evidence) Add(row *orrerypb.ArchiveRow) {
+	e.lastID = max(e.lastID, row.GetExecution().GetId(), row.GetAudit().GetId())
+	if row.Number != Latest {
+		e.lastID = max(e.lastID, row.Number)
+	}
 	if entry := row.GetAudit(); entry != nil && isSince(entry, e.snapshot) {
 		e.audit[auditKey{entry.AtNs, entry.Id}] = entry
 	}
@@ -122,6 +131,9 @@ func bookingOf(x *orrerypb.ExecutionRecord) *orrerypb.Booking {
 	}
 	return b
 }
+
+// LastIDIn returns the highest id or number of any row. Another cluster may have come that far from the same snapshot.
+func LastIDIn(e *Evidence) uint64 { return e.lastID }
 
 // JobsIn returns what each job has run, by uid. It must not be modified.
 func JobsIn(e *Evidence) map[uint64]*JobEvidence { return e.jobs }
