@@ -111,6 +111,8 @@ var mayImport = map[string][]string{
 		"store",
 		"actors",
 		"netsim",
+		"internal/restore",
+		"internal/snapshotfile",
 		"sim/scenario",
 		"sim/promise",
 		"sim/script",
