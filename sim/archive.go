@@ -69,7 +69,6 @@ const flushEvery = 5 * time.Second
 
 // setArchive has an admin set the archive once the state supports it, and flush it after the heal.
 func (w *World) setArchive() {
-	set := &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "s3://bucket/cluster"}}
 	if !feature.Has(w.replica.Meta().GetVersion(), feature.Archive) {
 		w.after(100*time.Millisecond, w.setArchive)
 		return
@@ -83,7 +82,12 @@ func (w *World) setArchive() {
 		}, script.Patience,
 			func(*orrerypb.Response) { w.after(flushEvery, flush) })
 	}
-	c.ask(&orrerypb.Request{Author: admin, Body: &orrerypb.Request_SetArchive{SetArchive: set}},
-		script.Patience+w.scenario.Lasts,
-		func(*orrerypb.Response) { w.whenHealed(flush) })
+	c.askForArchive(func(*orrerypb.Response) { w.whenHealed(flush) })
+}
+
+// askForArchive sets the archive as an admin. done may be nil.
+func (c *client) askForArchive(done func(*orrerypb.Response)) {
+	set := &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "s3://bucket/cluster"}}
+	c.ask(&orrerypb.Request{Author: &orrerypb.Author{Who: "admin"}, Body: &orrerypb.Request_SetArchive{SetArchive: set}},
+		script.Patience+c.world.scenario.Lasts, done)
 }

@@ -58,6 +58,9 @@ func (c *client) ask(r *orrerypb.Request, patience time.Duration, done func(*orr
 	c.requests++
 	r.RequestId = w.cluster.RequestID(script.Key(c.name, c.requests, r))
 	r.IssuedNs = w.wall().UnixNano()
+	if r.Author == nil && w.usesRestores { // as through the API: a restore reads the audit log
+		r.Author = &orrerypb.Author{Who: "admin"}
+	}
 	w.history.Requests = append(w.history.Requests, promise.Request{
 		Client:   c.name,
 		Request:  r,
@@ -227,6 +230,8 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 		if done != nil {
 			done(&orrerypb.Response{})
 		}
+	case scenario.StepSaveSnapshot:
+		w.saveSnapshot(done)
 	case scenario.StepCancelBackfill, scenario.StepRepair, scenario.StepRelease:
 		c.ask(script.Lookup(s), script.Patience, func(r *orrerypb.Response) {
 			if next := script.Found(s, r); next != nil {

@@ -157,6 +157,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		Params:      p.Run.GetParams().GetPlain(),
 		Index:       int(p.Run.GetIndex()),
 		Total:       int(p.Run.GetTotal()),
+		Stray:       m.cluster != w.operator.cluster,
 		Started:     w.now,
 		Ended:       -1,
 	}

@@ -22,6 +22,7 @@ const (
 	knobAcceptForeign = "accept-foreign"
 	knobForgetSync    = "forget-sync"
 	knobHearNamesake  = "hear-namesake"
+	knobIgnoreArchive = "restore-ignores-archive"
 )
 
 // knobAcceptForged maps each kind of forged frame to the knob that accepts it.
@@ -40,6 +41,7 @@ var ownKnobs = orrery.Knobs{
 		Component: "transport",
 		Breaks:    "any agent with a member's name is accepted as that member restarted, even if gossip disagrees",
 	},
+	{Name: knobIgnoreArchive, Component: "agent", Breaks: "a restore does not ask the archive what has run"},
 	{
 		Name:      knobForgetSync,
 		Component: "disk",

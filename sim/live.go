@@ -189,6 +189,7 @@ func (l *Live) checkFault(f scenario.Fault) error {
 		return errors.New("all members already run this release; put an upgrade into the scenario to start them with the previous one")
 	}
 	s := l.given.Clone()
+	s.Steps = append(s.Steps, l.steps...)
 	s.Faults = append(s.Faults, l.injected...)
 	s.Faults = append(s.Faults, f)
 	return firstError(s.Check())
@@ -212,6 +213,9 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	}
 	if s.UsesTriggers() && !l.given.UsesTriggers() {
 		return fmt.Errorf("%s: members watch files and topics only if the scenario has such a job from the start", st)
+	}
+	if s.UsesRestores() && !l.given.UsesRestores() {
+		return fmt.Errorf("%s: a restore is simulated only if the scenario saves a snapshot from the start", st)
 	}
 	l.sentNow = true
 	l.steps = append(l.steps, st)

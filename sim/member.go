@@ -49,6 +49,7 @@ type member struct {
 	agent         Agent        // the last one if the member is down; nil before the first
 	lane          *lane        // of the agent
 	secret        int          // of the agent, counted like World.secret
+	cluster       int          // that its attempts belong to, counted like operator.cluster
 	chance        *rand.Rand
 	startGen      int                  // counts starts and ends of agents; a change cancels a start in progress
 	starting      bool                 // an agent is starting
@@ -124,9 +125,13 @@ func (w *World) diskConfig() disk.Config {
 	return c
 }
 
-// powerOn starts the supervisor of a machine that has power.
+// powerOn counts a start of the machine, and starts its supervisor.
 func (m *member) powerOn() {
 	m.powerOns++
+	m.startSupervisor()
+}
+
+func (m *member) startSupervisor() {
 	m.power = &lane{world: m.world, clock: &m.clock, onReady: func() {}}
 	if m.supervisor == nil {
 		m.processHost = &processHost{member: m}
@@ -219,6 +224,7 @@ func (m *member) launch() {
 		}
 		m.left = false
 	}
+	m.leaveFormerCluster()
 	m.secret = m.world.secret
 	m.agent = m.machine.Begin(m.newProcess(), m.release)
 	callAll(&m.onStart)

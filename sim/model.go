@@ -230,6 +230,9 @@ func (h raftHost) Deliver(name string, msg any) {
 		c.Entry = h.agent.member.world.withoutIgnoredKeys(c.Entry)
 		msg = c
 	}
+	if r, ok := msg.(store.Restore); ok {
+		h.agent.member.world.stateDelivered(r.Index, r.Term)
+	}
 	h.agent.host.post(name, msg)
 }
 

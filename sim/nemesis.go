@@ -180,6 +180,10 @@ func (x executor) Inject(f scenario.Fault) {
 		x.Log("skipped: only the agents of the model can lie")
 		return
 	}
+	if f.Verb == scenario.Restore || f.Verb == scenario.Rebuild {
+		x.restoreSnapshot(f)
+		return
+	}
 	for _, name := range script.Names(f.Targets) {
 		if f.Verb == scenario.Namesake && x.nameIsFree(name) {
 			continue

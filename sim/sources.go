@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -133,7 +134,7 @@ func (p sourcesPort) poll(ref uint64) {
 	}
 	from := min(wire.Time(s.trigger.GetSinceNs()).Sub(w.scenario.Starts), s.opened)
 	s.unacked = slices.IndexFunc(messages, func(m promise.Message) bool {
-		_, acked := m.Acked[s.trigger.GetJob()]
+		_, acked := p.received(s, m.Key)
 		ours := m.Topic == s.trigger.GetTrigger().GetOptions()["topic"]
 		if ours && acked {
 			from = min(from, m.Published)
@@ -151,7 +152,14 @@ func (p sourcesPort) poll(ref uint64) {
 	if err != nil {
 		given = orrery.Unfit(err)
 	}
-	p.answer(actors.MessageArrived{Ref: ref, Key: m.Key, Source: m.Topic, Given: given})
+	arrived := actors.MessageArrived{Ref: ref, Key: m.Key, Source: m.Topic, Given: given}
+	if w.usesRestores { // they matter only then, and would change the traces of all other runs
+		delivered, _ := p.received(s, m.Key)
+		arrived.Stored = w.scenario.Starts.Add(m.Published)
+		arrived.IsNew = !delivered && len(s.trigger.GetFormerClusters()) > 0
+	}
+	w.receipts[p.receiptOf(s)] = false
+	p.answer(arrived)
 	if p.rarely("broker-hangs-up") {
 		p.Close(ref)
 		p.later(func() { p.answer(actors.ListenEnded{Ref: ref, Err: "the broker closed the connection"}) })
@@ -163,12 +171,35 @@ func (p sourcesPort) Ack(ref uint64) {
 	if s == nil || s.unacked < 0 {
 		return
 	}
-	acked := w.history.Messages[s.unacked].Acked
+	acked, r := w.history.Messages[s.unacked].Acked, p.receiptOf(s)
 	s.unacked = -1
-	if _, known := acked[s.trigger.GetJob()]; !known && !p.rarely("ack-is-lost") {
-		acked[s.trigger.GetJob()] = w.now
+	if !w.receipts[r] && !p.rarely("ack-is-lost") {
+		w.receipts[r] = true
+		acked[r.job] = cmp.Or(acked[r.job], w.now)
 	}
 	p.later(func() { p.poll(ref) })
 }
 
 func (p sourcesPort) Close(ref uint64) { delete(p.open, ref) }
+
+// receipt is a message that the broker has given to the consumer of a job. Each cluster has its own consumers.
+type receipt struct{ cluster, job, key string }
+
+// receiptOf returns the receipt for the message that waits for Ack.
+func (p sourcesPort) receiptOf(s *subscription) receipt {
+	m := p.agent.member
+	return receipt{clusterID(m.cluster), s.trigger.GetJob(), m.world.history.Messages[s.unacked].Key}
+}
+
+// received reports whether a consumer of a former cluster was given a message, and whether that one or the job's own has
+// acknowledged it.
+func (p sourcesPort) received(s *subscription, key string) (delivered, acked bool) {
+	m, job := p.agent.member, s.trigger.GetJob()
+	acked = m.world.receipts[receipt{clusterID(m.cluster), job, key}]
+	for _, cluster := range s.trigger.GetFormerClusters() {
+		done, given := m.world.receipts[receipt{cluster, job, key}]
+		delivered = delivered || given
+		acked = acked || done
+	}
+	return delivered, acked
+}

@@ -80,6 +80,9 @@ func (s *Story) Add(r Record) {
 		s.flush()
 	}
 	switch data := r.Data.(type) {
+	case restoredNote:
+		s.flush()
+		s.print(r.At, "  "+r.What)
 	case raft.Event:
 		s.election(r, data)
 	case *orrerypb.Event:

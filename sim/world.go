@@ -34,6 +34,8 @@ type World struct {
 	ignoring bool // a knob ignores a key
 	jobs     *script.Jobs
 
+	usesRestores bool // see [scenario.Scenario.UsesRestores]
+
 	now            time.Duration
 	queue          queue
 	runs           runQueue
@@ -62,6 +64,9 @@ type World struct {
 	gossiping   []string      // the members that are no remote workers
 	connections uint64        // that remote workers have dialled
 	jobsFrom    time.Duration // when those workers are expected to be there
+
+	operator operator         // saves and restores snapshots
+	receipts map[receipt]bool // of the broker: true once the message is acknowledged
 
 	trace   *trace
 	history *promise.History
@@ -126,6 +131,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 		rarePPM:   map[string]uint32{},
 		branch:    opts.Branch,
 		entries:   map[loggedKey]loggedAs{},
+		receipts:  map[receipt]bool{},
 		tooLarge:  map[netsim.Link]time.Duration{},
 	}
 	if opts.Cover {
@@ -136,6 +142,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 		w.knobs[k.Name] = true
 		w.dropping, w.ignoring = w.dropping || dropKnobs.Has(k.Name), w.ignoring || ignoredKnobs.Has(k.Name)
 	}
+	w.usesRestores = s.UsesRestores()
 	w.applyKnobs(replica)
 	w.pick = w.stream("pick")
 	w.netChance = w.stream("net")

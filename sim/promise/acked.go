@@ -172,6 +172,7 @@ func isWrite(r *orrerypb.Request) bool {
 		*orrerypb.Request_CancelBackfill,
 		*orrerypb.Request_Book,
 		*orrerypb.Request_CancelBooking,
+		*orrerypb.Request_SettleHeld,
 		*orrerypb.Request_Repair,
 		*orrerypb.Request_Release:
 		return true

@@ -109,6 +109,9 @@ func archived(t *checker) {
 // archiveCommits returns the entry that set the archive, and the first that flushed it in time to be done by the end.
 // Either may be nil.
 func (t *checker) archiveCommits() (set, flushed *Commit) {
+	if t.Opening != nil && t.Opening.Meta.GetArchive().GetLocation() != nil && t.Archive.Writes != nil {
+		set = &Commit{} // before the history
+	}
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		for n, command := range c.Entry.GetCommands() {
@@ -161,7 +164,8 @@ func (t *checker) checkArchiveFiles() (stored []*orrerypb.ArchiveRow) {
 func (t *checker) checkRepeats(rows []*orrerypb.ArchiveRow) {
 	latest := map[uint64]*orrerypb.ExecutionRecord{}
 	for _, row := range rows {
-		if row.GetExecution() == nil {
+		isOfLostCluster := t.founded > 0 && t.wall(row.AddedNs) < t.founded+normalOffset // its successor cannot know it
+		if row.GetExecution() == nil || isOfLostCluster {
 			continue
 		}
 		x := proto.CloneOf(row.GetExecution())

@@ -92,7 +92,11 @@ const (
 
 // bounded compares each peak with its bound, and the history with its limits.
 func bounded(t *checker) {
-	t.checkRetention()
+	if len(t.Breaks) == 0 {
+		t.checkRetention()
+	} else {
+		t.notes = append(t.notes, "without the limits of the history, which a restore takes back")
+	}
 	loads := newLoads(t.History)
 	for _, p := range t.Peaks {
 		if t.Healed > 0 && p.At > t.Healed && p.Member != "" && !t.InCore(p.Member) {

@@ -58,7 +58,14 @@ type History struct {
 
 	log *ledger // the parsed commits, for the checkers
 
+	// Of an epoch after a break.
+	founded time.Duration // when the cluster before its own was lost; 0: there was none
+	earlier []Commit
+
 	Archive Archive
+
+	Breaks   []Break   // where the state was lost or replaced. After a loss, indexes and terms count from 1 again
+	Bookings []Booking // in the state at the end, if there are breaks
 
 	SourceFaults []time.Duration // when a folder or a broker misbehaved, ascending
 
@@ -162,6 +169,7 @@ type Process struct {
 	Started      time.Duration
 	Ended        time.Duration // < 0: still running at the end of the run
 	Result       orrery.Result // what the process did, with times by the member's clock
+	Stray        bool          // its cluster had been lost when it started
 	PowerLost    bool          // the power failed before its end could be reported
 	Abandoned    time.Duration // when its machine lost the member's name, before its end was acknowledged; 0: never
 }
@@ -505,7 +513,7 @@ func (h *History) processesAt(now, grace time.Duration) map[uint64]presence {
 	for i := range h.Processes {
 		fence := uint64(h.Processes[i].Fence)
 		switch p := &h.Processes[i]; {
-		case p.Started > now:
+		case p.Started > now, p.Stray, h.wasLost(p.Started, now): // a new cluster may use the fence again
 		case p.Ended < 0 || p.Ended > now:
 			all[fence] = running
 		case p.PowerLost:
@@ -531,6 +539,9 @@ func (h *History) Finish(replica *store.State) {
 	}
 	h.Retained = h.retained(replica)
 	h.Archive.finish(replica)
+	if len(h.Breaks) > 0 {
+		h.Bookings = BookingsOf(replica)
+	}
 	if err := replica.CheckInvariants(); err != nil {
 		h.Panics = append(h.Panics, Panic{At: h.End, Member: "replay", Actor: "state", Reason: err.Error()})
 	}

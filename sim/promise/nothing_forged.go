@@ -132,7 +132,8 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 		return "write of " + b.WriteNamed.GetNamed().GetName()
 	case *orrerypb.Command_StartBackfill, *orrerypb.Command_CancelBackfill:
 		return "command about a backfill"
-	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking, *orrerypb.Command_Repair:
+	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking, *orrerypb.Command_SettleHeld,
+		*orrerypb.Command_Repair:
 		return "booking or repair"
 	case *orrerypb.Command_Trigger:
 		switch cause := b.Trigger.GetCause().(type) {
@@ -184,6 +185,8 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 			maps.Equal(book.GetValues().GetPlain(), b.Book.GetValues().GetPlain())
 	case *orrerypb.Request_CancelBooking:
 		return proto.Equal(command.GetCancelBooking(), b.CancelBooking)
+	case *orrerypb.Request_SettleHeld:
+		return proto.Equal(command.GetSettleHeld(), b.SettleHeld)
 	case *orrerypb.Request_SetArchive:
 		return proto.Equal(command.GetSetArchive(), b.SetArchive)
 	case *orrerypb.Request_WriteWorker:
@@ -244,6 +247,7 @@ func (t *checker) checkResultOrigin(c *Commit, item *orrerypb.FinishItem) {
 	a := t.ledger().attempt(id, fence)
 	switch {
 	case isForged(item.GetResult()) && (a == nil || !isForged(a.result)): // only Apply can refuse the result of a liar
+	case t.Opening != nil && id.Execution <= t.ledger().former: // its attempts are not known
 	case a == nil:
 		t.violation(
 			c.At, "index %d, committed at %s, holds a result of attempt %v under fence %d, which was never assigned",

@@ -146,7 +146,8 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 		j.head = 0
 		return
 	}
-	if e.GetVersion() != j.version+1 {
+	follows := e.GetVersion() == j.version+1 && !w.wasIssued(e)
+	if !follows && !w.jumpedAfterRestore(e, j.version) {
 		w.violation(c.At, "%s was %s at %s as version %d, after version %d",
 			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), e.GetVersion(), j.version)
 	}

@@ -25,6 +25,7 @@ var headlines = []struct {
 	sentence func(*checker) string // nil: see sentenceOf
 }{
 	{"every-due-decided-once", dueTimesDecided},
+	{"never-twice", ranOnce},
 	{"timely", nil},
 	{"one-attempt-at-a-time", attemptsStarted},
 	{"no-overlap", attemptsLimited},

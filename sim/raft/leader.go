@@ -16,6 +16,8 @@ type leadership struct {
 	gained bool   // reported to the Store
 	brief  bool   // randomly chosen to step down at its first proposal
 
+	frozen bool // see Freeze
+
 	slowWrites int // in a row
 
 	// A round is a heartbeat to all servers. It is confirmed when a majority has answered it or a later one, which
@@ -216,7 +218,7 @@ func (n *Node) advance() {
 
 // Propose implements [store.Log].
 func (n *Node) Propose(seq, term uint64, data []byte) {
-	if n.role != leader || n.term != term || n.lead.transferee != nil {
+	if n.role != leader || n.term != term || n.lead.transferee != nil || n.lead.frozen {
 		if n.lead.transferee != nil {
 			n.host.Probe(probeProposalInTransfer)
 		}

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -252,6 +253,10 @@ func (n *Node) deliverReady() {
 		for n.delivered < end {
 			n.delivered++
 			e := n.log.at(n.delivered)
+			if state, replaces := bytes.CutPrefix(e.data, []byte(replacementMark)); replaces {
+				n.deliverReplacement(e.term, state)
+				break
+			}
 			n.deliver(store.Committed{Index: n.delivered, Term: e.term, Entry: e.data})
 		}
 	}

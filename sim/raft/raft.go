@@ -7,7 +7,7 @@
 // reads, leadership transfer). It is also adversarial: whatever the contract of [store.Log] allows a log to do to its
 // user, the model does occasionally, when [Host].Chance returns true.
 //
-// It does not interpret entries, change its servers, read a clock or start goroutines. A
+// It does not interpret the entries that are proposed, change its servers, read a clock or start goroutines. A
 // Node is one run of a server and must be called from a single thread. To crash it, stop
 // calling it; the next run starts from what is on the disk.
 package raft

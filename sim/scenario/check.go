@@ -292,7 +292,7 @@ func (c *checker) steps() {
 				c.job(st.Line, name)
 			}
 		case StepRun, StepToggle, StepDelete, StepClear, StepCancel,
-			StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease:
+			StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease, StepReleaseHeld, StepDiscardHeld:
 			c.job(st.Line, st.Job)
 		}
 		for _, name := range st.On {
@@ -360,6 +360,7 @@ func (c *checker) faults() {
 		c.when(f.Line, f.When)
 		c.cut(f)
 		c.remoteFault(f)
+		c.restore(f)
 		for _, t := range slices.Concat(f.Targets, f.Others) {
 			c.target(f, t)
 			if t == It && !hasReferent {

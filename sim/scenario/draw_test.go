@@ -104,7 +104,7 @@ func drawRange(t *rapid.T, low, high time.Duration) Range {
 func drawName(t *rapid.T) string {
 	names := []string{
 		"report", "backup", "a-2", "m1", "for", "on", "and", "every", "firing", "core",
-		"7", "X_y.z", "scheduler", "crush", "remove", "lie",
+		"7", "X_y.z", "scheduler", "crush", "remove", "lie", "restore", "rebuild", "save", "discard", "held", "snapshot",
 	}
 	return rapid.SampledFrom(names).Draw(t, "name")
 }
@@ -395,7 +395,7 @@ func drawWindow(t *rapid.T) Range {
 func drawStep(t *rapid.T, s *Scenario) Step {
 	st := Step{When: drawWhen(t, s, false), Verb: drawWord(t, stepVerbs)}
 	switch st.Verb {
-	case StepPauseScheduler, StepResumeScheduler:
+	case StepPauseScheduler, StepResumeScheduler, StepSaveSnapshot:
 	case StepPut:
 		st.Put = drawJob(t)
 		st.Put.Times = 0
@@ -443,6 +443,8 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 	case StepPing:
 		st.Start = rapid.Bool().Draw(t, "start")
 		st.Key = drawText(t, "r-*")
+	case StepReleaseHeld, StepDiscardHeld:
+		st.Key = drawText(t, "c-*")
 	case StepCancelBooking:
 		st.Key = "c-1"
 	case StepRepair:
@@ -462,7 +464,8 @@ func drawFirstFault(t *rapid.T, s *Scenario) Fault {
 }
 
 func drawFault(t *rapid.T, s *Scenario) Fault {
-	f := Fault{Verb: drawWord(t, faultVerbs)}
+	// Those that restore exclude other lines: see TestRestoresRoundTrip.
+	f := Fault{Verb: rapid.SampledFrom(verbsThat(func(k faultKind) bool { return !k.has(maybeMissed) })).Draw(t, "verb")}
 	f.When = drawWhen(t, s, Noisy(f.Verb))
 	kind := kindOf(f.Verb)
 	if kind.lasts && rapid.Bool().Draw(t, "lasts") {

@@ -81,6 +81,9 @@ type Fault struct {
 	For    Range   // duration; zero: until something ends it
 	Core   bool    // for heal: only a majority is healed, the rest stays broken
 	Line   int
+
+	RunMissed   bool // for restore and rebuild: what may have run since the snapshot runs, and is not held
+	KeepWorkers bool // for rebuild: only the servers are lost
 }
 
 // Cut is the direction in which a partition or clog works.
@@ -146,6 +149,7 @@ type Step struct {
 	Values []Pair // the parameters of a run or backfill, the results of a repair that is Done, or a message
 
 	// For StepRun, which is a booking if it has Key or Due; for StepCancelBooking; the run id of StepPing.
+	// For StepReleaseHeld and StepDiscardHeld; "": all held bookings of the job.
 	Key string
 
 	Due    time.Duration // for StepRun, after the start of the run; 0: now
@@ -189,6 +193,9 @@ const (
 	StepPing            StepVerb = "ping"
 	StepPutScope        StepVerb = "put scope"
 	StepRelease         StepVerb = "release"
+	StepSaveSnapshot    StepVerb = "save snapshot"
+	StepReleaseHeld     StepVerb = "release held"
+	StepDiscardHeld     StepVerb = "discard held"
 )
 
 // scheduler distinguishes the steps that pause and resume the scheduler from the faults that pause and resume members.
@@ -202,7 +209,7 @@ var stepVerbs = vocabulary[StepVerb]{
 		StepResumePause, StepBackfill, StepCancelBackfill,
 		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair,
 		StepPutFile, StepDeleteFile, StepPutMessage, StepPing, StepPutScope,
-		StepRelease,
+		StepRelease, StepSaveSnapshot, StepReleaseHeld, StepDiscardHeld,
 	},
 }
 
@@ -259,6 +266,9 @@ const (
 	Remove Verb = "remove"
 
 	Lie Verb = "lie" // a remote worker sends well-formed messages that are false
+
+	Restore Verb = "restore" // the latest saved snapshot replaces the state of the living cluster
+	Rebuild Verb = "rebuild" // all machines are lost; after "for" a new cluster starts, and gets that snapshot
 )
 
 // Way is the direction in which a clock is wrong.
@@ -282,15 +292,17 @@ var (
 type part int
 
 const (
-	someMembers part = iota + 1 // leader, m4
-	aCut                        // m1 > m2, m3
-	aWay                        // ahead
-	aChance                     // 2%
-	anAmount                    // 1ms..80ms
-	aSpeed                      // 1ms..5ms, or to 1%
-	maybeCore                   // nothing, or core
-	maybeVerbs                  // nothing, or crash, pause
-	maybeTopics                 // nothing, or about results, clocks
+	someMembers  part = iota + 1 // leader, m4
+	aCut                         // m1 > m2, m3
+	aWay                         // ahead
+	aChance                      // 2%
+	anAmount                     // 1ms..80ms
+	aSpeed                       // 1ms..5ms, or to 1%
+	maybeCore                    // nothing, or core
+	maybeVerbs                   // nothing, or crash, pause
+	maybeTopics                  // nothing, or about results, clocks
+	maybeMissed                  // nothing, or run-missed
+	maybeWorkers                 // nothing, or keep-workers
 )
 
 // faultKind describes a verb.
@@ -353,6 +365,9 @@ var faultKinds = []faultKind{
 	{verb: Remove, takes: []part{someMembers}, lasts: true, remote: true},
 	{verb: Lie, takes: []part{someMembers, maybeTopics}, lasts: true, remote: true},
 
+	{verb: Restore, takes: []part{maybeMissed}},
+	{verb: Rebuild, takes: []part{maybeMissed, maybeWorkers}, lasts: true},
+
 	{verb: Heal, takes: []part{maybeCore}, repairs: true},
 	{verb: Swarm, takes: []part{maybeVerbs}},
 }
@@ -363,7 +378,7 @@ var faultVerbs = vocabulary[Verb]{kind: "verb", words: verbsThat(func(faultKind)
 // swarmVerbs are the verbs a swarm can choose: all that break something by themselves.
 var swarmVerbs = vocabulary[Verb]{
 	kind:  "fault",
-	words: verbsThat(func(k faultKind) bool { return !k.repairs && k.verb != Swarm }),
+	words: verbsThat(func(k faultKind) bool { return !k.repairs && k.verb != Swarm && !k.has(maybeMissed) }),
 }
 
 func verbsThat(match func(faultKind) bool) []Verb {
@@ -377,7 +392,7 @@ func verbsThat(match func(faultKind) bool) []Verb {
 }
 
 // FaultVerbs returns the faults that a swarm can choose in any cluster: all except those that only repair, those of
-// remote workers, and swarm itself.
+// remote workers, those that need a snapshot, and swarm itself.
 func FaultVerbs() []Verb { return slices.DeleteFunc(slices.Clone(swarmVerbs.words), HitsRemotes) }
 
 // kindOf returns the description of a verb, or the zero value.

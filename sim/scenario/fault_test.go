@@ -101,6 +101,8 @@ func TestParseFaults(t *testing.T) {
 		},
 		"namesake leader for 10s":      {Verb: Namesake, Targets: []Target{Leader}, For: Exactly(10 * time.Second)},
 		"rekey for 1s..3s":             {Verb: Rekey, For: Range{time.Second, 3 * time.Second}},
+		"restore run-missed":           {Verb: Restore, RunMissed: true},
+		"rebuild keep-workers for 5s":  {Verb: Rebuild, KeepWorkers: true, For: Exactly(5 * time.Second)},
 		"swarm":                        {Verb: Swarm},
 		"swarm crash, transfer-leader": {Verb: Swarm, Among: []Verb{Crash, TransferLeader}},
 	}
@@ -109,7 +111,11 @@ func TestParseFaults(t *testing.T) {
 		covered[want.Verb] = true
 		want.When = When{Kind: At, Span: Exactly(time.Minute)}
 		t.Run(text, func(t *testing.T) {
-			s := mustParse(t, preamble+"remote m5 tags site=berlin\nat 60s "+text)
+			needs := "remote m5 tags site=berlin"
+			if restores(want.Verb) {
+				needs = "at 1s save snapshot"
+			}
+			s := mustParse(t, preamble+needs+"\nat 60s "+text)
 			if diff := cmp.Diff([]Fault{want}, s.Faults, alike); diff != "" {
 				t.Errorf("fault differs (-want +got):\n%s", diff)
 			}
@@ -204,7 +210,7 @@ func TestFaultStringOmitsTheTime(t *testing.T) {
 }
 
 func TestFaultVerbsExcludeRepairs(t *testing.T) {
-	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm, DropLinks, Remove, Lie}
+	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm, DropLinks, Remove, Lie, Restore, Rebuild}
 	drawn := FaultVerbs()
 	for _, v := range faultVerbs.words {
 		if slices.Contains(drawn, v) == slices.Contains(no, v) {
@@ -219,7 +225,7 @@ func TestFaultVerbsExcludeRepairs(t *testing.T) {
 
 func TestVerbProperties(t *testing.T) {
 	noisy := []Verb{Drop, Duplicate, Delay, Corrupt}
-	hitNobody := append([]Verb{Partition, Clog, Narrow, TransferLeader, Rekey, Heal, Swarm}, noisy...)
+	hitNobody := append([]Verb{Partition, Clog, Narrow, TransferLeader, Rekey, Restore, Rebuild, Heal, Swarm}, noisy...)
 	for _, v := range faultVerbs.words {
 		if HitsMembers(v) == slices.Contains(hitNobody, v) {
 			t.Errorf("%s hits members: %v", v, HitsMembers(v))
@@ -242,7 +248,7 @@ func TestDrawnScenariosHaveEveryVerb(t *testing.T) {
 		}
 	}
 	for _, v := range faultVerbs.words {
-		if !drawn[v] {
+		if !drawn[v] && !restores(v) { // see drawFault
 			t.Errorf("%s is in none of the scenarios", v)
 		}
 	}

@@ -59,8 +59,11 @@ func readEvent(l *line, w *When) {
 // that is nearly a verb counts as a misspelled one.
 func namesJob(l *line) bool {
 	word := l.ahead(0)
-	if word == "" || isVerb(word) {
+	if word == "" || isVerb(word) || (stepVerbs.has(word+" "+l.ahead(1)) && !isVerb(l.ahead(1))) {
 		return false
+	}
+	if stepVerbs.has(l.ahead(1)+" "+l.ahead(2)) && !stepVerbs.has(l.ahead(1)) {
+		return true
 	}
 	_, almost := nearest(word, faultVerbs.words)
 	if isSoftVerb(word) && stepVerbs.has(word) { // a job follows it, which may be named like a soft verb
@@ -78,7 +81,7 @@ func isVerb(word string) bool {
 func isSoftVerb(word string) bool {
 	return word == string(StepBackfill) || word == string(StepRepair) ||
 		word == string(StepPing) || word == string(StepRelease) ||
-		HitsRemotes(Verb(word))
+		HitsRemotes(Verb(word)) || restores(Verb(word))
 }
 
 // aboutEvery reads a line that begins with about.
@@ -141,6 +144,8 @@ var stepOptions = map[StepVerb][]option[Step]{
 	},
 	StepBackfill:       {withOption},
 	StepCancelBooking:  {keyOption},
+	StepReleaseHeld:    {keyOption},
+	StepDiscardHeld:    {keyOption},
 	StepRepair:         {bare("done", func(s *Step) *bool { return &s.Done }), withOption},
 	StepPutFile:        {onOption, duration("takes", func(s *Step) *time.Duration { return &s.Takes })},
 	StepDeleteFile:     {onOption},
@@ -152,7 +157,7 @@ var stepOptions = map[StepVerb][]option[Step]{
 func (p *parser) step(l *line, w When, verb StepVerb) {
 	s := Step{Verb: verb, Line: l.no}
 	switch verb {
-	case StepPauseScheduler, StepResumeScheduler:
+	case StepPauseScheduler, StepResumeScheduler, StepSaveSnapshot:
 	case StepPut:
 		s.Put = readJob(l)
 		s.Job = s.Put.Name
@@ -241,6 +246,8 @@ func (k faultKind) read(l *line, p part, f *Fault) {
 		if l.accept("about") {
 			f.Topics = unique(l, list(l, func() Topic { return topics.read(l) }))
 		}
+	case maybeMissed, maybeWorkers:
+		k.readRestoreOption(l, f)
 	default:
 		panic(fmt.Sprintf("scenario: verb %s takes part %d, which has no reader", k.verb, p))
 	}

@@ -249,7 +249,7 @@ func (s Step) String() string {
 		rest = s.Job + " " + s.Put.Schedule.String() + " " + showOptions(jobOptions, &s.Put)
 	case StepBackfill:
 		rest = s.Backfill.what()
-	case StepCancelBackfill, StepCancelBooking:
+	case StepCancelBackfill, StepCancelBooking, StepReleaseHeld:
 		if followsJob(s.Job) {
 			rest = quoteString(s.Job)
 		}
@@ -305,6 +305,10 @@ func (f Fault) show(p part) string {
 		return join(f.Among)
 	case p == maybeTopics && len(f.Topics) > 0:
 		return "about " + join(f.Topics)
+	case p == maybeMissed && f.RunMissed:
+		return runMissed
+	case p == maybeWorkers && f.KeepWorkers:
+		return keepWorkers
 	}
 	return ""
 }

@@ -86,6 +86,7 @@ const (
 	Apart               PromiseName = "apart"
 	Contained           PromiseName = "contained"
 	Archived            PromiseName = "archived"
+	NeverTwice          PromiseName = "never-twice"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
@@ -109,7 +110,7 @@ var promiseNames = []PromiseName{
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
 	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce,
-	ParallelRespected, Heard, Apart, Contained, Archived, Calm, OwnPromises,
+	ParallelRespected, Heard, Apart, Contained, Archived, NeverTwice, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.

@@ -49,7 +49,7 @@ type Executor interface {
 	Heal()
 	HealCore(core []string)
 
-	// Inject applies the faults that each engine implements in its own way: namesakes, and faults of
+	// Inject applies the faults that each engine implements in its own way: namesakes, restores, and faults of
 	// clocks, disks, memory, speed and remote workers.
 	Inject(f scenario.Fault)
 }

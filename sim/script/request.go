@@ -42,7 +42,7 @@ func Cancel(execution uint64) *orrerypb.Request {
 func Request(s scenario.Step) *orrerypb.Request { return RequestFrom(s, time.Time{}) }
 
 // RequestFrom returns the request of a step. Its times count from start. It panics for steps that write a job, a file
-// or a message, cancel an execution, or need a [Lookup].
+// or a message, cancel an execution, save a snapshot, or need a [Lookup].
 func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 	r := &orrerypb.Request{}
 	switch s.Verb {
@@ -72,6 +72,9 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 		r.Body = &orrerypb.Request_Ping{Ping: pingOf(s)}
 	case scenario.StepCancelBooking:
 		r.Body = &orrerypb.Request_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: s.Job, Key: s.Key}}
+	case scenario.StepReleaseHeld, scenario.StepDiscardHeld:
+		settle := &orrerypb.SettleHeld{Job: s.Job, Key: s.Key, Run: s.Verb == scenario.StepReleaseHeld}
+		r.Body = &orrerypb.Request_SettleHeld{SettleHeld: settle}
 	case scenario.StepToggle:
 		r.Body = &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: s.Job, Flip: true}}
 	case scenario.StepClear:

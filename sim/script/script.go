@@ -152,7 +152,8 @@ func Judge(
 			continue
 		}
 		if (p.Name == string(scenario.Archived) && !s.UsesArchive()) ||
-			(p.Name == string(scenario.Contained) && len(s.Remotes) == 0) {
+			(p.Name == string(scenario.Contained) && len(s.Remotes) == 0) ||
+			(p.Name == string(scenario.NeverTwice) && !s.UsesRestores()) {
 			continue
 		}
 		if why, not := unseen[p.Name]; not {
@@ -160,14 +161,15 @@ func Judge(
 			continue
 		}
 		params := jobs.Params(s, p.Name)
-		switch scenario.PromiseName(p.Name) {
-		case scenario.Timely:
-			verdicts = append(verdicts, blackbox.Timely(s, h, params.Within, zone))
-		case scenario.OwnPromises:
-			verdicts = append(verdicts, blackbox.Own(s, h, zone))
-		default:
-			verdicts = append(verdicts, p.Check(h, params))
-		}
+		verdicts = append(verdicts, h.InEpochs(p.Name, func(part *promise.History) promise.Verdict {
+			switch scenario.PromiseName(p.Name) {
+			case scenario.Timely:
+				return blackbox.Timely(s, part, params.Within, zone)
+			case scenario.OwnPromises:
+				return blackbox.Own(s, part, zone)
+			}
+			return p.Check(part, params)
+		}))
 	}
 	broken := func(v promise.Verdict) bool { return !v.Kept() }
 	if len(s.MustBreaks) == 0 {

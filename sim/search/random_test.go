@@ -84,7 +84,9 @@ func TestFaultlessDrawsEveryOptionAndStep(t *testing.T) {
 			fields(step, has)
 			fields(step.Backfill, has)
 			for _, verb := range scenario.StepVerbs() {
-				has(string(verb), step.Verb == verb)
+				if !(&scenario.Scenario{Steps: []scenario.Step{{Verb: verb}}}).UsesRestores() { // scenarios/swarm-restore has those
+					has(string(verb), step.Verb == verb)
+				}
 			}
 		}
 	}).wantAtLeast(t, 3)

@@ -493,6 +493,8 @@ var faultChanges = slices.Concat(
 		func(f *scenario.Fault) { f.Amount.Lo = f.Amount.Hi },
 		func(f *scenario.Fault) { f.Amount.Hi = f.Amount.Lo },
 		func(f *scenario.Fault) { f.For.Hi = f.For.Lo },
+		func(f *scenario.Fault) { f.RunMissed = false },
+		func(f *scenario.Fault) { f.KeepWorkers = false },
 	},
 )
 

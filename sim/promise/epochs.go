@@ -1,0 +1,283 @@
+package promise
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Most checkers assume one log that never goes back. So a history with restores is checked in epochs: up to the first
+// break like a run that was stopped there, and after each like a recording that begins with the restored state.
+
+// Break is a moment at which the state did not continue.
+type Break struct {
+	At      time.Duration
+	Restore *Restore // nil: the cluster was lost, and an empty one follows
+
+	before  *History // all of it until then
+	opening *Opening
+}
+
+// Restore is what an operator has restored, and was told.
+type Restore struct {
+	Saved     time.Duration // when the snapshot was saved
+	Snapshot  []Booking     // its bookings
+	RunMissed bool
+	Archived  []*orrerypb.ArchiveRow // that could be read
+	Plan      []Planned
+}
+
+// Planned is an effect that the plan of a restore has named, in the words of the API.
+type Planned struct {
+	Effect, Kind, Reason string
+	Job                  string // of bookings and executions
+	Names                []string
+}
+
+// Booking is a key that a state knows.
+type Booking struct {
+	Job, Key string
+	Pending  bool // it waits, is held, or has an open execution
+}
+
+// BookingsOf returns the bookings of all jobs in a state.
+func BookingsOf(state *store.State) (all []Booking) {
+	for _, view := range jobsOf(state) {
+		job := view.GetRecord().GetJob().GetName()
+		for _, list := range []*orrerypb.ListBookingsRequest{{}, {Held: true}, {Failed: true}, {Done: true}} {
+			list.Job = job
+			for more := true; more; {
+				page := state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: list}})
+				for _, b := range page.GetBookings() {
+					all = append(all, Booking{Job: job, Key: b.GetKey(), Pending: b.GetOutcome() == 0})
+					list.AfterNs = b.GetAtNs()
+					list.AfterKey = b.GetKey()
+				}
+				more = page.GetCut()
+			}
+		}
+	}
+	open := &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Open: true}}
+	for _, x := range state.Answer(&orrerypb.Request{Body: open}).GetExecutions() {
+		if key := store.BookingKeyOf(x); key != "" {
+			all = append(all, Booking{Job: x.GetJobName(), Key: key, Pending: true})
+		}
+	}
+	return all
+}
+
+func jobsOf(state *store.State) []*orrerypb.JobView {
+	list := &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}
+	return state.Answer(&orrerypb.Request{Body: list}).GetJobs()
+}
+
+// Break records that the replica's state ends now. replace returns the state that follows: the restored one, or without
+// a restore an empty one.
+func (h *History) Break(replica *store.State, now time.Duration, r *Restore, replace func() *store.State) {
+	before := h.stoppedAt(now)
+	before.Finish(replica)
+	h.Panics = slices.Clone(before.Panics)
+	next := replace()
+	opening := &Opening{At: now, Meta: proto.CloneOf(next.Meta())}
+	if catalog := next.Catalog(); catalog != nil {
+		opening.Named = catalog.Source().Records
+	}
+	for _, view := range jobsOf(next) {
+		opening.Jobs = append(opening.Jobs, proto.CloneOf(view)) // Apply changes the records
+	}
+	h.Breaks = append(h.Breaks, Break{At: now, Restore: r, before: before, opening: opening})
+	if r == nil {
+		return
+	}
+	h.Hashes = append(h.Hashes, StateHash{At: now, Member: replay, Index: next.Index(), Hash: next.Hash()})
+	if err := next.CheckInvariants(); err != nil {
+		h.Panics = append(h.Panics, Panic{At: now, Member: replay, Actor: "restored state", Reason: err.Error()})
+	}
+}
+
+// stoppedAt returns the history of a run that is stopped now. It shares only what never changes.
+func (h *History) stoppedAt(now time.Duration) *History {
+	stopped := *h
+	stopped.End = now
+	stopped.Stopped = true
+	stopped.Breaks = nil
+	stopped.Processes = slices.Clone(h.Processes)
+	stopped.Requests = slices.Clone(h.Requests)
+	stopped.Leaders = slices.Clone(h.Leaders)
+	stopped.Faults = slices.Clone(h.Faults)
+	stopped.Panics = slices.Clone(h.Panics)
+	stopped.Peaks = slices.Clone(h.Peaks)
+	stopped.Files = slices.Clone(h.Files)
+	stopped.Archive.Writes = slices.Clone(h.Archive.Writes)
+	stopped.Messages = slices.Clone(h.Messages)
+	for i, m := range h.Messages {
+		stopped.Messages[i].Acked = maps.Clone(m.Acked)
+	}
+	return &stopped
+}
+
+// wasLost reports whether a cluster was lost within a period.
+func (h *History) wasLost(from, to time.Duration) bool {
+	return slices.ContainsFunc(h.Breaks, func(b Break) bool { return b.Restore == nil && from <= b.At && b.At <= to })
+}
+
+// until returns the history up to the break with an index, or all of it after the last one.
+func (h *History) until(i int) *History {
+	if i < len(h.Breaks) {
+		return h.Breaks[i].before
+	}
+	return h
+}
+
+// clusters returns the history of each cluster, for the checkers of the log itself.
+func (h *History) clusters() (all []*History) {
+	from := &History{}
+	for i := range len(h.Breaks) + 1 {
+		if i < len(h.Breaks) && h.Breaks[i].Restore != nil {
+			continue
+		}
+		to := h.until(i)
+		all = append(all, &History{
+			Commits: to.Commits[len(from.Commits):], Leaders: to.Leaders[len(from.Leaders):],
+			Logged: to.Logged[len(from.Logged):], Hashes: to.Hashes[len(from.Hashes):],
+		})
+		from = to
+	}
+	return all
+}
+
+// epoch returns the history between the break with an index and the next. It leaves out the processes of executions that
+// are older, and the answers to older requests.
+func (h *History) epoch(i int) *History {
+	b, e := h.Breaks[i], *h.until(i + 1)
+	e.log = nil
+	e.Breaks = nil
+	e.Opening = b.opening
+	e.Archive.Writes = slices.Clone(e.Archive.Writes)
+	for n, earlier := range h.Breaks[:i+1] {
+		if earlier.Restore == nil {
+			e.founded = earlier.At
+			e.Archive.leaveOutLate(earlier.before.Archive.Writes, h.Breaks[min(n+1, i)].before.Archive.Writes)
+		}
+	}
+	e.earlier = b.before.Commits
+	e.Commits = e.Commits[len(b.before.Commits):]
+	e.Logged = e.Logged[len(b.before.Logged):]
+	e.Disclosures = e.Disclosures[len(b.before.Disclosures):]
+	e.Refusals = e.Refusals[len(b.before.Refusals):]
+	e.Forged = e.Forged[len(b.before.Forged):]
+	former := orrery.ExecutionID(b.opening.Meta.GetLastExecution())
+	e.Processes = slices.DeleteFunc(slices.Clone(e.Processes[len(b.before.Processes):]), func(p Process) bool {
+		return p.Attempt.Execution <= former || p.Stray
+	})
+	e.Effects = slices.DeleteFunc(slices.Clone(e.Effects), func(n Effect) bool {
+		return n.At < b.At && n.Execution > former // a cluster from the same snapshot uses those ids again
+	})
+	e.Requests = slices.Clone(e.Requests)
+	for n := range b.before.Requests {
+		e.Requests[n].Response = nil
+		e.Requests[n].Answered = -1
+	}
+	return &e
+}
+
+// jumpedAfterRestore reports whether a write follows the version that a restored job had when the epoch began, and has a
+// number that the job has never had in this cluster.
+func (h *History) jumpedAfterRestore(write *orrerypb.Event, former uint64) bool {
+	if h.Opening == nil || h.Opening.Meta.GetRestored() == nil || write.GetVersion() <= former {
+		return false
+	}
+	isRestored := slices.ContainsFunc(h.Opening.Jobs, func(j *orrerypb.JobView) bool {
+		return j.GetRecord().GetUid() == write.GetUid() && j.GetRecord().GetVersion() == former
+	})
+	return isRestored && !h.wasIssued(write)
+}
+
+// wasIssued reports whether the cluster has used the version of a write, or a higher one, before the epoch.
+func (h *History) wasIssued(write *orrerypb.Event) bool {
+	return slices.ContainsFunc(h.earlier, func(c Commit) bool {
+		return c.At > h.founded && slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool {
+			isWrite := slices.Contains([]string{store.EventJobPut, store.EventJobEnabled, store.EventJobDisabled}, e.GetKind())
+			return isWrite && e.GetUid() == write.GetUid() && e.GetVersion() >= write.GetVersion()
+		})
+	})
+}
+
+// leaveOutLate takes the writes of a lost cluster as the restore of the next one saw them. Nobody can know the ids in a
+// file that reaches the bucket later.
+func (a *Archive) leaveOutLate(ofLost, atRestore []ArchiveWrite) {
+	for n := range ofLost {
+		a.Writes[n].Stored = a.Writes[n].Stored && atRestore[n].Stored
+	}
+}
+
+// reach is how far a checker can follow a history with breaks.
+type reach int
+
+const (
+	eachEpoch   reach = iota // without what was open when the epoch began
+	wholeRun                 // it needs no log, or knows breaks
+	eachCluster              // it is about the log, which only a new cluster interrupts
+	firstEpoch               // it needs the whole past of a job
+)
+
+// reaches has the promises that are not checked in each epoch.
+var reaches = map[string]reach{
+	"never-twice": wholeRun, "own-promises": wholeRun, "calm": wholeRun, "bounded": wholeRun,
+
+	"states-agree": eachCluster, "one-leader-per-term": eachCluster, "log-matching": eachCluster,
+
+	"timely": firstEpoch, "booked": firstEpoch, "handed": firstEpoch, "foretold": firstEpoch,
+	"each-item-once": firstEpoch, "jobs-linearizable": firstEpoch,
+}
+
+// alsoLeftOut has what else a checker leaves out in the epochs after the first.
+var alsoLeftOut = map[string]string{
+	"every-due-decided-once": "the due times that a restore skips, and @reboot after it",
+	"chain-once":             "the search for missing decisions after a restore",
+	"archived":               "the rows that a new cluster writes again, and those of a lost one that arrive after the rebuild",
+	"paused":                 "pause-after after a restore",
+}
+
+// InEpochs returns the verdict of a promise's checker on a history that may have breaks, with notes on what could not
+// be checked. Without breaks, that is check(h).
+func (h *History) InEpochs(name string, check func(*History) Verdict) Verdict {
+	r := reaches[name]
+	if len(h.Breaks) == 0 || r == wholeRun {
+		return check(h)
+	}
+	parts := []*History{h.Breaks[0].before}
+	switch r {
+	case eachCluster:
+		parts = h.clusters()
+	case eachEpoch:
+		for i := range h.Breaks {
+			parts = append(parts, h.epoch(i))
+		}
+	}
+	var found []Evidence
+	var notes []string
+	judged := 0
+	for _, part := range parts {
+		v := check(part)
+		judged += v.Judged
+		found = append(found, v.Evidence...)
+		notes = append(notes, v.Notes...)
+	}
+	switch {
+	case r == firstEpoch:
+		notes = append(notes, "the checker stops at the first restore or rebuild")
+	case r == eachEpoch && judged > 0:
+		notes = append(notes, "without the executions and requests that were open at a restore or rebuild")
+	}
+	if what := alsoLeftOut[name]; what != "" && judged > 0 {
+		notes = append(notes, "without "+what)
+	}
+	return Verdict{Promise: name, Judged: judged, Evidence: found, Notes: slices.Compact(notes)}
+}
