@@ -120,6 +120,9 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 	if s.UsesArchive() {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have an archive: only the model can", s.Name))
 	}
+	if s.UsesRestores() {
+		errs = append(errs, fmt.Errorf("%s: the sandbox cannot save or restore snapshots: only the model can", s.Name))
+	}
 	if s.UsesTriggers() {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have files or messages: only the model can", s.Name))
 	}

@@ -57,6 +57,10 @@ func Check(s *scenario.Scenario) error {
 	if s.UsesArchive() {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have an archive: only the model can", s.Name))
 	}
+	if s.UsesRestores() {
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot save or restore snapshots: only the model can",
+			s.Name))
+	}
 	if s.UsesTriggers() {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have files or messages: only the model can", s.Name))
 	}
