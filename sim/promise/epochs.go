@@ -152,6 +152,43 @@ func (h *History) clusters() (all []*History) {
 	return all
 }
 
+// withDistinctIDs returns a history whose processes and answers tell executions with the same id apart. Two clusters that
+// are built from one snapshot issue the same ids, unless the archive prevents it.
+func (h *History) withDistinctIDs() *History {
+	const apart = 1 << 56 // above all real ids
+	created := map[orrery.ExecutionID][]time.Duration{}
+	for i := range h.Commits {
+		for _, e := range h.Commits[i].Events {
+			if e.GetKind() == store.EventExecutionCreated {
+				id := orrery.ExecutionID(e.GetExecution())
+				created[id] = append(created[id], h.Commits[i].At)
+			}
+		}
+	}
+	distinct := func(id orrery.ExecutionID, at time.Duration) orrery.ExecutionID {
+		uses, _ := slices.BinarySearch(created[id], at+1)
+		return id + apart*orrery.ExecutionID(max(uses-1, 0))
+	}
+	all := *h
+	all.Processes = slices.Clone(h.Processes)
+	for i := range all.Processes {
+		p := &all.Processes[i]
+		p.Attempt.Execution = distinct(p.Attempt.Execution, p.Started)
+		p.Parents = slices.Clone(p.Parents)
+		for n, parent := range p.Parents {
+			p.Parents[n] = distinct(parent, p.Started)
+		}
+	}
+	all.Requests = slices.Clone(h.Requests)
+	for i, r := range h.Requests {
+		if id := orrery.ExecutionID(r.Response.GetAnswer().GetExecution()); id != 0 {
+			all.Requests[i].Response = proto.CloneOf(r.Response)
+			all.Requests[i].Response.Answer.Execution = uint64(distinct(id, r.Answered))
+		}
+	}
+	return &all
+}
+
 // epoch returns the history between the break with an index and the next. It leaves out the processes of executions that
 // are older, and the answers to older requests.
 func (h *History) epoch(i int) *History {
@@ -223,13 +260,14 @@ type reach int
 const (
 	eachEpoch   reach = iota // without what was open when the epoch began
 	wholeRun                 // it needs no log, or knows breaks
+	outside                  // it sees only processes and requests
 	eachCluster              // it is about the log, which only a new cluster interrupts
 	firstEpoch               // it needs the whole past of a job
 )
 
 // reaches has the promises that are not checked in each epoch.
 var reaches = map[string]reach{
-	"never-twice": wholeRun, "own-promises": wholeRun, "calm": wholeRun, "bounded": wholeRun,
+	"never-twice": wholeRun, "own-promises": outside, "calm": wholeRun, "bounded": wholeRun,
 
 	"states-agree": eachCluster, "one-leader-per-term": eachCluster, "log-matching": eachCluster,
 
@@ -254,6 +292,8 @@ func (h *History) InEpochs(name string, check func(*History) Verdict) Verdict {
 	}
 	parts := []*History{h.Breaks[0].before}
 	switch r {
+	case outside:
+		return check(h.withDistinctIDs())
 	case eachCluster:
 		parts = h.clusters()
 	case eachEpoch:
