@@ -134,7 +134,7 @@ func (p sourcesPort) poll(ref uint64) {
 	}
 	from := min(wire.Time(s.trigger.GetSinceNs()).Sub(w.scenario.Starts), s.opened)
 	s.unacked = slices.IndexFunc(messages, func(m promise.Message) bool {
-		_, acked := p.received(s, m.Key)
+		acked := p.isAcked(s, m.Key)
 		ours := m.Topic == s.trigger.GetTrigger().GetOptions()["topic"]
 		if ours && acked {
 			from = min(from, m.Published)
@@ -154,9 +154,8 @@ func (p sourcesPort) poll(ref uint64) {
 	}
 	arrived := actors.MessageArrived{Ref: ref, Key: m.Key, Source: m.Topic, Given: given}
 	if w.usesRestores { // they matter only then, and would change the traces of all other runs
-		delivered, _ := p.received(s, m.Key)
 		arrived.Stored = w.scenario.Starts.Add(m.Published)
-		arrived.IsNew = !delivered && len(s.trigger.GetFormerClusters()) > 0
+		arrived.IsNew = len(s.trigger.GetFormerClusters()) > 0 && !p.isGivenElsewhere(p.receiptOf(s))
 	}
 	w.receipts[p.receiptOf(s)] = false
 	p.answer(arrived)
@@ -191,15 +190,19 @@ func (p sourcesPort) receiptOf(s *subscription) receipt {
 	return receipt{clusterID(m.cluster), s.trigger.GetJob(), m.world.history.Messages[s.unacked].Key}
 }
 
-// received reports whether a consumer of a former cluster was given a message, and whether that one or the job's own has
-// acknowledged it.
-func (p sourcesPort) received(s *subscription, key string) (delivered, acked bool) {
-	m, job := p.agent.member, s.trigger.GetJob()
-	acked = m.world.receipts[receipt{clusterID(m.cluster), job, key}]
-	for _, cluster := range s.trigger.GetFormerClusters() {
-		done, given := m.world.receipts[receipt{cluster, job, key}]
-		delivered = delivered || given
-		acked = acked || done
+// isAcked reports whether the job's own consumer, or that of a former cluster, has acknowledged a message.
+func (p sourcesPort) isAcked(s *subscription, key string) bool {
+	m := p.agent.member
+	hasAcked := func(cluster string) bool { return m.world.receipts[receipt{cluster, s.trigger.GetJob(), key}] }
+	return hasAcked(clusterID(m.cluster)) || slices.ContainsFunc(s.trigger.GetFormerClusters(), hasAcked)
+}
+
+// isGivenElsewhere reports whether the consumer of any other cluster has got a message, even if no snapshot knows it.
+func (p sourcesPort) isGivenElsewhere(r receipt) bool {
+	for other := range p.agent.member.world.receipts {
+		if other.job == r.job && other.key == r.key && other.cluster != r.cluster {
+			return true
+		}
 	}
-	return delivered, acked
+	return false
 }

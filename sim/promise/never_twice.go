@@ -13,12 +13,11 @@ import (
 
 // What no cluster can know after it was rebuilt. docs/simulator.md explains each, and a verdict counts them.
 const (
-	askedAgain     = "keys that only a lost cluster knew, and that ran again because a client asked again"
-	keyLost        = "keys that only a lost cluster knew, and that never ran"
-	cancelLost     = "bookings that ran because only a lost cluster knew that they were cancelled"
-	messageLost    = "messages that only a lost cluster had taken from the broker, and that never ran"
-	fileLost       = "files that only a lost cluster had booked, and that were gone before they ran"
-	unknownCluster = "messages that ran again because the snapshot does not know the cluster that had taken them"
+	askedAgain  = "keys that only a lost cluster knew, and that ran again because a client asked again"
+	keyLost     = "keys that only a lost cluster knew, and that never ran"
+	cancelLost  = "bookings that ran because only a lost cluster knew that they were cancelled"
+	messageLost = "messages that only a lost cluster had taken from the broker, and that never ran"
+	fileLost    = "files that only a lost cluster had booked, and that were gone before they ran"
 )
 
 // neverTwice checks each key, file and message across all restores. It runs once, unless its run was forgotten and a
@@ -36,7 +35,7 @@ func neverTwice(t *checker) {
 		unknowable[e.checkWithdrawn(x)]++
 		unknowable[e.checkKept(x)]++
 	}
-	for _, what := range []string{askedAgain, keyLost, cancelLost, messageLost, fileLost, unknownCluster} {
+	for _, what := range []string{askedAgain, keyLost, cancelLost, messageLost, fileLost} {
 		if n := unknowable[what]; n > 0 {
 			t.notes = append(t.notes, fmt.Sprintf("without %s: %d", what, n))
 		}
@@ -67,8 +66,6 @@ func (e *errands) checkRepeats(x *errand) (unknowable string) {
 		case forgot != nil && (anyBetween(x.released, forgot.At, run.created) || e.ranMissed(forgot.At, run.created)):
 		case forgot != nil && x.kind == ofKey && !forgot.knew(x) && anyBetween(x.booked, forgot.At, run.created):
 			unknowable = askedAgain
-		case forgot != nil && x.kind == ofMessage && e.tookInUnknownCluster(former, forgot):
-			unknowable = unknownCluster
 		default:
 			e.violation(run.began(), "%s ran on %s at %s as execution %d, and at %s before as execution %d",
 				x.text, run.processes[0].Member, moment(run.began()), run.id, moment(former.began()), former.id)
@@ -142,11 +139,6 @@ func (e *errands) forgot(x *errand, run *errandRun, until time.Duration) *Break 
 		}
 	}
 	return nil
-}
-
-// tookInUnknownCluster reports whether a run was in a cluster that was founded after the snapshot of a restore.
-func (e *errands) tookInUnknownCluster(run *errandRun, b *Break) bool {
-	return e.wasLost(b.Restore.Saved, run.created)
 }
 
 // knew reports whether the snapshot of a restore has the key of an errand.

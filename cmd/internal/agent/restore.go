@@ -67,13 +67,15 @@ func (b backend) restoreTerms(ctx context.Context, how api.RestoreOptions) raftl
 func (b backend) readEvidence(ctx context.Context, at archive.Location, backup *store.State) *restore.Evidence {
 	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
 	defer cancel()
-	evidence, missing := restore.NewEvidence(backup.Meta()), archive.Page{}
+	counters := countersOf(backup)
+	evidence, missing := restore.NewEvidence(counters), archive.Page{}
 	bucket, err := archive.Open(at, b.opts.Network)
 	if err == nil {
 		err = checkWriter(ctx, bucket, backup)
 	}
 	if err == nil {
-		evidence, missing = archive.ReadEvidence(ctx, bucket, backup.Meta(), firstOpen(backup))
+		firstOpen := firstExecution(backup, &orrerypb.ListExecutionsRequest{Open: true, Ascending: true})
+		evidence, missing = archive.ReadEvidence(ctx, bucket, counters, firstOpen)
 		err = missing.Away
 		missing.Away = nil
 	}
@@ -100,12 +102,34 @@ func checkWriter(ctx context.Context, bucket archive.Bucket, backup *store.State
 	return nil
 }
 
-// firstOpen returns the lowest id of a state's open executions, or 0.
-func firstOpen(s *store.State) uint64 {
-	request := &orrerypb.ListExecutionsRequest{Open: true, Ascending: true, Limit: 1}
-	open := s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: request}}).GetExecutions()
-	if len(open) == 0 {
+// countersOf returns the counters that a backup had when it was taken. The command line may have raised them above those
+// of a later cluster, and what lies in between is evidence too.
+func countersOf(backup *store.State) *orrerypb.StateMeta {
+	meta := backup.Meta()
+	lowered := func(counter, kept uint64) uint64 {
+		if store.RestoresBefore(kept) < store.RestoresBefore(counter) {
+			return kept
+		}
+		return counter
+	}
+	var lastEntry uint64
+	request := &orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{}}}
+	for _, entry := range backup.Answer(request).GetAudit() {
+		lastEntry = max(lastEntry, entry.GetId())
+	}
+	return &orrerypb.StateMeta{
+		LastAtNs:      meta.GetLastAtNs(),
+		LastExecution: lowered(meta.GetLastExecution(), firstExecution(backup, &orrerypb.ListExecutionsRequest{})),
+		LastAudit:     lowered(meta.GetLastAudit(), lastEntry),
+	}
+}
+
+// firstExecution returns the id of the first execution of a list, or 0.
+func firstExecution(s *store.State, list *orrerypb.ListExecutionsRequest) uint64 {
+	list.Limit = 1
+	found := s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}).GetExecutions()
+	if len(found) == 0 {
 		return 0
 	}
-	return open[0].GetId()
+	return found[0].GetId()
 }
