@@ -144,9 +144,12 @@ func (e *errands) readCommit(c *Commit) {
 // enter notes which errand a key stands for. A file is known by what lay in the folder, whatever its key.
 func (e *errands) enter(r *orrerypb.BookRequest, key jobKey, at time.Duration) {
 	var x *errand
-	file := -1
+	file, scanned := -1, at
+	if r.GetArrivedNs() != 0 { // the file may have been replaced since its scan
+		scanned = e.wall(r.GetArrivedNs())
+	}
 	for i, f := range e.Files {
-		isComplete := 0 <= f.Complete && f.Complete <= at
+		isComplete := 0 <= f.Complete && f.Complete <= scanned
 		if f.Path == r.GetSource() && f.Size == r.GetSize() && slices.Contains(f.Members, r.GetMember()) && isComplete {
 			file = i
 		}
