@@ -1672,7 +1672,7 @@ export interface RestoreChange {
   count: number;
   /** up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs */
   names: Array<string>;
-  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "call_key";
+  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "rebooked" | "follows" | "enabled" | "call_key";
   /** the effect and its reason, as a clause */
   why: string;
 }
@@ -1692,7 +1692,7 @@ export interface RestorePlan {
   tokens?: Array<string>;
   /** remote workers of the snapshot that may connect again */
   workers?: Array<string>;
-  /** the snapshot is of this cluster, or of one that this cluster was restored from */
+  /** the snapshot is of this cluster, or of one that this cluster has succeeded since */
   own: boolean;
   /** whose roles, tokens, remote workers and secrets the cluster has afterwards */
   access: "cluster" | "snapshot";
