@@ -13,6 +13,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		script     = "the script"
 
 		waiting  = "raise-version 6\n put a\n put b waits=a next=10s\n"
+		booked   = "raise-version 8\n put a\n book a k at=1m\n"
 		filling  = "raise-version 6\n put a schedule=@daily\n at 100h\n fill a from=2 to=4\n"
 		promised = "raise-version 6\n put a schedule=0_2_*_*_* finish_by=07:00\n usually a 1h\n check\n"
 	)
@@ -149,6 +150,10 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"snapshot-forgets-requests": {"put a\n run a request=r\n snapshot\n restore", invariants},
 		"snapshot-of-now":           {"put a\n snapshot\n put b\n restore\n jobs", script},
 		"restore-keeps-old-rows":    {"put a\n snapshot\n put b\n restore", invariants},
+
+		"restore-holds-nothing": {booked + "back-up\n at 1h\n rebuild\n bookings a", script},
+		"restore-drops-held":    {booked + "back-up\n at 1h\n rebuild\n release-held a k", script},
+		"restore-forgets-keys":  {booked + "back-up\n book a new at=2h\n roll-back\n bookings a", script},
 	}
 	for _, knob := range Knobs {
 		if _, ok := tests[knob.Name]; !ok {

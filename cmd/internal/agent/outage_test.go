@@ -125,6 +125,7 @@ func TestAWorkerComesBackWithWhatWasLost_long(t *testing.T) {
 	becomes("sync", "lost")
 	s.gets("/v1/executions/"+syncing+"/why", "may still come back with the result")
 	s.gets("/v1/attention?job=export", "which may come back with the result")
+	s.gets("/v1/attention?job=load", "which may come back with the result")
 	s.until("the job after the loss", func() bool { return starts("tidy") == 1 })
 	s.until("the retry to be due", func() bool { return latest("charge").RetryAt.Before(time.Now()) })
 

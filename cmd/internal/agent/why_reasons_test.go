@@ -220,9 +220,10 @@ var reasonCases = map[orrery.Reason]reasonCase{
 			snapshot := a.must("GET", "/v1/snapshot", nil)
 			a.must("POST", "/v1/jobs/a/executions/1/cancel", nil)
 			a.awaitReason(orrery.ReasonUser)
+			a.must("DELETE", "/v1/jobs/a/executions", nil) // so that its end is unknown
 			a.restore([]byte(snapshot), false)
 		},
-		"It was stopped on n1: an earlier snapshot was restored, and it may have run since that snapshot was taken.",
+		"It was stopped on n1: an earlier snapshot was restored; if that had it, it may have run since.",
 	},
 }
 

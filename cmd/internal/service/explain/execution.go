@@ -122,6 +122,9 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	if r.GetForced() {
 		w.Text += " A user has released it."
 	}
+	for _, sentence := range c.AboutLosses(r) {
+		w.Text += " " + sentence
+	}
 	if late := c.whyLate(r, job); late != "" {
 		w.Text += " " + late
 	}
@@ -448,28 +451,7 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 	if len(r.GetSlots()) == 1 {
 		parts = append(parts, whyRetried(slots[0])...)
 	}
-	if member := c.MayStillReport(r); member != "" {
-		parts = append(parts, member+" is disconnected, and may still come back with the result.")
-	}
 	return strings.Join(parts, " "), decided
-}
-
-// MayStillReport returns a disconnected worker that may come back with the result of a lost execution, or "".
-func (c Cluster) MayStillReport(r *orrerypb.ExecutionRecord) string {
-	if i := slices.IndexFunc(r.GetSlots(), c.isLostInSilence); i >= 0 && r.GetRepairedBy() == 0 {
-		return r.GetSlots()[i].GetMember()
-	}
-	return ""
-}
-
-// isLostInSilence reports whether a slot has ended as lost on a remote worker that has been silent since.
-func (c Cluster) isLostInSilence(s *orrerypb.SlotRecord) bool {
-	if len(s.GetAttempts()) == 0 || orrery.Outcome(s.GetOutcome()) != orrery.OutcomeLost {
-		return false
-	}
-	last := s.GetAttempts()[len(s.GetAttempts())-1]
-	return orrery.Reason(last.GetReason()) == orrery.ReasonSilent && last.GetResult() == nil &&
-		slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
 }
 
 // whySlot explains the state of an execution on one member.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -28,6 +29,7 @@ func Retry(
 		invalid = err
 	case needsRepair(old):
 		r.Values, invalid = valuesOfRetry(c, old, changed)
+		c.Warn("", explain.Cluster{Disconnected: c.Disconnected()}.AboutLosses(old)...)
 	case len(changed) > 0:
 		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -81,13 +82,27 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 			x, _ = s.c.PeekExecution(k.Execution)
 		}
 	}
-	if member := s.cluster.MayStillReport(x); member != "" && a.Cure.Advice == "" {
-		a.Cure.Advice = "wait for " + member + ", which may come back with the result; only if it cannot, retry"
+	if details && a.Cure.Advice == "" {
+		a.Cure.Advice = s.cautionFor(k, x)
 	}
 	a.Owner = job.Owner
 	a.Cause = cmp.Or(s.causeOf(k, job, x), wordings[k.Kind].cause)
 	a.LastLine = lastLine(x)
 	return a
+}
+
+// cautionFor returns what to consider before a lost execution is retried, or "". x is that of the concern, or nil.
+func (s *survey) cautionFor(k *concern, x *orrerypb.ExecutionRecord) string {
+	if k.Broken != 0 && k.Broken != x.GetId() {
+		x, _ = s.c.PeekExecution(k.Broken)
+	}
+	if member := s.cluster.MayStillReport(x); member != "" {
+		return "wait for " + member + ", which may come back with the result; only if it cannot, retry"
+	}
+	if explain.SucceededLate(x) != nil {
+		return fmt.Sprintf("a lost attempt has succeeded: if that was all, run orrery execution done %d; or else retry", x.GetId())
+	}
+	return ""
 }
 
 // causeOf returns the cause as a clause, or "" if it is unknown. job and x may be missing.
