@@ -137,8 +137,8 @@ func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 	}
 	c.fires(s, time.Now())
 	c.complete(s, beats, begin, end) // none of them runs again
-	for _, job := range held[:2] {   // they ran when the backup was taken
-		if x := c.ended(job); x.State != "cancelled" || c.starts(job) != 1 {
+	for _, job := range held[:2] {   // they ran when the backup was taken, and the cluster has seen them end
+		if x := c.ended(job); x.State != "succeeded" || c.starts(job) != 1 {
 			t.Errorf("after the restore %s is %s, and has started %d times", job, x.State, c.starts(job))
 		}
 	}
