@@ -195,7 +195,7 @@ func printWitnesses(w io.Writer, plan api.RestorePlan) {
 
 // printOlderPlan says what a server up to 1.1.0 reports instead of changes.
 func printOlderPlan(w io.Writer, plan api.RestorePlan) {
-	fmt.Fprintln(w, "warning: the cluster runs an older release: bookings, files and messages since the snapshot may run again")
+	fmt.Fprintln(w, "warning: until the cluster is upgraded, bookings, files and messages since the snapshot may run again")
 	if len(plan.Tokens) > 0 {
 		fmt.Fprintf(w, "these tokens of the snapshot become valid, even if they were revoked since: %s\n",
 			strings.Join(plan.Tokens, ", "))
