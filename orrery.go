@@ -165,6 +165,7 @@ const (
 	ReasonNoPing        = execution.ReasonNoPing
 	ReasonElsewhere     = execution.ReasonElsewhere
 	ReasonPiledUp       = execution.ReasonPiledUp
+	ReasonResumed       = execution.ReasonResumed
 	ReasonUnplaced      = execution.ReasonUnplaced
 )
 

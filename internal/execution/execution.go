@@ -94,6 +94,7 @@ const (
 	ReasonNoPing        Reason = "no_ping"      // a job elsewhere did not report a run in time
 	ReasonPiledUp       Reason = "piled_up"     // too many runs of the job were waiting already
 	ReasonElsewhere     Reason = "elsewhere"    // the cluster cannot start it, as the job runs elsewhere
+	ReasonResumed       Reason = "resumed"      // a repair was withdrawn, as the lost execution has continued
 
 	// ReasonUnplaced means that an execution has waited longer than MisfireAfter for a member:
 	// none matches, or the matching ones are full. It also marks a due time that was skipped
@@ -108,7 +109,7 @@ var Reasons = []Reason{
 	ReasonPaused, ReasonDisabled, ReasonEarly, ReasonDeleted, ReasonCutOff,
 	ReasonSilent, ReasonRestarted, ReasonRefused, ReasonShutdown, ReasonStartFailed,
 	ReasonOver, ReasonRestored, ReasonUnmet, ReasonParameters,
-	ReasonResults, ReasonNoPing, ReasonElsewhere, ReasonPiledUp,
+	ReasonResults, ReasonNoPing, ReasonElsewhere, ReasonPiledUp, ReasonResumed,
 }
 
 // Result is how an attempt ended, as reported by its member.

@@ -90,6 +90,7 @@ const reasons = /** @type {Record<string, string>} */ ({
   overlap: "an earlier run had not ended",
   queue_full: "the queue was full",
   piled_up: "too many runs were waiting",
+  resumed: "the lost run came back",
   misfire: "missed its due time",
   paused: "it was due in a pause",
   disabled: "the job was disabled",

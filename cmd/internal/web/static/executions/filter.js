@@ -83,6 +83,7 @@ const reasons = [
   "unplaced",
   "early",
   "over",
+  "resumed",
   "restored",
   "no_ping",
 ].map((reason) => /** @type {[string, string]} */ ([reason, reasonText({ reason })]));
