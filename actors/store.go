@@ -391,7 +391,8 @@ const numUntimed = 2
 // interested returns the leader's actors that need an event. Skips are frequent, and only concern the Dispatcher
 // if the execution may have waited in one of its lines.
 func interested(e *orrerypb.Event) []string {
-	if e.GetKind() == store.EventSkipped && e.GetLined() {
+	// A repair that is withdrawn may have slots that wait for members.
+	if e.GetKind() == store.EventSkipped && (e.GetLined() || e.GetReason() == string(orrery.ReasonResumed)) {
 		return []string{DispatcherName}
 	}
 	return interests[e.GetKind()]

@@ -19,9 +19,7 @@ var finishCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Finish]{
 // finish records the results of attempts, and decides what follows.
 func (c *transaction) finish(command *orrerypb.Finish) *orrerypb.Answer {
 	answer := apply.Unchanged()
-	for _, item := range command.Items { // all first, so that an execution ends once for all its slots
-		c.resumeForResult(item)
-	}
+	c.resumeForResults(command.Items) // all first, so that an execution ends once for all its slots
 	for _, item := range command.Items {
 		x, i, attempt := c.attempt(item.Attempt)
 		if attempt == nil || !c.isOwnResult(item, attempt) {

@@ -175,7 +175,7 @@ func (a *checker) checkCauses() {
 		case orrery.CauseManual:
 			cause = "request " + x.RequestId
 		}
-		if cause == "" || cause == "request " || x.CarriedOver {
+		if cause == "" || cause == "request " || x.CarriedOver || isWithdrawn(x) {
 			continue
 		}
 		cause = fmt.Sprintf("job %d, %s", x.Uid, cause)

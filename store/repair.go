@@ -65,6 +65,9 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 	case x.SkippedToNs != 0:
 		return apply.Refuse(orrery.Conflict,
 			"execution %d stands for a span of skipped due times; backfill them instead", x.Id)
+	case isWithdrawn(x.ExecutionRecord) && command.Booking == "":
+		return apply.Refuse(orrery.Conflict, "execution %d was withdrawn, because execution %d has continued; use that one",
+			x.Id, x.Repairs)
 	case x.RepairedBy != 0:
 		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
 	}

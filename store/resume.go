@@ -11,7 +11,7 @@ import (
 
 // The loss of an attempt is provisional until its slot has another. If its member comes back with it, the attempt is
 // resumed: it is running again, and its result ends it like any other. A slot that had ended gets no further attempt,
-// since other executions may have its turn by now.
+// since other executions may have its turn by now. A repair that has no member yet gives way: see repair_withdraw.go.
 
 var resumeCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Resume]{
 	Since:     feature.Resume,
@@ -25,7 +25,7 @@ var resumeCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Resume]{
 func (c *transaction) resumeRunning(command *orrerypb.Resume) *orrerypb.Answer {
 	x, i, a := c.attempt(command.Attempt)
 	if a == nil || a.Member != command.Place.GetMember() || a.Admission != command.Place.GetAdmission() ||
-		a.Reason != string(orrery.ReasonSilent) || !c.isProvisional(x, i, a) {
+		a.Reason != string(orrery.ReasonSilent) || !c.isProvisional(x, i, a) || !c.repairGivesWay(x, a) {
 		return apply.Unchanged()
 	}
 	c.slot(x, i).Incarnation = command.Place.Incarnation
@@ -34,29 +34,46 @@ func (c *transaction) resumeRunning(command *orrerypb.Resume) *orrerypb.Answer {
 	return apply.Changed()
 }
 
-// resumeForResult resumes a lost attempt if a result says how it has ended. The caller must end it.
+// resumeForResults resumes the lost attempts whose results say how they have ended. The caller must end them. Successes
+// come first: once one has withdrawn a repair, the failures beside it count too.
+func (c *transaction) resumeForResults(items []*orrerypb.FinishItem) {
+	for _, succeeded := range []bool{true, false} {
+		for _, item := range items {
+			if item.Result.GetSucceeded() == succeeded {
+				c.resumeForResult(item)
+			}
+		}
+	}
+}
+
 func (c *transaction) resumeForResult(item *orrerypb.FinishItem) {
 	if !c.Has(feature.Resume) || outcomeOf(item.Result) == orrery.OutcomeLost || c.missedStart(item.Result) {
 		return
 	}
-	if x, i, a := c.attempt(item.Attempt); a != nil && c.isOwnResult(item, a) && c.isProvisional(x, i, a) {
+	x, i, a := c.attempt(item.Attempt)
+	if a == nil || !c.isOwnResult(item, a) || !c.isProvisional(x, i, a) {
+		return
+	}
+	if x.RepairedBy == 0 || (item.Result.GetSucceeded() && c.repairGivesWay(x, a)) {
 		c.resume(x, i)
 		c.plantLateCount(x)
 	}
 }
 
-// isProvisional reports whether an attempt is lost, and nothing has made that final: another attempt, a repair, a
-// cancellation, or the end of its job or its version.
+// isProvisional reports whether an attempt is lost, and nothing has made that final: another attempt, a
+// cancellation, or the end of its job or its version. The caller must consider a repair.
 func (c *transaction) isProvisional(x *execution, i int, a *orrerypb.AttemptRecord) bool {
 	if a.Outcome != uint32(orrery.OutcomeLost) || a.Result != nil || a != lastAttempt(c.slot(x, i)) {
 		return false
 	}
-	return x.RepairedBy == 0 && x.Cancelling == "" && !c.cancellationOf(x).GetRunning() &&
+	return x.Cancelling == "" && !c.cancellationOf(x).GetRunning() &&
 		!x.Elsewhere && x.def != nil && !c.job(x.Uid).Deleted && !c.Knob("lost-is-final")
 }
 
-// resume takes back the loss of a slot's last attempt.
+// resume takes back the loss of a slot's last attempt, and withdraws the repair of its execution.
 func (c *transaction) resume(x *execution, i int) {
+	repair := c.execution(x.RepairedBy)
+	x.RepairedBy = 0
 	if x.closed() {
 		c.reopen(x)
 	}
@@ -76,6 +93,9 @@ func (c *transaction) resume(x *execution, i int) {
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptResumed, Incarnation: slot.Incarnation})
 	if x.Progress != nil {
 		c.holdSlots(c.job(x.Uid), x)
+	}
+	if repair != nil {
+		c.withdrawRepair(repair, x)
 	}
 }
 

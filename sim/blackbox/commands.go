@@ -119,13 +119,11 @@ func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
 			j.assign(item, e)
 		}
 	case *orrerypb.Command_Resume:
-		if part := j.resume(body.Resume.GetAttempt(), e); part != nil {
+		if part := j.resume(body.Resume.GetAttempt(), false, e); part != nil {
 			j.ref.ReclaimTurn(part.Run)
 		}
 	case *orrerypb.Command_Finish:
-		for _, item := range body.Finish.GetItems() {
-			j.resumeForResult(item, e)
-		}
+		j.resumeForResults(body.Finish.GetItems(), e)
 		for _, item := range body.Finish.GetItems() {
 			part := j.attempts.parts[item.GetAttempt().GetFence()]
 			if part != nil && item.GetMember() != "" && item.GetMember() != part.Member {

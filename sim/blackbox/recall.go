@@ -92,6 +92,10 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 		j.recallRun(c, e, causes[e.GetCause()])
 	case "attempt_resumed":
 		j.recallResume(c, e)
+	case "attempt_ended":
+		if e.GetLate() {
+			j.staysLost(e.GetAttempt())
+		}
 	}
 	if r := j.runs[e.GetExecution()]; r != nil && r.Phase != reference.Closed {
 		j.recallChange(c, r, e)

@@ -11,37 +11,61 @@ import (
 // versionsKept is how many versions of a job the cluster keeps. A run that has ended cannot continue under an older one.
 const versionsKept = 20
 
-// resumeForResult requires that a result ends an attempt whose loss is provisional. A late result shows that the
-// history still has the execution.
-func (j *judge) resumeForResult(item *orrerypb.FinishItem, e *effects) {
-	ref := item.GetAttempt()
-	part := j.attempts.lost[ref.GetFence()]
-	if part == nil || j.resume(ref, e) != nil {
+// resumeForResults requires that results end the attempts whose loss is provisional. Successes come first, since they
+// may withdraw a repair. A late result shows that the history still has the execution.
+func (j *judge) resumeForResults(items []*orrerypb.FinishItem, e *effects) {
+	for _, failed := range []bool{false, true} {
+		for _, item := range items {
+			if item.GetResult().GetSucceeded() != failed {
+				j.resume(item.GetAttempt(), failed, e)
+			}
+		}
+	}
+	var lates []*orrerypb.Event
+	for _, item := range items {
+		late := e.take("attempt_ended", func(e *orrerypb.Event) bool {
+			return e.GetLate() && e.GetAttempt().GetFence() == item.GetAttempt().GetFence()
+		})
+		if late != nil {
+			j.checkLate(late, e)
+			lates = append(lates, late)
+		}
+	}
+	for _, late := range lates {
+		j.staysLost(late.GetAttempt())
+	}
+}
+
+// checkLate requires that the loss of an attempt was final, since its result has changed nothing.
+func (j *judge) checkLate(late *orrerypb.Event, e *effects) {
+	part := j.attempts.lost[late.GetAttempt().GetFence()]
+	if part == nil {
 		return
 	}
-	late := e.take("attempt_ended", func(e *orrerypb.Event) bool {
-		return e.GetLate() && e.GetAttempt().GetFence() == ref.GetFence()
-	})
-	if late == nil {
-		return
-	}
-	delete(j.attempts.lost, ref.GetFence())
-	r := part.Run
+	r, reason := part.Run, reportedReason(e.commit, late)
 	outdated := r.Phase == reference.Closed && j.versions[r.Job.Version]-j.versions[r.Def] >= versionsKept
-	if part.Provisional(int(ref.GetN())) && reference.Decides(reportedReason(e.commit, late)) && !outdated {
+	if part.Provisional(int(late.GetAttempt().GetN()), reason != "") && reference.Decides(reason) && !outdated {
 		j.breach("%s stayed lost, although %s came back with its result before another attempt was assigned",
 			j.name(r), part.Member)
 	}
 }
 
+// staysLost notes that a lost attempt has a late result.
+func (j *judge) staysLost(ref *orrerypb.AttemptRef) {
+	if part := j.attempts.lost[ref.GetFence()]; part != nil {
+		delete(j.attempts.lost, ref.GetFence())
+		part.StaysLost(int(ref.GetN()))
+	}
+}
+
 // resume takes back the loss of an attempt if the cluster has, and then returns its part.
-func (j *judge) resume(ref *orrerypb.AttemptRef, e *effects) *reference.Part {
+func (j *judge) resume(ref *orrerypb.AttemptRef, failed bool, e *effects) *reference.Part {
 	part := j.attempts.lost[ref.GetFence()]
 	if part == nil || e.take("attempt_resumed", withFence(ref.GetFence())) == nil {
 		return nil
 	}
 	j.matchClosed(e) // the entry may have closed its run
-	j.check(j.resumePart(part, ref), "%s was resumed on %s", j.name(part.Run), part.Member)
+	j.check(j.resumePart(part, ref, failed), "%s was resumed on %s", j.name(part.Run), part.Member)
 	return part
 }
 
@@ -52,7 +76,7 @@ func (j *judge) recallResume(c *promise.Commit, e *orrerypb.Event) {
 		return
 	}
 	part.Run.Recalled = true
-	_ = j.resumePart(part, e.GetAttempt()) // a run that is recalled is not judged
+	_ = j.resumePart(part, e.GetAttempt(), false) // a run that is recalled is not judged
 	if slices.ContainsFunc(c.Entry.GetCommands(), func(command *orrerypb.Command) bool {
 		return command.GetResume().GetAttempt().GetFence() == e.GetAttempt().GetFence()
 	}) {
@@ -60,7 +84,7 @@ func (j *judge) recallResume(c *promise.Commit, e *orrerypb.Event) {
 	}
 }
 
-func (j *judge) resumePart(part *reference.Part, ref *orrerypb.AttemptRef) error {
+func (j *judge) resumePart(part *reference.Part, ref *orrerypb.AttemptRef, failed bool) error {
 	ps, fence := &j.attempts, ref.GetFence()
 	delete(ps.lost, fence)
 	ps.parts[fence] = part
@@ -68,7 +92,7 @@ func (j *judge) resumePart(part *reference.Part, ref *orrerypb.AttemptRef) error
 	if p != nil {
 		launched = p.Started
 	}
-	err := j.ref.ResumeAttempt(part, int(ref.GetN()), launched)
+	err := j.ref.ResumeAttempt(part, int(ref.GetN()), launched, failed)
 	if p != nil && p.Ended >= 0 && p.Ended <= j.now {
 		j.ref.Exit(part)
 	}

@@ -125,7 +125,9 @@ func (w *chainWalk) closed(x *execution) {
 		tr = &tree{root: x.root, open: 1}
 		w.trees[x.root] = tr
 	}
-	if x.cause == orrery.CauseRepair || x.formerEnds != nil {
+	if x.gaveWay() {
+		dependents = nil // and the end of its original stays
+	} else if x.cause == orrery.CauseRepair || x.formerEnds != nil {
 		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *execution) bool { return y.job == x.job })
 	}
 	if len(dependents) > 0 {

@@ -445,6 +445,10 @@ func (t *checker) checkSkip(x *execution) {
 	if x.outcome != orrery.OutcomeSkipped || x.elsewhere() { // the promise pinged-or-missed checks those
 		return
 	}
+	if x.gaveWay() {
+		t.checkWithdrawn(x)
+		return
+	}
 	t.checks++
 	allowed := false
 	if x.reason == orrery.ReasonUnmet { // the end of a backfill also skips the runs of a job that is being deleted

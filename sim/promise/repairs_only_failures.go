@@ -17,9 +17,10 @@ func repairsOnlyFailures(t *checker) {
 			continue
 		}
 		t.checks++
-		fault := ""
+		fault, end := "", old.asOf(x.created)
 		switch {
-		case repaired[old] != nil || !old.closed.before(x.created) || old.outcome == orrery.OutcomeSucceeded:
+		case (repaired[old] != nil && !repaired[old].gaveWay()) || !end.closed.before(x.created) ||
+			end.outcome == orrery.OutcomeSucceeded:
 			fault = "which was open, had succeeded or was repaired before"
 		case x.job != old.job || x.root != old.root || x.due != old.due:
 			fault = "but has another job, root or due time"
@@ -27,6 +28,8 @@ func repairsOnlyFailures(t *checker) {
 			fault = "as done, but ran or did not succeed"
 		case x.reason == orrery.ReasonOverlap || x.reason == orrery.ReasonQueueFull:
 			fault = "but was skipped instead of waiting for its turn"
+		case x.gaveWay():
+			t.checkWithdrawn(x)
 		case x.marked == nil && len(old.chosen) > 1 && !old.hasItems() && !x.hasItems(): // eachItemOnce checks items
 			fault = x.memberFault()
 		}

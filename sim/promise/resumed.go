@@ -60,6 +60,30 @@ func (j *job) withFormerEnds() []*execution {
 	return slices.Concat(j.executions, j.formerEnds)
 }
 
+// asOf returns an execution with the end that it had at a point, or got next.
+func (x *execution) asOf(p point) *execution {
+	if i := slices.IndexFunc(x.formerEnds, func(end *execution) bool { return p.before(end.reopened) }); i >= 0 {
+		return x.formerEnds[i]
+	}
+	return x
+}
+
+// gaveWay reports whether an execution has ended as a repair that was withdrawn.
+func (x *execution) gaveWay() bool { return x.reason == orrery.ReasonResumed }
+
+// checkWithdrawn checks that a withdrawn repair has not run, and that its original was reopened at that moment.
+func (t *checker) checkWithdrawn(x *execution) {
+	if x.repairs == nil && t.Opening != nil {
+		return // its original is not known
+	}
+	t.checks++
+	if x.repairs == nil || x.outcome != orrery.OutcomeSkipped || len(t.ledger().processes[x.id]) > 0 ||
+		!slices.ContainsFunc(x.repairs.formerEnds, func(end *execution) bool { return end.reopened.at == x.closed.at }) {
+		t.violation(x.closed.at, "execution %d of %s was withdrawn at %s, but had run, or no original has continued",
+			x.id, x.job.name, moment(x.closed.at))
+	}
+}
+
 // firstPermitted returns when the overlap policy first let an execution start, even if that was taken back.
 func (x *execution) firstPermitted() point {
 	if len(x.formerTurns) > 0 {
@@ -75,7 +99,7 @@ func (x *execution) hadTurnAt(p point) bool {
 }
 
 // checkReturn checks an attempt that stayed lost although its process went on, or succeeded. Its member must not have
-// got the retry, and must not have run it for long in a calm cluster. The promise timely judges results.
+// got the retry or the repair, and must not have run it for long in a calm cluster. The promise timely judges results.
 func (t *checker) checkReturn(x *execution, a *attempt) {
 	p := t.ledger().processOf(a.id, a.fence)
 	if p == nil || !a.lost.happened() || a.lostFor != orrery.ReasonSilent || t.hasLied(a.member, t.End) ||
@@ -83,8 +107,13 @@ func (t *checker) checkReturn(x *execution, a *attempt) {
 		return
 	}
 	i := slices.IndexFunc(x.attempts, func(b *attempt) bool { return b.id.Slot == a.id.Slot && b.id.N == a.id.N+1 })
+	var next *attempt
 	if i >= 0 {
-		next := x.attempts[i]
+		next = x.attempts[i]
+	} else if repair := x.repair(); repair != nil && len(repair.attempts) > 0 && !t.mayBeFinal(x) {
+		next = repair.attempts[0]
+	}
+	if next != nil {
 		if next.member == a.member && (a.result.GetSucceeded() || (!p.Exclusive && p.until() > next.assigned.at)) {
 			t.violation(next.assigned.at, "attempt %v of %s was assigned to %s at %s, which had come back with attempt %v",
 				next.id, x.job.name, a.member, moment(next.assigned.at), a.id)
@@ -104,16 +133,27 @@ func (t *checker) wasReplaced(member string) bool {
 	})
 }
 
-// mayBeFinal reports whether anything but a retry may have made the losses of an execution final: a cancellation, a
-// repair, or that the state no longer has it or its version.
+// repair returns the repair of an execution that was not withdrawn, or nil.
+func (x *execution) repair() *execution {
+	if i := slices.IndexFunc(x.job.executions, func(y *execution) bool { return y.repairs == x && !y.gaveWay() }); i >= 0 {
+		return x.job.executions[i]
+	}
+	return nil
+}
+
+// mayBeFinal reports whether anything but another attempt may have made the losses of an execution final: a
+// cancellation, a repair that has ended without one or may be for other slots too, or that the state no longer has the
+// execution or its version.
 func (t *checker) mayBeFinal(x *execution) bool {
 	const versionsKept = 20
 	current := x.job.current()
 	stopped := x.cancelled.happened() || x.outcome == orrery.OutcomeCancelled || x.reason == orrery.ReasonDeadline ||
 		(x.ofBackfill() && x.backfill.stopped.happened())
-	if stopped || current == nil || current.number-x.version.number >= versionsKept ||
-		slices.ContainsFunc(x.job.versions, func(v *version) bool { return v.def.History != 0 }) ||
-		slices.ContainsFunc(x.job.executions, func(y *execution) bool { return y.repairs == x }) {
+	repair := x.repair()
+	repaired := repair != nil &&
+		(x.fansOut() || len(x.chosen) > 1 || (repair.closed.happened() && len(repair.attempts) == 0))
+	if stopped || repaired || current == nil || current.number-x.version.number >= versionsKept ||
+		slices.ContainsFunc(x.job.versions, func(v *version) bool { return v.def.History != 0 }) {
 		return true
 	}
 	return slices.ContainsFunc(t.Commits, func(c Commit) bool {

@@ -23,7 +23,7 @@ import (
 
 // clusterOnly lists the reasons that need a second member: one that stops responding, or that gets an attempt only
 // after it was cancelled. TestWhyInSimulation covers them, in the case of the same name.
-var clusterOnly = []orrery.Reason{orrery.ReasonSilent, orrery.ReasonRefused}
+var clusterOnly = []orrery.Reason{orrery.ReasonSilent, orrery.ReasonRefused, orrery.ReasonResumed}
 
 const (
 	noRetries = "\nThe default is retries: 0."

@@ -85,6 +85,12 @@ var whyCases = []whyCase{
 		"It is waiting for a member: all matching members are full.\nm1 lacks the tag x=y; it has no x.",
 	},
 	{
+		"resumed",
+		"job a at 20s takes 5s on x=y delivery at-least-once\nat 22s partition m2 | rest for 70s\nat 75s repair a",
+		2,
+		"It was skipped because the member came back with the lost execution that it was to repair.",
+	},
+	{
 		"max_parallel",
 		"job a every 50s takes 5m max-parallel 1",
 		2,

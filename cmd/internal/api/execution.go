@@ -346,6 +346,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonStartFailed:   "its process could not be started",
 	orrery.ReasonOver:          "its job had expired or completed",
 	orrery.ReasonRestored:      "an earlier snapshot was restored; if that had it, it may have run since",
+	orrery.ReasonResumed:       "the member came back with the lost execution that it was to repair",
 	orrery.ReasonNoPing:        "no ping arrived in time",
 	reasonStopAfter:            "too many others had failed",
 	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",

@@ -34,10 +34,12 @@ func (s *Scheduler) Follows() []*Follow { return s.follows }
 // it follow at once. Jobs with several needs follow when nothing else in the tree is open.
 func (s *Scheduler) continueChain(r *Run) {
 	t := r.tree
-	r.counts = r.counts &&
+	r.counts = r.counts && !r.withdrawn() &&
 		slices.ContainsFunc(s.dependents, func(j *Job) bool { return names(j.Schedule.Needs, r.Job) })
 	t.open = t.open - 1
-	t.ended = append(t.ended, r)
+	if !r.withdrawn() {
+		t.ended = append(t.ended, r)
+	}
 	if r.counts {
 		s.decide(r, func(needs int) bool { return needs == 1 })
 	}

@@ -16,13 +16,30 @@ func (s *Scheduler) Lose(p *Part, reason string) error {
 	return err
 }
 
-// Provisional reports whether the member of a lost attempt, the part's n-th, can still decide how it ends. A repair, a
-// cancellation and the next attempt make the loss final.
-func (p *Part) Provisional(n int) bool {
+// Provisional reports whether the member of a lost attempt, the part's n-th, can still decide how it ends. A
+// cancellation and the next attempt make the loss final. So does a repair, unless it can be withdrawn, which
+// an attempt that has failed is no reason for.
+func (p *Part) Provisional(n int, failed bool) bool {
 	r := p.Run
-	return p.provisional && p.N == n && p.State >= Idle && r.repairedBy == nil && r.stopping == "" && !r.Job.deleted &&
-		(r.backfill == nil || !r.backfill.stopped)
+	return p.provisional && p.N == n && p.State >= Idle && r.stopping == "" && !r.Job.deleted &&
+		(r.backfill == nil || !r.backfill.stopped) && (r.repairedBy == nil || (!failed && p.withdrawsRepair()))
 }
+
+// withdrawsRepair reports whether the repair of a part's run still waits, and only for work that the part's member may
+// come back with.
+func (p *Part) withdrawsRepair() bool {
+	repair := p.Run.repairedBy
+	return repair.Phase != Closed && !slices.ContainsFunc(repair.Parts, func(o *Part) bool { return o.N > 0 }) &&
+		!slices.ContainsFunc(p.Run.Parts, func(o *Part) bool {
+			return o.outcome != Succeeded && (!o.provisional || o.Member != p.Member)
+		})
+}
+
+// StaysLost notes that the result of a part's n-th attempt has changed nothing.
+func (p *Part) StaysLost(n int) { p.provisional = p.provisional && p.N != n }
+
+// withdrawn reports whether a run is a repair that has given way to its original.
+func (r *Run) withdrawn() bool { return r.Reason == "resumed" }
 
 // Decides reports whether a result with that reason says more about an attempt than that it is lost.
 func Decides(reason string) bool {
@@ -30,9 +47,9 @@ func Decides(reason string) bool {
 }
 
 // ResumeAttempt takes back the loss of a part's n-th attempt, whose member has come back with it. Its process has run since
-// launched. If its run had ended, it is open again. It fails if the loss was final.
-func (s *Scheduler) ResumeAttempt(p *Part, n int, launched time.Duration) (err error) {
-	if !p.Provisional(n) && !p.Run.Recalled {
+// launched. If its run had ended, it is open again, and its repair is withdrawn. It fails if the loss was final.
+func (s *Scheduler) ResumeAttempt(p *Part, n int, launched time.Duration, failed bool) (err error) {
+	if !p.Provisional(n, failed) && !p.Run.Recalled {
 		err = errors.New("its loss was final")
 	}
 	if p.Run.Phase == Closed {
@@ -45,6 +62,14 @@ func (s *Scheduler) ResumeAttempt(p *Part, n int, launched time.Duration) (err e
 	p.provisional = false
 	p.resumed = true
 	p.stranded = false
+	if repair := p.Run.repairedBy; repair != nil {
+		p.Run.repairedBy = nil
+		for _, o := range repair.Parts {
+			o.State = Ended
+		}
+		s.close(repair, Skipped, "resumed")
+		s.settle()
+	}
 	return err
 }
 
