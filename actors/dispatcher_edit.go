@@ -69,9 +69,9 @@ func (d *Dispatcher) applyEdit(def *store.Definition) {
 		if a.job == nil || a.execution.GetUid() != def.Record.GetUid() {
 			continue
 		}
-		now := restartable(*a.job, a.id.N)
+		now := restartable(*a.job, a.execution, a.id)
 		if a.job.OnLost != orrery.OnLostWait {
-			now = now || def.Job.Overlap != orrery.OverlapAllow
+			now = now || limitsOverlap(def.Job)
 		}
 		if now != a.restartable {
 			d.env.Emit(ProbeRestartableAfter)

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -70,6 +71,34 @@ func TestItemsStartInOrderWithTheirValues(t *testing.T) {
 	k.succeeds(runs[0])
 	if x := k.execution(id); orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded || len(k.d.retries) > 0 {
 		t.Errorf("the execution is %v, and %d slots wait", x, len(k.d.retries))
+	}
+}
+
+func TestAnItemIsLeasedIfItsLossLetsAnotherStart(t *testing.T) {
+	two, one := orrery.Each{Shards: 2}, orrery.Parallel{N: 1}
+	for name, tt := range map[string]struct {
+		job    orrery.Job
+		leased [2]bool
+	}{
+		"only the last has no successor": {orrery.Job{Each: two, Parallel: one}, [2]bool{true, false}},
+		"all start at once":              {job: orrery.Job{Each: two}},
+		"stop_after skips the next":      {job: orrery.Job{Each: two, Parallel: one, StopAfter: 1}},
+		"the job waits for its member":   {job: orrery.Job{Each: two, Parallel: one, OnLost: orrery.OnLostWait}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := resourceHarness(t, nil, "m1")
+			k.put(tt.job)
+			k.trigger()
+			want := []string{"job 0/2", "job 1/2"}
+			runs := k.wantSent(want[:cmp.Or(tt.job.Parallel.N, 2)]...)
+			if len(runs) == 1 {
+				k.succeeds(runs[0])
+				runs = append(runs, k.wantSent(want[1])...)
+			}
+			if got := [2]bool{runs[0].GetRestartable(), runs[1].GetRestartable()}; got != tt.leased {
+				t.Errorf("restartable: %v, want %v", got, tt.leased)
+			}
+		})
 	}
 }
 

@@ -73,7 +73,7 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 			a.markedOrphan, a.leaseEnd = true, d.member(a.member).deadline
 		}
 		d.setOrphan(a, a.orphan || a.markedOrphan)
-		a.restartable = restartable(*a.job, a.id.N)
+		a.restartable = restartable(*a.job, x, a.id)
 		a.needs = je.Needs
 		d.running[orrery.UID(x.GetUid())]++
 		if reason := x.GetCancelling(); reason != "" {

@@ -251,13 +251,13 @@ func strayMayFinish(je store.JobExecution, ref *orrerypb.AttemptRef) bool {
 		return false // cancelled, or the job's settings are no longer known
 	}
 	job := je.Definition.Job
-	return job.Delivery != orrery.DeliveryExclusive || !restartable(job, int(ref.GetN()))
+	id, _ := wire.ToAttempt(ref)
+	return job.Delivery != orrery.DeliveryExclusive || !restartable(job, je.Execution, id)
 }
 
-// restartable reports whether another start could follow if a slot's n-th attempt is lost: by a
-// retry, because the overlap policy allows the job's next execution, or because another job gets its
-// resources.
-func restartable(job orrery.Job, n int) bool {
+// restartable reports whether another start could follow if an attempt is lost: by a retry, because the
+// job's next execution or its next slot gets the turn, or because another job gets its resources.
+func restartable(job orrery.Job, x *orrerypb.ExecutionRecord, id orrery.AttemptID) bool {
 	if job.OnLost == orrery.OnLostWait {
 		return false
 	}
@@ -266,8 +266,18 @@ func restartable(job orrery.Job, n int) bool {
 			return true
 		}
 	}
-	return job.Overlap != orrery.OverlapAllow ||
-		(job.OnLost == orrery.OnLostRetry && job.Retry.Again(n, orrery.OutcomeLost))
+	return limitsOverlap(job) || passesTurnOn(job, x.GetProgress(), id.Slot) ||
+		(job.OnLost == orrery.OnLostRetry && job.Retry.Again(id.N, orrery.OutcomeLost))
+}
+
+// limitsOverlap reports whether an execution of a job can keep another from starting.
+func limitsOverlap(job orrery.Job) bool {
+	return job.Overlap != orrery.OverlapAllow || job.MaxParallel > 0
+}
+
+// passesTurnOn reports whether the loss of a slot may let a later one start that parallel holds back. p may be nil.
+func passesTurnOn(job orrery.Job, p *orrerypb.Progress, slot int) bool {
+	return p.GetParallel() < p.GetSlots() && slot+1 < int(p.GetSlots()) && job.StopAfter != 1
 }
 
 func sortedFences[V any](m map[orrery.Fence]V) []orrery.Fence { return slices.Sorted(maps.Keys(m)) }
