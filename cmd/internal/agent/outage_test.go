@@ -101,6 +101,7 @@ func TestAWorkerComesBackWithWhatWasLost_long(t *testing.T) {
 	}
 	latest := func(job string) api.Execution {
 		all := decoded[[]api.Execution](s, "GET", "/v1/jobs/"+job+"/executions")
+		all = slices.DeleteFunc(all, func(x api.Execution) bool { return x.Repairs != "" })
 		return slices.MaxFunc(all, func(a, b api.Execution) int { return a.StartedAt.Compare(b.StartedAt) })
 	}
 	becomes := func(job, state string) {
@@ -126,10 +127,17 @@ func TestAWorkerComesBackWithWhatWasLost_long(t *testing.T) {
 	s.gets("/v1/executions/"+syncing+"/why", "may still come back with the result")
 	s.gets("/v1/attention?job=export", "which may come back with the result")
 	s.gets("/v1/attention?job=load", "which may come back with the result")
+	repairs := map[string]string{}
+	for _, job := range []string{"export", "sync"} {
+		repairs[job] = decoded[[]api.Execution](s, "POST", "/v1/executions/"+latest(job).ID+"/retry")[0].ID
+	}
 	s.until("the job after the loss", func() bool { return starts("tidy") == 1 })
 	s.until("the retry to be due", func() bool { return latest("charge").RetryAt.Before(time.Now()) })
 
 	line.setDown(false)
+	for _, id := range repairs {
+		s.gets("/v1/executions/"+id+"/why", "the member came back with the lost execution")
+	}
 	becomes("charge", "succeeded")
 	becomes("export", "succeeded")
 	s.until("the job after the success", func() bool { return starts("load") == 1 })
