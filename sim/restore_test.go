@@ -56,7 +56,7 @@ func TestWhatRunsAcrossARestore(t *testing.T) {
 		"a cancellation is lost":     {"at 5s run charge key k due 60s\nat 15s cancel booking charge key k\n" + rebuild, 1, "were cancelled"},
 		"a message is lost":          {"resource db capacity 1\njob hog at 3s takes 1m uses db=1\njob pack manually listens parcels uses db=1\nat 15s put message parcels\n" + rebuild, 1, "from the broker"},
 		"a held file is lost":        {"at 32s put file /in/a on m1\n" + rebuild + "at 55s delete file /in/a on m1\nat 60s rebuild", 0, "were gone"},
-		"a rebuilt cluster is lost":  {rebuild + "at 42s put message orders\nat 50s rebuild for 5s", 2, "does not know the cluster"},
+		"a rebuilt cluster is lost":  {rebuild + "at 42s put message orders\nat 50s rebuild for 5s", 1, ""},
 		"it saved a snapshot before": {rebuild + "at 47s put message orders\n" + again, 1, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -30,13 +30,6 @@ func (c backupTransaction) twinOf(run openRun) *execution {
 	return c.standIn(run.ExecutionRecord)
 }
 
-// isLostInBackup reports whether a run had ended as lost in the backup, and was resumed since. Its member will report
-// it again.
-func (c backupTransaction) isLostInBackup(run openRun) bool {
-	x := c.execution(run.Id)
-	return x != nil && x.closed() && x.CreatedNs == run.CreatedNs && isReopened(run.ExecutionRecord)
-}
-
 // carriedRun is a run of the replaced state, and what it has become.
 type carriedRun struct {
 	run  openRun
@@ -84,8 +77,6 @@ func (c backupTransaction) carryRuns() (runs []carriedRun) {
 			runs = append(runs, carriedRun{run: run})
 		case !c.Has(feature.Restores):
 			c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
-		case c.isLostInBackup(run):
-			c.nameExecution(restore.Continue, run.ExecutionRecord, "")
 		case twin == nil && c.execution(run.Id) != nil: // its member knows it by that id, so it cannot be followed
 			c.recordStopped(run, j)
 		case j != nil && j.Uid == run.Uid && c.plan.Own && c.as.Work.isSame(c.Tx, j.JobState):

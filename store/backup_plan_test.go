@@ -219,6 +219,9 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		s.do(t, "done 1 ok")
 		got, _ := r.into("OLD", s)
 		wantLines(t, bookingsOf(got, "charge"), "k succeeded")
+		if _, j := got.state.InForce("charge"); j.ErrorCount != 0 || j.SuccessCount != 1 {
+			t.Errorf("the job is %v", j)
+		}
 	})
 }
 

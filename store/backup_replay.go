@@ -56,7 +56,13 @@ func (c backupTransaction) replayEnds() {
 // one with its id, as the repair or the next job of one that the backup has. The caller must save a new one.
 func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *execution {
 	if x := c.execution(seen.Id); x != nil {
-		return ifElse(!x.closed() && x.CreatedNs == seen.CreatedNs && x.Uid == seen.Uid, x, nil)
+		if x.CreatedNs != seen.CreatedNs || x.Uid != seen.Uid {
+			return nil
+		}
+		if c.wasResumedSince(x, seen) {
+			c.reopen(x)
+		}
+		return ifElse(x.closed(), nil, x)
 	}
 	if j := c.job(seen.Uid); j == nil || j.Deleted || !c.Has(feature.Restores) {
 		return nil
@@ -74,6 +80,12 @@ func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *execution {
 		}
 	}
 	return nil
+}
+
+// wasResumedSince reports whether an execution had ended in the backup, and a member has come back with it since.
+func (c backupTransaction) wasResumedSince(x *execution, seen *orrerypb.ExecutionRecord) bool {
+	return isFailure(x.Outcome) && isReopened(seen) && seen.ClosedIndex != x.ClosedIndex &&
+		x.RepairedBy == 0 && x.def != nil && !c.job(x.Uid).Deleted && c.Has(feature.Restores)
 }
 
 // withID creates one execution under an id that is free.

@@ -65,7 +65,10 @@ func (e *Evidence) Add(row *orrerypb.ArchiveRow) {
 	if x == nil || (x.Id <= e.snapshot.GetLastExecution() && x.ClosedNs < e.snapshot.GetLastAtNs()) {
 		return
 	}
-	if execution.Reason(x.Reason) == execution.ReasonRestored { // an earlier restore has only guessed that end
+	switch execution.Reason(x.Reason) {
+	case execution.ReasonRestored: // an earlier restore has only guessed that end
+		return
+	case execution.ReasonResumed: // a withdrawn repair, whose original counts
 		return
 	}
 	if x.Root <= e.snapshot.GetLastExecution() && row.Number >= e.ends[x.Id].GetNumber() {

@@ -94,7 +94,8 @@ func hasParents(x *orrerypb.ExecutionRecord) bool { return len(x.GetParents()) >
 
 // isBroken reports whether an execution has ended without success, and a repair can take its place.
 func isBroken(x *orrerypb.ExecutionRecord) bool {
-	return x.GetClosedNs() != 0 && orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSucceeded && x.GetRepairedBy() == 0
+	return x.GetClosedNs() != 0 && orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSucceeded && x.GetRepairedBy() == 0 &&
+		orrery.Reason(x.GetReason()) != orrery.ReasonResumed
 }
 
 // toContinue returns a sentence, with a leading space, with the command that repairs an execution.
