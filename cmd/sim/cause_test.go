@@ -231,6 +231,7 @@ func TestCauseFindsNeededLines_long(t *testing.T) {
 		},
 		"ignore-lease": {
 			"tag m4 role=work",
+			"tag m5 role=work", // m4 itself gets no retry while it has the attempt
 			"job long every 30s takes 2m retries 3 backoff 1s overlap skip on role=work",
 			"at 40s partition m4 | rest for 1m40s",
 			"knob ignore-lease",

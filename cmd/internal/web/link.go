@@ -179,3 +179,30 @@ func withoutComments(source string) string {
 	}
 	return strings.Join(lines, "")
 }
+
+// A line break after needlessAfter, or before needlessBefore, ends no statement that would not end anyway.
+var (
+	needlessAfter  = regexp.MustCompile(`[;{(\[]\n$`)
+	needlessBefore = regexp.MustCompile(`^[})\]]`)
+)
+
+// withoutBreaks drops the needless line breaks from the result of withoutComments.
+func withoutBreaks(text string) string {
+	lines, inTemplate := slices.Collect(strings.Lines(text)), false
+	for i := 0; i+1 < len(lines); i++ {
+		if strings.Count(lines[i], "`")%2 == 1 {
+			inTemplate = !inTemplate
+		}
+		isNeedless := needlessAfter.MatchString(lines[i]) || needlessBefore.MatchString(lines[i+1])
+		if isNeedless && !inTemplate && !strings.Contains(lines[i], "//") {
+			lines[i] = strings.TrimSuffix(lines[i], "\n")
+		}
+	}
+	return strings.Join(lines, "")
+}
+
+// styleFiller matches a string, which stays, or else a comment or the spaces around punctuation that needs none.
+var styleFiller = regexp.MustCompile(`(?s)("[^"]*"|'[^']*')|\s*/\*.*?\*/\s*|;?\s*(\})\s*|\s*([{;,>])\s*|(:) `)
+
+// compactStyles returns a style sheet without what is only there for readers.
+func compactStyles(sheet string) string { return styleFiller.ReplaceAllString(sheet, "$1$2$3$4") }

@@ -104,3 +104,18 @@ func TestWrappedLinesAreJoined(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyNeedlessBreaksAreDropped(t *testing.T) {
+	const kept = "a = 1\nb = `x;\n}`; // why;\n"
+	got := withoutBreaks("if (a) {\nf([\nb\n]);\nreturn\n}\n" + kept + "g();\n")
+	if want := "if (a) {f([b]);return}\n" + kept + "g();\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestCompactStylesKeepTheirMeaning(t *testing.T) {
+	const sheet = "/* it's gone */\n.a :is(b, c) > d:hover { margin: calc(1px + 2px) 0; content: \"a, b; \"; } /* too */\n.e {\n}\n"
+	if got, want := compactStyles(sheet), `.a :is(b,c)>d:hover{margin:calc(1px + 2px) 0;content:"a, b; "}.e{}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

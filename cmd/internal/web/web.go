@@ -127,8 +127,8 @@ func newSite(folder fs.FS) (*site, error) {
 			styles += string(s.files[name].plain)
 		}
 	}
-	quoted, _ := json.Marshal(withoutComments(late))
-	rest += fmt.Sprintf(adoptStyles, quoted)
+	quoted, _ := json.Marshal(compactStyles(late))
+	rest = withoutBreaks(rest) + fmt.Sprintf(adoptStyles, quoted)
 	page := strings.ReplaceAll(string(s.files["index.html"].plain), "{version}", s.version)
 	s.files["index.html"] = newFile("index.html", []byte(page)).cached(cachePage)
 	s.files[restName] = newFile(restName, []byte(rest)).cached(immutable)
