@@ -167,7 +167,8 @@ func TestACopyEndsNoDoubt(t *testing.T) {
 	if c.diverged == 0 {
 		t.Error("its own copy has put it back in use")
 	}
-	if c = newComparerHarness("m1 m2 m3", 50); c.round("- a'") != VerdictUnknown {
+	c = newComparerHarness("m1 m2 m3", 50)
+	if c.round("- a'") != VerdictUnknown {
 		t.Error("its own copy has put it back in use after a restart")
 	}
 }

@@ -34,7 +34,8 @@ func (m *member) loseMachine() {
 	m.applyDegradations()
 }
 
-// leaveFormerCluster ends and forgets the attempts of a cluster that is lost, as an agent does when it moves to another.
+// leaveFormerCluster ends and forgets the attempts of a cluster that is lost, as an agent does when it moves to
+// another.
 func (m *member) leaveFormerCluster() {
 	if m.cluster == m.world.operator.cluster {
 		return

@@ -14,9 +14,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
 
-// A restore brings back no access that is known to be revoked. A cluster that restores its own backup knows all of that,
-// and keeps its roles, tokens, remote workers and secrets. Another takes those of the backup, less what the archive
-// has seen revoked.
+// A restore brings back no access that is known to be revoked. A cluster that restores its own backup knows all of
+// that, and keeps its roles, tokens, remote workers and secrets. Another takes those of the backup, less what the
+// archive has seen revoked.
 
 // revocations are the actions that may take access away. They reach the archive at once, for a rebuild to find.
 var revocations = []string{

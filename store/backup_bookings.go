@@ -15,8 +15,8 @@ import (
 )
 
 // A booking that waits in a backup may have run since, and so may a file or message that the backup has never heard of.
-// The replaced state and the archive are the witnesses. What they have seen run does not run again, and what they cannot
-// vouch for is held.
+// The replaced state and the archive are the witnesses. What they have seen run does not run again, and what they
+// cannot vouch for is held.
 
 // bookingID identifies a booking in the restored state.
 type bookingID struct {
@@ -70,7 +70,8 @@ func (c backupTransaction) settleBookings() {
 func (c backupTransaction) waitAgain(j *job, key string, b *orrerypb.Booking, x *orrerypb.ExecutionRecord) {
 	c.setBooking(j, key, &orrerypb.Booking{
 		AtNs: cmp.Or(x.DueNs, c.At), Values: x.Given, Continues: ifElse(x.Progress.GetSucceeded() > 0, x.Id, 0),
-		Dated: b.Dated, Date: b.Date, Source: b.Source, Member: b.Member, SeenBy: b.SeenBy, Author: b.Author, Body: b.Body,
+		Dated: b.Dated, Date: b.Date, Source: b.Source, Member: b.Member,
+		SeenBy: b.SeenBy, Author: b.Author, Body: b.Body,
 	})
 }
 
@@ -111,7 +112,8 @@ func (c backupTransaction) counterpart(replaced *replacedJob) *job {
 	return nil
 }
 
-// learnFromJob takes the bookings of a job of the replaced state. Those that wait there only continue in their own cluster.
+// learnFromJob takes the bookings of a job of the replaced state. Those that wait there only continue in their own
+// cluster.
 func (c backupTransaction) learnFromJob(replaced *replacedJob) {
 	if c.Knob("restore-forgets-keys") {
 		return
@@ -125,7 +127,8 @@ func (c backupTransaction) learnFromJob(replaced *replacedJob) {
 			c.nameBooking(restore.Drop, replaced.names[0], row.key, "")
 		case j == nil, c.bookings[bookingID{j.Uid, row.key}] == stillWaits:
 		case isWaiting(b):
-			if former := loadBooking(c.Tx, j.Uid, row.key); isWaiting(former) || (former == nil && c.makeSpaceForBooking()) {
+			former := loadBooking(c.Tx, j.Uid, row.key)
+			if isWaiting(former) || (former == nil && c.makeSpaceForBooking()) {
 				c.setBooking(j, row.key, b)
 				c.bookings[bookingID{j.Uid, row.key}] = stillWaits
 			}
@@ -163,7 +166,8 @@ func (c backupTransaction) learnRun(j *job, key string, b *orrerypb.Booking, con
 	c.setBooking(j, key, b)
 }
 
-// learnFromAudit notes what users have done to bookings since the backup. A booking that only the audit log has is lost.
+// learnFromAudit notes what users have done to bookings since the backup. A booking that only the audit log has is
+// lost.
 func (c backupTransaction) learnFromAudit() {
 	type name struct{ job, key string }
 	last, order := map[name]certainty{}, []name(nil)

@@ -21,8 +21,8 @@ func (c backupTransaction) nameExecution(effect restore.Effect, x *orrerypb.Exec
 	c.plan.Add(change, strconv.FormatUint(x.Id, 10))
 }
 
-// twinOf returns the execution of the backup that is an earlier point of a run, or nil. For a run that has started in the
-// backup's own cluster, that may be a new one: see [backupTransaction.standIn].
+// twinOf returns the execution of the backup that is an earlier point of a run, or nil. For a run that has started in
+// the backup's own cluster, that may be a new one: see [backupTransaction.standIn].
 func (c backupTransaction) twinOf(run openRun) *execution {
 	if c.execution(run.Id) == nil && !(c.plan.Own && hasSlots(run.ExecutionRecord)) {
 		return nil
@@ -126,8 +126,8 @@ func (c backupTransaction) carryDefinition(run openRun, j *job) *Definition {
 	}
 }
 
-// carry stores a run as an execution of a job. It takes the place of its twin in a chain or a backfill. Without one, the
-// backup knows nothing of those, and it begins a chain of its own.
+// carry stores a run as an execution of a job. It takes the place of its twin in a chain or a backfill. Without one,
+// the backup knows nothing of those, and it begins a chain of its own.
 func (c backupTransaction) carry(run openRun, j *job, twin *execution) *execution {
 	x := &execution{ExecutionRecord: protobuf.CloneOf(run.ExecutionRecord), def: c.carryDefinition(run, j)}
 	x.Uid = j.Uid

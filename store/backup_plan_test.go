@@ -303,7 +303,7 @@ func TestAStandbyDoesNotVouchForItsOriginal(t *testing.T) {
 	drill := backUp(t, original)
 	standby, _ := drill.into("NEW", scripted(t))
 	if w := standby.state.Watches()[0].Watch; w.TakenOverNs != ns(time.Hour) {
-		t.Errorf("the members are told %v", w)
+		t.Errorf("the members get %v", w)
 	}
 	drill.at = 3 * time.Hour
 	_, plan := drill.into("NEW", standby)
@@ -373,7 +373,7 @@ func TestFilesFromBeforeARestoreAreHeld(t *testing.T) {
 	rebuilt, plan := r.into("NEW", scripted(t))
 	wantLines(t, plan, "hold trigger load", "revive job load")
 	if w := rebuilt.state.Watches()[0].Watch; !slices.Equal(w.FormerClusters, []string{"OLD"}) || w.DoubtUntilNs == 0 {
-		t.Errorf("the members are told %v", w)
+		t.Errorf("the members get %v", w)
 	}
 	again, _ := r.into("NEW", rebuilt)
 	wantLines(t, arrive(again), "before held", "old-member held")

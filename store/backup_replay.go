@@ -52,8 +52,8 @@ func (c backupTransaction) replayEnds() {
 	}
 }
 
-// standIn returns the open execution that stands for one of a witness, or nil: itself at an earlier point, or else a new
-// one with its id, as the repair or the next job of one that the backup has. The caller must save a new one.
+// standIn returns the open execution that stands for one of a witness, or nil: itself at an earlier point, or else a
+// new one with its id, as the repair or the next job of one that the backup has. The caller must save a new one.
 func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *execution {
 	if x := c.execution(seen.Id); x != nil {
 		if x.CreatedNs != seen.CreatedNs || x.Uid != seen.Uid {

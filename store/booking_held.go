@@ -103,8 +103,8 @@ func (c *transaction) releaseBooking(j *job, key string, b *orrerypb.Booking, no
 	forgetHeld(j)
 }
 
-// continueItems limits the run of a booking to the items that had not succeeded when a restore cancelled its last one. If
-// that has left the history, all run.
+// continueItems limits the run of a booking to the items that had not succeeded when a restore cancelled its last one.
+// If that has left the history, all run.
 func (c *transaction) continueItems(x *execution, b *orrerypb.Booking) {
 	if b.Continues == 0 {
 		return

@@ -100,7 +100,8 @@ const (
 	EventAttemptOrphaned  = "attempt_orphaned"  // another machine has its member's name, and it may still run
 	EventAttemptFound     = "attempt_found"     // its own machine has the name again
 
-	// It is no longer lost, and its execution is open: its member is back with it. If that has its result, its end follows.
+	// It is no longer lost, and its execution is open: its member is back with it. If that has its result, its end
+	// follows.
 	EventAttemptResumed = "attempt_resumed"
 
 	EventOutboxAdded   = "outbox_added"   // a chain decision is due: job is the child; parent, root

@@ -107,7 +107,8 @@ func (c *transaction) reopenBackfill(x *execution) {
 	})
 }
 
-// failsOnSameDate reports whether the history has another run of an execution's job and backfill that left its date undone.
+// failsOnSameDate reports whether the history has another run of an execution's job and backfill that left its date
+// undone.
 func (c *transaction) failsOnSameDate(x *execution) bool {
 	return slices.ContainsFunc(keptIDs(c.Tx, x.Uid), func(id uint64) bool {
 		if id == x.Id || id < x.Backfill {

@@ -55,7 +55,8 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 }
 
 // backOff makes a slot wait for its next attempt. The state stores a duration, so a change of
-// leaders and clocks at most doubles the wait. After a resumed attempt, the back-off that began with its loss continues.
+// leaders and clocks at most doubles the wait. After a resumed attempt, the back-off that began with its loss
+// continues.
 func (c *transaction) backOff(x *execution, i int) {
 	slot := c.slot(x, i)
 	slot.State = uint32(orrery.StateBackoff)

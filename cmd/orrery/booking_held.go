@@ -75,7 +75,8 @@ func (a heldAction) settleJob(ctx context.Context, c *client.Client, job string,
 	}
 }
 
-// settleCluster settles the held bookings of all jobs. One that fails, such as another team's, does not stop the others.
+// settleCluster settles the held bookings of all jobs. One that fails, such as another team's, does not stop the
+// others.
 func (a heldAction) settleCluster(ctx context.Context, c *client.Client, report io.Writer) error {
 	entries, err := c.Attention(ctx, "")
 	if err != nil {

@@ -121,7 +121,9 @@ func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string)
 }
 
 // preview prints the plan of a restore. It fails if the restore must not follow.
-func (f restoreFlags) preview(ctx context.Context, c *client.Client, path string, how api.RestoreOptions, w io.Writer) error {
+func (f restoreFlags) preview(
+	ctx context.Context, c *client.Client, path string, how api.RestoreOptions, w io.Writer,
+) error {
 	snapshot, err := os.Open(path)
 	if err != nil {
 		return err

@@ -11,7 +11,8 @@ import (
 )
 
 // Evidence is what the rows of an archive say of the time since a snapshot. It keeps only what a restore needs, so its
-// size grows with the jobs, the bookings and the audit log, and not with the due times. It is not safe for concurrent use.
+// size grows with the jobs, the bookings and the audit log, and not with the due times. It is not safe for concurrent
+// use.
 type Evidence struct {
 	Archive  string   // its address
 	Warnings []string // what could not be read, in sentences
@@ -141,8 +142,8 @@ func LastIDIn(e *Evidence) uint64 { return e.lastID }
 // JobsIn returns what each job has run, by uid. It must not be modified.
 func JobsIn(e *Evidence) map[uint64]*JobEvidence { return e.jobs }
 
-// EndsIn returns the ends of the snapshot's executions, of their repairs and of the jobs after them, by id. They must not
-// be modified.
+// EndsIn returns the ends of the snapshot's executions, of their repairs and of the jobs after them, by id. They must
+// not be modified.
 func EndsIn(e *Evidence) (ends []*orrerypb.ExecutionRecord) {
 	for _, id := range slices.Sorted(maps.Keys(e.ends)) {
 		ends = append(ends, e.ends[id].GetExecution())

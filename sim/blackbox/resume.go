@@ -8,7 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
-// versionsKept is how many versions of a job the cluster keeps. A run that has ended cannot continue under an older one.
+// versionsKept is how many versions of a job the cluster keeps. A run that has ended cannot continue under an older
+// one.
 const versionsKept = 20
 
 // resumeForResults requires that results end the attempts whose loss is provisional. Successes come first, since they

@@ -152,8 +152,8 @@ func (h *History) clusters() (all []*History) {
 	return all
 }
 
-// withDistinctIDs returns a history whose processes and answers tell executions with the same id apart. Two clusters that
-// are built from one snapshot issue the same ids, unless the archive prevents it.
+// withDistinctIDs returns a history whose processes and answers tell executions with the same id apart. Two clusters
+// that are built from one snapshot issue the same ids, unless the archive prevents it.
 func (h *History) withDistinctIDs() *History {
 	const apart = 1 << 56 // above all real ids
 	created := map[orrery.ExecutionID][]time.Duration{}
@@ -189,8 +189,8 @@ func (h *History) withDistinctIDs() *History {
 	return &all
 }
 
-// epoch returns the history between the break with an index and the next. It leaves out the processes of executions that
-// are older, and the answers to older requests.
+// epoch returns the history between the break with an index and the next. It leaves out the processes of executions
+// that are older, and the answers to older requests.
 func (h *History) epoch(i int) *History {
 	b, e := h.Breaks[i], *h.until(i + 1)
 	e.log = nil
@@ -224,8 +224,8 @@ func (h *History) epoch(i int) *History {
 	return &e
 }
 
-// jumpedAfterRestore reports whether a write follows the version that a restored job had when the epoch began, and has a
-// number that the job has never had in this cluster.
+// jumpedAfterRestore reports whether a write follows the version that a restored job had when the epoch began, and has
+// a number that the job has never had in this cluster.
 func (h *History) jumpedAfterRestore(write *orrerypb.Event, former uint64) bool {
 	if h.Opening == nil || h.Opening.Meta.GetRestored() == nil || write.GetVersion() <= former {
 		return false

@@ -204,8 +204,8 @@ func (e *errands) checkKept(x *errand) (unknowable string) {
 	return ""
 }
 
-// isAccountedFor reports whether an errand is pending, a person has withdrawn it or its job, its execution has ended, or
-// a plan has named its end.
+// isAccountedFor reports whether an errand is pending, a person has withdrawn it or its job, its execution has ended,
+// or a plan has named its end.
 func (e *errands) isAccountedFor(x *errand) bool {
 	return slices.Contains(e.Bookings, Booking{Job: x.job, Key: x.key, Pending: true}) ||
 		x.withdrawn != nil || anyBetween(e.deleted[x.job], x.accepted, e.End) ||
@@ -239,8 +239,8 @@ func (e *errands) isAcked(x *errand) bool {
 // after failures, and a few scans.
 const offerTakes = time.Minute
 
-// addUnbooked adds the files and messages that the jobs at the end must have taken, whether or not a log has them: those
-// that came after the last edit of their job, and that a healthy member has been able to take.
+// addUnbooked adds the files and messages that the jobs at the end must have taken, whether or not a log has them:
+// those that came after the last edit of their job, and that a healthy member has been able to take.
 func (e *errands) addUnbooked() {
 	last := &checker{History: e.History}
 	if n := len(e.Breaks); n > 0 {

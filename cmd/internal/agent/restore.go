@@ -87,7 +87,8 @@ func (b backend) readEvidence(ctx context.Context, at archive.Location, backup *
 	return evidence
 }
 
-// checkWriter refuses an archive that is known to be of another cluster than a backup: its ids and keys mean other runs.
+// checkWriter refuses an archive that is known to be of another cluster than a backup: its ids and keys mean other
+// runs.
 func checkWriter(ctx context.Context, bucket archive.Bucket, backup *store.State) error {
 	snapshot := backup.Snapshot()
 	defer snapshot.Close()
@@ -102,8 +103,8 @@ func checkWriter(ctx context.Context, bucket archive.Bucket, backup *store.State
 	return nil
 }
 
-// countersOf returns the counters that a backup had when it was taken. The command line may have raised them above those
-// of a later cluster, and what lies in between is evidence too.
+// countersOf returns the counters that a backup had when it was taken. The command line may have raised them above
+// those of a later cluster, and what lies in between is evidence too.
 func countersOf(backup *store.State) *orrerypb.StateMeta {
 	meta := backup.Meta()
 	lowered := func(counter, kept uint64) uint64 {

@@ -13,7 +13,9 @@ import (
 
 // ReadEvidence returns what an archive knows of the time since a snapshot with these counters. firstOpen is the lowest
 // id of its open executions, or 0. If some of that cannot be read before ctx ends, the page says why. It has no rows.
-func ReadEvidence(ctx context.Context, b Bucket, snapshot *orrerypb.StateMeta, firstOpen uint64) (*restore.Evidence, Page) {
+func ReadEvidence(
+	ctx context.Context, b Bucket, snapshot *orrerypb.StateMeta, firstOpen uint64,
+) (*restore.Evidence, Page) {
 	evidence, reader := restore.NewEvidence(snapshot), NewReader(b)
 	var mu sync.Mutex
 	collect := func(row *orrerypb.ArchiveRow) bool {

@@ -161,7 +161,8 @@ func (h kafkaHeir) firstAfter(ctx context.Context, at time.Time) (kafkaOffsets, 
 	return offsets, nil
 }
 
-// commit sets offsets of the job's group. The broker refuses that once the group has a member, which has done it already.
+// commit sets offsets of the job's group. The broker refuses that once the group has a member, which has done it
+// already.
 func (h kafkaHeir) commit(ctx context.Context, offsets kafkaOffsets) error {
 	topic := kmsg.OffsetCommitRequestTopic{Topic: *h.topic.Topic, TopicID: h.topic.TopicID}
 	for _, number := range slices.Sorted(maps.Keys(offsets)) {

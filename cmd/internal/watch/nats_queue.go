@@ -13,8 +13,8 @@ import (
 )
 
 // A work queue permits one consumer for a subject, so a rebuilt cluster must delete that of the former one, and a copy
-// of a living cluster must not. The server cannot tell them apart: a member that holds a message for a paused job looks like
-// one that has died with it. So members write into their consumer that they are alive.
+// of a living cluster must not. The server cannot tell them apart: a member that holds a message for a paused job looks
+// like one that has died with it. So members write into their consumer that they are alive.
 
 const (
 	// natsAliveEvery is how often one of the members writes that. Each time is a change of the server's configuration.
@@ -63,7 +63,9 @@ func lastUse(c *jetstream.ConsumerInfo) time.Time {
 
 // takeQueueOver deletes those of the consumers that a former cluster has left on the subject. The queue keeps their
 // messages. A cluster that has outlived the restore keeps its consumer however long it is silent: it may only be down.
-func (l *natsListener) takeQueueOver(ctx context.Context, queue jetstream.Stream, found []*jetstream.ConsumerInfo) error {
+func (l *natsListener) takeQueueOver(
+	ctx context.Context, queue jetstream.Stream, found []*jetstream.ConsumerInfo,
+) error {
 	var abandoned []string
 	for _, c := range found {
 		switch used := lastUse(c); {
@@ -96,7 +98,8 @@ func (l *natsListener) freeQueue(
 	ctx context.Context, queue jetstream.Stream, past natsPast, found []*jetstream.ConsumerInfo,
 ) error {
 	if past.Until != 0 && !past.isVouchedFor() {
-		// Another member may have just deleted the former consumer. Then only that one knows the past, and must come first.
+		// Another member may have just deleted the former consumer. Then only that one knows the past, and must come
+		// first.
 		select {
 		case <-ctx.Done():
 		case <-time.After(natsFirstPull):

@@ -93,9 +93,11 @@ func (l *natsListener) metadata(has map[string]string, past natsPast) map[string
 	return all
 }
 
-// lookBack returns what a stream's consumers say of the time before the restore, and those that may have been this job's.
-// Without the permission to see them it knows less, or nothing. Other errors may pass, and are returned.
-func (l *natsListener) lookBack(ctx context.Context, stream jetstream.Stream) (natsPast, []*jetstream.ConsumerInfo, error) {
+// lookBack returns what a stream's consumers say of the time before the restore, and those that may have been this
+// job's. Without the permission to see them it knows less, or nothing. Other errors may pass, and are returned.
+func (l *natsListener) lookBack(
+	ctx context.Context, stream jetstream.Stream,
+) (natsPast, []*jetstream.ConsumerInfo, error) {
 	if l.trigger.GetTakenOverNs() == 0 {
 		return natsPast{}, nil, nil
 	}
@@ -137,8 +139,8 @@ func (l *natsListener) lookBack(ctx context.Context, stream jetstream.Stream) (n
 	return past, found, nil
 }
 
-// positionOf returns how far another consumer has come. One that is not known to be this job's only raises doubt: it may be
-// of a copy of the cluster, or of a rebuild that was lost too.
+// positionOf returns how far another consumer has come. One that is not known to be this job's only raises doubt: it
+// may be of a copy of the cluster, or of a rebuild that was lost too.
 func (l *natsListener) positionOf(c *jetstream.ConsumerInfo, workQueue bool) natsPosition {
 	at := natsPosition{Subject: c.Config.FilterSubject, Given: c.Delivered.Stream}
 	if c.Config.OptStartTime != nil {
@@ -173,7 +175,8 @@ func (l *natsListener) ranThisJob(c *jetstream.ConsumerInfo) bool {
 	return named || (l.isOfFormerCluster(c) && uid >= l.trigger.GetUid())
 }
 
-// isOfFormerCluster goes by a consumer's metadata. The end of a cluster's id changes when it recovers from a lost quorum.
+// isOfFormerCluster goes by a consumer's metadata. The end of a cluster's id changes when it recovers from a lost
+// quorum.
 func (l *natsListener) isOfFormerCluster(c *jetstream.ConsumerInfo) bool {
 	owner, _, _ := strings.Cut(c.Config.Metadata[natsClusterKey], "-")
 	return slices.ContainsFunc(l.trigger.GetFormerClusters(), func(cluster string) bool {
@@ -185,7 +188,9 @@ func (l *natsListener) isOfFormerCluster(c *jetstream.ConsumerInfo) bool {
 var isGroupIdentity = regexp.MustCompile(`^[0-9a-f]{8}$`).MatchString
 
 // namesakes returns the consumers that any cluster has made for a job with this name.
-func (l *natsListener) namesakes(ctx context.Context, stream jetstream.Stream) (all []*jetstream.ConsumerInfo, err error) {
+func (l *natsListener) namesakes(
+	ctx context.Context, stream jetstream.Stream,
+) (all []*jetstream.ConsumerInfo, err error) {
 	list := stream.ListConsumers(ctx)
 	for c := range list.Info() {
 		if identity, sameName := strings.CutPrefix(c.Name, l.groupPrefix()); sameName && isGroupIdentity(identity) {
@@ -196,7 +201,9 @@ func (l *natsListener) namesakes(ctx context.Context, stream jetstream.Stream) (
 }
 
 // formerConsumers returns the former clusters' consumers for today's subject, up to the first error.
-func (l *natsListener) formerConsumers(ctx context.Context, stream jetstream.Stream) (all []*jetstream.ConsumerInfo, err error) {
+func (l *natsListener) formerConsumers(
+	ctx context.Context, stream jetstream.Stream,
+) (all []*jetstream.ConsumerInfo, err error) {
 	for _, cluster := range slices.Backward(l.trigger.GetFormerClusters()) {
 		c, err := stream.Consumer(ctx, l.groupIn(cluster, l.subject))
 		if err == nil {
@@ -216,7 +223,9 @@ func (l *natsListener) isForbidden(err error) bool {
 
 // resumeAt returns the time before which the cluster that wrote the snapshot has left nothing to do; zero: unknown.
 // It only saves reading: the past decides about each later message.
-func (l *natsListener) resumeAt(ctx context.Context, stream jetstream.Stream, found []*jetstream.ConsumerInfo) time.Time {
+func (l *natsListener) resumeAt(
+	ctx context.Context, stream jetstream.Stream, found []*jetstream.ConsumerInfo,
+) time.Time {
 	i := slices.IndexFunc(found, func(c *jetstream.ConsumerInfo) bool { return c.Name == l.groupIn(l.writer(), l.subject) })
 	if i < 0 {
 		return time.Time{}

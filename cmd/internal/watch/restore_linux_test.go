@@ -32,7 +32,8 @@ func memberOf(t *testing.T, cluster string) *member {
 	return m
 }
 
-// restored returns a trigger as it is after a restore now. It has no doubt, as with --run-missed: that is for the store.
+// restored returns a trigger as it is after a restore now. It has no doubt, as with --run-missed: that is for the
+// store.
 func restored(trigger *orrerypb.WatchedTrigger, clusters ...string) *orrerypb.WatchedTrigger {
 	trigger = proto.CloneOf(trigger)
 	trigger.FormerClusters = clusters

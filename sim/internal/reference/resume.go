@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Lose records that an attempt is lost without a word from its member. That is provisional: see [Scheduler.ResumeAttempt]. It
-// fails if nothing explains the loss.
+// Lose records that an attempt is lost without a word from its member. That is provisional: see
+// [Scheduler.ResumeAttempt]. It fails if nothing explains the loss.
 func (s *Scheduler) Lose(p *Part, reason string) error {
 	retried := p.retried
 	err := s.Report(p, Result{Reason: reason})
@@ -46,8 +46,8 @@ func Decides(reason string) bool {
 	return !slices.Contains(lossReasons, reason) && reason != "start_deadline"
 }
 
-// ResumeAttempt takes back the loss of a part's n-th attempt, whose member has come back with it. Its process has run since
-// launched. If its run had ended, it is open again, and its repair is withdrawn. It fails if the loss was final.
+// ResumeAttempt takes back the loss of a part's n-th attempt, whose member has come back with it. Its process has run
+// since launched. If its run had ended, it is open again, and its repair is withdrawn. It fails if the loss was final.
 func (s *Scheduler) ResumeAttempt(p *Part, n int, launched time.Duration, failed bool) (err error) {
 	if !p.Provisional(n, failed) && !p.Run.Recalled {
 		err = errors.New("its loss was final")

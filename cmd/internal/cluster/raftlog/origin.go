@@ -109,7 +109,8 @@ type tracedSink struct {
 	own   bool // it has this server's state
 }
 
-// Close implements [raft.SnapshotSink]. The origin comes first, so that no crash leaves a copy that is not known as one.
+// Close implements [raft.SnapshotSink]. The origin comes first, so that no crash leaves a copy that is not known as
+// one.
 func (k *tracedSink) Close() error {
 	if k.own {
 		return k.SnapshotSink.Close()

@@ -1,6 +1,7 @@
 //go:build linux
 
-// Command natsbox is the NATS server of .ci/drill, and its client. The server has one stream, for the subject orders.new.
+// Command natsbox is the NATS server of .ci/drill, and its client. The server has one stream, for the subject
+// orders.new.
 //
 //	natsbox HOST serve DIR       runs the server until it is killed
 //	natsbox HOST publish BODY    stores a message

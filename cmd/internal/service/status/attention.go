@@ -110,15 +110,15 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 		next := &concern{Concern: one, open: one.Kind == attention.Waiting, noMember: one.Kind == attention.Unplaced}
 		if one.Kind == attention.Waiting || one.Kind == attention.Unplaced {
 			checked++
-			if checked <= maxChecked && !s.confirm(next, s.cluster) {
+			if checked <= maxChecked && !s.confirm(next) {
 				continue
 			}
 		}
 		s.concerns = append(s.concerns, next)
 	}
-	s.addUnplaceable(r, s.cluster, job)
+	s.addUnplaceable(r, job)
 	standing := r.member.Standing()
-	s.addTriggers(standing, s.cluster, job)
+	s.addTriggers(standing, job)
 	s.cut = cut
 	if standing.Undelivered != nil {
 		s.addUndelivered(standing.Undelivered(), job)
@@ -129,7 +129,8 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 
 // confirm checks a wait, or a due time without a member, against today's members, and corrects its kind. It returns
 // false if nothing is wrong.
-func (s *survey) confirm(k *concern, cluster explain.Cluster) bool {
+func (s *survey) confirm(k *concern) bool {
+	cluster := s.cluster
 	view, err := s.c.PeekJob(k.Job)
 	if err != nil {
 		return false // it was deleted since
@@ -178,7 +179,7 @@ func (s *survey) watched(name, only string) *orrerypb.JobView {
 }
 
 // addUnplaceable adds the jobs that will find no member at their next due time, unless they have already found none.
-func (s *survey) addUnplaceable(r *Reporter, cluster explain.Cluster, only string) {
+func (s *survey) addUnplaceable(r *Reporter, only string) {
 	names, known := []string{only}, map[string]bool{}
 	if only == "" {
 		names = nil
@@ -193,7 +194,7 @@ func (s *survey) addUnplaceable(r *Reporter, cluster explain.Cluster, only strin
 	}
 	for _, name := range names {
 		if view := s.watched(name, only); view != nil && !known[name] {
-			if why := lacksMember(cluster, view.GetState(), gateway.DefinitionOf(view)); why != "" {
+			if why := lacksMember(s.cluster, view.GetState(), gateway.DefinitionOf(view)); why != "" {
 				s.concerns = append(s.concerns, &concern{
 					Concern: store.ConcernOf(view.GetState(), attention.Unplaced, s.now),
 					why:     why,
@@ -213,9 +214,9 @@ func lacksMember(cluster explain.Cluster, state *orrerypb.JobState, job orrery.J
 }
 
 // addTriggers adds the first problem of each job's triggers.
-func (s *survey) addTriggers(standing gateway.Standing, cluster explain.Cluster, only string) {
+func (s *survey) addTriggers(standing gateway.Standing, only string) {
 	problems := map[string]string{}
-	for _, m := range slices.Backward(cluster.Members) {
+	for _, m := range slices.Backward(s.cluster.Members) {
 		for job, problem := range standing.Reports[m.Member].WatchProblems {
 			problems[job] = "on " + m.Member + ": " + problem
 		}
@@ -230,7 +231,7 @@ func (s *survey) addTriggers(standing gateway.Standing, cluster explain.Cluster,
 			continue
 		}
 		if why == "" {
-			if why = cluster.Unwatched(gateway.DefinitionOf(view)); why == "" {
+			if why = s.cluster.Unwatched(gateway.DefinitionOf(view)); why == "" {
 				continue // a member is about to take them
 			}
 			why = "no member watches its triggers: " + why
