@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -75,7 +76,7 @@ func (r *restorer) knowsIDs() bool { return r.state.backupOf != "" && r.as.With.
 
 // isBackupOf reports whether the backup names a cluster.
 func (r *restorer) isBackupOf(cluster string) bool {
-	return snapshotfile.SameCluster(cluster, r.state.backupOf)
+	return clusterid.SameCluster(cluster, r.state.backupOf)
 }
 
 // sawAll reports whether the replaced state has seen all that ran since the backup. A cluster that it was restored

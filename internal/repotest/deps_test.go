@@ -26,6 +26,7 @@ const module = "github.com/orrery-scheduler/orrery"
 // domain through the root.
 var mayImport = map[string][]string{
 	"internal/check":        {},
+	"internal/clusterid":    {},
 	"internal/instrument":   {},
 	"internal/feature":      {},
 	"internal/fixedseed":    {},
@@ -74,7 +75,7 @@ var mayImport = map[string][]string{
 			"snapshot", "listing", "fired", "teams", "requests", "notices", "archive", "audit", "access", "secrets",
 		),
 		"internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule",
-		"internal/restore", "internal/snapshotfile"),
+		"internal/clusterid", "internal/restore", "internal/snapshotfile"),
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {

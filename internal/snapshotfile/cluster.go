@@ -2,7 +2,6 @@ package snapshotfile
 
 import (
 	"io"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -12,13 +11,6 @@ func ClusterOf(from io.Reader) string {
 	var h orrerypb.SnapshotHeader
 	_ = NewReader(from).ReadHeader(&h) // h stays empty
 	return h.Cluster
-}
-
-// SameCluster reports whether two ids are of one cluster. The end of an id changes when it recovers from a lost quorum.
-func SameCluster(a, b string) bool {
-	a, _, _ = strings.Cut(a, "-")
-	b, _, _ = strings.Cut(b, "-")
-	return a == b
 }
 
 // NameCluster copies a snapshot, and writes the id of its cluster into the header. Releases up to 1.1.0 ignore that.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 )
 
 // workerKeyFile has the key of a remote worker, in its data directory.
@@ -44,7 +45,7 @@ func (m *remoteWorker) openWorkerKey(context.Context) error {
 
 // admitted records the admission of a remote worker. In another cluster, it first starts over as any agent does.
 func (m *remoteWorker) admitted(a link.Admission) error {
-	if own := m.file.get().Cluster; own != "" && !sameOrigin(own, a.Cluster) {
+	if own := m.file.get().Cluster; own != "" && !clusterid.SameCluster(own, a.Cluster) {
 		return movedError{a.Cluster}
 	}
 	m.save("after a restart this worker will follow any cluster that knows its key", func(n *memberState) {

@@ -2,12 +2,12 @@ package agent
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 )
 
 // syncClusterID records the id of this server's cluster and gossips it. A server whose log was wiped
@@ -80,13 +80,6 @@ func hasLiveServer(cluster string, members []gossip.Info) bool {
 	return false
 }
 
-// sameOrigin reports whether two cluster ids differ at most by recoveries from a lost quorum.
-func sameOrigin(before, after string) bool {
-	origin, _, _ := strings.Cut(before, "-")
-	same, _, _ := strings.Cut(after, "-")
-	return origin == same
-}
-
 // followCluster determines which cluster an agent belongs to.
 func (m *clusterMember) followCluster() {
 	own, members := m.file.get().Cluster, m.gossip.Members()
@@ -100,7 +93,7 @@ func (m *clusterMember) followCluster() {
 	}
 	switch next := nextCluster(own, members, time.Since(m.serverSeen)); {
 	case next == own:
-	case sameOrigin(own, next):
+	case clusterid.SameCluster(own, next):
 		m.setCluster(next)
 	default:
 		m.fail(movedError{next})

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -96,7 +97,7 @@ func checkWriter(ctx context.Context, bucket archive.Bucket, backup *store.State
 	cluster := snapshotfile.ClusterOf(bytes.NewReader(first))
 	writer := archive.WriterAt(ctx, bucket, time.Unix(0, backup.Meta().GetLastAtNs()))
 	lineage := append([]string{cluster}, backup.Meta().GetRestored().GetClusters()...)
-	isWriter := func(id string) bool { return snapshotfile.SameCluster(id, writer) }
+	isWriter := func(id string) bool { return clusterid.SameCluster(id, writer) }
 	if cluster != "" && writer != "" && !slices.ContainsFunc(lineage, isWriter) {
 		return errors.New("it is of another cluster than the snapshot, and is ignored")
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -187,7 +188,7 @@ func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func (s *Sender) clusterName() string {
 	name := s.hooks.Load().Cluster
 	if name == "" && s.cfg.Cluster != nil {
-		name, _, _ = strings.Cut(s.cfg.Cluster(), "-") // the suffix changes with a recovery from a lost quorum
+		name = clusterid.Origin(s.cfg.Cluster())
 	}
 	return name
 }

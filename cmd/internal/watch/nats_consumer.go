@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 )
 
 const (
@@ -163,13 +164,17 @@ func stoppedAt(ctx context.Context, stream jetstream.Stream, c *jetstream.Consum
 }
 
 // removeFormerConsumers frees a work queue of the idle consumers that block the subject, if this cluster made them for
-// a deleted job with the same name, or for a subject that was edited. The queue keeps their messages.
+// a deleted job with the same name, for a subject that was edited, or before it recovered from a lost quorum. The queue
+// keeps their messages.
 func (l *natsListener) removeFormerConsumers(ctx context.Context, queue jetstream.Stream) error {
 	var former []string
 	list := queue.ListConsumers(ctx)
 	for c := range list.Info() {
-		idle := c.NumWaiting+c.NumAckPending == 0 && c.TimeStamp.Sub(c.Created) > natsFirstPull
-		if idle && natsTrigger(l.subject).MayOverlap(natsTrigger(c.Config.FilterSubject)) && l.isFormer(c) {
+		pulled := c.NumWaiting > 0 || c.TimeStamp.Sub(c.Created) <= natsFirstPull
+		if pulled || !natsTrigger(l.subject).MayOverlap(natsTrigger(c.Config.FilterSubject)) {
+			continue
+		}
+		if l.predatesRecovery(c) || (c.NumAckPending == 0 && l.isFormer(c)) {
 			former = append(former, c.Name)
 		}
 	}
@@ -181,6 +186,13 @@ func (l *natsListener) removeFormerConsumers(ctx context.Context, queue jetstrea
 
 func natsTrigger(subject string) orrery.Trigger {
 	return orrery.Trigger{Kind: orrery.ExecutorNATS, Options: map[string]string{"subject": subject}}
+}
+
+// predatesRecovery reports whether this cluster has made a consumer for a job with this name while it had another id.
+// A lost server may have died with one of its messages.
+func (l *natsListener) predatesRecovery(c *jetstream.ConsumerInfo) bool {
+	owner := c.Config.Metadata[natsClusterKey]
+	return l.isNamesake(c) && owner != l.Cluster() && clusterid.SameCluster(owner, l.Cluster())
 }
 
 // isFormer reports whether a consumer has a name that this cluster would give it for this job, or for an earlier one

@@ -15,6 +15,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 )
 
 // After a restore, the positions of the former clusters' consumers tell which messages have run. The first member to
@@ -175,25 +177,28 @@ func (l *natsListener) ranThisJob(c *jetstream.ConsumerInfo) bool {
 	return named || (l.isOfFormerCluster(c) && uid >= l.trigger.GetUid())
 }
 
-// isOfFormerCluster goes by a consumer's metadata. The end of a cluster's id changes when it recovers from a lost
-// quorum.
+// isOfFormerCluster goes by a consumer's metadata.
 func (l *natsListener) isOfFormerCluster(c *jetstream.ConsumerInfo) bool {
-	owner, _, _ := strings.Cut(c.Config.Metadata[natsClusterKey], "-")
 	return slices.ContainsFunc(l.trigger.GetFormerClusters(), func(cluster string) bool {
-		origin, _, _ := strings.Cut(cluster, "-")
-		return origin == owner
+		return clusterid.SameCluster(cluster, c.Config.Metadata[natsClusterKey])
 	})
 }
 
 var isGroupIdentity = regexp.MustCompile(`^[0-9a-f]{8}$`).MatchString
 
-// namesakes returns the consumers that any cluster has made for a job with this name.
+// isNamesake reports whether any cluster has made a consumer for a job with this name.
+func (l *natsListener) isNamesake(c *jetstream.ConsumerInfo) bool {
+	identity, sameName := strings.CutPrefix(c.Name, l.groupPrefix())
+	return sameName && isGroupIdentity(identity)
+}
+
+// namesakes returns the consumers of a stream for which isNamesake holds.
 func (l *natsListener) namesakes(
 	ctx context.Context, stream jetstream.Stream,
 ) (all []*jetstream.ConsumerInfo, err error) {
 	list := stream.ListConsumers(ctx)
 	for c := range list.Info() {
-		if identity, sameName := strings.CutPrefix(c.Name, l.groupPrefix()); sameName && isGroupIdentity(identity) {
+		if l.isNamesake(c) {
 			all = append(all, c)
 		}
 	}

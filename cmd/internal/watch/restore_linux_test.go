@@ -268,6 +268,18 @@ func TestAJobThatTheSnapshotLacksGetsItsWorkQueueBack(t *testing.T) {
 	m.expect(trigger, "3 doubtful")
 }
 
+func TestAClusterKeepsItsWorkQueueThroughARecovery(t *testing.T) {
+	w := newNATSWorld(t)
+	queue, trigger := w.lostWith(jetstream.WorkQueuePolicy)
+	w.leaveIdle(queue)
+	w.listeners.Wait()
+	w.cluster = "c-ABCD"
+	w.listen(trigger)
+	if got := w.take(trigger, 3); !slices.Equal(got, []string{"3", "4", "5"}) {
+		t.Errorf("the recovered cluster got %v", got)
+	}
+}
+
 func TestWhatNATSDoesNotTellIsInDoubt(t *testing.T) {
 	t.Parallel()
 	const list = "$JS.API.CONSUMER.LIST.>"

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 )
 
 // identity records which cluster a server belongs to. Raft compares logs by index and term only,
@@ -100,9 +102,8 @@ func (is *identity) recover(peers raft.Configuration) {
 	}
 	slices.Sort(names)
 	sum := sha256.Sum256([]byte(before + "\n" + strings.Join(names, "\n")))
-	origin, _, _ := strings.Cut(before, "-")
 	*is = identity{
-		Cluster: origin + "-" + base32.StdEncoding.EncodeToString(sum[:])[:4], Committed: true,
+		Cluster: clusterid.Origin(before) + "-" + base32.StdEncoding.EncodeToString(sum[:])[:4], Committed: true,
 		Recovers: true, Before: before,
 	}
 }
