@@ -31,7 +31,7 @@ func TestCommandsKnowOfHeldBookingsAndOfVersionsThatJump_long(t *testing.T) {
 	s.do("job run charge -p customer=42 --key inv-42", "inv-42 is held, .*"+list)
 	s.do("rehearse --day yesterday --for 3d", "^All 1 run") // the times of both bookings
 	if got := s.assistant("bookings", arguments{"job": "charge", "held": true}); !regexp.MustCompile(
-		`^KEY.*\ninv-42 .* held .*customer=42\n$`).MatchString(got) {
+		`^each may have run: .*\nKEY.*\ninv-42 .* held .*customer=42\n$`).MatchString(got) {
 		t.Errorf("an assistant reads:\n%s", got)
 	}
 
