@@ -333,6 +333,7 @@ func (l lossesProposed) settle(d *Dispatcher, p Proposed) {
 
 func (d *Dispatcher) cancelling(execution orrery.ExecutionID, reason orrery.Reason) {
 	d.rereadDueSlots(execution)
+	d.cancelTolerated(execution)
 	for _, a := range d.executions[execution] {
 		a.cancelling = reason
 		d.advanceAttempt(a)

@@ -16,7 +16,9 @@ import (
 // gets work: that work could be its retry, or a run that it excludes.
 //
 //	unread ──▶ reading ──▶ reporting ──Finish or Resume is applied──▶ forgotten
+//	              ├──────▶ tolerated: its loss is final, but it may finish unless its execution is cancelled
 //	              └──────▶ cancelled: the member gets work once it has reported the end, if that may still count
+//	                       or if a repair could start beside it
 
 // stray is an attempt that a member holds although the state does not count it as running.
 type stray struct {
@@ -24,7 +26,7 @@ type stray struct {
 	ref     *orrerypb.AttemptRef
 	step    strayStep
 	ended   bool // its member has a result
-	awaited bool // it is cancelled, but its result may still come first and end its slot
+	awaited bool // it is cancelled, but its member gets no work until it has ended
 	offered bool // a Resume was applied, with or without an effect
 }
 
@@ -34,6 +36,7 @@ const (
 	strayUnread    strayStep = iota // a tick has it read
 	strayReading                    // it is in Dispatcher.strays
 	strayReporting                  // its result or its Resume is on the way
+	strayTolerated                  // it runs on, and counts for nothing
 	strayCancelled                  // it must end
 )
 
@@ -46,11 +49,15 @@ func (d *Dispatcher) awaitsReport(m *member) bool {
 		return false
 	}
 	for _, s := range m.strays {
-		if s.step != strayCancelled || s.awaited {
+		if s.holdsUpMember() {
 			return true
 		}
 	}
 	return false
+}
+
+func (s *stray) holdsUpMember() bool {
+	return s.step != strayTolerated && (s.step != strayCancelled || s.awaited)
 }
 
 // addStrays adds those in a member's inventory.
@@ -113,7 +120,7 @@ func (d *Dispatcher) strayEnded(member string, ref *orrerypb.AttemptRef) (awaite
 		return false
 	}
 	s := m.strays[orrery.Fence(ref.GetFence())]
-	if s == nil || (s.step == strayCancelled && !s.awaited) || !d.resumes() {
+	if s == nil || !s.holdsUpMember() || !d.resumes() {
 		d.forgetStray(member, ref)
 		return false
 	}
@@ -140,6 +147,11 @@ func (d *Dispatcher) forgetStray(member string, ref *orrerypb.AttemptRef) {
 		return
 	}
 	delete(m.strays, fence)
+	d.offerWork(m)
+}
+
+// offerWork places waiting work once no stray holds up a member.
+func (d *Dispatcher) offerWork(m *member) {
 	if d.resumes() && !d.awaitsReport(m) {
 		d.capacityFreed = true
 		d.advance()
@@ -151,6 +163,17 @@ func (d *Dispatcher) cancelStrays(m *member) {
 	for _, fence := range sortedFences(m.strays) {
 		if s := m.strays[fence]; s.step == strayCancelled {
 			d.cancelStray(s)
+		}
+	}
+}
+
+// cancelTolerated cancels the strays of an execution that were left to finish.
+func (d *Dispatcher) cancelTolerated(id orrery.ExecutionID) {
+	for _, m := range d.membersByName() {
+		for _, fence := range sortedFences(m.strays) {
+			if s := m.strays[fence]; s.step == strayTolerated && s.ref.GetExecution() == uint64(id) {
+				d.cancelStray(s)
+			}
 		}
 	}
 }
@@ -177,7 +200,8 @@ func (d *Dispatcher) resolveStrays(id orrery.ExecutionID, je store.JobExecution)
 }
 
 // resolveStray cancels a running stray if another start could overlap with it, or if its execution was cancelled.
-// Otherwise it is resumed or, if its loss is final, may finish, and its result is added to its record.
+// Otherwise it is resumed. If the state refuses that, its loss is final: an exclusive one is cancelled too, and any
+// other may finish. Its result is then added to its record.
 func (d *Dispatcher) resolveStray(s *stray, je store.JobExecution) {
 	resumable := d.resumes() && s.isLastAndLost(je)
 	switch {
@@ -186,13 +210,20 @@ func (d *Dispatcher) resolveStray(s *stray, je store.JobExecution) {
 	case s.ended && resumable:
 		s.step = strayReporting
 	case !s.ended && !strayMayFinish(je, s.ref):
-		s.awaited = resumable && je.Definition != nil && je.Execution.GetCancelling() == ""
+		mayCount := je.Definition != nil && je.Execution.GetCancelling() == ""
+		s.awaited = resumable && (mayCount || je.Execution.GetRepairedBy() != 0)
 		d.cancelStray(s)
 		d.capacityFreed = d.capacityFreed || (d.resumes() && !s.awaited)
 	case resumable && !s.offered:
 		d.proposeResume(s)
-	default:
+	case s.ended || !d.resumes():
 		d.forgetStray(s.member.name, s.ref)
+	case resumable && je.Definition.Job.Delivery == orrery.DeliveryExclusive:
+		s.awaited = true
+		d.cancelStray(s)
+	default:
+		s.step = strayTolerated
+		d.offerWork(s.member)
 	}
 }
 

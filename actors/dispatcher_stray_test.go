@@ -96,3 +96,81 @@ func TestAWorkerResumesOnlyItsOwnAttempts(t *testing.T) {
 	k.finishes("w2", run, orrery.Result{Succeeded: true})
 	k.wantLost(id, orrery.ReasonSilent)
 }
+
+func (k *dispatcherHarness) repairs(r *orrerypb.Repair) orrery.ExecutionID {
+	k.t.Helper()
+	return orrery.ExecutionID(k.apply(&orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: r}}).GetExecution())
+}
+
+func TestAnExclusiveAttemptEndsBeforeItsRepairStarts(t *testing.T) {
+	for name, cancelled := range map[string]bool{"with other values": false, "after a cancellation": true} {
+		t.Run(name, func(t *testing.T) {
+			k := remoteHarness(t, orrery.Job{Tags: inBerlin, Params: orrery.Params{"x": {Default: new(string)}}}, "w1")
+			id, run := k.cutOff()
+			if cancelled {
+				k.cancels(id, orrery.ReasonUser)
+			}
+			repair := k.repairs(&orrerypb.Repair{
+				Execution: uint64(id), Values: &orrerypb.Values{Plain: map[string]string{"x": "2"}},
+			})
+			k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
+			k.passing(3*time.Second, "m1", "w1")
+			if len(heardBy[*orrerypb.CancelAttempt](k, "w1")) == 0 || len(k.runs("w1")) > 0 {
+				t.Fatalf("it was not stopped, or its member got %v beside it", k.runs("w1"))
+			}
+			k.finishes("w1", run, orrery.Result{Reason: orrery.ReasonSilent})
+			k.passing(time.Second, "m1", "w1")
+			k.wantLost(id, orrery.ReasonSilent)
+			k.wantSlot(repair, 0, orrery.StateRunning, 1, "w1")
+		})
+	}
+}
+
+func TestDeliveryDecidesAboutAnAttemptWhoseLossIsFinal(t *testing.T) {
+	for name, makeFinal := range map[string]func(*dispatcherHarness, uint64){
+		"marked as done": func(k *dispatcherHarness, id uint64) { k.repairs(&orrerypb.Repair{Execution: id, Done: true}) },
+		"its repair was cancelled": func(k *dispatcherHarness, id uint64) {
+			k.cancels(k.repairs(&orrerypb.Repair{Execution: id}), orrery.ReasonUser)
+		},
+	} {
+		for _, delivery := range []orrery.Delivery{orrery.DeliveryExclusive, orrery.DeliveryAtLeastOnce} {
+			t.Run(name+", "+delivery.String(), func(t *testing.T) {
+				k := remoteHarness(t, orrery.Job{Tags: inBerlin, Delivery: delivery}, "w1")
+				id, run := k.cutOff()
+				makeFinal(k, uint64(id))
+				k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
+				k.passing(3*time.Second, "m1", "w1")
+				stopped := len(heardBy[*orrerypb.CancelAttempt](k, "w1")) > 0
+				if stopped != (delivery == orrery.DeliveryExclusive) {
+					t.Errorf("stopped: %v", stopped)
+				}
+			})
+		}
+	}
+}
+
+func TestAnAttemptThatMayFinishHoldsUpNothingAndCanBeCancelled(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Delivery: orrery.DeliveryAtLeastOnce}, "w1")
+	id, run := k.cutOff()
+	k.repairs(&orrerypb.Repair{Execution: uint64(id), Done: true})
+	next := k.trigger()
+	k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
+	k.passing(time.Second, "m1", "w1")
+	k.wantSlot(next, 0, orrery.StateRunning, 1, "w1")
+	k.cancels(id, orrery.ReasonUser)
+	if len(heardBy[*orrerypb.CancelAttempt](k, "w1")) == 0 {
+		t.Error("it was not stopped")
+	}
+}
+
+func TestALostRunThatWasCancelledIsStoppedOnReturn(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Delivery: orrery.DeliveryAtLeastOnce}, "w1")
+	id, run := k.cutOff()
+	k.cancels(id, orrery.ReasonUser)
+	k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
+	k.passing(time.Second, "m1", "w1")
+	if len(heardBy[*orrerypb.CancelAttempt](k, "w1")) == 0 {
+		t.Error("it was not stopped")
+	}
+	k.wantLost(id, orrery.ReasonSilent)
+}

@@ -32,10 +32,14 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 	if x == nil {
 		return apply.Refuse(orrery.NotFound, "no execution %d", command.Execution)
 	}
+	reason := orrery.Reason(command.Reason)
+	if x.closed() && reason == orrery.ReasonUser && c.mayStillRun(x) {
+		c.cancelLost(x)
+		return &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id, Changed: true}
+	}
 	if x.closed() {
 		return apply.Refuse(orrery.Conflict, "execution %d is closed", x.Id)
 	}
-	reason := orrery.Reason(command.Reason)
 	if reason != orrery.ReasonUser && command.Revision != x.Revision {
 		return apply.Unchanged() // it has other timers now
 	}

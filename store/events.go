@@ -60,7 +60,7 @@ const (
 	// Closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause, lined.
 	EventSkipped = "skipped"
 
-	EventCancelling = "cancelling" // no further attempts: reason
+	EventCancelling = "cancelling" // no further attempts: reason; outcome, if it had ended with a lost attempt
 	EventMissed     = "missed"     // it did not start in time, and still may: reason, due, skipped_to
 	EventWatched    = "watched"    // it started, and is reported if it takes longer than for_ns
 	EventSlow       = "slow"       // it takes longer than for_ns

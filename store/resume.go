@@ -50,6 +50,9 @@ func (c *transaction) resumeForResult(item *orrerypb.FinishItem) {
 	if !c.Has(feature.Resume) || outcomeOf(item.Result) == orrery.OutcomeLost || c.missedStart(item.Result) {
 		return
 	}
+	if item.Result.GetReason() == string(orrery.ReasonSilent) {
+		return // the leader has stopped it because of its loss
+	}
 	x, i, a := c.attempt(item.Attempt)
 	if a == nil || !c.isOwnResult(item, a) || !c.isProvisional(x, i, a) {
 		return
@@ -68,6 +71,24 @@ func (c *transaction) isProvisional(x *execution, i int, a *orrerypb.AttemptReco
 	}
 	return x.Cancelling == "" && !c.cancellationOf(x).GetRunning() &&
 		!x.Elsewhere && x.def != nil && !c.job(x.Uid).Deleted && !c.Knob("lost-is-final")
+}
+
+// mayStillRun reports whether a closed execution has an attempt that was lost in silence, and that nothing has stopped.
+func (c *transaction) mayStillRun(x *execution) bool {
+	return c.Has(feature.Resume) && x.Cancelling == "" && !c.job(x.Uid).Deleted &&
+		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
+			last := lastAttempt(slot)
+			return last.GetReason() == string(orrery.ReasonSilent) && last.Result == nil
+		})
+}
+
+// cancelLost makes the losses of a closed execution final, so that the leader stops what still runs. The outcome stays,
+// like all that has followed from it.
+func (c *transaction) cancelLost(x *execution) {
+	x.Cancelling = string(orrery.ReasonUser)
+	c.save(x)
+	c.archive(x)
+	c.emitExecution(x, &orrerypb.Event{Kind: EventCancelling, Reason: x.Cancelling, Outcome: x.Outcome})
 }
 
 // resume takes back the loss of a slot's last attempt, and withdraws the repair of its execution.

@@ -96,6 +96,10 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 		if e.GetLate() {
 			j.staysLost(e.GetAttempt())
 		}
+	case "cancelling":
+		if r := j.runs[e.GetExecution()]; r != nil && r.Phase == reference.Closed {
+			j.ref.Cancel(r)
+		}
 	}
 	if r := j.runs[e.GetExecution()]; r != nil && r.Phase != reference.Closed {
 		j.recallChange(c, r, e)

@@ -106,6 +106,9 @@ func (t *checker) checkReturn(x *execution, a *attempt) {
 		t.wasReplaced(a.member) || a.lost.at < t.raised(resumedFrom) {
 		return
 	}
+	if p.Exclusive && p.Abandoned == 0 && !x.cancelled.happened() {
+		t.checkEndsBeforeRepair(x, p)
+	}
 	i := slices.IndexFunc(x.attempts, func(b *attempt) bool { return b.id.Slot == a.id.Slot && b.id.N == a.id.N+1 })
 	var next *attempt
 	if i >= 0 {
@@ -124,6 +127,18 @@ func (t *checker) checkReturn(x *execution, a *attempt) {
 	if due < min(p.until(), t.requiredUntil()) && t.InCore(a.member) && !t.mayBeFinal(x) {
 		t.violation(due, "attempt %v of %s still ran on %s at %s, long after that was back, but stayed lost",
 			a.id, x.job.name, a.member, moment(due))
+	}
+}
+
+// checkEndsBeforeRepair checks that the member of a lost, exclusive process has started no repair beside it.
+func (t *checker) checkEndsBeforeRepair(x *execution, lost *Process) {
+	for repair := x.repair(); repair != nil; repair = repair.repair() {
+		for _, p := range t.ledger().processes[repair.id] {
+			if p.Member == lost.Member && p.Started < lost.until() {
+				t.violation(p.Started, "attempt %v of %s started on %s at %s, beside attempt %v, which it repairs",
+					p.Attempt, p.Job, p.Member, moment(p.Started), lost.Attempt)
+			}
+		}
 	}
 }
 

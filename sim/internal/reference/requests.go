@@ -27,8 +27,12 @@ func (s *Scheduler) Boot(j *Job, member string) {
 	s.settle(j)
 }
 
-// Cancel stops a run at a user's request.
+// Cancel stops a run at a user's request. One that has ended keeps its outcome, and its losses are final.
 func (s *Scheduler) Cancel(r *Run) {
+	if r.Phase == Closed {
+		r.stopping = "user"
+		return
+	}
 	s.stop(r, "user")
 	s.settle(r.Job)
 }

@@ -143,7 +143,9 @@ func (c *changes) event(e *orrerypb.Event) {
 	case store.EventBackoffSet:
 		state = orrery.StateBackoff.String()
 	case store.EventCancelling:
-		state = orrery.StateCancelling.String()
+		if e.GetOutcome() == 0 { // one that has ended keeps its outcome
+			state = orrery.StateCancelling.String()
+		}
 	case store.EventExecutionClosed, store.EventSkipped:
 		outcome := orrery.Outcome(e.GetOutcome())
 		c.of(job).close(outcome)
