@@ -31,6 +31,9 @@ func (c *transaction) finish(command *orrerypb.Finish) *orrerypb.Answer {
 			answer.Changed = true
 		case attempt.Outcome == uint32(orrery.OutcomeLost) && attempt.Result == nil:
 			c.attachLate(x, i, attempt, item.Result)
+			if item.Result.GetSucceeded() && attempt == lastAttempt(c.slot(x, i)) {
+				c.leaveOutOfRepair(x, c.slot(x, i), item.Result)
+			}
 			answer.Changed = true
 		}
 	}

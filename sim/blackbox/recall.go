@@ -94,7 +94,7 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 		j.recallResume(c, e)
 	case "attempt_ended":
 		if e.GetLate() {
-			j.staysLost(e.GetAttempt())
+			j.staysLost(c, e)
 		}
 	case "cancelling":
 		if r := j.runs[e.GetExecution()]; r != nil && r.Phase == reference.Closed {

@@ -33,7 +33,7 @@ func (j *judge) resumeForResults(items []*orrerypb.FinishItem, e *effects) {
 		}
 	}
 	for _, late := range lates {
-		j.staysLost(late.GetAttempt())
+		j.staysLost(e.commit, late)
 	}
 }
 
@@ -43,7 +43,7 @@ func (j *judge) checkLate(late *orrerypb.Event, e *effects) {
 	if part == nil {
 		return
 	}
-	r, reason := part.Run, reportedReason(e.commit, late)
+	r, reason := part.Run, reportedResult(e.commit, late).Reason
 	outdated := r.Phase == reference.Closed && j.versions[r.Job.Version]-j.versions[r.Def] >= versionsKept
 	if part.Provisional(int(late.GetAttempt().GetN()), reason != "") && reference.Decides(reason) && !outdated {
 		j.breach("%s stayed lost, although %s came back with its result before another attempt was assigned",
@@ -52,10 +52,11 @@ func (j *judge) checkLate(late *orrerypb.Event, e *effects) {
 }
 
 // staysLost notes that a lost attempt has a late result.
-func (j *judge) staysLost(ref *orrerypb.AttemptRef) {
+func (j *judge) staysLost(c *promise.Commit, late *orrerypb.Event) {
+	ref := late.GetAttempt()
 	if part := j.attempts.lost[ref.GetFence()]; part != nil {
 		delete(j.attempts.lost, ref.GetFence())
-		part.StaysLost(int(ref.GetN()))
+		j.ref.StaysLost(part, int(ref.GetN()), reportedResult(c, late))
 	}
 }
 
@@ -100,14 +101,14 @@ func (j *judge) resumePart(part *reference.Part, ref *orrerypb.AttemptRef, faile
 	return err
 }
 
-// reportedReason returns the reason in the result behind a late end. The event has that of the loss.
-func reportedReason(c *promise.Commit, late *orrerypb.Event) string {
+// reportedResult returns the result behind a late end. The event has the reason of the loss.
+func reportedResult(c *promise.Commit, late *orrerypb.Event) reference.Result {
 	for _, command := range c.Entry.GetCommands() {
 		for _, item := range command.GetFinish().GetItems() {
 			if item.GetMember() == late.GetMember() && item.GetAttempt().GetFence() == late.GetAttempt().GetFence() {
-				return item.GetResult().GetReason()
+				return reference.Result{Reason: item.GetResult().GetReason(), Results: item.GetResult().GetResults()}
 			}
 		}
 	}
-	return late.GetReason()
+	return reference.Result{Reason: late.GetReason()}
 }

@@ -37,7 +37,7 @@ func (t *checker) itemsOf(x *execution) (all []item, ok bool) {
 		former, _ := t.itemsOf(old)
 		last := old.lastAttempts()
 		for slot, one := range former {
-			if a := last[slot]; a == nil || a.outcome != orrery.OutcomeSucceeded {
+			if a := last[slot]; a == nil || (a.outcome != orrery.OutcomeSucceeded && !t.leavesOut(x, a)) {
 				all = append(all, one)
 			}
 		}
@@ -71,6 +71,21 @@ func (t *checker) itemsOf(x *execution) (all []item, ok bool) {
 		}
 	}
 	return all, true
+}
+
+// leavesOut reports whether a lost attempt of the execution that x continues has reported a success while x, or a
+// repair between the two, waited for its first member.
+func (t *checker) leavesOut(x *execution, a *attempt) bool {
+	if a.outcome != orrery.OutcomeLost || !a.result.GetSucceeded() || a.ended.at < t.raised(resumedFrom) {
+		return false
+	}
+	for repair := x; repair != a.x; repair = repair.repairs {
+		if repair.hasItems() && repair.created.before(a.ended) && a.ended.before(repair.firstAssigned()) &&
+			a.ended.before(repair.closed) {
+			return true
+		}
+	}
+	return false
 }
 
 // continues returns the latest execution with slots among those that x repairs, or nil.

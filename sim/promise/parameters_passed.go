@@ -106,6 +106,14 @@ func (t *checker) resultsByPart(x *execution) map[string]map[string]string {
 	if x.hasItems() {
 		items, _ = t.itemsOf(x)
 	}
+	if old := x.continues(); old != nil && old.hasItems() && x.hasItems() {
+		former, _ := t.itemsOf(old)
+		for slot, a := range old.lastAttempts() {
+			if slot < len(former) && t.leavesOut(x, a) && len(a.result.GetResults()) > 0 {
+				all[former[slot].key] = a.result.GetResults()
+			}
+		}
+	}
 	last := x.lastAttempts()
 	for slot := range len(x.chosen) {
 		if a := last[slot]; a != nil {

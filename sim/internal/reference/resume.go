@@ -35,8 +35,28 @@ func (p *Part) withdrawsRepair() bool {
 		})
 }
 
-// StaysLost notes that the result of a part's n-th attempt has changed nothing.
-func (p *Part) StaysLost(n int) { p.provisional = p.provisional && p.N != n }
+// StaysLost notes the result of a part's n-th attempt, whose loss is final. A repair that has no member yet leaves out
+// an item that has succeeded, and succeeds if it has no other.
+func (s *Scheduler) StaysLost(p *Part, n int, result Result) {
+	if p.N != n {
+		return
+	}
+	p.provisional = false
+	repair := p.Run.repairedBy
+	for repair != nil && repair.Phase == Closed && len(repair.Parts) == 0 {
+		repair = repair.repairedBy
+	}
+	if result.Reason != "" || repair == nil || len(repair.Parts) > 0 || !repair.hasItems() || !repair.repairsItems() ||
+		!slices.Contains(repair.again, p.Item) {
+		return
+	}
+	repair.again = slices.DeleteFunc(slices.Clone(repair.again), func(item Item) bool { return item == p.Item })
+	repair.carried = append(repair.carried, &Part{Item: p.Item, Run: p.Run, result: result, outcome: Succeeded})
+	if len(repair.again) == 0 {
+		s.close(repair, Succeeded, "")
+		s.settle()
+	}
+}
 
 // withdrawn reports whether a run is a repair that has given way to its original.
 func (r *Run) withdrawn() bool { return r.Reason == "resumed" }
