@@ -24,7 +24,10 @@ func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
 	if !c.Has(feature.Alerts) || o.Ended == orrery.OutcomeSkipped {
 		return o
 	}
-	switch {
+	switch outdated := c.isOutdated(j, x); {
+	case outdated && isFailure(x.Outcome):
+		o.News = orrery.NewsFailure
+	case outdated:
 	case isFailure(x.Outcome):
 		o.News = orrery.NewsFailure
 		if len(x.Slots) == 0 && !x.Missed && x.Problem == "" {

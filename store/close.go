@@ -150,12 +150,15 @@ func (c *transaction) countEnd(j *job, x *execution) {
 	if outcome == orrery.OutcomeSkipped || c.droppedWithBackfill(x) {
 		return
 	}
-	if isFailure(x.Outcome) {
+	outdated, behindFailure := c.isOutdated(j, x), isFailure(c.newerOutcome(j, x))
+	if isFailure(x.Outcome) && !outdated {
 		c.s.jobIndex.streaks.add(failure{uid: j.Uid, at: c.At, first: !isFailure(j.LastOutcome)})
 	}
 	successes, errors := c.counterIncrements(x)
-	j.LastOutcome = uint32(outcome)
-	j.Partly = successes > 0 && errors > 0
+	if !outdated {
+		j.LastOutcome = uint32(outcome)
+		j.Partly = successes > 0 && errors > 0
+	}
 	j.SuccessCount += successes
 	j.ErrorCount += errors
 	if successes > 0 {
@@ -164,7 +167,7 @@ func (c *transaction) countEnd(j *job, x *execution) {
 	if errors > 0 {
 		j.LastErrorNs = c.At
 	}
-	if errors > 0 && outcome != orrery.OutcomeSucceeded && c.Has(feature.SkipsApart) {
+	if errors > 0 && outcome != orrery.OutcomeSucceeded && !behindFailure && c.Has(feature.SkipsApart) {
 		j.LastFailure = x.Id
 	}
 	c.saveJob(j)

@@ -22,10 +22,16 @@ func FailurePause(job *orrerypb.JobState) string {
 
 // countFailures pauses a job that has failed pause_after times in a row. Manual runs do not count, so
 // trying a fix never pauses a job. The pause ends with the success of any run that has begun during it, or of the
-// lost run that has caused it. An execution that is reopened has been counted.
+// lost run that has caused it. If a newer run has failed since, that one only lets the next success end the pause. An
+// execution that is reopened has been counted.
 func (c *transaction) countFailures(j *job, x *execution) {
 	switch {
 	case j.Deleted:
+	case x.Outcome == uint32(orrery.OutcomeSucceeded) && c.isOutdated(j, x):
+		if x.Pause != "" {
+			x.Pause = ""
+			j.PausedAfterFence = 0
+		}
 	case x.Outcome == uint32(orrery.OutcomeSucceeded):
 		j.Failures = 0
 		if isReopened(x.ExecutionRecord) && x.Pause != "" {

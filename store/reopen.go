@@ -16,6 +16,36 @@ import (
 // isReopened reports whether an execution has ended before. It may have ended again.
 func isReopened(x *orrerypb.ExecutionRecord) bool { return x.FormerOutcome != 0 }
 
+// isOutdated reports whether an execution that ends again must not count as its job's latest, because a newer run has
+// ended. A success after a newer success counts: it hides nothing, and its loss may still need a recovery.
+func (c *transaction) isOutdated(j *job, x *execution) bool {
+	newer := c.newerOutcome(j, x)
+	return isFailure(newer) || (newer != 0 && x.Outcome != newer)
+}
+
+// newerOutcome returns the outcome of the newest run in a job's history that has succeeded, has failed or was lost. It
+// returns 0 unless that run is newer than x, and x was reopened.
+func (c *transaction) newerOutcome(j *job, x *execution) (outcome uint32) {
+	if !isReopened(x.ExecutionRecord) {
+		return 0
+	}
+	newest := x.Id
+	for _, history := range []records.ByOwner{records.Runs, records.RunsAside} {
+		c.Tx.ScanDown(history.Of(j.Uid), "", func(key, _ string) bool {
+			id := records.LastNumber(key)
+			if id <= newest {
+				return false
+			}
+			if other := c.execution(id); isFailure(other.Outcome) || other.Outcome == uint32(orrery.OutcomeSucceeded) {
+				newest = id
+				outcome = other.Outcome
+			}
+			return true
+		})
+	}
+	return outcome
+}
+
 // reopen is the inverse of [transaction.close], for an execution that has failed or was lost. The caller must make one
 // of its slots run, and save it.
 func (c *transaction) reopen(x *execution) {

@@ -96,6 +96,7 @@ type jobHistories struct {
 	byAge  bool // to the version that keeps failures by age
 	older  map[uint64]bool
 	ended  map[uint64]bool // by execution
+	ends   map[uint64]int  // how often each has
 	until  uint64          // the first entry that removed executions because of age or total size; 0: none
 }
 
@@ -159,7 +160,9 @@ func (p *jobHistories) at(uid, index uint64) (past jobHistory, known bool) {
 }
 
 func (t *checker) readJobHistories() *jobHistories {
-	p := &jobHistories{byUID: map[uint64][]jobHistory{}, older: map[uint64]bool{}, ended: map[uint64]bool{}}
+	p := &jobHistories{
+		byUID: map[uint64][]jobHistory{}, older: map[uint64]bool{}, ended: map[uint64]bool{}, ends: map[uint64]int{},
+	}
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		for _, e := range c.Events {
@@ -232,7 +235,9 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 	case store.EventSkipped, store.EventExecutionClosed:
 		p.older[e.GetUid()] = p.older[e.GetUid()] || !p.raised
 		p.ended[e.GetExecution()] = true
-		change(func(past *jobHistory) { past.closed(e) })
+		newer := t.ledger().byID[orrery.ExecutionID(e.GetExecution())].newerAtEnd(p.ends[e.GetExecution()])
+		p.ends[e.GetExecution()]++
+		change(func(past *jobHistory) { past.closed(e, newer) })
 	case store.EventAttemptResumed:
 		if p.ended[e.GetExecution()] {
 			delete(p.ended, e.GetExecution())
@@ -241,14 +246,28 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 	}
 }
 
-func (p *jobHistory) closed(e *orrerypb.Event) {
+// newerAtEnd returns the field newer as of an execution's n-th end, counted from 0. x may be nil.
+func (x *execution) newerAtEnd(n int) orrery.Outcome {
+	switch {
+	case x == nil:
+		return orrery.OutcomeNone
+	case n < len(x.formerEnds):
+		return x.formerEnds[n].newer
+	}
+	return x.newer
+}
+
+// closed adds an end. One that comes again does not replace a newer failure as the latest.
+func (p *jobHistory) closed(e *orrerypb.Event, newer orrery.Outcome) {
 	switch {
 	case e.GetKind() == store.EventSkipped:
 		p.skips++
 		return
 	case e.GetOutcome() == uint32(orrery.OutcomeFailed), e.GetOutcome() == uint32(orrery.OutcomeLost):
-		p.failure = e.GetExecution()
-		p.void = false
+		if !isFailure(newer) {
+			p.failure = e.GetExecution()
+			p.void = false
+		}
 		if p.byAge {
 			p.failures = p.failures + 1
 			p.others = 0

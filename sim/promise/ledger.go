@@ -102,6 +102,7 @@ type job struct {
 	open       int   // executions, so far
 	over       point // it is ephemeral, has succeeded, and was not written since
 
+	cleared point          // its history, for the last time
 	ended   orrery.Outcome // outcome of the last execution
 	trouble orrery.News    // problems since the last success
 	missed  int64          // stamp of the last report of a missed run since the last success; 0: none
@@ -172,6 +173,8 @@ type element struct {
 // execution is one firing of a job.
 type execution struct {
 	undone point // when a state before version 7 made its due time due again
+
+	newer orrery.Outcome // if it has ended again: that of the newest run that had ended then; none unless that is newer
 
 	id          orrery.ExecutionID
 	job         *job

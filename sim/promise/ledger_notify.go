@@ -44,7 +44,7 @@ func (r *reader) requireEnd(x *execution) {
 	default:
 		r.requireNews(x, notificationCorrected, r.endOf(x))
 	}
-	if x.outcome != orrery.OutcomeSkipped && !x.dropped {
+	if x.outcome != orrery.OutcomeSkipped && !x.dropped && !x.outdated() {
 		x.job.ended = x.outcome
 	}
 }
@@ -91,15 +91,18 @@ func (r *reader) endOf(x *execution) orrery.Occasion {
 	if x.slow.happened() && x.formerEnds == nil {
 		x.job.slow--
 	}
-	switch x.outcome {
-	case orrery.OutcomeFailed, orrery.OutcomeLost:
+	switch {
+	case x.outdated() && isFailure(x.outcome):
+		o.News = orrery.NewsFailure
+	case x.outdated():
+	case isFailure(x.outcome):
 		o.News = orrery.NewsFailure
 		if len(x.attempts) == 0 && !x.missed.happened() &&
 			x.reason != orrery.ReasonParameters && !(x.fansOut() && (x.assigned || x.pinned)) {
 			o.News |= orrery.NewsMissed
 		}
 		r.trouble(x.job, o.News)
-	case orrery.OutcomeSucceeded:
+	case x.outcome == orrery.OutcomeSucceeded:
 		r.trouble(x.job, 0)
 		if x.job.slow == 0 && !(x.ofBackfill() && r.raised >= version7) {
 			o.Recovers = x.job.trouble

@@ -279,6 +279,8 @@ func (r *reader) event(e *orrerypb.Event) {
 		}
 		r.trouble(x.job, orrery.NewsSlow)
 		r.requireNews(x, store.NotificationSlow, orrery.Occasion{News: orrery.NewsSlow})
+	case store.EventHistoryCleared:
+		r.job(e).cleared = r.point
 	case store.EventCancelling:
 		if x := r.execution(e); !x.cancelled.happened() {
 			x.cancelled = r.point
@@ -604,6 +606,7 @@ func (r *reader) closed(e *orrerypb.Event) {
 	if r.fulfilled(x) {
 		x.job.over = r.point
 	}
+	x.newer = x.newerOutcome()
 	r.requireEnd(x)
 	if !r.predatesHistory(x) {
 		r.facts = append(r.facts, fact{point: r.point, closed: x})

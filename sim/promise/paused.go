@@ -189,7 +189,11 @@ func (t *checker) checkPauseAfter(j *job) {
 		if i == 0 || ends[i-1].closed.at < x.closed.at {
 			want = pausedAt(t.pointAt(x.closed.at - 1)) // a user may have resumed it
 		}
-		if x.outcome == orrery.OutcomeSucceeded {
+		if x.outcome == orrery.OutcomeSucceeded && x.outdated() {
+			if causes[x.id] {
+				began = point{} // any success ends the pause now
+			}
+		} else if x.outcome == orrery.OutcomeSucceeded {
 			older := len(x.attempts) > 0 && x.attempts[0].assigned.before(began) &&
 				began.happened() && t.raised(version7) < began.at
 			failures, want = 0, want && older && !causes[x.id]

@@ -51,6 +51,28 @@ func (r *reader) reopen(x *execution) {
 	r.mostOpen = max(r.mostOpen, r.open)
 }
 
+// newerOutcome returns, for an execution that has just ended again, the outcome of the newest later one that has
+// succeeded, has failed or was lost since the history was cleared.
+func (x *execution) newerOutcome() orrery.Outcome {
+	if x.formerEnds == nil {
+		return orrery.OutcomeNone
+	}
+	for _, y := range slices.Backward(x.job.executions) {
+		kept := y.closed.seq > x.job.cleared.seq
+		if y.id > x.id && kept && (isFailure(y.outcome) || y.outcome == orrery.OutcomeSucceeded) {
+			return y.outcome
+		}
+	}
+	return orrery.OutcomeNone
+}
+
+// outdated reports whether the end of an execution must not count as its job's latest.
+func (x *execution) outdated() bool {
+	return isFailure(x.newer) || (x.newer == orrery.OutcomeSucceeded && x.outcome != x.newer)
+}
+
+func isFailure(o orrery.Outcome) bool { return o == orrery.OutcomeFailed || o == orrery.OutcomeLost }
+
 // withFormerEnds returns the executions of a job, and a copy for each end that was taken back. The slice must not be
 // modified.
 func (j *job) withFormerEnds() []*execution {

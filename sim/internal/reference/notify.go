@@ -57,9 +57,10 @@ func (s *Scheduler) notifyEnd(r *Run) {
 		return
 	}
 	t, v := &r.Job.trouble, r.Def
-	recovery := r.Outcome == Succeeded && r.backfill == nil && t.any &&
+	latest := !s.outdated(r)
+	recovery := latest && r.Outcome == Succeeded && r.backfill == nil && t.any &&
 		!slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow && o.former == Open })
-	t.any = (t.any && !recovery) || r.failed()
+	t.any = (t.any && !recovery) || (latest && r.failed())
 	if recovery {
 		t.missed = 0
 	}

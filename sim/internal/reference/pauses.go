@@ -182,6 +182,12 @@ func (s *Scheduler) countFailure(r *Run) {
 	p := s.pause(name)
 	switch {
 	case j.deleted:
+	case r.Outcome == Succeeded && s.outdated(r):
+		for _, o := range s.Runs {
+			if r.paused && o.Job == j { // the pause has lost its cause, so any success ends it
+				o.older = false
+			}
+		}
 	case r.Outcome == Succeeded:
 		j.failures = 0
 		if p != nil && (!r.older || r.paused) {

@@ -77,7 +77,10 @@ func (s *Scheduler) repeats(j *Job, p Ping, open *Run) bool {
 }
 
 // ClearHistory forgets the runs of a job that have ended.
-func (s *Scheduler) ClearHistory(j *Job) { j.history = nil }
+func (s *Scheduler) ClearHistory(j *Job) {
+	j.history = nil
+	j.cleared = len(s.Closed)
+}
 
 // remember adds a run to its job's history, which keeps the latest ones and the latest failure.
 func (j *Job) remember(r *Run) {

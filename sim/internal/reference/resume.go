@@ -111,6 +111,21 @@ func (s *Scheduler) reopen(r *Run) {
 	}
 }
 
+// outdated reports whether a run has ended again, and a newer one says how its job is doing. Of two successes, neither
+// hides anything.
+func (s *Scheduler) outdated(r *Run) bool {
+	if r.former == Open {
+		return false
+	}
+	newest := r
+	for _, o := range s.Closed[r.Job.cleared:] {
+		if o.Job == r.Job && o.number > newest.number && (o.failed() || o.Outcome == Succeeded) {
+			newest = o
+		}
+	}
+	return newest != r && (newest.failed() || r.Outcome != Succeeded)
+}
+
 // ReclaimTurn follows the resumption of an attempt that still runs. The parts and runs that got their turn by its loss
 // wait again, unless they have a member.
 func (s *Scheduler) ReclaimTurn(r *Run) {

@@ -92,6 +92,7 @@ type Job struct {
 	bookings  bookings
 	pinged    lastPing
 	history   []*Run // of a job elsewhere, oldest first
+	cleared   int    // the length of Scheduler.Closed when its history was last cleared
 	trouble   trouble
 	promises  promises
 	settled   []string // the dates whose promise was kept or reported
