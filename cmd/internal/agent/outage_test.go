@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -152,5 +153,80 @@ func TestAWorkerComesBackWithWhatWasLost_long(t *testing.T) {
 		if n := starts(job); n != 1 {
 			t.Errorf("%s started %d times", job, n)
 		}
+	}
+}
+
+func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	s, dir := startGuarded(t, guarded(t, devConfig(t)))[0], t.TempDir()
+	token, line := s.workerToken("berlin", "1h"), newBranchLine(t, s.api)
+	s.must("PUT", "/v1/cluster/config", map[string]string{"lost_after": "12s"})
+	startWorker(t, workerConfig(t, line.url, token))
+
+	// Each process notes its start and its end, and runs until a file exists.
+	diary := func(job string) string {
+		text, _ := os.ReadFile(filepath.Join(dir, job)) // it is empty until the first start
+		return strings.Join(strings.Fields(string(text)), " ")
+	}
+	lost := map[string]string{}
+	run := func(job, until, more string) {
+		const script = `cd %s; echo +$it >> %s; trap 'echo -$it >> %[2]s; exit 1' TERM; ` +
+			`while [ -e %[2]s ] && [ ! -e %s ]; do sleep 0.05; done`
+		s.putRemote(job, fmt.Sprintf(script, dir, job, until), `"on_lost": "retry", "kill_grace": "1s", `+manually+more)
+		s.must("POST", "/v1/jobs/"+job+"/run", nil)
+		s.until("the start of "+job, func() bool { return diary(job) != "" })
+		lost[job] = decoded[[]api.Execution](s, "GET", "/v1/jobs/"+job+"/executions")[0].ID
+	}
+	retry := func(job string) string {
+		return decoded[[]api.Execution](s, "POST", "/v1/executions/"+lost[job]+"/retry")[0].ID
+	}
+	const items = `, "each": {"it": ["w", "x"]}, "parallel": 1, "stop_after": 1`
+	run("repeated", "never", items)
+	run("continued", "cut", items)
+	run("cancelled", "never", `, "delivery": "at_least_once"`)
+	run("marked", "never", "")
+	run("skipped", "cut", `, "start_deadline": "2s"`)
+
+	line.setDown(true)
+	save(t, filepath.Join(dir, "cut"), "")
+	for _, id := range lost {
+		s.gets("/v1/executions/"+id+"/why", "may still come back with the result")
+	}
+	retry("repeated")
+	retry("continued")
+	s.must("POST", "/v1/jobs/cancelled/executions/"+lost["cancelled"]+"/cancel", nil)
+	s.must("POST", "/v1/executions/"+lost["marked"]+"/done", map[string]any{})
+	skipped := retry("skipped")
+	s.gets("/v1/executions/"+skipped+"/why", "It was skipped")
+	s.gets("/v1/attention?job=skipped", "which may come back with the result")
+
+	line.setDown(false)
+	diaries := map[string]string{"repeated": "+w -w +w", "continued": "+w +x", "cancelled": "+ -", "marked": "+ -"}
+	for job, want := range diaries {
+		s.until("the diary of "+job+" to be "+want, func() bool { return diary(job) == want })
+	}
+	s.gets("/v1/executions/"+lost["cancelled"]+"/why", "ran until it was stopped")
+	s.gets("/v1/attention?job=skipped", "orrery execution done "+skipped+";")
+	s.must("POST", "/v1/executions/"+skipped+"/done", map[string]any{})
+	save(t, filepath.Join(dir, "never"), "")
+}
+
+func TestTheCureOfATimedOutPostSaysThatItMayHaveTakenEffect(t *testing.T) {
+	t.Parallel()
+	s := startGuarded(t, guarded(t, devConfig(t)))[0]
+	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer silent.Close()
+	for job, method := range map[string]string{"write": "post", "read": "GET"} {
+		s.must("POST", "/v1/jobs", map[string]any{
+			"name": job, "schedule": "@manually", "executor": "http",
+			"executor_config": map[string]string{"url": silent.URL, "method": method, "timeout": "1s"},
+		})
+		s.must("POST", "/v1/jobs/"+job+"/run", nil)
+	}
+	s.gets("/v1/attention?job=write", "may have taken effect")
+	s.gets("/v1/attention?job=read", "orrery execution retry")
+	if text := s.must("GET", "/v1/attention?job=read", nil); strings.Contains(text, "taken effect") {
+		t.Errorf("a GET is safe to repeat: %s", text)
 	}
 }

@@ -349,7 +349,7 @@ func TestWhyANeedIsUnmet(t *testing.T) {
 		"succeeded": {latest: ended(orrery.OutcomeSucceeded)},
 		"any end":   {on: orrery.NeedAlways, latest: ended(orrery.OutcomeCancelled)},
 	} {
-		if got := unmarked(whyUnmet(orrery.Need{Job: "fetch", On: c.on}, c.latest)); got != c.want {
+		if got := unmarked(Cluster{}.whyUnmet(orrery.Need{Job: "fetch", On: c.on}, c.latest)); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

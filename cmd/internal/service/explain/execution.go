@@ -122,7 +122,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	if r.GetForced() {
 		w.Text += " A user has released it."
 	}
-	for _, sentence := range c.AboutLosses(r) {
+	for _, sentence := range c.aboutLosses(r) {
 		w.Text += " " + sentence
 	}
 	if late := c.whyLate(r, job); late != "" {

@@ -5,17 +5,117 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // A lost attempt may have done its work. All that offers a retry says so, with what this file finds.
 
-// MayStillReport returns a disconnected worker that may come back with the result of a lost execution, or "".
-func (c Cluster) MayStillReport(r *orrerypb.ExecutionRecord) string {
-	if i := slices.IndexFunc(r.GetSlots(), c.isLostInSilence); i >= 0 && r.GetRepairedBy() == 0 {
-		return r.GetSlots()[i].GetMember()
+// maxRepairs is how far a line of repairs is followed: each is one more read, and people give up much sooner.
+const maxRepairs = 20
+
+// Losses is what is known of the lost attempts of an execution, and of those whose work it has taken over as a repair.
+type Losses struct {
+	Away string // a disconnected worker that may come back with one; "": none
+
+	// Attempts that have ended after their loss was final. Stopped: by the leader, when its member came back.
+	Succeeded, Failed, Stopped LateEnd
+
+	of uint64 // the execution
+}
+
+// LateEnd is an attempt with a late result. The zero value means that there is none.
+type LateEnd struct {
+	Execution uint64
+	Attempt   *orrerypb.AttemptRecord
+}
+
+// LossesOf is [Cluster.Losses] for a caller that explains nothing else.
+func LossesOf(c *gateway.Client, r *orrerypb.ExecutionRecord) Losses {
+	return Cluster{State: state{c}, Disconnected: c.Disconnected()}.Losses(r)
+}
+
+// Losses returns the losses of an execution, which must have its slots. r may be nil.
+func (c Cluster) Losses(r *orrerypb.ExecutionRecord) Losses {
+	l := Losses{of: r.GetId()}
+	for x, left := r, maxRepairs; x != nil && left > 0; x, left = c.peek(x.GetRepairs()), left-1 {
+		for _, s := range x.GetSlots() {
+			if x != r && !takesOver(r, x, s) {
+				continue
+			}
+			if l.Away == "" && r.GetRepairedBy() == 0 && c.isLostInSilence(s) {
+				l.Away = s.GetMember()
+			}
+			for _, a := range s.GetAttempts() {
+				l.add(x, a)
+			}
+		}
 	}
-	return ""
+	return l
+}
+
+// add keeps the first late result of each kind.
+func (l *Losses) add(x *orrerypb.ExecutionRecord, a *orrerypb.AttemptRecord) {
+	var end *LateEnd
+	switch reason := orrery.Reason(a.GetResult().GetReason()); {
+	case !a.GetLate():
+	case a.GetResult().GetSucceeded():
+		end = &l.Succeeded
+	case reason == orrery.ReasonSilent:
+		end = &l.Stopped
+	case reason == orrery.ReasonExit, reason == orrery.ReasonTimeout, reason == orrery.ReasonResults:
+		end = &l.Failed
+	}
+	if end != nil && end.Attempt == nil {
+		*end = LateEnd{x.GetId(), a}
+	}
+}
+
+// takesOver reports whether a repair stands for a slot of an earlier execution in its line, and has not run it with
+// success.
+func takesOver(repair, earlier *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) bool {
+	isItem := func(item *orrerypb.Item) bool { return item.GetIndex() == s.GetItem().GetIndex() }
+	hasItems := earlier.GetProgress().GetItems()
+	switch {
+	case repair.GetMarked():
+		return true
+	case orrery.Outcome(repair.GetOutcome()) == orrery.OutcomeSucceeded,
+		orrery.Reason(repair.GetReason()) == orrery.ReasonResumed:
+		return false
+	case len(repair.GetSlots()) == 0:
+		return !hasItems || len(repair.GetRerun()) == 0 || slices.ContainsFunc(repair.GetRerun(), isItem)
+	}
+	return slices.ContainsFunc(repair.GetSlots(), func(again *orrerypb.SlotRecord) bool {
+		same := len(earlier.GetSlots()) == 1 || again.GetMember() == s.GetMember()
+		if hasItems {
+			same = isItem(again.GetItem())
+		}
+		return same && orrery.Outcome(again.GetOutcome()) != orrery.OutcomeSucceeded
+	})
+}
+
+// peek returns an execution with its slots, or nil if id is 0 or it cannot be read.
+func (c Cluster) peek(id uint64) *orrerypb.ExecutionRecord {
+	if id == 0 || c.State == nil {
+		return nil
+	}
+	x, err := c.State.PeekExecution(id)
+	if err != nil {
+		return nil
+	}
+	return x
+}
+
+// LastRepair returns the last in the line of an execution's repairs, or the execution if it has none. Only that one can
+// be retried or marked as done. The result is nil if r is, or if a repair has left the history.
+func (c Cluster) LastRepair(r *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
+	for range maxRepairs {
+		if r.GetRepairedBy() == 0 {
+			return r
+		}
+		r = c.peek(r.GetRepairedBy())
+	}
+	return nil
 }
 
 // isLostInSilence reports whether a slot has ended as lost on a remote worker that has been silent since.
@@ -28,27 +128,54 @@ func (c Cluster) isLostInSilence(s *orrerypb.SlotRecord) bool {
 		slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
 }
 
-// SucceededLate returns an attempt of an execution that has succeeded after its loss was final, or nil.
-func SucceededLate(r *orrerypb.ExecutionRecord) *orrerypb.AttemptRecord {
-	for _, s := range r.GetSlots() {
-		for _, a := range s.GetAttempts() {
-			if a.GetLate() && a.GetResult().GetSucceeded() {
-				return a
-			}
-		}
+// AboutRetry says why a retry may repeat work, in a sentence each.
+func (l Losses) AboutRetry() (sentences []string) {
+	if l.Away != "" {
+		sentences = append(sentences,
+			l.Away+" is disconnected, and may still come back with the result: a retry could repeat its work.")
 	}
-	return nil
+	if l.Succeeded.Attempt != nil {
+		sentences = append(sentences, l.describe(l.Succeeded, "has succeeded"))
+	}
+	return sentences
 }
 
-// AboutLosses says what is known of an execution's lost attempts, in a sentence each.
-func (c Cluster) AboutLosses(r *orrerypb.ExecutionRecord) (sentences []string) {
-	if member := c.MayStillReport(r); member != "" {
-		sentences = append(sentences,
-			member+" is disconnected, and may still come back with the result: a retry could repeat its work.")
+// AboutDone says what may still contradict a mark as done, in a sentence each.
+func (l Losses) AboutDone() (sentences []string) {
+	if l.Away != "" {
+		sentences = append(sentences, l.Away+" is disconnected, and may still come back with the lost attempt: "+
+			"its result will not count, and if it still runs, it is stopped unless its delivery is at_least_once.")
 	}
-	if a := SucceededLate(r); a != nil {
+	if l.Failed.Attempt != nil {
+		sentences = append(sentences, l.describe(l.Failed, "has failed"))
+	}
+	return sentences
+}
+
+func (l Losses) describe(end LateEnd, how string) string {
+	attempt := fmt.Sprintf("Attempt %d", end.Attempt.GetN())
+	if end.Execution != l.of {
+		attempt += " of " + formatExecution(end.Execution)
+	}
+	return fmt.Sprintf("%s was declared lost, but %s on %s.", attempt, how, end.Attempt.GetMember())
+}
+
+// aboutLosses says all that is known of an execution's losses, in a sentence each.
+func (c Cluster) aboutLosses(r *orrerypb.ExecutionRecord) (sentences []string) {
+	l := c.Losses(r)
+	if r.GetMarked() {
+		sentences = l.AboutDone()
+		l.Away = ""
+	} else if l.Failed.Attempt != nil {
+		sentences = append(sentences, l.describe(l.Failed, "has failed"))
+	}
+	if l.Stopped.Attempt != nil {
+		sentences = append(sentences, l.describe(l.Stopped, "ran until it was stopped"))
+	}
+	sentences = append(sentences, l.AboutRetry()...)
+	if l.Succeeded.Attempt != nil && isBroken(r) {
 		sentences = append(sentences,
-			fmt.Sprintf("Attempt %d was declared lost, but has succeeded on %s.", a.GetN(), a.GetMember()))
+			fmt.Sprintf("If that was all its work, run orrery execution done %d instead of a retry.", r.GetId()))
 	}
 	return sentences
 }

@@ -30,3 +30,83 @@ func TestWhyTellsWhatALostAttemptMayHaveDone(t *testing.T) {
 		t.Errorf("after a late success: %s", text)
 	}
 }
+
+// someExecutions is a [State] that has only executions, newest first.
+type someExecutions struct {
+	State
+	all []*orrerypb.ExecutionRecord
+}
+
+func (s someExecutions) PeekExecution(id uint64) (*orrerypb.ExecutionRecord, error) {
+	for _, x := range s.all {
+		if x.Id == id {
+			return x, nil
+		}
+	}
+	return nil, orrery.Errorf(orrery.NotFound, "no execution %d", id)
+}
+
+// lostAndRepaired returns execution 7, which was lost on b with a late result or nil, and its repair 8.
+func lostAndRepaired(late *orrerypb.Result, end orrery.Outcome) (c Cluster, original, repair *orrerypb.ExecutionRecord) {
+	lost, closed := uint32(orrery.OutcomeLost), uint32(orrery.StateClosed)
+	attempt := &orrerypb.AttemptRecord{
+		N: 1, Member: "b", Outcome: lost, Reason: string(orrery.ReasonSilent), Late: late != nil, Result: late,
+	}
+	original = &orrerypb.ExecutionRecord{
+		Id: 7, JobName: "a", State: closed, ClosedNs: 1, Outcome: lost, RepairedBy: 8,
+		Slots: []*orrerypb.SlotRecord{
+			{State: closed, Outcome: lost, N: 1, Member: "b", Attempts: []*orrerypb.AttemptRecord{attempt}},
+		},
+	}
+	repair = &orrerypb.ExecutionRecord{
+		Id: 8, JobName: "a", State: closed, ClosedNs: 2, Outcome: uint32(end), Repairs: 7,
+		Marked: end == orrery.OutcomeSucceeded,
+	}
+	c.State = someExecutions{all: []*orrerypb.ExecutionRecord{repair, original}}
+	c.Disconnected = []orrery.Candidate{{Member: "b"}}
+	return c, original, repair
+}
+
+func TestALossIsToldThroughItsRepairs(t *testing.T) {
+	succeeded, failed := &orrerypb.Result{Succeeded: true}, &orrerypb.Result{Reason: string(orrery.ReasonExit)}
+	for name, tt := range map[string]struct {
+		late            *orrerypb.Result
+		end             orrery.Outcome
+		ofRepair, child string
+	}{
+		"a cancelled repair, and a success": {
+			succeeded, orrery.OutcomeCancelled,
+			"execution 7 was declared lost, but has succeeded on b. If that was all its work, run orrery execution done 8",
+			"has succeeded on b. To continue the chain that stopped at a, run orrery execution done 8 if that was all",
+		},
+		"a skipped repair, and no word": {
+			nil, orrery.OutcomeSkipped, "b is disconnected",
+			"could repeat its work. To continue the chain that stopped at a, run orrery execution retry 8.",
+		},
+		"done, and no word":   {nil, orrery.OutcomeSucceeded, "its result will not count", ""},
+		"done, and a failure": {failed, orrery.OutcomeSucceeded, "was declared lost, but has failed on b", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, original, repair := lostAndRepaired(tt.late, tt.end)
+			if text := finish(c.describe(repair, orrery.Job{})).Text; !strings.Contains(text, tt.ofRepair) {
+				t.Errorf("of the repair: %s", text)
+			}
+			text := c.whyUnmet(orrery.Need{Job: "a"}, []*orrerypb.ExecutionRecord{original})
+			if !strings.Contains(text, tt.child) {
+				t.Errorf("of the job after it: %s", text)
+			}
+		})
+	}
+}
+
+func TestARepairIsNotWarnedOfAnItemThatItLeavesOut(t *testing.T) {
+	c, original, repair := lostAndRepaired(&orrerypb.Result{Succeeded: true}, orrery.OutcomeCancelled)
+	original.Progress = &orrerypb.Progress{Slots: 1, Items: true}
+	original.Slots[0].Item = &orrerypb.Item{Index: 1}
+	for index, want := range []int{0, 1} {
+		repair.Rerun = []*orrerypb.Item{{Index: uint32(index)}}
+		if got := c.Losses(repair).AboutRetry(); len(got) != want {
+			t.Errorf("with item %d: %q", index, got)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,21 +24,21 @@ func (c Cluster) aboutParents(child orrery.Job) (text string, err error) {
 		} else if err != nil {
 			return "", err
 		}
-		sentence := whyUnmet(need, history)
+		sentence := c.whyUnmet(need, history)
 		if sentence == "" && child.Join == orrery.JoinAny {
 			return "", nil
 		}
 		text, histories = text+sentence, append(histories, history)
 	}
 	if text == "" {
-		text = aboutSplit(histories)
+		text = c.aboutSplit(histories)
 	}
 	return text, nil
 }
 
 // whyUnmet returns a sentence, with a leading space, on why a parent's latest execution, if there is one, does not
 // start its child. It returns "" if the need is met.
-func whyUnmet(need orrery.Need, history []*orrerypb.ExecutionRecord) string {
+func (c Cluster) whyUnmet(need orrery.Need, history []*orrerypb.ExecutionRecord) string {
 	if len(history) == 0 {
 		return fmt.Sprintf(" Its parent %s has not run.", need.Job)
 	}
@@ -52,8 +53,9 @@ func whyUnmet(need orrery.Need, history []*orrerypb.ExecutionRecord) string {
 		if inChain := slices.IndexFunc(history, hasParents); inChain >= 0 && isBroken(history[inChain]) {
 			x = history[inChain] // later runs of the parent alone continue nothing
 		}
+		x = c.LastRepair(x) // the history omits those that were skipped
 		if need.On.Matches(orrery.OutcomeSucceeded) && isBroken(x) {
-			text += toContinue(x)
+			text += c.toContinue(x)
 		}
 		return text
 	}
@@ -62,7 +64,7 @@ func whyUnmet(need orrery.Need, history []*orrerypb.ExecutionRecord) string {
 
 // aboutSplit returns sentences, with a leading space, if the latest executions of the parents belong to different
 // chains, and otherwise "".
-func aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
+func (c Cluster) aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
 	var ends []string
 	roots := map[uint64]bool{}
 	for _, history := range histories {
@@ -84,7 +86,7 @@ func aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
 			return roots[x.GetRoot()] && isBroken(x)
 		})
 		if i >= 0 {
-			return text + toContinue(history[i])
+			return text + c.toContinue(history[i])
 		}
 	}
 	return text
@@ -98,12 +100,20 @@ func isBroken(x *orrerypb.ExecutionRecord) bool {
 		orrery.Reason(x.GetReason()) != orrery.ReasonResumed
 }
 
-// toContinue returns a sentence, with a leading space, with the command that repairs an execution.
-func toContinue(x *orrerypb.ExecutionRecord) string {
-	verb := "retry"
-	if x.GetElsewhere() {
-		verb = "done"
+// toContinue returns sentences, with a leading space, with the command that repairs an execution, and with the work
+// that it may repeat.
+func (c Cluster) toContinue(x *orrerypb.ExecutionRecord) (text string) {
+	losses := c.Losses(cmp.Or(c.peek(x.GetId()), x))
+	losses.of = 0 // the text is about another job
+	for _, sentence := range losses.AboutRetry() {
+		text += " " + sentence
 	}
-	return fmt.Sprintf(" To continue the chain that stopped at %s, run orrery execution %s %d.",
-		x.GetJobName(), verb, x.GetId())
+	command := fmt.Sprintf("orrery execution retry %d", x.GetId())
+	done := fmt.Sprintf("orrery execution done %d", x.GetId())
+	if x.GetElsewhere() {
+		command = done
+	} else if losses.Succeeded.Attempt != nil {
+		command = done + " if that was all its work, or else " + command
+	}
+	return fmt.Sprintf("%s To continue the chain that stopped at %s, run %s.", text, x.GetJobName(), command)
 }

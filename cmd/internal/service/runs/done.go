@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -14,7 +15,7 @@ import (
 )
 
 // MarkDone records a success with results in the place of the execution with an id, and returns what [Retry] does.
-// Without force, it warns of each job that follows and that the results do not fit.
+// It warns of lost attempts and, without force, of each job that follows and that the results do not fit.
 func MarkDone(
 	c *gateway.Client, id string, results map[string]string, force bool,
 ) (parts []api.Execution, done gateway.Written, err error) {
@@ -32,6 +33,9 @@ func MarkDone(
 		invalid = nil
 	}
 	parts, done, err = repair(c.Unless(invalid), r)
+	if err == nil && needsRepair(old) {
+		c.Warn("", explain.LossesOf(c, old).AboutDone()...)
+	}
 	if err != nil || force {
 		return parts, done, err
 	}

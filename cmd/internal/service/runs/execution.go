@@ -152,6 +152,10 @@ func Cancel(c *gateway.Client, job, id string) (api.Execution, error) {
 	if err != nil {
 		return api.Execution{}, err
 	}
+	if record.GetClosedNs() != 0 && record.GetCancelling() == "" && len(record.GetSlots()) > 0 {
+		c.Warn("", "It had already ended, and keeps its outcome. "+
+			"A lost attempt that still runs is stopped once its member is connected, and its result will not count.")
+	}
 	if again, err := c.PeekExecution(record.GetId()); err == nil {
 		record = again
 	}

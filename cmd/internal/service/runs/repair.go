@@ -29,11 +29,20 @@ func Retry(
 		invalid = err
 	case needsRepair(old):
 		r.Values, invalid = valuesOfRetry(c, old, changed)
-		c.Warn("", explain.Cluster{Disconnected: c.Disconnected()}.AboutLosses(old)...)
+		warnOfLosses(c, old)
 	case len(changed) > 0:
 		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}
 	return repair(c.Unless(invalid), r)
+}
+
+// warnOfLosses warns of the work that the retry of an execution may repeat.
+func warnOfLosses(c *gateway.Client, old *orrerypb.ExecutionRecord) {
+	losses := explain.LossesOf(c, old)
+	c.Warn("", losses.AboutRetry()...)
+	if losses.Succeeded.Attempt != nil {
+		c.Warn("", "If that was all its work, cancel this retry, and mark it with orrery execution done.")
+	}
 }
 
 // RetryBooking is Retry for the last run of a booking, which may have left the history.

@@ -3,12 +3,12 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/kballard/go-shellquote"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -83,7 +83,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		}
 	}
 	if details && a.Cure.Advice == "" {
-		a.Cure.Advice = s.cautionFor(k, x)
+		a.Cure.Advice = s.cautionFor(k, job, x)
 	}
 	a.Owner = job.Owner
 	a.Cause = cmp.Or(s.causeOf(k, job, x), wordings[k.Kind].cause)
@@ -91,18 +91,42 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 	return a
 }
 
-// cautionFor returns what to consider before a lost execution is retried, or "". x is that of the concern, or nil.
-func (s *survey) cautionFor(k *concern, x *orrerypb.ExecutionRecord) string {
+// cautionFor returns what to consider before a job is retried or run again, or "". x is the execution of the concern,
+// or nil, and job is its definition.
+func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord) string {
 	if k.Broken != 0 && k.Broken != x.GetId() {
 		x, _ = s.c.PeekExecution(k.Broken)
 	}
-	if member := s.cluster.MayStillReport(x); member != "" {
-		return "wait for " + member + ", which may come back with the result; only if it cannot, retry"
+	x = s.cluster.LastRepair(x)
+	if x == nil || orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSucceeded {
+		return ""
 	}
-	if explain.SucceededLate(x) != nil {
+	switch losses := s.cluster.Losses(x); {
+	case losses.Away != "":
+		return "wait for " + losses.Away + ", which may come back with the result; only if it cannot, retry"
+	case losses.Succeeded.Attempt != nil:
 		return fmt.Sprintf("a lost attempt has succeeded: if that was all, run orrery execution done %d; or else retry", x.GetId())
+	case orrery.Reason(x.GetReason()) != orrery.ReasonTimeout:
+		return ""
+	}
+	if k.Culprit != k.Job {
+		view, _ := s.c.PeekJob(k.Culprit) // without it, there is no caution
+		job = gateway.DefinitionOf(view)
+	}
+	if callsWithEffect(job) {
+		return "the call has timed out, but may have taken effect; only if it has not, retry"
 	}
 	return ""
+}
+
+// callsWithEffect reports whether a job makes an HTTP request that is not safe to repeat.
+func callsWithEffect(job orrery.Job) bool {
+	set, known := orrery.ExecutorOptions(job.Executor)
+	if job.Executor != "http" || !known {
+		return false
+	}
+	options := set.Read(job.ExecutorConfig)
+	return !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, options.Method("method"))
 }
 
 // causeOf returns the cause as a clause, or "" if it is unknown. job and x may be missing.
