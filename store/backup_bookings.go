@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -31,12 +32,35 @@ const (
 	unknown     certainty = iota // it may have run if its time has come
 	stillWaits                   // the replaced state has not started it
 	interrupted                  // it had an open execution in the backup
+	retried                      // it had failed, and the end of its retry is not known
 	rebooked                     // its time or its values have changed since
 	cancelled
 )
 
 func (c backupTransaction) nameBooking(effect restore.Effect, job, key string, reason restore.Reason) {
 	c.plan.Add(restore.Change{Effect: effect, Kind: restore.KindBooking, Job: job, Reason: reason}, key)
+}
+
+// endedBooking is a booking that a witness has seen end, or start, since the backup.
+type endedBooking struct {
+	bookingID
+	reason restore.Reason
+}
+
+// noteEnded notes a booking for the plan. It is named later, as a retry may yet make it wait again.
+func (c backupTransaction) noteEnded(uid uint64, key string, reason restore.Reason) {
+	c.ended = append(c.ended, endedBooking{bookingID{uid, key}, reason})
+}
+
+// nameEnded names each booking once that has ended for good.
+func (c backupTransaction) nameEnded() {
+	named := map[bookingID]bool{}
+	for _, b := range c.ended {
+		if j := c.job(b.uid); j != nil && !named[b.bookingID] && !isWaiting(loadBooking(c.Tx, b.uid, b.key)) {
+			named[b.bookingID] = true
+			c.nameBooking(restore.Skip, j.Name, b.key, b.reason)
+		}
+	}
 }
 
 // settleBookings decides about all bookings, once the executions are settled.
@@ -51,6 +75,8 @@ func (c backupTransaction) settleBookings() {
 	}
 	c.learnFromEnds()
 	c.learnFromAudit()
+	c.learnFromRetries()
+	c.nameEnded()
 	var waiting []bookingID
 	for _, index := range []records.ByOwnerAndTime{records.WaitingBookings, records.HeldBookings} {
 		c.Tx.Scan(index.Prefix, "", func(row, _ string) bool {
@@ -69,7 +95,7 @@ func (c backupTransaction) settleBookings() {
 // waitAgain takes a booking back to before its run x. Items that have succeeded there will not run again.
 func (c backupTransaction) waitAgain(j *job, key string, b *orrerypb.Booking, x *orrerypb.ExecutionRecord) {
 	c.setBooking(j, key, &orrerypb.Booking{
-		AtNs: cmp.Or(x.DueNs, c.At), Values: x.Given, Continues: ifElse(x.Progress.GetSucceeded() > 0, x.Id, 0),
+		AtNs: cmp.Or(x.DueNs, c.At), Values: x.Given, Continues: ifElse(c.runOf(j, key, b) != nil, x.Id, 0),
 		Dated: b.Dated, Date: b.Date, Source: b.Source, Member: b.Member,
 		SeenBy: b.SeenBy, Author: b.Author, Body: b.Body,
 	})
@@ -80,11 +106,12 @@ func (c backupTransaction) learnFromEnds() {
 	jobs := restore.JobsIn(c.evidence)
 	for _, uid := range slices.Sorted(maps.Keys(jobs)) {
 		j := c.witnessedJob(uid, jobs[uid])
-		if j == nil {
-			continue
-		}
 		for _, key := range slices.Sorted(maps.Keys(jobs[uid].Bookings)) {
-			if c.bookings[bookingID{j.Uid, key}] != stillWaits || !c.sawAll() { // or it is a new use of the key
+			switch {
+			case j == nil && c.plan.Own && c.as.Work.jobs[uid] != nil: // learnFromJob has named it
+			case j == nil:
+				c.nameBooking(restore.Drop, jobs[uid].Name, key, restore.HasRun)
+			case c.bookings[bookingID{j.Uid, key}] != stillWaits || !c.sawAll(): // or it is a new use of the key
 				c.learnRun(j, key, protobuf.CloneOf(jobs[uid].Bookings[key]), true)
 			}
 		}
@@ -125,6 +152,8 @@ func (c backupTransaction) learnFromJob(replaced *replacedJob) {
 		switch {
 		case isWaiting(b) && (j == nil || !c.plan.Own):
 			c.nameBooking(restore.Drop, replaced.names[0], row.key, "")
+		case j == nil && b.Execution != 0:
+			c.nameBooking(restore.Drop, replaced.names[0], row.key, restore.HasRun)
 		case j == nil, c.bookings[bookingID{j.Uid, row.key}] == stillWaits:
 		case isWaiting(b):
 			former := loadBooking(c.Tx, j.Uid, row.key)
@@ -146,8 +175,7 @@ func (c backupTransaction) learnRun(j *job, key string, b *orrerypb.Booking, con
 	case former == nil && !c.makeSpaceForBooking():
 		return
 	case former == nil, isWaiting(former):
-		reason := ifElse(b.Execution != 0, restore.HasRun, restore.Cancelled)
-		c.nameBooking(restore.Skip, j.Name, key, reason)
+		c.noteEnded(j.Uid, key, ifElse(b.Execution != 0, restore.HasRun, restore.Cancelled))
 	case former.Outcome == 0, !continues, b.Execution < former.Execution:
 		return
 	case b.Execution == former.Execution && b.Outcome != uint32(orrery.OutcomeSucceeded): // or its loss was taken back
@@ -191,10 +219,34 @@ func (c backupTransaction) learnFromAudit() {
 	}
 }
 
+// learnFromRetries finds the failures that were retried since the backup, with an end that no witness knows. The
+// booking of one waits again, so that it is held.
+func (c backupTransaction) learnFromRetries() {
+	if c.sawAll() || !c.Has(feature.Restores) {
+		return
+	}
+	for _, row := range restore.RetriesIn(c.evidence) {
+		x := c.execution(row.Execution)
+		if x == nil && row.About != "" { // its booking may outlive it
+			x, _ = c.transaction.lastRun(&orrerypb.Repair{Job: row.Job, Booking: row.About})
+		}
+		if x == nil || x.Id != row.Execution || !isFailure(x.Outcome) || x.RepairedBy != 0 || c.job(x.Uid).Deleted {
+			continue
+		}
+		switch key, b := c.bookingOf(x); {
+		case b != nil:
+			c.waitAgain(c.job(x.Uid), key, b, x.ExecutionRecord)
+			c.bookings[bookingID{x.Uid, key}] = retried
+		case key == "":
+			c.nameExecution(restore.Drop, x.ExecutionRecord, restore.Retried)
+		}
+	}
+}
+
 // settleBooking decides about a booking that waits, and of which no run is known.
 func (c backupTransaction) settleBooking(j *job, key string) {
 	b, known := loadBooking(c.Tx, j.Uid, key), c.bookings[bookingID{j.Uid, key}]
-	reason := ifElse(known == rebooked, restore.Rebooked, "")
+	reason := map[certainty]restore.Reason{rebooked: restore.Rebooked, retried: restore.Retried}[known]
 	if known != cancelled && !c.opensValues(b.Values) {
 		c.nameBooking(restore.Unreadable, j.Name, key, "")
 	}
@@ -233,26 +285,25 @@ func (c backupTransaction) holdsDoubtful() bool {
 	return c.as.SkipMissed && c.Has(feature.Restores) && !c.Knob("restore-holds-nothing")
 }
 
-// settleTriggers has the files and messages held that arrived before the restore, unless their job has lived through
-// that time in this cluster, and so knows their keys.
-func (c backupTransaction) settleTriggers() {
-	var uids []uint64
-	c.Tx.Scan(records.Watches.Prefix, "", func(key, _ string) bool {
-		uids = append(uids, records.Watches.Owner(key))
+// supersedeRuns keeps the runs from being repaired whose bookings have had another since the backup, with an id above
+// last. That happens if an earlier restore has held them, and a person has released them.
+func (c backupTransaction) supersedeRuns(last uint64) {
+	var unsuccessful []uint64
+	c.Tx.Scan(records.Executions.Prefix, "", func(key, x string) bool {
+		if peek.Number(x, executionOutcome) > uint64(orrery.OutcomeSucceeded) {
+			unsuccessful = append(unsuccessful, records.LastNumber(key))
+		}
 		return true
 	})
-	for _, uid := range slices.Compact(uids) {
-		j := c.job(uid)
-		if c.sawAll() && c.as.Work.isSame(c.Tx, j.JobState) {
-			j.DoubtUntilNs = max(j.DoubtUntilNs, c.as.Work.jobs[uid].doubtUntil)
-		} else {
-			j.DoubtUntilNs = c.At
-			effect := ifElse(c.holdsDoubtful(), restore.Hold, restore.Run)
-			c.plan.Add(restore.Change{Effect: effect, Kind: restore.KindTrigger}, j.Name)
+	for _, id := range unsuccessful {
+		x := c.execution(id)
+		key := BookingKeyOf(x.ExecutionRecord)
+		if key == "" || x.RepairedBy != 0 || isWithdrawn(x.ExecutionRecord) {
+			continue
 		}
-		if !c.holdsDoubtful() {
-			j.DoubtUntilNs = 0
+		b := loadBooking(c.Tx, x.Uid, key)
+		if latest := max(b.GetExecution(), b.GetContinues()); latest > max(id, last) {
+			c.supersede(x, latest)
 		}
-		c.saveJob(j)
 	}
 }

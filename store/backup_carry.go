@@ -43,16 +43,22 @@ func (c backupTransaction) settleExecutions() {
 	c.settleOpen(runs)
 	for _, r := range runs {
 		if r.x == nil {
-			c.dropUnstarted(r.run)
+			c.settleUnstarted(r.run)
 			continue
 		}
-		key := BookingKeyOf(r.run.ExecutionRecord)
-		if j := c.job(r.x.Uid); r.run.booking != nil && !c.hasOpenBooking(j, key) {
-			c.setBooking(j, key, protobuf.CloneOf(r.run.booking))
-		}
+		c.carryBooking(r.run, r.x)
 		if r.stop {
 			c.stopAttempts(r.x, orrery.ReasonRestored)
 		}
+	}
+}
+
+// carryBooking stores the booking of a run that has become x, if it has one.
+func (c backupTransaction) carryBooking(run openRun, x *execution) {
+	j, key := c.job(x.Uid), BookingKeyOf(run.ExecutionRecord)
+	if run.booking != nil && !c.hasOpenBooking(j, key) {
+		x.RepairsBooking = run.RepairsBooking
+		c.setBooking(j, key, protobuf.CloneOf(run.booking))
 	}
 }
 
@@ -77,7 +83,7 @@ func (c backupTransaction) carryRuns() (runs []carriedRun) {
 			runs = append(runs, carriedRun{run: run})
 		case !c.Has(feature.Restores):
 			c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
-		case twin == nil && c.execution(run.Id) != nil: // its member knows it by that id, so it cannot be followed
+		case twin == nil && !c.isFree(run.Id): // its member knows it by that id, so it cannot be followed
 			c.recordStopped(run, j)
 		case j != nil && j.Uid == run.Uid && c.plan.Own && c.as.Work.isSame(c.Tx, j.JobState):
 			runs = append(runs, carriedRun{run: run, x: c.carry(run, j, twin)})
@@ -142,6 +148,7 @@ func (c backupTransaction) carry(run openRun, j *job, twin *execution) *executio
 		x.FormerOutcome = 0
 	} else {
 		x.Backfill = twin.Backfill
+		x.Parallel = twin.Parallel
 		x.FormerOutcome = twin.FormerOutcome // which tells whether its tree counts it
 		c.vacate(twin)
 	}
@@ -169,12 +176,13 @@ func (c backupTransaction) vacate(x *execution) {
 	x.gone = true
 }
 
-// dropUnstarted ends an execution that waits in the replaced state, and not in the backup. One that was made for a
-// booking has certainly not run, so in its own cluster the booking waits again.
-func (c backupTransaction) dropUnstarted(run openRun) {
+// settleUnstarted decides about an execution that waits in the replaced state, and not in the backup. It has certainly
+// not run, so in its own cluster it keeps its place in a chain, or its booking waits again. Others end.
+func (c backupTransaction) settleUnstarted(run openRun) {
 	j, key := c.counterpart(c.as.Work.jobs[run.Uid]), BookingKeyOf(run.ExecutionRecord)
 	switch {
 	case run.Elsewhere: // it only expects a ping
+	case c.readmit(run):
 	case run.booking != nil && j != nil && c.plan.Own && c.Has(feature.Bookings) && !c.hasOpenBooking(j, key):
 		c.waitAgain(j, key, run.booking, run.ExecutionRecord)
 		c.bookings[bookingID{j.Uid, key}] = stillWaits
@@ -192,7 +200,7 @@ func (c backupTransaction) recordStopped(run openRun, j *job) {
 	}
 	create := func() *execution { return c.newExecution(j, orrery.CauseKind(run.Cause)) }
 	var x *execution
-	if c.execution(run.Id) == nil {
+	if c.isFree(run.Id) {
 		x = c.withID(run.Id, create)
 	} else {
 		x = create()
@@ -202,6 +210,8 @@ func (c backupTransaction) recordStopped(run openRun, j *job) {
 	x.DueNs = run.DueNs
 	x.Date = run.Date
 	x.Given = run.Given
+	x.Inherited = run.Inherited
+	x.Parents = run.Parents
 	x.Author = run.Author
 	c.stopAttempts(x, orrery.ReasonRestored)
 }

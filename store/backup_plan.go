@@ -26,6 +26,7 @@ type restorer struct {
 	named    map[subject]bool  // what the plan has named, with a reason that no comparison would find
 
 	bookings map[bookingID]certainty // of those that wait; the zero value is unknown
+	ended    []endedBooking
 }
 
 // backupTransaction is one step of a restore.

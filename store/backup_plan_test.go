@@ -177,7 +177,7 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		got, plan := r.into("OLD-RECOVERED", s)
 		wantLines(t, plan,
 			"run booking charge late,future,planned still_waits",
-			"skip booking charge cancelled cancelled", "skip booking charge open,new,ran has_run", "skip execution charge 1 has_run")
+			"skip booking charge cancelled cancelled", "skip booking charge open,new,ran has_run", "skip execution charge 1,3 has_run")
 		wantLines(t, bookingsOf(got, "charge"),
 			"future waits", "late waits", "new failed", "open succeeded", "planned waits", "ran succeeded")
 	})
@@ -187,7 +187,7 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		got, plan := r.into("NEW", scripted(t))
 		wantLines(t, plan,
 			"run booking charge future not_due", "hold booking charge late",
-			"skip booking charge cancelled cancelled", "skip booking charge open,new,ran has_run", "skip execution charge 1 has_run",
+			"skip booking charge cancelled cancelled", "skip booking charge open,new,ran has_run", "skip execution charge 1,3 has_run",
 			"drop booking charge planned since", "revive job charge")
 		wantLines(t, bookingsOf(got, "charge"), "future waits", "late held", "new failed", "open succeeded", "ran succeeded")
 	})
@@ -472,8 +472,9 @@ func TestARestoreDecidesAccessByTheClustersID(t *testing.T) {
 		s.writer("own", "*")
 		return s
 	}
+	const calls = "drop trigger deploy,other since"
 	all := []string{
-		"drop token */own", "revive job deploy,other", "revive scope shop", "revive secret db,mail",
+		"drop token */own", calls, "revive job deploy,other", "revive scope shop", "revive secret db,mail",
 		"revive secret hook,unused-hook call_key", "revive token shop/ci,shop/leaked", "revive worker w1",
 	}
 	t.Run("its own cluster", func(t *testing.T) {
@@ -488,7 +489,7 @@ func TestARestoreDecidesAccessByTheClustersID(t *testing.T) {
 		wantLines(t, plan, all...)
 		got.do(t, "remove-worker w1")
 		_, plan = r.into("NEW", got)
-		wantLines(t, plan, "drop worker w1 not_in_cluster")
+		wantLines(t, plan, calls, "drop worker w1 not_in_cluster")
 	})
 	t.Run("another cluster, with the archive", func(t *testing.T) {
 		r, s := guarded(t)
@@ -498,7 +499,7 @@ func TestARestoreDecidesAccessByTheClustersID(t *testing.T) {
 		r.readArchive(s)
 		got, plan := r.into("NEW", scripted(t))
 		wantLines(t, plan,
-			"drop roles shop revoked", "drop secret hook,unused-hook revoked", "drop token shop/leaked revoked",
+			"drop roles shop revoked", "drop secret hook,unused-hook revoked", "drop token shop/leaked revoked", calls,
 			"drop worker w1 revoked", "revive job deploy,other", "revive scope shop", "revive secret db,mail outdated",
 			"revive token shop/ci")
 		if names := memberNames(got.state); names != nil {

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"slices"
+
 	protobuf "google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
@@ -22,6 +24,11 @@ func (r *restorer) gatherEvidence() *restore.Evidence {
 	if !r.plan.Own {
 		return evidence
 	}
+	for root, tree := range r.as.Work.trees {
+		if tree.isOpen {
+			restore.Follow(evidence, root)
+		}
+	}
 	for _, value := range r.as.Work.closed {
 		x := new(orrerypb.ExecutionRecord)
 		records.Decode(value, x)
@@ -39,21 +46,28 @@ func (c backupTransaction) replayEnds() {
 		return
 	}
 	for _, seen := range restore.EndsIn(c.evidence) {
-		x := c.standIn(seen)
-		if x == nil {
-			continue
-		}
-		reason := ifElse(hasSlots(seen) || seen.Marked, restore.HasRun, restore.Cancelled)
-		c.nameExecution(restore.Skip, seen, reason)
-		if key, b := c.bookingOf(x); b != nil {
-			c.nameBooking(restore.Skip, x.JobName, key, reason)
-		}
-		c.endAs(x, seen)
+		c.replayEnd(seen)
 	}
+	c.replayChains()
+}
+
+// replayEnd repeats one end, if the restored state has a place for it.
+func (c backupTransaction) replayEnd(seen *orrerypb.ExecutionRecord) {
+	x := c.standIn(seen)
+	if x == nil {
+		return
+	}
+	reason := ifElse(hasSlots(seen) || seen.Marked, restore.HasRun, restore.Cancelled)
+	c.nameExecution(restore.Skip, seen, reason)
+	if key, b := c.bookingOf(x); b != nil {
+		c.noteEnded(x.Uid, key, reason)
+	}
+	c.endAs(x, seen)
 }
 
 // standIn returns the open execution that stands for one of a witness, or nil: itself at an earlier point, or else a
-// new one with its id, as the repair or the next job of one that the backup has. The caller must save a new one.
+// new one with its id, as the repair or the next job of one that the backup has. A repair whose original is not known
+// takes the place of that. The caller must save a new one.
 func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *execution {
 	if x := c.execution(seen.Id); x != nil {
 		if x.CreatedNs != seen.CreatedNs || x.Uid != seen.Uid {
@@ -67,12 +81,15 @@ func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *execution {
 	if j := c.job(seen.Uid); j == nil || j.Deleted || !c.Has(feature.Restores) {
 		return nil
 	}
-	if old := c.execution(seen.Repairs); old != nil && old.closed() && old.RepairedBy == 0 && old.Uid == seen.Uid {
+	if old := c.originalOf(seen); old != nil {
+		if !old.closed() { // an earlier restore has done that too
+			c.interrupt(old)
+		}
 		return c.withID(seen.Id, func() *execution { return c.newRepair(old) })
 	}
 	for _, parent := range []uint64{seen.Parent, seen.Root} { // that of a join is its root
 		row := records.Load[orrerypb.OutboxRow](c.Tx, records.ChainOutbox.Key(parent, seen.Uid))
-		if row.GetRoot() == seen.Root && orrery.CauseKind(seen.Cause) == orrery.CauseChain {
+		if row.GetRoot() == seen.Root && (orrery.CauseKind(seen.Cause) == orrery.CauseChain || seen.Repairs != 0) {
 			return c.withID(seen.Id, func() *execution {
 				_, x := c.takeFromOutbox(row.Key)
 				return x
@@ -82,10 +99,33 @@ func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *execution {
 	return nil
 }
 
+// originalOf returns the execution whose place a witness's repair takes, or nil. That is the one that it names, or else
+// an earlier one for the same work: no witness need know the repairs in between.
+func (c backupTransaction) originalOf(seen *orrerypb.ExecutionRecord) *execution {
+	if seen.Repairs == 0 {
+		return nil
+	}
+	ids := slices.Concat([]uint64{seen.Repairs, seen.Root}, loadTree(c.Tx, seen.Root).GetBroken(), openIDs(c.Tx, seen.Uid))
+	for _, id := range ids {
+		x := c.execution(id)
+		if x != nil && x.Uid == seen.Uid && x.Root == seen.Root && x.Id < seen.Id && x.RepairedBy == 0 &&
+			x.Outcome != uint32(orrery.OutcomeSucceeded) {
+			return x
+		}
+	}
+	return nil
+}
+
 // wasResumedSince reports whether an execution had ended in the backup, and a member has come back with it since.
 func (c backupTransaction) wasResumedSince(x *execution, seen *orrerypb.ExecutionRecord) bool {
 	return isFailure(x.Outcome) && isReopened(seen) && seen.ClosedIndex != x.ClosedIndex &&
 		x.RepairedBy == 0 && x.def != nil && !c.job(x.Uid).Deleted && c.Has(feature.Restores)
+}
+
+// isFree reports whether no execution has an id, not even one that this step has pushed out of the history.
+func (c backupTransaction) isFree(id uint64) bool {
+	_, isKnown := c.executions[id]
+	return !isKnown && c.execution(id) == nil
 }
 
 // withID creates one execution under an id that is free.
@@ -104,6 +144,7 @@ func (c backupTransaction) endAs(x *execution, seen *orrerypb.ExecutionRecord) {
 	ended.JobName = own.JobName
 	ended.JobVersion = own.JobVersion
 	ended.Backfill = own.Backfill
+	ended.Parallel = own.Parallel
 	ended.FormerOutcome = own.FormerOutcome
 	if restore.LacksValues(seen) {
 		ended.Given = own.Given

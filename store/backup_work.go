@@ -19,12 +19,13 @@ type Work struct {
 	meta       *orrerypb.StateMeta
 	jobs       map[uint64]*replacedJob // by uid, with the deleted ones
 	executions map[uint64]progress
-	closed     []string               // the records of those that have ended
-	open       []openRun              // by id
-	lastRun    map[string]int64       // by job name: the latest due time that has an execution
-	chained    map[chainLink]bool     // the jobs that have run within chains
-	early      map[string]fired.Spans // by job name
-	starts     []record               // of machines
+	closed     []string                 // the records of those that have ended
+	open       []openRun                // by id
+	lastRun    map[string]int64         // by job name: the latest due time that has an execution
+	chained    map[chainLink]bool       // the jobs that have run within chains
+	trees      map[uint64]*replacedTree // by root
+	early      map[string]fired.Spans   // by job name
+	starts     []record                 // of machines
 	notices    []record
 	catalog    *Catalog // for its pauses and scopes
 	access     access.Kept
@@ -45,6 +46,12 @@ type replacedJob struct {
 	disabled   bool
 	doubtUntil int64
 	bookings   []record // by their own keys
+}
+
+// replacedTree is a chain of the replaced state that is under way, or has a run to repair.
+type replacedTree struct {
+	isOpen    bool
+	forgotten []uint64 // the uids of the jobs whose runs in it have left the history
 }
 
 // record is a key with its encoded value.
@@ -86,6 +93,7 @@ func (s *State) work() Work {
 	s.kv.View(func(t *tx) {
 		w.readExecutions(t)
 		w.readJobs(t)
+		w.readTrees(t)
 		w.starts = recordsOf(t, records.Boots.Prefix)
 		w.notices = recordsOf(t, records.Notifications.Prefix)
 		w.access = access.Keep(t, s.meta)
@@ -130,6 +138,22 @@ func (w *Work) readExecutions(t *tx) {
 		}
 		return true
 	})
+}
+
+// readTrees needs the executions to be read.
+func (w *Work) readTrees(t *tx) {
+	about := map[chainLink]bool{} // the jobs that are about to run
+	for _, r := range recordsOf(t, records.ChainOutbox.Prefix) {
+		row := new(orrerypb.OutboxRow)
+		records.Decode(r.value, row)
+		about[chainLink{row.Root, row.Key.Child}] = true
+	}
+	w.trees = map[uint64]*replacedTree{}
+	for _, root := range records.AllIDs(t, records.Trees.Prefix) {
+		tree := loadTree(t, root)
+		isKnown := func(uid uint64) bool { return w.chained[chainLink{root, uid}] || about[chainLink{root, uid}] }
+		w.trees[root] = &replacedTree{isOpen: tree.Open > 0, forgotten: slices.DeleteFunc(tree.Decided, isKnown)}
+	}
 }
 
 func openRunOf(t *tx, x *orrerypb.ExecutionRecord) openRun {

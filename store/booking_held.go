@@ -18,6 +18,9 @@ import (
 //
 //	held ──release──▶ waits
 //	  └────discard──▶ done, so that its key still runs no more
+//
+// One whose run was interrupted names that run, and the two are one piece of work. A repair of the run takes the
+// booking with it, and the booking's next run leaves nothing to repair.
 
 const (
 	// settledAtOnce bounds the work of one command to some milliseconds.
@@ -103,18 +106,47 @@ func (c *transaction) releaseBooking(j *job, key string, b *orrerypb.Booking, no
 	forgetHeld(j)
 }
 
-// continueItems limits the run of a booking to the items that had not succeeded when a restore cancelled its last one.
-// If that has left the history, all run.
-func (c *transaction) continueItems(x *execution, b *orrerypb.Booking) {
+// continueRun makes the run of a booking take the place of its interrupted one, without the items that had succeeded
+// there. If that has left the history, all run.
+func (c *transaction) continueRun(x *execution, b *orrerypb.Booking) {
 	if b.Continues == 0 {
 		return
 	}
-	if old := c.execution(b.Continues); old != nil && old.closed() && old.Uid == x.Uid {
+	old := c.execution(b.Continues)
+	b.Continues = 0
+	if old == nil || !old.closed() || old.Uid != x.Uid {
+		return
+	}
+	c.supersede(old, x.Id)
+	if hasDoneParts(old.ExecutionRecord) {
 		x.ByMember = old.ByMember
 		x.ByIndex = old.ByIndex
 		c.rerunFailed(x, old.ExecutionRecord)
 	}
+}
+
+// hasDoneParts reports whether items or members have succeeded in a closed execution, or in one that it continues.
+func hasDoneParts(x *orrerypb.ExecutionRecord) bool {
+	return x.Progress.GetSucceeded() > 0 || (hasSlots(x) && len(x.Slots) < int(x.Total))
+}
+
+// supersede notes that another run of its booking has the work of an execution, which can then not be repaired.
+func (c *transaction) supersede(old *execution, by uint64) {
+	old.RepairedBy = by
+	c.save(old)
+	c.forgetBroken(old)
+}
+
+// takeInterrupted returns the booking that waits, or was discarded, in the place of a run, or nil. It is held no more.
+// The caller stores it.
+func (c *transaction) takeInterrupted(x *execution, key string) *orrerypb.Booking {
+	b := loadBooking(c.Tx, x.Uid, key)
+	if b.GetContinues() != x.Id {
+		return nil
+	}
+	b.Held = false
 	b.Continues = 0
+	return b
 }
 
 // discardBooking ends a booking that has not started, and keeps its key.

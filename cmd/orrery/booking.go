@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -46,6 +47,12 @@ func bookingListCommand() *cobra.Command {
 			if q.Held && total > 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "each may have run: settle them with orrery booking release %[1]s, "+
 					"or orrery booking discard %[1]s, and their keys or --all\n", names[0])
+			}
+			if slices.ContainsFunc(all, func(b api.Booking) bool { return b.Interrupted != "" }) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "one with an execution was interrupted:", doneHint("ID"))
+			}
+			if !q.Held && countHeld(ctx, c, names[0]) > 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), "a restore holds other bookings: see", listHeld(names[0]))
 			}
 			return all, err
 		}, bookingTable)
@@ -133,7 +140,7 @@ func bookingTable(all []api.Booking) printer.Table {
 			b.Key,
 			b.At,
 			b.State,
-			orDash(b.Execution),
+			orDash(cmp.Or(b.Execution, b.Interrupted)),
 			orDash(b.BookedBy()),
 			orDash(api.DescribeValues(b.Values)),
 			orDash(cmp.Or(b.Error, b.Reason)),

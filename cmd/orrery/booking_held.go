@@ -52,6 +52,12 @@ func (a heldAction) command() *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(report, "%s: %s\n", printer.Plain(key), a.done)
+			if a.run {
+				continue
+			}
+			if b, err := c.Booking(ctx, given[0], key); err == nil && b.Interrupted != "" {
+				fmt.Fprintf(report, "its execution %s was interrupted: %s\n", b.Interrupted, doneHint(b.Interrupted))
+			}
 		}
 		return nil
 	})

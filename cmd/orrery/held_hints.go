@@ -24,3 +24,8 @@ func countHeld(ctx context.Context, c *client.Client, job string) int {
 
 // listHeld returns the command that lists the held bookings of a job.
 func listHeld(job string) string { return shellquote.Join("orrery", "booking", "list", job, "--held") }
+
+// doneHint says how to finish the chain of a run that a restore has interrupted. Discarding its booking does not.
+func doneHint(id string) string {
+	return "if that has succeeded, run orrery execution done " + id + ", so that the jobs after it run"
+}

@@ -111,10 +111,14 @@ const bookingWaiting = "waiting"
 // showBooked prints the key of a booking or, with wait, follows its execution to the end.
 func showBooked(cmd *cobra.Command, c *client.Client, b api.Booking, wait bool) (err error) {
 	state := "is waiting; it is due at " + printer.Time(b.At)
-	if b.State == bookingHeld {
+	switch {
+	case b.State == bookingWaiting:
+	case b.State == bookingHeld:
 		state = "is held, as it may have run before a restore: see " + listHeld(b.Job)
-	} else if b.State != bookingWaiting {
-		state = fmt.Sprintf("has execution %s: %s", orDash(b.Execution), b.State)
+	case b.Execution == "":
+		state = "was " + b.State + ", and its key runs nothing; use another key"
+	default:
+		state = fmt.Sprintf("has execution %s: %s", b.Execution, b.State)
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "booking", printer.Plain(b.Key), state)
 	if !wait {

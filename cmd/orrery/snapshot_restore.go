@@ -115,7 +115,7 @@ func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string)
 	fmt.Fprintln(report, "restored", restored)
 	if strings.Contains(file, "://") {
 		fmt.Fprintln(report,
-			"a restore does not set the archive: for a new cluster to read and continue it, run orrery archive set")
+			"a restore does not set the archive: unless this cluster has it already, run orrery archive set")
 	}
 	return nil
 }
@@ -189,7 +189,7 @@ func printWitnesses(w io.Writer, plan api.RestorePlan) {
 		fmt.Fprintf(w, "the archive %s knows the runs that have ended since the snapshot, except perhaps in the last hour\n",
 			plan.Archive)
 	}
-	fmt.Fprintln(w, "runs that began after the snapshot and have ended leave the history, unless the archive has them")
+	fmt.Fprintln(w, "runs since the snapshot that the plan does not name leave the history, unless the archive has them")
 	for _, warning := range plan.ArchiveWarnings {
 		fmt.Fprintf(w, "warning: the archive %s: %s\n", plan.Archive, warning)
 	}

@@ -67,6 +67,42 @@ func TestARestoreChargesNobodyTwice_long(t *testing.T) {
 	rebuilt.do("audit", "release_booking .*inv-43", "discard_booking")
 }
 
+func TestARestoreLeavesNoChainHalfDone_long(t *testing.T) {
+	const jobs = `
+- {name: pay, schedule: "@manually", params: {customer: {}},
+   command: "echo $customer >> DIR/paid; until [ $customer != 3 -o -e DIR/go ]; do sleep 0.1; done"}
+- {name: receipt, needs: [{job: pay}], overlap: queue, params: {customer: {}}, command: "echo $customer >> DIR/receipts"}`
+	s := newSession(t)
+	s.apply(jobs)
+	snapshot := s.save()
+	s.do("pause set mail --jobs receipt --for 1h")
+	s.do("job run pay --key inv-1 -p customer=1 --wait")
+	s.do("job run pay --key inv-2 -p customer=2 --wait")
+	s.until("execution list receipt", `(?s)customer=2.*customer=1`)
+	s.restore(snapshot, `continue +execution +receipt +\d+, \d+ `)
+	s.do("resume mail")
+	s.untilFile("receipts", "1", "2")
+
+	s.do("job run pay --key inv-3 -p customer=3")
+	s.untilFile("paid", "1", "2", "3")
+	snapshot = s.save()
+	s.do("pause set gone --jobs receipt --for 1h")
+	s.write("go", "")
+	id := s.latest("pay", "succeeded")
+
+	rebuilt := startSession(t)
+	rebuilt.dir = s.dir
+	rebuilt.restore(snapshot+" --archive file://"+t.TempDir(), `hold +booking +pay +inv-3`, "it has no snapshots")
+	rebuilt.do("booking list pay", "a restore holds other bookings")
+	rebuilt.do("booking list pay --held", `inv-3 .* held +`+id, "orrery execution done ID")
+	rebuilt.do("booking discard pay inv-3", "orrery execution done "+id)
+	rebuilt.do("job run pay --key inv-3 -p customer=3", "its key runs nothing")
+	rebuilt.do("execution done " + id)
+	rebuilt.untilFile("receipts", "1", "2", "3")
+	rebuilt.untilFile("paid", "1", "2", "3")
+	rebuilt.do("booking get pay inv-3", "succeeded")
+}
+
 func TestARunOutlivesARestore_long(t *testing.T) {
 	s := newSession(t)
 	const slow = `command: "echo $ORRERY_JOB >> DIR/starts; until [ -e DIR/go ]; do sleep 0.1; done"}`

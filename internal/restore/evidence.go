@@ -11,18 +11,19 @@ import (
 )
 
 // Evidence is what the rows of an archive say of the time since a snapshot. It keeps only what a restore needs, so its
-// size grows with the jobs, the bookings and the audit log, and not with the due times. It is not safe for concurrent
-// use.
+// size grows with the jobs, the bookings and the audit log, and not with the due times. Only chains need to be bounded.
+// It is not safe for concurrent use.
 type Evidence struct {
 	Archive  string   // its address
 	Warnings []string // what could not be read, in sentences
 
 	snapshot *orrerypb.StateMeta
 	lastID   uint64
-	jobs     map[uint64]*JobEvidence         // by uid
-	ends     map[uint64]*orrerypb.ArchiveRow // of the executions in the snapshot's chains, by id
-	byHand   map[uint64]bool                 // the runs by hand that have ended
+	jobs     map[uint64]*JobEvidence // by uid
+	ends     rowsByID                // of the executions in the snapshot's chains, by id
+	byHand   map[uint64]bool         // the runs by hand that have ended
 	audit    map[auditKey]*orrerypb.AuditRecord
+	chains   chains // that began after the snapshot
 }
 
 // JobEvidence is what one job has run.
@@ -43,10 +44,11 @@ type auditKey struct {
 func NewEvidence(snapshot *orrerypb.StateMeta) *Evidence {
 	return &Evidence{
 		jobs:     map[uint64]*JobEvidence{},
-		ends:     map[uint64]*orrerypb.ArchiveRow{},
+		ends:     rowsByID{},
 		byHand:   map[uint64]bool{},
 		snapshot: snapshot,
 		audit:    map[auditKey]*orrerypb.AuditRecord{},
+		chains:   chains{ends: map[uint64]rowsByID{}, followed: map[uint64]bool{}},
 	}
 }
 
@@ -72,8 +74,10 @@ func (e *Evidence) Add(row *orrerypb.ArchiveRow) {
 	case execution.ReasonResumed: // a withdrawn repair, whose original counts
 		return
 	}
-	if x.Root <= e.snapshot.GetLastExecution() && row.Number >= e.ends[x.Id].GetNumber() {
-		e.ends[x.Id] = row
+	if x.Root <= e.snapshot.GetLastExecution() {
+		e.ends.add(row)
+	} else {
+		e.chains.add(row)
 	}
 	if execution.CauseKind(x.Cause) == execution.CauseManual {
 		e.byHand[x.Id] = true
@@ -144,18 +148,18 @@ func JobsIn(e *Evidence) map[uint64]*JobEvidence { return e.jobs }
 
 // EndsIn returns the ends of the snapshot's executions, of their repairs and of the jobs after them, by id. They must
 // not be modified.
-func EndsIn(e *Evidence) (ends []*orrerypb.ExecutionRecord) {
-	for _, id := range slices.Sorted(maps.Keys(e.ends)) {
-		ends = append(ends, e.ends[id].GetExecution())
-	}
-	return ends
-}
+func EndsIn(e *Evidence) []*orrerypb.ExecutionRecord { return e.ends.sorted() }
 
 // UnendedIn returns the audit entries of the runs by hand whose ends are not known, oldest first.
 func UnendedIn(e *Evidence) []*orrerypb.AuditRecord {
 	return slices.DeleteFunc(AuditIn(e), func(entry *orrerypb.AuditRecord) bool {
 		return entry.Action != ActionRunJob || entry.Execution == 0 || e.byHand[entry.Execution]
 	})
+}
+
+// RetriesIn returns the audit entries of the retries since the snapshot, oldest first. Each names the original.
+func RetriesIn(e *Evidence) []*orrerypb.AuditRecord {
+	return slices.DeleteFunc(AuditIn(e), func(entry *orrerypb.AuditRecord) bool { return entry.Action != ActionRetry })
 }
 
 // AuditIn returns the entries of the audit log since the snapshot, oldest first.

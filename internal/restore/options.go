@@ -33,9 +33,10 @@ type Options struct {
 	Opens func(name string, sealed []byte) bool
 }
 
-// The actions of the audit log for a run by hand, and for the bookings that a restore holds.
+// The actions of the audit log for a run by hand, a retry, and the bookings that a restore holds.
 const (
 	ActionRunJob  = "run_job"
+	ActionRetry   = "retry_execution"
 	ActionRelease = "release_booking"
 	ActionDiscard = "discard_booking"
 )

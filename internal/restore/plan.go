@@ -31,7 +31,7 @@ var Effects = []Effect{Run, Hold, Stop, Continue, Skip, Unreadable, Drop, Revive
 const (
 	KindJob          = "job"
 	KindBooking      = "booking"
-	KindTrigger      = "trigger" // the files and messages that arrived before the restore
+	KindTrigger      = "trigger" // the calls, files and messages that arrived before the restore
 	KindExecution    = "execution"
 	KindBackfill     = "backfill"
 	KindNotification = "notification"
@@ -58,6 +58,7 @@ const (
 	NotInCluster Reason = "not_in_cluster" // only the snapshot has it, and it stays out
 	Outdated     Reason = "outdated"       // a secret has changed since, and its new value is lost
 	Rebooked     Reason = "rebooked"       // a booking was replaced since, and its new time and values are lost
+	Retried      Reason = "retried"        // it was retried since, and the end of that is not known
 	Follows      Reason = "follows"        // a job was to run after an execution
 	Enabled      Reason = "enabled"        // a job is disabled now, and enabled afterwards
 	CallKey      Reason = "call_key"       // a secret lets a webhook's caller start a job

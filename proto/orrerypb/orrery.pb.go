@@ -11443,7 +11443,7 @@ type Booking struct {
 	Job           string                 `protobuf:"bytes,92,opt,name=job,proto3" json:"job,omitempty"`                     // only in answers to a search
 	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                // version 7, with due_ns: of that run, which owns the values and the body
 	Held          bool                   `protobuf:"varint,310,opt,name=held,proto3" json:"held,omitempty"`                 // version 8: it may have run before a restore, and waits for a person
-	Continues     uint64                 `protobuf:"varint,311,opt,name=continues,proto3" json:"continues,omitempty"`       // version 8, while it waits: its run that a restore has cancelled, if items of it had succeeded
+	Continues     uint64                 `protobuf:"varint,311,opt,name=continues,proto3" json:"continues,omitempty"`       // version 8, until it has another run: the one that a restore has interrupted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

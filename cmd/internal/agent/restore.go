@@ -82,10 +82,23 @@ func (b backend) readEvidence(ctx context.Context, at archive.Location, backup *
 	}
 	evidence.Archive = at.URL
 	evidence.Warnings = missing.Warnings()
+	if err == nil && hasNoSnapshots(ctx, bucket) {
+		evidence.Warnings = append(evidence.Warnings, "it has no snapshots, so it may be empty or incomplete: check the address")
+	}
+	if restore.LacksChains(evidence) {
+		evidence.Warnings = append(evidence.Warnings, fmt.Sprintf(
+			"only the latest %d runs of bookings and chains are checked for unfinished work", restore.MaxChainRows))
+	}
 	if err != nil {
 		evidence.Warnings = append(evidence.Warnings, fmt.Sprintf("%s cannot use all of it, so more may be held: %v", b.name, err))
 	}
 	return evidence
+}
+
+// hasNoSnapshots reports whether an archive is known to lack the snapshot that a cluster stores when it begins to write.
+func hasNoSnapshots(ctx context.Context, bucket archive.Bucket) bool {
+	all, err := archive.Snapshots(ctx, bucket)
+	return err == nil && len(all) == 0
 }
 
 // checkWriter refuses an archive that is known to be of another cluster than a backup: its ids and keys mean other

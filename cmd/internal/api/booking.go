@@ -17,6 +17,8 @@ type Booking struct {
 	Caller    string    `json:"caller,omitempty" doc:"who called the webhook, as in an execution"`
 	Member    string    `json:"member,omitempty" doc:"member that has the file"`
 	By        string    `json:"by,omitempty" doc:"name of the API token"`
+
+	Interrupted string `json:"interrupted,omitempty" doc:"its run whose end a restore did not know, until it has another; a retry of that, or marking it as done, settles the booking too"`
 }
 
 // Settled is the result of releasing or discarding held bookings.

@@ -14,7 +14,7 @@ type RestoreChange struct {
 	Job    string   `json:"job,omitempty" doc:"that the bookings or executions belong to"`
 	Count  int      `json:"count"`
 	Names  []string `json:"names" doc:"up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs"`
-	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,rebooked,follows,enabled,call_key"`
+	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,rebooked,retried,follows,enabled,call_key"`
 	Why    string   `json:"why" doc:"the effect and its reason, as a clause"`
 }
 
@@ -53,12 +53,14 @@ var changeWords = []struct {
 	{restore.Run, restore.KindTrigger, "", "files and messages that are not known to have run start now, and may run twice"},
 	{restore.Run, "", "", "starts now, although it may have run"},
 	{restore.Run, "", restore.Rebooked, "was booked again since, but starts at its old time, with its old values"},
+	{restore.Run, "", restore.Retried, "starts now, although it was retried since, with an unknown end"},
 	{restore.Run, "", restore.NotDue, "starts at its time"},
 	{restore.Run, "", restore.StillWaits, "has not run, and starts at its time"},
 	{restore.Run, "", restore.WasOpen, "starts, or follows on_lost, although it may have run"},
-	{restore.Hold, restore.KindTrigger, "", "earlier files and messages are held if they may have run; acknowledged messages do not come again, even if their run was lost"},
+	{restore.Hold, restore.KindTrigger, "", "earlier files and messages are held if they may have run; a message that its broker has seen acknowledged does not come again, even if its run was lost"},
 	{restore.Hold, "", "", "may have run, or have been cancelled"},
-	{restore.Hold, "", restore.Rebooked, "was booked again since, and has its old time and values"},
+	{restore.Hold, "", restore.Rebooked, "was booked again since, and has its old time and values: book it again before you release it"},
+	{restore.Hold, "", restore.Retried, "was retried since, and the end of that is not known"},
 	{restore.Stop, "", restore.Since, "began after the snapshot, and is cancelled"},
 	{restore.Stop, "", restore.WasOpen, "was open in the snapshot, and may have run since"},
 	{restore.Continue, "", "", "is open now, and stays so"},
@@ -68,6 +70,9 @@ var changeWords = []struct {
 	{restore.Unreadable, restore.KindBooking, "", "has a value that was encrypted with another encrypt key: cancel it, and book it again"},
 	{restore.Unreadable, "", "", "was encrypted with another encrypt key: its jobs fail until it is set again"},
 	{restore.Drop, restore.KindBooking, "", "waits in this cluster, and will not run"},
+	{restore.Drop, restore.KindBooking, restore.HasRun, "has run, but the snapshot lacks its job: the same key would run again"},
+	{restore.Drop, restore.KindTrigger, restore.Since, "webhook calls since the snapshot are lost unless their runs are known to have ended: check with the caller"},
+	{restore.Drop, restore.KindExecution, restore.Retried, "was retried since, and the end of that is not known: check it before you retry it"},
 	{restore.Drop, "", "", "is in this cluster now, and gone afterwards"},
 	{restore.Drop, restore.KindExecution, restore.Since, "was started by hand after the snapshot, and no end is known: check it"},
 	{restore.Drop, restore.KindExecution, restore.Follows, "the job was to run after it, and is skipped: check it, and retry that skip"},
@@ -80,7 +85,7 @@ var changeWords = []struct {
 	{restore.Revive, restore.KindWorker, "", "may connect, even if it was deleted unknown to the archive"},
 	{restore.Revive, restore.KindNotification, "", "waits to be sent, and may have been"},
 	{restore.Revive, "", "", "comes from the snapshot"},
-	{restore.Revive, "", restore.Outdated, "was changed since, and has its old value: set it again"},
+	{restore.Revive, "", restore.Outdated, "was changed or deleted since, and has its old value: set or delete it again"},
 	{restore.Revive, "", restore.CallKey, "lets callers start jobs: set it again if it was rotated since"},
 	{restore.Revert, "", "", "becomes as in the snapshot"},
 	{restore.Revert, "", restore.Enabled, "becomes as in the snapshot, where it is enabled"},

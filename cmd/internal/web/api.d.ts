@@ -190,6 +190,8 @@ export interface Booking {
   member?: string;
   /** name of the API token */
   by?: string;
+  /** its run whose end a restore did not know, until it has another; a retry of that, or marking it as done, settles the booking too */
+  interrupted?: string;
 }
 
 export interface BulkDone {
@@ -1672,7 +1674,7 @@ export interface RestoreChange {
   count: number;
   /** up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs */
   names: Array<string>;
-  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "rebooked" | "follows" | "enabled" | "call_key";
+  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "rebooked" | "retried" | "follows" | "enabled" | "call_key";
   /** the effect and its reason, as a clause */
   why: string;
 }

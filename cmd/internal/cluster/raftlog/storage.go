@@ -208,7 +208,8 @@ type failedWrite struct {
 	size uint64 // in bytes
 }
 
-var errDeleted = errors.New("its log was deleted or replaced while it ran: restart the agent")
+var errDeleted = errors.New("its log was deleted or replaced while it ran: " +
+	"if no other server has the state, run orrery snapshot save first; then restart the agent")
 
 // Unwritable returns why this server cannot store entries, or nil. While it cannot, it abstains.
 func (l *Log) Unwritable() error {

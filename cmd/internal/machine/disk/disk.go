@@ -116,7 +116,8 @@ func (d *Dir) HasNotes() (yes bool) {
 	return yes
 }
 
-var errDeleted = errors.New("its data-dir was deleted or replaced while it ran: restart the agent")
+var errDeleted = errors.New("its data-dir was deleted or replaced while it ran: " +
+	"if it is the only server, run orrery snapshot save first; then restart the agent")
 
 // Intact returns an error if the directory, or its content, was deleted or replaced since it was opened. Files that are
 // open can still be written then, and would be gone after a restart.

@@ -208,6 +208,7 @@ func fromBooking(job string, b *orrerypb.Booking) api.Booking {
 	} else if b.GetHeld() {
 		booking.State = "held"
 	}
+	booking.Interrupted = api.FormatID(b.GetContinues())
 	booking.Trigger, booking.Caller = api.TriggerOf(b.GetKey(), b.GetSource(), b.GetAuthor())
 	booking.Values = api.FromValues(store.ShowValues(given.List()))
 	return booking

@@ -1,0 +1,91 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Runs that began after a backup leave the history, unless work still depends on them. A booking that has failed needs
+// its run, which knows the items that have succeeded. A chain that was under way needs its tree. The restore repeats
+// their ends, as it does those of the backup's own executions.
+
+// replayChains repeats the chains that began after the backup and are not finished. A lone run is a chain too.
+func (c backupTransaction) replayChains() {
+	for _, ends := range restore.ChainsIn(c.evidence) {
+		root := ends[0]
+		j := c.job(root.Uid)
+		if j == nil || j.Deleted || !c.isFree(root.Id) || slices.ContainsFunc(ends, restore.LacksValues) {
+			continue
+		}
+		if !c.isUnfinished(ends) {
+			continue
+		}
+		x := c.withID(root.Id, func() *execution { return c.newExecution(j, orrery.CauseKind(root.Cause)) })
+		x.CreatedNs = root.CreatedNs
+		for _, seen := range ends {
+			if j := c.job(seen.Uid); j != nil {
+				j.Failures = 0 // the successes in between are not repeated, so these are not in a row
+			}
+			c.replayEnd(seen)
+		}
+	}
+}
+
+// isUnfinished reports whether a chain with these ends has a run to repair, or one that has not ended. It is false if
+// an end is known to be missing, as that job would be offered again.
+func (c backupTransaction) isUnfinished(ends []*orrerypb.ExecutionRecord) bool {
+	last := map[uint64]*orrerypb.ExecutionRecord{} // by uid: a repair replaces its original
+	for _, x := range ends {
+		last[x.Uid] = x
+	}
+	if tree := c.as.Work.trees[ends[0].Id]; tree != nil && c.plan.Own {
+		return !slices.ContainsFunc(tree.forgotten, func(uid uint64) bool { return last[uid] == nil })
+	}
+	var ended []*orrerypb.Parent
+	for _, x := range ends {
+		j := c.job(x.Uid)
+		if last[x.Uid] != x || j == nil || j.Deleted {
+			continue
+		}
+		if x.Outcome != uint32(orrery.OutcomeSucceeded) {
+			return true
+		}
+		ended = append(ended, &orrerypb.Parent{Job: j.Name, Outcome: x.Outcome})
+	}
+	if c.sawAll() {
+		return false // it would have the tree
+	}
+	for _, parent := range ended {
+		for _, uid := range dependentIDs(c.Tx, parent.Job) {
+			child := c.job(uid).def.Job
+			if _, follows := joined(child, ended); follows && last[uid] == nil && child.History != orrery.NoHistory {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// readmit lets a run of a chain, or a repair, wait again that waits in the backup's own cluster. It reports whether the
+// restored state has a place for it.
+func (c backupTransaction) readmit(run openRun) bool {
+	if !c.plan.Own || !c.isFree(run.Id) {
+		return false
+	}
+	x := c.standIn(run.ExecutionRecord)
+	if x == nil {
+		return false
+	}
+	x.CarriedOver = true
+	x.CreatedNs = run.CreatedNs
+	x.Given = run.Given
+	x.Author = run.Author
+	x.Forced = run.Forced
+	c.carryBooking(run, x)
+	c.nameExecution(restore.Continue, run.ExecutionRecord, "")
+	c.admit(c.job(x.Uid), x, nil)
+	return true
+}
