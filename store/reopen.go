@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -23,20 +24,24 @@ func (c *transaction) isOutdated(j *job, x *execution) bool {
 	return isFailure(newer) || (newer != 0 && x.Outcome != newer)
 }
 
-// newerOutcome returns the outcome of the newest run in a job's history that has succeeded, has failed or was lost. It
+// newerOutcome returns the outcome of the newest run of a job that has succeeded, has failed or was lost. It
 // returns 0 unless that run is newer than x, and x was reopened.
 func (c *transaction) newerOutcome(j *job, x *execution) (outcome uint32) {
 	if !isReopened(x.ExecutionRecord) {
 		return 0
 	}
 	newest := x.Id
+	if j.DroppedRun > newest {
+		newest = j.DroppedRun
+		outcome = j.DroppedOutcome
+	}
 	for _, history := range []records.ByOwner{records.Runs, records.RunsAside} {
 		c.Tx.ScanDown(history.Of(j.Uid), "", func(key, _ string) bool {
 			id := records.LastNumber(key)
 			if id <= newest {
 				return false
 			}
-			if other := c.execution(id); isFailure(other.Outcome) || other.Outcome == uint32(orrery.OutcomeSucceeded) {
+			if other := c.execution(id); hasVerdict(other) {
 				newest = id
 				outcome = other.Outcome
 			}
@@ -44,6 +49,21 @@ func (c *transaction) newerOutcome(j *job, x *execution) (outcome uint32) {
 		})
 	}
 	return outcome
+}
+
+// hasVerdict reports whether an execution has succeeded, has failed or was lost.
+func hasVerdict(x *execution) bool {
+	return isFailure(x.Outcome) || x.Outcome == uint32(orrery.OutcomeSucceeded)
+}
+
+// noteDropped keeps what [transaction.newerOutcome] needs of a run that leaves the history. Cancelled runs may displace
+// it, while an older one that was lost stays.
+func (c *transaction) noteDropped(j *job, x *execution) {
+	if c.Has(feature.Resume) && hasVerdict(x) && x.Id > j.DroppedRun {
+		j.DroppedRun = x.Id
+		j.DroppedOutcome = x.Outcome
+		c.saveJob(j)
+	}
 }
 
 // reopen is the inverse of [transaction.close], for an execution that has failed or was lost. The caller must make one

@@ -8069,6 +8069,8 @@ type JobState struct {
 	PausedAfterFence uint64                 `protobuf:"varint,85,opt,name=paused_after_fence,json=pausedAfterFence,proto3" json:"paused_after_fence,omitempty"` // with paused_after: the last fence before that pause
 	BookingsFailed   uint64                 `protobuf:"varint,90,opt,name=bookings_failed,json=bookingsFailed,proto3" json:"bookings_failed,omitempty"`         // version 7: of those that are done, the ones that have failed or were lost
 	Acknowledgement  *Acknowledgement       `protobuf:"bytes,91,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"`                              // version 7; absent: none
+	DroppedRun       uint64                 `protobuf:"varint,92,opt,name=dropped_run,json=droppedRun,proto3" json:"dropped_run,omitempty"`                     // version 8: the newest that has left the history, of those that succeeded, failed or were lost
+	DroppedOutcome   uint32                 `protobuf:"varint,93,opt,name=dropped_outcome,json=droppedOutcome,proto3" json:"dropped_outcome,omitempty"`         // of that run
 	FailurePause     string                 `protobuf:"bytes,100,opt,name=failure_pause,json=failurePause,proto3" json:"failure_pause,omitempty"`               // version 7, with paused_after: the name of that pause, unless it is the usual one
 	Moved            bool                   `protobuf:"varint,101,opt,name=moved,proto3" json:"moved,omitempty"`                                                // version 7: it has left a defined scope, which may still have executions of it
 	Cut              *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                                     // version 7, as are the following; absent: it was created earlier, and has lost nothing since
@@ -8544,6 +8546,20 @@ func (x *JobState) GetAcknowledgement() *Acknowledgement {
 		return x.Acknowledgement
 	}
 	return nil
+}
+
+func (x *JobState) GetDroppedRun() uint64 {
+	if x != nil {
+		return x.DroppedRun
+	}
+	return 0
+}
+
+func (x *JobState) GetDroppedOutcome() uint32 {
+	if x != nil {
+		return x.DroppedOutcome
+	}
+	return 0
 }
 
 func (x *JobState) GetFailurePause() string {
@@ -22661,7 +22677,7 @@ const file_orrery_proto_rawDesc = "" +
 	"legacyKept\x12\x15\n" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
-	"datesMoved\"\xc1\x12\n" +
+	"datesMoved\"\x8b\x13\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -22732,7 +22748,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\trecent_ms\x18T \x03(\rR\brecentMs\x12,\n" +
 	"\x12paused_after_fence\x18U \x01(\x04R\x10pausedAfterFence\x12'\n" +
 	"\x0fbookings_failed\x18Z \x01(\x04R\x0ebookingsFailed\x12D\n" +
-	"\x0facknowledgement\x18[ \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12#\n" +
+	"\x0facknowledgement\x18[ \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12\x1f\n" +
+	"\vdropped_run\x18\\ \x01(\x04R\n" +
+	"droppedRun\x12'\n" +
+	"\x0fdropped_outcome\x18] \x01(\rR\x0edroppedOutcome\x12#\n" +
 	"\rfailure_pause\x18d \x01(\tR\ffailurePause\x12\x14\n" +
 	"\x05moved\x18e \x01(\bR\x05moved\x12(\n" +
 	"\x03cut\x18\x96\x01 \x01(\v2\x15.orrery.v1.HistoryCutR\x03cut\x12\x1e\n" +
