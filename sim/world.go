@@ -147,7 +147,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	w.pick = w.stream("pick")
 	w.netChance = w.stream("net")
 	w.net = netsim.New(netConfig(s.Network))
-	w.history = &promise.History{Start: s.Starts, Config: script.Config(s)}
+	w.history = &promise.History{Start: s.Starts, Config: script.Config(s), MayBreak: s.UsesRestores()}
 	w.jobs = script.JobsOf(s)
 	w.cluster, err = opts.engine().Open(&Site{w})
 	if err != nil {

@@ -76,6 +76,7 @@ func archived(t *checker) {
 		kept[uint64(id)] = true
 	}
 	var inGaps uint64
+	takenBack := t.endsTakenBack()
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		for _, e := range c.Events {
@@ -85,9 +86,9 @@ func archived(t *checker) {
 			}
 			t.checks++
 			switch {
-			case !found.has(e) && !found.inGap(e):
+			case !found.has(e, takenBack[e]) && !found.inGap(e):
 				t.violation(c.At, "execution %d of %s ended at %s, and is neither in a file of the archive, nor in its outbox, nor in a gap", e.Execution, e.Job, moment(c.At))
-			case flushed != nil && c.Index <= flushed.Index && !written.has(e) && !written.inGap(e):
+			case flushed != nil && c.Index <= flushed.Index && !written.has(e, takenBack[e]) && !written.inGap(e):
 				t.violation(
 					flushed.At,
 					"execution %d of %s ended at %s, and is not written although the archive was flushed at %s",
@@ -96,7 +97,7 @@ func archived(t *checker) {
 					moment(c.At),
 					moment(flushed.At),
 				)
-			case !found.has(e) && e.Kind == store.EventExecutionClosed:
+			case !found.has(e, takenBack[e]) && e.Kind == store.EventExecutionClosed:
 				inGaps++
 			}
 		}
@@ -202,9 +203,30 @@ func indexRows(rows []*orrerypb.ArchiveRow) rowIndex {
 	return in
 }
 
-// has reports whether an end has its own row, or is one of the skips of another.
-func (in rowIndex) has(e *orrerypb.Event) bool {
-	return in.outcomes[e.Execution] == e.Outcome || (e.Kind == store.EventSkipped &&
+// endsTakenBack returns the ends after which their executions were opened again.
+func (t *checker) endsTakenBack() map[*orrerypb.Event]bool {
+	takenBack, last := map[*orrerypb.Event]bool{}, map[uint64]*orrerypb.Event{}
+	for i := range t.Commits {
+		for _, e := range t.Commits[i].Events {
+			switch {
+			case e.Kind == store.EventExecutionClosed:
+				last[e.Execution] = e
+			case e.Kind == store.EventAttemptResumed && last[e.Execution] != nil:
+				takenBack[last[e.Execution]] = true
+			}
+		}
+	}
+	return takenBack
+}
+
+// has reports whether an end has its own row, or is one of the skips of another. The last row of an execution counts,
+// so that of an end that was taken back gives way to the next.
+func (in rowIndex) has(e *orrerypb.Event, wasTakenBack bool) bool {
+	outcome, hasRow := in.outcomes[e.Execution]
+	if wasTakenBack {
+		return hasRow
+	}
+	return outcome == e.Outcome || (e.Kind == store.EventSkipped &&
 		slices.ContainsFunc(in.skips[e.Uid], func(x *orrerypb.ExecutionRecord) bool {
 			return x.DueNs <= e.DueNs && e.DueNs <= x.SkippedToNs
 		}))

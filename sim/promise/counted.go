@@ -34,6 +34,10 @@ func counted(t *checker) {
 			switch e.GetKind() {
 			case store.EventHistoryCleared:
 				*of(e.GetUid()) = Counter{}
+			case store.EventAttemptResumed:
+				if c := of(e.GetUid()); t.ledger().formerReopened[e] && c.Errors > 0 {
+					c.Errors--
+				}
 			case store.EventExecutionClosed:
 				x := t.ledger().byID[orrery.ExecutionID(e.GetExecution())]
 				if x == nil { // it was created before the history began

@@ -63,13 +63,32 @@ func BookingsOf(state *store.State) (all []Booking) {
 			}
 		}
 	}
-	open := &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Open: true}}
-	for _, x := range state.Answer(&orrerypb.Request{Body: open}).GetExecutions() {
+	for _, x := range openOf(state) {
 		if key := store.BookingKeyOf(x); key != "" {
 			all = append(all, Booking{Job: x.GetJobName(), Key: key, Pending: true})
 		}
 	}
 	return all
+}
+
+// OpeningOf returns the opening of a history that begins with a state, at a time. It shares nothing that Apply changes.
+func OpeningOf(state *store.State, at time.Duration) *Opening {
+	o := &Opening{At: at, Meta: proto.CloneOf(state.Meta())}
+	if catalog := state.Catalog(); catalog != nil {
+		o.Named = catalog.Source().Records
+	}
+	for _, view := range jobsOf(state) {
+		o.Jobs = append(o.Jobs, proto.CloneOf(view))
+	}
+	for _, x := range openOf(state) {
+		o.Open = append(o.Open, orrery.ExecutionID(x.GetId()))
+	}
+	return o
+}
+
+func openOf(state *store.State) []*orrerypb.ExecutionRecord {
+	open := &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Open: true}}
+	return state.Answer(&orrerypb.Request{Body: open}).GetExecutions()
 }
 
 func jobsOf(state *store.State) []*orrerypb.JobView {
@@ -84,14 +103,7 @@ func (h *History) Break(replica *store.State, now time.Duration, r *Restore, rep
 	before.Finish(replica)
 	h.Panics = slices.Clone(before.Panics)
 	next := replace()
-	opening := &Opening{At: now, Meta: proto.CloneOf(next.Meta())}
-	if catalog := next.Catalog(); catalog != nil {
-		opening.Named = catalog.Source().Records
-	}
-	for _, view := range jobsOf(next) {
-		opening.Jobs = append(opening.Jobs, proto.CloneOf(view)) // Apply changes the records
-	}
-	h.Breaks = append(h.Breaks, Break{At: now, Restore: r, before: before, opening: opening})
+	h.Breaks = append(h.Breaks, Break{At: now, Restore: r, before: before, opening: OpeningOf(next, now)})
 	if r == nil {
 		return
 	}

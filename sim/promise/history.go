@@ -65,7 +65,8 @@ type History struct {
 	Archive Archive
 
 	Breaks   []Break   // where the state was lost or replaced. After a loss, indexes and terms count from 1 again
-	Bookings []Booking // in the state at the end, if there are breaks
+	Bookings []Booking // in the state at the end, if there are breaks or MayBreak is set
+	MayBreak bool      // the scenario has restores, even if all were skipped
 
 	SourceFaults []time.Duration // when a folder or a broker misbehaved, ascending
 
@@ -539,7 +540,7 @@ func (h *History) Finish(replica *store.State) {
 	}
 	h.Retained = h.retained(replica)
 	h.Archive.finish(replica)
-	if len(h.Breaks) > 0 {
+	if len(h.Breaks) > 0 || h.MayBreak {
 		h.Bookings = BookingsOf(replica)
 	}
 	if err := replica.CheckInvariants(); err != nil {

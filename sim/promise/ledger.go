@@ -30,7 +30,11 @@ type ledger struct {
 	mostOpen    int          // concurrent executions
 	mostJobs    int          // existing at the same time
 
-	former    orrery.ExecutionID // the last one before the history
+	former orrery.ExecutionID // the last one before the history
+
+	formerOpen     map[orrery.ExecutionID]bool // those of them that are open
+	formerReopened map[*orrerypb.Event]bool    // the resumptions that have taken back the end of one of them
+
 	oracles   map[oracleKey]*oracle
 	byUID     map[orrery.UID]*job
 	byID      map[orrery.ExecutionID]*execution
@@ -384,6 +388,7 @@ type Opening struct {
 	At   time.Duration
 	Meta *orrerypb.StateMeta
 	Jobs []*orrerypb.JobView
+	Open []orrery.ExecutionID // the executions that had not ended
 
 	Named []*orrerypb.NamedRecord // all versions of the calendars and pauses
 }
@@ -407,6 +412,11 @@ func (r *reader) begin(h *History) {
 	r.term = 0
 	r.seq = 1
 	r.former = orrery.ExecutionID(o.Meta.GetLastExecution())
+	r.formerOpen = map[orrery.ExecutionID]bool{}
+	r.formerReopened = map[*orrerypb.Event]bool{}
+	for _, id := range o.Open {
+		r.formerOpen[id] = true
+	}
 	r.paused = o.Meta.GetPaused()
 	r.raised = uint64(o.Meta.GetVersion())
 	r.upgraded = o.Meta.GetSharesUsers() || (r.raised > 1 && r.raised < version7)

@@ -591,6 +591,7 @@ func (r *reader) closed(e *orrerypb.Event) {
 	if x.closed.happened() {
 		return
 	}
+	delete(r.formerOpen, x.id)
 	x.job.open--
 	r.open--
 	x.closed, x.reason = r.point, orrery.Reason(e.GetReason())

@@ -17,6 +17,12 @@ const notificationCorrected = "corrected"
 
 // resumed takes back the loss of an attempt, and the end of its execution.
 func (r *reader) resumed(e *orrerypb.Event) {
+	if id := orrery.ExecutionID(e.GetExecution()); id <= r.former && !r.formerOpen[id] {
+		r.formerOpen[id] = true
+		r.formerReopened[e] = true
+		r.job(e).open++
+		r.open++
+	}
 	a := r.attempt(wire.ToAttempt(e.GetAttempt()))
 	if a == nil {
 		return

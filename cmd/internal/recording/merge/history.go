@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -165,13 +163,7 @@ const maxCommitDelay = 250 * time.Millisecond
 
 // commit applies the recorded log to state.
 func (r *Run) commit(h *promise.History, state *store.State, start time.Duration) {
-	h.Opening = &promise.Opening{At: start, Meta: proto.Clone(state.Meta()).(*orrerypb.StateMeta)}
-	if catalog := state.Catalog(); catalog != nil {
-		h.Opening.Named = catalog.Source().Records
-	}
-	for _, view := range jobs(state) {
-		h.Opening.Jobs = append(h.Opening.Jobs, proto.Clone(view).(*orrerypb.JobView)) // Apply changes the records
-	}
+	h.Opening = promise.OpeningOf(state, start)
 	first := state.Index() + 1
 	for i := first; i <= r.newest; i++ {
 		e := r.entries[i]
@@ -231,11 +223,6 @@ func (r *Run) ledBy(e *entry) bool {
 	return slices.ContainsFunc(r.leaders, func(l promise.Leadership) bool {
 		return l.Term == e.Term && l.Member == e.Member
 	})
-}
-
-func jobs(state *store.State) []*orrerypb.JobView {
-	return state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}).
-		GetJobs()
 }
 
 // clock formats a time of the run as `sim trace` does.
