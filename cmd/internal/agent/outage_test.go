@@ -174,7 +174,11 @@ func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
 		const script = `cd %s; echo +$it >> %s; trap 'echo -$it >> %[2]s; exit 1' TERM; ` +
 			`while [ -e %[2]s ] && [ ! -e %s ]; do sleep 0.05; done`
 		s.putRemote(job, fmt.Sprintf(script, dir, job, until), `"on_lost": "retry", "kill_grace": "1s", `+manually+more)
-		s.must("POST", "/v1/jobs/"+job+"/run", nil)
+		if job == "warned" {
+			s.must("POST", "/v1/jobs/warned/bookings?key=k", map[string]any{})
+		} else {
+			s.must("POST", "/v1/jobs/"+job+"/run", nil)
+		}
 		s.until("the start of "+job, func() bool { return diary(job) != "" })
 		lost[job] = decoded[[]api.Execution](s, "GET", "/v1/jobs/"+job+"/executions")[0].ID
 	}
@@ -187,6 +191,7 @@ func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
 	run("cancelled", "never", `, "delivery": "at_least_once"`)
 	run("marked", "never", "")
 	run("skipped", "cut", `, "start_deadline": "2s"`)
+	run("warned", "cut", "")
 
 	line.setDown(true)
 	save(t, filepath.Join(dir, "cut"), "")
@@ -200,6 +205,10 @@ func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
 	skipped := retry("skipped")
 	s.gets("/v1/executions/"+skipped+"/why", "It was skipped")
 	s.gets("/v1/attention?job=skipped", "which may come back with the result")
+	s.warns("/v1/jobs/warned/bookings/k/retry", "may still come back with the result")
+	repair := decoded[api.Booking](s, "GET", "/v1/jobs/warned/bookings/k").Execution
+	s.warns("/v1/jobs/warned/executions/"+lost["warned"]+"/cancel", "Its repair, execution "+repair+", is not cancelled")
+	s.must("POST", "/v1/jobs/warned/executions/"+repair+"/cancel", nil)
 
 	line.setDown(false)
 	diaries := map[string]string{"repeated": "+w -w +w", "continued": "+w +x", "cancelled": "+ -", "marked": "+ -"}
@@ -209,7 +218,24 @@ func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
 	s.gets("/v1/executions/"+lost["cancelled"]+"/why", "ran until it was stopped")
 	s.gets("/v1/attention?job=skipped", "orrery execution done "+skipped+";")
 	s.must("POST", "/v1/executions/"+skipped+"/done", map[string]any{})
+	s.gets("/v1/executions/"+repair+"/why", "but has succeeded")
+	s.warns("/v1/executions/"+repair+"/retry", "Attempt 1 of execution "+lost["warned"]+" was declared lost")
 	save(t, filepath.Join(dir, "never"), "")
+}
+
+// warns makes a POST without a body, whose answer must have a warning.
+func (r *running) warns(path, want string) {
+	r.t.Helper()
+	request, _ := http.NewRequest("POST", r.api+path, nil)
+	request.Header.Set("Authorization", "Bearer "+r.token)
+	response, err := client.Do(request)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if said := strings.Join(response.Header.Values("Warning"), "\n"); !strings.Contains(said, want) {
+		r.t.Fatalf("%s: %s with the warnings %q, want %q", path, response.Status, said, want)
+	}
 }
 
 func TestTheCureOfATimedOutPostSaysThatItMayHaveTakenEffect(t *testing.T) {

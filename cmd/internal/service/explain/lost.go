@@ -21,7 +21,8 @@ type Losses struct {
 	// Attempts that have ended after their loss was final. Stopped: by the leader, when its member came back.
 	Succeeded, Failed, Stopped LateEnd
 
-	of uint64 // the execution
+	of      uint64 // the execution
+	isPlain bool   // its sentences have no marks
 }
 
 // LateEnd is an attempt with a late result. The zero value means that there is none.
@@ -30,9 +31,11 @@ type LateEnd struct {
 	Attempt   *orrerypb.AttemptRecord
 }
 
-// LossesOf is [Cluster.Losses] for a caller that explains nothing else.
+// LossesOf is [Cluster.Losses] for a caller that explains nothing else. Its sentences are plain text.
 func LossesOf(c *gateway.Client, r *orrerypb.ExecutionRecord) Losses {
-	return Cluster{State: state{c}, Disconnected: c.Disconnected()}.Losses(r)
+	l := Cluster{State: state{c}, Disconnected: c.Disconnected()}.Losses(r)
+	l.isPlain = true
+	return l
 }
 
 // Losses returns the losses of an execution, which must have its slots. r may be nil.
@@ -156,6 +159,9 @@ func (l Losses) describe(end LateEnd, how string) string {
 	attempt := fmt.Sprintf("Attempt %d", end.Attempt.GetN())
 	if end.Execution != l.of {
 		attempt += " of " + formatExecution(end.Execution)
+	}
+	if l.isPlain {
+		attempt = unmarked(attempt)
 	}
 	return fmt.Sprintf("%s was declared lost, but %s on %s.", attempt, how, end.Attempt.GetMember())
 }

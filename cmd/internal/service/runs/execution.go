@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -155,6 +156,9 @@ func Cancel(c *gateway.Client, job, id string) (api.Execution, error) {
 	if record.GetClosedNs() != 0 && record.GetCancelling() == "" && len(record.GetSlots()) > 0 {
 		c.Warn("", "It had already ended, and keeps its outcome. "+
 			"A lost attempt that still runs is stopped once its member is connected, and its result will not count.")
+		if repair := record.GetRepairedBy(); repair != 0 {
+			c.Warn("", fmt.Sprintf("Its repair, execution %d, is not cancelled, and may repeat the work.", repair))
+		}
 	}
 	if again, err := c.PeekExecution(record.GetId()); err == nil {
 		record = again

@@ -59,8 +59,9 @@ func RetryBooking(
 		Given:   b.GetValues(),
 	}
 	if invalid == nil && needsRepair(last) {
-		if b.GetDueNs() == 0 { // an earlier release has kept no values
-			if record, err := c.PeekExecution(last.Id); err == nil {
+		if record, err := c.PeekExecution(last.Id); err == nil {
+			warnOfLosses(c, record)
+			if b.GetDueNs() == 0 { // an earlier release has kept no values
 				last.Given = record.GetGiven()
 			}
 		}
