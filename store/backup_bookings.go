@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	protobuf "google.golang.org/protobuf/proto"
 
@@ -35,6 +36,7 @@ const (
 	retried                      // it had failed, and the end of its retry is not known
 	rebooked                     // its time or its values have changed since
 	cancelled
+	discarded // an earlier restore had held it
 )
 
 func (c backupTransaction) nameBooking(effect restore.Effect, job, key string, reason restore.Reason) {
@@ -198,31 +200,41 @@ func (c backupTransaction) learnRun(j *job, key string, b *orrerypb.Booking, con
 // lost.
 func (c backupTransaction) learnFromAudit() {
 	type name struct{ job, key string }
+	effects := map[string]certainty{
+		ActionBookJob: rebooked, ActionCancelBooking: cancelled, restore.ActionDiscard: discarded,
+	}
 	last, order := map[name]certainty{}, []name(nil)
 	for _, row := range restore.AuditIn(c.evidence) {
-		if row.Action != ActionBookJob && row.Action != ActionCancelBooking {
+		known := effects[row.Action]
+		if known == unknown || strings.HasPrefix(row.About, aboutAllHeld) {
 			continue
 		}
 		if _, seen := last[name{row.Job, row.About}]; !seen {
 			order = append(order, name{row.Job, row.About})
 		}
-		last[name{row.Job, row.About}] = ifElse(row.Action == ActionBookJob, rebooked, cancelled)
+		last[name{row.Job, row.About}] = known
 	}
 	for _, n := range order {
 		switch j := c.jobNamed(n.job); {
 		case j == nil:
 		case loadBooking(c.Tx, j.Uid, n.key) == nil && last[n] == rebooked:
 			c.nameBooking(restore.Drop, j.Name, n.key, restore.Since)
+		case last[n] == discarded:
+			discard := &orrerypb.Booking{
+				AtNs: c.At, Outcome: uint32(orrery.OutcomeCancelled), Reason: string(orrery.ReasonUser),
+				Continues: loadBooking(c.Tx, j.Uid, n.key).GetContinues(),
+			}
+			c.learnRun(j, n.key, discard, false)
 		case c.bookings[bookingID{j.Uid, n.key}] != stillWaits:
 			c.bookings[bookingID{j.Uid, n.key}] = last[n]
 		}
 	}
 }
 
-// learnFromRetries finds the failures that were retried since the backup, with an end that no witness knows. The
-// booking of one waits again, so that it is held.
+// learnFromRetries finds the failures that were retried since the backup, with an end that no witness knows. Such a
+// retry is recorded as lost or, for a booking, as interrupted, so that the booking is held.
 func (c backupTransaction) learnFromRetries() {
-	if c.sawAll() || !c.Has(feature.Restores) {
+	if !c.Has(feature.Restores) {
 		return
 	}
 	for _, row := range restore.RetriesIn(c.evidence) {
@@ -234,11 +246,15 @@ func (c backupTransaction) learnFromRetries() {
 			continue
 		}
 		switch key, b := c.bookingOf(x); {
-		case b != nil:
-			c.waitAgain(c.job(x.Uid), key, b, x.ExecutionRecord)
-			c.bookings[bookingID{x.Uid, key}] = retried
 		case key == "":
 			c.nameExecution(restore.Drop, x.ExecutionRecord, restore.Retried)
+			c.close(c.newRepair(x), orrery.OutcomeLost, orrery.ReasonRestored)
+		case b != nil:
+			repair := c.newRepair(x)
+			_, b = c.bookingOf(repair)
+			c.stopAttempts(repair, orrery.ReasonRestored)
+			c.waitAgain(c.job(x.Uid), key, b, repair.ExecutionRecord)
+			c.bookings[bookingID{x.Uid, key}] = retried
 		}
 	}
 }

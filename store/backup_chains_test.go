@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -139,6 +140,12 @@ func TestARetryWithAnUnknownEndIsHeld(t *testing.T) {
 	wantInPlan(t, plan, "hold booking charge before,since retried", "drop execution manual 2 retried",
 		"skip booking charge again has_run")
 	wantLines(t, bookingsOf(got, "charge"), "again failed", "before held", "since held")
+	for _, original := range []string{"1", "2", "3"} {
+		begins(t, got.run("retry "+original), "conflict")
+	}
+	if _, j := got.state.InForce("manual"); j.LastOutcome != uint32(orrery.OutcomeLost) {
+		t.Errorf("the job without a booking is %v", j)
+	}
 
 	r.with.Archived = nil
 	got, plan = r.into("OLD", s)
@@ -170,4 +177,51 @@ func TestAJobThatHasLeftTheHistoryIsNotOfferedAgain(t *testing.T) {
 		"assign 4 on=m1")
 	_, plan := r.into("OLD", s)
 	wantLines(t, plan, "continue execution ship 4", "skip booking order k has_run")
+}
+
+func TestAHeldRetryRunsOnlyItsOpenItems(t *testing.T) {
+	s := scripted(t, "set-archive file:///a", "put a each=x,y parallel=1")
+	s.do(t, "book a k", "assign 1 on=m1", "done 1 ok", "assign 1 on=m1 slot=1", "done 1 fail slot=1")
+	r := backUp(t, s)
+	s.do(t, "retry 1 by=ann")
+	r.readArchive(s)
+	got, _ := r.into("NEW", scripted(t))
+	got.do(t, "release-held a", "start a")
+	wantLines(t, itemsOfLatest(got), "y")
+}
+
+func TestAWithdrawnRetryIsNotInDoubt(t *testing.T) {
+	s := scripted(t, "put a", "book a k", "assign 1 on=m1", "lost 1")
+	r := backUp(t, s)
+	s.do(t, "retry 1 by=ann", "still-runs 1", "done 1 fail")
+	got, _ := r.into("OLD", s)
+	wantLines(t, bookingsOf(got, "a"), "k failed")
+}
+
+// The first restore was of the wrong snapshot, and has taken the runs out of the history.
+func TestARestoreAfterAnOlderOneRepeatsNothing(t *testing.T) {
+	for name, first := range map[string]string{"with rows that wait": "set-archive file:///a", "without an archive": "put other"} {
+		t.Run(name, func(t *testing.T) {
+			s := scripted(t, first, "put charge overlap=allow")
+			wrong := backUp(t, s)
+			s.do(t, "run charge", "work 1 fail", "book charge k", "assign 2 on=m1")
+			right := backUp(t, s)
+			s.do(t, "done 2 ok", "retry 1 by=ann", "work 3 ok")
+			s, _ = wrong.into("OLD", s)
+			right.runMissed = true
+			s, _ = right.into("OLD", s)
+			wantLines(t, bookingsOf(s, "charge"), "k succeeded")
+			begins(t, s.run("retry 1"), "conflict")
+			begins(t, s.run("retry 2"), "conflict")
+		})
+	}
+}
+
+func TestASecondRebuildKnowsWhatWasDiscarded(t *testing.T) {
+	r := backUp(t, scripted(t, "put a", "book a named at=1m", "book a other at=1m"))
+	s, _ := r.into("NEW", scripted(t, "set-archive file:///a"))
+	s.do(t, "discard-held a named by=ann", "discard-held a by=ann")
+	r.readArchive(s)
+	s, _ = r.into("NEWER", scripted(t))
+	wantLines(t, bookingsOf(s, "a"), "named cancelled", "other held")
 }

@@ -29,6 +29,9 @@ func (r *restorer) gatherEvidence() *restore.Evidence {
 			restore.Follow(evidence, root)
 		}
 	}
+	for _, row := range r.as.Work.archive.Rows() { // an earlier restore may have taken them out of the history
+		evidence.Add(row)
+	}
 	for _, value := range r.as.Work.closed {
 		x := new(orrerypb.ExecutionRecord)
 		records.Decode(value, x)

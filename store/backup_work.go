@@ -24,6 +24,7 @@ type Work struct {
 	lastRun    map[string]int64         // by job name: the latest due time that has an execution
 	chained    map[chainLink]bool       // the jobs that have run within chains
 	trees      map[uint64]*replacedTree // by root
+	bookedRuns map[bookingID]uint64     // the last run of each booking that has had one
 	early      map[string]fired.Spans   // by job name
 	starts     []record                 // of machines
 	notices    []record
@@ -174,6 +175,7 @@ func openRunOf(t *tx, x *orrerypb.ExecutionRecord) openRun {
 // again. A name that another job has now stays that job's.
 func (w *Work) readJobs(t *tx) {
 	w.jobs = map[uint64]*replacedJob{}
+	w.bookedRuns = map[bookingID]uint64{}
 	w.early = map[string]fired.Spans{}
 	t.Scan(records.Jobs.Prefix, "", func(_, value string) bool {
 		j := new(orrerypb.JobState)
@@ -202,6 +204,9 @@ func (w *Work) readJobs(t *tx) {
 	t.Scan(records.Bookings.Prefix, "", func(row, value string) bool {
 		uid, key := records.Bookings.Split(row)
 		w.jobs[uid].bookings = append(w.jobs[uid].bookings, record{key, value})
+		if run := peek.Number(value, bookingExecution); run != 0 {
+			w.bookedRuns[bookingID{uid, key}] = run
+		}
 		return true
 	})
 }

@@ -29,6 +29,9 @@ const (
 	// doubtWithoutArrival is for how long after a restore a file or message is held if its arrival is unknown. By then
 	// the members have found what was there before.
 	doubtWithoutArrival = time.Hour
+
+	// aboutAllHeld precedes their number in the audit entry for bookings that were settled without their keys.
+	aboutAllHeld = "held bookings: "
 )
 
 // mayHaveRun reports whether the file or message of a new booking may have run before a restore.
@@ -52,7 +55,7 @@ var settleHeldCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Sett
 		return &orrerypb.AuditRecord{
 			Action: ifElse(command.Run, restore.ActionRelease, restore.ActionDiscard),
 			Job:    command.Job,
-			About:  ifElse(command.Key != "", command.Key, fmt.Sprintf("held bookings: %d", answer.Settled)),
+			About:  ifElse(command.Key != "", command.Key, fmt.Sprint(aboutAllHeld, answer.Settled)),
 		}
 	},
 })
@@ -118,11 +121,19 @@ func (c *transaction) continueRun(x *execution, b *orrerypb.Booking) {
 		return
 	}
 	c.supersede(old, x.Id)
-	if hasDoneParts(old.ExecutionRecord) {
-		x.ByMember = old.ByMember
-		x.ByIndex = old.ByIndex
+	switch {
+	case hasDoneParts(old.ExecutionRecord):
 		c.rerunFailed(x, old.ExecutionRecord)
+	case !hasSlots(old.ExecutionRecord) && len(old.Rerun) > 0: // a repair that had not started
+		x.Members = old.Members
+		x.Rerun = old.Rerun
+		x.Carried = old.Carried
+		x.Total = old.Total
+	default:
+		return
 	}
+	x.ByMember = old.ByMember
+	x.ByIndex = old.ByIndex
 }
 
 // hasDoneParts reports whether items or members have succeeded in a closed execution, or in one that it continues.
@@ -135,6 +146,15 @@ func (c *transaction) supersede(old *execution, by uint64) {
 	old.RepairedBy = by
 	c.save(old)
 	c.forgetBroken(old)
+}
+
+// succeededUnseen reports whether a restore has cancelled an execution of which only its booking knows the success.
+func (c *transaction) succeededUnseen(x *execution) bool {
+	if x.Reason != string(orrery.ReasonRestored) || !c.Has(feature.Restores) {
+		return false
+	}
+	_, b := c.bookingOf(x)
+	return b.GetOutcome() == uint32(orrery.OutcomeSucceeded)
 }
 
 // takeInterrupted returns the booking that waits, or was discarded, in the place of a run, or nil. It is held no more.

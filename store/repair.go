@@ -70,6 +70,9 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 			x.Id, x.Repairs)
 	case x.RepairedBy != 0:
 		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
+	case !command.Done && c.succeededUnseen(x):
+		return apply.Refuse(orrery.Conflict,
+			"the booking of execution %d has succeeded, although a restore has lost that end; mark it as done instead", x.Id)
 	}
 	broken := []*execution{x}
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) {

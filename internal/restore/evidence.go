@@ -17,13 +17,14 @@ type Evidence struct {
 	Archive  string   // its address
 	Warnings []string // what could not be read, in sentences
 
-	snapshot *orrerypb.StateMeta
-	lastID   uint64
-	jobs     map[uint64]*JobEvidence // by uid
-	ends     rowsByID                // of the executions in the snapshot's chains, by id
-	byHand   map[uint64]bool         // the runs by hand that have ended
-	audit    map[auditKey]*orrerypb.AuditRecord
-	chains   chains // that began after the snapshot
+	snapshot  *orrerypb.StateMeta
+	lastID    uint64
+	jobs      map[uint64]*JobEvidence // by uid
+	ends      rowsByID                // of the executions in the snapshot's chains, by id
+	byHand    map[uint64]bool         // the runs by hand that have ended
+	audit     map[auditKey]*orrerypb.AuditRecord
+	withdrawn map[uint64]int64 // by original: when its latest repair was created that was withdrawn
+	chains    chains           // that began after the snapshot
 }
 
 // JobEvidence is what one job has run.
@@ -43,12 +44,13 @@ type auditKey struct {
 // NewEvidence returns empty evidence for the snapshot with these counters.
 func NewEvidence(snapshot *orrerypb.StateMeta) *Evidence {
 	return &Evidence{
-		jobs:     map[uint64]*JobEvidence{},
-		ends:     rowsByID{},
-		byHand:   map[uint64]bool{},
-		snapshot: snapshot,
-		audit:    map[auditKey]*orrerypb.AuditRecord{},
-		chains:   chains{ends: map[uint64]rowsByID{}, followed: map[uint64]bool{}},
+		jobs:      map[uint64]*JobEvidence{},
+		ends:      rowsByID{},
+		byHand:    map[uint64]bool{},
+		snapshot:  snapshot,
+		withdrawn: map[uint64]int64{},
+		audit:     map[auditKey]*orrerypb.AuditRecord{},
+		chains:    chains{ends: map[uint64]rowsByID{}, followed: map[uint64]bool{}},
 	}
 }
 
@@ -72,6 +74,7 @@ func (e *Evidence) Add(row *orrerypb.ArchiveRow) {
 	case execution.ReasonRestored: // an earlier restore has only guessed that end
 		return
 	case execution.ReasonResumed: // a withdrawn repair, whose original counts
+		e.withdrawn[x.Repairs] = max(e.withdrawn[x.Repairs], x.CreatedNs)
 		return
 	}
 	if x.Root <= e.snapshot.GetLastExecution() {
@@ -157,9 +160,12 @@ func UnendedIn(e *Evidence) []*orrerypb.AuditRecord {
 	})
 }
 
-// RetriesIn returns the audit entries of the retries since the snapshot, oldest first. Each names the original.
+// RetriesIn returns the audit entries of the retries since the snapshot, oldest first, without those that were
+// withdrawn. Each names the original.
 func RetriesIn(e *Evidence) []*orrerypb.AuditRecord {
-	return slices.DeleteFunc(AuditIn(e), func(entry *orrerypb.AuditRecord) bool { return entry.Action != ActionRetry })
+	return slices.DeleteFunc(AuditIn(e), func(entry *orrerypb.AuditRecord) bool {
+		return entry.Action != ActionRetry || entry.AtNs <= e.withdrawn[entry.Execution]
+	})
 }
 
 // AuditIn returns the entries of the audit log since the snapshot, oldest first.

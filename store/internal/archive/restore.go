@@ -1,6 +1,8 @@
 package archive
 
 import (
+	"slices"
+
 	"cmp"
 
 	"google.golang.org/protobuf/proto"
@@ -24,6 +26,16 @@ func Keep(t *kv.Tx, a *orrerypb.ArchiveState) Kept {
 		return true
 	})
 	return kept
+}
+
+// Rows returns the rows that wait in the kept outbox, newest first.
+func (k Kept) Rows() (rows []*orrerypb.ArchiveRow) {
+	for _, stored := range slices.Backward(k.rows) {
+		row := new(orrerypb.ArchiveRow)
+		records.Decode(stored[1], row)
+		rows = append(rows, row)
+	}
+	return rows
 }
 
 // Replace writes the kept outbox over that of a backup, whose archive is own, and returns the archive's new state. It
