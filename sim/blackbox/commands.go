@@ -94,7 +94,11 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 	} else if manual := c.GetTrigger().GetManual(); manual != nil {
 		j.ref.RunByHand(j.jobs[a.GetUid()], j.askedDate[c.GetRequestId()], manual.GetValues().GetPlain())
 	} else if repair := c.GetRepair(); repair != nil {
-		j.ref.Repair(j.runs[repair.GetExecution()], repair.GetDone(), repair.GetResults())
+		values := repair.GetValues().GetPlain()
+		if repair.GetDone() {
+			values = repair.GetResults()
+		}
+		j.ref.Repair(j.runs[repair.GetExecution()], repair.GetDone(), values)
 	} else if c.GetCancel().GetReason() == "user" && a.GetChanged() {
 		j.ref.Cancel(j.runs[c.GetCancel().GetExecution()])
 	}

@@ -1,0 +1,34 @@
+package reference
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// misfits reports whether another version of its job lacks a parameter that a run has a value for, or requires a new
+// one that no other job can give it.
+func (r *Run) misfits(next *Version) bool {
+	param := func(v *Version, name string) (p scenario.Param, declared bool) {
+		i := slices.IndexFunc(v.Params, func(p scenario.Param) bool { return p.Name == name })
+		if i < 0 {
+			return p, false
+		}
+		return v.Params[i], true
+	}
+	lacksOne := func(v *Version) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(r.given)), func(name string) bool {
+			_, declared := param(v, name)
+			return !declared
+		})
+	}
+	if lacksOne(next) {
+		return !lacksOne(r.Def)
+	}
+	return r.parents == nil && slices.ContainsFunc(next.Params, func(p scenario.Param) bool {
+		was, had := param(r.Def, p.Name)
+		_, given := r.given[p.Name]
+		return p.Default == "" && !given && (!had || was.Default != "")
+	})
+}
