@@ -395,6 +395,9 @@ func interested(e *orrerypb.Event) []string {
 	if e.GetKind() == store.EventSkipped && (e.GetLined() || e.GetReason() == string(orrery.ReasonResumed)) {
 		return []string{DispatcherName}
 	}
+	if e.GetKind() == store.EventWaiting && e.GetReason() != "" { // it waits again, with other timers
+		return []string{DispatcherName, SchedulerName}
+	}
 	return interests[e.GetKind()]
 }
 
@@ -422,7 +425,7 @@ var interests = map[string][]string{
 	store.EventAttemptWithdrawn:    {DispatcherName, SchedulerName}, // its slot may be due immediately
 	store.EventAttemptResumed:      {DispatcherName, SchedulerName}, // its execution has timers again
 	store.EventSlotDue:             {DispatcherName},
-	store.EventSlotsHeld:           {DispatcherName},
+	store.EventSlotsHeld:           {DispatcherName, SchedulerName}, // its deadline stops or continues
 	store.EventSlotsStopped:        {DispatcherName},
 	store.EventWatched:             {SchedulerName},
 	store.EventReleased:            {SchedulerName}, // its deadline
