@@ -78,6 +78,7 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 	switch e.GetKind() {
 	case "version_raised":
 		j.recall.current = e.GetVersion() >= version
+		j.ref.Former = !j.recall.current
 	case "clock_set":
 		j.ref.RecallStep(time.Duration(e.GetForNs()))
 		j.clock.recent = []stamp{{j.now, j.now - j.ref.Now - time.Duration(e.GetForNs())}}

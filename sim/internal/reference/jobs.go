@@ -49,7 +49,7 @@ func (s *Scheduler) Enable(j *Job, enabled bool) {
 // undecided if the schedule stays.
 func (s *Scheduler) edit(j *Job, v *Version) {
 	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job) && sameCount(j.Version, v))
-	j.over = j.over && v.Ephemeral && sameWork(j.Job, v.Job) && sameTimes(j.Job, v.Job)
+	j.over = j.over && v.Ephemeral && sameTask(j.Job, v.Job) && sameTimes(j.Job, v.Job)
 	s.editTriggers(j, v)
 	j.Version = v
 	j.promises = promises{since: s.Now}
@@ -93,8 +93,8 @@ func sameCount(a, b *Version) bool {
 	return !mayDiffer || (cmp.Or(a.Rules, currentRules) == cmp.Or(b.Rules, currentRules) && a.former == b.former)
 }
 
-// sameWork reports whether an ephemeral job is still the same task.
-func sameWork(a, b scenario.Job) bool {
+// sameTask reports whether an ephemeral job is still the same task.
+func sameTask(a, b scenario.Job) bool {
 	return a.Su == b.Su && a.Elsewhere == b.Elsewhere
 }
 

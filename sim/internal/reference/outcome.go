@@ -70,7 +70,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	r.counts = !j.deleted && !cancelledBackfill
 	s.continueChain(r)
 	s.keepPromises()
-	if j.Ephemeral && !j.deleted && r.fullSuccess() && sameWork(r.Def.Job, j.Job) {
+	if j.Ephemeral && !j.deleted && r.fullSuccess() && sameTask(r.Def.Job, j.Job) {
 		s.spend(j)
 	}
 	if b := r.backfill; b != nil && b.stopsOnFailure && r.failed() && !b.cancelled && !s.recalling {

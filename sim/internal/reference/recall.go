@@ -69,6 +69,7 @@ func (s *Scheduler) RecallBirth(r *Run, date string, b *Backfill) {
 			r.given = r.Job.declared(b.values)
 		}
 	}
+	r.work = s.workOf(r)
 	if !r.Def.Elsewhere {
 		s.RecallPhase(r, Queued)
 	}

@@ -73,6 +73,7 @@ func (s *Scheduler) replace(old *Run) *Run {
 		Cause:    Repaired,
 		Due:      old.Due,
 		Date:     old.Date,
+		work:     old.work,
 		given:    old.given,
 		file:     old.file,
 		parents:  old.parents,

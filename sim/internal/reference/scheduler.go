@@ -44,6 +44,7 @@ type Scheduler struct {
 	recalling  bool        // see recall.go
 
 	Upgraded bool // an earlier release created the cluster, so jobs without a scope may run as the users of scopes
+	Former   bool // the state still has the version of an earlier release, in which no run is owed
 
 	calendars map[string][]string
 	pauses    []*pause
@@ -124,6 +125,8 @@ type Run struct {
 	Reason  string // of an outcome other than success, in the product's words
 
 	Recalled bool // its beginning was not seen, so its values and notifications are unknown
+
+	work
 
 	number     int           // its index in Runs
 	began      time.Duration // its deadline counts from here; Never while it waits for other jobs or for its backfill
@@ -330,6 +333,7 @@ func (s *Scheduler) create(j *Job, r Run) *Run {
 		r.tree = &tree{root: &r}
 	}
 	r.tree.open++
+	r.work = s.workOf(&r)
 	r.Recalled = r.Recalled || r.tree.root.Recalled
 	s.Runs = append(s.Runs, &r)
 	s.open = append(s.open, &r)
