@@ -168,6 +168,7 @@ func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Tr
 	manual.Unknown = e.Definition == nil
 	if !manual.Unknown {
 		manual.Values = request.GetValues()
+		manual.OwnDate = feature.Has(e.Version, feature.Owed) && date != e.Job.DateAt(e.Config, e.at)
 	}
 	return command, err
 }

@@ -353,6 +353,10 @@ func versionWanted(r *orrerypb.Request) bool {
 		*orrerypb.Request_Repair,
 		*orrerypb.Request_Release,
 		*orrerypb.Request_Acknowledge,
+		*orrerypb.Request_Dismiss,
+		*orrerypb.Request_Stuck,
+		*orrerypb.Request_CountCalls,
+		*orrerypb.Request_AcknowledgeProblem,
 		*orrerypb.Request_Note,
 		*orrerypb.Request_WriteToken:
 		return true
@@ -409,6 +413,18 @@ func (g *Gateway) versionRead(m VersionRead) {
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Acknowledge:
 		command.Body = &orrerypb.Command_Acknowledge{Acknowledge: b.Acknowledge}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_Dismiss:
+		command.Body = &orrerypb.Command_Dismiss{Dismiss: b.Dismiss}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_Stuck:
+		command.Body = &orrerypb.Command_Stuck{Stuck: b.Stuck}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_CountCalls:
+		command.Body = &orrerypb.Command_CountCalls{CountCalls: b.CountCalls}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_AcknowledgeProblem:
+		command.Body = &orrerypb.Command_AcknowledgeProblem{AcknowledgeProblem: b.AcknowledgeProblem}
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_CancelBackfill:
 		command.Body = &orrerypb.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}

@@ -209,6 +209,7 @@ func (c backupTransaction) recordStopped(run openRun, j *job) {
 	x.CreatedNs = cmp.Or(run.CreatedNs, c.At)
 	x.DueNs = run.DueNs
 	x.Date = run.Date
+	inheritWork(x, run)
 	x.Given = run.Given
 	x.Inherited = run.Inherited
 	x.Parents = run.Parents

@@ -142,6 +142,7 @@ func (c *transaction) newRepair(old *execution) *execution {
 	x.RequestId = c.Request
 	x.DueNs = old.DueNs
 	x.Date = old.Date
+	inheritWork(x, old)
 	x.Parents = c.currentParents(c.job(old.Uid), old.Parents)
 	x.Root = old.Root
 	x.Parent = old.Parent

@@ -78,6 +78,8 @@ func (c *transaction) runManually(command *orrerypb.Manual) *orrerypb.Answer {
 	x.Date = c.dateToStore(command.Date)
 	x.Given = command.Values
 	x.Author = c.starter()
+	x.OwnDate = command.OwnDate && c.Has(feature.Owed)
+	c.markOwed(j, x)
 	c.admit(j, x, nil)
 	return createdExecution(j, x)
 }

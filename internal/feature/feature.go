@@ -138,9 +138,15 @@ const (
 const (
 	_ Feature = 8*perVersion + iota
 
-	Rules     // definitions record their rules; the keys holds, resource_queue and slash
-	KeptFits  // a waiting execution keeps its version if its values do not fit an edit
-	TestHolds // test runs hold resources
-	Restores  // a restore holds bookings, carries runs over, and lets versions jump
-	Resume    // an attempt is no longer lost if its member comes back with it before another is assigned
+	Rules         // definitions record their rules; the keys holds, resource_queue and slash
+	KeptFits      // a waiting execution keeps its version if its values do not fit an edit
+	TestHolds     // test runs hold resources
+	Restores      // a restore holds bookings, carries runs over, and lets versions jump
+	Resume        // an attempt is no longer lost if its member comes back with it before another is assigned
+	Owed          // runs know whether they are owed, and jobs what they have left undone
+	OwedWaits     // an owed run gives way only to a run for the same work
+	Rechecks      // conditions are asked at every start; a release waives only what held the run
+	CurrentValues // a value is whole and current, or its run fails
+	Stuck         // runs that are stuck are notified
+	Problems      // problems of the cluster can be acknowledged; refused calls are counted
 )

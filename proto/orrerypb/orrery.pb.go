@@ -756,6 +756,7 @@ type Values struct {
 	Plain         map[string]string      `protobuf:"bytes,1,rep,name=plain,proto3" json:"plain,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Sealed        map[string][]byte      `protobuf:"bytes,2,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // encrypted like secrets; never passed on to clients
 	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`                                                                             // of the root that hands sealed values down its tree
+	Withheld      []string               `protobuf:"bytes,340,rep,name=withheld,proto3" json:"withheld,omitempty"`                                                                     // version 8: the names of sealed values that stayed in their scope
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -809,6 +810,13 @@ func (x *Values) GetScope() string {
 		return x.Scope
 	}
 	return ""
+}
+
+func (x *Values) GetWithheld() []string {
+	if x != nil {
+		return x.Withheld
+	}
+	return nil
 }
 
 // Value is a parameter of an execution as clients see it; see orrery.Value.
@@ -1860,7 +1868,8 @@ type Decision struct {
 	SkippedReason string                 `protobuf:"bytes,4,opt,name=skipped_reason,json=skippedReason,proto3" json:"skipped_reason,omitempty"`
 	Fires         []*FireTime            `protobuf:"bytes,5,rep,name=fires,proto3" json:"fires,omitempty"`
 	NextNs        int64                  `protobuf:"varint,6,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`
-	SkippedPause  string                 `protobuf:"bytes,7,opt,name=skipped_pause,json=skippedPause,proto3" json:"skipped_pause,omitempty"` // version 6: the pause that the skipped due times were in
+	SkippedPause  string                 `protobuf:"bytes,7,opt,name=skipped_pause,json=skippedPause,proto3" json:"skipped_pause,omitempty"`           // version 6: the pause that the skipped due times were in
+	SkippedDates  []int32                `protobuf:"varint,320,rep,packed,name=skipped_dates,json=skippedDates,proto3" json:"skipped_dates,omitempty"` // version 8: that the skipped due times were for, unless they were in a pause
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1942,6 +1951,13 @@ func (x *Decision) GetSkippedPause() string {
 		return x.SkippedPause
 	}
 	return ""
+}
+
+func (x *Decision) GetSkippedDates() []int32 {
+	if x != nil {
+		return x.SkippedDates
+	}
+	return nil
 }
 
 type FireTime struct {
@@ -2172,6 +2188,7 @@ type Handed struct {
 	Stdout        []byte                 `protobuf:"bytes,2,opt,name=stdout,proto3" json:"stdout,omitempty"`                                                                           // the end of that stream alone; empty: it is the same
 	Cut           bool                   `protobuf:"varint,3,opt,name=cut,proto3" json:"cut,omitempty"`                                                                                // the stream was longer
 	Sealed        map[string][]byte      `protobuf:"bytes,4,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by path, the results that are masked, and their masked parts
+	NoStdout      bool                   `protobuf:"varint,340,opt,name=no_stdout,json=noStdout,proto3" json:"no_stdout,omitempty"`                                                    // the attempt wrote only to stderr
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2232,6 +2249,13 @@ func (x *Handed) GetSealed() map[string][]byte {
 		return x.Sealed
 	}
 	return nil
+}
+
+func (x *Handed) GetNoStdout() bool {
+	if x != nil {
+		return x.NoStdout
+	}
+	return false
 }
 
 type AttemptRef struct {
@@ -2490,6 +2514,10 @@ type Command struct {
 	//	*Command_WriteWorker
 	//	*Command_HoldForTest
 	//	*Command_SettleHeld
+	//	*Command_Dismiss
+	//	*Command_Stuck
+	//	*Command_CountCalls
+	//	*Command_AcknowledgeProblem
 	//	*Command_Resume
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -2982,6 +3010,42 @@ func (x *Command) GetSettleHeld() *SettleHeld {
 	return nil
 }
 
+func (x *Command) GetDismiss() *Dismiss {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Dismiss); ok {
+			return x.Dismiss
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetStuck() *Stuck {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Stuck); ok {
+			return x.Stuck
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetCountCalls() *CountCalls {
+	if x != nil {
+		if x, ok := x.Body.(*Command_CountCalls); ok {
+			return x.CountCalls
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAcknowledgeProblem() *AcknowledgeProblem {
+	if x != nil {
+		if x, ok := x.Body.(*Command_AcknowledgeProblem); ok {
+			return x.AcknowledgeProblem
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetResume() *Resume {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Resume); ok {
@@ -3179,6 +3243,22 @@ type Command_SettleHeld struct {
 	SettleHeld *SettleHeld `protobuf:"bytes,310,opt,name=settle_held,json=settleHeld,proto3,oneof"`
 }
 
+type Command_Dismiss struct {
+	Dismiss *Dismiss `protobuf:"bytes,320,opt,name=dismiss,proto3,oneof"`
+}
+
+type Command_Stuck struct {
+	Stuck *Stuck `protobuf:"bytes,350,opt,name=stuck,proto3,oneof"`
+}
+
+type Command_CountCalls struct {
+	CountCalls *CountCalls `protobuf:"bytes,351,opt,name=count_calls,json=countCalls,proto3,oneof"`
+}
+
+type Command_AcknowledgeProblem struct {
+	AcknowledgeProblem *AcknowledgeProblem `protobuf:"bytes,352,opt,name=acknowledge_problem,json=acknowledgeProblem,proto3,oneof"`
+}
+
 type Command_Resume struct {
 	Resume *Resume `protobuf:"bytes,85,opt,name=resume,proto3,oneof"` // version 8
 }
@@ -3274,6 +3354,14 @@ func (*Command_WriteWorker) isCommand_Body() {}
 func (*Command_HoldForTest) isCommand_Body() {}
 
 func (*Command_SettleHeld) isCommand_Body() {}
+
+func (*Command_Dismiss) isCommand_Body() {}
+
+func (*Command_Stuck) isCommand_Body() {}
+
+func (*Command_CountCalls) isCommand_Body() {}
+
+func (*Command_AcknowledgeProblem) isCommand_Body() {}
 
 func (*Command_Resume) isCommand_Body() {}
 
@@ -4279,9 +4367,10 @@ func (x *Boot) GetDates() []int32 {
 type Manual struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`       // version 6: that the run is for
-	Values        *Values                `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"`    // version 6
-	Unknown       bool                   `protobuf:"varint,4,opt,name=unknown,proto3" json:"unknown,omitempty"` // version 6: the leader found no such job; if there is one now, the command is computed again
+	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`                        // version 6: that the run is for
+	Values        *Values                `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"`                     // version 6
+	Unknown       bool                   `protobuf:"varint,4,opt,name=unknown,proto3" json:"unknown,omitempty"`                  // version 6: the leader found no such job; if there is one now, the command is computed again
+	OwnDate       bool                   `protobuf:"varint,320,opt,name=own_date,json=ownDate,proto3" json:"own_date,omitempty"` // version 8: a person chose the date, and it is not that of a run now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4340,6 +4429,13 @@ func (x *Manual) GetValues() *Values {
 func (x *Manual) GetUnknown() bool {
 	if x != nil {
 		return x.Unknown
+	}
+	return false
+}
+
+func (x *Manual) GetOwnDate() bool {
+	if x != nil {
+		return x.OwnDate
 	}
 	return false
 }
@@ -5569,6 +5665,7 @@ type Acknowledge struct {
 	Kinds         []string               `protobuf:"bytes,2,rep,name=kinds,proto3" json:"kinds,omitempty"` // of package attention; none: it withdraws the acknowledgement
 	Note          string                 `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"`
 	ForNs         int64                  `protobuf:"varint,4,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"`
+	Lasting       bool                   `protobuf:"varint,320,opt,name=lasting,proto3" json:"lasting,omitempty"` // version 8: no success ends it early
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5631,6 +5728,632 @@ func (x *Acknowledge) GetForNs() int64 {
 	return 0
 }
 
+func (x *Acknowledge) GetLasting() bool {
+	if x != nil {
+		return x.Lasting
+	}
+	return false
+}
+
+// Undone is work that a job has not done. It stays until the work is done or dismissed.
+type Undone struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"` // its latest run, which may have left the history; 0: unknown
+	Missed        bool                   `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`       // no run has failed at it
+	Owed          bool                   `protobuf:"varint,3,opt,name=owed,proto3" json:"owed,omitempty"`           // as in ExecutionRecord, like the following
+	Date          int32                  `protobuf:"varint,4,opt,name=date,proto3" json:"date,omitempty"`
+	Subject       uint64                 `protobuf:"fixed64,5,opt,name=subject,proto3" json:"subject,omitempty"`
+	Scope         string                 `protobuf:"bytes,6,opt,name=scope,proto3" json:"scope,omitempty"`
+	Booking       string                 `protobuf:"bytes,7,opt,name=booking,proto3" json:"booking,omitempty"`  // the key of the booking that its run, or the root of that, was for
+	Values        *Values                `protobuf:"bytes,8,opt,name=values,proto3" json:"values,omitempty"`    // that were given to the run or its root; of sealed ones only the names
+	Chained       bool                   `protobuf:"varint,9,opt,name=chained,proto3" json:"chained,omitempty"` // it ran after other jobs
+	SinceNs       int64                  `protobuf:"varint,10,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`
+	AtNs          int64                  `protobuf:"varint,11,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // the end of that run
+	Former        bool                   `protobuf:"varint,12,opt,name=former,proto3" json:"former,omitempty"`         // from before version 8, so any success ends it
+	Reason        string                 `protobuf:"bytes,13,opt,name=reason,proto3" json:"reason,omitempty"`          // of that end
+	Behind        uint64                 `protobuf:"varint,14,opt,name=behind,proto3" json:"behind,omitempty"`         // it never had a run, as its chain stopped at this execution of another job; 0: it had one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Undone) Reset() {
+	*x = Undone{}
+	mi := &file_orrery_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Undone) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Undone) ProtoMessage() {}
+
+func (x *Undone) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Undone.ProtoReflect.Descriptor instead.
+func (*Undone) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *Undone) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *Undone) GetMissed() bool {
+	if x != nil {
+		return x.Missed
+	}
+	return false
+}
+
+func (x *Undone) GetOwed() bool {
+	if x != nil {
+		return x.Owed
+	}
+	return false
+}
+
+func (x *Undone) GetDate() int32 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *Undone) GetSubject() uint64 {
+	if x != nil {
+		return x.Subject
+	}
+	return 0
+}
+
+func (x *Undone) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Undone) GetBooking() string {
+	if x != nil {
+		return x.Booking
+	}
+	return ""
+}
+
+func (x *Undone) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *Undone) GetChained() bool {
+	if x != nil {
+		return x.Chained
+	}
+	return false
+}
+
+func (x *Undone) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *Undone) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *Undone) GetFormer() bool {
+	if x != nil {
+		return x.Former
+	}
+	return false
+}
+
+func (x *Undone) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Undone) GetBehind() uint64 {
+	if x != nil {
+		return x.Behind
+	}
+	return 0
+}
+
+// Dismiss lets undone work of a job go: all of it, or only what matches each field that is set.
+type Dismiss struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution     uint64                 `protobuf:"varint,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	Date          int32                  `protobuf:"varint,3,opt,name=date,proto3" json:"date,omitempty"`
+	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Dismiss) Reset() {
+	*x = Dismiss{}
+	mi := &file_orrery_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Dismiss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Dismiss) ProtoMessage() {}
+
+func (x *Dismiss) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
+func (*Dismiss) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *Dismiss) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Dismiss) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *Dismiss) GetDate() int32 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *Dismiss) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+// Stuck says why an open execution is not expected to end by itself. As a command, it notifies of that.
+type Stuck struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
+	SinceNs       int64                  `protobuf:"varint,2,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"` // the start of its attempt, or of its wait
+	UsualNs       int64                  `protobuf:"varint,3,opt,name=usual_ns,json=usualNs,proto3" json:"usual_ns,omitempty"` // the longest of its job's recent successes; 0: unknown
+	SlowAfterNs   int64                  `protobuf:"varint,4,opt,name=slow_after_ns,json=slowAfterNs,proto3" json:"slow_after_ns,omitempty"`
+	Skips         uint64                 `protobuf:"varint,5,opt,name=skips,proto3" json:"skips,omitempty"`       // runs that were skipped behind it
+	Queue         bool                   `protobuf:"varint,6,opt,name=queue,proto3" json:"queue,omitempty"`       // runs of its job are held back by it
+	Resource      string                 `protobuf:"bytes,7,opt,name=resource,proto3" json:"resource,omitempty"`  // that it holds, and others wait for
+	Awaited       string                 `protobuf:"bytes,8,opt,name=awaited,proto3" json:"awaited,omitempty"`    // the job of its wait_for that will not run; "": it has started
+	Disabled      bool                   `protobuf:"varint,9,opt,name=disabled,proto3" json:"disabled,omitempty"` // that job is, or one that it runs after
+	Date          int32                  `protobuf:"varint,10,opt,name=date,proto3" json:"date,omitempty"`        // with awaited
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stuck) Reset() {
+	*x = Stuck{}
+	mi := &file_orrery_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stuck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stuck) ProtoMessage() {}
+
+func (x *Stuck) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stuck.ProtoReflect.Descriptor instead.
+func (*Stuck) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *Stuck) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *Stuck) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *Stuck) GetUsualNs() int64 {
+	if x != nil {
+		return x.UsualNs
+	}
+	return 0
+}
+
+func (x *Stuck) GetSlowAfterNs() int64 {
+	if x != nil {
+		return x.SlowAfterNs
+	}
+	return 0
+}
+
+func (x *Stuck) GetSkips() uint64 {
+	if x != nil {
+		return x.Skips
+	}
+	return 0
+}
+
+func (x *Stuck) GetQueue() bool {
+	if x != nil {
+		return x.Queue
+	}
+	return false
+}
+
+func (x *Stuck) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *Stuck) GetAwaited() string {
+	if x != nil {
+		return x.Awaited
+	}
+	return ""
+}
+
+func (x *Stuck) GetDisabled() bool {
+	if x != nil {
+		return x.Disabled
+	}
+	return false
+}
+
+func (x *Stuck) GetDate() int32 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+// CountCalls is a member's report about the calls of a job's trigger.
+type CountCalls struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Accepted      bool                   `protobuf:"varint,2,opt,name=accepted,proto3" json:"accepted,omitempty"` // a call was, before the refused ones
+	Refused       uint64                 `protobuf:"varint,3,opt,name=refused,proto3" json:"refused,omitempty"`   // for their key or signature
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountCalls) Reset() {
+	*x = CountCalls{}
+	mi := &file_orrery_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountCalls) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountCalls) ProtoMessage() {}
+
+func (x *CountCalls) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountCalls.ProtoReflect.Descriptor instead.
+func (*CountCalls) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *CountCalls) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *CountCalls) GetAccepted() bool {
+	if x != nil {
+		return x.Accepted
+	}
+	return false
+}
+
+func (x *CountCalls) GetRefused() uint64 {
+	if x != nil {
+		return x.Refused
+	}
+	return 0
+}
+
+// RefusedCalls counts the calls in a row that had no valid key or signature.
+type RefusedCalls struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"` // at least
+	SinceNs       int64                  `protobuf:"varint,2,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`
+	AtNs          int64                  `protobuf:"varint,3,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RefusedCalls) Reset() {
+	*x = RefusedCalls{}
+	mi := &file_orrery_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RefusedCalls) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RefusedCalls) ProtoMessage() {}
+
+func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RefusedCalls.ProtoReflect.Descriptor instead.
+func (*RefusedCalls) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *RefusedCalls) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *RefusedCalls) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *RefusedCalls) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+// AcknowledgeProblem acknowledges a problem of the status that is not in a job's attention.
+type AcknowledgeProblem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`                     // of what it is about; "": the cluster
+	SinceNs       int64                  `protobuf:"varint,3,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"` // of the problem
+	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	ForNs         int64                  `protobuf:"varint,5,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"` // 0: until the problem ends, and at most for the default time
+	Withdraw      bool                   `protobuf:"varint,6,opt,name=withdraw,proto3" json:"withdraw,omitempty"`
+	IfAtNs        int64                  `protobuf:"varint,7,opt,name=if_at_ns,json=ifAtNs,proto3" json:"if_at_ns,omitempty"` // with withdraw: only the acknowledgement of that time; 0: any
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcknowledgeProblem) Reset() {
+	*x = AcknowledgeProblem{}
+	mi := &file_orrery_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcknowledgeProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcknowledgeProblem) ProtoMessage() {}
+
+func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcknowledgeProblem.ProtoReflect.Descriptor instead.
+func (*AcknowledgeProblem) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *AcknowledgeProblem) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *AcknowledgeProblem) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *AcknowledgeProblem) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *AcknowledgeProblem) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *AcknowledgeProblem) GetForNs() int64 {
+	if x != nil {
+		return x.ForNs
+	}
+	return 0
+}
+
+func (x *AcknowledgeProblem) GetWithdraw() bool {
+	if x != nil {
+		return x.Withdraw
+	}
+	return false
+}
+
+func (x *AcknowledgeProblem) GetIfAtNs() int64 {
+	if x != nil {
+		return x.IfAtNs
+	}
+	return 0
+}
+
+// KnownProblem is an acknowledged problem.
+type KnownProblem struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Id              string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Acknowledgement *Acknowledgement       `protobuf:"bytes,2,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"` // without kinds
+	SinceNs         int64                  `protobuf:"varint,3,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"` // of the problem; 0: it has ended since
+	Lasting         bool                   `protobuf:"varint,4,opt,name=lasting,proto3" json:"lasting,omitempty"`                // it also covers the problem when that comes back
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *KnownProblem) Reset() {
+	*x = KnownProblem{}
+	mi := &file_orrery_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KnownProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KnownProblem) ProtoMessage() {}
+
+func (x *KnownProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KnownProblem.ProtoReflect.Descriptor instead.
+func (*KnownProblem) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *KnownProblem) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *KnownProblem) GetAcknowledgement() *Acknowledgement {
+	if x != nil {
+		return x.Acknowledgement
+	}
+	return nil
+}
+
+func (x *KnownProblem) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *KnownProblem) GetLasting() bool {
+	if x != nil {
+		return x.Lasting
+	}
+	return false
+}
+
 // Acknowledgement is a stored Acknowledge.
 type Acknowledgement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5640,13 +6363,15 @@ type Acknowledgement struct {
 	AtNs          int64                  `protobuf:"varint,4,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`
 	UntilNs       int64                  `protobuf:"varint,5,opt,name=until_ns,json=untilNs,proto3" json:"until_ns,omitempty"` // a problem that continues needs attention again after this
 	Scope         string                 `protobuf:"bytes,6,opt,name=scope,proto3" json:"scope,omitempty"`                     // of the job then; it does not move with it
+	Lasting       bool                   `protobuf:"varint,320,opt,name=lasting,proto3" json:"lasting,omitempty"`              // version 8, as is the following: no success ends it before until_ns
+	Scopes        []string               `protobuf:"bytes,321,rep,name=scopes,proto3" json:"scopes,omitempty"`                 // in which its author had the role run
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5658,7 +6383,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5671,7 +6396,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -5716,6 +6441,20 @@ func (x *Acknowledgement) GetScope() string {
 	return ""
 }
 
+func (x *Acknowledgement) GetLasting() bool {
+	if x != nil {
+		return x.Lasting
+	}
+	return false
+}
+
+func (x *Acknowledgement) GetScopes() []string {
+	if x != nil {
+		return x.Scopes
+	}
+	return nil
+}
+
 // AttentionRequest lists why jobs need attention, as far as the state knows.
 type AttentionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5728,7 +6467,7 @@ type AttentionRequest struct {
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5740,7 +6479,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5753,7 +6492,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -5797,13 +6536,21 @@ type Concern struct {
 	Late            *Forecast              `protobuf:"bytes,15,opt,name=late,proto3" json:"late,omitempty"`
 	Acknowledgement *Acknowledgement       `protobuf:"bytes,16,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"` // of the job, whatever its kinds
 	Repairing       uint64                 `protobuf:"varint,17,opt,name=repairing,proto3" json:"repairing,omitempty"`            // the open execution that has taken the place of the broken one; 0: none
+	Undone          *Undone                `protobuf:"bytes,320,opt,name=undone,proto3" json:"undone,omitempty"`                  // the work that it is about; of a stranded job, the culprit's
+	More            uint64                 `protobuf:"varint,321,opt,name=more,proto3" json:"more,omitempty"`                     // older Undone records of the job that are not listed
+	Dropped         uint64                 `protobuf:"varint,322,opt,name=dropped,proto3" json:"dropped,omitempty"`               // it is about that many records for which there was no room
+	Behind          []string               `protobuf:"bytes,323,rep,name=behind,proto3" json:"behind,omitempty"`                  // disabled: the enabled jobs that do not run without it
+	Stuck           *Stuck                 `protobuf:"bytes,350,opt,name=stuck,proto3" json:"stuck,omitempty"`
+	Unreported      bool                   `protobuf:"varint,351,opt,name=unreported,proto3" json:"unreported,omitempty"`                         // stuck: a receiver wants it, and has not been notified
+	Secrets         []string               `protobuf:"bytes,352,rep,name=secrets,proto3" json:"secrets,omitempty"`                                // that are not set
+	RefusedCalls    uint64                 `protobuf:"varint,353,opt,name=refused_calls,json=refusedCalls,proto3" json:"refused_calls,omitempty"` // trigger: in a row
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5815,7 +6562,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5828,7 +6575,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Concern) GetJob() string {
@@ -5950,6 +6697,62 @@ func (x *Concern) GetRepairing() uint64 {
 	return 0
 }
 
+func (x *Concern) GetUndone() *Undone {
+	if x != nil {
+		return x.Undone
+	}
+	return nil
+}
+
+func (x *Concern) GetMore() uint64 {
+	if x != nil {
+		return x.More
+	}
+	return 0
+}
+
+func (x *Concern) GetDropped() uint64 {
+	if x != nil {
+		return x.Dropped
+	}
+	return 0
+}
+
+func (x *Concern) GetBehind() []string {
+	if x != nil {
+		return x.Behind
+	}
+	return nil
+}
+
+func (x *Concern) GetStuck() *Stuck {
+	if x != nil {
+		return x.Stuck
+	}
+	return nil
+}
+
+func (x *Concern) GetUnreported() bool {
+	if x != nil {
+		return x.Unreported
+	}
+	return false
+}
+
+func (x *Concern) GetSecrets() []string {
+	if x != nil {
+		return x.Secrets
+	}
+	return nil
+}
+
+func (x *Concern) GetRefusedCalls() uint64 {
+	if x != nil {
+		return x.RefusedCalls
+	}
+	return 0
+}
+
 // Holds lists the pauses of jobs that are in force. Only the leader computes times, so it tells the state, which keeps
 // the latest list.
 type Holds struct {
@@ -5961,7 +6764,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5973,7 +6776,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5986,7 +6789,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -6011,7 +6814,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6023,7 +6826,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6036,7 +6839,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Hold) GetPause() string {
@@ -6091,7 +6894,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6103,7 +6906,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6116,7 +6919,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -6138,7 +6941,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6150,7 +6953,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6163,7 +6966,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -6206,7 +7009,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6218,7 +7021,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6231,7 +7034,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -6314,7 +7117,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6326,7 +7129,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6339,7 +7142,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -6366,7 +7169,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6378,7 +7181,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6391,7 +7194,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -6410,7 +7213,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6422,7 +7225,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6435,7 +7238,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -6456,7 +7259,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6468,7 +7271,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6481,7 +7284,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -6516,7 +7319,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6528,7 +7331,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6541,7 +7344,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -6580,7 +7383,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6592,7 +7395,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6605,7 +7408,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -6654,7 +7457,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6666,7 +7469,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6679,7 +7482,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -6702,7 +7505,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6714,7 +7517,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6727,7 +7530,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PutSecret) GetName() string {
@@ -6768,7 +7571,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6780,7 +7583,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6793,7 +7596,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -6827,7 +7630,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6839,7 +7642,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6852,7 +7655,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -6953,7 +7756,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6965,7 +7768,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6978,7 +7781,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Note) GetAction() string {
@@ -7017,7 +7820,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7029,7 +7832,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7042,7 +7845,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -7095,7 +7898,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7107,7 +7910,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7120,7 +7923,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -7178,7 +7981,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7190,7 +7993,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7203,7 +8006,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -7230,7 +8033,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7242,7 +8045,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7255,7 +8058,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -7293,7 +8096,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7305,7 +8108,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7318,7 +8121,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Answer) GetCode() string {
@@ -7498,7 +8301,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7510,7 +8313,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7523,7 +8326,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -7791,7 +8594,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7803,7 +8606,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7816,7 +8619,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Restored) GetAtNs() int64 {
@@ -7871,7 +8674,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7883,7 +8686,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7896,7 +8699,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -8080,13 +8883,20 @@ type JobState struct {
 	UsualItems       *UsualItems            `protobuf:"bytes,240,opt,name=usual_items,json=usualItems,proto3" json:"usual_items,omitempty"`                     // version 7; absent: none of its runs has had items
 	BookingsHeld     uint64                 `protobuf:"varint,310,opt,name=bookings_held,json=bookingsHeld,proto3" json:"bookings_held,omitempty"`              // version 8: of those that wait, the ones that a restore holds
 	DoubtUntilNs     int64                  `protobuf:"varint,311,opt,name=doubt_until_ns,json=doubtUntilNs,proto3" json:"doubt_until_ns,omitempty"`            // version 8: a file or message that had arrived by then may have run before a restore; 0: none
+	UndoneKnown      bool                   `protobuf:"varint,320,opt,name=undone_known,json=undoneKnown,proto3" json:"undone_known,omitempty"`                 // version 8, as are the following; otherwise its last end was under an older version
+	Undone           uint64                 `protobuf:"varint,321,opt,name=undone,proto3" json:"undone,omitempty"`                                              // how many Undone records it has
+	UndoneDropped    uint64                 `protobuf:"varint,322,opt,name=undone_dropped,json=undoneDropped,proto3" json:"undone_dropped,omitempty"`           // how many more there was no room for, since a person last dismissed all
+	UndoneDroppedNs  int64                  `protobuf:"varint,323,opt,name=undone_dropped_ns,json=undoneDroppedNs,proto3" json:"undone_dropped_ns,omitempty"`   // when that last happened
+	Dismissed        bool                   `protobuf:"varint,324,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                        // a person has let all its work go, and it has had no trouble since
+	Stuck            *Stuck                 `protobuf:"bytes,350,opt,name=stuck,proto3" json:"stuck,omitempty"`                                                 // version 8: the latest run that was notified as stuck; absent: none
+	RefusedCalls     *RefusedCalls          `protobuf:"bytes,351,opt,name=refused_calls,json=refusedCalls,proto3" json:"refused_calls,omitempty"`               // version 8; absent: none since the last accepted call
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8098,7 +8908,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8111,7 +8921,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -8625,6 +9435,55 @@ func (x *JobState) GetDoubtUntilNs() int64 {
 	return 0
 }
 
+func (x *JobState) GetUndoneKnown() bool {
+	if x != nil {
+		return x.UndoneKnown
+	}
+	return false
+}
+
+func (x *JobState) GetUndone() uint64 {
+	if x != nil {
+		return x.Undone
+	}
+	return 0
+}
+
+func (x *JobState) GetUndoneDropped() uint64 {
+	if x != nil {
+		return x.UndoneDropped
+	}
+	return 0
+}
+
+func (x *JobState) GetUndoneDroppedNs() int64 {
+	if x != nil {
+		return x.UndoneDroppedNs
+	}
+	return 0
+}
+
+func (x *JobState) GetDismissed() bool {
+	if x != nil {
+		return x.Dismissed
+	}
+	return false
+}
+
+func (x *JobState) GetStuck() *Stuck {
+	if x != nil {
+		return x.Stuck
+	}
+	return nil
+}
+
+func (x *JobState) GetRefusedCalls() *RefusedCalls {
+	if x != nil {
+		return x.RefusedCalls
+	}
+	return nil
+}
+
 // UsualItems describes the items or members of a job's latest run that fanned out, for rehearsals.
 type UsualItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8636,7 +9495,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8648,7 +9507,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8661,7 +9520,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -8690,7 +9549,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8702,7 +9561,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8715,7 +9574,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *FormerName) GetName() string {
@@ -8751,7 +9610,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8763,7 +9622,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8776,7 +9635,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -8815,7 +9674,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8827,7 +9686,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8840,7 +9699,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -8903,7 +9762,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8915,7 +9774,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8928,7 +9787,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Forecast) GetJob() string {
@@ -9007,7 +9866,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9019,7 +9878,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9032,7 +9891,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -9089,7 +9948,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9101,7 +9960,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9114,7 +9973,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -9206,7 +10065,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9218,7 +10077,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9231,7 +10090,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -9315,7 +10174,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9327,7 +10186,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9340,7 +10199,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -9416,7 +10275,7 @@ type ExecutionRecord struct {
 	TookNs         int64                  `protobuf:"varint,80,opt,name=took_ns,json=tookNs,proto3" json:"took_ns,omitempty"`                                                                                               // version 7: its run time by monotonic clocks, once it is closed; 0: unknown
 	Held           string                 `protobuf:"bytes,81,opt,name=held,proto3" json:"held,omitempty"`                                                                                                                  // version 7, as are the following: the gate.Wait that holds it, or did when it ended; "": none
 	HeldBy         string                 `protobuf:"bytes,82,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                                                                                                // the name of that pause
-	Forced         bool                   `protobuf:"varint,83,opt,name=forced,proto3" json:"forced,omitempty"`                                                                                                             // a person has released it, so nothing holds it again
+	Forced         bool                   `protobuf:"varint,83,opt,name=forced,proto3" json:"forced,omitempty"`                                                                                                             // a person has released it
 	Revision       uint32                 `protobuf:"varint,84,opt,name=revision,proto3" json:"revision,omitempty"`                                                                                                         // how often an edit or a hold has changed its timers
 	WasHeld        bool                   `protobuf:"varint,85,opt,name=was_held,json=wasHeld,proto3" json:"was_held,omitempty"`                                                                                            // a hold has delayed it
 	FormerOutcome  uint32                 `protobuf:"varint,86,opt,name=former_outcome,json=formerOutcome,proto3" json:"former_outcome,omitempty"`                                                                          // version 8: that it had when a resumed attempt last reopened it; 0: none did
@@ -9429,19 +10288,28 @@ type ExecutionRecord struct {
 	Aside          bool                   `protobuf:"varint,150,opt,name=aside,proto3" json:"aside,omitempty"`                                                                                                              // version 7: it is not among the latest of its job, and is kept by age
 	// Version 7, as are the following. It is set once the slots of a job with each, parallel or stop_after exist, and for an
 	// empty list. The slots of such an execution are only in the answer to GetExecution and in the archive, not in lists.
-	Progress      *Progress `protobuf:"bytes,220,opt,name=progress,proto3" json:"progress,omitempty"`
-	Problem       string    `protobuf:"bytes,221,opt,name=problem,proto3" json:"problem,omitempty"`                             // why it failed with the reason parameters before it had slots: what is wrong with its list or values
-	Rerun         []*Item   `protobuf:"bytes,222,rep,name=rerun,proto3" json:"rerun,omitempty"`                                 // of a repair, until it has slots: the items that it runs, or the indices of its members
-	Total         uint32    `protobuf:"varint,223,opt,name=total,proto3" json:"total,omitempty"`                                // how many items or members its first run had, if it is a repair or has progress; 0: as many as it has slots
-	ByIndex       bool      `protobuf:"varint,224,opt,name=by_index,json=byIndex,proto3" json:"by_index,omitempty"`             // its results are objects by the indices of its items, as their texts do not make names
-	CarriedOver   bool      `protobuf:"varint,310,opt,name=carried_over,json=carriedOver,proto3" json:"carried_over,omitempty"` // version 8: a restore took it from the state that it replaced
+	Progress      *Progress         `protobuf:"bytes,220,opt,name=progress,proto3" json:"progress,omitempty"`
+	Problem       string            `protobuf:"bytes,221,opt,name=problem,proto3" json:"problem,omitempty"`                                                                           // why it failed with the reason parameters before it had slots: what is wrong with its list or values
+	Rerun         []*Item           `protobuf:"bytes,222,rep,name=rerun,proto3" json:"rerun,omitempty"`                                                                               // of a repair, until it has slots: the items that it runs, or the indices of its members
+	Total         uint32            `protobuf:"varint,223,opt,name=total,proto3" json:"total,omitempty"`                                                                              // how many items or members its first run had, if it is a repair or has progress; 0: as many as it has slots
+	ByIndex       bool              `protobuf:"varint,224,opt,name=by_index,json=byIndex,proto3" json:"by_index,omitempty"`                                                           // its results are objects by the indices of its items, as their texts do not make names
+	CarriedOver   bool              `protobuf:"varint,310,opt,name=carried_over,json=carriedOver,proto3" json:"carried_over,omitempty"`                                               // version 8: a restore took it from the state that it replaced
+	Owed          bool              `protobuf:"varint,320,opt,name=owed,proto3" json:"owed,omitempty"`                                                                                // version 8, as are the following: no run for other work makes it needless; see store/owed.go
+	Subject       uint64            `protobuf:"fixed64,321,opt,name=subject,proto3" json:"subject,omitempty"`                                                                         // a digest of the booking key or the given values of its root; 0: that has none of its own
+	OwnDate       bool              `protobuf:"varint,322,opt,name=own_date,json=ownDate,proto3" json:"own_date,omitempty"`                                                           // a person or a backfill chose its date
+	Undone        bool              `protobuf:"varint,323,opt,name=undone,proto3" json:"undone,omitempty"`                                                                            // it is kept beyond the history's limit, so that its work can be repaired
+	Dismissed     bool              `protobuf:"varint,324,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                                                      // a person has let its work go
+	Waiver        *Waiver           `protobuf:"bytes,330,opt,name=waiver,proto3" json:"waiver,omitempty"`                                                                             // with forced; absent: an earlier version has released it, from everything
+	Outputs       map[string]string `protobuf:"bytes,340,rep,name=outputs,proto3" json:"outputs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 8, as are the following: for a repair, the stdout of the items or members that have succeeded
+	LeftOut       []string          `protobuf:"bytes,341,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                                                            // with marked, as is the following; see Parent
+	Partial       []string          `protobuf:"bytes,342,rep,name=partial,proto3" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9453,7 +10321,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9466,7 +10334,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -9987,6 +10855,138 @@ func (x *ExecutionRecord) GetCarriedOver() bool {
 	return false
 }
 
+func (x *ExecutionRecord) GetOwed() bool {
+	if x != nil {
+		return x.Owed
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetSubject() uint64 {
+	if x != nil {
+		return x.Subject
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetOwnDate() bool {
+	if x != nil {
+		return x.OwnDate
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetUndone() bool {
+	if x != nil {
+		return x.Undone
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetDismissed() bool {
+	if x != nil {
+		return x.Dismissed
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetWaiver() *Waiver {
+	if x != nil {
+		return x.Waiver
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetOutputs() map[string]string {
+	if x != nil {
+		return x.Outputs
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetLeftOut() []string {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetPartial() []string {
+	if x != nil {
+		return x.Partial
+	}
+	return nil
+}
+
+// Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
+type Waiver struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Jobs           []uint64               `protobuf:"varint,1,rep,packed,name=jobs,proto3" json:"jobs,omitempty"` // of its wait_for, by uid
+	Pauses         []string               `protobuf:"bytes,2,rep,name=pauses,proto3" json:"pauses,omitempty"`
+	Disabled       bool                   `protobuf:"varint,3,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	SchedulePaused bool                   `protobuf:"varint,4,opt,name=schedule_paused,json=schedulePaused,proto3" json:"schedule_paused,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Waiver) Reset() {
+	*x = Waiver{}
+	mi := &file_orrery_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Waiver) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Waiver) ProtoMessage() {}
+
+func (x *Waiver) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Waiver.ProtoReflect.Descriptor instead.
+func (*Waiver) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *Waiver) GetJobs() []uint64 {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *Waiver) GetPauses() []string {
+	if x != nil {
+		return x.Pauses
+	}
+	return nil
+}
+
+func (x *Waiver) GetDisabled() bool {
+	if x != nil {
+		return x.Disabled
+	}
+	return false
+}
+
+func (x *Waiver) GetSchedulePaused() bool {
+	if x != nil {
+		return x.SchedulePaused
+	}
+	return false
+}
+
 // Item is an element of the list of a run, or the position of one of its members.
 type Item struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9998,7 +10998,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10010,7 +11010,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10023,7 +11023,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -10042,32 +11042,35 @@ func (x *Item) GetText() string {
 
 // Progress counts the slots of an execution. Each is in one of the counts from waiting to unstarted.
 type Progress struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Slots         uint32                 `protobuf:"varint,1,opt,name=slots,proto3" json:"slots,omitempty"`
-	Waiting       uint32                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"` // until parallel lets them start
-	Due           uint32                 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`         // they may start, and wait for a member or for resources
-	Running       uint32                 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
-	Backoff       uint32                 `protobuf:"varint,5,opt,name=backoff,proto3" json:"backoff,omitempty"` // they wait for a retry, and still count for parallel
-	Succeeded     uint32                 `protobuf:"varint,6,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
-	Failed        uint32                 `protobuf:"varint,7,opt,name=failed,proto3" json:"failed,omitempty"`                               // or lost, also because their member was absent when they were due; stop_after counts these
-	Cancelled     uint32                 `protobuf:"varint,8,opt,name=cancelled,proto3" json:"cancelled,omitempty"`                         // after they had started
-	Unstarted     uint32                 `protobuf:"varint,9,opt,name=unstarted,proto3" json:"unstarted,omitempty"`                         // ended without an attempt, by stop_after, a cancel, the deadline or the deletion of the job
-	Started       uint32                 `protobuf:"varint,10,opt,name=started,proto3" json:"started,omitempty"`                            // slots with an attempt
-	Orphaned      uint32                 `protobuf:"varint,11,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // running slots that are orphaned
-	Next          uint32                 `protobuf:"varint,12,opt,name=next,proto3" json:"next,omitempty"`                                  // no slot before this one is waiting
-	Parallel      uint32                 `protobuf:"varint,13,opt,name=parallel,proto3" json:"parallel,omitempty"`                          // how many may be due, running or in back-off
-	Items         bool                   `protobuf:"varint,14,opt,name=items,proto3" json:"items,omitempty"`                                // the slots are items; otherwise members
-	Stopped       bool                   `protobuf:"varint,15,opt,name=stopped,proto3" json:"stopped,omitempty"`                            // stop_after has ended slots
-	Held          string                 `protobuf:"bytes,16,opt,name=held,proto3" json:"held,omitempty"`                                   // the gate.Wait that keeps further slots from starting; "": none
-	HeldBy        string                 `protobuf:"bytes,17,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                 // the name of that pause
-	ResultBytes   uint64                 `protobuf:"varint,18,opt,name=result_bytes,json=resultBytes,proto3" json:"result_bytes,omitempty"` // of the results that its slots keep
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Slots          uint32                 `protobuf:"varint,1,opt,name=slots,proto3" json:"slots,omitempty"`
+	Waiting        uint32                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"` // until parallel lets them start
+	Due            uint32                 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`         // they may start, and wait for a member or for resources
+	Running        uint32                 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	Backoff        uint32                 `protobuf:"varint,5,opt,name=backoff,proto3" json:"backoff,omitempty"` // they wait for a retry, and still count for parallel
+	Succeeded      uint32                 `protobuf:"varint,6,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	Failed         uint32                 `protobuf:"varint,7,opt,name=failed,proto3" json:"failed,omitempty"`                                         // or lost, also because their member was absent when they were due; stop_after counts these
+	Cancelled      uint32                 `protobuf:"varint,8,opt,name=cancelled,proto3" json:"cancelled,omitempty"`                                   // after they had started
+	Unstarted      uint32                 `protobuf:"varint,9,opt,name=unstarted,proto3" json:"unstarted,omitempty"`                                   // ended without an attempt, by stop_after, a cancel, the deadline or the deletion of the job
+	Started        uint32                 `protobuf:"varint,10,opt,name=started,proto3" json:"started,omitempty"`                                      // slots with an attempt
+	Orphaned       uint32                 `protobuf:"varint,11,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                                    // running slots that are orphaned
+	Next           uint32                 `protobuf:"varint,12,opt,name=next,proto3" json:"next,omitempty"`                                            // no slot before this one is waiting
+	Parallel       uint32                 `protobuf:"varint,13,opt,name=parallel,proto3" json:"parallel,omitempty"`                                    // how many may be due, running or in back-off
+	Items          bool                   `protobuf:"varint,14,opt,name=items,proto3" json:"items,omitempty"`                                          // the slots are items; otherwise members
+	Stopped        bool                   `protobuf:"varint,15,opt,name=stopped,proto3" json:"stopped,omitempty"`                                      // stop_after has ended slots
+	Held           string                 `protobuf:"bytes,16,opt,name=held,proto3" json:"held,omitempty"`                                             // the gate.Wait that keeps further slots from starting; "": none
+	HeldBy         string                 `protobuf:"bytes,17,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                           // the name of that pause
+	ResultBytes    uint64                 `protobuf:"varint,18,opt,name=result_bytes,json=resultBytes,proto3" json:"result_bytes,omitempty"`           // of the results that its slots keep
+	HeldSinceNs    int64                  `protobuf:"varint,330,opt,name=held_since_ns,json=heldSinceNs,proto3" json:"held_since_ns,omitempty"`        // version 8, as are the following: since when a hold has stopped its deadline; 0: it has not
+	HeldForNs      int64                  `protobuf:"varint,331,opt,name=held_for_ns,json=heldForNs,proto3" json:"held_for_ns,omitempty"`              // how long earlier holds have stopped it
+	KeepsResources bool                   `protobuf:"varint,332,opt,name=keeps_resources,json=keepsResources,proto3" json:"keeps_resources,omitempty"` // it is a roll that has started, and holds the cluster's resources until it ends
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10079,7 +11082,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10092,7 +11095,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -10221,6 +11224,27 @@ func (x *Progress) GetResultBytes() uint64 {
 	return 0
 }
 
+func (x *Progress) GetHeldSinceNs() int64 {
+	if x != nil {
+		return x.HeldSinceNs
+	}
+	return 0
+}
+
+func (x *Progress) GetHeldForNs() int64 {
+	if x != nil {
+		return x.HeldForNs
+	}
+	return 0
+}
+
+func (x *Progress) GetKeepsResources() bool {
+	if x != nil {
+		return x.KeepsResources
+	}
+	return false
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10235,7 +11259,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10247,7 +11271,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10260,7 +11284,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -10312,13 +11336,17 @@ type Parent struct {
 	Cut           bool                   `protobuf:"varint,91,opt,name=cut,proto3" json:"cut,omitempty"`
 	Sealed        *Values                `protobuf:"bytes,92,opt,name=sealed,proto3" json:"sealed,omitempty"`                                     // with the scope of the execution
 	ItemsLeftOut  uint32                 `protobuf:"varint,220,opt,name=items_left_out,json=itemsLeftOut,proto3" json:"items_left_out,omitempty"` // version 7: how many of left_out are items; no parameter takes a result that lacks them
+	Exact         bool                   `protobuf:"varint,340,opt,name=exact,proto3" json:"exact,omitempty"`                                     // version 8, as are the following: a parameter gets a whole value of it, or fails its run
+	NoStdout      bool                   `protobuf:"varint,341,opt,name=no_stdout,json=noStdout,proto3" json:"no_stdout,omitempty"`               // see Handed
+	Several       bool                   `protobuf:"varint,342,opt,name=several,proto3" json:"several,omitempty"`                                 // stdout is an object by item or member
+	Partial       []string               `protobuf:"bytes,343,rep,name=partial,proto3" json:"partial,omitempty"`                                  // the results that lack something; "": others may be missing altogether
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10330,7 +11358,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10343,7 +11371,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Parent) GetJob() string {
@@ -10423,6 +11451,34 @@ func (x *Parent) GetItemsLeftOut() uint32 {
 	return 0
 }
 
+func (x *Parent) GetExact() bool {
+	if x != nil {
+		return x.Exact
+	}
+	return false
+}
+
+func (x *Parent) GetNoStdout() bool {
+	if x != nil {
+		return x.NoStdout
+	}
+	return false
+}
+
+func (x *Parent) GetSeveral() bool {
+	if x != nil {
+		return x.Several
+	}
+	return false
+}
+
+func (x *Parent) GetPartial() []string {
+	if x != nil {
+		return x.Partial
+	}
+	return nil
+}
+
 type SlotRecord struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	State        uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed; with Progress also StateQueued: it is not due yet
@@ -10449,7 +11505,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10461,7 +11517,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10474,7 +11530,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -10601,7 +11657,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10613,7 +11669,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10626,7 +11682,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -10716,13 +11772,16 @@ type OutboxRow struct {
 	Date          int32                  `protobuf:"varint,5,opt,name=date,proto3" json:"date,omitempty"` // version 6: of the root, as is the following
 	Backfill      uint64                 `protobuf:"varint,6,opt,name=backfill,proto3" json:"backfill,omitempty"`
 	Inherited     *Values                `protobuf:"bytes,7,opt,name=inherited,proto3" json:"inherited,omitempty"`
+	Owed          bool                   `protobuf:"varint,320,opt,name=owed,proto3" json:"owed,omitempty"` // version 8, as are the following: see ExecutionRecord
+	Subject       uint64                 `protobuf:"fixed64,321,opt,name=subject,proto3" json:"subject,omitempty"`
+	OwnDate       bool                   `protobuf:"varint,322,opt,name=own_date,json=ownDate,proto3" json:"own_date,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10734,7 +11793,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10747,7 +11806,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -10799,6 +11858,27 @@ func (x *OutboxRow) GetInherited() *Values {
 	return nil
 }
 
+func (x *OutboxRow) GetOwed() bool {
+	if x != nil {
+		return x.Owed
+	}
+	return false
+}
+
+func (x *OutboxRow) GetSubject() uint64 {
+	if x != nil {
+		return x.Subject
+	}
+	return 0
+}
+
+func (x *OutboxRow) GetOwnDate() bool {
+	if x != nil {
+		return x.OwnDate
+	}
+	return false
+}
+
 // TreeRecord tracks the executions of one root that has dependents, so that a job with several
 // needs is decided once, after everything it might wait for has ended.
 type TreeRecord struct {
@@ -10810,13 +11890,15 @@ type TreeRecord struct {
 	Inherited     *Values                `protobuf:"bytes,5,opt,name=inherited,proto3" json:"inherited,omitempty"`     // version 6, as are the following: the parameters of the root
 	Broken        []uint64               `protobuf:"varint,6,rep,packed,name=broken,proto3" json:"broken,omitempty"`   // executions in the history that neither succeeded nor were repaired
 	Repaired      bool                   `protobuf:"varint,7,opt,name=repaired,proto3" json:"repaired,omitempty"`
+	Forgotten     []*ExecutionRecord     `protobuf:"bytes,340,rep,name=forgotten,proto3" json:"forgotten,omitempty"`     // version 8, as is the following: what repairs need of broken executions that have left the history
+	Corrections   []*Correction          `protobuf:"bytes,341,rep,name=corrections,proto3" json:"corrections,omitempty"` // in the order of their ends
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10828,7 +11910,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10841,7 +11923,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -10893,6 +11975,73 @@ func (x *TreeRecord) GetRepaired() bool {
 	return false
 }
 
+func (x *TreeRecord) GetForgotten() []*ExecutionRecord {
+	if x != nil {
+		return x.Forgotten
+	}
+	return nil
+}
+
+func (x *TreeRecord) GetCorrections() []*Correction {
+	if x != nil {
+		return x.Corrections
+	}
+	return nil
+}
+
+// Correction has the values that the repair of a chained execution was given. The jobs after it inherit them.
+type Correction struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	Values        *Values                `protobuf:"bytes,2,opt,name=values,proto3" json:"values,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Correction) Reset() {
+	*x = Correction{}
+	mi := &file_orrery_proto_msgTypes[115]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Correction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Correction) ProtoMessage() {}
+
+func (x *Correction) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[115]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Correction.ProtoReflect.Descriptor instead.
+func (*Correction) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{115}
+}
+
+func (x *Correction) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *Correction) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 type RequestRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	RequestId     string                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -10907,7 +12056,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10919,7 +12068,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10932,7 +12081,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -10998,13 +12147,14 @@ type Notification struct {
 	Recovers      uint32                 `protobuf:"varint,14,opt,name=recovers,proto3" json:"recovers,omitempty"`                                                                        // version 5: orrery.News that the success resolves
 	Forecast      *Forecast              `protobuf:"bytes,15,opt,name=forecast,proto3" json:"forecast,omitempty"`                                                                         // version 6: of the kind late, which has no execution
 	Scope         string                 `protobuf:"bytes,16,opt,name=scope,proto3" json:"scope,omitempty"`                                                                               // version 6: of the execution, or else of the job
+	Stuck         *Stuck                 `protobuf:"bytes,350,opt,name=stuck,proto3" json:"stuck,omitempty"`                                                                              // version 8: of that kind
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11016,7 +12166,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11029,7 +12179,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -11144,6 +12294,13 @@ func (x *Notification) GetScope() string {
 	return ""
 }
 
+func (x *Notification) GetStuck() *Stuck {
+	if x != nil {
+		return x.Stuck
+	}
+	return nil
+}
+
 // DayCount counts the outcomes of one day, by the leaders' stamps. Version 2.
 type DayCount struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11156,7 +12313,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11168,7 +12325,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11181,7 +12338,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -11220,7 +12377,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11232,7 +12389,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11245,7 +12402,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -11313,7 +12470,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11325,7 +12482,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11338,7 +12495,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -11460,13 +12617,14 @@ type Booking struct {
 	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                // version 7, with due_ns: of that run, which owns the values and the body
 	Held          bool                   `protobuf:"varint,310,opt,name=held,proto3" json:"held,omitempty"`                 // version 8: it may have run before a restore, and waits for a person
 	Continues     uint64                 `protobuf:"varint,311,opt,name=continues,proto3" json:"continues,omitempty"`       // version 8, until it has another run: the one that a restore has interrupted
+	Dismissed     bool                   `protobuf:"varint,320,opt,name=dismissed,proto3" json:"dismissed,omitempty"`       // version 8: a person has let its failure go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11478,7 +12636,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11491,7 +12649,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Booking) GetKey() string {
@@ -11620,6 +12778,13 @@ func (x *Booking) GetContinues() uint64 {
 	return 0
 }
 
+func (x *Booking) GetDismissed() bool {
+	if x != nil {
+		return x.Dismissed
+	}
+	return false
+}
+
 // Body is a call or message in which a parameter had no value that fits. A retry reads it again.
 type Body struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11632,7 +12797,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11644,7 +12809,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11657,7 +12822,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Body) GetContent() []byte {
@@ -11698,7 +12863,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11710,7 +12875,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11723,7 +12888,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -11795,7 +12960,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11807,7 +12972,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11820,7 +12985,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -11872,7 +13037,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11884,7 +13049,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11897,7 +13062,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -11992,7 +13157,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12004,7 +13169,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12017,7 +13182,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -12060,7 +13225,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12072,7 +13237,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12085,7 +13250,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -12112,7 +13277,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12124,7 +13289,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12137,7 +13302,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -12197,7 +13362,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12209,7 +13374,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12222,7 +13387,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -12472,7 +13637,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12484,7 +13649,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12497,7 +13662,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -12591,7 +13756,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12603,7 +13768,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12616,7 +13781,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -12848,7 +14013,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12860,7 +14025,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12873,7 +14038,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -12912,7 +14077,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12924,7 +14089,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12937,7 +14102,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -13030,7 +14195,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13042,7 +14207,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13055,7 +14220,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -13093,7 +14258,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13105,7 +14270,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13118,7 +14283,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *AskHash) GetMember() string {
@@ -13171,7 +14336,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13183,7 +14348,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13196,7 +14361,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -13264,7 +14429,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13276,7 +14441,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13289,7 +14454,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -13403,7 +14568,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13415,7 +14580,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13428,7 +14593,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -13463,7 +14628,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13475,7 +14640,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13488,7 +14653,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -13517,7 +14682,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13529,7 +14694,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13542,7 +14707,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -13570,7 +14735,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13582,7 +14747,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13595,7 +14760,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -13625,7 +14790,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13637,7 +14802,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13650,7 +14815,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -13689,7 +14854,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13701,7 +14866,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13714,7 +14879,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -13794,7 +14959,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13806,7 +14971,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13819,7 +14984,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -14048,7 +15213,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14060,7 +15225,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14073,7 +15238,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -14124,7 +15289,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14136,7 +15301,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14149,7 +15314,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -14192,7 +15357,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14204,7 +15369,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14217,7 +15382,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Confinement) GetScope() string {
@@ -14255,7 +15420,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14267,7 +15432,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14280,7 +15445,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -14334,7 +15499,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14346,7 +15511,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14359,7 +15524,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -14417,7 +15582,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14429,7 +15594,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14442,7 +15607,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -14486,7 +15651,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14498,7 +15663,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14511,7 +15676,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -14549,7 +15714,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14561,7 +15726,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14574,7 +15739,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -14622,7 +15787,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14634,7 +15799,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14647,7 +15812,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -14675,7 +15840,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14687,7 +15852,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14700,7 +15865,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -14763,7 +15928,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14775,7 +15940,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14788,7 +15953,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -14879,6 +16044,10 @@ type Request struct {
 	//	*Request_ListWorkers
 	//	*Request_HoldForTest
 	//	*Request_SettleHeld
+	//	*Request_Dismiss
+	//	*Request_Stuck
+	//	*Request_CountCalls
+	//	*Request_AcknowledgeProblem
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -14886,7 +16055,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14898,7 +16067,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14911,7 +16080,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *Request) GetRequestId() string {
@@ -15469,6 +16638,42 @@ func (x *Request) GetSettleHeld() *SettleHeld {
 	return nil
 }
 
+func (x *Request) GetDismiss() *Dismiss {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Dismiss); ok {
+			return x.Dismiss
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetStuck() *Stuck {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Stuck); ok {
+			return x.Stuck
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetCountCalls() *CountCalls {
+	if x != nil {
+		if x, ok := x.Body.(*Request_CountCalls); ok {
+			return x.CountCalls
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetAcknowledgeProblem() *AcknowledgeProblem {
+	if x != nil {
+		if x, ok := x.Body.(*Request_AcknowledgeProblem); ok {
+			return x.AcknowledgeProblem
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -15703,6 +16908,22 @@ type Request_SettleHeld struct {
 	SettleHeld *SettleHeld `protobuf:"bytes,310,opt,name=settle_held,json=settleHeld,proto3,oneof"`
 }
 
+type Request_Dismiss struct {
+	Dismiss *Dismiss `protobuf:"bytes,320,opt,name=dismiss,proto3,oneof"`
+}
+
+type Request_Stuck struct {
+	Stuck *Stuck `protobuf:"bytes,350,opt,name=stuck,proto3,oneof"`
+}
+
+type Request_CountCalls struct {
+	CountCalls *CountCalls `protobuf:"bytes,351,opt,name=count_calls,json=countCalls,proto3,oneof"`
+}
+
+type Request_AcknowledgeProblem struct {
+	AcknowledgeProblem *AcknowledgeProblem `protobuf:"bytes,352,opt,name=acknowledge_problem,json=acknowledgeProblem,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -15817,6 +17038,14 @@ func (*Request_HoldForTest) isRequest_Body() {}
 
 func (*Request_SettleHeld) isRequest_Body() {}
 
+func (*Request_Dismiss) isRequest_Body() {}
+
+func (*Request_Stuck) isRequest_Body() {}
+
+func (*Request_CountCalls) isRequest_Body() {}
+
+func (*Request_AcknowledgeProblem) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -15828,7 +17057,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15840,7 +17069,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15853,7 +17082,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -15882,7 +17111,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15894,7 +17123,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15907,7 +17136,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -15940,7 +17169,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15952,7 +17181,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15965,7 +17194,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -16030,7 +17259,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16042,7 +17271,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16055,7 +17284,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *Objection) GetKind() string {
@@ -16097,7 +17326,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16109,7 +17338,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16122,7 +17351,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Detach) GetJob() string {
@@ -16155,7 +17384,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16167,7 +17396,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16180,7 +17409,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -16243,7 +17472,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16255,7 +17484,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16268,7 +17497,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -16306,7 +17535,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16318,7 +17547,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16331,7 +17560,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *Pipeline) GetName() string {
@@ -16381,7 +17610,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16393,7 +17622,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16406,7 +17635,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -16442,7 +17671,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16454,7 +17683,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16467,7 +17696,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -16497,7 +17726,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16509,7 +17738,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16522,7 +17751,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -16570,7 +17799,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16582,7 +17811,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16595,7 +17824,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *JobRequest) GetName() string {
@@ -16626,7 +17855,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16638,7 +17867,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16651,7 +17880,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -16693,7 +17922,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16705,7 +17934,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16718,7 +17947,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RunRequest) GetName() string {
@@ -16751,7 +17980,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16763,7 +17992,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16776,7 +18005,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -16797,7 +18026,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16809,7 +18038,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16822,7 +18051,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -16863,7 +18092,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16875,7 +18104,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16888,7 +18117,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -16959,7 +18188,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16971,7 +18200,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16984,7 +18213,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -17021,7 +18250,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17033,7 +18262,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17046,7 +18275,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -17079,7 +18308,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17091,7 +18320,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17104,7 +18333,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -17125,7 +18354,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17137,7 +18366,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17150,7 +18379,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -17178,7 +18407,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17190,7 +18419,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17203,7 +18432,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -17230,15 +18459,16 @@ func (x *GetJobRequest) GetFormer() bool {
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
-	Dropped       bool                   `protobuf:"varint,90,opt,name=dropped,proto3" json:"dropped,omitempty"`                         // also list the dropped writes
-	FillsAtNs     int64                  `protobuf:"varint,110,opt,name=fills_at_ns,json=fillsAtNs,proto3" json:"fills_at_ns,omitempty"` // also list the quotas and the tables that are full, as of this time; 0: do not
+	Dropped       bool                   `protobuf:"varint,90,opt,name=dropped,proto3" json:"dropped,omitempty"`                                   // also list the dropped writes
+	FillsAtNs     int64                  `protobuf:"varint,110,opt,name=fills_at_ns,json=fillsAtNs,proto3" json:"fills_at_ns,omitempty"`           // also list the quotas and the tables that are full, as of this time; 0: do not
+	KnownProblems bool                   `protobuf:"varint,350,opt,name=known_problems,json=knownProblems,proto3" json:"known_problems,omitempty"` // also list those
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17250,7 +18480,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17263,7 +18493,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -17287,6 +18517,13 @@ func (x *StatusRequest) GetFillsAtNs() int64 {
 	return 0
 }
 
+func (x *StatusRequest) GetKnownProblems() bool {
+	if x != nil {
+		return x.KnownProblems
+	}
+	return false
+}
+
 // StatsRequest asks for the outcomes of executions, by day.
 type StatsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -17298,7 +18535,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17310,7 +18547,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17323,7 +18560,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -17369,7 +18606,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17381,7 +18618,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17394,7 +18631,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -17550,7 +18787,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17562,7 +18799,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17575,7 +18812,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -17609,7 +18846,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17621,7 +18858,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17634,7 +18871,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -17664,7 +18901,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17676,7 +18913,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17689,7 +18926,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -17735,7 +18972,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17747,7 +18984,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17760,7 +18997,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -17817,7 +19054,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17829,7 +19066,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17842,7 +19079,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -17886,7 +19123,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17898,7 +19135,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17911,7 +19148,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -17946,7 +19183,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17958,7 +19195,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17971,7 +19208,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -18000,7 +19237,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18012,7 +19249,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18025,7 +19262,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -18061,7 +19298,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18073,7 +19310,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18086,7 +19323,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -18141,7 +19378,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18153,7 +19390,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18166,7 +19403,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -18342,7 +19579,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18354,7 +19591,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18367,7 +19604,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -18412,7 +19649,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18424,7 +19661,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18437,7 +19674,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -18501,7 +19738,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18513,7 +19750,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18526,7 +19763,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *BookRequest) GetName() string {
@@ -18655,7 +19892,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18667,7 +19904,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18680,7 +19917,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *PingRequest) GetName() string {
@@ -18801,7 +20038,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18813,7 +20050,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18826,7 +20063,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -18918,7 +20155,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18930,7 +20167,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18943,7 +20180,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -18984,7 +20221,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18996,7 +20233,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19009,7 +20246,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -19078,7 +20315,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19090,7 +20327,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19103,7 +20340,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -19162,13 +20399,14 @@ type Response struct {
 	CompleteSinceNs int64                  `protobuf:"varint,150,opt,name=complete_since_ns,json=completeSinceNs,proto3" json:"complete_since_ns,omitempty"` // executions: matching ones that were created before this may have left the history; 0: none has
 	LastExecution   uint64                 `protobuf:"varint,190,opt,name=last_execution,json=lastExecution,proto3" json:"last_execution,omitempty"`         // with status, while there is an archive: the highest id so far
 	Workers         []*WorkerRecord        `protobuf:"bytes,260,rep,name=workers,proto3" json:"workers,omitempty"`                                           // by name
+	KnownProblems   []*KnownProblem        `protobuf:"bytes,350,rep,name=known_problems,json=knownProblems,proto3" json:"known_problems,omitempty"`          // with status, on request; expired ones too
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19180,7 +20418,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19193,7 +20431,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -19476,21 +20714,31 @@ func (x *Response) GetWorkers() []*WorkerRecord {
 	return nil
 }
 
+func (x *Response) GetKnownProblems() []*KnownProblem {
+	if x != nil {
+		return x.KnownProblems
+	}
+	return nil
+}
+
 // JobRuns holds the current and latest runs of a job.
 type JobRuns struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
-	Running       uint64                 `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"` // executions that have started and not ended
-	Waiting       uint64                 `protobuf:"varint,3,opt,name=waiting,proto3" json:"waiting,omitempty"` // executions that have not started
-	Runs          []*Run                 `protobuf:"bytes,4,rep,name=runs,proto3" json:"runs,omitempty"`        // the latest first
-	Streak        *Streak                `protobuf:"bytes,5,opt,name=streak,proto3" json:"streak,omitempty"`    // absent unless the last run failed or was lost
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Uid            uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	Running        uint64                 `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"`                                       // executions that have started and not ended
+	Waiting        uint64                 `protobuf:"varint,3,opt,name=waiting,proto3" json:"waiting,omitempty"`                                       // executions that have not started
+	Runs           []*Run                 `protobuf:"bytes,4,rep,name=runs,proto3" json:"runs,omitempty"`                                              // the latest first
+	Streak         *Streak                `protobuf:"bytes,5,opt,name=streak,proto3" json:"streak,omitempty"`                                          // absent unless the last run failed or was lost
+	UnstartedItems uint64                 `protobuf:"varint,330,opt,name=unstarted_items,json=unstartedItems,proto3" json:"unstarted_items,omitempty"` // or members, that wait for their turn in executions that have started
+	Assigned       uint64                 `protobuf:"varint,331,opt,name=assigned,proto3" json:"assigned,omitempty"`                                   // of waiting, those that have their members, and so keep their definition
+	Retries        uint64                 `protobuf:"varint,332,opt,name=retries,proto3" json:"retries,omitempty"`                                     // attempts that wait for the end of a back-off, or for a member after it
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19502,7 +20750,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19515,7 +20763,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -19553,6 +20801,27 @@ func (x *JobRuns) GetStreak() *Streak {
 	return nil
 }
 
+func (x *JobRuns) GetUnstartedItems() uint64 {
+	if x != nil {
+		return x.UnstartedItems
+	}
+	return 0
+}
+
+func (x *JobRuns) GetAssigned() uint64 {
+	if x != nil {
+		return x.Assigned
+	}
+	return 0
+}
+
+func (x *JobRuns) GetRetries() uint64 {
+	if x != nil {
+		return x.Retries
+	}
+	return 0
+}
+
 // Streak describes the consecutive latest runs of a job that failed or were lost.
 type Streak struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -19565,7 +20834,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19577,7 +20846,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19590,7 +20859,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -19630,7 +20899,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19642,7 +20911,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19655,7 +20924,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *Run) GetId() uint64 {
@@ -19731,7 +21000,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19743,7 +21012,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19756,7 +21025,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -19882,7 +21151,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19894,7 +21163,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19907,7 +21176,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -19942,7 +21211,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19954,7 +21223,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19967,7 +21236,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *SecretView) GetName() string {
@@ -20051,7 +21320,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20063,7 +21332,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20076,7 +21345,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -20157,7 +21426,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20169,7 +21438,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20182,7 +21451,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *Fill) GetOf() string {
@@ -20240,7 +21509,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20252,7 +21521,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20265,7 +21534,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -20319,7 +21588,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20331,7 +21600,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20344,7 +21613,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *TestHold) GetId() string {
@@ -20412,7 +21681,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20424,7 +21693,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20437,7 +21706,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -20523,7 +21792,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20535,7 +21804,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20548,7 +21817,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -20600,7 +21869,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20612,7 +21881,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20625,7 +21894,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -20774,7 +22043,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20786,7 +22055,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20799,7 +22068,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -20842,7 +22111,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20854,7 +22123,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20867,7 +22136,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -20960,7 +22229,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20972,7 +22241,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20985,7 +22254,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -21030,7 +22299,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21042,7 +22311,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21055,7 +22324,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -21089,7 +22358,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21101,7 +22370,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21114,7 +22383,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -21133,7 +22402,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21145,7 +22414,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21158,7 +22427,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -21170,7 +22439,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21182,7 +22451,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21195,7 +22464,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -21207,7 +22476,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21219,7 +22488,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21232,7 +22501,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -21247,7 +22516,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21259,7 +22528,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21272,7 +22541,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *Archived) GetName() string {
@@ -21314,7 +22583,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21326,7 +22595,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21339,7 +22608,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -21419,7 +22688,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21431,7 +22700,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21444,7 +22713,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -21496,7 +22765,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21508,7 +22777,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21521,7 +22790,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -21571,7 +22840,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21583,7 +22852,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21596,7 +22865,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -21631,7 +22900,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21643,7 +22912,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21656,7 +22925,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -21735,7 +23004,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21747,7 +23016,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21760,7 +23029,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -21815,7 +23084,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21827,7 +23096,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21840,7 +23109,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -21874,7 +23143,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21886,7 +23155,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21899,7 +23168,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -22038,11 +23307,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\aoptions\x18\x02 \x03(\v2\".orrery.v1.JobTrigger.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfe\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9b\x02\n" +
 	"\x06Values\x122\n" +
 	"\x05plain\x18\x01 \x03(\v2\x1c.orrery.v1.Values.PlainEntryR\x05plain\x125\n" +
 	"\x06sealed\x18\x02 \x03(\v2\x1d.orrery.v1.Values.SealedEntryR\x06sealed\x12\x14\n" +
-	"\x05scope\x18\x03 \x01(\tR\x05scope\x1a8\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x1b\n" +
+	"\bwithheld\x18\xd4\x02 \x03(\tR\bwithheld\x1a8\n" +
 	"\n" +
 	"PlainEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -22159,7 +23429,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\fnotify_after\x18\f \x01(\rR\vnotifyAfter\x12\x1f\n" +
 	"\vnotify_when\x18\r \x01(\rR\n" +
 	"notifyWhen\x12\x16\n" +
-	"\x06compat\x18\x0e \x01(\rR\x06compat\"\xfd\x01\n" +
+	"\x06compat\x18\x0e \x01(\rR\x06compat\"\xa3\x02\n" +
 	"\bDecision\x12\x15\n" +
 	"\x06due_ns\x18\x01 \x01(\x03R\x05dueNs\x12&\n" +
 	"\x0fskipped_from_ns\x18\x02 \x01(\x03R\rskippedFromNs\x12\"\n" +
@@ -22167,7 +23437,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0eskipped_reason\x18\x04 \x01(\tR\rskippedReason\x12)\n" +
 	"\x05fires\x18\x05 \x03(\v2\x13.orrery.v1.FireTimeR\x05fires\x12\x17\n" +
 	"\anext_ns\x18\x06 \x01(\x03R\x06nextNs\x12#\n" +
-	"\rskipped_pause\x18\a \x01(\tR\fskippedPause\"P\n" +
+	"\rskipped_pause\x18\a \x01(\tR\fskippedPause\x12$\n" +
+	"\rskipped_dates\x18\xc0\x02 \x03(\x05R\fskippedDates\"P\n" +
 	"\bFireTime\x12\x15\n" +
 	"\x06due_ns\x18\x01 \x01(\x03R\x05dueNs\x12\x19\n" +
 	"\bcatch_up\x18\x02 \x01(\bR\acatchUp\x12\x12\n" +
@@ -22189,12 +23460,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"7\n" +
 	"\bHandOver\x12\x16\n" +
 	"\x06secret\x18\x01 \x03(\tR\x06secret\x12\x13\n" +
-	"\x04list\x18\xdc\x01 \x01(\bR\x04list\"\xbc\x01\n" +
+	"\x04list\x18\xdc\x01 \x01(\bR\x04list\"\xda\x01\n" +
 	"\x06Handed\x12\x16\n" +
 	"\x06output\x18\x01 \x01(\fR\x06output\x12\x16\n" +
 	"\x06stdout\x18\x02 \x01(\fR\x06stdout\x12\x10\n" +
 	"\x03cut\x18\x03 \x01(\bR\x03cut\x125\n" +
-	"\x06sealed\x18\x04 \x03(\v2\x1d.orrery.v1.Handed.SealedEntryR\x06sealed\x1a9\n" +
+	"\x06sealed\x18\x04 \x03(\v2\x1d.orrery.v1.Handed.SealedEntryR\x06sealed\x12\x1c\n" +
+	"\tno_stdout\x18\xd4\x02 \x01(\bR\bnoStdout\x1a9\n" +
 	"\vSealedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"b\n" +
@@ -22212,7 +23484,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xf2\x14\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xdc\x16\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -22278,7 +23550,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorker\x12=\n" +
 	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTest\x129\n" +
 	"\vsettle_held\x18\xb6\x02 \x01(\v2\x15.orrery.v1.SettleHeldH\x00R\n" +
-	"settleHeld\x12+\n" +
+	"settleHeld\x12/\n" +
+	"\adismiss\x18\xc0\x02 \x01(\v2\x12.orrery.v1.DismissH\x00R\adismiss\x12)\n" +
+	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckH\x00R\x05stuck\x129\n" +
+	"\vcount_calls\x18\xdf\x02 \x01(\v2\x15.orrery.v1.CountCallsH\x00R\n" +
+	"countCalls\x12Q\n" +
+	"\x13acknowledge_problem\x18\xe0\x02 \x01(\v2\x1d.orrery.v1.AcknowledgeProblemH\x00R\x12acknowledgeProblem\x12+\n" +
 	"\x06resume\x18U \x01(\v2\x11.orrery.v1.ResumeH\x00R\x06resumeB\x06\n" +
 	"\x04body\"\xfd\x01\n" +
 	"\x06Author\x12\x10\n" +
@@ -22355,12 +23632,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05place\x18\x01 \x01(\v2\x10.orrery.v1.PlaceR\x05place\x12\x12\n" +
 	"\x04boot\x18\x02 \x01(\tR\x04boot\x12&\n" +
 	"\x04jobs\x18\x03 \x03(\v2\x12.orrery.v1.JobBaseR\x04jobs\x12\x14\n" +
-	"\x05dates\x18\x04 \x03(\x05R\x05dates\"s\n" +
+	"\x05dates\x18\x04 \x03(\x05R\x05dates\"\x8f\x01\n" +
 	"\x06Manual\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\x05R\x04date\x12)\n" +
 	"\x06values\x18\x03 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x18\n" +
-	"\aunknown\x18\x04 \x01(\bR\aunknown\"t\n" +
+	"\aunknown\x18\x04 \x01(\bR\aunknown\x12\x1a\n" +
+	"\bown_date\x18\xc0\x02 \x01(\bR\aownDate\"t\n" +
 	"\bBackfill\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x15\n" +
 	"\x06due_ns\x18\x02 \x03(\x03R\x05dueNs\x12\x14\n" +
@@ -22452,25 +23730,83 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12\x17\n" +
 	"\anext_ns\x18\x03 \x01(\x03R\x06nextNs\x120\n" +
-	"\x06passed\x18\x04 \x01(\v2\x18.orrery.v1.StartBackfillR\x06passed\"`\n" +
+	"\x06passed\x18\x04 \x01(\v2\x18.orrery.v1.StartBackfillR\x06passed\"{\n" +
 	"\vAcknowledge\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05kinds\x18\x02 \x03(\tR\x05kinds\x12\x12\n" +
 	"\x04note\x18\x03 \x01(\tR\x04note\x12\x15\n" +
-	"\x06for_ns\x18\x04 \x01(\x03R\x05forNs\"\x93\x01\n" +
+	"\x06for_ns\x18\x04 \x01(\x03R\x05forNs\x12\x19\n" +
+	"\alasting\x18\xc0\x02 \x01(\bR\alasting\"\xed\x02\n" +
+	"\x06Undone\x12\x1c\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
+	"\x06missed\x18\x02 \x01(\bR\x06missed\x12\x12\n" +
+	"\x04owed\x18\x03 \x01(\bR\x04owed\x12\x12\n" +
+	"\x04date\x18\x04 \x01(\x05R\x04date\x12\x18\n" +
+	"\asubject\x18\x05 \x01(\x06R\asubject\x12\x14\n" +
+	"\x05scope\x18\x06 \x01(\tR\x05scope\x12\x18\n" +
+	"\abooking\x18\a \x01(\tR\abooking\x12)\n" +
+	"\x06values\x18\b \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x18\n" +
+	"\achained\x18\t \x01(\bR\achained\x12\x19\n" +
+	"\bsince_ns\x18\n" +
+	" \x01(\x03R\asinceNs\x12\x13\n" +
+	"\x05at_ns\x18\v \x01(\x03R\x04atNs\x12\x16\n" +
+	"\x06former\x18\f \x01(\bR\x06former\x12\x16\n" +
+	"\x06reason\x18\r \x01(\tR\x06reason\x12\x16\n" +
+	"\x06behind\x18\x0e \x01(\x04R\x06behind\"a\n" +
+	"\aDismiss\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x12\n" +
+	"\x04date\x18\x03 \x01(\x05R\x04date\x12\x12\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note\"\x91\x02\n" +
+	"\x05Stuck\x12\x1c\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x19\n" +
+	"\bsince_ns\x18\x02 \x01(\x03R\asinceNs\x12\x19\n" +
+	"\busual_ns\x18\x03 \x01(\x03R\ausualNs\x12\"\n" +
+	"\rslow_after_ns\x18\x04 \x01(\x03R\vslowAfterNs\x12\x14\n" +
+	"\x05skips\x18\x05 \x01(\x04R\x05skips\x12\x14\n" +
+	"\x05queue\x18\x06 \x01(\bR\x05queue\x12\x1a\n" +
+	"\bresource\x18\a \x01(\tR\bresource\x12\x18\n" +
+	"\aawaited\x18\b \x01(\tR\aawaited\x12\x1a\n" +
+	"\bdisabled\x18\t \x01(\bR\bdisabled\x12\x12\n" +
+	"\x04date\x18\n" +
+	" \x01(\x05R\x04date\"T\n" +
+	"\n" +
+	"CountCalls\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
+	"\baccepted\x18\x02 \x01(\bR\baccepted\x12\x18\n" +
+	"\arefused\x18\x03 \x01(\x04R\arefused\"T\n" +
+	"\fRefusedCalls\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x19\n" +
+	"\bsince_ns\x18\x02 \x01(\x03R\asinceNs\x12\x13\n" +
+	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\"\xb6\x01\n" +
+	"\x12AcknowledgeProblem\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x19\n" +
+	"\bsince_ns\x18\x03 \x01(\x03R\asinceNs\x12\x12\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note\x12\x15\n" +
+	"\x06for_ns\x18\x05 \x01(\x03R\x05forNs\x12\x1a\n" +
+	"\bwithdraw\x18\x06 \x01(\bR\bwithdraw\x12\x18\n" +
+	"\bif_at_ns\x18\a \x01(\x03R\x06ifAtNs\"\x99\x01\n" +
+	"\fKnownProblem\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12D\n" +
+	"\x0facknowledgement\x18\x02 \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12\x19\n" +
+	"\bsince_ns\x18\x03 \x01(\x03R\asinceNs\x12\x18\n" +
+	"\alasting\x18\x04 \x01(\bR\alasting\"\xc7\x01\n" +
 	"\x0fAcknowledgement\x12\x14\n" +
 	"\x05kinds\x18\x01 \x03(\tR\x05kinds\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x10\n" +
 	"\x03who\x18\x03 \x01(\tR\x03who\x12\x13\n" +
 	"\x05at_ns\x18\x04 \x01(\x03R\x04atNs\x12\x19\n" +
 	"\buntil_ns\x18\x05 \x01(\x03R\auntilNs\x12\x14\n" +
-	"\x05scope\x18\x06 \x01(\tR\x05scope\"[\n" +
+	"\x05scope\x18\x06 \x01(\tR\x05scope\x12\x19\n" +
+	"\alasting\x18\xc0\x02 \x01(\bR\alasting\x12\x17\n" +
+	"\x06scopes\x18\xc1\x02 \x03(\tR\x06scopes\"[\n" +
 	"\x10AttentionRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x15\n" +
 	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\x12\x10\n" +
-	"\x03job\x18\x03 \x01(\tR\x03job\"\xf7\x03\n" +
+	"\x03job\x18\x03 \x01(\tR\x03job\"\xf7\x05\n" +
 	"\aConcern\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -22489,7 +23825,17 @@ const file_orrery_proto_rawDesc = "" +
 	"\bbookings\x18\x0e \x01(\x04R\bbookings\x12'\n" +
 	"\x04late\x18\x0f \x01(\v2\x13.orrery.v1.ForecastR\x04late\x12D\n" +
 	"\x0facknowledgement\x18\x10 \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12\x1c\n" +
-	"\trepairing\x18\x11 \x01(\x04R\trepairing\".\n" +
+	"\trepairing\x18\x11 \x01(\x04R\trepairing\x12*\n" +
+	"\x06undone\x18\xc0\x02 \x01(\v2\x11.orrery.v1.UndoneR\x06undone\x12\x13\n" +
+	"\x04more\x18\xc1\x02 \x01(\x04R\x04more\x12\x19\n" +
+	"\adropped\x18\xc2\x02 \x01(\x04R\adropped\x12\x17\n" +
+	"\x06behind\x18\xc3\x02 \x03(\tR\x06behind\x12'\n" +
+	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckR\x05stuck\x12\x1f\n" +
+	"\n" +
+	"unreported\x18\xdf\x02 \x01(\bR\n" +
+	"unreported\x12\x19\n" +
+	"\asecrets\x18\xe0\x02 \x03(\tR\asecrets\x12$\n" +
+	"\rrefused_calls\x18\xe1\x02 \x01(\x04R\frefusedCalls\".\n" +
 	"\x05Holds\x12%\n" +
 	"\x05holds\x18\x01 \x03(\v2\x0f.orrery.v1.HoldR\x05holds\"\xa1\x01\n" +
 	"\x04Hold\x12\x14\n" +
@@ -22677,7 +24023,7 @@ const file_orrery_proto_rawDesc = "" +
 	"legacyKept\x12\x15\n" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
-	"datesMoved\"\x8b\x13\n" +
+	"datesMoved\"\xa4\x15\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -22763,7 +24109,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\vusual_items\x18\xf0\x01 \x01(\v2\x15.orrery.v1.UsualItemsR\n" +
 	"usualItems\x12$\n" +
 	"\rbookings_held\x18\xb6\x02 \x01(\x04R\fbookingsHeld\x12%\n" +
-	"\x0edoubt_until_ns\x18\xb7\x02 \x01(\x03R\fdoubtUntilNs\";\n" +
+	"\x0edoubt_until_ns\x18\xb7\x02 \x01(\x03R\fdoubtUntilNs\x12\"\n" +
+	"\fundone_known\x18\xc0\x02 \x01(\bR\vundoneKnown\x12\x17\n" +
+	"\x06undone\x18\xc1\x02 \x01(\x04R\x06undone\x12&\n" +
+	"\x0eundone_dropped\x18\xc2\x02 \x01(\x04R\rundoneDropped\x12+\n" +
+	"\x11undone_dropped_ns\x18\xc3\x02 \x01(\x03R\x0fundoneDroppedNs\x12\x1d\n" +
+	"\tdismissed\x18\xc4\x02 \x01(\bR\tdismissed\x12'\n" +
+	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckR\x05stuck\x12=\n" +
+	"\rrefused_calls\x18\xdf\x02 \x01(\v2\x17.orrery.v1.RefusedCallsR\frefusedCalls\";\n" +
 	"\n" +
 	"UsualItems\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x17\n" +
@@ -22828,7 +24181,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xec\x13\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xd3\x16\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -22914,7 +24267,16 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05rerun\x18\xde\x01 \x03(\v2\x0f.orrery.v1.ItemR\x05rerun\x12\x15\n" +
 	"\x05total\x18\xdf\x01 \x01(\rR\x05total\x12\x1a\n" +
 	"\bby_index\x18\xe0\x01 \x01(\bR\abyIndex\x12\"\n" +
-	"\fcarried_over\x18\xb6\x02 \x01(\bR\vcarriedOver\x1aM\n" +
+	"\fcarried_over\x18\xb6\x02 \x01(\bR\vcarriedOver\x12\x13\n" +
+	"\x04owed\x18\xc0\x02 \x01(\bR\x04owed\x12\x19\n" +
+	"\asubject\x18\xc1\x02 \x01(\x06R\asubject\x12\x1a\n" +
+	"\bown_date\x18\xc2\x02 \x01(\bR\aownDate\x12\x17\n" +
+	"\x06undone\x18\xc3\x02 \x01(\bR\x06undone\x12\x1d\n" +
+	"\tdismissed\x18\xc4\x02 \x01(\bR\tdismissed\x12*\n" +
+	"\x06waiver\x18\xca\x02 \x01(\v2\x11.orrery.v1.WaiverR\x06waiver\x12B\n" +
+	"\aoutputs\x18\xd4\x02 \x03(\v2'.orrery.v1.ExecutionRecord.OutputsEntryR\aoutputs\x12\x1a\n" +
+	"\bleft_out\x18\xd5\x02 \x03(\tR\aleftOut\x12\x19\n" +
+	"\apartial\x18\xd6\x02 \x03(\tR\apartial\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -22923,10 +24285,18 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
 	"\x12SealedResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"0\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\x1a:\n" +
+	"\fOutputsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"y\n" +
+	"\x06Waiver\x12\x12\n" +
+	"\x04jobs\x18\x01 \x03(\x04R\x04jobs\x12\x16\n" +
+	"\x06pauses\x18\x02 \x03(\tR\x06pauses\x12\x1a\n" +
+	"\bdisabled\x18\x03 \x01(\bR\bdisabled\x12'\n" +
+	"\x0fschedule_paused\x18\x04 \x01(\bR\x0eschedulePaused\"0\n" +
 	"\x04Item\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"\xd8\x03\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\xc8\x04\n" +
 	"\bProgress\x12\x14\n" +
 	"\x05slots\x18\x01 \x01(\rR\x05slots\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\rR\awaiting\x12\x10\n" +
@@ -22946,13 +24316,16 @@ const file_orrery_proto_rawDesc = "" +
 	"\astopped\x18\x0f \x01(\bR\astopped\x12\x12\n" +
 	"\x04held\x18\x10 \x01(\tR\x04held\x12\x17\n" +
 	"\aheld_by\x18\x11 \x01(\tR\x06heldBy\x12!\n" +
-	"\fresult_bytes\x18\x12 \x01(\x04R\vresultBytes\"s\n" +
+	"\fresult_bytes\x18\x12 \x01(\x04R\vresultBytes\x12#\n" +
+	"\rheld_since_ns\x18\xca\x02 \x01(\x03R\vheldSinceNs\x12\x1f\n" +
+	"\vheld_for_ns\x18\xcb\x02 \x01(\x03R\theldForNs\x12(\n" +
+	"\x0fkeeps_resources\x18\xcc\x02 \x01(\bR\x0ekeepsResources\"s\n" +
 	"\x05Watch\x12\x15\n" +
 	"\x06set_ns\x18\x01 \x01(\x03R\x05setNs\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x14\n" +
 	"\x05usual\x18\x04 \x01(\bR\x05usual\x12\x12\n" +
-	"\x04slow\x18\x05 \x01(\bR\x04slow\"\x94\x03\n" +
+	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xff\x03\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x18\n" +
@@ -22964,7 +24337,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06stdout\x18Z \x01(\fR\x06stdout\x12\x10\n" +
 	"\x03cut\x18[ \x01(\bR\x03cut\x12)\n" +
 	"\x06sealed\x18\\ \x01(\v2\x11.orrery.v1.ValuesR\x06sealed\x12%\n" +
-	"\x0eitems_left_out\x18\xdc\x01 \x01(\rR\fitemsLeftOut\x1a:\n" +
+	"\x0eitems_left_out\x18\xdc\x01 \x01(\rR\fitemsLeftOut\x12\x15\n" +
+	"\x05exact\x18\xd4\x02 \x01(\bR\x05exact\x12\x1c\n" +
+	"\tno_stdout\x18\xd5\x02 \x01(\bR\bnoStdout\x12\x19\n" +
+	"\aseveral\x18\xd6\x02 \x01(\bR\aseveral\x12\x19\n" +
+	"\apartial\x18\xd7\x02 \x03(\tR\apartial\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe4\x03\n" +
@@ -22999,7 +24376,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06result\x18\b \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x12\n" +
 	"\x04late\x18\t \x01(\bR\x04late\x12\x18\n" +
 	"\aresumed\x18P \x01(\bR\aresumed\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xf4\x01\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xc0\x02\n" +
 	"\tOutboxRow\x12&\n" +
 	"\x03key\x18\x01 \x01(\v2\x14.orrery.v1.OutboxKeyR\x03key\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12+\n" +
@@ -23008,7 +24385,10 @@ const file_orrery_proto_rawDesc = "" +
 	"created_ns\x18\x04 \x01(\x03R\tcreatedNs\x12\x12\n" +
 	"\x04date\x18\x05 \x01(\x05R\x04date\x12\x1a\n" +
 	"\bbackfill\x18\x06 \x01(\x04R\bbackfill\x12/\n" +
-	"\tinherited\x18\a \x01(\v2\x11.orrery.v1.ValuesR\tinherited\"\xdc\x01\n" +
+	"\tinherited\x18\a \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x13\n" +
+	"\x04owed\x18\xc0\x02 \x01(\bR\x04owed\x12\x19\n" +
+	"\asubject\x18\xc1\x02 \x01(\x06R\asubject\x12\x1a\n" +
+	"\bown_date\x18\xc2\x02 \x01(\bR\aownDate\"\xd1\x02\n" +
 	"\n" +
 	"TreeRecord\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x12\n" +
@@ -23017,7 +24397,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\adecided\x18\x04 \x03(\x04R\adecided\x12/\n" +
 	"\tinherited\x18\x05 \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x16\n" +
 	"\x06broken\x18\x06 \x03(\x04R\x06broken\x12\x1a\n" +
-	"\brepaired\x18\a \x01(\bR\brepaired\"\xb7\x01\n" +
+	"\brepaired\x18\a \x01(\bR\brepaired\x129\n" +
+	"\tforgotten\x18\xd4\x02 \x03(\v2\x1a.orrery.v1.ExecutionRecordR\tforgotten\x128\n" +
+	"\vcorrections\x18\xd5\x02 \x03(\v2\x15.orrery.v1.CorrectionR\vcorrections\"I\n" +
+	"\n" +
+	"Correction\x12\x10\n" +
+	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12)\n" +
+	"\x06values\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x06values\"\xb7\x01\n" +
 	"\rRequestRecord\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12)\n" +
@@ -23025,7 +24411,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\x12\x1b\n" +
 	"\tissued_ns\x18\x04 \x01(\x03R\bissuedNs\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x14\n" +
-	"\x05scope\x18n \x01(\tR\x05scope\"\xae\x04\n" +
+	"\x05scope\x18n \x01(\tR\x05scope\"\xd7\x04\n" +
 	"\fNotification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x10\n" +
@@ -23043,7 +24429,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\baudience\x18\r \x01(\rR\baudience\x12\x1a\n" +
 	"\brecovers\x18\x0e \x01(\rR\brecovers\x12/\n" +
 	"\bforecast\x18\x0f \x01(\v2\x13.orrery.v1.ForecastR\bforecast\x12\x14\n" +
-	"\x05scope\x18\x10 \x01(\tR\x05scope\x1a:\n" +
+	"\x05scope\x18\x10 \x01(\tR\x05scope\x12'\n" +
+	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckR\x05stuck\x1a:\n" +
 	"\fSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"W\n" +
@@ -23078,7 +24465,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04tags\x18\x85\x02 \x03(\v2 .orrery.v1.TokenRecord.TagsEntryR\x04tags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe1\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x80\x04\n" +
 	"\aBooking\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
@@ -23098,7 +24485,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03job\x18\\ \x01(\tR\x03job\x12\x14\n" +
 	"\x05scope\x18d \x01(\tR\x05scope\x12\x13\n" +
 	"\x04held\x18\xb6\x02 \x01(\bR\x04held\x12\x1d\n" +
-	"\tcontinues\x18\xb7\x02 \x01(\x04R\tcontinues\"]\n" +
+	"\tcontinues\x18\xb7\x02 \x01(\x04R\tcontinues\x12\x1d\n" +
+	"\tdismissed\x18\xc0\x02 \x01(\bR\tdismissed\"]\n" +
 	"\x04Body\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\bR\x06sealed\x12#\n" +
@@ -23419,7 +24807,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xbc\x1b\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xa6\x1d\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -23497,7 +24885,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\flist_workers\x18\x85\x02 \x01(\v2\x1d.orrery.v1.ListWorkersRequestH\x00R\vlistWorkers\x12=\n" +
 	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTest\x129\n" +
 	"\vsettle_held\x18\xb6\x02 \x01(\v2\x15.orrery.v1.SettleHeldH\x00R\n" +
-	"settleHeldB\x06\n" +
+	"settleHeld\x12/\n" +
+	"\adismiss\x18\xc0\x02 \x01(\v2\x12.orrery.v1.DismissH\x00R\adismiss\x12)\n" +
+	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckH\x00R\x05stuck\x129\n" +
+	"\vcount_calls\x18\xdf\x02 \x01(\v2\x15.orrery.v1.CountCallsH\x00R\n" +
+	"countCalls\x12Q\n" +
+	"\x13acknowledge_problem\x18\xe0\x02 \x01(\v2\x1d.orrery.v1.AcknowledgeProblemH\x00R\x12acknowledgeProblemB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -23621,13 +25014,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
 	"consistent\x12\x16\n" +
-	"\x06former\x18\x03 \x01(\bR\x06former\"i\n" +
+	"\x06former\x18\x03 \x01(\bR\x06former\"\x91\x01\n" +
 	"\rStatusRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x18\n" +
 	"\adropped\x18Z \x01(\bR\adropped\x12\x1e\n" +
-	"\vfills_at_ns\x18n \x01(\x03R\tfillsAtNs\"B\n" +
+	"\vfills_at_ns\x18n \x01(\x03R\tfillsAtNs\x12&\n" +
+	"\x0eknown_problems\x18\xde\x02 \x01(\bR\rknownProblems\"B\n" +
 	"\fStatsRequest\x12\x12\n" +
 	"\x04days\x18\x01 \x01(\rR\x04days\x12\x1e\n" +
 	"\n" +
@@ -23820,7 +25214,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\x83\r\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xc4\r\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -23866,13 +25260,17 @@ const file_orrery_proto_rawDesc = "" +
 	"\farchive_rows\x18\xab\x01 \x03(\v2\x15.orrery.v1.ArchiveRowR\varchiveRows\x12+\n" +
 	"\x11complete_since_ns\x18\x96\x01 \x01(\x03R\x0fcompleteSinceNs\x12&\n" +
 	"\x0elast_execution\x18\xbe\x01 \x01(\x04R\rlastExecution\x122\n" +
-	"\aworkers\x18\x84\x02 \x03(\v2\x17.orrery.v1.WorkerRecordR\aworkers\"\x9e\x01\n" +
+	"\aworkers\x18\x84\x02 \x03(\v2\x17.orrery.v1.WorkerRecordR\aworkers\x12?\n" +
+	"\x0eknown_problems\x18\xde\x02 \x03(\v2\x17.orrery.v1.KnownProblemR\rknownProblems\"\x80\x02\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
 	"\awaiting\x18\x03 \x01(\x04R\awaiting\x12\"\n" +
 	"\x04runs\x18\x04 \x03(\v2\x0e.orrery.v1.RunR\x04runs\x12)\n" +
-	"\x06streak\x18\x05 \x01(\v2\x11.orrery.v1.StreakR\x06streak\"Q\n" +
+	"\x06streak\x18\x05 \x01(\v2\x11.orrery.v1.StreakR\x06streak\x12(\n" +
+	"\x0funstarted_items\x18\xca\x02 \x01(\x04R\x0eunstartedItems\x12\x1b\n" +
+	"\bassigned\x18\xcb\x02 \x01(\x04R\bassigned\x12\x19\n" +
+	"\aretries\x18\xcc\x02 \x01(\x04R\aretries\"Q\n" +
 	"\x06Streak\x12\x19\n" +
 	"\bsince_ns\x18\x01 \x01(\x03R\asinceNs\x12\x1a\n" +
 	"\bfailures\x18\x02 \x01(\x04R\bfailures\x12\x10\n" +
@@ -24096,7 +25494,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 263)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 273)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*Each)(nil),                   // 1: orrery.v1.Each
@@ -24159,244 +25557,254 @@ var file_orrery_proto_goTypes = []any{
 	(*Resume)(nil),                 // 58: orrery.v1.Resume
 	(*RerunEarly)(nil),             // 59: orrery.v1.RerunEarly
 	(*Acknowledge)(nil),            // 60: orrery.v1.Acknowledge
-	(*Acknowledgement)(nil),        // 61: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 62: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 63: orrery.v1.Concern
-	(*Holds)(nil),                  // 64: orrery.v1.Holds
-	(*Hold)(nil),                   // 65: orrery.v1.Hold
-	(*Release)(nil),                // 66: orrery.v1.Release
-	(*Cancel)(nil),                 // 67: orrery.v1.Cancel
-	(*Forget)(nil),                 // 68: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 69: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 70: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 71: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 72: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 73: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 74: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 75: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 76: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 77: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 78: orrery.v1.WriteToken
-	(*Note)(nil),                   // 79: orrery.v1.Note
-	(*MoveDue)(nil),                // 80: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 81: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 82: orrery.v1.SetClock
-	(*Drained)(nil),                // 83: orrery.v1.Drained
-	(*Answer)(nil),                 // 84: orrery.v1.Answer
-	(*StateMeta)(nil),              // 85: orrery.v1.StateMeta
-	(*Restored)(nil),               // 86: orrery.v1.Restored
-	(*JobRecord)(nil),              // 87: orrery.v1.JobRecord
-	(*JobState)(nil),               // 88: orrery.v1.JobState
-	(*UsualItems)(nil),             // 89: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 90: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 91: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 92: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 93: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 94: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 95: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 96: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 97: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 98: orrery.v1.ExecutionRecord
-	(*Item)(nil),                   // 99: orrery.v1.Item
-	(*Progress)(nil),               // 100: orrery.v1.Progress
-	(*Watch)(nil),                  // 101: orrery.v1.Watch
-	(*Parent)(nil),                 // 102: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 103: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 104: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 105: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 106: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),          // 107: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 108: orrery.v1.Notification
-	(*DayCount)(nil),               // 109: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 110: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 111: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 112: orrery.v1.Booking
-	(*Body)(nil),                   // 113: orrery.v1.Body
-	(*NamedRecord)(nil),            // 114: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 115: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 116: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 117: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 118: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 119: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 120: orrery.v1.Event
-	(*Envelope)(nil),               // 121: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 122: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 123: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 124: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 125: orrery.v1.Watches
-	(*AskHash)(nil),                // 126: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 127: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 128: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 129: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 130: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 131: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 132: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),          // 133: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 134: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 135: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 136: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 137: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 138: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 139: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 140: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 141: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 142: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 143: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 144: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 145: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 146: orrery.v1.ClientReply
-	(*Request)(nil),                // 147: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 148: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 149: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 150: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 151: orrery.v1.Objection
-	(*Detach)(nil),                 // 152: orrery.v1.Detach
-	(*RenameJob)(nil),              // 153: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 154: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 155: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 156: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 157: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 158: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 159: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 160: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 161: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 162: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 163: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 164: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 165: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 166: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 167: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 168: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 169: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 170: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 171: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 172: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 173: orrery.v1.ListPart
-	(*ListRest)(nil),               // 174: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 175: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 176: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 177: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 178: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 179: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 180: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 181: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 182: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 183: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 184: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 185: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 186: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 187: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 188: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 189: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 190: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 191: orrery.v1.Response
-	(*JobRuns)(nil),                // 192: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 193: orrery.v1.Streak
-	(*Run)(nil),                    // 194: orrery.v1.Run
-	(*Count)(nil),                  // 195: orrery.v1.Count
-	(*ReadyJob)(nil),               // 196: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 197: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 198: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 199: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 200: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 201: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 202: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 203: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 204: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 205: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 206: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 207: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 208: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 209: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 210: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 211: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 212: orrery.v1.Seal
-	(*Archived)(nil),               // 213: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 214: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 215: orrery.v1.NamedView
-	(*JobView)(nil),                // 216: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 217: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 218: orrery.v1.WorkerRecord
-	(*WriteWorker)(nil),            // 219: orrery.v1.WriteWorker
-	(*AdmitWorker)(nil),            // 220: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 221: orrery.v1.ListWorkersRequest
-	nil,                            // 222: orrery.v1.Job.TagsEntry
-	nil,                            // 223: orrery.v1.Job.MetadataEntry
-	nil,                            // 224: orrery.v1.Job.LabelsEntry
-	nil,                            // 225: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 226: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 227: orrery.v1.Job.ParamsEntry
-	nil,                            // 228: orrery.v1.Job.UsesEntry
-	nil,                            // 229: orrery.v1.Each.ParamsEntry
-	nil,                            // 230: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 231: orrery.v1.Values.PlainEntry
-	nil,                            // 232: orrery.v1.Values.SealedEntry
-	nil,                            // 233: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 234: orrery.v1.Processor.ConfigEntry
-	nil,                            // 235: orrery.v1.Scope.MembersEntry
-	nil,                            // 236: orrery.v1.Scope.QuotasEntry
-	nil,                            // 237: orrery.v1.Pause.MembersEntry
-	nil,                            // 238: orrery.v1.Result.ResultsEntry
-	nil,                            // 239: orrery.v1.Handed.SealedEntry
-	nil,                            // 240: orrery.v1.Repair.ResultsEntry
-	nil,                            // 241: orrery.v1.Repair.SealedEntry
-	nil,                            // 242: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 243: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 244: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 245: orrery.v1.Parent.ResultsEntry
-	nil,                            // 246: orrery.v1.Notification.SecretsEntry
-	nil,                            // 247: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 248: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 249: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 250: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 251: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 252: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 253: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 254: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 255: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 256: orrery.v1.Confinement.MembersEntry
-	nil,                            // 257: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 258: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 259: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 260: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 261: orrery.v1.TestHold.UsesEntry
-	nil,                            // 262: orrery.v1.WorkerRecord.TagsEntry
+	(*Undone)(nil),                 // 61: orrery.v1.Undone
+	(*Dismiss)(nil),                // 62: orrery.v1.Dismiss
+	(*Stuck)(nil),                  // 63: orrery.v1.Stuck
+	(*CountCalls)(nil),             // 64: orrery.v1.CountCalls
+	(*RefusedCalls)(nil),           // 65: orrery.v1.RefusedCalls
+	(*AcknowledgeProblem)(nil),     // 66: orrery.v1.AcknowledgeProblem
+	(*KnownProblem)(nil),           // 67: orrery.v1.KnownProblem
+	(*Acknowledgement)(nil),        // 68: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 69: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 70: orrery.v1.Concern
+	(*Holds)(nil),                  // 71: orrery.v1.Holds
+	(*Hold)(nil),                   // 72: orrery.v1.Hold
+	(*Release)(nil),                // 73: orrery.v1.Release
+	(*Cancel)(nil),                 // 74: orrery.v1.Cancel
+	(*Forget)(nil),                 // 75: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 76: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 77: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 78: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 79: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 80: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 81: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 82: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 83: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 84: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 85: orrery.v1.WriteToken
+	(*Note)(nil),                   // 86: orrery.v1.Note
+	(*MoveDue)(nil),                // 87: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 88: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 89: orrery.v1.SetClock
+	(*Drained)(nil),                // 90: orrery.v1.Drained
+	(*Answer)(nil),                 // 91: orrery.v1.Answer
+	(*StateMeta)(nil),              // 92: orrery.v1.StateMeta
+	(*Restored)(nil),               // 93: orrery.v1.Restored
+	(*JobRecord)(nil),              // 94: orrery.v1.JobRecord
+	(*JobState)(nil),               // 95: orrery.v1.JobState
+	(*UsualItems)(nil),             // 96: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 97: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 98: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 99: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 100: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 101: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 102: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 103: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 104: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 105: orrery.v1.ExecutionRecord
+	(*Waiver)(nil),                 // 106: orrery.v1.Waiver
+	(*Item)(nil),                   // 107: orrery.v1.Item
+	(*Progress)(nil),               // 108: orrery.v1.Progress
+	(*Watch)(nil),                  // 109: orrery.v1.Watch
+	(*Parent)(nil),                 // 110: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 111: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 112: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 113: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 114: orrery.v1.TreeRecord
+	(*Correction)(nil),             // 115: orrery.v1.Correction
+	(*RequestRecord)(nil),          // 116: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 117: orrery.v1.Notification
+	(*DayCount)(nil),               // 118: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 119: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 120: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 121: orrery.v1.Booking
+	(*Body)(nil),                   // 122: orrery.v1.Body
+	(*NamedRecord)(nil),            // 123: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 124: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 125: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 126: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 127: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 128: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 129: orrery.v1.Event
+	(*Envelope)(nil),               // 130: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 131: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 132: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 133: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 134: orrery.v1.Watches
+	(*AskHash)(nil),                // 135: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 136: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 137: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 138: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 139: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 140: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 141: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),          // 142: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 143: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 144: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 145: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 146: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 147: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 148: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 149: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 150: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 151: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 152: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 153: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 154: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 155: orrery.v1.ClientReply
+	(*Request)(nil),                // 156: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 157: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 158: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 159: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 160: orrery.v1.Objection
+	(*Detach)(nil),                 // 161: orrery.v1.Detach
+	(*RenameJob)(nil),              // 162: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 163: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 164: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 165: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 166: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 167: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 168: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 169: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 170: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 171: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 172: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 173: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 174: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 175: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 176: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 177: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 178: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 179: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 180: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 181: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 182: orrery.v1.ListPart
+	(*ListRest)(nil),               // 183: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 184: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 185: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 186: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 187: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 188: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 189: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 190: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 191: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 192: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 193: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 194: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 195: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 196: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 197: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 198: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 199: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 200: orrery.v1.Response
+	(*JobRuns)(nil),                // 201: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 202: orrery.v1.Streak
+	(*Run)(nil),                    // 203: orrery.v1.Run
+	(*Count)(nil),                  // 204: orrery.v1.Count
+	(*ReadyJob)(nil),               // 205: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 206: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 207: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 208: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 209: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 210: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 211: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 212: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 213: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 214: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 215: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 216: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 217: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 218: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 219: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 220: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 221: orrery.v1.Seal
+	(*Archived)(nil),               // 222: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 223: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 224: orrery.v1.NamedView
+	(*JobView)(nil),                // 225: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 226: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 227: orrery.v1.WorkerRecord
+	(*WriteWorker)(nil),            // 228: orrery.v1.WriteWorker
+	(*AdmitWorker)(nil),            // 229: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 230: orrery.v1.ListWorkersRequest
+	nil,                            // 231: orrery.v1.Job.TagsEntry
+	nil,                            // 232: orrery.v1.Job.MetadataEntry
+	nil,                            // 233: orrery.v1.Job.LabelsEntry
+	nil,                            // 234: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 235: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 236: orrery.v1.Job.ParamsEntry
+	nil,                            // 237: orrery.v1.Job.UsesEntry
+	nil,                            // 238: orrery.v1.Each.ParamsEntry
+	nil,                            // 239: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 240: orrery.v1.Values.PlainEntry
+	nil,                            // 241: orrery.v1.Values.SealedEntry
+	nil,                            // 242: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 243: orrery.v1.Processor.ConfigEntry
+	nil,                            // 244: orrery.v1.Scope.MembersEntry
+	nil,                            // 245: orrery.v1.Scope.QuotasEntry
+	nil,                            // 246: orrery.v1.Pause.MembersEntry
+	nil,                            // 247: orrery.v1.Result.ResultsEntry
+	nil,                            // 248: orrery.v1.Handed.SealedEntry
+	nil,                            // 249: orrery.v1.Repair.ResultsEntry
+	nil,                            // 250: orrery.v1.Repair.SealedEntry
+	nil,                            // 251: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 252: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 253: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 254: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 255: orrery.v1.Parent.ResultsEntry
+	nil,                            // 256: orrery.v1.Notification.SecretsEntry
+	nil,                            // 257: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 258: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 259: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 260: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 261: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 262: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 263: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 264: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 265: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 266: orrery.v1.Confinement.MembersEntry
+	nil,                            // 267: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 268: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 269: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 270: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 271: orrery.v1.TestHold.UsesEntry
+	nil,                            // 272: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	222, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	223, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	224, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	231, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	232, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	233, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	7,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	8,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	225, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	226, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	234, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	235, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	9,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	6,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	8,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	227, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	236, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	3,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	228, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	237, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	1,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
-	229, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	230, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	231, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	232, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	238, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	239, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	240, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	241, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	10,  // 18: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	10,  // 19: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	233, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	234, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	242, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	243, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	15,  // 22: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	13,  // 23: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	235, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	244, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	14,  // 25: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	155, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	236, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	164, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	245, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	6,   // 28: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	237, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	246, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	18,  // 30: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	238, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	247, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 32: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	239, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	248, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	24,  // 34: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	25,  // 35: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	26,  // 36: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -24408,20 +25816,20 @@ var file_orrery_proto_depIdxs = []int32{
 	50,  // 42: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
 	53,  // 43: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
 	55,  // 44: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	67,  // 45: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	68,  // 46: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	71,  // 47: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	72,  // 48: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	73,  // 49: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	83,  // 50: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	75,  // 51: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	76,  // 52: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	77,  // 53: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	79,  // 54: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	80,  // 55: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	70,  // 56: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	74,  // 45: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	75,  // 46: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	78,  // 47: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	79,  // 48: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	80,  // 49: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	90,  // 50: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	82,  // 51: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	83,  // 52: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	84,  // 53: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	86,  // 54: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	87,  // 55: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	77,  // 56: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	30,  // 57: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	82,  // 58: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	89,  // 58: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	29,  // 59: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	41,  // 60: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	42,  // 61: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
@@ -24429,322 +25837,343 @@ var file_orrery_proto_depIdxs = []int32{
 	45,  // 63: orrery.v1.Command.book:type_name -> orrery.v1.Book
 	47,  // 64: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
 	43,  // 65: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	78,  // 66: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	85,  // 66: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	46,  // 67: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	152, // 68: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	153, // 69: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	161, // 68: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	162, // 69: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
 	57,  // 70: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
 	59,  // 71: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	64,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	66,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	71,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	73,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	60,  // 74: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	209, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	210, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	211, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	212, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	213, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	219, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	202, // 81: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	218, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	219, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	220, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	221, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	222, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	228, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	211, // 81: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
 	48,  // 82: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
-	58,  // 83: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
-	0,   // 84: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	27,  // 85: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	17,  // 86: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	31,  // 87: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	12,  // 88: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	28,  // 89: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	32,  // 90: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	27,  // 91: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	17,  // 92: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	27,  // 93: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	17,  // 94: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	35,  // 95: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	17,  // 96: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	36,  // 97: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	39,  // 98: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	49,  // 99: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	40,  // 100: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	38,  // 101: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	36,  // 102: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	27,  // 103: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	4,   // 104: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	4,   // 105: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	40,  // 106: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	164, // 107: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	240, // 108: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	4,   // 109: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	241, // 110: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	93,  // 111: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	92,  // 112: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	185, // 113: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	27,  // 114: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	186, // 115: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	27,  // 116: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	17,  // 117: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	51,  // 118: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	52,  // 119: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	36,  // 120: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	54,  // 121: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	22,  // 122: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 123: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	56,  // 124: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	22,  // 125: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 126: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 127: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
-	36,  // 128: orrery.v1.Resume.place:type_name -> orrery.v1.Place
-	27,  // 129: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	41,  // 130: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	193, // 131: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	93,  // 132: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	61,  // 133: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	65,  // 134: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	69,  // 135: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	16,  // 136: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	74,  // 137: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 138: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	27,  // 139: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	111, // 140: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	81,  // 141: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	16,  // 142: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	204, // 143: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	181, // 144: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	181, // 145: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	201, // 146: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	86,  // 147: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
-	0,   // 148: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	26,  // 149: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	129, // 150: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	97,  // 151: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	97,  // 152: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	92,  // 153: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	93,  // 154: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	91,  // 155: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	91,  // 156: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	61,  // 157: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	181, // 158: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	90,  // 159: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	89,  // 160: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	94,  // 161: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	164, // 162: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	96,  // 163: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	42,  // 164: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	26,  // 165: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	102, // 166: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	103, // 167: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	101, // 168: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	4,   // 169: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	4,   // 170: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	26,  // 171: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	242, // 172: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	243, // 173: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	20,  // 174: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	244, // 175: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	5,   // 176: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	100, // 177: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	99,  // 178: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	245, // 179: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	4,   // 180: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	104, // 181: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	21,  // 182: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	99,  // 183: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	19,  // 184: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	49,  // 185: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	102, // 186: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	4,   // 187: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	102, // 188: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	4,   // 189: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	84,  // 190: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	10,  // 191: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	98,  // 192: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	246, // 193: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	93,  // 194: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	26,  // 195: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	26,  // 196: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	247, // 197: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	4,   // 198: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	26,  // 199: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	113, // 200: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	12,  // 201: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	26,  // 202: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	114, // 203: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	16,  // 204: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	26,  // 205: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	22,  // 206: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	201, // 207: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	123, // 208: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	248, // 209: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	249, // 210: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	22,  // 211: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	128, // 212: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	3,   // 213: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	250, // 214: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	251, // 215: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	129, // 216: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	138, // 217: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	3,   // 218: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	22,  // 219: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	252, // 220: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	253, // 221: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	102, // 222: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	254, // 223: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	4,   // 224: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	138, // 225: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	20,  // 226: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	137, // 227: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	255, // 228: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	138, // 229: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	256, // 230: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	22,  // 231: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 232: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 233: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 234: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 235: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 236: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	147, // 237: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	191, // 238: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	26,  // 239: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	158, // 240: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	159, // 241: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	160, // 242: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	161, // 243: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	167, // 244: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	168, // 245: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	71,  // 246: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	169, // 247: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	172, // 248: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	182, // 249: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	190, // 250: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	163, // 251: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	170, // 252: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	162, // 253: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	171, // 254: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	76,  // 255: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	77,  // 256: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	183, // 257: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	79,  // 258: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	189, // 259: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	172, // 260: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	178, // 261: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	179, // 262: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	180, // 263: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	156, // 264: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	157, // 265: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	29,  // 266: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	184, // 267: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	161, // 268: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	164, // 269: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	42,  // 270: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	165, // 271: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	166, // 272: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	185, // 273: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	47,  // 274: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	187, // 275: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	188, // 276: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	43,  // 277: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	78,  // 278: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	148, // 279: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	149, // 280: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	150, // 281: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	152, // 282: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	154, // 283: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	186, // 284: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	159, // 285: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	66,  // 286: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	62,  // 287: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	60,  // 288: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	209, // 289: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	210, // 290: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	214, // 291: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	176, // 292: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	219, // 293: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	221, // 294: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	202, // 295: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	48,  // 296: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	257, // 297: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	12,  // 298: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	30,  // 299: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	27,  // 300: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	17,  // 301: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	258, // 302: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	158, // 303: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	159, // 304: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 305: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	31,  // 306: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	4,   // 307: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	4,   // 308: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	259, // 309: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	260, // 310: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	173, // 311: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	175, // 312: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	175, // 313: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	87,  // 314: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	173, // 315: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	4,   // 316: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	113, // 317: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	84,  // 318: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	216, // 319: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	98,  // 320: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	16,  // 321: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	109, // 322: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	197, // 323: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	116, // 324: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	192, // 325: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	195, // 326: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	215, // 327: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	95,  // 328: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	93,  // 329: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	112, // 330: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	198, // 331: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	5,   // 332: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	111, // 333: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	14,  // 334: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	151, // 335: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	74,  // 336: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	63,  // 337: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	174, // 338: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	177, // 339: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	199, // 340: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	199, // 341: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	204, // 342: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	206, // 343: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	218, // 344: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	194, // 345: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	193, // 346: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	196, // 347: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	26,  // 348: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	200, // 349: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	200, // 350: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	261, // 351: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	201, // 352: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	201, // 353: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	203, // 354: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	208, // 355: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	207, // 356: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	205, // 357: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	98,  // 358: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	116, // 359: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	207, // 360: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	203, // 361: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	114, // 362: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	114, // 363: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	87,  // 364: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	88,  // 365: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	87,  // 366: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	135, // 367: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	19,  // 368: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	262, // 369: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	220, // 370: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	11,  // 371: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	2,   // 372: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	2,   // 373: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 374: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	2,   // 375: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	11,  // 376: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	377, // [377:377] is the sub-list for method output_type
-	377, // [377:377] is the sub-list for method input_type
-	377, // [377:377] is the sub-list for extension type_name
-	377, // [377:377] is the sub-list for extension extendee
-	0,   // [0:377] is the sub-list for field type_name
+	62,  // 83: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
+	63,  // 84: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
+	64,  // 85: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
+	66,  // 86: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	58,  // 87: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
+	0,   // 88: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	27,  // 89: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	17,  // 90: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	31,  // 91: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	12,  // 92: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	28,  // 93: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	32,  // 94: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	27,  // 95: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	17,  // 96: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	27,  // 97: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	17,  // 98: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	35,  // 99: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	17,  // 100: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	36,  // 101: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	39,  // 102: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	49,  // 103: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	40,  // 104: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	38,  // 105: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	36,  // 106: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	27,  // 107: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	4,   // 108: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	4,   // 109: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	40,  // 110: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	173, // 111: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	249, // 112: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	4,   // 113: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	250, // 114: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	100, // 115: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	99,  // 116: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	194, // 117: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	27,  // 118: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	195, // 119: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	27,  // 120: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	17,  // 121: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	51,  // 122: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	52,  // 123: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	36,  // 124: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	54,  // 125: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	22,  // 126: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 127: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	56,  // 128: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	22,  // 129: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 130: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 131: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
+	36,  // 132: orrery.v1.Resume.place:type_name -> orrery.v1.Place
+	27,  // 133: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	41,  // 134: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	4,   // 135: orrery.v1.Undone.values:type_name -> orrery.v1.Values
+	68,  // 136: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	202, // 137: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	100, // 138: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	68,  // 139: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	61,  // 140: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
+	63,  // 141: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
+	72,  // 142: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	76,  // 143: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	16,  // 144: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	81,  // 145: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 146: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	27,  // 147: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	120, // 148: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	88,  // 149: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	16,  // 150: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	213, // 151: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	190, // 152: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	190, // 153: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	210, // 154: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	93,  // 155: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	0,   // 156: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	26,  // 157: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	138, // 158: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	104, // 159: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	104, // 160: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	99,  // 161: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	100, // 162: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	98,  // 163: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	98,  // 164: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	68,  // 165: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	190, // 166: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	97,  // 167: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	96,  // 168: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	63,  // 169: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
+	65,  // 170: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
+	101, // 171: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	173, // 172: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	103, // 173: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	42,  // 174: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	26,  // 175: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	110, // 176: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	111, // 177: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	109, // 178: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	4,   // 179: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	4,   // 180: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	26,  // 181: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	251, // 182: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	252, // 183: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	20,  // 184: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	253, // 185: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	5,   // 186: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	108, // 187: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	107, // 188: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	106, // 189: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
+	254, // 190: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	255, // 191: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	4,   // 192: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	112, // 193: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	21,  // 194: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	107, // 195: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	19,  // 196: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	49,  // 197: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	110, // 198: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	4,   // 199: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	110, // 200: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	4,   // 201: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	105, // 202: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	115, // 203: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	4,   // 204: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	91,  // 205: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	10,  // 206: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	105, // 207: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	256, // 208: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	100, // 209: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	63,  // 210: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	26,  // 211: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	26,  // 212: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	257, // 213: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	4,   // 214: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	26,  // 215: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	122, // 216: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	12,  // 217: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	26,  // 218: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	123, // 219: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	16,  // 220: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	26,  // 221: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	22,  // 222: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	210, // 223: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	132, // 224: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	258, // 225: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	259, // 226: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	22,  // 227: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	137, // 228: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	3,   // 229: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	260, // 230: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	261, // 231: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	138, // 232: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	147, // 233: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	3,   // 234: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	22,  // 235: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	262, // 236: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	263, // 237: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	110, // 238: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	264, // 239: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	4,   // 240: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	147, // 241: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	20,  // 242: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	146, // 243: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	265, // 244: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	147, // 245: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	266, // 246: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	22,  // 247: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 248: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 249: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 250: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 251: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 252: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	156, // 253: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	200, // 254: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	26,  // 255: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	167, // 256: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	168, // 257: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	169, // 258: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	170, // 259: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	176, // 260: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	177, // 261: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	78,  // 262: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	178, // 263: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	181, // 264: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	191, // 265: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	199, // 266: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	172, // 267: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	179, // 268: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	171, // 269: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	180, // 270: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	83,  // 271: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	84,  // 272: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	192, // 273: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	86,  // 274: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	198, // 275: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	181, // 276: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	187, // 277: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	188, // 278: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	189, // 279: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	165, // 280: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	166, // 281: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	29,  // 282: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	193, // 283: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	170, // 284: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	173, // 285: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	42,  // 286: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	174, // 287: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	175, // 288: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	194, // 289: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	47,  // 290: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	196, // 291: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	197, // 292: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	43,  // 293: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	85,  // 294: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	157, // 295: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	158, // 296: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	159, // 297: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	161, // 298: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	163, // 299: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	195, // 300: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	168, // 301: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	73,  // 302: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	69,  // 303: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	60,  // 304: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	218, // 305: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	219, // 306: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	223, // 307: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	185, // 308: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	228, // 309: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	230, // 310: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	211, // 311: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	48,  // 312: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	62,  // 313: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	63,  // 314: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	64,  // 315: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	66,  // 316: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	267, // 317: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	12,  // 318: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	30,  // 319: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	27,  // 320: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	17,  // 321: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	268, // 322: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	167, // 323: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	168, // 324: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 325: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	31,  // 326: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	4,   // 327: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	4,   // 328: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	269, // 329: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	270, // 330: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	182, // 331: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	184, // 332: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	184, // 333: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	94,  // 334: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	182, // 335: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	4,   // 336: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	122, // 337: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	91,  // 338: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	225, // 339: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	105, // 340: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	16,  // 341: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	118, // 342: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	206, // 343: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	125, // 344: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	201, // 345: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	204, // 346: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	224, // 347: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	102, // 348: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	100, // 349: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	121, // 350: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	207, // 351: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	5,   // 352: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	120, // 353: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	14,  // 354: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	160, // 355: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	81,  // 356: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	70,  // 357: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	183, // 358: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	186, // 359: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	208, // 360: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	208, // 361: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	213, // 362: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	215, // 363: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	227, // 364: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	67,  // 365: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	203, // 366: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	202, // 367: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	205, // 368: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	26,  // 369: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	209, // 370: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	209, // 371: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	271, // 372: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	210, // 373: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	210, // 374: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	212, // 375: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	217, // 376: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	216, // 377: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	214, // 378: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	105, // 379: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	125, // 380: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	216, // 381: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	212, // 382: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	123, // 383: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	123, // 384: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	94,  // 385: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	95,  // 386: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	94,  // 387: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	144, // 388: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	19,  // 389: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	272, // 390: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	229, // 391: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	11,  // 392: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	2,   // 393: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	2,   // 394: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 395: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	2,   // 396: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	11,  // 397: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	398, // [398:398] is the sub-list for method output_type
+	398, // [398:398] is the sub-list for method input_type
+	398, // [398:398] is the sub-list for extension type_name
+	398, // [398:398] is the sub-list for extension extendee
+	0,   // [0:398] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -24800,6 +26229,10 @@ func file_orrery_proto_init() {
 		(*Command_WriteWorker)(nil),
 		(*Command_HoldForTest)(nil),
 		(*Command_SettleHeld)(nil),
+		(*Command_Dismiss)(nil),
+		(*Command_Stuck)(nil),
+		(*Command_CountCalls)(nil),
+		(*Command_AcknowledgeProblem)(nil),
 		(*Command_Resume)(nil),
 	}
 	file_orrery_proto_msgTypes[37].OneofWrappers = []any{
@@ -24808,14 +26241,14 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[78].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[85].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[147].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[156].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -24873,24 +26306,28 @@ func file_orrery_proto_init() {
 		(*Request_ListWorkers)(nil),
 		(*Request_HoldForTest)(nil),
 		(*Request_SettleHeld)(nil),
+		(*Request_Dismiss)(nil),
+		(*Request_Stuck)(nil),
+		(*Request_CountCalls)(nil),
+		(*Request_AcknowledgeProblem)(nil),
 	}
-	file_orrery_proto_msgTypes[186].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[195].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[202].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[211].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[206].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[215].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[219].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[228].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 	}
@@ -24900,7 +26337,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   263,
+			NumMessages:   273,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

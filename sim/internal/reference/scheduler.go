@@ -107,6 +107,8 @@ type Version struct {
 	schedule schedule
 	zone     *time.Location
 	former   FormerRules
+
+	limitsQueue bool // its author has written a queue_limit
 }
 
 // Run is an execution, or the record of due times that were skipped together.
@@ -128,6 +130,11 @@ type Run struct {
 
 	work
 
+	inherited map[string]string // the values that its chain hands down to it
+	waived    []string          // what a user has released it from; see Scheduler.obstacles
+	heldSince time.Duration     // since when a hold of its parts has stopped its deadline; 0: none has
+	keeps     bool              // it is a roll that holds the cluster's resources until it ends
+
 	number     int           // its index in Runs
 	began      time.Duration // its deadline counts from here; Never while it waits for other jobs or for its backfill
 	ready      time.Duration // when it became Ready
@@ -139,7 +146,7 @@ type Run struct {
 	unplaced   bool          // it found no member in time
 	counts     bool          // its end may start other jobs
 	shift      time.Duration // how far the time was stepped since its creation
-	forced     bool          // a user has released it
+	forced     bool          // a user has released it under an earlier version, from everything
 	wasHeld    bool
 	starved    bool    // it has been overtaken for too long
 	older      bool    // it had started when pause_after last paused its job

@@ -1,0 +1,89 @@
+package store
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// A run for its own date or with its own values is owed: no run for other work makes it needless. That is decided
+// when it is created. Repairs and the jobs after it inherit the answer. undone.go keeps what such runs leave.
+
+// sameWork reports whether two executions of a job are for the same date and values.
+func sameWork(a, b *orrerypb.ExecutionRecord) bool { return a.Date == b.Date && a.Subject == b.Subject }
+
+// markOwed decides whether a new execution is owed. It must have its date, values and booking, and what it inherits.
+func (c *transaction) markOwed(j *job, x *execution) {
+	if !c.Has(feature.Owed) {
+		return
+	}
+	if x.Root == x.Id {
+		x.Subject = subjectOf(x)
+	}
+	x.OwnDate = x.OwnDate || x.Backfill != 0
+	x.Owed = x.Owed || x.OwnDate || x.Subject != 0 || (x.Date != 0 && c.isDated(j))
+}
+
+// inheritWork makes an execution stand for the work of another. The caller sets the date.
+func inheritWork(x *execution, from interface {
+	GetOwed() bool
+	GetSubject() uint64
+	GetOwnDate() bool
+}) {
+	x.Owed = from.GetOwed()
+	x.Subject = from.GetSubject()
+	x.OwnDate = from.GetOwnDate()
+}
+
+// isDated reports whether each date of a job counts: it, or a job after it, has for_date, finish_by or a waiter.
+func (c *transaction) isDated(j *job) bool {
+	if j.Deleted {
+		return false
+	}
+	if _, linked := records.FirstID(c.Tx, records.Edges.Of(j.Name)); !linked {
+		return namesDates(j)
+	}
+	return slices.ContainsFunc(c.descendants(j, edgeNeeds), func(uid uint64) bool {
+		after := c.job(uid)
+		return namesDates(after) || len(linkedIDs(c.Tx, after.Name, edgeWaits)) > 0
+	})
+}
+
+func namesDates(j *job) bool { return j.def.Job.ForDate.Shift() != 0 || j.def.Job.FinishBy != "" }
+
+// subjectOf returns a digest of the key of a root's booking, or else of its given values that are not the defaults. It
+// is 0 if there are none. A secret value is sealed differently each time, so it equals no other.
+func subjectOf(x *execution) uint64 {
+	if x.Booking != "" {
+		return digestOf(fmt.Appendf(nil, "booking %s", x.Booking))
+	}
+	if x.Given == nil {
+		return 0
+	}
+	var own []byte
+	for _, name := range slices.Sorted(maps.Keys(x.Given.Plain)) {
+		value, usual := x.Given.Plain[name], x.def.Job.Params[name].Default
+		if usual == nil || *usual != value {
+			own = fmt.Appendf(own, "%x=%x,", name, value)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(x.Given.Sealed)) {
+		own = fmt.Appendf(own, "%x:%x,", name, x.Given.Sealed[name])
+	}
+	if own == nil {
+		return 0
+	}
+	return digestOf(own)
+}
+
+// digestOf never returns 0.
+func digestOf(text []byte) uint64 {
+	sum := sha256.Sum256(text)
+	return max(1, binary.BigEndian.Uint64(sum[:]))
+}
