@@ -41,6 +41,13 @@ type ledger struct {
 	byFence   map[orrery.Fence]*attempt         // the first with each fence
 	processes map[orrery.ExecutionID][]*Process // by start
 	parents   map[*execution][]*execution       // see chainParents
+	heritages map[orrery.ExecutionID]heritage   // see heritageOf
+}
+
+// heritage is what a chained execution takes its values from.
+type heritage struct {
+	parents []*execution
+	values  map[string]string // of the root
 }
 
 // point is a position in the log.
@@ -176,6 +183,8 @@ type element struct {
 
 // execution is one firing of a job.
 type execution struct {
+	work
+
 	undone point // when a state before version 7 made its due time due again
 
 	newer orrery.Outcome // if it has ended again: that of the newest run that had ended then; none unless that is newer
@@ -200,6 +209,7 @@ type execution struct {
 	pinned      bool              // its members were fixed when it was created
 	waiting     point             // when it began to wait for other jobs
 	freed       point             // when they had ended as required
+	laterWaits  []pause           // for other jobs, after it had passed them once
 	released    point             // when its turn in a backfill last came
 	steppedBack bool              // it has given that turn to a regular run
 	permitted   point             // when overlap allowed it to start

@@ -23,6 +23,8 @@ type reader struct {
 	alive    int    // jobs, so far
 	latest   int64  // of all stamps since the cluster's time was set
 
+	dated map[string]bool // see datedJobs; nil: a job has changed since
+
 	// Of the current commit.
 	commit    *Commit
 	puts      map[jobVersion]*orrerypb.Job
@@ -227,7 +229,7 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventExecutionCreated:
 		r.created(e)
 	case store.EventWaiting:
-		r.execution(e).waiting = r.point
+		r.waits(e)
 	case store.EventLeftLine:
 		x := r.execution(e)
 		x.steppedBack = x.backfill != nil
@@ -292,6 +294,7 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventOutboxSettled:
 		x := r.execution(e)
 		x.cause = orrery.CauseChain
+		x.work = r.workOf(x, e) // one that is refused is never created
 		key := chainKey{orrery.ExecutionID(e.GetParent()), x.job.uid}
 		if !r.predatesHistory(x) {
 			r.facts = append(r.facts, fact{point: r.point, chained: &chainDecision{key, x}})
@@ -397,6 +400,7 @@ func (r *reader) job(e *orrerypb.Event) *job {
 }
 
 func (r *reader) deleted(e *orrerypb.Event) {
+	r.dated = nil
 	j := r.job(e)
 	if !j.deleted.happened() {
 		r.alive--
@@ -466,6 +470,7 @@ func (r *reader) fulfilled(x *execution) bool {
 
 // written makes a version of a job the current one.
 func (r *reader) written(e *orrerypb.Event) {
+	r.dated = nil
 	j := r.job(e)
 	j.over = point{}
 	j.updated = r.stamp
@@ -539,6 +544,7 @@ func (r *reader) created(e *orrerypb.Event) {
 		}
 	case orrery.CauseRepair:
 		x.repairs = r.byID[orrery.ExecutionID(e.GetRepairs())]
+		x.given = command.GetRepair().GetValues().GetPlain()
 		if command.GetRepair().GetDone() {
 			x.marked = command.GetRepair()
 		}
@@ -549,6 +555,7 @@ func (r *reader) created(e *orrerypb.Event) {
 		x.job.fired[x.due] = append(x.job.fired[x.due], x)
 		r.decided(x.job, element{due: x.due, catchUp: x.cause == orrery.CauseCatchUp, execution: x})
 	}
+	x.work = r.workOf(x, e)
 }
 
 // decided adds an element to the job's current decision.
@@ -560,9 +567,27 @@ func (r *reader) decided(j *job, e element) {
 	last.elements = append(last.elements, e)
 }
 
+// waits begins a wait for other jobs. The event has a reason if the execution had passed them before.
+func (r *reader) waits(e *orrerypb.Event) {
+	x := r.execution(e)
+	if e.GetReason() == "" {
+		x.waiting = r.point
+		return
+	}
+	x.laterWaits = append(x.laterWaits, pause{from: r.point})
+	if x.permitted.happened() {
+		x.formerTurns = append(x.formerTurns, pause{from: x.permitted, to: r.point})
+	}
+	x.permitted = point{}
+}
+
 // released ends a wait for other jobs or for a turn. A run of a backfill that has stepped back is permitted again. Any
 // other run begins to wait for the members that it is pinned to.
 func (r *reader) released(x *execution) {
+	if n := len(x.laterWaits); n > 0 && !x.laterWaits[n-1].to.happened() {
+		x.laterWaits[n-1].to = r.point
+		return
+	}
 	if x.waiting.happened() && !x.freed.happened() {
 		x.freed = r.point
 		return

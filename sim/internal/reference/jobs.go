@@ -17,6 +17,7 @@ func (s *Scheduler) Put(def scenario.Job) (*Job, error) { return s.PutKeeping(de
 func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, error) {
 	v := &Version{Job: s.withDefaults(def), former: former}
 	v.several = def.Everywhere || v.count() > 1 || (def.Compat == scenario.CompatDkron && v.Everywhere)
+	v.limitsQueue = def.QueueLimit > 0
 	v.zone = s.LoadZone(cmp.Or(v.Zone, s.Zone))
 	var err error
 	v.schedule, err = readSchedule(v.Job)

@@ -9,7 +9,8 @@ import (
 // work is what a run is for, besides its date.
 type work struct {
 	owed    bool   // no other run makes it needless
-	subject string // what it has of its own: its booking, and the values that were given; "": nothing
+	subject string // what it has of its own: its booking, or the values that were given; "": nothing
+	ownDate bool   // a person or a backfill chose its date
 }
 
 // sameWork reports whether a success of one of two runs of a job makes the other needless.
@@ -29,22 +30,26 @@ func (s *Scheduler) workOf(r *Run) work {
 		w = work{subject: r.ownSubject()}
 	}
 	otherDay := r.Cause == Manual && r.Date != s.dateAt(r.Job, s.Now)
-	w.owed = w.owed || w.subject != "" || r.backfill != nil || otherDay || s.isDated(r.Job)
+	w.ownDate = w.ownDate || r.backfill != nil || otherDay
+	w.owed = w.owed || w.subject != "" || w.ownDate || (r.Date != "" && s.isDated(r.Job))
 	return w
 }
 
-// ownSubject describes the booking of a run, and the given values that are not the defaults.
+// ownSubject describes the booking of a run, or else the given values that are not the defaults.
 func (r *Run) ownSubject() string {
+	if r.file != "" {
+		return "booking " + r.file
+	}
 	own := maps.Clone(r.given)
 	for _, p := range r.Def.Params {
 		if own[p.Name] == p.Default {
 			delete(own, p.Name)
 		}
 	}
-	if r.file == "" && len(own) == 0 {
+	if len(own) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%q %q", r.file, own)
+	return fmt.Sprintf("%q", own)
 }
 
 // isDated reports whether each date of a job counts, for itself or for a job that runs after it.

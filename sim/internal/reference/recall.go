@@ -196,7 +196,7 @@ func (s *Scheduler) RecallDue(j *Job, next time.Duration) {
 // RecallStep notes a step of the time. Open runs keep their elapsed times, and what has fired stays decided.
 func (s *Scheduler) RecallStep(by time.Duration) {
 	for _, r := range s.open {
-		times := []*time.Duration{&r.shift, &r.Created, &r.began, &r.ready, &r.started, &r.stopped}
+		times := []*time.Duration{&r.shift, &r.Created, &r.began, &r.ready, &r.started, &r.stopped, &r.heldSince}
 		for _, p := range r.Parts {
 			times = append(times, &p.assigned, &p.launched, &p.exited, &p.retryAt, &p.retryBy)
 		}

@@ -2,6 +2,7 @@ package reference
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"time"
 )
@@ -30,6 +31,7 @@ func (p *Part) Provisional(n int, failed bool) bool {
 func (p *Part) withdrawsRepair() bool {
 	repair := p.Run.repairedBy
 	return repair.Phase != Closed && !slices.ContainsFunc(repair.Parts, func(o *Part) bool { return o.N > 0 }) &&
+		maps.Equal(repair.given, p.Run.given) &&
 		!slices.ContainsFunc(p.Run.Parts, func(o *Part) bool {
 			return o.outcome != Succeeded && (!o.provisional || o.Member != p.Member)
 		})
@@ -47,7 +49,7 @@ func (s *Scheduler) StaysLost(p *Part, n int, result Result) {
 		repair = repair.repairedBy
 	}
 	if result.Reason != "" || repair == nil || len(repair.Parts) > 0 || !repair.hasItems() || !repair.repairsItems() ||
-		!slices.Contains(repair.again, p.Item) {
+		!slices.Contains(repair.again, p.Item) || !maps.Equal(repair.given, p.Run.given) {
 		return
 	}
 	repair.again = slices.DeleteFunc(slices.Clone(repair.again), func(item Item) bool { return item == p.Item })

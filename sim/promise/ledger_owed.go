@@ -1,0 +1,121 @@
+package promise
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// This file derives from definitions and requests which executions are owed. It never reads what the state has decided.
+
+// owedFrom is the version of Apply since which work is owed.
+const owedFrom = 8
+
+// work is what an execution is for.
+type work struct {
+	task
+	owed    bool // no run for other work makes it needless
+	ownDate bool // a person or a backfill chose its date
+	unknown bool // it continues something from before the history, so the other fields may be wrong
+}
+
+// task identifies a piece of work among those of a job.
+type task struct {
+	day     orrery.Date
+	subject string // the booking or the given values of its root; "": that has none of its own
+}
+
+func (p task) String() string {
+	if p.subject == "" {
+		return p.day.String()
+	}
+	return p.day.String() + " with" + p.subject
+}
+
+// sameWork reports whether a success of one of two executions of a job makes the other needless.
+func (x *execution) sameWork(y *execution) bool { return x.task == y.task }
+
+// workOf returns what an execution is for. birth is its first event, or that of its creation.
+func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
+	origin := x.repairs
+	if x.cause == orrery.CauseChain {
+		origin = r.byID[x.root]
+	}
+	switch {
+	case origin != nil:
+		w = origin.work
+	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.version == nil:
+		w.unknown = true
+	case r.raised < owedFrom:
+	case x.cause == orrery.CauseBooking:
+		w.subject = " the booking " + birth.GetName()
+	default:
+		w.subject = x.ownValues()
+		w.ownDate = r.isForAnotherDay(x)
+	}
+	if x.date != 0 {
+		w.day = x.date
+	}
+	if r.raised >= owedFrom {
+		w.ownDate = w.ownDate || birth.GetBackfill() != 0
+		w.owed = w.owed || w.ownDate || w.subject != "" || (w.day != 0 && r.isDated(x.job))
+	}
+	return w
+}
+
+// ownValues describes the given values of an execution that are not the defaults.
+func (x *execution) ownValues() (text string) {
+	for _, name := range slices.Sorted(maps.Keys(x.given)) {
+		param, declared := x.version.def.Params[name]
+		ofOtherJob := !declared && x.ofBackfill()
+		if !ofOtherJob && (param.Default == nil || *param.Default != x.given[name]) {
+			text += fmt.Sprintf(" %s=%q", name, x.given[name])
+		}
+	}
+	return text
+}
+
+// isForAnotherDay reports whether a person has run a job for a date other than today's.
+func (r *reader) isForAnotherDay(x *execution) bool {
+	if x.cause != orrery.CauseManual || x.date == 0 {
+		return false
+	}
+	o, err := r.oracleOf(x.version)
+	return err == nil && x.date != o.dateFor(x.created.stamp)
+}
+
+// isDated reports whether each date of a job counts: it, or a job after it, has for_date, finish_by or a waiter.
+func (r *reader) isDated(j *job) bool {
+	if r.dated == nil {
+		r.dated = r.datedJobs()
+	}
+	return j.current() != nil && r.dated[j.current().def.Name]
+}
+
+// datedJobs returns the names of the jobs whose dates count now.
+func (r *reader) datedJobs() map[string]bool {
+	needs := map[string][]orrery.Need{}
+	var found []orrery.Need
+	for _, j := range r.jobs {
+		v := j.current()
+		if v == nil {
+			continue
+		}
+		needs[v.def.Name] = v.def.Needs
+		found = append(found, v.def.WaitFor...)
+		if v.def.ForDate != 0 || v.def.FinishBy != "" {
+			found = append(found, orrery.Need{Job: v.def.Name})
+		}
+	}
+	dated := map[string]bool{}
+	for ; len(found) > 0; found = found[1:] {
+		if name := found[0].Job; !dated[name] {
+			dated[name] = true
+			found = append(found, needs[name]...)
+		}
+	}
+	return dated
+}
