@@ -50,7 +50,8 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: decisionOrNil(settled), NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, KeepsDue: keepsDue,
+		Settle: decisionOrNil(settled, e.Schedule),
+		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, KeepsDue: keepsDue,
 	}}, nil
 }
 
@@ -102,7 +103,7 @@ func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
 func (e jobEdit) delete(request *orrerypb.JobRequest) *orrerypb.Command_DeleteJob {
 	return &orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{
 		Name: request.GetName(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: decisionOrNil(e.settle()),
+		Settle: decisionOrNil(e.settle(), e.Schedule),
 	}}
 }
 
@@ -121,7 +122,7 @@ func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_R
 		var next time.Time
 		next, err = e.next(renamed, settled)
 		command.MovesDue = true
-		command.Settle = decisionOrNil(settled)
+		command.Settle = decisionOrNil(settled, e.Schedule)
 		command.NextNs = wire.Nanos(next)
 	}
 	return &orrerypb.Command_RenameJob{RenameJob: command}, err
@@ -140,7 +141,7 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 		command.Enabled = e.State.GetDisabled()
 	}
 	settled := e.settle()
-	command.Settle = decisionOrNil(settled)
+	command.Settle = decisionOrNil(settled, e.Schedule)
 	if command.Enabled && e.State.GetDisabled() {
 		if e.Schedule == nil {
 			return nil, e.Unreadable

@@ -17,7 +17,7 @@ func (e jobEdit) ping(request *orrerypb.PingRequest) (*orrerypb.Command_Ping, er
 			e.at = head
 		}
 		decision, _ := e.decide()
-		command.Decision = decisionOrNil(decision)
+		command.Decision = decisionOrNil(decision, schedule)
 	}
 	return &orrerypb.Command_Ping{Ping: command}, nil
 }

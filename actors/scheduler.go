@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -592,7 +593,7 @@ func (s *Scheduler) dueItem(
 	where.Needs |= due.Needs
 	return DueItem{
 		Item: &orrerypb.FireItem{
-			Uid: record.GetUid(), Version: record.GetVersion(), Decision: decisionOrNil(decision),
+			Uid: record.GetUid(), Version: record.GetVersion(), Decision: decisionOrNil(decision, schedule),
 		},
 		Placement: where,
 		Priority:  job.Priority,
@@ -640,10 +641,16 @@ func mayStart(job *orrery.Job, open int) bool {
 	return job.Overlap == orrery.OverlapAllow && !job.Ephemeral && belowLimit
 }
 
-// decisionOrNil encodes a decision for the log, or returns nil if it decides nothing.
-func decisionOrNil(d orrery.Decision) *orrerypb.Decision {
+// decisionOrNil encodes a decision for the log, or returns nil if it decides nothing. s is the job's schedule, or nil.
+func decisionOrNil(d orrery.Decision, s *orrery.Schedule) *orrerypb.Decision {
 	if d.Due.IsZero() {
 		return nil
 	}
-	return wire.FromDecision(d)
+	w := wire.FromDecision(d)
+	if s != nil && w.SkippedToNs != 0 && w.SkippedPause == "" {
+		for _, date := range schedule.DatesOf(s, d.Skipped) {
+			w.SkippedDates = append(w.SkippedDates, int32(date))
+		}
+	}
+	return w
 }

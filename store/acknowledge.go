@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
@@ -14,7 +13,7 @@ import (
 )
 
 // An acknowledgement changes what summaries and alerts show, never what runs. It loses each kind once that is cured,
-// so that the next problem of that kind is seen.
+// so that the next problem of that kind is seen. A lasting one keeps them until its time has passed.
 
 var acknowledgeCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Acknowledge]{
 	Since: feature.Acknowledge,
@@ -34,6 +33,7 @@ var acknowledgeCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Ack
 // acknowledge replaces or withdraws the acknowledgement of a job.
 func (c *transaction) acknowledge(command *orrerypb.Acknowledge) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
+	invalidNote := attention.CheckNote(command.Note)
 	switch span := time.Duration(command.ForNs); {
 	case j == nil:
 		return apply.Refusal(noJob(command.Job))
@@ -41,9 +41,8 @@ func (c *transaction) acknowledge(command *orrerypb.Acknowledge) *orrerypb.Answe
 		return apply.Unchanged()
 	case len(command.Kinds) == 0:
 		j.Acknowledgement = nil
-	case len(command.Note) > attention.MaxNote || !utf8.ValidString(command.Note):
-		return apply.Refuse(orrery.Invalid, "note of %d bytes: expected a text of at most %d",
-			len(command.Note), attention.MaxNote)
+	case invalidNote != nil:
+		return apply.Refusal(invalidNote)
 	case span <= 0 || span > attention.MaxAcknowledgedFor:
 		return apply.Refuse(orrery.Invalid, "for %v: expected a positive duration of at most %d days",
 			span, attention.MaxAcknowledgedFor/(24*time.Hour))
@@ -55,6 +54,10 @@ func (c *transaction) acknowledge(command *orrerypb.Acknowledge) *orrerypb.Answe
 			AtNs:    c.At,
 			UntilNs: after(c.At, command.ForNs),
 			Scope:   j.Scope,
+		}
+		if c.Has(feature.Owed) {
+			j.Acknowledgement.Lasting = command.Lasting
+			j.Acknowledgement.Scopes = c.Rights.Where(orrery.RoleRun)
 		}
 	}
 	c.saveJob(j)
@@ -74,10 +77,26 @@ func unacknowledge(j *job, cured func(attention.Kind) bool) {
 	}
 }
 
-// curedBySuccess reports whether a successful run of the job ends a problem of a kind.
-func (j *job) curedBySuccess(kind attention.Kind) bool {
-	return kind != attention.Trigger && kind != attention.Notification && kind != attention.Held &&
-		(kind != attention.Failed || j.BookingsFailed == 0)
+// unacknowledgeCured removes the kinds from a job's acknowledgement that a success has ended. The caller saves the job.
+func (c *transaction) unacknowledgeCured(j *job) {
+	if a := j.Acknowledgement; a == nil || (a.Lasting && c.At < a.UntilNs) {
+		return
+	}
+	unacknowledge(j, func(kind attention.Kind) bool {
+		switch kind {
+		case attention.Trigger, attention.Notification, attention.Held, attention.Disabled:
+			return false
+		case attention.Late:
+			return j.Late == nil
+		case attention.Failed:
+			return j.BookingsFailed+j.Undone+j.UndoneDropped == 0
+		case attention.Missed:
+			return j.Undone == 0
+		case attention.Stranded: // only the job that has failed knows whether this run was for the same work
+			return !c.Has(feature.Owed)
+		}
+		return true
+	})
 }
 
 // acknowledgementOf returns the acknowledgement of a job, unless another scope gave it.

@@ -11,15 +11,15 @@ import (
 
 // Alerts about a job (orrery.News), from version 5 on.
 //
-// Problems are remembered until an execution succeeds while no other is slow: that is the
+// Problems are remembered until an execution succeeds while no other is slow and no work is left undone: that is the
 // recovery. They are remembered whether or not a notification was sent.
 //
 // An execution is missed if its due time passed and nothing makes up for it, if no member was
 // found in time, or if it was too late to start. Skips by an overlap policy do not count: if the
 // blocking execution is slow, that causes an alert.
 
-// endOf returns what to report about an end, and records it in the job.
-func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
+// endOf returns what to report about an end, and records it in the job. settled says that it has done undone work.
+func (c *transaction) endOf(j *job, x *execution, settled bool) orrery.Occasion {
 	o := orrery.Occasion{Ended: orrery.Outcome(x.Outcome)}
 	if !c.Has(feature.Alerts) || o.Ended == orrery.OutcomeSkipped {
 		return o
@@ -34,19 +34,32 @@ func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
 			o.News |= orrery.NewsMissed
 		}
 		c.addTrouble(j, o.News)
-	case x.Backfill != 0 && c.Has(feature.Holds): // another date has not recovered by this
+	case x.Backfill != 0 && c.Has(feature.Holds) && !settled: // another date has not recovered by this
 		c.addTrouble(j, 0)
 	case o.Ended == orrery.OutcomeSucceeded && !c.otherIsSlow(j, x) && !c.Knob("forget-trouble"):
-		o.Recovers = TroubleOf(j.JobState)
-		j.Trouble = 0
-		j.MissedNs = 0
-		j.Late = nil
-		unacknowledge(j, j.curedBySuccess)
+		o.Recovers = c.endTrouble(j)
 	}
 	return o
 }
 
-// TroubleOf returns the problems of a job since its last success. Failures from before version
+// endTrouble ends the problems of a job after a success, and returns them. It returns none while work is left undone.
+func (c *transaction) endTrouble(j *job) (problems orrery.News) {
+	if !c.Has(feature.Owed) {
+		j.Late = nil
+	}
+	c.unacknowledgeCured(j)
+	if j.Late != nil || c.hasUndoneRuns(j) {
+		c.addTrouble(j, 0)
+		return 0
+	}
+	problems = TroubleOf(j.JobState)
+	j.Trouble = 0
+	j.MissedNs = 0
+	j.Dismissed = false
+	return problems
+}
+
+// TroubleOf returns the problems of a job since its last recovery. Failures from before version
 // 5 count too.
 func TroubleOf(j *orrerypb.JobState) orrery.News {
 	if j.Trouble == 0 && isFailure(j.LastOutcome) {
@@ -57,6 +70,7 @@ func TroubleOf(j *orrerypb.JobState) orrery.News {
 
 func (c *transaction) addTrouble(j *job, news orrery.News) {
 	j.Trouble = uint32(TroubleOf(j.JobState) | news)
+	j.Dismissed = j.Dismissed && news == 0
 	c.saveJob(j)
 }
 

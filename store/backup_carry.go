@@ -140,6 +140,7 @@ func (c backupTransaction) carry(run openRun, j *job, twin *execution) *executio
 	x.JobName = j.Name
 	x.JobVersion = x.def.Record.Version
 	x.CarriedOver = true
+	x.Undone = false
 	x.UnderQuota = c.isUnderQuota(x)
 	if twin == nil {
 		x.Root = x.Id

@@ -156,6 +156,7 @@ func (c backupTransaction) endAs(x *execution, seen *orrerypb.ExecutionRecord) {
 	ended.Values = nil
 	ended.RepairedBy = 0
 	ended.Aside = false
+	ended.Undone = own.Undone
 	ended.CarriedOver = true
 	x.ExecutionRecord = ended
 

@@ -46,7 +46,8 @@ type replacedJob struct {
 	deleted    bool
 	disabled   bool
 	doubtUntil int64
-	bookings   []record // by their own keys
+	bookings   []record    // by their own keys
+	undone     *undoneWork // nil: unknown
 }
 
 // replacedTree is a chain of the replaced state that is under way, or has a run to repair.
@@ -182,7 +183,7 @@ func (w *Work) readJobs(t *tx) {
 		records.Decode(value, j)
 		job := &replacedJob{
 			uid: j.Uid, names: []string{j.Name}, created: createdOf(t, j), deleted: j.Deleted,
-			disabled: j.Disabled, doubtUntil: j.DoubtUntilNs,
+			disabled: j.Disabled, doubtUntil: j.DoubtUntilNs, undone: undoneWorkOf(t, j),
 		}
 		w.jobs[j.Uid] = job
 		if j.Deleted {

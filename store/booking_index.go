@@ -135,6 +135,7 @@ func (c *transaction) dropBooking(j *job) {
 	_, done := firstBooking(c.Tx, records.DoneBookings, j.Uid)
 	_, waiting := firstBooking(c.Tx, records.WaitingBookings, j.Uid)
 	_, held := firstBooking(c.Tx, records.HeldBookings, j.Uid)
+	c.countForgotten(j, done)
 	c.setBooking(j, cmp.Or(done, waiting, held), nil)
 	c.markBookings(j)
 	c.releaseJob(j)

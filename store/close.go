@@ -74,6 +74,7 @@ func (c *transaction) closeReason(x *execution, slot *orrerypb.SlotRecord) orrer
 func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.Reason) {
 	j := c.job(x.Uid)
 	c.setSkipsApart(j)
+	c.adoptFormer(j)
 	x.Outcome = uint32(outcome)
 	x.Reason = string(reason)
 	x.ClosedNs = c.At
@@ -92,7 +93,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	}
 	c.countFailures(j, x)
 	c.endBooking(j, x)
-	handed := takeHanded(x)
+	handed := c.takeHanded(x)
 	switch {
 	case c.s.noHistory:
 		c.drop(x)
@@ -102,7 +103,8 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 		c.save(x)
 		c.archive(x)
 	}
-	end := c.endOf(j, x)
+	settled := c.trackWork(j, x)
+	end := c.endOf(j, x, settled)
 	c.countEnd(j, x)
 	c.countDay(outcome)
 	c.s.endCounts.add(c.At, endKind{x.Scope, outcome})

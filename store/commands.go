@@ -37,7 +37,7 @@ var commands = apply.NewTable(
 		cancelCommand, cancelBookingCommand, cancelBackfillCommand,
 
 		// Alerts and history.
-		slowCommand, checkFinishCommand, acknowledgeCommand, clearHistoryCommand, forgetCommand,
+		slowCommand, checkFinishCommand, acknowledgeCommand, dismissCommand, clearHistoryCommand, forgetCommand,
 
 		// The cluster.
 		setClusterConfigCommand, raiseVersionCommand, setClockCommand, moveDueCommand,

@@ -19,6 +19,7 @@
 //	finish.go   an attempt ends, and retry.go decides whether another follows
 //	close.go    the execution ends, and notify.go and alerts.go report that
 //	chain.go    the jobs after it run
+//	undone.go   or its work stays undone; owed.go says what can make up for it, and attention*.go list it
 //	repair.go   it runs again, if a user asks for that
 //	resume.go   or it continues, if a member comes back with a lost attempt; reopen.go takes its end back
 //	history.go  it is kept, until retention.go drops it

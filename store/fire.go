@@ -181,6 +181,7 @@ func (c *transaction) recordSkipped(j *job, d *orrerypb.Decision) {
 		c.reportMissed(j, x, orrery.Reason(d.SkippedReason))
 	}
 	c.close(x, orrery.OutcomeSkipped, orrery.Reason(d.SkippedReason))
+	c.leaveDatesUndone(j, x, d.SkippedDates)
 }
 
 // newExecution returns an execution under the current version of a job. It is its own root

@@ -105,7 +105,7 @@ func keepHanded(x *execution, slot *orrerypb.SlotRecord, result *orrerypb.Result
 }
 
 // takeHanded removes the output that the slots of a closing execution hold, and returns that of all, one after another.
-func takeHanded(x *execution) *orrerypb.Handed {
+func (c *transaction) takeHanded(x *execution) *orrerypb.Handed {
 	var output, stdout []byte
 	cut := false
 	for _, slot := range x.Slots {

@@ -21,7 +21,10 @@ type indexKey struct{ key, value string }
 // executions need none.
 func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
-		return []indexKey{{key: historyOf(x).Key(x.Uid, x.Id)}, {key: records.Closed.Key(x.ClosedNs, x.Id)}}
+		return []indexKey{
+			{key: historyOf(x).Key(x.Uid, x.Id), value: ifElse(x.Undone, keptForRepair, "")},
+			{key: records.Closed.Key(x.ClosedNs, x.Id)},
+		}
 	}
 	keys := make([]indexKey, 0, 4)
 	keys = append(keys, indexKey{key: records.Open.Key(x.Uid, x.JobVersion, x.Id)})

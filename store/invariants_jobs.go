@@ -36,6 +36,7 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 		j.Name, a.s.meta.Version)
 	a.must(j.Uid <= a.s.meta.LastUid, "job %q: uid %d was never issued", j.Name, j.Uid)
 	a.checkBookings(j)
+	a.checkUndone(j)
 	if j.Deleted {
 		a.must(j.Open+j.Kept+j.Outbox+j.Bookings+j.BookingsDone > 0,
 			"job %q is deleted and unreferenced but still has a record", j.Name)
@@ -105,7 +106,8 @@ func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
 	}
 	a.must(uint64(len(runs)) <= history, "job %q keeps %d runs of %d", j.Name, len(runs), history)
 	for _, prefix := range []string{records.RunsAside.Of(j.Uid), records.SkipsAside.Of(j.Uid)} {
-		a.must(uint64(len(own(prefix))) <= a.s.asideLimit(def), "job %q has set too many executions aside in %s",
+		byAge := slices.DeleteFunc(own(prefix), func(id uint64) bool { return loadExecution(a.t, id).Undone })
+		a.must(uint64(len(byAge)) <= a.s.asideLimit(def), "job %q has set too many executions aside in %s",
 			j.Name, prefix)
 	}
 	a.must(j.SkipsKept <= j.SkipCount, "job %q keeps %d records of %d skips", j.Name, j.SkipsKept, j.SkipCount)
@@ -223,7 +225,7 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 			a.must(isWaiting(b) && a.s.has(feature.Restores), "the booking %s cannot be held", row)
 			held++
 		}
-		if isFailure(b.Outcome) && a.s.has(feature.BookingRetries) {
+		if hasOpenFailure(b) && a.s.has(feature.BookingRetries) {
 			a.want[failedKey(j.Uid, row[len(prefix):], b)] = ""
 			failed++
 		}
@@ -244,6 +246,24 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 	} {
 		if at != 0 {
 			a.want[key] = ""
+		}
+	}
+}
+
+// checkUndone compares a job with its records of undone work, and with the executions that are kept for them.
+func (a *checker) checkUndone(j *orrerypb.JobState) {
+	all, named := recordsOf(a.t, records.Undone.Of(j.Uid)), map[uint64]bool{}
+	for _, r := range all {
+		u := records.Load[orrerypb.Undone](a.t, r.key)
+		a.want[records.Undone.Key(j.Uid, workOf(u))] = ""
+		a.want[undoneAgeKey(j.Uid, u)] = ""
+		named[u.Execution] = true
+	}
+	a.must(j.Undone == uint64(len(all)), "job %q has %d records of undone work, and counts %d", j.Name, len(all), j.Undone)
+	a.must(j.Undone == 0 || (j.UndoneKnown && !j.Deleted), "job %q cannot have undone work", j.Name)
+	for _, history := range []records.ByOwner{records.Runs, records.Skips, records.RunsAside, records.SkipsAside} {
+		for _, r := range recordsOf(a.t, history.Of(j.Uid)) {
+			a.must(r.value != keptForRepair || named[records.LastNumber(r.key)], "%s is kept for no undone work", r.key)
 		}
 	}
 }

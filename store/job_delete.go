@@ -58,6 +58,7 @@ func (c *transaction) remove(j *job, reason orrery.Reason) {
 	c.Tx.Del(records.Names.Key(j.Name))
 	c.setEdges(j, j.def)
 	c.endFailurePause(j)
+	c.clearUndone(j)
 	c.renewCheck(j)
 	c.saveJob(j)
 	c.emitJob(j, &orrerypb.Event{Kind: EventJobDeleted, Reason: string(reason)})

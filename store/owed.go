@@ -30,12 +30,15 @@ func (c *transaction) markOwed(j *job, x *execution) {
 	x.Owed = x.Owed || x.OwnDate || x.Subject != 0 || (x.Date != 0 && c.isDated(j))
 }
 
-// inheritWork makes an execution stand for the work of another. The caller sets the date.
-func inheritWork(x *execution, from interface {
+// workSource is an execution, or the decision to run a job after one.
+type workSource interface {
 	GetOwed() bool
 	GetSubject() uint64
 	GetOwnDate() bool
-}) {
+}
+
+// inheritWork makes an execution stand for the work of another. The caller sets the date.
+func inheritWork(x *execution, from workSource) {
 	x.Owed = from.GetOwed()
 	x.Subject = from.GetSubject()
 	x.OwnDate = from.GetOwnDate()
@@ -61,7 +64,7 @@ func namesDates(j *job) bool { return j.def.Job.ForDate.Shift() != 0 || j.def.Jo
 // is 0 if there are none. A secret value is sealed differently each time, so it equals no other.
 func subjectOf(x *execution) uint64 {
 	if x.Booking != "" {
-		return digestOf(fmt.Appendf(nil, "booking %s", x.Booking))
+		return bookingSubject(x.Booking)
 	}
 	if x.Given == nil {
 		return 0
@@ -81,6 +84,8 @@ func subjectOf(x *execution) uint64 {
 	}
 	return digestOf(own)
 }
+
+func bookingSubject(key string) uint64 { return digestOf([]byte("booking " + key)) }
 
 // digestOf never returns 0.
 func digestOf(text []byte) uint64 {

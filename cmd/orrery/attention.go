@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
@@ -25,8 +26,10 @@ func jobAcknowledgeCommand() *cobra.Command {
 		Aliases: []string{"ack"},
 		Short:   "Say that somebody knows of a job's problems",
 		Long: "Acknowledge what a job needs attention for. It then no longer counts in `status` and in alerts, and is\n" +
-			"shown with your name and note. That ends when the problem is cured. A problem of another kind is shown at\n" +
-			"once, and one that goes on or happens again is shown after --for. Nothing changes about what runs.",
+			"shown with your name and note. That ends when the problem is cured, and a new problem is shown at once.\n" +
+			"One that continues, and work that is still owed, is shown again after a day.\n\n" +
+			"With --for, it covers all problems of the same kinds for that long, even if the job succeeds in between.\n" +
+			"Nothing changes about what runs. To let work go for good, use `job dismiss`.",
 		Example: "  orrery job acknowledge price-feed --note 'the supplier is down, ticket 4711' --for 72h",
 	}, func(cmd *cobra.Command, c *client.Client, name string) error {
 		if withdraw {
@@ -36,7 +39,13 @@ func jobAcknowledgeCommand() *cobra.Command {
 			}
 			return err
 		}
-		all, err := c.Acknowledge(cmd.Context(), name, api.Acknowledge{Note: note, For: api.Duration(span)})
+		request := api.Acknowledge{Note: note, For: api.Duration(span)}
+		request.Lasting = cmd.Flags().Changed("for") && !request.IsLasting() // older members refuse the field
+		all, err := c.Acknowledge(cmd.Context(), name, request)
+		if request.Lasting && orrery.CodeOf(err) == orrery.Invalid {
+			request.Lasting = false
+			all, err = c.Acknowledge(cmd.Context(), name, request)
+		}
 		for _, a := range all {
 			if a.Acknowledged != nil {
 				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(describeAcknowledged(a)))
@@ -45,7 +54,7 @@ func jobAcknowledgeCommand() *cobra.Command {
 		return err
 	})
 	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
-	cmd.Flags().DurationVar(&span, "for", 24*time.Hour, "how long it covers a problem that goes on or happens again")
+	cmd.Flags().DurationVar(&span, "for", 24*time.Hour, "how long it lasts, even if the job succeeds")
 	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw the acknowledgement")
 	cmd.MarkFlagsMutuallyExclusive("withdraw", "note")
 	cmd.MarkFlagsMutuallyExclusive("withdraw", "for")
@@ -54,7 +63,11 @@ func jobAcknowledgeCommand() *cobra.Command {
 
 // describeAcknowledged returns a line about a problem that has been acknowledged.
 func describeAcknowledged(a api.Attention) string {
-	return fmt.Sprintf("%s (%s): %s", a.Job, a.Kind, describeAcknowledgement(a.Acknowledged))
+	what := a.Kind
+	if a.Owed && a.Execution != "" {
+		what += ", execution " + a.Execution
+	}
+	return fmt.Sprintf("%s (%s): %s", a.Job, what, describeAcknowledgement(a.Acknowledged))
 }
 
 func describeAcknowledgement(a *api.Acknowledgement) string {
@@ -67,8 +80,12 @@ func attentionByJob(ctx context.Context, c *client.Client) map[string]api.Attent
 	all, _ := c.Attention(ctx, "")
 	byJob := map[string]api.Attention{}
 	for _, a := range all {
-		if first, has := byJob[a.Job]; !has || (first.Acknowledged != nil && a.Acknowledged == nil) {
+		switch first, has := byJob[a.Job]; {
+		case !has, first.Acknowledged != nil && a.Acknowledged == nil:
 			byJob[a.Job] = a
+		case a.Kind == first.Kind:
+			first.More += 1 + a.More
+			byJob[a.Job] = first
 		}
 	}
 	return byJob
@@ -84,7 +101,7 @@ func withAttention(t printer.Table, byJob map[string]api.Attention) printer.Tabl
 		if a, has := byJob[row[0]]; has {
 			cure = a.Cure.String()
 			row[status] = a.Kind
-			cause = a.Cause
+			cause = causeWithMore(a)
 			if a.Acknowledged != nil {
 				cure = describeAcknowledgement(a.Acknowledged)
 			}
@@ -94,11 +111,13 @@ func withAttention(t printer.Table, byJob map[string]api.Attention) printer.Tabl
 	return t.WithoutEmpty("CAUSE", "CURE")
 }
 
-// retryWanted returns the most urgent reason for attention that a retry of the job cures, or the zero value.
+// retryWanted returns the most urgent reason for attention that a retry of the job cures, or the zero value. Its
+// More counts the other runs that the job has left undone.
 func retryWanted(ctx context.Context, c *client.Client, job string) (a api.Attention) {
 	all, _ := c.Attention(ctx, job) // an older release cannot tell
 	for _, a := range all {
 		if a.Cure.Action == api.CureRetry && a.Cure.Job == job {
+			a.More = max(0, countUndone(all, job)-1)
 			return a
 		}
 	}

@@ -24,7 +24,8 @@ func jobCommand() *cobra.Command {
 	return group("job", "Manage jobs",
 		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(),
 		jobRenameCommand(), jobDetachCommand(), jobRunCommand(), jobRetryCommand(),
-		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobAcknowledgeCommand(),
+		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(),
+		jobAttentionCommand(), jobAcknowledgeCommand(), jobDismissCommand(),
 		jobBackfillCommand(), jobRerunEarlyCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
 		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(),
 		jobExportCommand(), jobImportCommand(), jobDroppedCommand())

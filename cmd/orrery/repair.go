@@ -41,12 +41,19 @@ func jobRetryCommand() *cobra.Command {
 			"`job run`, this keeps the date and the parameters, and the jobs that wait for the failed one follow.\n" +
 			"A failure that has stopped a chain comes first. Otherwise, if the job has run again since, a terminal asks first.\n" +
 			"For another execution, use `execution retry`.\n\n" +
-			"NAME can be a quoted pattern, such as 'web-*'. Patterns and --scope choose only jobs whose last run has failed.",
+			"NAME can be a quoted pattern, such as 'web-*'. Without --all, patterns and --scope choose only jobs whose\n" +
+			"last run has failed.",
 		Example: "  orrery job retry enrich --wait\n  orrery job retry 'import-*'\n  orrery job retry --scope shop",
 	}
 	chooseJobs(cmd)
 	r.addFlags(cmd)
+	all := cmd.Flags().Bool("all", false, "retry every run that is not done, oldest first")
+	cmd.MarkFlagsMutuallyExclusive("all", "param")
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
+		if *all {
+			jobs, err := matchJobs(cmd.Context(), c, patterns)
+			return errors.Join(err, r.retryUndone(cmd, c, jobs))
+		}
 		jobs, err := matchJobsWith(cmd.Context(), c, "failed", patterns)
 		return errors.Join(err, r.retryJobs(cmd, c, jobs))
 	})
@@ -85,6 +92,10 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 		if a := retryWanted(ctx, c, job); a.Cure.Execution != "" {
 			// Also one that has stopped a chain, although the job has run alone since.
 			fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
+			if a.More > 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "not done either: %s; to retry them too, run orrery job retry %s --all\n",
+					printer.Plural(a.More, "other run"), job)
+			}
 			return c.Retry(ctx, a.Cure.Execution, r.values)
 		}
 		failure, err := latestFailure(ctx, c, job)

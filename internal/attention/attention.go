@@ -5,7 +5,10 @@ package attention
 import (
 	"slices"
 	"time"
+	"unicode/utf8"
 
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -17,17 +20,18 @@ const (
 	Late         Kind = "late"         // its finish_by cannot hold, or has not held
 	Paused       Kind = "paused"       // by its pause_after
 	Held         Kind = "held"         // a restore holds bookings that may have run
-	Failed       Kind = "failed"       // its last run, or a booking
+	Failed       Kind = "failed"       // a run or a booking, and its work is not done
 	Missed       Kind = "missed"       // a due time did not run, or got no ping
 	Unplaced     Kind = "unplaced"     // no member can run it
 	Stranded     Kind = "stranded"     // it waits for a run that has failed
+	Disabled     Kind = "disabled"     // it is, between enabled jobs of a chain
 	Waiting      Kind = "waiting"      // an execution has waited too long
 	Trigger      Kind = "trigger"      // a trigger does not work
 	Notification Kind = "notification" // a notification cannot be delivered
 )
 
 // Kinds lists all kinds, the most urgent first.
-var Kinds = []Kind{Late, Paused, Held, Failed, Missed, Unplaced, Stranded, Waiting, Trigger, Notification}
+var Kinds = []Kind{Late, Paused, Held, Failed, Missed, Unplaced, Stranded, Disabled, Waiting, Trigger, Notification}
 
 const (
 	// LongWait is how long an execution may wait for a member, or for other runs of its job.
@@ -50,9 +54,37 @@ const (
 	MaxNote = 500
 )
 
-// IsAcknowledged reports whether a concern is covered at a time: by its kind, and either the acknowledgement has not
-// expired, or the problem has not happened again since it was given.
+// CheckNote rejects the note of an acknowledgement or a dismissal that is too long, or no text. The error is Invalid.
+func CheckNote(note string) error {
+	if len(note) > MaxNote || !utf8.ValidString(note) {
+		return check.Invalidf("note of %d bytes: expected a text of at most %d", len(note), MaxNote)
+	}
+	return nil
+}
+
+// IsAcknowledged reports whether the acknowledgement of its job covers a concern at a time. Work that was left undone
+// later is only covered by a lasting one. Once it has expired, it only covers what is not owed and has not happened again.
 func IsAcknowledged(c *orrerypb.Concern, now time.Time) bool {
-	a := c.GetAcknowledgement()
-	return slices.Contains(a.GetKinds(), c.GetKind()) && (now.UnixNano() < a.GetUntilNs() || c.GetAtNs() <= a.GetAtNs())
+	a, work := c.GetAcknowledgement(), c.GetUndone()
+	switch {
+	case !slices.Contains(a.GetKinds(), c.GetKind()):
+		return false
+	case now.UnixNano() >= a.UntilNs:
+		return c.AtNs <= a.AtNs && !IsOwed(c)
+	case a.Lasting, work.GetFormer(), c.Kind == Unplaced: // which is acknowledged before its due times
+		return true
+	case work == nil && IsOwed(c): // it sums up several
+		return c.AtNs <= a.AtNs
+	}
+	return work.GetSinceNs() <= a.AtNs
+}
+
+// IsOwed reports whether a concern is about work that no run for another date, or with other values, makes up for.
+func IsOwed(c *orrerypb.Concern) bool {
+	return c.GetUndone().GetOwed() || c.GetDropped() > 0 || (c.GetBookings() > 0 && c.GetKind() != Held)
+}
+
+// Reaches reports whether an acknowledgement also covers the stranded jobs of a scope: its author had the role there.
+func Reaches(a *orrerypb.Acknowledgement, scope string) bool {
+	return a.Scope == scope || slices.Contains(a.Scopes, scope) || slices.Contains(a.Scopes, access.AllScopes)
 }

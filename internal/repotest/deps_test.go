@@ -30,7 +30,7 @@ var mayImport = map[string][]string{
 	"internal/instrument":   {},
 	"internal/feature":      {},
 	"internal/fixedseed":    {},
-	"internal/attention":    {"proto/orrerypb"},
+	"internal/attention":    {"internal/access", "internal/check", "proto/orrerypb"},
 	"internal/message":      {"proto/orrerypb"},
 	"internal/gate":         {"internal/execution", "proto/orrerypb"},
 	"internal/snapshotfile": {"internal/check", "proto/orrerypb"},

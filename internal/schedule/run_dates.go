@@ -96,6 +96,20 @@ func FirstFor(s *Schedule, date Date) time.Time {
 	return due
 }
 
+// maxSpanDates bounds [DatesOf]: a longer gap is a wrong clock, or a cluster that was out of use.
+const maxSpanDates = 62
+
+// DatesOf returns the dates that the due times of a span are for, in order, within 62 days up to the last.
+func DatesOf(s *Schedule, span Span) (dates []Date) {
+	first, last := s.DateOf(span.From), s.DateOf(span.To)
+	for date := max(first, last-maxSpanDates+1); date < last; date++ {
+		if due := FirstFor(s, date); !due.IsZero() && s.DateOf(due) == date {
+			dates = append(dates, date)
+		}
+	}
+	return append(dates, last)
+}
+
 // Backfill returns the due times up to now whose runs are for the dates from and to and those between, in
 // order. If there are none, or more than MaxFires, the error has code Invalid and names a range that fits.
 func (s *Schedule) Backfill(from, to Date, now time.Time) (all []time.Time, err error) {

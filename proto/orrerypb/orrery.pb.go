@@ -6290,7 +6290,7 @@ type KnownProblem struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Id              string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Acknowledgement *Acknowledgement       `protobuf:"bytes,2,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"` // without kinds
-	SinceNs         int64                  `protobuf:"varint,3,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"` // of the problem; 0: it has ended since
+	SinceNs         int64                  `protobuf:"varint,3,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"` // of the problem; 0 with lasting
 	Lasting         bool                   `protobuf:"varint,4,opt,name=lasting,proto3" json:"lasting,omitempty"`                // it also covers the problem when that comes back
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -8888,6 +8888,7 @@ type JobState struct {
 	UndoneDropped    uint64                 `protobuf:"varint,322,opt,name=undone_dropped,json=undoneDropped,proto3" json:"undone_dropped,omitempty"`           // how many more there was no room for, since a person last dismissed all
 	UndoneDroppedNs  int64                  `protobuf:"varint,323,opt,name=undone_dropped_ns,json=undoneDroppedNs,proto3" json:"undone_dropped_ns,omitempty"`   // when that last happened
 	Dismissed        bool                   `protobuf:"varint,324,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                        // a person has let all its work go, and it has had no trouble since
+	DoneDate         int32                  `protobuf:"varint,325,opt,name=done_date,json=doneDate,proto3" json:"done_date,omitempty"`                          // the latest for which a run without a subject has succeeded
 	Stuck            *Stuck                 `protobuf:"bytes,350,opt,name=stuck,proto3" json:"stuck,omitempty"`                                                 // version 8: the latest run that was notified as stuck; absent: none
 	RefusedCalls     *RefusedCalls          `protobuf:"bytes,351,opt,name=refused_calls,json=refusedCalls,proto3" json:"refused_calls,omitempty"`               // version 8; absent: none since the last accepted call
 	unknownFields    protoimpl.UnknownFields
@@ -9468,6 +9469,13 @@ func (x *JobState) GetDismissed() bool {
 		return x.Dismissed
 	}
 	return false
+}
+
+func (x *JobState) GetDoneDate() int32 {
+	if x != nil {
+		return x.DoneDate
+	}
+	return 0
 }
 
 func (x *JobState) GetStuck() *Stuck {
@@ -24023,7 +24031,7 @@ const file_orrery_proto_rawDesc = "" +
 	"legacyKept\x12\x15\n" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
-	"datesMoved\"\xa4\x15\n" +
+	"datesMoved\"\xc2\x15\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -24114,7 +24122,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06undone\x18\xc1\x02 \x01(\x04R\x06undone\x12&\n" +
 	"\x0eundone_dropped\x18\xc2\x02 \x01(\x04R\rundoneDropped\x12+\n" +
 	"\x11undone_dropped_ns\x18\xc3\x02 \x01(\x03R\x0fundoneDroppedNs\x12\x1d\n" +
-	"\tdismissed\x18\xc4\x02 \x01(\bR\tdismissed\x12'\n" +
+	"\tdismissed\x18\xc4\x02 \x01(\bR\tdismissed\x12\x1c\n" +
+	"\tdone_date\x18\xc5\x02 \x01(\x05R\bdoneDate\x12'\n" +
 	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckR\x05stuck\x12=\n" +
 	"\rrefused_calls\x18\xdf\x02 \x01(\v2\x17.orrery.v1.RefusedCallsR\frefusedCalls\";\n" +
 	"\n" +

@@ -1,23 +1,36 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery/internal/attention"
+)
 
 // Attention is one reason why a job needs a person, with its cause and its cure.
 type Attention struct {
 	Job   string `json:"job"`
 	Scope string `json:"scope,omitempty"`
 	Owner string `json:"owner,omitempty"`
-	Kind  string `json:"kind" enum:"late,paused,held,failed,missed,unplaced,stranded,waiting,trigger,notification" doc:"most urgent first"`
+	Kind  string `json:"kind" enum:"late,paused,held,stuck,failed,missed,unplaced,stranded,disabled,waiting,secret,trigger,notification" doc:"most urgent first"`
 	Cause string `json:"cause" doc:"a clause, such as: no ping arrived in time"`
 	Cure  Cure   `json:"cure"`
 
-	Since time.Time `json:"since,omitzero" doc:"when it began; absent if that is unknown"`
+	Since time.Time `json:"since,omitzero" doc:"when it began, or when the leader first saw it; older releases may send none"`
 	At    time.Time `json:"at" doc:"when it last happened; now if it goes on"`
 
-	Execution string  `json:"execution,omitempty" doc:"the job's execution that shows it"`
+	Execution string  `json:"execution,omitempty" doc:"the job's execution that shows it; it may have left the history"`
+	Running   bool    `json:"running,omitempty" doc:"stuck: the execution has started"`
 	LastLine  string  `json:"last_line,omitempty" doc:"last line of that execution's output"`
 	Failing   *Streak `json:"failing,omitempty" doc:"absent unless the job's last run failed or was lost"`
 	Recent    []Run   `json:"recent,omitempty" doc:"latest runs, newest first; only in an overview"`
+
+	Owed        bool              `json:"owed,omitempty" doc:"no run for another date, or with other values, ends it"`
+	Date        string            `json:"date,omitempty" doc:"that the owed or late work is for"`
+	Params      map[string]string `json:"params,omitempty" doc:"that were given for the owed work; secret ones are masked"`
+	Booking     string            `json:"booking,omitempty" doc:"the key of the booking, file, call or message that the owed work is for"`
+	Bookings    int               `json:"bookings,omitempty" doc:"it sums up this many failed or held bookings"`
+	More        int               `json:"more,omitempty" doc:"older entries of the job that only the list for that job has"`
+	Dismissible bool              `json:"dismissible,omitempty" doc:"a dismissal ends it"`
 
 	Stranded []string `json:"stranded,omitempty" doc:"other jobs that the same cure lets run"`
 	Joins    []string `json:"joins,omitempty" doc:"the stranded jobs that a new run in place of the cure would leave waiting"`
@@ -27,11 +40,15 @@ type Attention struct {
 
 // Cure is the one thing to do about an [Attention].
 type Cure struct {
-	Action    string `json:"action" enum:"retry,retry_bookings,release_bookings,run,done,edit,inspect" doc:"retry the execution or mark it as done; retry the job's failed bookings, release or discard its held ones, run or edit it; inspect: the cure is outside the cluster, or needs a decision"`
+	Action    string `json:"action" enum:"retry,retry_bookings,release_bookings,run,done,edit,inspect,cancel,set_secret,enable,dismiss" doc:"retry or cancel the execution, or mark it as done; set the secret; retry the job's failed bookings, release or discard its held ones, run, edit or enable it, or dismiss its work; inspect: the cure is outside the cluster, or needs a decision"`
 	Job       string `json:"job" doc:"that the action is for; often an earlier one in the chain"`
 	Execution string `json:"execution,omitempty"`
 	Advice    string `json:"advice,omitempty" doc:"what to do, as a clause, where the action does not say it"`
 	Command   string `json:"command" doc:"the action on the command line"`
+
+	Date   string            `json:"date,omitempty" doc:"with run: the date to run for; absent: today"`
+	Params map[string]string `json:"params,omitempty" doc:"with run: the values to give"`
+	Secret string            `json:"secret,omitempty" doc:"with set_secret; absent unless the caller has the role write"`
 }
 
 // The actions of a [Cure].
@@ -43,6 +60,10 @@ const (
 	CureDone            = "done"
 	CureEdit            = "edit"
 	CureInspect         = "inspect"
+	CureCancel          = "cancel"
+	CureSetSecret       = "set_secret"
+	CureEnable          = "enable"
+	CureDismiss         = "dismiss"
 )
 
 // String returns the advice and the command.
@@ -53,16 +74,31 @@ func (c Cure) String() string {
 	return c.Advice + ": " + c.Command
 }
 
-// Acknowledgement says that a person knows of a problem. It ends when the problem is cured.
+// Acknowledgement says that a person knows of a problem. It ends when the problem is cured, unless it is lasting.
 type Acknowledgement struct {
-	By    string    `json:"by"`
-	Note  string    `json:"note,omitempty"`
-	At    time.Time `json:"at"`
-	Until time.Time `json:"until" doc:"if the problem goes on or happens again, it needs attention again from then"`
+	By      string    `json:"by"`
+	Note    string    `json:"note,omitempty"`
+	At      time.Time `json:"at"`
+	Until   time.Time `json:"until" doc:"if the problem continues or happens again, or the work is owed, it needs attention again from then"`
+	Lasting bool      `json:"lasting,omitempty" doc:"no success ends it early"`
 }
 
 // Acknowledge is the request to acknowledge all present problems of a job.
 type Acknowledge struct {
 	Note string   `json:"note,omitempty" doc:"for the others, such as a ticket; at most 500 bytes"`
 	For  Duration `json:"for,omitempty" doc:"how long it covers a problem that goes on or happens again; default 24h, at most 92 days"`
+
+	Lasting bool `json:"lasting,omitempty" doc:"no success ends it early, and it covers further failures; implied by any for but 24h"`
+}
+
+// IsLasting reports whether the caller has chosen the duration. Released command lines always send the default.
+func (a Acknowledge) IsLasting() bool {
+	return a.Lasting || (a.For != 0 && time.Duration(a.For) != attention.AcknowledgedFor)
+}
+
+// Dismiss is the request to let undone work of a job go: all of it, or what matches each field that is given.
+type Dismiss struct {
+	Execution string `json:"execution,omitempty" doc:"only the work of this execution"`
+	Date      string `json:"date,omitempty" doc:"only the work for this date, such as 2027-03-01"`
+	Note      string `json:"note,omitempty" doc:"for the audit log; at most 500 bytes"`
 }

@@ -35,6 +35,16 @@ var attentionRoutes = []operation{{
 	common:   prettyWrite,
 	response: typeOf[string](),
 	handler:  plain(unacknowledgeJob),
+}, {
+	method:   "POST",
+	path:     "/v1/jobs/{job}/dismiss",
+	id:       "dismissWork",
+	summary:  "let undone work of a job go, and get what it still needs attention for",
+	needs:    runScope,
+	common:   prettyWrite,
+	body:     bodyDismiss,
+	response: typeOf[[]api.Attention](),
+	handler:  plain(dismissWork),
 }}
 
 type attentionParams struct {
@@ -61,6 +71,14 @@ func unacknowledgeJob(c *call) error {
 		return err
 	}
 	return c.json(http.StatusOK, "withdrawn")
+}
+
+func dismissWork(c *call) error {
+	var request api.Dismiss
+	if err := c.decodeBody(&request); err != nil {
+		return err
+	}
+	return c.reply(c.api.reporter.Dismiss(c.client(), c.r.PathValue("job"), request))
 }
 
 // attentionOf returns why each of some jobs needs attention, by name.

@@ -242,6 +242,7 @@ var bodyTypes = map[bodyKind]reflect.Type{
 	bodyToken:        typeOf[api.TokenRequest](),
 	bodyArchive:      typeOf[api.ArchiveLocation](),
 	bodyExchange:     typeOf[api.Exchange](),
+	bodyDismiss:      typeOf[api.Dismiss](),
 	bodyAcknowledge:  typeOf[api.Acknowledge](),
 	bodyJob:          typeOf[api.Job](),
 	bodyJobs:         typeOf[api.Declaration](),

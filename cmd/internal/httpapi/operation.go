@@ -111,6 +111,7 @@ const (
 	bodyBackfill              // jobs and dates
 	bodyOutput                // of a run elsewhere
 	bodyAcknowledge           // a note, and for how long
+	bodyDismiss               // which work, and a note
 	bodyArchive               // where the archive is
 	bodyExchange              // the ID token of a CI system
 	bodyToken                 // what a new token may do

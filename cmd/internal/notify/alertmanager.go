@@ -195,7 +195,7 @@ func (s *Sender) firing(
 		for _, view := range page.GetJobs() {
 			state := view.GetState()
 			after = state.GetName()
-			if state.GetDisabled() {
+			if state.GetDisabled() || state.GetDismissed() {
 				continue
 			}
 			for _, kind := range alertKinds {

@@ -133,6 +133,7 @@ type Run struct {
 	inherited map[string]string // the values that its chain hands down to it
 	waived    []string          // what a user has released it from; see Scheduler.obstacles
 	heldSince time.Duration     // since when a hold of its parts has stopped its deadline; 0: none has
+	heldFor   time.Duration     // how long earlier holds have
 	keeps     bool              // it is a roll that holds the cluster's resources until it ends
 
 	number     int           // its index in Runs

@@ -159,6 +159,15 @@ var (
 		Restore: unnamed(FromSnapshot, "status lists them"),
 	})}
 
+	// Undone has the work that each job has left undone, by a name for its date and values.
+	Undone = ByOwnerAndName{declare(Space{
+		Prefix: "undone/", Record: (*orrerypb.Undone)(nil),
+		Restore: unnamed(FromEither, "attention lists them"),
+	})}
+
+	// UndoneAges has the same names, by the end of their latest runs.
+	UndoneAges = ByOwnerAndTime{declare(Space{Prefix: "owing/", Derived: true})}
+
 	// Names has the uid of the job that currently has each name.
 	Names = ByName{declare(Space{Prefix: "name/", Derived: true, Bundled: true})}
 

@@ -24,3 +24,8 @@ func (c *Client) Acknowledge(ctx context.Context, job string, a api.Acknowledge)
 func (c *Client) Unacknowledge(ctx context.Context, job string) error {
 	return c.do(ctx, http.MethodDelete, jobPath(job, "acknowledgement"), nil, new(string))
 }
+
+// Dismiss lets undone work of a job go, and returns what Attention would.
+func (c *Client) Dismiss(ctx context.Context, job string, d api.Dismiss) (all []api.Attention, err error) {
+	return all, c.do(ctx, http.MethodPost, jobPath(job, "dismiss"), d, &all)
+}

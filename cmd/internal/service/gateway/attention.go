@@ -49,3 +49,16 @@ func (c *Client) Acknowledge(a *orrerypb.Acknowledge) error {
 	}
 	return err
 }
+
+// Dismiss lets undone work of a job go.
+func (c *Client) Dismiss(d *orrerypb.Dismiss) error {
+	_, err := c.write(change{
+		action: attention.ActionDismiss,
+		target: d.GetJob(),
+		body:   &orrerypb.Request{Body: &orrerypb.Request_Dismiss{Dismiss: d}},
+	})
+	if isUnknownKind(err) {
+		return ErrOlderRelease
+	}
+	return err
+}

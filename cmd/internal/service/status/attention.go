@@ -73,9 +73,10 @@ func (r *Reporter) Attention(c *gateway.Client, job string) ([]api.Attention, er
 func (r *Reporter) Acknowledge(c *gateway.Client, job string, request api.Acknowledge) ([]api.Attention, error) {
 	all, invalid := r.Attention(c, job)
 	a := &orrerypb.Acknowledge{
-		Job:   job,
-		Note:  request.Note,
-		ForNs: int64(cmp.Or(time.Duration(request.For), attention.AcknowledgedFor)),
+		Job:     job,
+		Note:    request.Note,
+		ForNs:   int64(cmp.Or(time.Duration(request.For), attention.AcknowledgedFor)),
+		Lasting: request.IsLasting(),
 	}
 	for _, one := range all {
 		if one.Job == job && !slices.Contains(a.Kinds, one.Kind) {
@@ -266,7 +267,8 @@ func (s *survey) addUndelivered(all []gateway.Undelivered, only string) {
 }
 
 // arrange applies the acknowledgements, sorts the concerns, and gives each stranded job to the concern that leads its
-// cure: that of the failed job, or else the most urgent. To acknowledge that one is to acknowledge them.
+// cure: that of the failed job, or else the most urgent. To acknowledge that one is to acknowledge them, in the scopes
+// where its author has the role.
 func (s *survey) arrange() {
 	for _, k := range s.concerns {
 		if attention.IsAcknowledged(k.Concern, s.now) {
@@ -281,12 +283,17 @@ func (s *survey) arrange() {
 		}
 	}
 	for _, k := range s.concerns {
-		if lead := leads[k.Broken]; k.Kind == attention.Stranded && lead != nil && lead != k {
-			k.acknowledged = cmp.Or(k.acknowledged, lead.acknowledged)
-			k.folded = true
-			if lead.Job != k.Job {
-				lead.stranded = append(lead.stranded, k)
-			}
+		lead := leads[k.Broken]
+		if k.Kind != attention.Stranded || lead == nil || lead == k {
+			continue
+		}
+		if lead.acknowledged != nil && !attention.Reaches(lead.acknowledged, k.Scope) {
+			continue
+		}
+		k.acknowledged = cmp.Or(k.acknowledged, lead.acknowledged)
+		k.folded = true
+		if lead.Job != k.Job {
+			lead.stranded = append(lead.stranded, k)
 		}
 	}
 }

@@ -36,6 +36,7 @@ var wordings = map[attention.Kind]wording{
 		"no matching member was available", "did not run at its last due time", "more jobs found no member",
 	},
 	attention.Stranded: {"a job before it has failed", "is stranded", "more jobs are stranded"},
+	attention.Disabled: {"a job in it is disabled", "is in a chain that is cut", "more jobs are in chains that are cut"},
 	attention.Waiting:  {"it has not started", "has waited too long", "more jobs have waited too long"},
 	attention.Trigger: {
 		"it does not work", "has a trigger that does not work", "more jobs have triggers that do not work",
@@ -58,10 +59,11 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 	}
 	if by := k.acknowledged; by != nil {
 		a.Acknowledged = &api.Acknowledgement{
-			By:    by.Who,
-			Note:  by.Note,
-			At:    wire.Time(by.AtNs),
-			Until: wire.Time(by.UntilNs),
+			By:      by.Who,
+			Note:    by.Note,
+			At:      wire.Time(by.AtNs),
+			Until:   wire.Time(by.UntilNs),
+			Lasting: by.Lasting,
 		}
 	}
 	if k.Join {
@@ -86,7 +88,8 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		a.Cure.Advice = s.cautionFor(k, job, x)
 	}
 	a.Owner = job.Owner
-	a.Cause = cmp.Or(s.causeOf(k, job, x), wordings[k.Kind].cause)
+	a.Cause = cmp.Or(whyForgotten(k), s.causeOf(k, job, x), wordings[k.Kind].cause)
+	addWork(&a, k)
 	a.LastLine = lastLine(x)
 	return a
 }
@@ -106,6 +109,8 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return "wait for " + losses.Away + ", which may come back with the result; only if it cannot, retry"
 	case losses.Succeeded.Attempt != nil:
 		return fmt.Sprintf("a lost attempt has succeeded: if that was all, run orrery execution done %d; or else retry", x.GetId())
+	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored:
+		return "it may have run before the restore; only if it has not, retry"
 	case orrery.Reason(x.GetReason()) != orrery.ReasonTimeout:
 		return ""
 	}
@@ -138,6 +143,8 @@ func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord
 		return fmt.Sprintf("%d may have run before the restore", k.Bookings)
 	case attention.Stranded:
 		return whyStranded(k)
+	case attention.Disabled:
+		return whyDisabled(k)
 	case attention.Failed, attention.Paused:
 		if x == nil && k.Bookings > 0 {
 			return fmt.Sprintf("bookings that have failed: %d", k.Bookings)
@@ -191,6 +198,8 @@ func whyStranded(k *concern) string {
 	switch {
 	case k.Execution != 0:
 		return "its run waits for " + k.Culprit + ", which has failed"
+	case k.Culprit == k.Job:
+		return "its chain stopped before it"
 	case k.Broken == 0:
 		return "its chain stopped at " + k.Culprit + ", which has failed"
 	}
@@ -237,7 +246,9 @@ func cureOf(k *concern) api.Cure {
 		)
 	case k.Foreign:
 		return inspect(k.Job, "ask the owners of "+k.Culprit)
-	case k.Elsewhere && k.Culprit != k.Job && k.Broken != 0:
+	case k.Kind == attention.Disabled:
+		return cure(api.CureEnable, k.Job, 0, "", "job", "enable", k.Job)
+	case k.Elsewhere && k.Broken != 0 && (k.Culprit != k.Job || k.Undone.GetOwed()):
 		return cure(
 			api.CureDone,
 			k.Culprit,
@@ -253,6 +264,8 @@ func cureOf(k *concern) api.Cure {
 		return cure(api.CureRetryBookings, k.Job, 0, "", "booking", "retry", k.Job, "--failed")
 	case k.Broken != 0:
 		return cure(api.CureRetry, k.Culprit, k.Broken, "", "execution", "retry", broken)
+	case k.Culprit == k.Job && (k.Undone.GetOwed() || k.Dropped > 0):
+		return cureWithoutRepair(k)
 	case k.Kind == attention.Late:
 		return inspect(k.Culprit, "see what holds up "+k.Culprit)
 	}

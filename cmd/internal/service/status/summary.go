@@ -14,6 +14,9 @@ import (
 // maxOverviewItems is like maxItems, for an overview.
 const maxOverviewItems = 20
 
+// maxOfOneJob is how many entries of one kind a summary has for a job, so that it does not push out the others.
+const maxOfOneJob = 3
+
 // addAttention returns the check that adds the first jobs of each kind that need attention; for an overview, more of
 // them, with their latest runs.
 func (r *Reporter) addAttention(forOverview bool) check {
@@ -76,18 +79,31 @@ func (r *Reporter) completeOlder(c *gateway.Client, s *api.Status, forOverview b
 	}
 }
 
-// firstOfEachKind returns at most limit concerns of each kind, and as many acknowledged ones.
+// firstOfEachKind returns the concerns of at most limit jobs for each kind, and of as many acknowledged ones. Of one
+// job and kind it returns the first few, and the first of these counts the others.
 func (s *survey) firstOfEachKind(limit int) (listed []*concern) {
 	type group struct {
 		kind         attention.Kind
 		acknowledged bool
 	}
-	counts := map[group]int{}
+	type ofJob struct {
+		group
+		job string
+	}
+	jobs, shown := map[group]int{}, map[ofJob][]*concern{}
 	for _, k := range s.concerns {
-		if g := (group{k.Kind, k.acknowledged != nil}); !k.folded && counts[g] < limit {
-			counts[g]++
-			listed = append(listed, k)
+		key := ofJob{group{k.Kind, k.acknowledged != nil}, k.Job}
+		switch own := shown[key]; {
+		case k.folded, len(own) == 0 && jobs[key.group] == limit:
+			continue
+		case len(own) == maxOfOneJob:
+			own[0].More += 1 + k.More
+			continue
+		case len(own) == 0:
+			jobs[key.group]++
 		}
+		shown[key] = append(shown[key], k)
+		listed = append(listed, k)
 	}
 	return listed
 }
@@ -99,7 +115,7 @@ func viewsOf(concerns []*concern) (views []*orrerypb.JobView) {
 	return views
 }
 
-// isFailing reports whether a concern is about a job whose last run has failed.
+// isFailing reports whether a concern is about a failed run, and not only about earlier bookings.
 func (k *concern) isFailing() bool {
 	return (k.Kind == attention.Failed && (k.Streak != nil || k.Bookings == 0)) ||
 		(k.Kind == attention.Paused && k.Streak != nil)
@@ -108,6 +124,7 @@ func (k *concern) isFailing() bool {
 // addToLists adds a concern to the list that a status has for its kind, acknowledged or not.
 func addToLists(s *api.Status, k *concern, a api.Attention) {
 	switch {
+	case k.isFailing() && slices.ContainsFunc(s.FailedJobs, func(f api.FailedJob) bool { return f.Job == a.Job }):
 	case k.isFailing():
 		failed := api.FailedJob{
 			Job:       a.Job,
@@ -135,6 +152,7 @@ func addToLists(s *api.Status, k *concern, a api.Attention) {
 // addTotals counts the jobs.
 func (s *survey) addTotals(to *api.Status) {
 	open, acknowledged := map[string]bool{}, map[string]bool{}
+	failing := map[string]bool{}
 	to.AttentionKinds = map[string]int{}
 	for _, k := range s.concerns {
 		switch {
@@ -145,32 +163,37 @@ func (s *survey) addTotals(to *api.Status) {
 			to.AttentionKinds[k.Kind]++
 		}
 		if k.isFailing() {
-			to.AllFailed++
+			failing[k.Job] = true
 		} else if k.noMember {
 			to.AllUnplaced++
 		}
 	}
+	to.AllFailed = len(failing)
 	to.AllAttention = len(open)
 	to.AllAcknowledged = len(acknowledged)
 }
 
-// addProblems adds a sentence for the first entries of each kind, and one with the number of the others.
+// addProblems adds a sentence for the first jobs of each kind, and one with the number of the others.
 func (s *survey) addProblems(to *api.Status) {
-	all := map[attention.Kind]int{}
+	all := map[attention.Kind]map[string]bool{}
 	for _, k := range s.concerns {
+		if all[k.Kind] == nil {
+			all[k.Kind] = map[string]bool{}
+		}
 		if k.acknowledged == nil && !k.folded {
-			all[k.Kind]++
+			all[k.Kind][k.Job] = true
 		}
 	}
-	said := map[attention.Kind]int{}
-	for _, a := range to.Attention {
-		said[a.Kind]++
-		if said[a.Kind] <= maxItems {
-			to.AttentionProblem(api.KindJob, "%s", s.sentence(a))
+	for _, kind := range attention.Kinds {
+		said := map[string]bool{}
+		for _, a := range to.Attention {
+			if a.Kind == kind && (said[a.Job] || len(said) < maxItems) {
+				said[a.Job] = true
+				to.AttentionProblem(api.KindJob, "%s", s.sentence(a))
+			}
 		}
-		if more := all[a.Kind] - maxItems; said[a.Kind] == maxItems && more > 0 {
-			to.AttentionProblem(api.KindJob, "%d %s: see orrery job list --status attention",
-				more, wordings[a.Kind].more)
+		if more := len(all[kind]) - len(said); more > 0 {
+			to.AttentionProblem(api.KindJob, "%d %s: see orrery job list --status attention", more, wordings[kind].more)
 		}
 	}
 	if s.cut {
@@ -186,6 +209,8 @@ func (s *survey) sentence(a api.Attention) string {
 	switch {
 	case a.Kind == attention.Failed, a.Kind == attention.Missed:
 		text += " " + api.Ago(a.At, s.now) + " ago"
+	case a.Cure.Action == api.CureEnable:
+		text = "job " + a.Job + " is disabled"
 	case a.Kind == attention.Unplaced && a.Since.IsZero():
 		text = "job " + a.Job + " cannot run at its next due time"
 	case a.Kind == attention.Waiting, a.Kind == attention.Unplaced && a.At.Equal(s.now):
@@ -194,6 +219,9 @@ func (s *survey) sentence(a api.Attention) string {
 	text += ": " + a.Cause
 	if len(a.Stranded) > 0 {
 		text += "; also stranded: " + strings.Join(a.Stranded, ", ")
+	}
+	if a.More > 0 {
+		text += fmt.Sprintf("; orrery job attention %s lists %d more", a.Job, a.More)
 	}
 	if a.Cure.Advice == "" {
 		return text + "; run " + a.Cure.Command
@@ -224,8 +252,10 @@ func (r *Reporter) MeasureAttention(
 			kind,
 		)
 	}
-	seen := map[[2]string]bool{} // a job can be stranded behind several
-	for _, k := range s.concerns {
+	isKnown := func(k *concern) bool { return k.acknowledged != nil }
+	open := slices.DeleteFunc(slices.Clone(s.concerns), isKnown)
+	seen := map[[2]string]bool{} // a job can have several of one kind, and then an open one counts
+	for _, k := range slices.Concat(open, s.concerns) {
 		if seen[[2]string{k.Job, k.Kind}] || len(seen) == limit {
 			continue
 		}

@@ -1,0 +1,156 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kballard/go-shellquote"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// maxWorkLabel is how many characters of a run's values or key a cause shows: enough to recognize them.
+const maxWorkLabel = 80
+
+// Dismiss lets undone work of a job go, and returns what the job still needs attention for. The error is Conflict if
+// the request selects nothing.
+func (r *Reporter) Dismiss(c *gateway.Client, job string, request api.Dismiss) ([]api.Attention, error) {
+	var id orrery.ExecutionID
+	var date orrery.Date
+	var invalidID, invalidDate error
+	if request.Execution != "" {
+		id, _, invalidID = api.ParseExecutionID(request.Execution)
+	}
+	if request.Date != "" {
+		date, invalidDate = orrery.ParseDate(request.Date)
+	}
+	command := &orrerypb.Dismiss{Job: job, Execution: uint64(id), Date: int32(date), Note: request.Note}
+	if err := c.Unless(cmp.Or(invalidID, invalidDate)).Dismiss(command); err != nil {
+		return nil, err
+	}
+	return r.Attention(c, job)
+}
+
+// addWork adds to an entry which work it is about, also at the start of its cause.
+func addWork(a *api.Attention, k *concern) {
+	work := k.GetUndone()
+	a.Owed = attention.IsOwed(k.Concern)
+	a.Bookings = int(k.Bookings)
+	a.More = int(k.More)
+	switch k.Kind {
+	case attention.Late:
+		a.Date = orrery.Date(k.Late.GetDate()).String()
+		a.Dismissible = true
+	case attention.Stranded:
+		a.Dismissible = work.GetBehind() != 0
+	default:
+		a.Dismissible = work != nil || a.Owed
+	}
+	a.Execution = cmp.Or(a.Execution, api.FormatID(work.GetExecution()))
+	if work.GetOwed() && work.Date != 0 {
+		a.Date = orrery.Date(work.Date).String()
+		a.Booking = work.Booking
+		a.Params = shownParams(work.Values)
+		a.Cause = workLabel(*a) + ": " + a.Cause
+	}
+	if k.Kind == attention.Failed && k.Bookings > 1 && k.Execution != 0 {
+		a.Cause += fmt.Sprintf("; %d bookings have failed", k.Bookings)
+	}
+}
+
+// shownParams returns values by name, with secret ones masked; nil if there are none.
+func shownParams(values *orrerypb.Values) map[string]string {
+	if len(values.GetPlain())+len(values.GetSealed()) == 0 {
+		return nil
+	}
+	shown := map[string]string{}
+	maps.Copy(shown, values.Plain)
+	for name := range values.Sealed {
+		shown[name] = orrery.Redacted
+	}
+	return shown
+}
+
+// workLabel returns a phrase such as "for 2027-03-01, customer=acme".
+func workLabel(a api.Attention) string {
+	own := []rune(cmp.Or(strings.Join(assignments(a.Params), " "), a.Booking))
+	if len(own) > maxWorkLabel {
+		own = append(own[:maxWorkLabel], '…')
+	}
+	return strings.TrimSuffix("for "+a.Date+", "+string(own), ", ")
+}
+
+// assignments returns each value as name=value, sorted.
+func assignments(params map[string]string) (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		all = append(all, name+"="+params[name])
+	}
+	return all
+}
+
+// whyForgotten returns the cause of undone work whose run has left the history, or "" for any other concern.
+func whyForgotten(k *concern) string {
+	switch work := k.GetUndone(); {
+	case k.Dropped > 0:
+		return fmt.Sprintf("%d older runs have left work undone, too many to list", k.Dropped)
+	case work.GetReason() != "" && k.Execution == 0:
+		return fmt.Sprintf("execution %d ended with the reason %s, and has left the history", work.Execution, work.Reason)
+	}
+	return ""
+}
+
+// cureWithoutRepair returns the cure for owed work that has no execution to retry.
+func cureWithoutRepair(k *concern) api.Cure {
+	work := k.GetUndone()
+	date := orrery.Date(work.GetDate()).String()
+	cure, command := api.Cure{Action: api.CureDismiss, Job: k.Job}, []string{"orrery", "job", "dismiss", k.Job}
+	switch {
+	case work == nil:
+		cure.Advice = "find them with orrery execution list, and retry them and the listed ones; then dismiss the rest"
+	case canRunAgain(work):
+		cure = api.Cure{Action: api.CureRun, Job: k.Job, Date: date, Params: shownParams(work.Values)}
+		command = []string{"orrery", "job", "run", k.Job, "--date", date}
+		for _, value := range assignments(cure.Params) {
+			command = append(command, "-p", value)
+		}
+	case work.Execution == 0:
+		cure.Advice = "do its work by hand, and then dismiss it"
+		command = append(command, "--date", date)
+	default:
+		cure.Advice = "do its work by hand, and then dismiss it"
+		cure.Execution = api.FormatID(work.Execution)
+		command = append(command, "--execution", cure.Execution)
+	}
+	if work.GetBooking() != "" && !work.Chained {
+		retry := shellquote.Join("orrery", "booking", "retry", k.Job, work.Booking)
+		cure.Advice = "run " + retry + "; if the booking is forgotten, " + cure.Advice
+	}
+	cure.Command = shellquote.Join(command...)
+	return cure
+}
+
+// canRunAgain reports whether a new run can have the same date and values as some work.
+func canRunAgain(work *orrerypb.Undone) bool {
+	hasValues := work.Values != nil && len(work.Values.Sealed) == 0
+	return work.Subject == 0 || (hasValues && work.Booking == "" && !work.Chained)
+}
+
+// whyDisabled returns the cause of a chain that stops at a disabled job.
+func whyDisabled(k *concern) string {
+	if k.Foreign {
+		return "its chain stops at " + k.Culprit + ", which is disabled"
+	}
+	shown := min(len(k.Behind), maxItems)
+	cause := "its chain stops there, and does not reach " + strings.Join(k.Behind[:shown], ", ")
+	if more := len(k.Behind) - shown; more > 0 {
+		cause += fmt.Sprintf(" and %d more", more)
+	}
+	return cause
+}

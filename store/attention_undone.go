@@ -1,0 +1,157 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// troubled adds what the state of a job says: failed, paused, missed and late. Of a disabled job, only owed work counts.
+func (in *inspection) troubled(uid uint64) {
+	if in.hidesJob(uid) {
+		return
+	}
+	j, first := loadJob(in.t, uid), len(in.found)
+	in.undone(j)
+	if j.UndoneDropped > 0 {
+		in.add(j, attention.Failed, j.UndoneDroppedNs, j.UndoneDroppedNs).Dropped = j.UndoneDropped
+	}
+	if j.Disabled {
+		return
+	}
+	in.paused(j, in.found[first:])
+	if j.Late != nil && j.Finish != nil {
+		in.late(j)
+	}
+}
+
+// undoneOf returns the records of a job, newest first.
+func (in *inspection) undoneOf(j *orrerypb.JobState) []*orrerypb.Undone {
+	if j.UndoneKnown {
+		return allUndone(in.t, j)
+	}
+	return formerUndone(in.t, j, func(id uint64) *orrerypb.ExecutionRecord { return loadExecution(in.t, id) })
+}
+
+// undone adds a concern for each record of a job, and one for all its failed bookings.
+func (in *inspection) undone(j *orrerypb.JobState) {
+	all := in.undoneOf(j)
+	isBooking := func(u *orrerypb.Undone) bool { return j.BookingsFailed > 0 && isFailedBooking(in.t, j.Uid, u) }
+	if i := slices.IndexFunc(all, isBooking); i >= 0 {
+		in.failedBookings(j, all[i])
+	} else if j.BookingsFailed > 0 {
+		in.failedBookings(j, nil)
+	}
+	all = slices.DeleteFunc(all, isBooking)
+	all = slices.DeleteFunc(all, in.needsNobody(j, all))
+	listed := min(len(all), in.perJob)
+	for i, u := range all[:listed] {
+		c := in.addUndone(j, u)
+		if i == 0 {
+			c.More = uint64(len(all) - listed)
+		}
+	}
+}
+
+// needsNobody returns the test for those records of a job that a run is taking care of, or that another concern reports.
+func (in *inspection) needsNobody(j *orrerypb.JobState, all []*orrerypb.Undone) func(*orrerypb.Undone) bool {
+	lazy := &lazyJob{q: in.query, uid: j.Uid}
+	dated := map[uint64]bool{} // a gap of due times has a record for each date, besides the shared one
+	for _, u := range all {
+		dated[u.Execution] = dated[u.Execution] || u.Owed
+	}
+	open, underWay := map[uint64]bool{}, map[string]bool{}
+	in.t.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
+		x := loadExecution(in.t, records.LastNumber(key))
+		open[x.Id] = true
+		if x.Repairs == 0 {
+			underWay[owedWork(x.Date, x.Subject)] = true
+		}
+		return len(open) < maxInspected*len(all)
+	})
+	var unplaced uint64
+	if !j.Disabled && lazy.unplaced() {
+		unplaced = slices.Max(pastIDs(in.t, j.Uid)) // waits reports it
+	}
+	return func(u *orrerypb.Undone) bool {
+		switch {
+		case open[u.Execution]: // its member has come back with it
+			return true
+		case u.Owed:
+			return u.Missed && (underWay[workOf(u)] || (unplaced != 0 && u.Execution == unplaced))
+		case u.Missed:
+			return j.Disabled || unplaced != 0 || dated[u.Execution] || lazy.runsNow()
+		}
+		return j.Disabled
+	}
+}
+
+// addUndone adds the concern for a record.
+func (in *inspection) addUndone(j *orrerypb.JobState, u *orrerypb.Undone) *orrerypb.Concern {
+	if u.Behind != 0 {
+		return in.addLeftBehind(j, u)
+	}
+	c := in.add(j, ifElse(u.Missed, attention.Missed, attention.Failed), u.SinceNs, u.AtNs)
+	if u.Former && !u.Missed {
+		c.SinceNs = cmp.Or(c.Streak.GetSinceNs(), c.SinceNs)
+	}
+	if !in.sees(u.Scope) { // the job has moved
+		c.Undone = outlineOf(u)
+		in.blame(c, j, nil)
+		return c
+	}
+	x := loadExecution(in.t, u.Execution)
+	c.Undone = u
+	c.Execution = x.GetId()
+	in.blame(c, j, x)
+	switch {
+	case len(x.GetWaitsFor()) > 0: // running it again would use what is not there
+		if culprit, broken := in.failedBefore(x.WaitsFor, x); culprit != nil {
+			in.blame(c, culprit, broken)
+		}
+	case x != nil && !u.Missed && !u.Chained && c.Repairing == 0: // a repair within its chain would do more
+		if link := in.brokenLink(j); link != nil && link.Root != link.Id && sameWork(link, x) {
+			in.blame(c, j, link)
+		}
+	}
+	return c
+}
+
+// outlineOf returns a record without what only the scope of its run may see.
+func outlineOf(u *orrerypb.Undone) *orrerypb.Undone {
+	return &orrerypb.Undone{Owed: u.Owed, Date: u.Date, Subject: min(u.Subject, 1), Former: u.Former, SinceNs: u.SinceNs}
+}
+
+// failedBookings adds that bookings of a job have failed. latest is the record of one of them, or nil.
+func (in *inspection) failedBookings(j *orrerypb.JobState, latest *orrerypb.Undone) {
+	since, _ := firstBooking(in.t, records.FailedBookings, j.Uid)
+	c := in.add(j, attention.Failed, since, cmp.Or(latest.GetAtNs(), j.LastErrorNs, since))
+	c.Bookings = j.BookingsFailed
+	x := loadExecution(in.t, latest.GetExecution())
+	in.blame(c, j, x)
+	if x != nil && in.sees(x.Scope) && isFailure(j.LastOutcome) {
+		c.Execution = x.Id
+	}
+}
+
+// paused turns the latest failure among the concerns of a job into its pause, if pause_after has begun one.
+func (in *inspection) paused(j *orrerypb.JobState, concerns []*orrerypb.Concern) {
+	pause := in.s.catalog.current(refOf(wire.KindPause, FailurePause(j))).GetNamed().GetPause()
+	if !j.PausedAfter || pause == nil || pause.ResumedNs != 0 || cmp.Or(pause.Scope, j.Scope) != j.Scope {
+		return
+	}
+	if i := slices.IndexFunc(concerns, func(c *orrerypb.Concern) bool { return c.Kind == attention.Failed }); i >= 0 {
+		concerns[i].Kind = attention.Paused
+		return
+	}
+	at := cmp.Or(j.LastErrorNs, pause.FromNs)
+	c, last := in.add(j, attention.Paused, at, at), loadExecution(in.t, j.LastFailure)
+	in.blame(c, j, last)
+	if last != nil && in.sees(last.Scope) {
+		c.Execution = last.Id
+	}
+}

@@ -1,0 +1,75 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// A restore neither does work nor undoes it. So a cluster that restores its own backup keeps what it knows to be undone.
+
+// undoneWork is what a job of the replaced state has left undone.
+type undoneWork struct {
+	records   []*orrerypb.Undone
+	dropped   uint64
+	droppedAt int64
+	late      bool
+}
+
+// undoneWorkOf returns nil if a job has no records yet.
+func undoneWorkOf(t *tx, j *orrerypb.JobState) *undoneWork {
+	if !j.UndoneKnown {
+		return nil
+	}
+	return &undoneWork{allUndone(t, j), j.UndoneDropped, j.UndoneDroppedNs, j.Late != nil}
+}
+
+// keepUndone replaces the undone work of the backup's jobs with that of its own cluster.
+func (c backupTransaction) keepUndone() {
+	if !c.plan.Own || !c.Has(feature.Owed) {
+		return
+	}
+	c.flush() // updates the index
+	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
+		known := c.as.Work.jobs[uid].undone
+		if known == nil || (len(known.records) == 0 && known.dropped == 0 && !c.s.jobIndex.troubled.Contains(uid)) {
+			continue
+		}
+		if j := c.job(uid); j != nil && c.as.Work.isSame(c.Tx, j.JobState) {
+			c.replaceUndone(j, known)
+		}
+	}
+}
+
+func (c backupTransaction) replaceUndone(j *job, known *undoneWork) {
+	c.clearUndone(j)
+	j.UndoneKnown = true
+	j.UndoneDropped = known.dropped
+	j.UndoneDroppedNs = known.droppedAt
+	if !known.late {
+		j.Late = nil
+	}
+	for _, u := range known.records {
+		c.putUndone(j, u)
+	}
+	c.trim(j)
+	c.saveJob(j)
+}
+
+// settleBooked removes the records of bookings that a witness has seen succeed.
+func (c backupTransaction) settleBooked() {
+	for _, r := range recordsOf(c.Tx, records.Undone.Prefix) {
+		uid, work := records.Undone.Split(r.key)
+		u := loadUndone(c.Tx, uid, work)
+		if u.Booking == "" || u.Chained {
+			continue
+		}
+		if b := loadBooking(c.Tx, uid, u.Booking); b.GetOutcome() == uint32(orrery.OutcomeSucceeded) {
+			c.removeUndone(c.job(uid), work)
+		}
+	}
+}
