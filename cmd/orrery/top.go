@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -22,6 +23,10 @@ import (
 
 // maxRunning is the maximum number of running executions to load, more than fit on a screen.
 const maxRunning = 200
+
+// topPatience is how long an update may take before the screen stops showing its data as the present. A healthy member
+// answers within a second.
+const topPatience = 5 * time.Second
 
 func topCommand() *cobra.Command {
 	var once bool
@@ -59,6 +64,7 @@ func topCommand() *cobra.Command {
 // loadTopView loads everything that top shows.
 func loadTopView(ctx context.Context, c *client.Client) (v topView, err error) {
 	v.Overview, err = c.Overview(ctx)
+	v.loaded = time.Now()
 	if err != nil || v.JobsUnknown {
 		return v, err
 	}
@@ -94,6 +100,7 @@ func watchTop(cmd *cobra.Command, c *client.Client, terminal *os.File, every tim
 	go ask()
 	var shown topView
 	var again <-chan time.Time
+	asked := time.Now()                 // zero between updates
 	tick := time.NewTicker(time.Second) // for running durations and a resized terminal
 	defer tick.Stop()
 	for paused := false; ; {
@@ -106,11 +113,16 @@ func watchTop(cmd *cobra.Command, c *client.Client, terminal *os.File, every tim
 				}
 				shown.draw(terminal)
 			}
+			asked = time.Time{}
 			again = time.After(every)
 		case <-again:
 			again = nil
+			asked = time.Now()
 			go ask()
 		case <-tick.C:
+			if !asked.IsZero() && time.Since(asked) > topPatience {
+				shown.err = errors.New("the member does not answer")
+			}
 			if !paused {
 				shown.draw(terminal)
 			}
@@ -184,7 +196,8 @@ func (v *topView) draw(terminal *os.File) {
 type topView struct {
 	api.Overview
 	running []api.Execution
-	err     error // the last update failed
+	loaded  time.Time
+	err     error // the last update failed, or is overdue
 	paused  bool
 }
 
@@ -264,6 +277,10 @@ func (v *topView) summary(now time.Time) []styledLine {
 	verdict := styledLine{"All is well", good}
 	if len(v.Problems) > 0 {
 		verdict = styledLine{needAttention(len(v.Problems)), bad}
+	}
+	if v.err != nil {
+		since := v.loaded.Format(time.TimeOnly)
+		verdict = styledLine{fmt.Sprintf("Nothing is known since %s, %s ago", since, api.Ago(v.loaded, now)), bad}
 	}
 	if v.paused {
 		verdict.text += "   (frozen, p continues)"

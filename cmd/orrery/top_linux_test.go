@@ -1,9 +1,13 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -59,6 +63,43 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A member that hangs causes no error for a long time.
+func TestTopSaysSinceWhenItKnowsNothing(t *testing.T) {
+	var hangs sync.RWMutex
+	agent := newFakeAgent(t).server.Config.Handler
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		hangs.RLock()
+		defer hangs.RUnlock()
+		agent.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	user, terminal := newTerminal(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	go func() {
+		defer terminal.Close()
+		execute(ctx, []string{"top", "--addr", server.URL, "--every", "500ms"}, terminal, terminal, terminal)
+	}()
+	screen := bufio.NewScanner(user)
+	shows := func(text string) {
+		t.Helper()
+		for screen.Scan() {
+			if strings.Contains(screen.Text(), text) {
+				return
+			}
+		}
+		t.Errorf("top never showed %q", text)
+	}
+	shows("All is well")
+	hangs.Lock()
+	shows("Nothing is known since ")
+	shows("the member does not answer")
+	hangs.Unlock()
+	shows("All is well")
+	_, _ = io.WriteString(user, "q")
+	shows(leaveScreen)
 }
 
 // A file gets one screen.
