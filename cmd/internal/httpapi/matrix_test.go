@@ -301,6 +301,7 @@ var cells = map[string]cell{
 	"transferLeadership": {},
 	"getConfig":          {},
 	"putConfig":          {body: "{}"},
+	"getDefaults":        {},
 	"snapshot":           {},
 	"restoreSnapshot":    {},
 	"planRestore":        {},

@@ -1,9 +1,13 @@
 package httpapi
 
 import (
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 )
 
 // There are two pauses of the whole cluster. Dkron's paths pause writes to jobs while scheduling continues; Orrery's
@@ -28,6 +32,15 @@ var settingsRoutes = []operation{{
 	body:     bodyConfig,
 	response: typeOf[api.ClusterConfig](),
 	handler:  plain(putConfig),
+}, {
+	method:   "GET",
+	path:     "/v1/defaults",
+	id:       "getDefaults",
+	summary:  "the values in force where a request or a job gives none",
+	needs:    readScope,
+	common:   prettyRead,
+	response: typeOf[api.Defaults](),
+	handler:  plain(getDefaults),
 }, {
 	method:   "GET",
 	path:     "/v1/pause",
@@ -96,6 +109,19 @@ func showSettings(c *call, part func(gateway.Settings) any) error {
 
 func getConfig(c *call) error {
 	return showSettings(c, func(s gateway.Settings) any { return api.FromConfig(s.Config) })
+}
+
+func getDefaults(c *call) error {
+	return showSettings(c, func(s gateway.Settings) any {
+		return api.Defaults{
+			NotifyWhen:       api.NotifiedEvents(orrery.Job{}, s.Config.Notify),
+			NotifyWhenUnset:  api.NotifiedEvents(orrery.Job{}, orrery.ClusterNotify{}),
+			AcknowledgeFor:   api.Duration(attention.AcknowledgedFor),
+			TokenExpires:     api.Duration(defaultTokenLife),
+			BackfillParallel: runs.DefaultParallel,
+			RehearsalTakes:   api.Duration(rehearse.DefaultDuration),
+		}
+	})
 }
 
 func showWritesPaused(c *call) error {

@@ -320,10 +320,14 @@ export interface Change {
   schedule_text?: string;
   /** next due times, if requested */
   next?: Array<Occurrence>;
+  /** if next is requested: the events that people are notified of, by the settings of the job, its scope or the cluster */
+  notify_when?: Array<string>;
   /** runs that have not started: they follow an update, and a deletion cancels them */
   waiting?: number;
   /** bookings that wait, likewise */
   bookings?: number;
+  /** items or members that wait for their turn in runs that have started: they keep their definition, and a deletion cancels them */
+  items?: number;
   /** of a calendar: the first 200 jobs whose due times it moves */
   moves?: Array<DueMove>;
   /** total number of such jobs */
@@ -427,6 +431,21 @@ export interface Days {
   except?: Array<string>;
   /** if a day of the schedule is not allowed: skip it, or run on the next or previous allowed day */
   instead?: "skip" | "next" | "previous";
+}
+
+export interface Defaults {
+  /** events that people are notified of, unless a job or its scope chooses others */
+  notify_when: Array<string>;
+  /** what notify_when is if the cluster sets no list */
+  notify_when_unset: Array<string>;
+  /** how long an acknowledgement covers a problem that goes on */
+  acknowledge_for: string;
+  /** how long a new token is valid */
+  token_expires: string;
+  /** concurrent runs of each job in a backfill */
+  backfill_parallel: number;
+  /** duration that a rehearsal assumes for jobs that have never run */
+  rehearsal_takes: string;
 }
 
 export interface Digest {

@@ -42,13 +42,6 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	visit := func(b *browsertest.Tab, path string) {
-		browsertest.JS[bool](b, fmt.Sprintf(`(location.hash = %q, true)`, "#/"+path))
-	}
-	shows := func(b *browsertest.Tab, selector, pattern string) {
-		b.T.Helper()
-		b.Wait(fmt.Sprintf(`/%s/s.test(document.querySelector(%q)?.textContent ?? "")`, pattern, selector))
-	}
 	row := func(key string) string { return fmt.Sprintf(".attention [data-key=%q]", key) }
 	playStories(t, []story{{"each kind is shown everywhere", func(m *member, b *browsertest.Tab) {
 		due := time.Now().UTC().Add(4 * time.Second)
@@ -71,26 +64,26 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		}
 		for _, k := range kinds {
 			visit(b, "jobs/"+k.job)
-			shows(b, ".job-head", k.job+".*"+k.says)
+			matches(b, ".job-head", k.job+".*"+k.says)
 			if k.kind == "late" {
 				inspect(b, "attention-job")
 			}
 		}
 		visit(b, "jobs?status=attention")
 		for _, k := range kinds {
-			shows(b, fmt.Sprintf(`.jobs-rows li:has(.name > a[href="#/jobs/%s"])`, k.job), k.says)
+			matches(b, fmt.Sprintf(`.jobs-rows li:has(.name > a[href="#/jobs/%s"])`, k.job), k.says)
 		}
 		inspect(b, "attention-list")
 		visit(b, "")
 		b.Says("11 jobs need attention.")
-		shows(b, "nav .count", "^11$")
+		matches(b, "nav .count", "^11$")
 		b.Press("Show 1 more")
 		for _, k := range kinds {
 			if k.kind != "stranded" {
-				shows(b, row(k.kind+" "+k.job), k.says)
+				matches(b, row(k.kind+" "+k.job), k.says)
 			}
 		}
-		shows(b, row("failed enrich"), "Stranded behind it: load, dashboard")
+		matches(b, row("failed enrich"), "Stranded behind it: load, dashboard")
 		inspect(b, "attention-now")
 	}}, {"the backup is silent", func(_ *member, b *browsertest.Tab) { // 2 clicks
 		visit(b, "")
@@ -98,10 +91,10 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		b.Fill("Note", "the NAS is being moved")
 		inspect(b, "attention-acknowledge")
 		b.Press("Acknowledge")
-		shows(b, row("missed nas-backup"), "Acknowledged by .*the NAS is being moved.*Withdraw")
-		shows(b, "nav .count", "^10$")
+		matches(b, row("missed nas-backup"), "Acknowledged by .*the NAS is being moved.*Withdraw")
+		matches(b, "nav .count", "^10$")
 		b.Press("Undo")
-		shows(b, "nav .count", "^11$")
+		matches(b, "nav .count", "^11$")
 	}}, {"a run alone leaves the join stranded", func(_ *member, b *browsertest.Tab) {
 		up()
 		visit(b, "jobs/enrich")
@@ -109,7 +102,7 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		b.Says("This will not start load, dashboard.")
 		inspect(b, "attention-run")
 		b.Press("Run")
-		shows(b, ".job-head", "Succeeded.*stranded.*stopped at enrich")
+		matches(b, ".job-head", "Succeeded.*stranded.*stopped at enrich")
 	}}, {"a chain is repaired", func(m *member, b *browsertest.Tab) { // 2 clicks
 		visit(b, "")
 		b.Press("Retry enrich")
@@ -117,15 +110,15 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		m.until("dashboard has run", func() bool {
 			return strings.Contains(string(m.ask("GET", "v1/jobs/dashboard", "")), `"success_count":1`)
 		})
-		shows(b, row("stranded load"), "resolved")
-		shows(b, "main", "Hide [12] resolved") // reindex ends at about this time too
+		matches(b, row("stranded load"), "resolved")
+		matches(b, "main", "Hide [12] resolved") // reindex ends at about this time too
 	}}, {"payroll is late", func(m *member, b *browsertest.Tab) { // 3 clicks, for two jobs
 		visit(b, "")
 		b.Press("Retry all 2…")
 		b.Press("Retry 2 jobs")
 		b.Press("Close")
-		shows(b, row("late payroll"), "resolved")
-		shows(b, row("failed statements"), "resolved")
+		matches(b, row("late payroll"), "resolved")
+		matches(b, row("failed statements"), "resolved")
 		if job := string(m.ask("GET", "v1/jobs/payroll", "")); !strings.Contains(job, `"success_count":1`) {
 			b.T.Errorf("payroll is %s", job)
 		}

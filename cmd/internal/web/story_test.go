@@ -32,6 +32,17 @@ func playStories(t *testing.T, stories []story) {
 	}
 }
 
+// visit opens another page in the same tab.
+func visit(b *browsertest.Tab, path string) {
+	browsertest.JS[bool](b, fmt.Sprintf(`(location.hash = %q, true)`, "#/"+path))
+}
+
+// matches waits until the text of an element matches a regular expression.
+func matches(b *browsertest.Tab, selector, pattern string) {
+	b.T.Helper()
+	b.Wait(fmt.Sprintf(`/%s/s.test(document.querySelector(%q)?.textContent ?? "")`, pattern, selector))
+}
+
 var pictures = flag.String("pictures", "", "write what the pages look like into this folder")
 
 // inspect checks the page as it is now, and draws it in every size if -pictures is set.

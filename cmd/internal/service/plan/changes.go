@@ -107,6 +107,10 @@ func (l *List) describe(j *listedJob) api.Change {
 	_, shown.WarningParts = unknownFields(read)
 	l.existing[job.Name].addWaiting(&shown, job)
 	shown.ScheduleText, shown.Next = l.schedule(ch.job)
+	if l.next > 0 {
+		inherited := l.catalog.Scope(ch.job.Scope()).Notifies(cfg.Notify)
+		shown.NotifyWhen = api.NotifiedEvents(ch.job.WithDefaults(cfg), inherited)
+	}
 	return shown
 }
 

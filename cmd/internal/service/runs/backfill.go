@@ -16,6 +16,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
+// DefaultParallel is how many runs of a job a backfill starts at once. It is the only number that every overlap allows.
+const DefaultParallel = 1
+
 // StartBackfill runs the due times of past dates or, with dryRun, only counts them.
 func StartBackfill(c *gateway.Client, b api.Backfill, dryRun bool) (jobs []api.BackfillJob, err error) {
 	request, planned, err := planBackfill(c, b)
@@ -54,7 +57,7 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 	}
 	request := &orrerypb.StartBackfillRequest{
 		Names:         b.Jobs,
-		Parallel:      uint32(b.Parallel),
+		Parallel:      uint32(cmp.Or(b.Parallel, DefaultParallel)),
 		LatestFirst:   b.LatestFirst,
 		StopOnFailure: b.StopOnFailure,
 	}

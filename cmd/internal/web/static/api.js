@@ -18,6 +18,10 @@ export class Problem extends Error {
   }
 }
 
+/** unreachable is the problem of a request without a response. */
+export const unreachable = () =>
+  new Problem("This member does not respond. It or the network may be down.", "unreachable", 0);
+
 /** latest is the log index of the newest response. Later responses must not be older. */
 let latest = 0;
 
@@ -97,7 +101,7 @@ async function send(method, path, o = {}) {
     return await fetch(address(path, o.query), { method, headers, body, signal: o.signal, credentials: "same-origin" });
   } catch (error) {
     if (o.signal?.aborted) throw error;
-    throw new Problem("This member does not respond. It or the network may be down.", "unreachable", 0);
+    throw unreachable();
   }
 }
 

@@ -8,8 +8,8 @@ import {h, s, show} from "./dom.js";
 import {find} from "./find.js";
 import {chooseTeam, go, team} from "./navigation.js";
 import {action} from "./parts.js";
-import {cluster, loadOverview, may, me, others, watch} from "./state.js";
-import {clock, plural, zone, zoneName} from "./time.js";
+import {cluster, loadOverview, may, me, others, unknownSince, watch} from "./state.js";
+import {plural, zone, zoneName} from "./time.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -73,7 +73,7 @@ export function initFrame(redraw) {
 }
 
 function drawBanners() {
-  const { overview, error, at } = cluster;
+  const { overview, error } = cluster;
   /** @type {Child[]} */
   const all = [];
   if (me.demo) {
@@ -86,9 +86,9 @@ function drawBanners() {
         act: async () => toast((await request("POST", "demo/kill-leader")).data)
       })));
   }
-  if (error && me.name) {
-    all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "Not up to date. "), error.message,
-      at && ` Last update: ${clock(at)}.`, " ", h("button", { class: "small", onclick: loadOverview }, "Retry")));
+  if (error && (me.name || !me.known)) {
+    all.push(h("p", { class: "banner bad stale", role: "alert" }, h("b", null, unknownSince()), " ", error.message, " ",
+      h("button", { class: "small", onclick: loadOverview }, "Retry")));
   } else if (overview && !overview.leader) {
     all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "There is no leader, so no job starts. "),
       `Nothing can be changed until the servers elect one. This is the last state known to ${overview.member}.`));

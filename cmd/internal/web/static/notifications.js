@@ -40,6 +40,7 @@ export function describeNotify(job) {
  * @returns {Block | null}
  */
 function block(text) {
+  if (/^\s*\{/.test(text)) return null;
   const lines = text.split("\n");
   const at = lines.findIndex((line) => /^notify:/.test(line));
   if (at < 0) return { lines, at, end: at, indent: "  " };
@@ -102,29 +103,53 @@ export function withTriggers(text, words) {
  * @param {(change: (text: string) => string) => void} write changes the text
  */
 export function notifyBoxes(write) {
+  /** @type {string[] | null} the text's own list; null if the boxes cannot edit it */
+  let written = null;
+  let unlisted = { text: "", words: "" }; // the last text without a list, which returns if ticks are taken back
   const boxes = triggers.map(([word]) => h("input", {
     type: "checkbox",
     name: word,
     onchange: () => {
       const words = boxes.filter((box) => box.checked).map((box) => box.name);
-      write((text) => withTriggers(text, words));
+      write((text) => {
+        const undone = words.join() === unlisted.words && withTriggers(unlisted.text, written ?? []) === text;
+        return undone ? unlisted.text : withTriggers(text, words);
+      });
     }
   }));
   const note = h("span", { class: "soft" });
   const node = h("fieldset", { class: "edit-news" }, h("legend", null, "Notify when"),
     triggers.map(([, what], i) => h("label", null, boxes[i], what)), note);
+  /** @param {readonly string[]} words */
+  function tick(words) {
+    for (const box of boxes) box.checked = words.includes(box.name);
+  }
   return {
     node,
     /**
-     * read updates them from a definition.
+     * read updates them from a definition. If that lists no events, they are disabled until its plan arrives.
      * @param {string} text
      * @param {boolean} one the text defines a single job
      */
     read(text, one) {
-      const words = one ? triggersIn(text) : null;
-      node.disabled = !words;
-      note.textContent = words?.length ? "" : words ? "None: as the cluster is configured" : "Written in the text";
-      for (const box of boxes) box.checked = Boolean(words?.includes(box.name));
+      written = one ? triggersIn(text) : null;
+      node.disabled = !written?.length;
+      note.textContent = !written ? "Written in the text"
+        : written.length
+        ? "Only these, also for its webhook; stuck runs are not reported"
+        : "In force without a list of its own";
+      if (written?.length) tick(written);
+    },
+    /**
+     * planned shows the events in force.
+     * @param {import("../api").Change[]} changes the plan of the text
+     * @param {string} text that was last read
+     */
+    planned(changes, text) {
+      const words = (changes.length === 1 && changes[0].notify_when) || [];
+      if (written?.length === 0) unlisted = { text, words: words.join() };
+      tick(words);
+      node.disabled = !written;
     },
   };
 }

@@ -1,9 +1,9 @@
 // State that all pages share: the user, their rights, and the cluster's overview.
 
-import {get, Problem, request} from "./api.js";
+import {get, Problem, request, unreachable} from "./api.js";
 import {publish, restart, subscribe} from "./live.js";
 import {team} from "./navigation.js";
-import {schedule, zone} from "./time.js";
+import {schedule, when, zone} from "./time.js";
 
 /** @typedef {"read" | "run" | "write" | "admin"} Role */
 /** @typedef {import("../api").Overview} Overview */
@@ -81,14 +81,16 @@ export async function identify() {
     settle();
   }
   restart(me.name !== "");
-  if (me.name) {
-    get("v1/cluster/config").then((config) => {
-      zone.cluster = config.zone || "UTC";
-      changed();
-    }, () => {});
-  }
+  if (me.name) loadZone();
   changed();
   return me.name !== "";
+}
+
+function loadZone() {
+  get("v1/cluster/config").then((config) => {
+    zone.cluster = config.zone;
+    changed();
+  }, () => {});
 }
 
 export async function logout() {
@@ -101,15 +103,19 @@ export async function logout() {
 export const cluster = {
   /** @type {Overview | null} */
   overview: null,
-  /** @type {Date | null} */
+  /** @type {Date | null} when the last overview arrived */
   at: null,
   /** @type {Error | null} why there is nothing newer */
   error: null,
 };
 
+/** unknownSince is what the pages say in place of a verdict while cluster.error is set. */
+export const unknownSince = () =>
+  (cluster.at ? `Nothing is known since ${when(cluster.at, zone.of())}.` : "The state of the cluster is unknown.");
+
 /** forget drops the overview, when it may no longer be shown as the present. */
 export function forget() {
-  Object.assign(cluster, { overview: null, at: null, error: null });
+  cluster.overview = null;
   changed();
 }
 
@@ -149,6 +155,12 @@ export const others = (o) => (o.attention ? o.other_problems ?? [] : o.problems)
 /** @param {Overview} o */
 const pausesOf = (o) => o.pauses?.map((window) => window.pause).join() ?? "";
 
+/**
+ * patience is how long the overview may take before the pages stop showing the last one as the present, and giveUp when
+ * it is requested again, in milliseconds. A member that hangs keeps its connections open, so no request fails.
+ */
+const patience = 5000, giveUp = 30_000;
+
 let asking = false;
 let again = false;
 
@@ -160,10 +172,16 @@ export async function loadOverview() {
     return;
   }
   asking = true;
+  const asked = new AbortController();
+  const hopeless = setTimeout(() => asked.abort(), giveUp);
+  const overdue = setTimeout(() => {
+    cluster.error ??= unreachable();
+    changed();
+  }, patience);
   try {
     const scope = team();
     /** @type {Overview} */
-    const overview = await get("v1/overview", { scope });
+    const overview = await get("v1/overview", { scope }, asked.signal);
     if (cluster.overview && pausesOf(cluster.overview) !== pausesOf(overview)) {
       publish({ jobs: [], executions: [], more: false, cluster: true }); // no event says that a pause begins or ends
     }
@@ -173,9 +191,12 @@ export async function loadOverview() {
     }
     schedule.held = !overview.leader ? "there is no leader" : overview.schedule_paused ? "the schedule is paused" : "";
   } catch (error) {
-    if (!(error instanceof Problem) || error.status !== 401) cluster.error = /** @type {Error} */ (error);
+    if (error instanceof Problem && error.status === 401) cluster.error = null;
+    else cluster.error = asked.signal.aborted ? unreachable() : /** @type {Error} */ (error);
     setTimeout(() => document.hidden || loadOverview(), 3000);
   }
+  clearTimeout(overdue);
+  clearTimeout(hopeless);
   asking = false;
   changed();
   if (again) {
@@ -195,6 +216,7 @@ export function initState() {
   /** @type {number | undefined} */
   let later;
   subscribe((digest) => {
+    if (digest.cluster) loadZone();
     if (digest.cluster && me.tokens) {
       get("v1/session").then((session) => {
         Object.assign(me, me.name && session);

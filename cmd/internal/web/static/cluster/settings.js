@@ -1,8 +1,11 @@
 // The settings that all members share.
 
 import {get, request} from "../api.js";
+import {loadDefaults, seconds} from "../defaults.js";
 import {openDialog, toast} from "../dialog.js";
 import {h, show} from "../dom.js";
+import {choice} from "../form.js";
+import {triggers} from "../notifications.js";
 import {action} from "../parts.js";
 import {span} from "../time.js";
 
@@ -20,7 +23,7 @@ const known = /** @type {[string, string, Kind, string][]} */ ([
   ["max_clock_skew", "Clock skew", "span", "a clock that is further from the median is reported as wrong"],
   [
     "history_max_age", "Keep failures for", "span",
-    "and misses and repairs. Of other runs a job keeps its last 100, no longer than this. " +
+    "and misses and repairs. Of other runs a job keeps only its latest, no longer than this. " +
       "A job’s own history limits all"
   ],
   [
@@ -33,7 +36,11 @@ const known = /** @type {[string, string, Kind, string][]} */ ([
   ["dkron_placement", "Dkron’s placement", "yes", "jobs whose tags have no count run on every matching member"],
   ["notify_before", "Webhooks at start", "yes", "the webhooks in the members’ configuration"],
   ["notify_after", "Webhooks at end", "ends", "the same webhooks"],
-  ["notify_when", "Notify people of", "list", "for jobs that do not set it: failure, recovery, missed, slow, late"],
+  [
+    "notify_when", "Notify people of", "list",
+    "unless a job or its team chooses others. Only a job can turn off late. " +
+      "Stuck runs are reported only with the default choice"
+  ],
 ]);
 
 const ends = {
@@ -41,17 +48,6 @@ const ends = {
   failure: "after failures",
   all: "always"
 };
-
-/**
- * seconds parses a Go duration such as 1h30m.
- * @param {string} text
- */
-function seconds(text) {
-  const units =
-    /** @type {Record<string, number>} */ ({ ns: 1e-9, us: 1e-6, µs: 1e-6, ms: 1e-3, s: 1, m: 60, h: 3600 });
-  return [...text.matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/g)].reduce(
-    (sum, [, n, unit]) => sum + Number(n) * units[unit], 0);
-}
 
 /**
  * short drops the zero units of a duration: 720h for 720h0m0s.
@@ -75,15 +71,25 @@ function format(kind, value) {
     case "ends":
       return ends[/** @type {"all"} */ (value)] ?? "never";
     case "list":
-      return (value ?? ["failure", "recovery"]).join(", ");
+      return value.join(", ");
     default:
       return String(value ?? "");
   }
 }
 
+/**
+ * inForce loads the settings, with the events that are sent in place of those that are stored.
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Config>}
+ */
+export async function inForce(signal) {
+  const [config, { notify_when }] = await Promise.all([get("v1/cluster/config", null, signal), loadDefaults(signal)]);
+  return {...config, notify_when };
+}
+
 /** @param {Config} config */
 export const settings = (config) => h("dl", {class: "facts settings"},
-  known.filter(([name]) => name in config || ["notify_before", "notify_after", "notify_when"].includes(name))
+  known.filter(([name]) => name in config || ["notify_before", "notify_after"].includes(name))
     .map(([name, title, kind, does]) => [h("dt", null, title),
            h("dd", null, h("b", null, format(kind, config[name])), h("span", {class: "soft"}, does))]),
   Object.keys(config)
@@ -101,7 +107,7 @@ export const change = (done) => action({
   class: "small",
   name: "Change the settings",
   act: async () => {
-    const before = await get("v1/cluster/config");
+    const before = await inForce();
     if (await openDialog("Change the settings", (close) => form(before, close), "settings-form")) {
       toast("Settings saved.");
       await done();
@@ -121,7 +127,9 @@ function form(before, close) {
       const given = new FormData(/** @type {HTMLFormElement} */ (event.target));
       try {
         const now = await get("v1/cluster/config"); // another setting may have changed meanwhile
-        await request("PUT", "v1/cluster/config", { body: {...now, ...changes(before, given) } });
+        const changed = changes(before, given);
+        if (changed.notify_when?.join() === (await loadDefaults()).notify_when_unset.join()) changed.notify_when = [];
+        await request("PUT", "v1/cluster/config", { body: {...now, ...changed } });
         close(true);
       } catch (error) {
         show(trouble, /** @type {Error} */ (error).message);
@@ -129,8 +137,10 @@ function form(before, close) {
       }
     },
   },
-    h("h2", null, "Cluster settings"), known.map(([name, title, kind,
-      does]) => h("label", null, h("span", null, h("b", null, title), " ", does), field(name, kind, before[name]))),
+    h("h2", null, "Cluster settings"),
+    known.map(
+      ([name, title, kind, does]) => h(kind === "list" ? "fieldset" : "label", null,
+        h(kind === "list" ? "legend" : "span", null, h("b", null, title), " ", does), field(name, kind, before[name]))),
     trouble,
     h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"),
       h("button", { type: "submit", class: "primary" }, "Save")));
@@ -143,6 +153,10 @@ function form(before, close) {
  */
 function field(name, kind, value) {
   if (kind === "yes") return h("input", { type: "checkbox", name, checked: Boolean(value) });
+  if (kind === "list") {
+    return triggers.map(
+      ([event]) => choice(h("input", { type: "checkbox", name, value: event, checked: value.includes(event) }), event));
+  }
   if (kind === "ends") {
     return h("select", { name }, Object.entries(ends).map(([each,
       text]) => h("option", { value: each, selected: each === (value || "none") }, text)));
@@ -151,9 +165,8 @@ function field(name, kind, value) {
   return h("span", { class: "value" }, h("input", {
     name,
     value: kind === "megabytes" ? Math.round(value / megabyte)
-      : kind === "span"         ? short(value)
-      : kind === "list"
-      ? format(kind, value)
+      : kind === "span"
+      ? short(value)
       : value ?? "",
     type: number ? "number" : "text",
     min: number ? 1 : null,
@@ -174,7 +187,8 @@ function changes(before, given) {
   /** @type {Config} */
   const all = {};
   for (const [name, , kind] of known) {
-    const text = String(given.get(name) ?? "").trim();
+    const text = given.getAll(name).join(", ").trim();
+    if (kind === "list" && !text) throw new Error("Choose at least one event to notify people of.");
     const value = kind === "yes" ? given.has(name)
       : kind === "count"         ? Number(text)
       : kind === "megabytes"
@@ -187,7 +201,7 @@ function changes(before, given) {
       : kind === "list"
       ? format(kind, before[name])
       : before[name] ?? "";
-    if (value !== was) all[name] = kind === "list" ? text.split(/[\s,]+/).filter(Boolean) : value;
+    if (value !== was) all[name] = kind === "list" ? given.getAll(name) : value;
   }
   return all;
 }

@@ -23,6 +23,7 @@ const pause = 350;
  * @param {(line: number, column?: number) => void} o.go moves the caret
  * @param {(marks: Map<number, string>) => void} o.mark
  * @param {(change: (text: string) => string) => void} o.write changes the text
+ * @param {(changes: Change[], text: string) => void} o.planned is called with the plan of a valid text
  */
 export function preview(o) {
   const node = h("section", { class: "panel framed effect", "aria-live": "polite" },
@@ -86,6 +87,7 @@ export function preview(o) {
    * @param {string} text
    */
   function draw(all, text) {
+    o.planned(all, text);
     const warnings = all.flatMap(warningsOf);
     o.mark(new Map(warnings.flatMap((warning) => (warning.line ? [[warning.line, "odd"]] : []))));
     show(body, all.length === 0 && h("h2", null, "No definition found"),

@@ -2,6 +2,7 @@
 
 import {pauseNotice, pauseText, sharedPauses} from "../actions.js";
 import {get, jobPath, pathOf, post, request} from "../api.js";
+import {loadDefaults} from "../defaults.js";
 import {h} from "../dom.js";
 import {ask, choice, labelled} from "../form.js";
 import {touches} from "../live.js";
@@ -74,10 +75,11 @@ function disableUntil(job) {
 }
 
 /** @param {Job} job */
-function backfill(job) {
+async function backfill(job) {
+  const defaults = await loadDefaults();
   const today = fields(Date.now(), zoneOf(job)).date;
   const [from, to] = [-7, -1].map((days) => h("input", { type: "date", required: true, value: addDays(today, days) }));
-  const parallel = h("input", { type: "number", required: true, min: 1, max: 512, value: "1" });
+  const parallel = h("input", { type: "number", required: true, min: 1, value: defaults.backfill_parallel });
   const latestFirst = h("input", { type: "checkbox" });
   const params = paramFields(job);
   const others = (job.wait_for ?? []).map((need) => h("input", { type: "checkbox", name: need.job }));

@@ -3,7 +3,7 @@
 import {resumeChanges} from "../actions.js";
 import {address, get, post, request} from "../api.js";
 import {quorum, table, verdict, versions} from "../cluster/members.js";
-import {change, settings} from "../cluster/settings.js";
+import {change, inForce, settings} from "../cluster/settings.js";
 import {definitions} from "../definitions.js";
 import {confirm} from "../dialog.js";
 import {h, show} from "../dom.js";
@@ -12,7 +12,7 @@ import {team} from "../navigation.js";
 import {panel} from "../panel.js";
 import {action, empty, executionAddress, jobAddress, time} from "../parts.js";
 import {resume as resumeSchedule} from "../resume.js";
-import {cluster, identified, loadOverview, may, watch} from "../state.js";
+import {cluster, identified, loadOverview, may, unknownSince, watch} from "../state.js";
 import {plural} from "../time.js";
 
 /** @typedef {import("../cluster/members.js").Known} Known */
@@ -68,7 +68,7 @@ export async function open(page) {
     title: "Cluster settings",
     signal: page.signal,
     when: (digest) => digest.more || digest.cluster,
-    load: (signal) => get("v1/cluster/config", {}, signal),
+    load: inForce,
     tools: () => change(() => config.refresh()),
     view: settings,
   });
@@ -137,6 +137,7 @@ async function known(signal) {
  * @param {Known} answer
  */
 function drawHead(node, { members, peers }) {
+  if (cluster.error) return show(node, h("h1", { class: "soft" }, unknownSince()));
   const { text, kind, more } = peers
     ? verdict(quorum(peers, members), cluster.overview?.leader !== "")
     : { text: "Cluster", kind: "", more: "The raft servers are currently unknown." };

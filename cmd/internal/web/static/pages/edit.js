@@ -131,7 +131,14 @@ function form(page, subject, began) {
   const news = notifyBoxes(write);
   news.read(field.text(), !isList(field.text()));
   const stayed = stays();
-  const result = preview({ signal: page.signal, subject, go: field.show, mark: field.mark, write });
+  const result = preview({
+    signal: page.signal,
+    subject,
+    go: field.show,
+    mark: field.mark,
+    write,
+    planned: (changes, text) => text === field.text() && news.planned(changes, text)
+  });
   const test = testRun({ signal: page.signal, mistakes: result.refuse });
   const dirty = () => !saved && field.text() !== began.text;
 

@@ -9,8 +9,8 @@ import {needingAttention} from "../now/attention.js";
 import {trend} from "../now/trend.js";
 import {panel} from "../panel.js";
 import {dueIn, empty, executionAddress, jobAddress, lasting, time} from "../parts.js";
-import {cluster, others, watch} from "../state.js";
-import {clock, digits, plural} from "../time.js";
+import {cluster, others, unknownSince, watch} from "../state.js";
+import {digits, plural} from "../time.js";
 
 /** @typedef {import("../../api").Overview} Overview */
 /** @typedef {import("../../api").Execution} Execution */
@@ -28,12 +28,12 @@ export function open(page) {
   watch(() => {
     if (page.signal.aborted) return;
     const { overview, error } = cluster;
-    if (overview) {
+    if (overview && !error) {
       drawVerdict(verdict, overview);
     } else {
       show(verdict,
-        h("h1", { class: "soft", "aria-busy": error ? null : "true" },
-          error ? "The state of the cluster is unknown." : "Checking…"));
+        h("h1", { class: "soft", "aria-busy": error ? null : "true" }, error ? unknownSince() : "Checking…"),
+        overview && h("p", { class: "soft" }, "Below is what was known then."));
     }
     show(course, overview && trend(overview));
     course.hidden = !course.firstChild;
@@ -126,9 +126,8 @@ function drawVerdict(node, o) {
   const problems = others(o);
   const minor = problems.length === 1 ? "One thing needs attention." : "Some things need attention.";
   const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`]
-    : problems.length ? ["amber", minor]
-    : cluster.error && cluster.at
-    ? ["soft", `All was well at ${clock(cluster.at)}.`]
+    : problems.length
+    ? ["amber", minor]
     : ["good", o.all_acknowledged ? "Nothing new needs attention." : "All is well."];
   show(node, h("h1", { class: kind }, text),
     counted.length > 2

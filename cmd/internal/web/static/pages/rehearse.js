@@ -1,6 +1,7 @@
 // Rehearse: what will happen on a day, and what would a change do to it?
 
 import {events, get, Problem} from "../api.js";
+import {loadDefaults} from "../defaults.js";
 import {h, show} from "../dom.js";
 import {mistakesOf} from "../edit/preview.js";
 import {form} from "../rehearse/form.js";
@@ -14,7 +15,7 @@ let last = /** @type {{asked: string, answer: Rehearsal} | null} */ (null);
 /** @param {import("../navigation.js").Page} page */
 export async function open(page) {
   page.title("Rehearse");
-  const members = await get("v1/members", null, page.signal);
+  const [members, defaults] = await Promise.all([get("v1/members", null, page.signal), loadDefaults(page.signal)]);
   const progress = h("progress", { max: 1, "aria-label": "Rehearsed" });
   const cancel = h("button", { type: "button", onclick: () => asked?.abort() }, "Cancel");
   const under = h("div", { class: "under-way", hidden: true }, progress, h("span", { class: "soft" }), cancel);
@@ -23,8 +24,8 @@ export async function open(page) {
   const results = h("div", { "aria-live": "polite" });
   /** @type {AbortController | null} */
   let asked = null;
-  const wish =
-    form({ query: page.query, members, setQuery: page.setQuery, signal: page.signal, submit: () => rehearse() });
+  const wish = form(
+    { query: page.query, members, defaults, setQuery: page.setQuery, signal: page.signal, submit: () => rehearse() });
   const better = search(rehearse);
 
   /** @param {Rehearsal} answer */

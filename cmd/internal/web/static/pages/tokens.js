@@ -2,6 +2,7 @@
 
 import {nameField, scopeField, section} from "../access/section.js";
 import {address, pathOf, request} from "../api.js";
+import {loadDefaults, seconds} from "../defaults.js";
 import {confirm, openDialog, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {warnings} from "../executions/cut.js";
@@ -110,8 +111,10 @@ async function create(refresh) {
   const offered = Object.entries(roles).filter(([role]) => !["proxy", "worker"].includes(role) || may("admin", "*"));
   const buttons =
     offered.map(([value]) => h("input", { type: "radio", name: "role", value, checked: value === "read" }));
+  const usual = seconds((await loadDefaults()).token_expires) / 86_400;
+  const lives = [...new Set([7, 30, 365, usual])].sort((a, b) => a - b);
   const life = h("select", null,
-    [7, 30, 90, 365].map((days) => h("option", { value: `${days}d`, selected: days === 90 }, plural(days, "day"))));
+    lives.map((days) => h("option", { value: `${days}d`, selected: days === usual }, plural(days, "day"))));
   const chosen = () => buttons.find((one) => one.checked)?.value;
   const tags =
     h("input", { placeholder: "site=berlin", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });

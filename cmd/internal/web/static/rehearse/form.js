@@ -1,6 +1,7 @@
 // The rehearsal form: a day, and the changes and failures to simulate.
 
 import {get, jobPath} from "../api.js";
+import {seconds} from "../defaults.js";
 import {toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {editor} from "../edit/editor.js";
@@ -41,11 +42,12 @@ export function rehearse(text) {
  * @param {object} o
  * @param {URLSearchParams} o.query
  * @param {Member[]} o.members
+ * @param {import("../../api").Defaults} o.defaults
  * @param {import("../navigation.js").Page["setQuery"]} o.setQuery
  * @param {AbortSignal} o.signal of the page
  * @param {() => void} o.submit starts the rehearsal
  */
-export function form({query, members, setQuery, submit, signal}) {
+export function form({query, members, defaults, setQuery, submit, signal}) {
   const inZone = zone.of();
   const names = members.filter((m) => m.statusText !== "left").map((m) => m.Name).sort();
   const without = new Set((query.get("without") ?? "").split(",").filter((name) => names.includes(name)));
@@ -56,7 +58,7 @@ export function form({query, members, setQuery, submit, signal}) {
   const day = input("day", addDays(fields(Date.now(), inZone).date, 1), { type: "date" });
   const from = input("from", "00:00", { type: "time" });
   const hours = input("hours", "24", { type: "number", min: 1, max: 168 });
-  const takes = input("takes", "1", { type: "number", min: 1, max: 10_000 });
+  const takes = input("takes", String(seconds(defaults.rehearsal_takes) / 60), { type: "number", min: 1, max: 10_000 });
   const fails = h("select", { name: "fails" }, [
     ["", "nobody"], ["leader", "the leader"], ["all", "all members"], ...names.map((name) => [name, name])
   ].map(([value, text]) => h("option", { value, selected: value === (query.get("fails") ?? "") }, text)));
