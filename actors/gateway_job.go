@@ -50,9 +50,17 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: decisionOrNil(settled, e.Schedule),
+		Settle: e.encode(settled),
 		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, KeepsDue: keepsDue,
 	}}, nil
+}
+
+// encode returns a decision about the stored job for the log, or nil if it decides nothing.
+func (e jobEdit) encode(d orrery.Decision) *orrerypb.Decision {
+	if e.Definition == nil {
+		return nil
+	}
+	return decisionOrNil(d, e.Schedule)
 }
 
 // withDroppedKeys returns a request with the rules of the stored job, and its keys that choose a rule, if a member of
@@ -103,7 +111,7 @@ func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
 func (e jobEdit) delete(request *orrerypb.JobRequest) *orrerypb.Command_DeleteJob {
 	return &orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{
 		Name: request.GetName(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: decisionOrNil(e.settle(), e.Schedule),
+		Settle: e.encode(e.settle()),
 	}}
 }
 
@@ -122,7 +130,7 @@ func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_R
 		var next time.Time
 		next, err = e.next(renamed, settled)
 		command.MovesDue = true
-		command.Settle = decisionOrNil(settled, e.Schedule)
+		command.Settle = e.encode(settled)
 		command.NextNs = wire.Nanos(next)
 	}
 	return &orrerypb.Command_RenameJob{RenameJob: command}, err
@@ -141,7 +149,7 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 		command.Enabled = e.State.GetDisabled()
 	}
 	settled := e.settle()
-	command.Settle = decisionOrNil(settled, e.Schedule)
+	command.Settle = e.encode(settled)
 	if command.Enabled && e.State.GetDisabled() {
 		if e.Schedule == nil {
 			return nil, e.Unreadable

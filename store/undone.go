@@ -28,7 +28,7 @@ func (c *transaction) trackWork(j *job, x *execution) (settled bool) {
 
 // isDropped reports whether the scheduler has ended an owed run, although nobody has asked for that.
 func (c *transaction) isDropped(j *job, x *execution) bool {
-	if !x.Owed || (x.Subject == 0 && hasSucceededOn(j.JobState, x.Date)) {
+	if !x.Owed || (x.Subject == 0 && !x.OwnDate && hasSucceededOn(j.JobState, x.Date)) {
 		return false
 	}
 	switch orrery.Reason(x.Reason) {
