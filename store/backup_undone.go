@@ -18,6 +18,7 @@ type undoneWork struct {
 	dropped   uint64
 	droppedAt int64
 	late      bool
+	trouble   uint32
 }
 
 // undoneWorkOf returns nil if a job has no records yet.
@@ -25,7 +26,7 @@ func undoneWorkOf(t *tx, j *orrerypb.JobState) *undoneWork {
 	if !j.UndoneKnown {
 		return nil
 	}
-	return &undoneWork{allUndone(t, j), j.UndoneDropped, j.UndoneDroppedNs, j.Late != nil}
+	return &undoneWork{allUndone(t, j), j.UndoneDropped, j.UndoneDroppedNs, j.Late != nil, j.Trouble}
 }
 
 // keepUndone replaces the undone work of the backup's jobs with that of its own cluster.
@@ -50,6 +51,8 @@ func (c backupTransaction) replaceUndone(j *job, known *undoneWork) {
 	j.UndoneKnown = true
 	j.UndoneDropped = known.dropped
 	j.UndoneDroppedNs = known.droppedAt
+	j.Trouble |= known.trouble
+	j.Dismissed = j.Dismissed && len(known.records) == 0
 	if !known.late {
 		j.Late = nil
 	}

@@ -55,6 +55,10 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"successes-push-failure": {"raise-version 3\n put a history=1\n run a\n assign 1 on=m1\n done 1 fail\n run a\n assign 2 on=m1\n done 2 ok\n executions", script},
 		"failures-not-set-aside": {displaced + "executions", script},
 		"forget-trouble":         {"raise-version 5\n put a when=failure,recovery after=http://h/a\n run a\n assign 1 on=m1\n done 1 fail\n run a\n assign 2 on=m1\n done 2 ok\n notes", script},
+		"any-success-settles":    {"raise-version 8\n put a\n run a date=1 own\n work 1 fail\n run a\n work 2 ok\n attention", script},
+		"chain-forgets-owed": {
+			"raise-version 8\n put a\n put b needs=a\n run a date=1 own\n work 1 ok\n chain 1 b\n work 2 fail\n attention", script,
+		},
 		"ephemeral-goes-on": {
 			"raise-version 3\n put a ephemeral next=10s\n run a\n assign 1 on=m1\n done 1 ok\n jobs", script,
 		},

@@ -222,6 +222,9 @@ func (s *Sender) firing(
 func (s *Sender) firingReport(
 	ctx context.Context, job *orrerypb.JobState, event orrery.News, wants orrery.ClusterNotify,
 ) (*report, error) {
+	if event == orrery.NewsLate && job.GetLate() == nil { // other work keeps the job from recovering
+		return nil, nil
+	}
 	x, err := s.culprit(ctx, job, event)
 	if (x == nil && event != orrery.NewsLate) || err != nil {
 		return nil, err

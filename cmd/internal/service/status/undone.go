@@ -116,6 +116,9 @@ func cureWithoutRepair(k *concern) api.Cure {
 		cure.Advice = "find them with orrery execution list, and retry them and the listed ones; then dismiss the rest"
 	case canRunAgain(work):
 		cure = api.Cure{Action: api.CureRun, Job: k.Job, Date: date, Params: shownParams(work.Values)}
+		if !work.Missed {
+			cure.Advice = "it can only start over, also with the parts that have succeeded"
+		}
 		command = []string{"orrery", "job", "run", k.Job, "--date", date}
 		for _, value := range assignments(cure.Params) {
 			command = append(command, "-p", value)
