@@ -33,8 +33,11 @@ func (j *judge) notifications() {
 	dropped := map[uint64]bool{} // the executions whose notifications did not fit into the outbox
 	for _, c := range h.Commits {
 		for _, e := range c.Events {
-			if e.GetKind() == "notification_dropped" {
+			switch e.GetKind() {
+			case "notification_dropped":
 				dropped[e.GetExecution()] = true
+			case "stuck": // real agents decide that outside the scheduler
+				due[notice{e.GetJob(), e.GetExecution(), "stuck", false}] = true
 			}
 		}
 	}

@@ -174,6 +174,7 @@ func isWrite(r *orrerypb.Request) bool {
 		*orrerypb.Request_CancelBooking,
 		*orrerypb.Request_SettleHeld,
 		*orrerypb.Request_Repair,
+		*orrerypb.Request_Dismiss,
 		*orrerypb.Request_Release:
 		return true
 	}

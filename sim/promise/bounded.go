@@ -23,6 +23,7 @@ type load struct {
 	jobs           int // maximum
 	open           int // open executions, maximum
 	history        int // closed executions, as many as the jobs keep
+	undone         int // pieces of work, the sum of each job's maximum
 	requests       int // answers that must still be remembered
 	notifications  int // notifications that may still be in the outbox
 	held           int // longest clog of the network, or pause or slowness of a member, in seconds
@@ -48,9 +49,9 @@ var bounds = map[string]bound{
 	},
 	"state rows": {
 		func(l load) int {
-			return 100 + 8*l.jobs + 24*l.open + 2*l.items + 5*l.history + 2*l.requests + 4*l.notifications
+			return 100 + 8*l.jobs + 24*l.open + 2*l.items + 5*l.history + 7*l.undone + 2*l.requests + 4*l.notifications
 		},
-		"a handful of rows for each job, open execution and its items, closed execution, answer and notification",
+		"a handful of rows for each job, open execution and its items, closed execution, piece of undone work, answer and notification",
 	},
 	"log entries": {
 		func(load) int { return 4 * snapshotEvery },
@@ -163,6 +164,7 @@ func newLoads(h *History) *loads {
 				kept = max(kept, defaultHistory+notable[j])
 			}
 		}
+		l.undone += j.backlog.most
 		l.history += min(kept, closed[j])
 	}
 	for i := range h.Commits {

@@ -3,8 +3,8 @@
 // that the promise was broken.
 //
 // Checkers use only facts from the simulated world: what the processes did and when, the
-// answers that clients got, and the committed log. They never ask the system about its own
-// state, and know nothing of actors, networks or how faults work.
+// answers that clients got, and the committed log. What the system says about its own state is
+// only checked against those. They know nothing of actors, networks or how faults work.
 package promise
 
 import (
@@ -57,6 +57,9 @@ type History struct {
 	API      bool // clients used the HTTP API; see FillIn
 
 	log *ledger // the parsed commits, for the checkers
+
+	watched  map[orrery.UID]*watchedJob
+	listings []listing // of attention, at the end
 
 	// Of an epoch after a break.
 	founded time.Duration // when the cluster before its own was lost; 0: there was none
@@ -117,6 +120,8 @@ type Commit struct {
 	Events  []*orrerypb.Event
 
 	EntryHash uint64 // of its content, as in Logged; 0: unknown
+
+	listings []listing // of attention, after it
 }
 
 // MembersOf returns the members that the entry chose for the execution of an event, when it gave it its first attempt.
@@ -376,6 +381,7 @@ func (h *History) Commit(
 		}
 	}
 	c.Answers, c.Events = replica.Apply(index, term, c.Entry)
+	c.listings = h.askAttention(replica, &c)
 	h.Commits = append(h.Commits, c)
 	h.Hashes = append(h.Hashes, StateHash{At: at, Member: "replay", Index: index, Hash: replica.Hash()})
 	return c.Events, nil
@@ -538,6 +544,7 @@ func (h *History) Finish(replica *store.State) {
 			Successes: j.GetState().GetSuccessCount(), Errors: j.GetState().GetErrorCount(),
 		})
 	}
+	h.listings = h.askAllAttention(replica)
 	h.Retained = h.retained(replica)
 	h.Archive.finish(replica)
 	if len(h.Breaks) > 0 || h.MayBreak {

@@ -28,6 +28,7 @@ func (r *reader) warned(j *job, e *orrerypb.Event) {
 		}
 	}
 	j.warnings = append(j.warnings, report)
+	j.backlog.late = report.date
 	r.trouble(j, orrery.NewsLate)
 }
 

@@ -27,8 +27,9 @@ type ledger struct {
 	revived     []revival
 	unasked     []*job       // deleted without a request
 	gaps        []*execution // records of missed due times that were not caught up
-	mostOpen    int          // concurrent executions
-	mostJobs    int          // existing at the same time
+	inspections []inspection
+	mostOpen    int // concurrent executions
+	mostJobs    int // existing at the same time
 
 	former orrery.ExecutionID // the last one before the history
 
@@ -115,9 +116,10 @@ type job struct {
 
 	cleared point          // its history, for the last time
 	ended   orrery.Outcome // outcome of the last execution
-	trouble orrery.News    // problems since the last success
-	missed  int64          // stamp of the last report of a missed run since the last success; 0: none
+	trouble orrery.News    // problems since the last recovery
+	missed  int64          // stamp of the last report of a missed run since the last recovery; 0: none
 	slow    int            // open executions reported as slow
+	backlog backlog
 }
 
 // revival is a decision about an ephemeral job that had succeeded.
@@ -184,6 +186,8 @@ type element struct {
 // execution is one firing of a job.
 type execution struct {
 	work
+	settled    bool // its success has ended undone work or lateness
+	mayRecover bool // whether its success is a recovery depends on what came before the history
 
 	undone point // when a state before version 7 made its due time due again
 
@@ -362,7 +366,9 @@ func readLog(h *History) *ledger {
 	r.begin(h)
 	for i := range h.Commits {
 		r.read(&h.Commits[i])
+		r.inspect(h.Commits[i].listings)
 	}
+	r.inspect(h.listings)
 	for i := range h.Processes {
 		p := &h.Processes[i]
 		l.processes[p.Attempt.Execution] = append(l.processes[p.Attempt.Execution], p)
@@ -460,6 +466,10 @@ func (r *reader) addExisting(view *orrerypb.JobView) {
 		missed:  state.GetMissedNs(),
 		fired:   map[int64][]*execution{},
 		initial: state,
+		backlog: backlog{
+			late:    orrery.Date(state.GetLate().GetDate()),
+			partial: state.GetUndone()+state.GetUndoneDropped() > 0 || state.GetOpen() > 0,
+		},
 	}
 	v := &version{
 		point:  r.point,

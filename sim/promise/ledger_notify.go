@@ -84,8 +84,7 @@ func (r *reader) requireNews(x *execution, kind string, o orrery.Occasion) bool 
 	return own || members != orrery.AudienceNone
 }
 
-// endOf returns what to report about the end of an execution. The first success after a problem
-// is the recovery, unless another execution is slow.
+// endOf returns what to report about the end of an execution.
 func (r *reader) endOf(x *execution) orrery.Occasion {
 	o := orrery.Occasion{Ended: x.outcome}
 	if x.slow.happened() && x.formerEnds == nil {
@@ -104,13 +103,24 @@ func (r *reader) endOf(x *execution) orrery.Occasion {
 		r.trouble(x.job, o.News)
 	case x.outcome == orrery.OutcomeSucceeded:
 		r.trouble(x.job, 0)
-		if x.job.slow == 0 && !(x.ofBackfill() && r.raised >= version7) {
+		x.mayRecover = x.job.backlog.partial && r.raised >= owedFrom
+		if !x.mayRecover && r.recovers(x) {
+			x.job.backlog.late = 0
 			o.Recovers = x.job.trouble
 			x.job.trouble = 0
 			x.job.missed = 0
 		}
 	}
 	return o
+}
+
+// recovers reports whether a success ends the problems of its job: it must leave nothing slow, undone or late. One of a
+// backfill must have settled something itself.
+func (r *reader) recovers(x *execution) bool {
+	if x.job.slow != 0 || (x.ofBackfill() && r.raised >= version7 && !x.settled) {
+		return false
+	}
+	return r.raised < owedFrom || (len(x.job.backlog.undone) == 0 && x.job.backlog.late == 0)
 }
 
 // trouble adds a problem of a job. Problems from before version 5 count only as failures.

@@ -283,6 +283,13 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.requireNews(x, store.NotificationSlow, orrery.Occasion{News: orrery.NewsSlow})
 	case store.EventHistoryCleared:
 		r.job(e).cleared = r.point
+		r.job(e).backlog.undone = nil
+	case store.EventAcknowledged:
+		if e.GetReason() == reasonDismissed {
+			r.job(e).backlog.dismiss(orrery.ExecutionID(e.GetExecution()), orrery.Date(e.GetDate()))
+		}
+	case notificationStuck: // the event has the name of its notification
+		r.require(r.execution(e), notificationStuck, false, true)
 	case store.EventCancelling:
 		if x := r.execution(e); !x.cancelled.happened() {
 			x.cancelled = r.point
@@ -610,6 +617,7 @@ func (r *reader) permit(x *execution) {
 func (r *reader) closed(e *orrerypb.Event) {
 	if e.GetSkippedToNs() != 0 {
 		r.decided(r.job(e), element{due: e.GetDueNs(), to: e.GetSkippedToNs(), reason: orrery.Reason(e.GetReason())})
+		r.trackGap(r.job(e), e)
 		return
 	}
 	x := r.execution(e)
@@ -633,6 +641,7 @@ func (r *reader) closed(e *orrerypb.Event) {
 		x.job.over = r.point
 	}
 	x.newer = x.newerOutcome()
+	r.trackWork(x, e)
 	r.requireEnd(x)
 	if !r.predatesHistory(x) {
 		r.facts = append(r.facts, fact{point: r.point, closed: x})

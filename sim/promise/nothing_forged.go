@@ -135,6 +135,8 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking, *orrerypb.Command_SettleHeld,
 		*orrerypb.Command_Repair:
 		return "booking or repair"
+	case *orrerypb.Command_Dismiss:
+		return "dismissal for " + b.Dismiss.GetJob()
 	case *orrerypb.Command_Trigger:
 		switch cause := b.Trigger.GetCause().(type) {
 		case *orrerypb.Trigger_Manual:
@@ -193,6 +195,8 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 		return proto.Equal(command.GetWriteWorker(), b.WriteWorker)
 	case *orrerypb.Request_Release:
 		return proto.Equal(command.GetRelease(), b.Release)
+	case *orrerypb.Request_Dismiss:
+		return proto.Equal(command.GetDismiss(), b.Dismiss)
 	case *orrerypb.Request_Repair:
 		return proto.Equal(command.GetRepair(), b.Repair)
 	case *orrerypb.Request_WriteNamed:

@@ -165,7 +165,7 @@ func (n deliveries) checkUnwanted(x *execution) {
 	for _, kind := range []string{store.NotificationBefore, store.NotificationAfter} {
 		for _, own := range []bool{true, false} {
 			tries := n.tries[notificationKey{x.id, kind, own}]
-			if len(tries) > 0 &&
+			if len(tries) > 0 && !(x.mayRecover && kind == store.NotificationAfter) &&
 				!slices.ContainsFunc(x.notifications, func(o requiredNotification) bool {
 					return o.kind == kind && o.own == own
 				}) {
@@ -189,10 +189,13 @@ func (n deliveries) checkUnasked(x *execution) {
 	}
 }
 
+// notificationStuck reports an execution that is not expected to end by itself.
+const notificationStuck = "stuck"
+
 // notificationVerbs describes what each kind of notification reports.
 var notificationVerbs = map[string]string{
 	store.NotificationBefore: "started", store.NotificationAfter: "ended",
-	notificationCorrected:    "ended again",
+	notificationCorrected: "ended again", notificationStuck: "got stuck",
 	store.NotificationMissed: "missed its time", store.NotificationSlow: "run too long",
 }
 

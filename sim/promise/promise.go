@@ -110,6 +110,11 @@ var All = []Promise{
 	newPromise(
 		"notified", "each requested notification is delivered at least once before it leaves the outbox", notified,
 	),
+	newPromise(
+		"owed-visible",
+		"attention names owed work that a run has left undone, until it is done or dismissed, and no work that is done",
+		owedVisible,
+	),
 	newPromise("counted", "each job's counts of successes and errors are correct", counted),
 	newPromise("archived", "each end is in exactly one file of the archive, in its outbox or in a named gap; a file's rows never change, and a flush empties the outbox", archived),
 	newPromise("never-twice", "across a restore, no key, file or message runs twice, and none is lost without a word", neverTwice),

@@ -291,7 +291,7 @@ func (c *checker) steps() {
 			for _, name := range st.Backfill.Jobs {
 				c.job(st.Line, name)
 			}
-		case StepRun, StepToggle, StepDelete, StepClear, StepCancel,
+		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepDismiss,
 			StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease, StepReleaseHeld, StepDiscardHeld:
 			c.job(st.Line, st.Job)
 		}

@@ -166,7 +166,7 @@ type Step struct {
 type StepVerb string
 
 // The verbs of steps. StepCancel cancels the job's running execution, StepRepair repairs its latest closed one, and
-// StepRelease releases its oldest one that waits for other jobs or is held.
+// StepRelease releases its oldest one that waits for other jobs or is held. StepDismiss lets all its undone work go.
 const (
 	StepRun             StepVerb = "run"
 	StepToggle          StepVerb = "toggle"
@@ -196,6 +196,7 @@ const (
 	StepSaveSnapshot    StepVerb = "save snapshot"
 	StepReleaseHeld     StepVerb = "release held"
 	StepDiscardHeld     StepVerb = "discard held"
+	StepDismiss         StepVerb = "dismiss"
 )
 
 // scheduler distinguishes the steps that pause and resume the scheduler from the faults that pause and resume members.
@@ -209,7 +210,7 @@ var stepVerbs = vocabulary[StepVerb]{
 		StepResumePause, StepBackfill, StepCancelBackfill,
 		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair,
 		StepPutFile, StepDeleteFile, StepPutMessage, StepPing, StepPutScope,
-		StepRelease, StepSaveSnapshot, StepReleaseHeld, StepDiscardHeld,
+		StepRelease, StepSaveSnapshot, StepReleaseHeld, StepDiscardHeld, StepDismiss,
 	},
 }
 

@@ -80,7 +80,7 @@ func isVerb(word string) bool {
 // isSoftVerb reports whether word is a verb that jobs can be named like, because released scenarios could.
 func isSoftVerb(word string) bool {
 	return word == string(StepBackfill) || word == string(StepRepair) ||
-		word == string(StepPing) || word == string(StepRelease) ||
+		word == string(StepPing) || word == string(StepRelease) || word == string(StepDismiss) ||
 		HitsRemotes(Verb(word)) || restores(Verb(word))
 }
 

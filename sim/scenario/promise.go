@@ -87,6 +87,7 @@ const (
 	Contained           PromiseName = "contained"
 	Archived            PromiseName = "archived"
 	NeverTwice          PromiseName = "never-twice"
+	OwedVisible         PromiseName = "owed-visible"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
@@ -110,7 +111,7 @@ var promiseNames = []PromiseName{
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
 	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce,
-	ParallelRespected, Heard, Apart, Contained, Archived, NeverTwice, Calm, OwnPromises,
+	ParallelRespected, Heard, Apart, Contained, Archived, NeverTwice, OwedVisible, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.

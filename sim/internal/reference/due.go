@@ -69,7 +69,7 @@ func (s *Scheduler) Fire(j *Job, through time.Duration) {
 		} else {
 			madeUp := j.Misfire == scenario.MisfireOnce && skipped < len(causes) &&
 				causes[skipped] == CatchUp && !s.held(j, j.overdue[skipped])
-			s.skipDue(j, skipped, !madeUp && !s.held(j, j.overdue[0]))
+			s.skipDue(j, skipped, s.held(j, j.overdue[0]), madeUp)
 		}
 		causes = causes[max(skipped, 1):]
 	}
@@ -135,13 +135,16 @@ func (s *Scheduler) fire(j *Job, cause Cause) *Run {
 	return r
 }
 
-// skipDue skips the oldest n overdue times, and reports them if they count as missed. That is not an end of a run, so
-// nothing follows from it.
-func (s *Scheduler) skipDue(j *Job, n int, missed bool) {
+// skipDue skips the oldest n overdue times, and reports them as missed unless a pause has held them or a later one
+// makes up for them. That is not an end of a run, so no job follows it.
+func (s *Scheduler) skipDue(j *Job, n int, held, madeUp bool) {
 	r := s.create(j, Run{Cause: Scheduled, Due: j.overdue[0], Through: j.overdue[n-1]})
+	if !held {
+		s.leaveDates(r, j.overdue[:n])
+	}
 	j.overdue = j.overdue[n:]
 	j.decided = r.Through
-	if missed && !j.Elsewhere {
+	if !held && !madeUp && !j.Elsewhere {
 		s.reportMissed(r)
 	}
 	s.close(r, Skipped, "")
@@ -152,7 +155,7 @@ func (s *Scheduler) skipDue(j *Job, n int, missed bool) {
 func (s *Scheduler) decideAll(j *Job, keep bool) {
 	s.Fire(j, s.Now)
 	if held := s.held(j, s.Now); len(j.overdue) > 0 && !(keep && held) {
-		s.skipDue(j, len(j.overdue), !held)
+		s.skipDue(j, len(j.overdue), held, false)
 	}
 }
 

@@ -87,7 +87,7 @@ func (s *Scheduler) kept(j *Job, p promise) bool {
 	if p.triggered {
 		return j.succeeded != 0 && j.succeeded >= p.due
 	}
-	return j.ends[p.date] != nil && j.ends[p.date].Outcome == Succeeded && !s.unsettled(j, p)
+	return j.succeededOn(p.date) && !s.unsettled(j, p)
 }
 
 // unsettled reports whether a run for the date of a promise is open or to come, in a job or before it in its chain.
@@ -130,6 +130,7 @@ func (s *Scheduler) ReportLate(j *Job, date string, by time.Duration) error {
 	}
 	j.settled = append(j.settled, date)
 	j.trouble.any = true
+	j.trouble.late = date
 	wanted := j.NotifyOn != scenario.NotifyNever
 	s.notify("late", j, nil, j.wantsAlerts() || (j.NotifyOn != "" && wanted), wanted)
 	return nil

@@ -16,12 +16,15 @@ type Notice struct {
 	At   time.Duration
 }
 
-// trouble is what has gone wrong with a job since its last success.
+// trouble is what has gone wrong with a job since its last recovery.
 type trouble struct {
 	any    bool
-	missed time.Duration // when that was last reported; 0: not since the last success
+	missed time.Duration // when that was last reported; 0: not since the last recovery
+	undone []undone
+	late   string // the date that it was last reported as late for, until that has ended
 
-	successes int // attempts, or runs if they fan out
+	done      string // the latest date of a success without values of its own
+	successes int    // attempts, or runs if they fan out
 	longest   time.Duration
 }
 
@@ -50,15 +53,16 @@ func (s *Scheduler) notifyStart(r *Run) {
 	s.notify("before", r.Job, r, r.Def.NotifyBefore && r.Def.wantsAll(), r.Def.wantsAll())
 }
 
-// notifyEnd reports an end. The first success after any trouble is the recovery, unless another run is still slow,
-// or it is of a backfill.
-func (s *Scheduler) notifyEnd(r *Run) {
+// notifyEnd reports an end. The first success after any trouble that leaves nothing undone, late or slow is the
+// recovery. One of a backfill must have settled something itself.
+func (s *Scheduler) notifyEnd(r *Run, settled bool) {
 	if r.Outcome == Skipped {
 		return
 	}
 	t, v := &r.Job.trouble, r.Def
 	latest := !s.outdated(r)
-	recovery := latest && r.Outcome == Succeeded && r.backfill == nil && t.any &&
+	recovery := latest && r.Outcome == Succeeded && (r.backfill == nil || settled) &&
+		t.any && len(t.undone) == 0 && t.late == "" &&
 		!slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow && o.former == Open })
 	t.any = (t.any && !recovery) || (latest && r.failed())
 	if recovery {

@@ -43,6 +43,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	s.Closed = append(s.Closed, r)
 	s.open = without(s.open, r)
 	j.open = without(j.open, r)
+	settled := s.trackWork(r)
 	if r.Through != 0 {
 		return
 	}
@@ -66,7 +67,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 		}
 	}
 	s.countFailure(r)
-	s.notifyEnd(r)
+	s.notifyEnd(r, settled)
 	r.counts = !j.deleted && !cancelledBackfill
 	s.continueChain(r)
 	s.keepPromises()

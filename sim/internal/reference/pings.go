@@ -76,9 +76,10 @@ func (s *Scheduler) repeats(j *Job, p Ping, open *Run) bool {
 	})
 }
 
-// ClearHistory forgets the runs of a job that have ended.
+// ClearHistory forgets the runs of a job that have ended, and the work that they have left undone.
 func (s *Scheduler) ClearHistory(j *Job) {
 	j.history = nil
+	j.trouble.undone = nil
 	j.cleared = len(s.Closed)
 }
 

@@ -127,6 +127,10 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 	case *orrerypb.Request_Repair:
 		verb := map[bool]string{false: "retry", true: "done"}[b.Repair.GetDone()]
 		return post(fmt.Sprintf("/v1/executions/%d/%s", b.Repair.GetExecution(), verb), b.Repair.GetResults())
+	case *orrerypb.Request_Dismiss:
+		if d := b.Dismiss; d.GetExecution() == 0 && d.GetDate() == 0 {
+			return Question{Method: "POST", Path: pathOf(d.GetJob()) + "/dismiss", read: parseEmpty}, nil
+		}
 	case *orrerypb.Request_Release:
 		return post(fmt.Sprintf("/v1/executions/%d/release", b.Release.GetExecution()), nil)
 	case *orrerypb.Request_WriteNamed:

@@ -1,0 +1,212 @@
+package promise
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// This file derives from the ends of executions which work is undone.
+
+// backlog is what keeps a job from recovering.
+type backlog struct {
+	undone    []*undone
+	most      int                  // of them at once
+	late      orrery.Date          // that it was last reported as late for, until that has ended; 0: none
+	succeeded map[orrery.Date]bool // the latest run for a date has
+	done      orrery.Date          // the latest of a success without values of its own
+	partial   bool                 // there may be more, from before the history
+}
+
+// undone is work that a job has not done; it never changes. Each piece of owed work has one. Other executions share one
+// for their failures, and one for their misses.
+type undone struct {
+	task
+	x      *execution // the latest for it
+	at     time.Duration
+	owed   bool
+	missed bool // no run has failed at it
+	former bool // from before owedFrom
+}
+
+// shares reports whether a job keeps only one of two.
+func (u *undone) shares(o *undone) bool {
+	if u.owed {
+		return o.owed && o.task == u.task
+	}
+	return !o.owed && o.missed == u.missed
+}
+
+// continuedBy reports whether an execution is the one that has left the work, or its repair.
+func (u *undone) continuedBy(x *execution) bool { return u.x == x || u.x == x.repairs }
+
+// doneBy reports whether a success does the work, or makes it needless. cause is the one that it has ended with.
+func (u *undone) doneBy(x *execution, cause orrery.CauseKind) bool {
+	switch {
+	case u.continuedBy(x):
+		return true
+	case x.formerEnds != nil && x.id < u.x.id:
+		return false
+	case u.former:
+		return !x.ofBackfill()
+	case x.task == u.task:
+		return true
+	case u.owed, x.subject != "", x.ownDate:
+		return false
+	}
+	return x.day > u.day || x.day == 0 || (cause == orrery.CauseScheduled && x.id > u.x.id)
+}
+
+// trackWork notes what an execution that has just ended has done, or leaves undone.
+func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
+	b, ran := &x.job.backlog, x.outcome != orrery.OutcomeSkipped && !x.dropped
+	left := &undone{task: x.task, x: x, at: r.at, owed: x.owed, missed: !isFailure(x.outcome), former: r.raised < owedFrom}
+	if left.former && ran {
+		b.undone = nil // only the latest run counted
+	}
+	i := slices.IndexFunc(b.undone, func(u *undone) bool { return u.continuedBy(x) })
+	x.settled = false
+	switch {
+	case x.job.deleted.happened():
+		b.undone = nil
+	case x.gaveWay():
+	case x.unknown, r.predatesHistory(x): // it may be for any work of its date
+		b.partial = true
+		b.remove(func(u *undone) bool { return !u.owed || u.day == orrery.Date(end.GetDate()) })
+	case x.outcome == orrery.OutcomeSucceeded:
+		x.settled = !left.former && b.settle(x, orrery.CauseKind(end.GetCause()))
+	case i >= 0:
+		left.missed = left.missed && b.undone[i].missed
+		b.undone = slices.Delete(b.undone, i, i+1)
+		b.leave(left)
+	case x.formerEnds != nil: // its first end was dealt with
+	case isFailure(x.outcome), x.missed.happened() && x.outcome == orrery.OutcomeSkipped, r.wasDropped(x):
+		b.leave(left)
+	}
+	if ran {
+		b.noteEnd(orrery.Date(end.GetDate()), x.outcome)
+	}
+}
+
+func (b *backlog) noteEnd(date orrery.Date, outcome orrery.Outcome) {
+	if b.succeeded == nil {
+		b.succeeded = map[orrery.Date]bool{}
+	}
+	b.succeeded[date] = outcome == orrery.OutcomeSucceeded
+}
+
+// succeededOn reports whether the latest run of a job for a date has succeeded, and not only runs with values of
+// their own have got that far.
+func (j *job) succeededOn(date orrery.Date) bool {
+	if date > max(j.backlog.done, orrery.Date(j.initial.GetDoneDate())) {
+		return false
+	}
+	if has, known := j.backlog.succeeded[date]; known {
+		return has
+	}
+	return store.EndOn(j.initial.GetEnds(), date) == orrery.OutcomeSucceeded
+}
+
+// wasDropped reports whether the scheduler itself has ended an execution whose work is still owed.
+func (r *reader) wasDropped(x *execution) bool {
+	if !x.owed || (x.subject == "" && !x.ownDate && x.job.succeededOn(x.day)) {
+		return false
+	}
+	switch x.reason {
+	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp:
+		return true
+	case orrery.ReasonDisabled:
+		return x.subject != "" || r.isDated(x.job)
+	}
+	return false
+}
+
+// trackGap notes what a span of skipped due times leaves undone: a miss if it was reported, and each of its dates if
+// those count.
+func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
+	gap := &execution{id: orrery.ExecutionID(skip.GetExecution()), job: j}
+	if n := len(r.gaps); n > 0 && r.gaps[n-1].id == gap.id {
+		j.backlog.leave(&undone{x: gap, at: r.at, missed: true, former: r.raised < owedFrom})
+	}
+	inPause := skip.GetName() != ""
+	if r.raised < owedFrom || inPause || !r.isDated(j) || j.current().def.Elsewhere() {
+		return
+	}
+	o, err := r.oracleOf(j.current())
+	if err != nil {
+		j.backlog.partial = true
+		return
+	}
+	for _, date := range o.datesOf(skip.GetDueNs(), skip.GetSkippedToNs()) {
+		if !j.succeededOn(date) && !j.backlog.owes(date) {
+			j.backlog.leave(&undone{task: task{day: date}, x: gap, at: r.at, owed: true, missed: true})
+		}
+	}
+}
+
+// datesOf returns the dates of the due times from one to another, as far as they are owed: for 62 days.
+func (o *oracle) datesOf(first, last int64) (dates []orrery.Date) {
+	const days = 62
+	const step = int64(15 * time.Minute) // in every zone, a date begins at a multiple of it
+	latest := o.dateFor(last)
+	for due := max(first, last-(days+1)*dayNanos); due != 0 && due < last; due = o.next(due - due%step + step - 1) {
+		if date := o.dateFor(due); date > latest-days {
+			dates = append(dates, date)
+		}
+	}
+	return slices.Compact(append(dates, latest))
+}
+
+// owes reports whether the regular work for a date is undone.
+func (b *backlog) owes(date orrery.Date) bool {
+	return slices.ContainsFunc(b.undone, func(u *undone) bool { return u.owed && u.task == task{day: date} })
+}
+
+func (b *backlog) remove(match func(*undone) bool) { b.undone = slices.DeleteFunc(b.undone, match) }
+
+// leave adds undone work. A failure outranks a miss, and the repair of an earlier date.
+func (b *backlog) leave(u *undone) {
+	if !u.owed && !u.missed {
+		b.remove(func(o *undone) bool { return !o.owed && o.missed })
+	}
+	switch i := slices.IndexFunc(b.undone, u.shares); {
+	case i < 0:
+		b.undone = append(b.undone, u)
+		b.most = max(b.most, len(b.undone))
+	case u.missed && !b.undone[i].missed:
+	case u.x.cause == orrery.CauseRepair && u.day < b.undone[i].day:
+	default:
+		b.undone[i] = u
+	}
+}
+
+// settle ends the undone work and the lateness that a success ends, and reports whether there was any.
+func (b *backlog) settle(x *execution, cause orrery.CauseKind) bool {
+	if x.subject == "" {
+		b.done = max(b.done, x.day)
+	}
+	before := len(b.undone)
+	b.remove(func(u *undone) bool { return u.doneBy(x, cause) })
+	reaches := x.day == b.late || (x.day > b.late && !x.ownDate)
+	if b.late != 0 && reaches && !b.owes(b.late) {
+		b.late = 0
+		return true
+	}
+	return len(b.undone) < before
+}
+
+// reasonDismissed marks an acknowledgement that is a dismissal.
+const reasonDismissed = "dismissed"
+
+// dismiss lets the work of an execution and a date go, with the lateness that is about it. 0 stands for any.
+func (b *backlog) dismiss(id orrery.ExecutionID, date orrery.Date) {
+	owed := b.owes(b.late)
+	b.remove(func(u *undone) bool { return cmp.Or(id, u.x.id) == u.x.id && cmp.Or(date, u.day) == u.day })
+	if (owed && !b.owes(b.late)) || (id == 0 && cmp.Or(date, b.late) == b.late) {
+		b.late = 0
+	}
+}
