@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
@@ -65,6 +67,9 @@ func (r *run) check() error {
 		}
 		for i, x := range kept {
 			r.ids[x] = executions[i].Group
+		}
+		if err := r.checkAttention(r.model.jobs[name]); err != nil {
+			return err
 		}
 		var bookings []struct{ Key string }
 		if err := r.read("/v1/jobs/"+name+"/bookings", &bookings); err != nil {
@@ -183,9 +188,9 @@ func shrink(all []step) []step {
 }
 
 // try compares the world of a seed with the model, and fails with a minimal list of calls.
-func try(t *testing.T, seed int) {
+func try(t *testing.T, from *rapid.Generator[[]step], seed int) {
 	t.Helper()
-	all := steps.Example(seed)
+	all := from.Example(seed)
 	if _, err := compare(all); err != nil {
 		r, err := compare(shrink(all))
 		t.Fatalf("seed %d: %v\nafter\n%s", seed, err, strings.Join(r.calls, "\n"))
@@ -195,17 +200,17 @@ func try(t *testing.T, seed int) {
 // The API behaves as documented for any sequence of calls.
 func TestAPIMatchesModel(t *testing.T) {
 	for seed := range 100 {
-		try(t, seed)
+		try(t, steps, seed)
 	}
-	try(t, 307874) // a list releases a run of one job, and adds a job after it
-	try(t, 326386) // a write is more than an hour old
+	try(t, plainSteps, 307874) // a list releases a run of one job, and adds a job after it
+	try(t, plainSteps, 326386) // a write is more than an hour old
 }
 
 // The model notices rules that are broken on purpose.
 func TestModelDetectsBrokenRules(t *testing.T) {
 	for _, knob := range []string{
 		"no-overlap-check", "forget-requests", "ephemeral-goes-on",
-		"successes-push-failure", "ignore-writes-paused", "forget-outbox",
+		"successes-push-failure", "ignore-writes-paused", "forget-outbox", "any-success-settles", "chain-forgets-owed",
 	} {
 		t.Run(knob, func(t *testing.T) {
 			for seed := range 200 {
@@ -224,7 +229,7 @@ func TestCampaign(t *testing.T) {
 	seed := *from
 	defer func() { t.Logf("%d calls, seeds %d to %d", calls, *from, seed) }()
 	for end := time.Now().Add(*campaign); ; seed++ {
-		try(t, seed)
+		try(t, steps, seed)
 		if time.Now().After(end) {
 			return
 		}

@@ -20,6 +20,7 @@ import (
 type step struct {
 	Do   string
 	Name string
+	Date string // of a run; "": today
 	Def  definition
 	List map[string]definition // of apply and restore
 	Yes  bool                  // prune; force; the process succeeds
@@ -63,7 +64,7 @@ var definitions = rapid.Custom(func(t *rapid.T) definition {
 	return def
 })
 
-var steps = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
+var plainSteps = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 	s := step{
 		Do: rapid.SampledFrom([]string{
 			"", "put", "put", "put", "run", "run", "run", "run", "delete",
@@ -115,6 +116,7 @@ type written struct {
 
 func newRun(knobs ...string) *run {
 	r := &run{world: newWorld(knobs...), model: newModel(), ids: map[*execution]uint64{}}
+	r.model.start = r.world.start
 	r.model.now = r.world.now
 	return r
 }
@@ -203,7 +205,7 @@ func (d definition) body(name string) map[string]any {
 	if d.Every > 0 {
 		job["schedule"] = "@every " + d.Every.String()
 	}
-	if d.Calendar || d.WaitFor != nil {
+	if d.forPreviousDate() {
 		job["schedule"] = "0 0 0 1 6 * 2150"
 		job["for_date"] = "previous"
 		job["finish_by"] = "07:00"
@@ -280,15 +282,9 @@ func (r *run) do(s step) error {
 		_, err := r.write("DELETE", path, "", status(done, 200, 404))
 		return err
 	case "run":
-		var x *execution
-		if j != nil {
-			x = m.run(j, "manual", nil)
-		}
-		answer, err := r.write("POST", path+"/run", "", status(j != nil, 200, 404))
-		if err == nil && x != nil {
-			r.ids[x], err = strconv.ParseUint(answer.Header().Get("X-Orrery-Execution"), 10, 64)
-		}
-		return err
+		return r.runByHand(j, s)
+	case "dismiss":
+		return r.dismiss(j, s)
 	case "enable", "disable", "toggle":
 		if j != nil {
 			if to := s.Do == "disable" || (s.Do == "toggle" && !j.def.Disabled); to != j.def.Disabled {

@@ -22,8 +22,9 @@ type model struct {
 	// A job was to run twice at once, which is a race, or to catch up twice: the sequence ends there.
 	unsure bool
 
-	last int // execution
-	now  time.Duration
+	last  int // execution
+	start time.Time
+	now   time.Duration
 }
 
 // definition is a test's description of a job.
@@ -50,7 +51,7 @@ type need struct{ Job, On string }
 type job struct {
 	name     string
 	created  time.Duration
-	missed   int // due times since the schedule was paused
+	missed   []work // of the due times since the schedule was paused
 	def      definition
 	version  int
 	over     bool // ephemeral and done, and needed by others
@@ -62,6 +63,11 @@ type job struct {
 	status   string
 	lastFail *execution
 	booked   map[string]bool // keys of bookings for the distant future
+
+	ends   map[string]string // the latest outcome for each date
+	done   string            // the latest date of a success without a value
+	undone map[work]undone
+	gaps   map[work]bool // of due times that were skipped together; whether they are owed depends on the kind of pause
 }
 
 type execution struct {
@@ -71,11 +77,17 @@ type execution struct {
 	cause   string
 	state   string // held, waiting, running, or the outcome
 	tree    *tree
+	owed    bool
+	aside   bool // it is beyond the limit of the history
 	dropped bool
 }
 
 // tree is an execution with all that ran after it.
 type tree struct {
+	work    work
+	owed    bool
+	ownDate bool
+	given   bool // its root was given a value
 	open    int
 	ended   []*execution
 	decided map[*job]bool
@@ -201,19 +213,24 @@ func (m *model) write(name string, def definition) { m.review(m.define(name, def
 func (m *model) define(name string, def definition) *job {
 	j := m.jobs[name]
 	if j == nil {
-		j = &job{name: name, created: m.now, booked: map[string]bool{}}
+		j = &job{
+			name: name, created: m.now, booked: map[string]bool{},
+			ends: map[string]string{}, undone: map[work]undone{}, gaps: map[work]bool{},
+		}
 		m.jobs[name] = j
 	}
-	if keeps := m.named[pausePath(name)] > 0 && def.Every == j.def.Every && !def.Disabled; j.missed > 0 && !keeps {
-		j.missed = 0
+	if keeps := m.named[pausePath(name)] > 0 && def.Every == j.def.Every && !def.Disabled; j.missed != nil && !keeps {
 		m.skip(j)
+		j.missed = nil
 		j.kept() // by the history that the job had
 	}
 	was := j.def
 	j.def = def
 	j.version++
 	for _, x := range j.unstarted() {
-		x.def = def
+		if def.Param || x.cause != "manual" || !x.tree.given { // else its value would not fit
+			x.def = def
+		}
 	}
 	j.over = j.over && def.Ephemeral && def.Command == was.Command && def.Secret == was.Secret &&
 		slices.Equal(def.Needs, was.Needs) && def.Any == was.Any && def.Every == was.Every
@@ -243,10 +260,10 @@ func (m *model) pass(until time.Duration) {
 			switch j := m.jobs[name]; {
 			case j == nil:
 			case m.holds(name):
-				j.missed = j.missed + 1
+				j.missed = append(j.missed, work{date: m.today(j)})
 				m.latest = m.now
 			default:
-				m.run(j, "scheduled", nil)
+				m.run(j, "scheduled", m.newTree(j, work{date: m.today(j)}))
 			}
 		}
 	}
@@ -257,21 +274,25 @@ func (m *model) catchUp() {
 	m.reviewAll()
 	for _, name := range slices.DeleteFunc(m.names(), m.holds) {
 		j := m.jobs[name]
-		if j.missed > 1 {
+		if len(j.missed) > 1 {
 			m.skip(j)
 		}
-		if j.missed > 0 {
-			j.missed = 0
+		if j.missed != nil {
+			latest := j.missed[len(j.missed)-1]
+			j.missed = nil
 			// They alternate.
 			m.unsure = m.unsure ||
 				slices.ContainsFunc(j.open("running"), func(x *execution) bool { return x.cause == "catch_up" })
-			m.run(j, "catch_up", nil)
+			m.run(j, "catch_up", m.newTree(j, latest))
 		}
 	}
 }
 
 // skip records that missed due times are skipped.
 func (m *model) skip(j *job) {
+	for _, w := range j.missed {
+		j.gaps[w] = true
+	}
 	m.last++
 	j.runs = append(j.runs, &execution{
 		id:    m.last,
@@ -361,18 +382,17 @@ func (j *job) open(state string) (all []*execution) {
 
 // run runs a job for a cause, as its overlap policy says.
 func (m *model) run(j *job, cause string, t *tree) *execution {
-	if t == nil {
-		t = &tree{decided: map[*job]bool{}}
-	}
 	if cause == "chain" {
 		m.unsure = m.unsure || (m.begun[j] && (j.def.Overlap != "allow" || j.def.Ephemeral))
 		m.begun[j] = true
 	}
 	m.last++
-	x := &execution{id: m.last, job: j, def: j.def, cause: cause, tree: t}
+	x := &execution{id: m.last, job: j, def: j.def, cause: cause, tree: t, owed: t.owed || m.isDated(j.name)}
 	j.runs = append(j.runs, x)
 	t.open++
 	switch {
+	case cause == "chain" && j.def.Disabled && (t.work.value != "" || m.isDated(j.name)):
+		m.drop(x, "skipped")
 	case cause == "chain" && (j.deleted || j.def.Disabled || j.over):
 		m.end(x, "skipped")
 	case m.mustHold(x):
@@ -394,15 +414,17 @@ func (m *model) enter(x *execution) {
 	switch {
 	case overlap == "allow" || len(running) == 0:
 		m.begin(x)
-	case overlap == "skip", overlap == "queue" && len(waiting) > 0:
-		m.end(x, "skipped")
+	case overlap == "skip" && x.keepsTurn() && !slices.ContainsFunc(slices.Concat(running, waiting), x.sameWork):
+		x.state = "waiting"
+	case overlap == "skip", overlap == "queue" && len(x.rivals(waiting)) > 0:
+		m.drop(x, "skipped")
 	case overlap == "replace":
 		x.state = "waiting"
-		for _, other := range waiting {
-			m.end(other, "skipped")
+		for _, other := range x.rivals(waiting) {
+			m.drop(other, "skipped")
 		}
-		for _, other := range running {
-			m.end(other, "cancelled")
+		for _, other := range x.rivals(running) {
+			m.drop(other, "cancelled")
 		}
 	default:
 		x.state = "waiting"
@@ -436,6 +458,7 @@ func (m *model) end(x *execution, outcome string) {
 	case "skipped":
 		j.skips++
 	}
+	j.trackWork(x)
 	m.follow(x)
 	if outcome == "succeeded" && j.def.Ephemeral && !j.deleted &&
 		x.def.Command == j.def.Command && x.def.Secret == j.def.Secret {
@@ -522,28 +545,23 @@ func matches(n need, x *execution) bool {
 const defaultHistory = 100
 
 // kept returns the executions in a job's history, latest first: all open ones, the latest finished ones and the
-// latest failure, plus as many skips, but at most twenty.
+// latest failure, plus as many skips, but at most twenty, and those whose owed work is undone.
 func (j *job) kept() (all []*execution) {
 	ended, skipped := 0, 0
 	for _, x := range slices.Backward(j.runs) {
 		switch {
-		case x.dropped:
-		case x.state == "running" || x.unstarted():
-			all = append(all, x)
+		case x.dropped, x.aside, x.state == "running", x.unstarted():
 		case x.state == "skipped":
 			skipped++
-			if skipped <= min(j.def.History, 20) {
-				all = append(all, x)
-			} else {
-				x.dropped = true
-			}
+			x.aside = skipped > min(j.def.History, 20)
+			x.dropped = x.aside && !x.isUndone()
 		default:
 			ended++
-			if ended <= j.def.History || x == j.lastFail {
-				all = append(all, x)
-			} else {
-				x.dropped = true
-			}
+			x.aside = ended > j.def.History && x != j.lastFail
+		}
+		x.dropped = x.dropped || (x.aside && !x.isUndone() && j.def.History != defaultHistory)
+		if !x.dropped {
+			all = append(all, x)
 		}
 	}
 	return all
@@ -560,6 +578,8 @@ func (j *job) clear() {
 	j.skips = 0
 	j.status = ""
 	j.lastFail = nil
+	clear(j.undone)
+	clear(j.gaps)
 }
 
 func (x *execution) String() string {
