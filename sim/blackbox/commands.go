@@ -56,6 +56,8 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 		j.ref.CancelBooking(j.jobs[a.GetUid()], body.CancelBooking.GetKey())
 	case *orrerypb.Command_ClearHistory:
 		j.ref.ClearHistory(j.jobs[a.GetUid()])
+	case *orrerypb.Command_Dismiss:
+		j.ref.Dismiss(j.jobs[a.GetUid()], j.runs[body.Dismiss.GetExecution()], dateOf(body.Dismiss.GetDate()))
 	case *orrerypb.Command_Ping:
 		r, delayed := body.Ping.GetRequest(), !j.steady && body.Ping.GetDecision().GetDueNs() <= c.GetAtNs()
 		j.ref.Ping(j.jobs[body.Ping.GetBase().GetUid()], reference.Ping{

@@ -79,6 +79,8 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 		r.Body = &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: s.Job, Flip: true}}
 	case scenario.StepClear:
 		r.Body = &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: s.Job}}
+	case scenario.StepDismiss:
+		r.Body = &orrerypb.Request_Dismiss{Dismiss: &orrerypb.Dismiss{Job: s.Job}}
 	case scenario.StepDelete:
 		r.Body = &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: s.Job}}
 	case scenario.StepPauseScheduler, scenario.StepResumeScheduler:
