@@ -73,18 +73,18 @@ func (in *inspection) needsNobody(j *orrerypb.JobState, all []*orrerypb.Undone) 
 		}
 		return len(open) < maxInspected*len(all)
 	})
-	var unplaced uint64
+	var unplaced *orrerypb.ExecutionRecord // waits reports it
 	if !j.Disabled && lazy.unplaced() {
-		unplaced = slices.Max(pastIDs(in.t, j.Uid)) // waits reports it
+		unplaced = loadExecution(in.t, slices.Max(pastIDs(in.t, j.Uid)))
 	}
 	return func(u *orrerypb.Undone) bool {
 		switch {
 		case open[u.Execution]: // its member has come back with it
 			return true
 		case u.Owed:
-			return u.Missed && (underWay[workOf(u)] || (unplaced != 0 && u.Execution == unplaced))
+			return u.Missed && (underWay[workOf(u)] || (unplaced.GetOwed() && u.Execution == unplaced.Id))
 		case u.Missed:
-			return j.Disabled || unplaced != 0 || dated[u.Execution] || lazy.runsNow()
+			return j.Disabled || unplaced != nil || dated[u.Execution] || lazy.runsNow()
 		}
 		return j.Disabled
 	}

@@ -35,7 +35,11 @@ func (r *Reporter) Dismiss(c *gateway.Client, job string, request api.Dismiss) (
 	if err := c.Unless(cmp.Or(invalidID, invalidDate)).Dismiss(command); err != nil {
 		return nil, err
 	}
-	return r.Attention(c, job)
+	left, err := r.Attention(c, job)
+	if orrery.CodeOf(err) == orrery.NotFound { // it was deleted before a repetition of the request
+		return []api.Attention{}, nil
+	}
+	return left, err
 }
 
 // addWork adds to an entry which work it is about, also at the start of its cause.
