@@ -112,6 +112,10 @@ func ToParent(w *orrerypb.Parent) orrery.Parent {
 		Cut:          w.GetCut(),
 		Sealed:       w.GetSealed().GetSealed(),
 		ItemsLeftOut: int(w.GetItemsLeftOut()),
+		NoStdout:     w.GetNoStdout(),
+		Exact:        w.GetExact(),
+		Several:      w.GetSeveral(),
+		Partial:      w.GetPartial(),
 	}
 }
 
@@ -119,12 +123,12 @@ func fromHanded(h *orrery.Handed) *orrerypb.Handed {
 	if h == nil {
 		return nil
 	}
-	return &orrerypb.Handed{Output: h.Output, Stdout: h.Stdout, Cut: h.Cut, Sealed: h.Sealed}
+	return &orrerypb.Handed{Output: h.Output, Stdout: h.Stdout, Cut: h.Cut, Sealed: h.Sealed, NoStdout: h.NoStdout}
 }
 
 func toHanded(w *orrerypb.Handed) *orrery.Handed {
 	if w == nil {
 		return nil
 	}
-	return &orrery.Handed{Output: w.Output, Stdout: w.Stdout, Cut: w.Cut, Sealed: w.Sealed}
+	return &orrery.Handed{Output: w.Output, Stdout: w.Stdout, Cut: w.Cut, Sealed: w.Sealed, NoStdout: w.NoStdout}
 }

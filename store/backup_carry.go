@@ -211,9 +211,9 @@ func (c backupTransaction) recordStopped(run openRun, j *job) {
 	x.DueNs = run.DueNs
 	x.Date = run.Date
 	inheritWork(x, run)
-	x.Given = run.Given
-	x.Inherited = run.Inherited
-	x.Parents = run.Parents
+	x.Given = c.fromScope(j, run.Given, run.Scope) // the backup may have the job in another scope
+	x.Inherited = c.inherit(j, run.Inherited)
+	x.Parents = c.receive(j, run.Parents)
 	x.Author = run.Author
 	c.stopAttempts(x, orrery.ReasonRestored)
 }

@@ -108,9 +108,12 @@ func (c backupTransaction) originalOf(seen *orrerypb.ExecutionRecord) *execution
 	if seen.Repairs == 0 {
 		return nil
 	}
-	ids := slices.Concat([]uint64{seen.Repairs, seen.Root}, loadTree(c.Tx, seen.Root).GetBroken(), openIDs(c.Tx, seen.Uid))
-	for _, id := range ids {
-		x := c.execution(id)
+	named := []*execution{c.execution(seen.Repairs), c.execution(seen.Root)}
+	candidates := slices.Concat(named, c.brokenIn(loadTree(c.Tx, seen.Root)))
+	for _, id := range openIDs(c.Tx, seen.Uid) {
+		candidates = append(candidates, c.execution(id))
+	}
+	for _, x := range candidates {
 		if x != nil && x.Uid == seen.Uid && x.Root == seen.Root && x.Id < seen.Id && x.RepairedBy == 0 &&
 			x.Outcome != uint32(orrery.OutcomeSucceeded) {
 			return x

@@ -132,6 +132,7 @@ func (c *transaction) continueRun(x *execution, b *orrerypb.Booking) {
 	default:
 		return
 	}
+	x.Outputs = old.Outputs
 	x.ByMember = old.ByMember
 	x.ByIndex = old.ByIndex
 }

@@ -1,6 +1,9 @@
 package store
 
 import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -30,6 +33,9 @@ func (c *transaction) update(j *job, x *execution) bool {
 		return false
 	}
 	if c.Has(feature.KeptFits) && isUnfit(x, j.def) && !c.Knob("follow-unfit-edit") {
+		return false
+	}
+	if c.Has(feature.CurrentValues) && c.changesSources(x, j.def) {
 		return false
 	}
 	c.leaveLine(x)
@@ -66,4 +72,19 @@ func isUnfit(x *execution, next *Definition) bool {
 		}
 	}
 	return false
+}
+
+// changesSources reports whether an edit would make a chained execution look for values in other jobs than those that
+// it has followed. A job that was renamed is the same.
+func (c *transaction) changesSources(x *execution, next *Definition) bool {
+	if len(x.Parents) == 0 || (len(next.Job.Params) == 0 && next.Job.Each.From == "") {
+		return false
+	}
+	isNew := func(need orrery.Need) bool {
+		parent := c.jobNamed(need.Job)
+		return !slices.ContainsFunc(x.def.Job.Needs, func(was orrery.Need) bool {
+			return was.Job == need.Job || (parent != nil && HadName(parent.JobState, was.Job))
+		})
+	}
+	return len(next.Job.Needs) != len(x.def.Job.Needs) || slices.ContainsFunc(next.Job.Needs, isNew)
 }

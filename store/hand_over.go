@@ -104,8 +104,18 @@ func keepHanded(x *execution, slot *orrerypb.SlotRecord, result *orrerypb.Result
 	}
 }
 
-// takeHanded removes the output that the slots of a closing execution hold, and returns that of all, one after another.
-func (c *transaction) takeHanded(x *execution) *orrerypb.Handed {
+// handedOutput is the output of a closed execution for the jobs after it.
+type handedOutput struct {
+	*orrerypb.Handed // of all slots, one after another
+	stdout           handedStdout
+}
+
+// takeHanded removes the output that the slots of a closing execution hold, and returns it.
+func (c *transaction) takeHanded(x *execution) (all handedOutput) {
+	_, isNeeded := records.FirstID(c.Tx, records.Edges.Of(x.JobName))
+	if isNeeded && c.Has(feature.CurrentValues) {
+		all.stdout = collectStdout(x)
+	}
 	var output, stdout []byte
 	cut := false
 	for _, slot := range x.Slots {
@@ -115,7 +125,7 @@ func (c *transaction) takeHanded(x *execution) *orrerypb.Handed {
 		cut = cut || h.GetCut() || (h == nil && result.GetTruncated())
 		slot.Handed = nil
 		if len(h.GetSealed()) > 0 {
-			slot.Handed = &orrerypb.Handed{Sealed: h.Sealed} // for a repair
+			slot.Handed = &orrerypb.Handed{Sealed: h.Sealed, Cut: c.Has(feature.CurrentValues)} // for a repair
 		}
 	}
 	x.HandOver = nil
@@ -123,7 +133,12 @@ func (c *transaction) takeHanded(x *execution) *orrerypb.Handed {
 		stdout = nil
 	}
 	const most = orrery.MaxChainOutput
-	return &orrerypb.Handed{Output: output[:min(len(output), most)], Stdout: stdout[:min(len(stdout), most)], Cut: cut}
+	all.Handed = &orrerypb.Handed{
+		Output: output[:min(len(output), most)],
+		Stdout: stdout[:min(len(stdout), most)],
+		Cut:    cut,
+	}
+	return all
 }
 
 func firstOf(text, otherwise []byte) []byte {
@@ -134,7 +149,7 @@ func firstOf(text, otherwise []byte) []byte {
 }
 
 // asParent returns the part of an execution that its children see.
-func (c *transaction) asParent(x *execution, handed *orrerypb.Handed) *orrerypb.Parent {
+func (c *transaction) asParent(x *execution, handed handedOutput) *orrerypb.Parent {
 	p := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: x.Outcome, Output: handed.Output}
 	if !c.Has(feature.Values) {
 		return p
@@ -152,6 +167,9 @@ func (c *transaction) asParent(x *execution, handed *orrerypb.Handed) *orrerypb.
 		if sealed := sealedResults(x.ExecutionRecord, p.LeftOut); len(sealed) > 0 {
 			p.Sealed = &orrerypb.Values{Sealed: sealed, Scope: x.Scope}
 		}
+	}
+	if c.Has(feature.CurrentValues) {
+		makeExact(p, x.ExecutionRecord, handed.stdout)
 	}
 	return p
 }

@@ -202,10 +202,17 @@ func (a *checker) checkOutbox() {
 				id,
 			)
 		}
+		for _, x := range tree.Forgotten {
+			a.must(x.Root == tree.Root && loadExecution(a.t, x.Id).GetRoot() != tree.Root,
+				"the tree of %d: execution %d is not forgotten", tree.Root, x.Id)
+		}
+		reachable := len(tree.Forgotten) > 0 && slices.ContainsFunc(tree.Ended, func(p *orrerypb.Parent) bool {
+			return loadExecution(a.t, p.Execution).GetRoot() == tree.Root
+		})
 		if tree.Open == 0 {
 			a.historyBytes += int64(len(records.Encode(tree)))
 		}
-		a.must(tree.Open+uint64(len(tree.Broken)) > 0 && tree.Open == a.trees[tree.Root],
+		a.must((tree.Open > 0 || len(tree.Broken) > 0 || reachable) && tree.Open == a.trees[tree.Root],
 			"the tree of %d counts %d open, and has %d", tree.Root, tree.Open, a.trees[tree.Root])
 		delete(a.trees, tree.Root)
 	}

@@ -120,6 +120,14 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"repair-runs-twice": {
 			"raise-version 6\n put a\n put b needs=a:always\n run a\n work 1 fail\n chain 1 b\n mark-done 1", script,
 		},
+		"repair-keeps-values": {
+			"raise-version 8\n put a params=n:1\n put b needs=a params=n:0\n run a\n work 1 fail\n put a params=n:2\n retry 1\n work 2 ok\n chain 2 b\n values 3",
+			script,
+		},
+		"tree-forgets-failures": {
+			"raise-version 8\n put a\n put b needs=a history=1\n run a\n work 1 ok\n chain 1 b\n work 2 fail\n run b\n work 3 fail\n retry 1",
+			script,
+		},
 		"never-pause-after": {
 			"raise-version 6\n put a pause_after=1 next=10s\n fire a fires=10s\n work 1 fail", script,
 		},

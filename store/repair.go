@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -11,7 +12,7 @@ import (
 
 // A repair is a new execution in the place of one that did not succeed. It joins the old one's tree,
 // where its end replaces the old end, so the jobs that waited for a success follow. A closed tree
-// is kept for that as long as the history has one of its unsuccessful executions.
+// is kept for that as long as the history has one of its unsuccessful executions, or one that they followed.
 
 var repairCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Repair]{
 	Since: feature.Values,
@@ -121,14 +122,16 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 		return nil
 	}
 	after := c.descendants(c.job(x.Uid), edgeNeeds)[1:]
-	for _, id := range tree.Broken {
-		old := c.execution(id)
+	for _, old := range c.brokenIn(tree) {
 		if slices.Contains(after, old.Uid) &&
 			enabled(c.job(old.Uid).JobState) &&
 			c.Rights.May(orrery.RoleRun, old.Scope) &&
 			c.Rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
 			broken = append(broken, old)
 		}
+	}
+	if c.Has(feature.CurrentValues) {
+		slices.SortFunc(broken, func(a, b *execution) int { return cmp.Compare(a.Id, b.Id) })
 	}
 	return broken
 }
@@ -151,6 +154,7 @@ func (c *transaction) newRepair(old *execution) *execution {
 	x.Members = old.Members
 	x.ByMember = old.ByMember
 	x.Carried = old.Carried
+	x.Outputs = old.Outputs
 	x.Rerun = old.Rerun
 	x.ByIndex = old.ByIndex
 	if len(x.Rerun) > 0 {
@@ -172,6 +176,11 @@ func (c *transaction) newRepair(old *execution) *execution {
 		c.archive(old)
 	}
 	c.reopenTree(old)
+	if c.Has(feature.CurrentValues) {
+		x.Parents = c.receive(c.job(x.Uid), x.Parents) // the job may have moved
+		x.Inherited = c.inherit(c.job(x.Uid), x.Inherited)
+		c.refreshValues(c.treeOf(x.Root), x)
+	}
 	return x
 }
 
@@ -184,6 +193,7 @@ func (c *transaction) reopenTree(old *execution) {
 	tree.Open = tree.Open + 1
 	tree.Repaired = true
 	tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == old.Id })
+	tree.Forgotten = slices.DeleteFunc(tree.Forgotten, func(x *orrerypb.ExecutionRecord) bool { return x.Id == old.Id })
 	c.saveTree(tree)
 }
 
@@ -218,17 +228,10 @@ func (c *transaction) markDone(x, old *execution, command *orrerypb.Repair) {
 	x.Rerun = nil
 	x.Carried = nil
 	x.Results, x.SealedResults = MarkedResults(old.ExecutionRecord, command)
+	if c.Has(feature.CurrentValues) {
+		x.Outputs = nil
+		markPartial(x, old.ExecutionRecord, command.Results)
+	}
 	c.emitCreated(x)
 	c.close(x, orrery.OutcomeSucceeded, orrery.ReasonNone)
-}
-
-// forgetBroken removes an execution that leaves the history from its tree.
-func (c *transaction) forgetBroken(x *execution) {
-	if x.Outcome == uint32(orrery.OutcomeSucceeded) || !c.Has(feature.Values) {
-		return
-	}
-	if tree := loadTree(c.Tx, x.Root); slices.Contains(tree.GetBroken(), x.Id) {
-		tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == x.Id })
-		c.saveTree(tree)
-	}
 }

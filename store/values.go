@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -31,7 +32,13 @@ func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, erro
 	if err := job.Params.CheckDeclared(wire.ToGiven(x.Given)); err != nil || len(job.Params) == 0 {
 		return nil, err
 	}
-	return job.Params.Resolve(wire.ToGiven(x.Given), wire.ToGiven(x.Inherited), neededParents(job, x))
+	parents := neededParents(job, x)
+	values, err := job.Params.Resolve(wire.ToGiven(x.Given), wire.ToGiven(x.Inherited), parents)
+	withheld := slices.Concat(x.Given.GetWithheld(), x.Inherited.GetWithheld())
+	if err := cmp.Or(err, jobs.CheckFallbacks(job, values, parents, withheld)); err != nil {
+		return nil, err
+	}
+	return values, nil
 }
 
 // ValuesOfSlot is like [ValuesOf], and adds the values that an item gives. item may be nil.
@@ -55,13 +62,19 @@ func PositionOf(x *orrerypb.ExecutionRecord, slot int, item *orrerypb.Item) (ind
 	return item.Index, x.Total
 }
 
-// neededParents returns the parents of an execution of a job, in the order of its needs.
+// neededParents returns the parents of an execution of a job, in the order of its needs. Those that an edit has
+// taken out of them come last.
 func neededParents(job *orrery.Job, x *orrerypb.ExecutionRecord) (parents []orrery.Parent) {
 	for _, need := range job.Needs {
 		for _, p := range x.Parents {
 			if p.Job == need.Job {
 				parents = append(parents, wire.ToParent(p))
 			}
+		}
+	}
+	for _, p := range formerParents(job, x.Parents) {
+		if p.Exact {
+			parents = append(parents, wire.ToParent(p))
 		}
 	}
 	return parents
@@ -115,7 +128,7 @@ func RootValues(job *orrery.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
 	if x.Inherited != nil || len(x.Parents) > 0 || len(job.Params) == 0 {
 		return x.Inherited
 	}
-	values := &orrerypb.Values{Plain: map[string]string{}, Sealed: x.Given.GetSealed()}
+	values := &orrerypb.Values{Plain: map[string]string{}, Sealed: x.Given.GetSealed(), Withheld: x.Given.GetWithheld()}
 	for name, param := range job.Params {
 		if param.Default != nil && values.Sealed[name] == nil {
 			values.Plain[name] = *param.Default
@@ -137,10 +150,19 @@ func rootValues(x *execution) *orrerypb.Values {
 
 // inherit returns what a job gets of a root's values.
 func (c *transaction) inherit(j *job, values *orrerypb.Values) *orrerypb.Values {
-	if len(values.GetSealed()) > 0 && !c.s.getsSecretsOf(j, values.Scope) {
-		return &orrerypb.Values{Plain: values.Plain}
+	return c.fromScope(j, values, values.GetScope())
+}
+
+// fromScope returns what a job gets of values that were given in a scope. values may be nil.
+func (c *transaction) fromScope(j *job, values *orrerypb.Values, scope string) *orrerypb.Values {
+	if len(values.GetSealed()) == 0 || c.s.getsSecretsOf(j, scope) {
+		return values
 	}
-	return values
+	plain := &orrerypb.Values{Plain: values.Plain}
+	if c.Has(feature.CurrentValues) {
+		plain.Withheld = append(slices.Sorted(maps.Keys(values.Sealed)), values.Withheld...)
+	}
+	return plain
 }
 
 // ResultsOf returns what a closed execution hands to the jobs after it: the results of its last
@@ -149,7 +171,7 @@ func (c *transaction) inherit(j *job, values *orrerypb.Values) *orrerypb.Values 
 func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut []string) {
 	switch {
 	case x.Marked:
-		return x.Results, nil
+		return x.Results, x.LeftOut
 	case x.ByMember:
 		plain := map[string]map[string]string{}
 		var cut []string

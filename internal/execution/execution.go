@@ -132,6 +132,8 @@ type Handed struct {
 	Stdout []byte            // the end of that stream alone; nil: the same as Output
 	Cut    bool              // that stream was longer
 	Sealed map[string][]byte // by path, the results that are masked, and their masked parts
+
+	NoStdout bool // that stream is empty, although Output is not
 }
 
 // MaxOutputTail is how many bytes of output a record keeps: enough for the error message, and

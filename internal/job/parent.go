@@ -28,9 +28,16 @@ type Parent struct {
 	ItemsLeftOut int // items whose results did not fit
 
 	// See [execution.Handed].
-	Stdout []byte
-	Cut    bool
-	Sealed map[string][]byte
+	Stdout   []byte
+	NoStdout bool
+	Cut      bool
+	Sealed   map[string][]byte
+
+	// Exact is false for a run that ended under release 1.1.0 or earlier. Its result output includes stderr, and it has
+	// neither of the following.
+	Exact   bool
+	Several bool     // Stdout is a JSON object by item or member
+	Partial []string // the results that may lack an item or a member; see UnknownResults
 }
 
 // outputResult is the name of the result with a parent's output.
@@ -63,6 +70,9 @@ func resultAt(param Param, path string, parents []Parent) (v Value, found bool, 
 		if v.Sealed != nil && !param.Secret && (param.Type != ParamText || param.Choices != nil) {
 			problem = errors.New("is secret, so its type cannot be checked; declare the parameter as secret")
 		}
+		if !found && param.From != "" && slices.Contains(p.Partial, UnknownResults) {
+			problem = cmp.Or(problem, errPartialResult)
+		}
 		if problem != nil {
 			problem = fmt.Errorf("from %s %d: %s %w", p.Job, p.Execution, check.Shorten(path), problem)
 		}
@@ -94,13 +104,13 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 		return Value{Sealed: sealed}, true, nil
 	}
 	output := p.Output
-	if path != outputResult && len(p.Stdout) > 0 {
+	if (p.Exact || path != outputResult) && (len(p.Stdout) > 0 || p.NoStdout) {
 		output = p.Stdout
 	}
 	all := map[string]string{
 		"exit_code":  strconv.Itoa(p.ExitCode),
 		"outcome":    p.Outcome.String(),
-		outputResult: strings.ToValidUTF8(strings.TrimRight(string(output), "\r\n"), "\uFFFD"),
+		outputResult: OutputText(output),
 	}
 	maps.Copy(all, p.Results)
 	v.Text, found = valueAt(all, path)
@@ -114,7 +124,11 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 	case written && p.ItemsLeftOut > 0 && (path == name || !found):
 		// A sum over some of the items would be silently wrong.
 		err = fmt.Errorf("lacks %d items, as the results of all may total at most %d bytes; let the items store their results elsewhere", p.ItemsLeftOut, MaxValueBytes)
-	case written, name != outputResult, path == outputResult:
+	case written, name != outputResult:
+		err = p.checkPartial(path, found)
+	case p.Exact:
+		err = p.checkOutput(all[name], path)
+	case path == outputResult:
 	case strings.Contains(v.Text, option.Redacted):
 		err = errMaskedOutput
 	case unreadable && p.Cut && p.Outcome == execution.OutcomeSucceeded:
@@ -146,12 +160,16 @@ func (j Job) pathIn(parent, param string) (path string, named, ok bool) {
 	return j.pathAmongNeeds(parent, j.Params[param].path(param))
 }
 
-func (j Job) pathAmongNeeds(parent, from string) (path string, named, ok bool) {
+func (j Job) neededJobs() []string {
 	jobs := make([]string, len(j.Needs))
 	for i, need := range j.Needs {
 		jobs[i] = need.Job
 	}
-	job, path := inJobs(from, jobs)
+	return jobs
+}
+
+func (j Job) pathAmongNeeds(parent, from string) (path string, named, ok bool) {
+	job, path := inJobs(from, j.neededJobs())
 	return path, job == parent, job == "" || job == parent
 }
 

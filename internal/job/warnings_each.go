@@ -21,8 +21,13 @@ func (j Job) warnEach() (all []string) {
 		return all
 	}
 	first, _, isPath := strings.Cut(e.From, ".")
-	if _, isParam := j.Params[first]; isPath && !isParam && first != "output" && len(j.Needs) > 0 &&
-		!slices.ContainsFunc(j.Needs, func(n Need) bool { return strings.HasPrefix(e.From, n.Job+".") }) {
+	_, isParam := j.Params[first]
+	needed, _ := inJobs(e.From, j.neededJobs())
+	if isParam && needed != "" {
+		all = append(all, fmt.Sprintf("%s.from: reads the parameter %s, not a result of the job %s; rename the parameter",
+			field, first, needed))
+	}
+	if isPath && !isParam && first != "output" && len(j.Needs) > 0 && needed == "" {
 		all = append(all, fmt.Sprintf(
 			"%s.from: %s is not in needs, so runs fail unless %s has a result of that name; add it to needs",
 			field, check.Shorten(first), j.Needs[0].Job,

@@ -28,7 +28,8 @@ func chainOnce(t *checker) {
 func walkChains(t *checker) *chainWalk {
 	w := &chainWalk{
 		checker:       t,
-		parents:       map[*execution][]*execution{},
+		heritages:     map[orrery.ExecutionID]heritage{},
+		currentSince:  t.raised(currentValuesFrom),
 		decided:       map[*execution]bool{},
 		current:       map[orrery.UID]*version{},
 		trees:         map[orrery.ExecutionID]*tree{},
@@ -49,6 +50,9 @@ func walkChains(t *checker) *chainWalk {
 			w.trees[tr.root] = tr
 			tr.open = tr.open + 1
 			tr.repaired = true
+			if old := f.repair.repairs; old != nil && !slices.Contains(tr.chained, f.repair) {
+				w.inherit(tr, f.repair, w.heritages[old.id])
+			}
 		}
 	}
 	return w
@@ -62,8 +66,9 @@ type chainWalk struct {
 	trees         map[orrery.ExecutionID]*tree
 	requiredByKey map[chainKey]*requiredDecision
 	required      []*requiredDecision
-	parents       map[*execution][]*execution // of each child
-	decided       map[*execution]bool         // the children that a decision has created, required or not
+	heritages     map[orrery.ExecutionID]heritage // of each child, and its repairs
+	currentSince  time.Duration                   // see currentValuesFrom
+	decided       map[*execution]bool             // the children that a decision has created, required or not
 }
 
 // tree has the executions that follow from a root execution.
@@ -73,16 +78,18 @@ type tree struct {
 	ended    []*execution
 	decided  []orrery.UID
 	repaired bool
+	chained  []*execution      // those with parents
+	values   map[string]string // of the root
 }
 
 // requiredDecision is a required chain decision.
 type requiredDecision struct {
-	key     chainKey
-	child   *version
-	parents []*execution
-	tree    *tree
-	at      time.Duration
-	taken   *chainDecision // nil: not yet taken
+	key   chainKey
+	child *version
+	heritage
+	tree  *tree
+	at    time.Duration
+	taken *chainDecision // nil: not yet taken
 }
 
 func (w *chainWalk) written(v *version) {
@@ -132,6 +139,9 @@ func (w *chainWalk) closed(x *execution) {
 	}
 	if len(dependents) > 0 {
 		tr.ended = append(tr.ended, x)
+	}
+	if !x.gaveWay() {
+		w.handDown(tr, x)
 	}
 	for _, child := range dependents {
 		if tr.repaired && slices.Contains(tr.decided, child.job.uid) {
@@ -196,7 +206,7 @@ func satisfies(on orrery.NeedOn, outcome orrery.Outcome) bool {
 
 func (w *chainWalk) require(tr *tree, child *version, parent orrery.ExecutionID, parents []*execution) {
 	d := &requiredDecision{
-		key: chainKey{parent, child.job.uid}, child: child, parents: parents, tree: tr,
+		key: chainKey{parent, child.job.uid}, child: child, heritage: w.heritageFor(child.job, tr, parents), tree: tr,
 		at: parents[len(parents)-1].closed.at,
 	}
 	tr.open = tr.open + 1
@@ -227,10 +237,7 @@ func (w *chainWalk) chained(s *chainDecision, p point) {
 		return
 	}
 	d.taken = s
-	w.parents[x] = d.parents
-	for _, former := range x.formerEnds {
-		w.parents[former] = d.parents
-	}
+	w.inherit(d.tree, x, d.heritage)
 	w.checkRefusal(x)
 }
 

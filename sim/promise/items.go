@@ -21,15 +21,6 @@ func (x *execution) fansOut() bool { return x.version != nil && x.version.def.Fa
 
 func (x *execution) hasItems() bool { return x.version != nil && !x.version.def.Each.IsZero() }
 
-// chainParents returns the executions that each chained one ran after.
-func (t *checker) chainParents() map[*execution][]*execution {
-	l := t.ledger()
-	if l.parents == nil {
-		l.parents = walkChains(&checker{History: t.History}).parents
-	}
-	return l.parents
-}
-
 // itemsOf returns the items of an execution by slot, or false if its list is none. A repair has those that
 // had not succeeded.
 func (t *checker) itemsOf(x *execution) (all []item, ok bool) {

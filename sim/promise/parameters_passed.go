@@ -24,12 +24,13 @@ func parametersPassed(t *checker) {
 			continue
 		}
 		t.checks++
-		missing := slices.ContainsFunc(slices.Collect(maps.Keys(x.original().given)), func(name string) bool {
+		missing := slices.ContainsFunc(slices.Collect(maps.Keys(x.givenValues())), func(name string) bool {
 			_, declared := x.version.def.Params[name]
 			return !declared
 		})
 		for name, param := range x.version.def.Params {
 			want, found := t.valueOf(x, name, param)
+			found = found && len(name)+len(want) <= orrery.MaxValueBytes
 			missing = missing || !found || param.Type != orrery.ParamText || param.Choices != nil // it may not fit
 			for _, p := range l.processes[x.id] {
 				got, has := p.Params[name]
@@ -60,24 +61,36 @@ func (x *execution) original() *execution {
 }
 
 func (t *checker) valueOf(x *execution, name string, param orrery.Param) (value string, found bool) {
-	l, parents := t.ledger(), t.chainParents()[x.original()]
-	if value, found = x.original().given[name]; found {
+	def, h := x.version.def, t.heritageOf(x)
+	if value, found = x.givenValues()[name]; found {
 		return value, true
 	}
-	for _, need := range x.version.def.Needs {
-		for _, parent := range parents {
-			value, found = t.results(parent)[strings.TrimPrefix(cmp.Or(param.From, name), need.Job+".")]
-			if found && parent.job.name == need.Job {
-				return value, true
+	isExact := func(parent *execution) bool { return parent.closed.at >= t.raised(currentValuesFrom) }
+	var parents []*execution
+	for _, need := range def.Needs {
+		before := len(parents)
+		for _, parent := range h.parents {
+			if parent.job.name == need.Job {
+				parents = append(parents, parent)
 			}
 		}
+		if len(parents) == before && strings.HasPrefix(param.From, need.Job+".") && def.Join != orrery.JoinAny &&
+			slices.ContainsFunc(h.parents, isExact) {
+			return "", false // the job was added to its needs too late
+		}
 	}
-	if root := l.byID[x.root]; root != nil && root.version != nil && parents != nil {
-		_, declared := root.version.def.Params[name] // an edit may have removed it
-		if value, found = root.given[name]; found && (declared || !root.edited.happened()) {
+	for _, parent := range formerParents(def, h.parents) {
+		if isExact(parent) {
+			parents = append(parents, parent)
+		}
+	}
+	for _, parent := range parents {
+		if value, found = t.results(parent)[strings.TrimPrefix(cmp.Or(param.From, name), parent.job.name+".")]; found {
 			return value, true
 		}
-		param.Default = cmp.Or(root.version.def.Params[name].Default, param.Default)
+	}
+	if value, found = h.values[name]; found {
+		return value, true
 	}
 	if param.Default == nil {
 		return "", false

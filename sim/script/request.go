@@ -275,9 +275,12 @@ func Found(s scenario.Step, r *orrerypb.Response) *orrerypb.Request {
 	if i < 0 {
 		return nil
 	}
-	return &orrerypb.Request{
-		Body: &orrerypb.Request_Repair{
-			Repair: &orrerypb.Repair{Execution: r.GetExecutions()[i].GetId(), Done: s.Done, Results: Values(s.Values)},
-		},
+	old := r.GetExecutions()[i]
+	repair := &orrerypb.Repair{Execution: old.GetId(), Done: s.Done}
+	if s.Done {
+		repair.Results = Values(s.Values)
+	} else if len(s.Values) > 0 {
+		repair.Values = wire.FromGiven(wire.ToGiven(old.GetGiven()).With(orrery.Given{Values: Values(s.Values)}))
 	}
+	return &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: repair}}
 }

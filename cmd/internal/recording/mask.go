@@ -47,6 +47,7 @@ var maskedFields = map[protoreflect.FullName]bool{
 	"orrery.v1.Value.value":                    true,
 	"orrery.v1.Repair.sealed":                  true,
 	"orrery.v1.ExecutionRecord.sealed_results": true,
+	"orrery.v1.ExecutionRecord.outputs":        true,
 }
 
 // maybeSecretFields lists the message fields whose values are masked only if they look like secrets.

@@ -13,6 +13,11 @@ type tree struct {
 	open    int    // runs and follows
 	ended   []*Run // in the order of their ends; a repair takes the place of its original
 	decided []*Job // each job follows at most once
+
+	handing     []*Run            // copies of the ends that count; each stays until the one in its place has ended
+	values      map[string]string // of the root, or of its latest repair
+	corrections []*Run            // the latest repairs of other jobs, if they were given values
+	recalled    []int             // the numbers of the runs whose ends were recalled, as under an earlier release
 }
 
 // Follow is a run that is due because its parents have ended.
@@ -20,8 +25,9 @@ type Follow struct {
 	Job     *Job
 	Parents []*Run // in the order of their ends
 
-	at       time.Duration
-	backfill *Backfill
+	at        time.Duration
+	backfill  *Backfill
+	inherited map[string]string
 }
 
 // Root returns the first run of the chain.
@@ -39,6 +45,7 @@ func (s *Scheduler) continueChain(r *Run) {
 	t.open = t.open - 1
 	if !r.withdrawn() {
 		t.ended = append(t.ended, r)
+		s.handDown(r)
 	}
 	if r.counts {
 		s.decide(r, func(needs int) bool { return needs == 1 })
@@ -56,18 +63,25 @@ func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
 			continue
 		}
 		parents := t.parents(needs)
-		met := len(where(needs, func(n scenario.Need) bool {
-			return slices.ContainsFunc(parents, func(r *Run) bool { return r.Job.Name == n.Job && r.endedAs(n.On) })
-		}))
 		if len(needs) == 1 && needs[0].On == scenario.OnSuccess && !last.fullSuccess() {
 			continue
 		}
-		if met == len(needs) || (met > 0 && j.Schedule.Join == scenario.JoinAny) {
+		if j.satisfiedBy(parents) {
 			t.open = t.open + 1
 			t.decided = append(t.decided, j)
-			s.follows = append(s.follows, &Follow{Job: j, Parents: parents, at: s.Now, backfill: last.backfill})
+			s.follows = append(s.follows, &Follow{
+				Job: j, Parents: parents, at: s.Now, backfill: last.backfill, inherited: s.handedTo(t, j),
+			})
 		}
 	}
+}
+
+// satisfiedBy reports whether a version has needs, and some ends satisfy them.
+func (v *Version) satisfiedBy(parents []*Run) bool {
+	met := len(where(v.Schedule.Needs, func(n scenario.Need) bool {
+		return slices.ContainsFunc(parents, func(r *Run) bool { return r.Job.Name == n.Job && r.endedAs(n.On) })
+	}))
+	return met > 0 && (met == len(v.Schedule.Needs) || v.Schedule.Join == scenario.JoinAny)
 }
 
 // parents returns the runs of a tree that have ended and count for some needs.
@@ -80,6 +94,8 @@ func (s *Scheduler) follow(f *Follow) {
 	j, t := f.Job, f.Parents[0].tree
 	s.follows = without(s.follows, f)
 	r := s.create(j, Run{Cause: Chained, Date: t.root.Date, parents: f.Parents, tree: t, backfill: f.backfill})
+	r.inherited = f.inherited
+	s.refreshValues(r)
 	t.open--
 	if f.backfill != nil {
 		f.backfill.runs = append(f.backfill.runs, r)

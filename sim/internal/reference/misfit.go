@@ -8,8 +8,17 @@ import (
 )
 
 // misfits reports whether another version of its job lacks a parameter that a run has a value for, or requires a new
-// one that no other job can give it.
+// one that no other job can give it, or would look for values in other jobs than those that it has followed.
 func (r *Run) misfits(next *Version) bool {
+	needed := func(v *Version) (jobs []string) {
+		for _, need := range v.Schedule.Needs {
+			jobs = append(jobs, need.Job)
+		}
+		return slices.Sorted(slices.Values(jobs))
+	}
+	if r.parents != nil && (len(next.Params) > 0 || next.Each.From != "") && !slices.Equal(needed(r.Def), needed(next)) {
+		return true
+	}
 	param := func(v *Version, name string) (p scenario.Param, declared bool) {
 		i := slices.IndexFunc(v.Params, func(p scenario.Param) bool { return p.Name == name })
 		if i < 0 {

@@ -38,9 +38,9 @@ func (s *Scheduler) Cancel(r *Run) {
 }
 
 // Repair runs again what did not succeed: the run itself, or else the runs after it. With done, it succeeds without
-// running, and hands on the given results. A repair takes the place of the original in its chain, and
-// uses today's definition.
-func (s *Scheduler) Repair(r *Run, done bool, results map[string]string) {
+// running, and hands on the values as results. Otherwise they replace the given ones, unless they are nil. A repair
+// takes the place of the original in its chain, and uses today's definition.
+func (s *Scheduler) Repair(r *Run, done bool, values map[string]string) {
 	broken := []*Run{r}
 	if r.Outcome == Succeeded {
 		broken = where(r.tree.ended, func(o *Run) bool {
@@ -57,10 +57,13 @@ func (s *Scheduler) Repair(r *Run, done bool, results map[string]string) {
 	for i, repair := range repairs {
 		if done {
 			repair.marks = broken[i]
-			repair.results = results
+			repair.results = values
 			repair.carried = nil
 			s.close(repair, Succeeded, "")
 		} else {
+			if values != nil {
+				repair.given = values
+			}
 			s.admit(repair)
 		}
 	}
@@ -81,6 +84,8 @@ func (s *Scheduler) replace(old *Run) *Run {
 		carried:  slices.Clone(old.carried),
 		Recalled: old.Recalled,
 	})
+	r.inherited = old.inherited
+	s.refreshValues(r)
 	old.repairedBy, old.tree.ended = r, without(old.tree.ended, old)
 	if len(old.Parts) == 0 {
 		r.pinned = old.pinned

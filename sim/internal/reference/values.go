@@ -13,6 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
+// maxValueBytes is the size of the values of a run.
+const maxValueBytes = 4096
+
 // Values returns the parameters of a run. Each is the first of: the value that was given, a result of a parent in the
 // order of needs, the same parameter of the chain's first run, its default. It fails if one has none, or if an edit has
 // removed one that was given.
@@ -22,6 +25,12 @@ func (r *Run) Values() (values map[string]string, err error) {
 	}
 	for _, p := range r.Def.Params {
 		value := r.value(p)
+		if r.given[p.Name] == "" && r.lacksSource(p) {
+			return nil, fmt.Errorf("parameter %s names a job that the run has not followed", p.Name)
+		}
+		if len(p.Name)+len(value) > maxValueBytes {
+			return nil, fmt.Errorf("parameter %s cannot have its whole value", p.Name)
+		}
 		if value == "" {
 			return nil, fmt.Errorf("parameter %s has no value", p.Name)
 		}
@@ -45,24 +54,105 @@ func (v *Version) declared(values map[string]string) map[string]string {
 }
 
 func (r *Run) value(p scenario.Param) string {
-	value := cmp.Or(r.given[p.Name], r.handed(cmp.Or(p.From, p.Name)))
-	root := r.tree.root
-	if r.parents != nil {
-		if i := slices.IndexFunc(root.Def.Params, func(o scenario.Param) bool { return o.Name == p.Name }); i >= 0 {
-			value = cmp.Or(value, root.value(root.Def.Params[i]))
-		}
+	inherited := r.inherited
+	if inherited == nil && r.parents != nil { // it was recalled
+		inherited = r.tree.values
 	}
-	return cmp.Or(value, p.Default)
+	return cmp.Or(r.given[p.Name], r.handed(cmp.Or(p.From, p.Name)), inherited[p.Name], p.Default)
+}
+
+// lacksSource reports whether a parameter names a job that was added to needs too late for a chained run.
+func (r *Run) lacksSource(p scenario.Param) bool {
+	seenEnding := func(o *Run) bool { return !slices.Contains(r.tree.recalled, o.number) }
+	return slices.ContainsFunc(r.parents, seenEnding) && r.Def.Schedule.Join != scenario.JoinAny &&
+		slices.ContainsFunc(r.Def.Schedule.Needs, func(n scenario.Need) bool {
+			return strings.HasPrefix(p.From, n.Job+".") && r.parentsNamed(n.Job) == nil
+		})
+}
+
+func (r *Run) parentsNamed(name string) []*Run {
+	return where(r.parents, func(o *Run) bool { return o.Def.Name == name })
+}
+
+// formerParents returns the parents that an edit has taken out of needs.
+func (r *Run) formerParents() []*Run {
+	return where(r.parents, func(o *Run) bool { return !names(r.Def.Schedule.Needs, o.Job) })
 }
 
 // handed returns the result at a path, of the first parent that has it, or "".
 func (r *Run) handed(path string) (value string) {
+	var parents []*Run
 	for _, need := range r.Def.Schedule.Needs {
-		for _, parent := range where(r.parents, func(o *Run) bool { return o.Def.Name == need.Job }) {
-			value = cmp.Or(value, parent.result(strings.TrimPrefix(path, need.Job+".")))
-		}
+		parents = append(parents, r.parentsNamed(need.Job)...)
+	}
+	for _, parent := range append(parents, r.formerParents()...) {
+		value = cmp.Or(value, parent.result(strings.TrimPrefix(path, parent.Def.Name+".")))
 	}
 	return value
+}
+
+// handDown notes what the end of a run gives to the runs after it. If it replaces another end, those that have not
+// started get it too.
+func (s *Scheduler) handDown(r *Run) {
+	t := r.tree
+	replaces := r.Cause == Repaired || r.former != Open
+	if replaces {
+		t.handing = where(t.handing, func(o *Run) bool { return o.Def.Name != r.Def.Name })
+		t.corrections = where(t.corrections, func(o *Run) bool { return o.Job != r.Job })
+	}
+	if s.recalling {
+		t.recalled = append(t.recalled, r.number)
+	}
+	if r.counts {
+		t.handing = append(t.handing, r.frozen())
+	}
+	if r.parents == nil {
+		t.values = map[string]string{}
+		for _, p := range r.Def.Params {
+			t.values[p.Name] = p.Default
+		}
+		maps.Copy(t.values, r.given)
+	} else if r.given != nil {
+		t.corrections = append(t.corrections, r)
+	}
+	if replaces {
+		for _, waiting := range where(s.open, func(o *Run) bool { return o.tree == t && o.Phase < Started }) {
+			s.refreshValues(waiting)
+		}
+	}
+}
+
+// frozen returns a copy of a run that has ended, which stays as it is if the run is reopened.
+func (r *Run) frozen() *Run {
+	end := *r
+	end.Parts = nil
+	for _, p := range r.Parts {
+		part := *p
+		end.Parts = append(end.Parts, &part)
+	}
+	return &end
+}
+
+// handedTo returns the parameters of a chain's first run, as the repairs of the jobs before j have changed them.
+func (s *Scheduler) handedTo(t *tree, j *Job) map[string]string {
+	values := maps.Clone(t.values)
+	for _, repair := range where(t.corrections, func(o *Run) bool { return o.Job != j && s.runsAfter(j, o.Job) }) {
+		for name, value := range repair.given {
+			if values[name] != "" {
+				values[name] = value
+			}
+		}
+	}
+	return values
+}
+
+// refreshValues gives a chained run the current values of its chain, if that still satisfies its needs.
+func (s *Scheduler) refreshValues(r *Run) {
+	parents := where(r.tree.handing, func(o *Run) bool { return names(r.Def.Schedule.Needs, o.Job) })
+	if r.parents != nil && r.Def.satisfiedBy(parents) {
+		r.parents = append(r.formerParents(), parents...)
+		r.inherited = s.handedTo(r.tree, r.Job)
+	}
 }
 
 // Values returns the parameters of a part: those of its run, and its item.

@@ -47,10 +47,11 @@ func (p *process) setOutput(t *spool.Tail, truncated bool) {
 	output, _ := t.Show(p.failure, orrery.MaxChainOutput)
 	stdout, cut := stream.Show("", orrery.MaxChainOutput)
 	p.result.Handed = &orrery.Handed{
-		Output: unlessSame(output, p.result.Output),
-		Stdout: unlessSame(stdout, output),
-		Cut:    cut,
-		Sealed: p.result.Handed.Sealed,
+		Output:   unlessSame(output, p.result.Output),
+		Stdout:   unlessSame(stdout, output),
+		NoStdout: len(stdout) == 0 && len(output) > 0,
+		Cut:      cut,
+		Sealed:   p.result.Handed.Sealed,
 	}
 }
 

@@ -75,6 +75,12 @@ func prepareResults(
 		Outcome:   orrery.OutcomeSucceeded,
 	}
 	parent.Results, parent.Sealed = store.MarkedResults(old, r)
+	former, leftOut := store.ResultsOf(old)
+	for name := range former {
+		if _, given := r.Results[name]; !given && len(leftOut) > 0 {
+			parent.Partial = append(parent.Partial, name)
+		}
+	}
 	var secret []string
 	for _, name := range view.GetDependents() {
 		next, err := c.PeekJob(name)

@@ -3,6 +3,8 @@ package runs
 import (
 	"cmp"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -30,6 +32,7 @@ func Retry(
 	case needsRepair(old):
 		r.Values, invalid = valuesOfRetry(c, old, changed)
 		warnOfLosses(c, old)
+		warnOfMixedValues(c, old, changed)
 	case len(changed) > 0:
 		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}
@@ -61,6 +64,7 @@ func RetryBooking(
 	if invalid == nil && needsRepair(last) {
 		if record, err := c.PeekExecution(last.Id); err == nil {
 			warnOfLosses(c, record)
+			warnOfMixedValues(c, record, changed)
 			if b.GetDueNs() == 0 { // an earlier release has kept no values
 				last.Given = record.GetGiven()
 			}
@@ -127,11 +131,7 @@ func readAgain(
 		}
 	}
 	plain = orrery.Given{Values: plain}.With(orrery.Given{Values: changed}).Values
-	_, err = store.ValuesOf(&job, &orrerypb.ExecutionRecord{
-		Given:     wire.FromGiven(kept.With(orrery.Given{Values: plain})),
-		Inherited: old.GetInherited(),
-		Parents:   currentParents(c, job, old),
-	})
+	err = checkRetry(c, job, old, kept.With(orrery.Given{Values: plain}))
 	if lost != nil && former.Unfit() != "" && (err != nil || (len(changed) == 0 && len(job.Params) > 0)) {
 		return nil, orrery.Invalidf("execution %d: %v; %v: give the values yourself",
 			old.GetId(), cmp.Or(err, errors.New(former.Unfit())), lost)
@@ -139,7 +139,53 @@ func readAgain(
 		return nil, err
 	}
 	sealed, err := c.SealUnchecked(job.Params, plain)
-	return cmp.Or(wire.FromGiven(kept.With(sealed)), &orrerypb.Values{}), err
+	values := cmp.Or(wire.FromGiven(kept.With(sealed)), &orrerypb.Values{})
+	values.Withheld = slices.DeleteFunc(slices.Clone(old.GetGiven().GetWithheld()), func(name string) bool {
+		_, given := plain[name]
+		return given
+	})
+	return values, err
+}
+
+// checkRetry returns the error for which the retry of an execution would fail with these given values. If it gets other
+// parents, only the state knows what they hand on, so only the given values are checked.
+func checkRetry(c *gateway.Client, job orrery.Job, old *orrerypb.ExecutionRecord, given orrery.Given) error {
+	retry := &orrerypb.ExecutionRecord{
+		Given:     wire.FromGiven(given),
+		Inherited: old.GetInherited(),
+		Parents:   currentParents(c, job, old),
+	}
+	if mayGetOtherParents(c, job, retry.Parents) {
+		job.Params = maps.Clone(job.Params)
+		maps.DeleteFunc(job.Params, func(name string, _ orrery.Param) bool {
+			_, isGiven := given.Values[name]
+			return !isGiven && given.Sealed[name] == nil
+		})
+	}
+	_, err := store.ValuesOf(&job, retry)
+	return err
+}
+
+// mayGetOtherParents reports whether a job needs more than the parents of one of its executions, or one of those may
+// have ended again.
+func mayGetOtherParents(c *gateway.Client, job orrery.Job, parents []*orrerypb.Parent) bool {
+	return len(parents) > 0 && slices.ContainsFunc(job.Needs, func(need orrery.Need) bool {
+		i := slices.IndexFunc(parents, func(p *orrerypb.Parent) bool { return p.GetJob() == need.Job })
+		if i < 0 || orrery.Outcome(parents[i].GetOutcome()) == orrery.OutcomeSucceeded {
+			return i < 0
+		}
+		now, err := c.PeekExecution(parents[i].GetExecution())
+		return err != nil || !needsRepair(now)
+	})
+}
+
+// warnOfMixedValues warns if a retry with changed values leaves out items or members that have had the former ones.
+func warnOfMixedValues(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[string]string) {
+	succeeded := func(s *orrerypb.SlotRecord) bool { return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded }
+	carries := int(old.GetTotal()) > max(len(old.GetSlots()), len(old.GetRerun()))
+	if len(changed) > 0 && (carries || slices.ContainsFunc(old.GetSlots(), succeeded)) {
+		c.Warn("", "The items or members that have succeeded with the former values do not run again. To run all with the new ones, use orrery job run.")
+	}
 }
 
 // currentParents returns the parents of an execution of a job under the names that their jobs have now.

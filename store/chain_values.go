@@ -1,0 +1,109 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A repair changes what its tree hands down: it has other results, and may have other parameters. A chained execution
+// gets the current ones when it is created, and follows repairs until it has slots.
+
+func (c *transaction) keepsValuesCurrent() bool {
+	return c.Has(feature.CurrentValues) && !c.Knob("repair-keeps-values")
+}
+
+// handDownAgain updates the values of a tree, and of the executions that wait in it, after the end of x has replaced
+// another.
+func (c *transaction) handDownAgain(tree *orrerypb.TreeRecord, x *execution) {
+	if !c.keepsValuesCurrent() {
+		return
+	}
+	tree.Corrections = slices.DeleteFunc(tree.Corrections, func(k *orrerypb.Correction) bool { return k.Uid == x.Uid })
+	switch {
+	case len(x.Parents) == 0 && tree.Inherited != nil:
+		tree.Inherited = cmp.Or(rootValues(x), &orrerypb.Values{}) // with nil, the next end would set them
+	case len(x.Parents) == 0:
+		tree.Inherited = rootValues(x)
+	case x.Given != nil:
+		values := &orrerypb.Values{Plain: x.Given.Plain, Sealed: x.Given.Sealed, Scope: x.Scope}
+		tree.Corrections = append(tree.Corrections, &orrerypb.Correction{Uid: x.Uid, Values: values})
+	}
+	for _, uid := range tree.Decided {
+		for _, id := range openIDs(c.Tx, uid) {
+			other := c.execution(id)
+			if other.Root == tree.Root && !other.closed() && !hasSlots(other.ExecutionRecord) {
+				c.refreshValues(tree, other)
+				c.save(other)
+			}
+		}
+	}
+}
+
+// refreshValues gives a chained execution what its tree hands down now. If the tree no longer satisfies its needs, it
+// keeps what it has: an alarm stays about the failure that has raised it. It also keeps the parents that an edit has
+// taken out of its needs.
+func (c *transaction) refreshValues(tree *orrerypb.TreeRecord, x *execution) {
+	if len(x.Parents) == 0 || x.def == nil || !c.keepsValuesCurrent() {
+		return
+	}
+	parents, ok := joined(x.def.Job, tree.Ended)
+	if !ok || len(parents) == 0 {
+		return
+	}
+	// The execution may have kept an earlier version, in another scope.
+	j := &job{JobState: &orrerypb.JobState{Uid: x.Uid, Scope: x.Scope}, def: x.def}
+	x.Parents = c.receive(j, append(formerParents(&x.def.Job, x.Parents), parents...))
+	x.Inherited = c.inherit(j, c.handedDown(tree, j))
+}
+
+// formerParents returns the parents that a job no longer needs, in a new slice.
+func formerParents(job *orrery.Job, parents []*orrerypb.Parent) []*orrerypb.Parent {
+	return slices.DeleteFunc(slices.Clone(parents), func(p *orrerypb.Parent) bool {
+		return slices.ContainsFunc(job.Needs, func(n orrery.Need) bool { return n.Job == p.Job })
+	})
+}
+
+// handedDown returns the parameters of a tree's root, as the repairs of the jobs before j have corrected them.
+func (c *transaction) handedDown(tree *orrerypb.TreeRecord, j *job) *orrerypb.Values {
+	values := tree.Inherited
+	for _, correction := range tree.Corrections {
+		from := c.job(correction.Uid)
+		if values != nil && from != nil && slices.Contains(c.descendants(from, edgeNeeds)[1:], j.Uid) {
+			values = corrected(c.inherit(j, values), c.inherit(j, correction.Values))
+		}
+	}
+	return values
+}
+
+// corrected returns values in which others replace those of the same name. It adds no name.
+func corrected(values, others *orrerypb.Values) *orrerypb.Values {
+	all := &orrerypb.Values{Plain: map[string]string{}, Sealed: map[string][]byte{}}
+	replaced := valueNames(others)
+	for _, name := range valueNames(values) {
+		from := ifElse(slices.Contains(replaced, name), others, values)
+		text, isPlain := from.Plain[name]
+		switch {
+		case isPlain:
+			all.Plain[name] = text
+		case from.Sealed[name] != nil && (len(all.Sealed) == 0 || all.Scope == from.Scope):
+			all.Sealed[name] = from.Sealed[name]
+			all.Scope = from.Scope
+		default:
+			all.Withheld = append(all.Withheld, name)
+		}
+	}
+	return all
+}
+
+// valueNames returns the names of values, including the withheld ones, in a fixed order.
+func valueNames(values *orrerypb.Values) (names []string) {
+	for _, v := range wire.ToGiven(values).List() {
+		names = append(names, v.Name)
+	}
+	return append(names, values.Withheld...)
+}

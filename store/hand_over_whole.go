@@ -1,0 +1,124 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// What an execution hands on is bounded. A Parent names the results that lack something, so that a job which takes one
+// fails, instead of working with a part or with its default.
+
+// maxPartialBytes bounds those names. It has room for a short name for each item of the longest list.
+const maxPartialBytes = 16 * orrery.MaxItems
+
+// partialResults returns the names of the results of a closed execution that may lack an item or a member, sorted.
+func partialResults(x *orrerypb.ExecutionRecord, results map[string]string, leftOut []string) []string {
+	if x.Marked || len(leftOut) == 0 {
+		return x.Partial
+	}
+	names, byKey := map[string]string{}, resultsByKey(x)
+	maps.Copy(names, results)
+	size := 0
+	for _, key := range leftOut {
+		own := byKey[key].Plain
+		for name := range own {
+			if _, known := names[name]; !known {
+				size += len(name)
+			}
+		}
+		if len(own) == 0 || size > maxPartialBytes {
+			names[jobs.UnknownResults] = ""
+		} else {
+			maps.Copy(names, own)
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// markPartial notes what the results lack that a repair, marked as done, takes over. The given ones are whole.
+func markPartial(x *execution, old *orrerypb.ExecutionRecord, given map[string]string) {
+	results, leftOut := ResultsOf(old)
+	x.Partial = slices.DeleteFunc(partialResults(old, results, leftOut), func(name string) bool {
+		_, replaced := given[name]
+		return replaced
+	})
+	if len(x.Partial) > 0 {
+		x.LeftOut = leftOut
+	}
+}
+
+// handedStdout is the result output of an execution.
+type handedStdout struct {
+	text    []byte
+	several bool // text is an object by item or member
+	whole   bool
+}
+
+// collectStdout returns the result output of a closing execution, whose slots still have their Handed. If it has
+// several and needs a repair, it keeps the output of those that have succeeded.
+func collectStdout(x *execution) handedStdout {
+	switch {
+	case x.Marked:
+		return handedStdout{whole: x.Total == 0} // what its items or members have written is not handed on
+	case len(x.Slots) == 0 && x.Progress == nil:
+		return handedStdout{whole: true}
+	case x.Total <= 1 && (x.Elsewhere || !runsOnSeveral(x.def, x.ExecutionRecord)):
+		text, whole := stdoutOf(x, x.Slots[0])
+		return handedStdout{text: text, whole: whole}
+	}
+	all := map[string]string{}
+	if int(x.Total) > len(x.Slots) || isReopened(x.ExecutionRecord) {
+		maps.Copy(all, x.Outputs)
+	}
+	succeeded := maps.Clone(all)
+	for _, slot := range x.Slots {
+		if text, whole := stdoutOf(x, slot); whole {
+			key := KeyOf(x.ExecutionRecord, slot)
+			all[key] = jobs.OutputText(text)
+			if slot.Outcome == uint32(orrery.OutcomeSucceeded) {
+				succeeded[key] = all[key]
+			}
+		}
+	}
+	x.Outputs = nil
+	if x.Outcome != uint32(orrery.OutcomeSucceeded) && x.HandOver != nil {
+		_, x.Outputs = jobs.MergeOutputs(succeeded)
+	}
+	text, merged := jobs.MergeOutputs(all)
+	return handedStdout{text: text, several: true, whole: len(merged) == max(int(x.Total), len(x.Slots))}
+}
+
+// stdoutOf returns the end of what the last attempt of a slot wrote to stdout, and whether it is exactly that stream.
+func stdoutOf(x *execution, slot *orrerypb.SlotRecord) (text []byte, whole bool) {
+	result, h := lastAttempt(slot).GetResult(), slot.Handed
+	if h.GetNoStdout() || result.GetReason() == string(orrery.ReasonParameters) {
+		return nil, true
+	}
+	text = firstOf(h.GetStdout(), firstOf(h.GetOutput(), result.GetOutput()))
+	if h != nil {
+		return text, !h.Cut
+	}
+	// The record has both streams in one. It is all that is left if no job needed this one when the attempt started, if
+	// the slot had no room, or if the execution has closed before.
+	hasStderr := x.def.Job.Executor == orrery.ExecutorShell || x.def.Job.Executor == orrery.ExecutorDocker
+	mixed := hasStderr && !x.Elsewhere && len(text) > 0 &&
+		(x.HandOver == nil || slot.ResultsCut || isReopened(x.ExecutionRecord))
+	return text, !mixed && !result.GetTruncated()
+}
+
+// makeExact completes the end of an execution for its children.
+func makeExact(p *orrerypb.Parent, x *orrerypb.ExecutionRecord, stdout handedStdout) {
+	p.Exact = true
+	p.Partial = partialResults(x, p.Results, p.LeftOut)
+	p.Several = stdout.several
+	p.Cut = !stdout.whole
+	p.Stdout = nil
+	if !slices.Equal(stdout.text, p.Output) {
+		p.Stdout = stdout.text
+		p.NoStdout = len(stdout.text) == 0
+	}
+}
