@@ -126,6 +126,7 @@ func (t *checker) checkHistories() {
 				args = append([]any{r.Client, moment(r.Answered), s.GetName()}, args...)
 				t.violation(r.Answered, "%s read at %s that %s "+format, args...)
 			}
+			aside, owed := int(s.GetRunsAside()+s.GetSkipsAside()), t.keptForRepair(orrery.UID(s.GetUid()), index)
 			kept, want := int(s.GetKept()-s.GetSkipsKept()-s.GetRunsAside()), min(past.runs, past.least)
 			switch {
 			case kept < want:
@@ -136,8 +137,8 @@ func (t *checker) checkHistories() {
 			case int(s.GetKept()-s.GetSkipsKept()) < past.byAgeAtLeast():
 				fail("has %d runs in its history; with the failures that it keeps by age, it needs %d",
 					s.GetKept()-s.GetSkipsKept(), past.byAgeAtLeast())
-			case !past.byAge && s.GetRunsAside()+s.GetSkipsAside() > 0 && !s.GetMoved():
-				fail("keeps %d executions beyond its limit", s.GetRunsAside()+s.GetSkipsAside())
+			case !past.byAge && aside > owed && !s.GetMoved():
+				fail("keeps %d executions beyond its limit; %d had left owed work undone", aside, owed)
 			case (s.GetLastFailure() == past.failure) == past.void:
 				fail("failed last in execution %d; it was %d", s.GetLastFailure(), past.failure)
 			case int(s.GetSkipCount()) != past.skips:
@@ -145,6 +146,15 @@ func (t *checker) checkHistories() {
 			}
 		}
 	}
+}
+
+// keptForRepair returns how many executions a job may keep beyond its limit at an index, as their work is undone.
+func (t *checker) keptForRepair(uid orrery.UID, index uint64) int {
+	j := t.ledger().byUID[uid]
+	if j == nil {
+		return 0
+	}
+	return j.backlog.owedAt(index) + int(j.initial.GetUndone()+uint64(j.initial.GetOpen()))
 }
 
 // at returns the expected history of a job at an index. It is unknown for executions from

@@ -284,9 +284,11 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventHistoryCleared:
 		r.job(e).cleared = r.point
 		r.job(e).backlog.undone = nil
+		r.job(e).backlog.count(r.commit.Index)
 	case store.EventAcknowledged:
 		if e.GetReason() == reasonDismissed {
 			r.job(e).backlog.dismiss(orrery.ExecutionID(e.GetExecution()), orrery.Date(e.GetDate()))
+			r.job(e).backlog.count(r.commit.Index)
 		}
 	case notificationStuck: // the event has the name of its notification
 		r.require(r.execution(e), notificationStuck, false, true)

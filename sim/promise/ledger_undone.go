@@ -16,10 +16,40 @@ import (
 type backlog struct {
 	undone    []*undone
 	most      int                  // of them at once
+	counts    []owedCount          // in order
 	late      orrery.Date          // that it was last reported as late for, until that has ended; 0: none
 	succeeded map[orrery.Date]bool // the latest run for a date has
 	done      orrery.Date          // the latest of a success without values of its own
 	partial   bool                 // there may be more, from before the history
+}
+
+// owedCount is how many owed executions have their work undone from an index of the log on.
+type owedCount struct {
+	index uint64
+	n     int
+}
+
+// count notes the size of the backlog after a change.
+func (b *backlog) count(index uint64) {
+	n := 0
+	for _, u := range b.undone {
+		if u.x.owed {
+			n++
+		}
+	}
+	if n != b.owedAt(index) {
+		b.counts = append(b.counts, owedCount{index, n})
+	}
+}
+
+// owedAt returns how many owed executions had their work undone at an index of the log.
+func (b *backlog) owedAt(index uint64) int {
+	for _, c := range slices.Backward(b.counts) {
+		if c.index <= index {
+			return c.n
+		}
+	}
+	return 0
 }
 
 // undone is work that a job has not done; it never changes. Each piece of owed work has one. Other executions share one
@@ -87,6 +117,7 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	case isFailure(x.outcome), x.missed.happened() && x.outcome == orrery.OutcomeSkipped, r.wasDropped(x):
 		b.leave(left)
 	}
+	b.count(r.commit.Index)
 	if ran {
 		b.noteEnd(orrery.Date(end.GetDate()), x.outcome)
 	}
