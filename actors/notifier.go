@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -245,7 +246,7 @@ func (n *Notifier) happened(events []*orrerypb.Event) {
 	for _, e := range events {
 		switch e.GetKind() {
 		case store.EventAttemptAssigned, store.EventExecutionClosed,
-			store.EventMissed, store.EventSlow, store.EventLate:
+			store.EventMissed, store.EventSlow, store.EventLate, attention.EventStuck:
 			added = true
 		case store.EventNotificationDropped:
 			n.evicted(e.GetNotification())
@@ -294,7 +295,7 @@ func (n *Notifier) rowsRead(rows []*orrerypb.Notification) {
 		n.last = row.GetId()
 		held := n.hold(fresh)
 		switch row.GetKind() {
-		case store.NotificationMissed, store.NotificationBefore, store.NotificationSlow:
+		case store.NotificationMissed, store.NotificationBefore, store.NotificationSlow, attention.EventStuck:
 			n.previous[noticeAboutOf(row)] = fresh
 		case store.NotificationAfter:
 			outcome := orrery.Outcome(row.GetOutcome())

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -432,6 +433,7 @@ var interests = map[string][]string{
 	store.EventFinishWatched:       {SchedulerName},
 	store.EventLate:                {NotifierName},
 	store.EventMissed:              {NotifierName},
+	attention.EventStuck:           {NotifierName},
 	store.EventSlow:                {NotifierName},
 	store.EventBookingsDue:         {SchedulerName},
 	store.EventWatchesChanged:      {DispatcherName},

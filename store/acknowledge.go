@@ -33,19 +33,15 @@ var acknowledgeCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Ack
 // acknowledge replaces or withdraws the acknowledgement of a job.
 func (c *transaction) acknowledge(command *orrerypb.Acknowledge) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
-	invalidNote := attention.CheckNote(command.Note)
-	switch span := time.Duration(command.ForNs); {
+	switch invalid := attention.CheckAcknowledgement(command.Note, time.Duration(command.ForNs)); {
 	case j == nil:
 		return apply.Refusal(noJob(command.Job))
 	case len(command.Kinds) == 0 && j.Acknowledgement == nil:
 		return apply.Unchanged()
 	case len(command.Kinds) == 0:
 		j.Acknowledgement = nil
-	case invalidNote != nil:
-		return apply.Refusal(invalidNote)
-	case span <= 0 || span > attention.MaxAcknowledgedFor:
-		return apply.Refuse(orrery.Invalid, "for %v: expected a positive duration of at most %d days",
-			span, attention.MaxAcknowledgedFor/(24*time.Hour))
+	case invalid != nil:
+		return apply.Refusal(invalid)
 	default:
 		j.Acknowledgement = &orrerypb.Acknowledgement{
 			Kinds:   command.Kinds,
@@ -84,8 +80,12 @@ func (c *transaction) unacknowledgeCured(j *job) {
 	}
 	unacknowledge(j, func(kind attention.Kind) bool {
 		switch kind {
-		case attention.Trigger, attention.Notification, attention.Held, attention.Disabled:
+		case attention.Trigger, attention.Notification, attention.Held:
 			return false
+		case attention.Disabled, attention.Secret: // an earlier release ends the kinds that it does not know
+			return !c.Has(feature.Owed)
+		case attention.Stuck:
+			return !c.Has(feature.Stuck) || !c.hasOpenFrom(j, j.Acknowledgement.AtNs)
 		case attention.Late:
 			return j.Late == nil
 		case attention.Failed:

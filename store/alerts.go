@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
@@ -74,9 +75,12 @@ func (c *transaction) addTrouble(j *job, news orrery.News) {
 	c.saveJob(j)
 }
 
-// otherIsSlow reports whether another open execution of the job was reported as slow. One that has ended before
-// does not hold back a recovery again.
+// otherIsSlow reports whether another open execution of the job was reported as slow or stuck. One that has ended
+// before does not hold back a recovery again.
 func (c *transaction) otherIsSlow(j *job, x *execution) bool {
+	if c.otherIsStuck(j, x) {
+		return true
+	}
 	if orrery.News(j.Trouble)&orrery.NewsSlow == 0 {
 		return false
 	}
@@ -183,7 +187,7 @@ func (c *transaction) notifyOccasion(x *execution, kind string, reason orrery.Re
 			Kind:     kind,
 			Reason:   string(reason),
 			Webhook:  x.def.Record.Job.Notify.After,
-			Recovers: uint32(o.Recovers),
+			Recovers: uint32(o.Recovers &^ jobs.NewsStuck),
 		})
 	}
 	if members != orrery.AudienceNone {

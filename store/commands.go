@@ -38,6 +38,7 @@ var commands = apply.NewTable(
 
 		// Alerts and history.
 		slowCommand, checkFinishCommand, acknowledgeCommand, dismissCommand, clearHistoryCommand, forgetCommand,
+		stuckCommand, countCallsCommand, acknowledgeProblemCommand,
 
 		// The cluster.
 		setClusterConfigCommand, raiseVersionCommand, setClockCommand, moveDueCommand,

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 )
@@ -70,9 +72,14 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 - {name: nas, schedule: %[1]q, timezone: UTC, executor: elsewhere, start_deadline: 1s}
 - {name: train, schedule: %[1]q, timezone: UTC, tags: {gpu: "yes"}, start_deadline: 1s, command: "true"}
 - {name: reindex, schedule: "@manually", overlap: queue, command: "until [ -e DIR/up ]; do sleep 1; done"}
+- {name: hangs, schedule: "@manually", notify: {slow_after: 1s}, command: "until [ -e DIR/up ]; do sleep 1; done"}
+- {name: dump, schedule: "@manually", executor: shell, executor_config: {command: "true", env: {KEY: "secret://db"}}}
+- {name: head, schedule: "@manually", command: "true"}
+- {name: middle, needs: [{job: head}], disabled: true, command: "true"}
+- {name: tail, needs: [{job: middle}], command: "true"}
 - {name: upload, triggers: [{file: "DIR/missing/*.csv"}], params: {path: {}}, command: "true"}
 - {name: tells, schedule: "@manually", notify: {after: {url: %[3]q}}, command: "true"}`, soon, due.Add(2*time.Hour).Format("15:04"), refuses.URL))
-	for _, job := range []string{"export", "reindex", "reindex", "tells"} {
+	for _, job := range []string{"export", "reindex", "reindex", "tells", "hangs"} {
 		s.do("job run " + job)
 	}
 	defer s.write("up", "")
@@ -90,6 +97,9 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 		attention.Unplaced:     {"train", "gpu", "edit", "job export train"},
 		attention.Stranded:     {"load", "enrich", "retry", `execution retry \d+`},
 		attention.Waiting:      {"reindex", "earlier|other", "inspect", `execution why \d+`},
+		attention.Stuck:        {"hangs", "slow_after is 1s", "cancel", `execution cancel \d+`},
+		attention.Secret:       {"dump", "not set: db", "set_secret", "secret set db"},
+		attention.Disabled:     {"middle", "does not reach tail", "enable", "job enable middle"},
 		attention.Trigger:      {"upload", "missing", "edit", "job export upload"},
 		attention.Notification: {"tells", "404", "edit", "job export tells"},
 	}
@@ -108,6 +118,15 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 		"status":          s.pipe("", "status", exitFailed),
 		"the tool status": s.assistant("status", nil),
 	}
+	var status api.Status
+	if err := json.Unmarshal([]byte(s.pipe("", "status -o json", exitFailed)), &status); err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range status.Attention {
+		if a.Since.IsZero() {
+			t.Errorf("%s (%s) has no start", a.Job, a.Kind)
+		}
+	}
 	metrics := s.metrics()
 	for _, kind := range attention.Kinds {
 		c := cases[kind]
@@ -117,7 +136,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 			}
 		}
 		for place, text := range places {
-			expect(place, text, fmt.Sprintf(`(?m)^%s .* %s .*(%s).*orrery %s`, c.job, kind, c.cause, c.command))
+			expect(place, text, fmt.Sprintf(`(?m)^%s .* %s:? .*(%s).*orrery %s`, c.job, kind, c.cause, c.command))
 		}
 		for place, text := range summaries {
 			if kind == attention.Stranded {
@@ -135,7 +154,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 			places["job list --status attention"], summaries["status"])
 	}
 
-	s.do("job acknowledge charge hours payroll statements enrich nas train reindex upload tells --note known")
+	s.do("job acknowledge charge hours payroll statements enrich nas train reindex upload tells hangs dump middle --note known")
 	s.do("status", "all is well", `KNOWN +nas \(missed\): acknowledged by .*: known`)
 	s.do("job list --status attention -o json", `^\[\]`)
 	s.do("job list --status acknowledged", `load .* stranded .*acknowledged by`)

@@ -59,6 +59,7 @@ func statusTable(s api.Status) printer.Table {
 	if len(s.FailedJobs) > 0 {
 		t.Add("", "for details: orrery execution why "+s.FailedJobs[0].Job)
 	}
+	addFindings(&t, s)
 	for _, a := range s.Acknowledged {
 		t.Add("KNOWN", describeAcknowledged(a))
 	}

@@ -19,7 +19,7 @@ func addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(all...)
 	}
-	under("Daily work", statusCommand(), topCommand(), jobCommand(), executionCommand(),
+	under("Daily work", statusCommand(), topCommand(), problemCommand(), jobCommand(), executionCommand(),
 		logsCommand(), bookingCommand(), upcomingCommand(), rehearseCommand(),
 		pauseCommand(), resumeCommand(), calendarCommand(), resourceCommand())
 	under(

@@ -45,7 +45,7 @@ func jobListCommand() *cobra.Command {
 			s,
 			func(ctx context.Context) ([]api.Job, error) { return c.Jobs(ctx, q) },
 			func(jobs []api.Job) printer.Table {
-				return withAttention(jobTable(jobs), attentionByJob(cmd.Context(), c))
+				return jobListTable(cmd.Context(), c, q, jobs)
 			},
 		)
 	})

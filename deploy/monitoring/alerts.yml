@@ -20,7 +20,9 @@ groups:
           description: Either all members are down or the scrape is rejected. An API with tokens needs a token with the role read, or metrics-anonymous.
 
       - alert: OrreryMemberFailed
-        expr: max by (job, member) (orrery_member_failed) == 1
+        expr: |
+          max by (job, member) (orrery_member_failed) == 1
+            unless on (job, member) label_replace(orrery_problem{topic=~"member|worker"} == 0, "member", "$1", "subject", "(.*)")
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -83,7 +85,9 @@ groups:
           description: Replace the file and reload the agent with SIGHUP. Members and clients reject an expired certificate.
 
       - alert: OrreryPaused
-        expr: max by (job) (orrery_schedule_paused) == 1
+        expr: |
+          max by (job) (orrery_schedule_paused) == 1
+            unless on (job) orrery_problem{topic="schedule-paused"} == 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -91,12 +95,22 @@ groups:
           description: No scheduled job starts until you run `orrery resume`.
 
       - alert: OrreryCalendarRunsOut
-        expr: max by (job) (orrery_calendars_running_out) > 0
+        expr: |
+          max by (job) (orrery_calendars_running_out) > 0
+            unless on (job) max by (job) (orrery_problem{topic="calendar"}) == 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Calendars of {{ $labels.job }} run out of dates: {{ $value }}"
           description: "`orrery status` names them. Add the missing year, or their jobs will run on holidays, or not at all."
+
+      - alert: OrreryProblem
+        expr: max by (job, topic, subject) (orrery_problem{topic=~"pause|unreadable-pause|writes-paused|drained|resource|secret|scope|snapshot|full|share|both-sides|early|dropped|orphan"}) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has had a problem for an hour: {{ $labels.topic }} {{ $labels.subject }}"
+          description: "`orrery problem list` shows the cause and the cure, and `orrery problem acknowledge` resolves the alert meanwhile."
 
       - alert: OrreryJobFailing
         expr: |
@@ -119,11 +133,14 @@ groups:
             {{- if eq $labels.kind "late" }} is late for its finish_by
             {{- else if eq $labels.kind "paused" }} was paused by its failures
             {{- else if eq $labels.kind "held" }} has bookings that a restore holds
-            {{- else if eq $labels.kind "failed" }} has bookings that failed
+            {{- else if eq $labels.kind "failed" }} has runs or bookings that failed
             {{- else if eq $labels.kind "missed" }} missed a run
             {{- else if eq $labels.kind "unplaced" }} has no member that can run it
             {{- else if eq $labels.kind "stranded" }} is stranded behind {{ $labels.cure_job }}
             {{- else if eq $labels.kind "waiting" }} has waited too long
+            {{- else if eq $labels.kind "stuck" }} has a run that is stuck
+            {{- else if eq $labels.kind "secret" }} needs a secret that is not set
+            {{- else if eq $labels.kind "disabled" }} is disabled, and keeps other jobs from running
             {{- else }} has a {{ $labels.kind }} that does not work{{ end }}
           description: >-
             {{ if eq $labels.cure "retry" }}Run `orrery job retry {{ $labels.cure_job }}`.
@@ -162,6 +179,7 @@ groups:
           max by (job, job_name) (orrery_job_running) > 0
             unless max by (job, job_name) (orrery_job_last_success_timestamp_seconds) > time() - 86400
             unless max by (job, job_name) (orrery_job_last_failure_timestamp_seconds) > time() - 86400
+            unless on (job, job_name) orrery_job_attention{kind="stuck"}
         for: 1d
         labels: {severity: warning}
         annotations:
@@ -184,7 +202,9 @@ groups:
           description: Search the leader's log for "notification" to find the job and the reason.
 
       - alert: OrreryArchiveFailing
-        expr: max by (job) (orrery_archive_failing) == 1
+        expr: |
+          max by (job) (orrery_archive_failing) == 1
+            unless on (job) orrery_problem{topic="archive"} == 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -373,3 +373,19 @@ tests:
       - {series: 'orrery_jobs_without_metrics{job="orrery", instance="s1:8080"}', values: '0x200'}
     promql_expr_test:
       - {eval_time: 2h, expr: 'ALERTS{alertname="OrreryJobsWithoutMetrics", alertstate="firing"}', exp_samples: []}
+  # acknowledged problems resolve their alerts, and no other member's
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_member_failed{job="orrery", instance="s1:8080", member="till"}', values: '1x90'}
+      - {series: 'orrery_member_failed{job="orrery", instance="s1:8080", member="a7"}', values: '1x90'}
+      - {series: 'orrery_schedule_paused{job="orrery", instance="s1:8080"}', values: '1x90'}
+      - {series: 'orrery_calendars_running_out{job="orrery", instance="s1:8080"}', values: '1x90'}
+      - {series: 'orrery_archive_failing{job="orrery", instance="s1:8080"}', values: '1x90'}
+      - {series: 'orrery_problem{job="orrery", instance="s1:8080", topic="worker", subject="till"}', values: '1x70 0x20'}
+      - {series: 'orrery_problem{job="orrery", instance="s1:8080", topic="pause", subject="freeze"}', values: '1x70 0x20'}
+      - {series: 'orrery_problem{job="orrery", instance="s1:8080", topic="calendar", subject="holidays"}', values: '1x70 0x20'}
+      - {series: 'orrery_problem{job="orrery", instance="s1:8080", topic="schedule-paused"}', values: '1x70 0x20'}
+      - {series: 'orrery_problem{job="orrery", instance="s1:8080", topic="archive"}', values: '1x70 0x20'}
+    promql_expr_test:
+      - {eval_time: 65m, expr: 'count(ALERTS{alertname=~"OrreryProblem|OrreryMemberFailed|OrreryPaused|OrreryCalendarRunsOut|OrreryArchiveFailing", alertstate="firing"})', exp_samples: [{labels: '{}', value: 6}]}
+      - {eval_time: 80m, expr: 'count(ALERTS{alertname=~"OrreryProblem|OrreryMemberFailed|OrreryPaused|OrreryCalendarRunsOut|OrreryArchiveFailing", alertstate="firing"})', exp_samples: [{labels: '{}', value: 1}]}

@@ -20,18 +20,22 @@ const (
 	Late         Kind = "late"         // its finish_by cannot hold, or has not held
 	Paused       Kind = "paused"       // by its pause_after
 	Held         Kind = "held"         // a restore holds bookings that may have run
+	Stuck        Kind = "stuck"        // a run is not expected to end by itself
 	Failed       Kind = "failed"       // a run or a booking, and its work is not done
 	Missed       Kind = "missed"       // a due time did not run, or got no ping
 	Unplaced     Kind = "unplaced"     // no member can run it
 	Stranded     Kind = "stranded"     // it waits for a run that has failed
 	Disabled     Kind = "disabled"     // it is, between enabled jobs of a chain
 	Waiting      Kind = "waiting"      // an execution has waited too long
+	Secret       Kind = "secret"       // one that it refers to is not set
 	Trigger      Kind = "trigger"      // a trigger does not work
 	Notification Kind = "notification" // a notification cannot be delivered
 )
 
 // Kinds lists all kinds, the most urgent first.
-var Kinds = []Kind{Late, Paused, Held, Failed, Missed, Unplaced, Stranded, Disabled, Waiting, Trigger, Notification}
+var Kinds = []Kind{
+	Late, Paused, Held, Stuck, Failed, Missed, Unplaced, Stranded, Disabled, Waiting, Secret, Trigger, Notification,
+}
 
 const (
 	// LongWait is how long an execution may wait for a member, or for other runs of its job.
@@ -60,6 +64,16 @@ func CheckNote(note string) error {
 		return check.Invalidf("note of %d bytes: expected a text of at most %d", len(note), MaxNote)
 	}
 	return nil
+}
+
+// CheckAcknowledgement is [CheckNote], and also rejects a duration outside the limits.
+func CheckAcknowledgement(note string, span time.Duration) error {
+	err := CheckNote(note)
+	if err == nil && (span <= 0 || span > MaxAcknowledgedFor) {
+		return check.Invalidf("for %v: expected a positive duration of at most %d days",
+			span, MaxAcknowledgedFor/(24*time.Hour))
+	}
+	return err
 }
 
 // IsAcknowledged reports whether the acknowledgement of its job covers a concern at a time. Work that was left undone

@@ -25,6 +25,10 @@ const (
 
 	NewsAll = 1<<iota - 1
 
+	// NewsStuck says that an execution is not expected to end by itself. No list can name it: only the members'
+	// receivers get it, and only while neither the job nor the cluster has a When.
+	NewsStuck News = NewsAll + 1
+
 	// defaultNews applies if neither the job nor the cluster says otherwise.
 	defaultNews = NewsFailure | NewsRecovery
 )
@@ -57,7 +61,13 @@ func (n News) Names() (names []string) {
 // Deprecated: Use [News.Names].
 func (n News) Words() []string { return n.Names() }
 
-func (n News) String() string { return strings.Join(n.Names(), ", ") }
+func (n News) String() string {
+	names := n.Names()
+	if n&NewsStuck != 0 {
+		names = append(names, "stuck")
+	}
+	return strings.Join(names, ", ")
+}
 
 // Occasion is a reportable event of an execution: that it ended, did not start, or takes too
 // long.
@@ -163,7 +173,7 @@ func (n Notify) warnWhen() string {
 		return "notify.when: recovery is only sent after another event; add " +
 			check.OrList((NewsAll &^ NewsRecovery).Names())
 	case n.SlowAfter > 0 && n.When != 0 && n.When&NewsSlow == 0:
-		return "notify.slow_after has no effect: add slow to notify.when"
+		return "notify.slow_after sends no notification: add slow to notify.when"
 	}
 	return ""
 }
@@ -171,12 +181,12 @@ func (n Notify) warnWhen() string {
 // Receivers is [Notify.Receivers] with the defaults for missed runs, which apply from version 7 of Apply on. j must
 // have its defaults. A When of the job or the cluster keeps its meaning. Without one:
 //
-//   - NewsMissed is among the cluster's events.
+//   - NewsMissed and NewsStuck are among the cluster's events.
 //   - A job with a StartDeadline has said that a missed run is as bad as a failure. So its own webhook is
 //     notified too, and NotifyFailure includes it.
 func (j Job) Receivers(c ClusterNotify, o Occasion) (own bool, members Audience) {
 	n := j.Notify
-	c.When = cmp.Or(c.When, defaultNews|NewsMissed)
+	c.When = cmp.Or(c.When, defaultNews|NewsMissed|NewsStuck)
 	if o != (Occasion{News: NewsMissed}) || j.StartDeadline == 0 || n.When != 0 || n.On == NotifyNever {
 		return n.Receivers(c, o)
 	}

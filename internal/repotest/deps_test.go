@@ -79,7 +79,7 @@ var mayImport = map[string][]string{
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {
-		".", "internal/feature", "internal/job", "internal/message", "internal/placement",
+		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/schedule", "proto", "proto/orrerypb", "store",
 	},
 	"actors/envtest":         {"proto/orrerypb", "actors"},

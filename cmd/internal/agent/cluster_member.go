@@ -129,6 +129,8 @@ func (m *clusterMember) connect(ctx context.Context) {
 	m.gossip.Start()
 	m.web.start(m.fail)
 	m.loops.Go(func() { m.reconcile(ctx) })
+	m.loops.Go(func() { m.api.Monitor(ctx) })
+	m.loops.Go(func() { m.api.CountCalls(ctx) })
 	m.loops.Go(func() { exitIfSuperseded(ctx, m.rejection, m.fail) })
 	m.loops.Go(func() { warnNoLeader(ctx, &m.leader, m.noLeaderReason, m.log) })
 	if m.raft != nil {

@@ -2,7 +2,6 @@ package api
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -19,6 +18,8 @@ type Status struct {
 
 	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope,worker" doc:"what each problem is about, in the same order; older releases send none"`
 	OtherProblems []string `json:"other_problems,omitempty" doc:"the problems that do not repeat attention"`
+
+	Findings []Finding `json:"findings,omitempty" doc:"those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none"`
 
 	Leader string    `json:"leader" doc:"empty if this member knows no leader"`
 	Since  time.Time `json:"since" doc:"when this member learned of the leader"`
@@ -51,6 +52,17 @@ type Status struct {
 	AllUnplaced int             `json:"all_unplaced_jobs,omitempty" doc:"total number of unplaced jobs"`
 	Early       []EarlyJob      `json:"early_jobs,omitempty" doc:"jobs that ran before their due times because the cluster's time was ahead"`
 	Next        []UpcomingStart `json:"next" doc:"next due times"`
+}
+
+// Finding is a problem that is not in a job's attention.
+type Finding struct {
+	ID    string    `json:"id" doc:"its topic and, after a colon, its subject, such as worker:branch-7"`
+	Kind  string    `json:"kind" enum:"cluster,job,pause,calendar,resource,scope,worker"`
+	Scope string    `json:"scope,omitempty" doc:"in which the role run may acknowledge it; absent: the whole cluster"`
+	Text  string    `json:"text" doc:"one sentence"`
+	Since time.Time `json:"since" doc:"when it began, or when the leader first saw it"`
+
+	Acknowledged *Acknowledgement `json:"acknowledged,omitempty" doc:"absent unless somebody has acknowledged it"`
 }
 
 // Lag says how far a server is behind.
@@ -114,9 +126,6 @@ const KindCluster = "cluster"
 // KindWorker is the kind of a problem with remote workers. It affects only the jobs that name them.
 const KindWorker = "worker"
 
-// Problem adds a problem of the cluster itself.
-func (s *Status) Problem(format string, args ...any) { s.ProblemOf(KindCluster, format, args...) }
-
 // ProblemOf adds a problem of a kind: KindCluster, KindWorker, or that of a definition.
 func (s *Status) ProblemOf(kind, format string, args ...any) {
 	s.OtherProblems = append(s.OtherProblems, fmt.Sprintf(format, args...))
@@ -127,13 +136,6 @@ func (s *Status) ProblemOf(kind, format string, args ...any) {
 func (s *Status) AttentionProblem(kind, format string, args ...any) {
 	s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
 	s.ProblemKinds = append(s.ProblemKinds, kind)
-}
-
-// WorstProblem is like Problem, but puts it first.
-func (s *Status) WorstProblem(format string, args ...any) {
-	s.Problems, s.ProblemKinds = slices.Insert(s.Problems, 0, fmt.Sprintf(format, args...)),
-		slices.Insert(s.ProblemKinds, 0, KindCluster)
-	s.OtherProblems = slices.Insert(s.OtherProblems, 0, s.Problems[0])
 }
 
 // Ago formats the time between t and now in at most two units, such as 3h20m.

@@ -95,6 +95,7 @@ type API struct {
 	idTokens *idtoken.Verifier
 
 	oldClients oldClients
+	calls      callCounts
 
 	// Limits on concurrent work.
 	rates      *rates
@@ -174,6 +175,10 @@ func (a *API) Measure(jobs int, set func(name, help string, counter bool, value 
 	defer cancel()
 	status.Measure(a.gateway.AsMember(ctx), set)
 	a.reporter.MeasureAttention(a.gateway.AsMember(ctx), jobs, set)
+	a.reporter.MeasureProblems(set)
 }
+
+// Monitor looks for problems while this member leads, until ctx ends: see [status.Reporter.Monitor].
+func (a *API) Monitor(ctx context.Context) { a.reporter.Monitor(a.gateway.AsMember(ctx), a.log) }
 
 func (a *API) isLeader() bool { return a.backend.Leader() == a.self }

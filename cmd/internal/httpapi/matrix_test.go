@@ -458,6 +458,13 @@ var cells = map[string]cell{
 		prepare: applying(`{calendar: "%-spare", scope: "$scope", dates: [2100-01-01]}`),
 	},
 
+	"listProblems":       {},
+	"acknowledgeProblem": {path: "/v1/problems/pause:%-pause/acknowledgement", body: `{"note":"%"}`},
+	"unacknowledgeProblem": {
+		path:    "/v1/problems/pause:%-pause/acknowledgement",
+		prepare: sending("PUT", "/v1/problems/pause:%-pause/acknowledgement", `{"note":"%"}`),
+	},
+
 	"listPauses":        {},
 	"showPause":         {path: "/v1/pauses/%-pause"},
 	"definitionOfPause": {path: "/v1/pauses/%-pause/definition"},

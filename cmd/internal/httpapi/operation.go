@@ -19,6 +19,7 @@ var operations = slices.Concat(
 	snapshotRoutes,
 	statusRoutes,
 	attentionRoutes,
+	problemRoutes,
 	settingsRoutes,
 	archiveRoutes,
 	auditRoutes,

@@ -145,7 +145,7 @@ func (c *call) isLongRunning() bool {
 func (a *API) admit(c *call) error {
 	identify := a.Auth.identify
 	if c.op.takesCalls {
-		identify = a.Auth.identifyCaller
+		identify = a.identifyAndCount
 	}
 	if err := identify(c); err != nil {
 		return err

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -38,6 +40,7 @@ var alertKinds = []struct {
 	{orrery.NewsMissed, "OrreryJobMissed", "error"},
 	{orrery.NewsSlow, "OrreryJobSlow", "warning"},
 	{orrery.NewsLate, "OrreryJobLate", "error"},
+	{jobs.NewsStuck, "OrreryJobStuck", "error"},
 }
 
 func alertmanager(s Service, r *report, m message) orrery.Webhook {
@@ -247,6 +250,10 @@ func (s *Sender) firingReport(
 	case orrery.NewsSlow:
 		n.Kind = store.NotificationSlow
 		n.AtNs = x.GetWatch().GetSetNs() + x.GetWatch().GetForNs()
+	case jobs.NewsStuck:
+		n.Kind = attention.EventStuck
+		n.AtNs = time.Now().UnixNano()
+		n.Stuck = job.GetStuck()
 	case orrery.NewsLate:
 		n.Kind = store.NotificationLate
 		n.Forecast = job.GetLate()
@@ -262,8 +269,8 @@ func (s *Sender) firingReport(
 	}
 	definition := wire.ToJob(view.GetRecord().GetJob()).WithDefaults(orrery.ClusterConfig{})
 	receivers := definition.Notify.Receivers
-	if job.GetMissedNs() != 0 {
-		// The state has sent a notification of a missed run, so it applies the defaults for missed runs.
+	if job.GetMissedNs() != 0 || event == jobs.NewsStuck {
+		// The state has sent a notification of a missed or stuck run, so it applies the defaults for those.
 		receivers = definition.Receivers
 	}
 	if _, members := receivers(wants, occasion); members != orrery.AudienceAll {
@@ -279,6 +286,9 @@ func (s *Sender) culprit(
 	if event == orrery.NewsFailure {
 		record, _, err := s.record(ctx, &orrerypb.Notification{Execution: job.GetLastFailure()})
 		return record, err
+	}
+	if event == jobs.NewsStuck {
+		return s.stuckRun(ctx, job)
 	}
 	slow := event == orrery.NewsSlow
 	if event == orrery.NewsLate || (!slow && job.GetMissedNs() == 0) { // without MissedNs, notifications were off
@@ -306,6 +316,19 @@ func (s *Sender) culprit(
 		Outcome: uint32(orrery.OutcomeSkipped),
 		Reason:  string(orrery.ReasonMisfire),
 	}, nil
+}
+
+// stuckRun returns the execution of a job that is stuck now, or nil.
+func (s *Sender) stuckRun(ctx context.Context, job *orrerypb.JobState) (*orrerypb.ExecutionRecord, error) {
+	request := &orrerypb.AttentionRequest{Job: job.GetName(), NowNs: time.Now().UnixNano()}
+	response, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}})
+	for _, c := range response.GetConcerns() {
+		if c.GetUid() == job.GetUid() && c.GetKind() == attention.Stuck {
+			record, _, err := s.record(ctx, &orrerypb.Notification{Execution: c.GetExecution()})
+			return record, err
+		}
+	}
+	return nil, err
 }
 
 // read queries the state. A refusal is returned as an error.

@@ -7,7 +7,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -97,7 +99,7 @@ func valuesOf(n *orrerypb.Notification, shown []*orrerypb.Value) *orrery.Values 
 // exited with 0 after its timeout. Many receivers check nothing else.
 const unknownExit = 255
 
-// kindOf returns before, after, missed, slow or late. Version 1 of Apply had another name for after.
+// kindOf returns before, after, missed, slow, late or stuck. Version 1 of Apply had another name for after.
 func kindOf(n *orrerypb.Notification) string {
 	if n.GetKind() == store.NotificationClosed {
 		return store.NotificationAfter
@@ -112,6 +114,8 @@ func eventOf(n *orrerypb.Notification) orrery.News {
 		return orrery.NewsMissed
 	case n.GetKind() == store.NotificationSlow:
 		return orrery.NewsSlow
+	case n.GetKind() == attention.EventStuck:
+		return jobs.NewsStuck
 	case n.GetKind() == store.NotificationLate:
 		return orrery.NewsLate
 	case outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost:
@@ -122,7 +126,7 @@ func eventOf(n *orrerypb.Notification) orrery.News {
 	return 0
 }
 
-const problems = orrery.NewsFailure | orrery.NewsMissed | orrery.NewsSlow | orrery.NewsLate
+const problems = orrery.NewsFailure | orrery.NewsMissed | orrery.NewsSlow | orrery.NewsLate | jobs.NewsStuck
 
 // reportedSlot returns the slot to report: the first with the outcome of the execution.
 func reportedSlot(record *orrerypb.ExecutionRecord, outcome uint32) *orrerypb.SlotRecord {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Mail configures mail to the owners of jobs. Without a host none is sent.
@@ -117,6 +118,8 @@ func (m Mail) subject(r *report, others int) string {
 		how = "Missed"
 	case r.event == orrery.NewsSlow:
 		how = "Slow"
+	case r.event == jobs.NewsStuck:
+		how = "Stuck"
 	case r.event == orrery.NewsLate:
 		how = "Late"
 	}

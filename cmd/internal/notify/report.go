@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -79,6 +80,9 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 		r.why = whyMissed(n, record, then)
 	case orrery.NewsSlow:
 		r.why = whySlow(n.GetRecord().GetWatch())
+	case jobs.NewsStuck:
+		r.why = fmt.Sprintf("The job is stuck: %s. To end that, run orrery execution cancel %d.",
+			explain.Stuck(n.GetStuck(), r.at), n.GetExecution())
 	case orrery.NewsLate:
 		r.why = whyLate(r.Notice, n.GetForecast())
 	default:
@@ -201,6 +205,8 @@ func (r *report) headline() string {
 		return oneLine(r.JobName+" did not start", 200)
 	case r.event == orrery.NewsSlow:
 		how = "is slow"
+	case r.event == jobs.NewsStuck:
+		how = "is stuck"
 	case r.event == orrery.NewsLate:
 		how = "will not finish in time"
 	case r.event == orrery.NewsRecovery && r.recovers != 0 && r.recovers&^(orrery.NewsSlow|orrery.NewsLate) == 0:
@@ -473,7 +479,7 @@ func example(event orrery.News, self string) *orrerypb.Notification {
 		n.Reason = "test"
 	case orrery.NewsRecovery:
 		n.Outcome = uint32(orrery.OutcomeSucceeded)
-		n.Recovers = uint32(problems)
+		n.Recovers = uint32(problems &^ jobs.NewsStuck) // which has no example
 	case orrery.NewsMissed:
 		n.Kind = store.NotificationMissed
 		n.Reason = "test"

@@ -78,6 +78,12 @@ var (
 		Restore: named(FromEither, notificationSubject),
 	})}
 
+	// KnownProblems has the acknowledgements of problems that are in no job's attention, by the id of each.
+	KnownProblems = ByName{declare(Space{
+		Prefix: "known/", Record: (*orrerypb.KnownProblem)(nil),
+		Restore: unnamed(FromSnapshot, "status lists them, and they change nothing that runs"),
+	})}
+
 	// Audit is the audit log.
 	Audit = ByTime{declare(Space{
 		Prefix: "audit/", Record: (*orrerypb.AuditRecord)(nil), Bundled: true,

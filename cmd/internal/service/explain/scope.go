@@ -12,6 +12,20 @@ import (
 // Unworkable returns a sentence for each reason why a scope cannot work now: no member can run its jobs, or its notify
 // lacks a secret. members are the alive ones. It leaves out what it cannot find out.
 func Unworkable(c *gateway.Client, scope *orrery.Scope, members []orrery.Candidate) (all []string) {
+	for _, defect := range Defects(c, scope, members) {
+		all = append(all, defect.Text)
+	}
+	return all
+}
+
+// Defect is one reason why a scope cannot work.
+type Defect struct {
+	Secret string // that it lacks; "": it lacks a member
+	Text   string
+}
+
+// Defects is [Unworkable] with what each sentence is about.
+func Defects(c *gateway.Client, scope *orrery.Scope, members []orrery.Candidate) (all []Defect) {
 	if scope == nil || scope.Name == orrery.AllScopes {
 		return nil
 	}
@@ -25,7 +39,8 @@ func Unworkable(c *gateway.Client, scope *orrery.Scope, members []orrery.Candida
 		members[i].Drains = false // that passes
 	}
 	if why := (orrery.Placement{Confinement: scope.Confine(&job)}).Shortfall(members); why != "" && len(members) > 0 {
-		all = append(all, fmt.Sprintf("no member can run the jobs of scope %s: %s; change the members' tags and run-as, or the scope's members and run_as", scope.Name, why))
+		all = append(all, Defect{Text: fmt.Sprintf("no member can run the jobs of scope %s: %s; "+
+			"change the members' tags and run-as, or the scope's members and run_as", scope.Name, why)})
 	}
 	names := scope.NotifySecrets()
 	if len(names) == 0 {
@@ -37,7 +52,9 @@ func Unworkable(c *gateway.Client, scope *orrery.Scope, members []orrery.Candida
 			return s.GetName() == name && !s.GetAdmin() && orrery.MayUseSecret(scope.Name, scope, name, s.GetScope())
 		}
 		if err == nil && !slices.ContainsFunc(secrets, usable) {
-			all = append(all, fmt.Sprintf("the messages of scope %s cannot be sent: its notify needs the secret %s, which is not set for it; run orrery secret set %[2]s --scope %[1]s", scope.Name, name))
+			all = append(all, Defect{Secret: name, Text: fmt.Sprintf("the messages of scope %s cannot be sent: "+
+				"its notify needs the secret %s, which is not set for it; run orrery secret set %[2]s --scope %[1]s",
+				scope.Name, name)})
 		}
 	}
 	return all

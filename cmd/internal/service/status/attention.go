@@ -115,6 +115,9 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 				continue
 			}
 		}
+		if !c.SeesSecrets(one.Scope) {
+			one.Secrets = nil
+		}
 		s.concerns = append(s.concerns, next)
 	}
 	s.addUnplaceable(r, job)
@@ -123,6 +126,11 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 	s.cut = cut
 	if standing.Undelivered != nil {
 		s.addUndelivered(standing.Undelivered(), job)
+	}
+	for _, k := range s.concerns {
+		if k.SinceNs == 0 {
+			k.SinceNs = wire.Nanos(r.startOf(k.Concern, s.now))
+		}
 	}
 	s.arrange()
 	return s, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -30,6 +31,7 @@ var wordings = map[attention.Kind]wording{
 		"more jobs were paused by their failures",
 	},
 	attention.Held:   {"they may have run", "has bookings that a restore holds", "more jobs have held bookings"},
+	attention.Stuck:  {"its run does not end", "is stuck", "more jobs are stuck"},
 	attention.Failed: {"no details are available", "failed", "more jobs failed"},
 	attention.Missed: {"it did not start in time", "missed a run", "more jobs missed a run"},
 	attention.Unplaced: {
@@ -38,6 +40,7 @@ var wordings = map[attention.Kind]wording{
 	attention.Stranded: {"a job before it has failed", "is stranded", "more jobs are stranded"},
 	attention.Disabled: {"a job in it is disabled", "is in a chain that is cut", "more jobs are in chains that are cut"},
 	attention.Waiting:  {"it has not started", "has waited too long", "more jobs have waited too long"},
+	attention.Secret:   {"one that it refers to is not set", "lacks a secret", "more jobs lack secrets"},
 	attention.Trigger: {
 		"it does not work", "has a trigger that does not work", "more jobs have triggers that do not work",
 	},
@@ -58,14 +61,9 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		Execution: api.FormatID(k.Execution), Failing: api.FromStreak(k.Streak), Cure: cureOf(k),
 	}
 	if by := k.acknowledged; by != nil {
-		a.Acknowledged = &api.Acknowledgement{
-			By:      by.Who,
-			Note:    by.Note,
-			At:      wire.Time(by.AtNs),
-			Until:   wire.Time(by.UntilNs),
-			Lasting: by.Lasting,
-		}
+		a.Acknowledged = fromAcknowledgement(by)
 	}
+	a.Running = k.Stuck != nil && k.Stuck.Awaited == ""
 	if k.Join {
 		a.Joins = []string{k.Job}
 	}
@@ -84,7 +82,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 			x, _ = s.c.PeekExecution(k.Execution)
 		}
 	}
-	if details && a.Cure.Advice == "" {
+	if details && a.Cure.Advice == "" && k.Stuck == nil {
 		a.Cure.Advice = s.cautionFor(k, job, x)
 	}
 	a.Owner = job.Owner
@@ -141,6 +139,16 @@ func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord
 		return s.whyLate(k, job)
 	case attention.Held:
 		return fmt.Sprintf("%d may have run before the restore", k.Bookings)
+	case attention.Stuck:
+		return explain.Stuck(k.Stuck, s.now)
+	case attention.Secret:
+		if len(k.Secrets) > 0 {
+			return "not set: " + api.ListNames(k.Secrets)
+		}
+	case attention.Trigger:
+		if k.RefusedCalls > 0 {
+			return fmt.Sprintf("its last %d calls or more got 401, for a wrong or missing key or signature", k.RefusedCalls)
+		}
 	case attention.Stranded:
 		return whyStranded(k)
 	case attention.Disabled:
@@ -229,6 +237,16 @@ func cureOf(k *concern) api.Cure {
 	case k.Kind == attention.Held:
 		const advice = "discard those that have run, and release the others"
 		return cure(api.CureReleaseBookings, k.Job, 0, advice, "booking", "list", k.Job, "--held")
+	case k.Kind == attention.Stuck:
+		id, advice := api.FormatID(k.Execution), ""
+		if k.Stuck.GetAwaited() != "" {
+			advice = "start it anyway with orrery execution release " + id + ", or cancel it"
+		}
+		return cure(api.CureCancel, k.Job, k.Execution, advice, "execution", "cancel", id)
+	case k.Kind == attention.Secret:
+		return cureOfSecret(k)
+	case k.RefusedCalls > 0:
+		return edit("give the sender the key in the trigger's secret, or edit the trigger")
 	case k.Kind == attention.Trigger:
 		return edit("repair what it watches, or edit the trigger")
 	case k.Kind == attention.Notification && k.ownWebhook:
@@ -270,4 +288,18 @@ func cureOf(k *concern) api.Cure {
 		return inspect(k.Culprit, "see what holds up "+k.Culprit)
 	}
 	return cure(api.CureRun, k.Culprit, 0, "", "job", "run", k.Culprit)
+}
+
+// cureOfSecret returns the cure for the first secret that a job lacks.
+func cureOfSecret(k *concern) api.Cure {
+	cure := api.Cure{Action: api.CureSetSecret, Job: k.Job}
+	if len(k.Secrets) > 0 {
+		cure.Secret = k.Secrets[0]
+	}
+	command := []string{"orrery", "secret", "set", cmp.Or(cure.Secret, "NAME")}
+	if k.Scope != "" {
+		command = append(command, "--scope", k.Scope)
+	}
+	cure.Command = shellquote.Join(command...)
+	return cure
 }

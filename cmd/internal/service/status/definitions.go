@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -23,29 +24,38 @@ func addCatalog(c *gateway.Client, s *api.Status) error {
 	s.SchedulePaused = k.SchedulePaused
 	s.WritesPaused = k.WritesPaused
 	if s.SchedulePaused {
-		s.ProblemOf(api.KindPause, "the schedule is paused: run orrery resume to continue")
+		pausedSchedule.report(s, subject{}, "the schedule is paused: run orrery resume to continue")
 	}
 	if s.WritesPaused {
-		s.ProblemOf(api.KindPause, "creating and changing jobs is paused: run orrery resume --writes to continue")
+		pausedWrites.report(s, subject{},
+			"creating and changing jobs is paused: run orrery resume --writes to continue")
 	}
 	endless := slices.DeleteFunc(slices.Clone(s.Pauses), func(w api.Window) bool {
 		return ends(k.Pause(w.Pause), now) || isForFailures(c, k.Pause(w.Pause))
 	})
-	for _, w := range first(endless) {
-		s.ProblemOf(
-			api.KindPause, "pause %s, written by %s, holds %s and has no end: run orrery resume %[1]s, or set until",
+	for _, w := range endless {
+		about := definition(k, api.KindPause, w.Pause)
+		about.since = wire.Time(max(k.Record(api.KindPause, w.Pause).GetUpdatedNs(), wire.Nanos(k.Pause(w.Pause).From)))
+		endlessPause.report(s, about,
+			"pause %s, written by %s, holds %s and has no end: run orrery resume %[1]s, or set until",
 			w.Pause, cmp.Or(w.By, "an unknown user"), w.Whom,
 		)
 	}
 	for _, name := range slices.Sorted(maps.Keys(k.Unreadable)) {
-		s.ProblemOf(api.KindPause, "pause %s has no effect until it is edited: %v", name, k.Unreadable[name])
+		unreadablePause.report(s, definition(k, api.KindPause, name),
+			"pause %s has no effect until it is edited: %v", name, k.Unreadable[name])
 	}
 	ending, err := runningOut(c, k)
-	for _, calendar := range first(ending) {
-		s.ProblemOf(api.KindCalendar, "%s: add them, since %s uses it",
+	for _, calendar := range ending {
+		endingCalendar.report(s, definition(k, api.KindCalendar, calendar.name), "%s: add them, since %s uses it",
 			k.Config.Calendars.Warning(calendar.name, k.Today()), calendar.user)
 	}
 	return err
+}
+
+// definition returns a calendar, pause or resource as the subject of a finding.
+func definition(k gateway.Catalog, kind, name string) subject {
+	return subject{name: name, scope: k.Record(kind, name).GetNamed().GetScope()}
 }
 
 // ends reports whether a pause that is in force will end: it has an until, or there is a gap between its next windows.
@@ -91,12 +101,12 @@ func addResources(c *gateway.Client, s *api.Status) error {
 		return err
 	}
 	usages, err := c.Usages(k.Resources())
-	limit := len(s.Problems) + maxItems
 	for _, name := range slices.Sorted(maps.Keys(usages)) {
 		u := usages[name]
 		i := slices.IndexFunc(u.Waiting, func(w api.Claim) bool { return w.Amount > u.Capacity })
-		if i >= 0 && len(s.Problems) < limit {
-			s.ProblemOf(api.KindResource, "job %s waits for %d of resource %s, whose capacity is %d",
+		if i >= 0 {
+			smallResource.report(s, definition(k, api.KindResource, name),
+				"job %s waits for %d of resource %s, whose capacity is %d",
 				u.Waiting[i].Job, u.Waiting[i].Amount, name, u.Capacity)
 		}
 	}
@@ -153,12 +163,10 @@ func Measure(c *gateway.Client, set func(name, help string, counter bool, value 
 // addUnreadable adds the secrets that a restore has brought from a cluster with another key.
 func addUnreadable(c *gateway.Client, s *api.Status) error {
 	all, err := c.UnreadableSecrets()
-	for _, secret := range first(all) {
-		s.Problem("secret %[1]s cannot be read, as it was encrypted with another encrypt key; jobs that use it: %[2]d; "+
-			"run orrery secret set %[1]s, or start all members with that key", secret.GetName(), secret.GetUses())
-	}
-	if more := len(all) - maxItems; more > 0 {
-		s.Problem("%d more secrets cannot be read", more)
+	for _, secret := range all {
+		unreadableSecret.report(s, subject{name: secret.GetName(), scope: secret.GetScope()},
+			"secret %[1]s cannot be read, as it was encrypted with another encrypt key; jobs that use it: %[2]d; "+
+				"run orrery secret set %[1]s, or start all members with that key", secret.GetName(), secret.GetUses())
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -22,21 +23,20 @@ func addFills(c *gateway.Client, s *api.Status) error {
 // reportFills makes a problem of a table that refuses. One that drops old rows, and a quota, work as they were meant
 // to, and are warnings.
 func reportFills(s *api.Status, quotas map[string][]api.QuotaUse, full []*orrerypb.Fill) {
-	var refusing, used []string
+	var used []string
 	for _, f := range full {
+		table := strings.ReplaceAll(f.GetOf(), " ", "-")
 		if loss := describeLoss(f); loss != "" {
 			s.Warnings = append(s.Warnings, loss)
 		} else if f.GetExhausted() {
-			s.Problem("the cluster has %d %s, the most it keeps, and refuses more: remove some", f.GetUsed(), rowsOf(f))
+			fullTable.report(s, subject{name: table},
+				"the cluster has %d %s, the most it keeps, and refuses more: remove some", f.GetUsed(), rowsOf(f))
 		} else {
-			refusing = append(refusing,
-				fmt.Sprintf("scope %s has %d of the cluster's %d %s, and gets no more, "+
+			fullShare.report(s, subject{name: f.GetScope() + ":" + table, scope: f.GetScope()},
+				"scope %s has %d of the cluster's %d %s, and gets no more, "+
 					"so that other scopes find room: remove some",
-					f.GetScope(), f.GetUsed(), f.GetLimit(), rowsOf(f)))
+				f.GetScope(), f.GetUsed(), f.GetLimit(), rowsOf(f))
 		}
-	}
-	for _, text := range first(refusing) {
-		s.Problem("%s", text)
 	}
 	for _, scope := range slices.Sorted(maps.Keys(quotas)) {
 		for _, u := range quotas[scope] {

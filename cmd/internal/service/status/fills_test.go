@@ -48,6 +48,7 @@ func TestWhatIsSaidOfAFullTable(t *testing.T) {
 	} {
 		var s api.Status
 		reportFills(&s, nil, []*orrerypb.Fill{f})
+		word(&s)
 		got := "warning: " + strings.Join(s.Warnings, "")
 		if len(s.Problems) > 0 {
 			got = "problem: " + s.Problems[0]
@@ -69,6 +70,7 @@ func TestAQuotaIsReportedWhenItHoldsSomethingBack(t *testing.T) {
 	} {
 		var s api.Status
 		reportFills(&s, map[string][]api.QuotaUse{"shop": {use}}, nil)
+		word(&s)
 		if len(s.Warnings) != want || len(s.Problems) > 0 {
 			t.Errorf("%v: %q %q", use, s.Warnings, s.Problems)
 		}

@@ -58,11 +58,13 @@ func addOrphans(c *gateway.Client, s *api.Status) error {
 			continue // it has ended since
 		}
 		view, _ := c.PeekJob(x.GetJobName()) // the job may be gone
-		s.ProblemOf(api.KindJob, "execution %d of %s may still run on the machine that had the name %s before: %s",
+		orphanedRun.report(s, subject{name: api.FormatID(id), scope: x.GetScope()},
+			"execution %d of %s may still run on the machine that had the name %s before: %s",
 			id, x.GetJobName(), x.GetSlots()[i].GetMember(), explain.EndOfOrphan(x, view))
 	}
 	if more := len(all) - maxItems; more > 0 {
-		s.ProblemOf(api.KindJob, "at least %d more executions may still run on machines that have lost their names",
+		orphanedRun.report(s, subject{},
+			"at least %d more executions may still run on machines that have lost their names",
 			more)
 	}
 	return err
@@ -71,9 +73,11 @@ func addOrphans(c *gateway.Client, s *api.Status) error {
 // addBothSides reports jobs that were moved to the cluster and still get pings.
 func addBothSides(c *gateway.Client, s *api.Status) error {
 	count, err := c.CountIfKnown(time.Now())
-	for _, job := range first(count.GetBothSides()) {
-		s.ProblemOf(api.KindJob, "job %s runs on both sides: members run it, "+
-			"and it was pinged within the last day. Remove it from its old machine, or the pings from its command", job)
+	for _, job := range count.GetBothSides() {
+		view, _ := c.PeekJob(job) // the job may be gone
+		bothSides.report(s, subject{name: job, scope: view.GetState().GetScope()},
+			"job %s runs on both sides: members run it, "+
+				"and it was pinged within the last day. Remove it from its old machine, or the pings from its command", job)
 	}
 	return err
 }
@@ -83,9 +87,9 @@ func addBothSides(c *gateway.Client, s *api.Status) error {
 func addEarly(c *gateway.Client, s *api.Status) error {
 	early, total, err := firstWithStatus(c, &orrerypb.ListJobsRequest{Status: "early", Brief: true})
 	now, ahead := time.Now(), false
-	report := func(problem bool, text string) {
+	report := func(problem bool, about subject, text string) {
 		if problem {
-			s.ProblemOf(api.KindJob, "%s", text)
+			earlyJob.report(s, about, "%s", text)
 		} else {
 			s.Warnings = append(s.Warnings, text)
 		}
@@ -95,13 +99,14 @@ func addEarly(c *gateway.Client, s *api.Status) error {
 		if from, to := store.EarlyRuns(job, now); !from.IsZero() {
 			ahead = ahead || to.After(now)
 			s.Early = append(s.Early, api.EarlyJob{Job: job.GetName(), FirstDue: from, LastDue: to})
-			report(to.After(now), fmt.Sprintf("job %s ran early for %s because the cluster's time was ahead, "+
+			about := subject{name: job.GetName(), scope: job.GetScope()}
+			report(to.After(now), about, fmt.Sprintf("job %s ran early for %s because the cluster's time was ahead, "+
 				"and does not repeat that by itself: to repeat it, run orrery job rerun-early %[1]s",
 				job.GetName(), explain.DueTimes(from, to)))
 		}
 	}
 	if more := total - len(early); more > 0 {
-		report(ahead, fmt.Sprintf("%d more jobs ran early: see orrery job list --status early, "+
+		report(ahead, subject{}, fmt.Sprintf("%d more jobs ran early: see orrery job list --status early, "+
 			"or repeat all with orrery job rerun-early --all", more))
 	}
 	return err
@@ -117,10 +122,11 @@ func addDropped(c *gateway.Client, s *api.Status) error {
 		} else if d.Definition == nil {
 			repair = "write it again"
 		}
-		s.Problem("job %s %s, because an upgrade to release f67f7f8 dropped a write: %s", d.Job, d.Effect(), repair)
+		droppedWrite.report(s, subject{name: d.Job},
+			"job %s %s, because an upgrade to release f67f7f8 dropped a write: %s", d.Job, d.Effect(), repair)
 	}
 	if len(all) > 0 {
-		s.Problem("jobs with dropped writes: %d; see orrery job dropped, "+
+		droppedWrite.report(s, subject{}, "jobs with dropped writes: %d; see orrery job dropped, "+
 			"or keep them as they are with orrery job dropped --dismiss", len(all))
 	}
 	return err

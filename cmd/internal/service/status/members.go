@@ -25,9 +25,11 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 	var full, out []string       // servers that cannot write to their disk, and those among them whose log is full too
 	lags := r.member.Lags()
 	for i, m := range members {
+		about, troubled := subject{name: m.Name}, subject{name: m.Name + ":" + health[i].Trouble}
 		if m.Foreign {
-			s.Problem("server %s belongs to another cluster: to make it join this one, start it with an empty data-dir"+
-				", and keep the old one for its jobs", m.Name)
+			foreignServer.report(s, about,
+				"server %s belongs to another cluster: to make it join this one, start it with an empty data-dir"+
+					", and keep the old one for its jobs", m.Name)
 			continue
 		}
 		s.Members++
@@ -40,29 +42,33 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 		_, votes := lags[m.Name]
 		switch {
 		case slices.Contains(tooOld, m.Name):
-			s.Problem("server %s runs a release that is too old for the cluster's state: upgrade it, "+
-				"or stop it and run orrery member delete %s", m.Name, m.Name)
+			oldServer.report(s, about,
+				"server %s runs a release that is too old for the cluster's state: upgrade it, "+
+					"or stop it and run orrery member delete %s", m.Name, m.Name)
 		case silent[i] && needsOperator(health[i]):
-			s.Problem("%s %s", role, health[i].Reason)
+			memberTrouble.report(s, troubled, "%s %s", role, health[i].Reason)
 		case silent[i] && m.Name == s.Leader:
-			s.WorstProblem("%s %s was the leader and does not answer: no job starts until a new leader is elected",
+			silentLeader.report(s, about,
+				"%s %s was the leader and does not answer: no job starts until a new leader is elected",
 				role, m.Name)
 		case silent[i]:
-			s.Problem("%s %s does not answer", role, m.Name)
+			silentMember.report(s, about, "%s %s does not answer", role, m.Name)
 		case m.Draining && r.member.Leaves(m.Name):
-			s.Problem("%s %s will leave the cluster when its jobs have ended: to keep it, run orrery member join on it",
+			leavingMember.report(s, about,
+				"%s %s will leave the cluster when its jobs have ended: to keep it, run orrery member join on it",
 				role, m.Name)
 		case m.Draining:
-			s.Problem("%s %s is drained and gets no new work: to undo, run orrery member drain --undo %s",
+			drainedMember.report(s, about,
+				"%s %s is drained and gets no new work: to undo, run orrery member drain --undo %s",
 				role, m.Name, m.Name)
 		case m.Server && lags != nil && !votes && m.Name != s.Member && !needsOperator(health[i]):
-			s.Problem("server %s is not a voter: %s",
+			nonVoter.report(s, about, "server %s is not a voter: %s",
 				m.Name, cmp.Or(health[i].Reason, "it becomes one when it has caught up"))
 		}
 		if silent[i] {
 			s.Failed = append(s.Failed, m.Name)
 		} else if needsOperator(health[i]) {
-			s.Problem("%s %s", role, health[i].Reason)
+			memberTrouble.report(s, troubled, "%s %s", role, health[i].Reason)
 			if m.Server && cannotWrite(health[i]) {
 				full = append(full, m.Name)
 			}
@@ -92,10 +98,11 @@ func checkQuorum(s *api.Status, servers map[string]bool, full, out []string) {
 	s.NoSpare = s.Leader != "" && without(full)-1 <= half
 	switch {
 	case len(out) > 0 && without(out) <= half:
-		s.WorstProblem("nothing is being scheduled until a majority of the servers can write")
+		noQuorum.report(s, subject{}, "nothing is being scheduled until a majority of the servers can write")
 	case len(full) > 0 && without(full) <= half && s.Leader != "":
-		s.WorstProblem("scheduling will stop when the logs of the servers that cannot write are full: " +
-			"free some space on their disks")
+		quorumAtRisk.report(s, subject{},
+			"scheduling will stop when the logs of the servers that cannot write are full: "+
+				"free some space on their disks")
 	}
 }
 
@@ -114,11 +121,13 @@ func checkClocks(s *api.Status, members []api.Member, silent []bool, health []ap
 			if ahead < 0 {
 				way = "behind"
 			}
-			s.Problem("the clock of %s is %v %s: synchronize it", m.Name, ahead.Abs(), way)
+			wrongClock.report(s, subject{name: m.Name},
+				"the clock of %s is %v %s: synchronize it", m.Name, ahead.Abs(), way)
 		}
 	}
 	if off > 0 && 2*off >= all {
-		s.Problem("%d of %d clocks are wrong, so no majority confirms the cluster time", off, all)
+		wrongClocks.report(s, subject{},
+			"%d of %d clocks are wrong, so no majority confirms the cluster time", off, all)
 	}
 }
 
@@ -135,10 +144,11 @@ func checkLags(s *api.Status, servers map[string]bool, lags map[string]uint64) {
 		case slices.Contains(s.Failed, name) || (n != Silent && n < lagThreshold):
 		case n == Silent:
 			s.Behind = append(s.Behind, api.Lag{Member: name})
-			s.Problem("server %s is not accepting log entries from the leader", name)
+			laggingServer.report(s, subject{name: name},
+				"server %s is not accepting log entries from the leader", name)
 		default:
 			s.Behind = append(s.Behind, api.Lag{Member: name, Entries: n})
-			s.Problem("server %s is %d log entries behind", name, n)
+			laggingServer.report(s, subject{name: name}, "server %s is %d log entries behind", name, n)
 		}
 	}
 }

@@ -29,11 +29,13 @@ func reportOutbox(s *api.Status, state *orrerypb.ArchiveState, seesAll bool, now
 	switch {
 	case a.Error == "":
 	case seesAll:
-		s.Problem("the archive %s cannot be written, since %s ago: %s; jobs still run, "+
-			"and %d executions and audit entries wait (%d %% of the limit)",
+		failingArchive.report(s, subject{since: a.FailingSince},
+			"the archive %s cannot be written, since %s ago: %s; jobs still run, "+
+				"and %d executions and audit entries wait (%d %% of the limit)",
 			a.URL, api.Ago(a.FailingSince, now), a.Error, a.Waiting, 100*a.WaitingBytes/store.ArchiveOutboxBytes)
 	default:
-		s.Problem("the archive cannot be written, since %s ago; jobs still run, and their history waits",
+		failingArchive.report(s, subject{since: a.FailingSince},
+			"the archive cannot be written, since %s ago; jobs still run, and their history waits",
 			api.Ago(a.FailingSince, now))
 	}
 	if d := a.Dropped; d != nil && now.Sub(wire.Time(state.DroppedNs)) < gapReportedFor {

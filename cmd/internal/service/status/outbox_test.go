@@ -28,6 +28,7 @@ func TestOnlyReadersOfTheClusterLearnWhereTheArchiveFails(t *testing.T) {
 	report := func(seesAll bool, at time.Time) string {
 		var s api.Status
 		reportOutbox(&s, state, seesAll, at)
+		word(&s)
 		return strings.Join(s.Problems, "\n") + "|" + strings.Join(s.Warnings, "\n")
 	}
 	for _, want := range []string{

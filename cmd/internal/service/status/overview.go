@@ -40,6 +40,7 @@ func (r *Reporter) Overview(c *gateway.Client) (api.Overview, error) {
 		if leader == "" || err != nil {
 			o = r.buildOverview(shared)
 			reportLeaderError(&o.Status, leader, err)
+			r.settle(shared, &o.Status)
 		}
 		r.completeOlder(shared, &o.Status, true)
 		o.Well = len(o.Problems) == 0
@@ -54,7 +55,7 @@ func (r *Reporter) buildOverview(c *gateway.Client) api.Overview {
 	if !o.JobsUnknown {
 		if err := addCounts(c, &o); err != nil {
 			o.JobsUnknown = true
-			o.Problem("the state of jobs is unknown: %v", err)
+			unknownState.report(&o.Status, subject{}, "the state of jobs is unknown: %v", err)
 		}
 	}
 	return o

@@ -33,10 +33,12 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 		}
 	}
 	users, members := map[string]*orrery.Scope{}, c.Candidates()
-	var unworkable []string
 	for _, name := range k.ScopeNames() {
 		scope := k.Scope(name)
-		unworkable = append(unworkable, explain.Unworkable(c, scope, members)...)
+		for _, defect := range explain.Defects(c, scope, members) {
+			about := subject{name: strings.TrimSuffix(name+":"+defect.Secret, ":"), scope: name}
+			unworkableScope.report(s, about, "%s", defect.Text)
+		}
 		if scope.AllowsAnyUser() {
 			open = append(open, fmt.Sprintf(
 				"scope %s has run_as: any, so its jobs may run as the agent and take over the cluster: name its users",
@@ -57,9 +59,6 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 			}
 			users[user] = cmp.Or(users[user], scope)
 		}
-	}
-	for _, problem := range firstOf(unworkable, "%d more scopes have no member or lack a secret") {
-		s.ProblemOf(api.KindScope, "%s", problem)
 	}
 	if len(c.Caller().Rights.Where(orrery.RoleAdmin)) > 0 && k.Has(feature.Scopes) {
 		tokens, _ := c.Tokens() // the other parts report a failure

@@ -22,15 +22,17 @@ func checkStates(s *api.Status, members []api.Member, health []api.Health) {
 		}
 		switch {
 		case c.Diverged != 0:
-			s.WorstProblem("the state of server %s has diverged, as found at log index %d: "+
-				"it neither answers from it nor leads, and %s", m.Name, c.Diverged, describeRebuild(c))
+			diverged.report(s, subject{name: m.Name},
+				"the state of server %s has diverged, as found at log index %d: "+
+					"it neither answers from it nor leads, and %s", m.Name, c.Diverged, describeRebuild(c))
 		case len(c.Kept) > 0:
-			s.Problem("the state of server %s had diverged and was rebuilt: please report it; "+
-				"inspect the old state, %s in its data-dir, and then delete it", m.Name, strings.Join(c.Kept, ", "))
+			rebuilt.report(s, subject{name: m.Name},
+				"the state of server %s had diverged and was rebuilt: please report it; "+
+					"inspect the old state, %s in its data-dir, and then delete it", m.Name, strings.Join(c.Kept, ", "))
 		}
 	}
 	if split != nil {
-		s.WorstProblem("%s", describeSplit(split, jobs))
+		splitStates.report(s, subject{}, "%s", describeSplit(split, jobs))
 	}
 }
 

@@ -53,6 +53,7 @@ func TestStatusNamesStatesThatDiffer(t *testing.T) {
 				[]api.Member{{Name: "s1"}, {Name: "s2"}},
 				[]api.Health{{Comparison: test.s1}, {Comparison: test.s2}},
 			)
+			word(&s)
 			if len(s.Problems) != len(test.want) {
 				t.Fatalf("%q", s.Problems)
 			}

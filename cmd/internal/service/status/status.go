@@ -1,7 +1,8 @@
 // Package status finds the problems of a cluster: of its members (members.go, states.go, workers.go), of its jobs
 // (attention.go, worded by cure.go and summary.go; jobs.go), of its pauses, calendars and resources (definitions.go),
 // of its limits and quotas (fills.go), and what only deserves a warning (scopes.go, suspects.go). An overview adds
-// counts for the first page of the web interface.
+// counts for the first page of the web interface. findings.go dates and acknowledges the problems that are not in
+// a job's attention, and monitor.go looks for problems while nobody asks.
 package status
 
 import (
@@ -9,6 +10,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -66,6 +68,8 @@ type Reporter struct {
 	overviews  overviews
 	scan       sharedScan[suspect]
 	complaints sharedScan[complaint]
+	starts     starts
+	monitored  atomic.Pointer[[]api.Finding] // of the latest check; nil: this member does not lead
 }
 
 // New returns the reporter of a member.
@@ -83,6 +87,7 @@ func (r *Reporter) Status(c *gateway.Client) (s api.Status) {
 	if leader == "" || err != nil {
 		s = r.build(c, false)
 		reportLeaderError(&s, leader, err)
+		r.settle(c, &s)
 	}
 	r.completeOlder(c, &s, false)
 	s.Well = len(s.Problems) == 0
@@ -100,7 +105,8 @@ func (r *Reporter) leaderFor(c *gateway.Client) string {
 // reportLeaderError reports that the leader did not return its status, unless that is expected or already reported.
 func reportLeaderError(s *api.Status, leader string, err error) {
 	if err != nil && !errors.Is(err, ErrNotServed) && !slices.Contains(s.Failed, leader) {
-		s.WorstProblem("leader %s did not report its status to %s: %v", leader, s.Member, err)
+		silentLeader.report(s, subject{name: leader},
+			"leader %s did not report its status to %s: %v", leader, s.Member, err)
 	}
 }
 
@@ -108,8 +114,18 @@ func reportLeaderError(s *api.Status, leader string, err error) {
 type check func(*gateway.Client, *api.Status) error
 
 // build returns the status as this member sees it. For an overview it has more about jobs that need attention, and
-// lacks the warnings that need all jobs.
+// lacks the warnings that need all jobs. Its findings are not settled yet.
 func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
+	complaints := make(chan []complaint, 1)
+	go func() { complaints <- r.complaints.get(c.Context(), complaintsWait, r.askWorkers) }()
+	if forOverview { // which is built every second
+		return r.collect(c, complaints, r.addAttention(true))
+	}
+	return r.collect(c, complaints, r.addAttention(false), r.addSuspects)
+}
+
+// collect runs the checks that every status has, and then more. complaints is nil if the workers are not asked.
+func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, more ...check) api.Status {
 	standing := r.member.Standing()
 	s := api.Status{
 		Member:       r.self,
@@ -125,28 +141,27 @@ func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 		Next:         []api.UpcomingStart{},
 	}
 	if s.Leader == "" {
-		s.Problem("%s knows no leader: %s", s.Member, standing.Waits)
+		noLeader.report(&s, subject{since: s.Since}, "%s knows no leader: %s", s.Member, standing.Waits)
 	}
 	if standing.Bugs != "" && c.Sees(orrery.AllScopes) { // they name jobs
-		s.Problem("%s", standing.Bugs)
+		bugs.report(&s, subject{}, "%s", standing.Bugs)
 	}
-	complaints := make(chan []complaint, 1)
-	go func() { complaints <- r.complaints.get(c.Context(), complaintsWait, r.askWorkers) }()
 	r.addMembers(c, &s, standing.TooOld)
-	addWorkers(&s, c.Members(), <-complaints)
+	var heard []complaint
+	if complaints != nil {
+		heard = <-complaints
+	}
+	addWorkers(&s, c.Members(), heard)
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{
 		addCatalog, addDropped, addUnreadable, addResources, addFills, addOutbox, addNext,
-		r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes,
+		addOpen, addOrphans, addEarly, addBothSides, r.addScopes,
 	}
-	if !forOverview { // which is built every second
-		checks = append(checks, r.addSuspects)
-	}
-	for _, add := range checks {
+	for _, add := range append(checks, more...) {
 		if err := add(c, &s); err != nil {
 			s.JobsUnknown = true
 			if s.Leader != "" { // otherwise the reason was already reported
-				s.Problem("the state of jobs is unknown: %v", err)
+				unknownState.report(&s, subject{}, "the state of jobs is unknown: %v", err)
 			}
 			break
 		}

@@ -64,6 +64,7 @@ func (r *Reporter) completeOlder(c *gateway.Client, s *api.Status, forOverview b
 	own := api.Status{Attention: []api.Attention{}}
 	if !s.JobsUnknown {
 		_ = r.addAttention(forOverview)(c, &own) // without it, the leader's problems stand alone
+		word(&own)
 	}
 	s.Attention = own.Attention
 	s.AllAttention = own.AllAttention
@@ -197,7 +198,7 @@ func (s *survey) addProblems(to *api.Status) {
 		}
 	}
 	if s.cut {
-		to.ProblemOf(api.KindJob, "more than %d jobs need attention; the others are neither listed nor counted",
+		uncountedJobs.report(to, subject{}, "more than %d jobs need attention; the others are neither listed nor counted",
 			to.AllAttention)
 	}
 }
@@ -211,7 +212,7 @@ func (s *survey) sentence(a api.Attention) string {
 		text += " " + api.Ago(a.At, s.now) + " ago"
 	case a.Cure.Action == api.CureEnable:
 		text = "job " + a.Job + " is disabled"
-	case a.Kind == attention.Unplaced && a.Since.IsZero():
+	case a.Kind == attention.Unplaced && a.Execution == "" && a.At.Equal(s.now):
 		text = "job " + a.Job + " cannot run at its next due time"
 	case a.Kind == attention.Waiting, a.Kind == attention.Unplaced && a.At.Equal(s.now):
 		text = fmt.Sprintf("execution %s of %s has waited for %s", a.Execution, a.Job, api.Ago(a.Since, s.now))

@@ -14,27 +14,24 @@ const outputPatience = 15 * time.Minute
 
 // checkOutput reports output that waits for the archive, and output that never got there.
 func checkOutput(s *api.Status, members []api.Member, health []api.Health) {
-	var waiting, dropped []string
+	var dropped []string
 	for i, m := range members {
 		u := health[i].Unsent
 		if u == nil {
 			continue
 		}
 		if time.Duration(u.Waited) >= outputPatience {
-			waiting = append(waiting,
-				fmt.Sprintf("output has waited on %s for %s to be archived (attempts: %d): its log has the cause",
-					m.Name, api.Ago(time.Time{}, time.Time{}.Add(time.Duration(u.Waited))), u.Waiting))
+			unsentOutput.report(s, subject{name: m.Name},
+				"output has waited on %s for %s to be archived (attempts: %d): its log has the cause",
+				m.Name, api.Ago(time.Time{}, time.Time{}.Add(time.Duration(u.Waited))), u.Waiting)
 		}
 		if u.Dropped > 0 {
 			dropped = append(dropped, fmt.Sprintf("%s has dropped output before it was archived (attempts: %d): "+
 				"raise its spool-max-bytes or spool-max-age", m.Name, u.Dropped))
 		}
 	}
-	for _, problem := range first(waiting) {
-		s.Problem("%s", problem)
-	}
 	s.Warnings = append(s.Warnings, first(dropped)...)
-	if n := max(len(waiting), len(dropped)); n > maxItems {
+	if n := len(dropped); n > maxItems {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("more members have output that is not archived, at least %d in all",
 			n))
 	}
@@ -49,5 +46,5 @@ func checkSnapshot(s *api.Status, standing gateway.Standing, withCause bool) {
 	if withCause {
 		problem += ": " + standing.SnapshotError
 	}
-	s.Problem("%s", problem)
+	unsentSnapshot.report(s, subject{since: standing.SnapshotFailing}, "%s", problem)
 }

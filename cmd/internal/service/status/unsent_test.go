@@ -27,6 +27,7 @@ func TestUnsentOutput(t *testing.T) {
 	} {
 		var s api.Status
 		checkOutput(&s, []api.Member{{Name: "w1"}}, []api.Health{{Unsent: c.unsent}})
+		word(&s)
 		problem, _, _ := strings.Cut(strings.Join(s.Problems, ""), ": its")
 		warning, _, _ := strings.Cut(strings.Join(s.Warnings, ""), ": raise")
 		if problem != c.problem || warning != c.warning {
@@ -42,6 +43,7 @@ func TestUnsentSnapshot(t *testing.T) {
 			SnapshotError:   "s3://acme is full",
 			SnapshotFailing: time.Now().Add(-failing),
 		}, withCause)
+		word(&s)
 		return strings.Join(s.Problems, "")
 	}
 	if early := problems(time.Minute, true); early != "" {

@@ -69,7 +69,7 @@ func (r *Reporter) askWorkers(ctx context.Context) (all []complaint, reuse bool,
 
 // addWorkers adds the remote workers among some members, in a few sentences however many they are.
 func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
-	var down, drained []string
+	var drained []string
 	connected := map[uint64]string{} // by admission
 	for _, m := range members {
 		if m.Remote == nil || m.Status == api.MemberLeft {
@@ -77,22 +77,16 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 		}
 		s.Members++
 		if m.Status == api.MemberFailed {
-			down = append(down, m.Name)
+			s.Failed = append(s.Failed, m.Name)
+			absentWorker.report(s, subject{name: m.Name, scope: m.Remote.Scope},
+				"remote worker %s is not connected: check its agent, whose log has the cause; "+
+					"if it is gone for good, run orrery member delete %[1]s", m.Name)
 		} else {
 			connected[m.Remote.Admission] = m.Name
 			if m.Draining {
 				drained = append(drained, m.Name)
 			}
 		}
-	}
-	s.Failed = append(s.Failed, down...)
-	if len(down) == 1 {
-		s.ProblemOf(api.KindWorker, "remote worker %s is not connected: check its agent, whose log has the cause; "+
-			"if it is gone for good, run orrery member delete %[1]s", down[0])
-	} else if len(down) > 1 {
-		s.ProblemOf(api.KindWorker, "remote workers %s are not connected: check their agents, "+
-			"whose logs have the cause, and the address in their connect; "+
-			"if one is gone for good, run orrery member delete NAME", api.ListNames(down))
 	}
 	warn := func(format string, names []string) {
 		if len(names) > 0 {
@@ -110,4 +104,11 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 	for k, trouble := range troubles {
 		warn(trouble.warning, names[k])
 	}
+}
+
+// describeAbsent returns one sentence about several remote workers that are not connected.
+func describeAbsent(names []string) string {
+	return "remote workers " + api.ListNames(names) + " are not connected: check their agents, " +
+		"whose logs have the cause, and the address in their connect; " +
+		"if one is gone for good, run orrery member delete NAME"
 }

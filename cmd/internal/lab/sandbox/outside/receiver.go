@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -36,13 +37,14 @@ var kinds = []string{
 	store.NotificationMissed,
 	store.NotificationSlow,
 	store.NotificationLate,
+	attention.EventStuck,
 }
 
 // Notification is a received notification.
 type Notification struct {
 	ID        uint64 // of the row in the outbox
 	Execution orrery.ExecutionID
-	Kind      string // before, after, missed, slow or late
+	Kind      string // before, after, missed, slow, late or stuck
 	Own       bool   // to the job's own webhook instead of the members'
 
 	Path string

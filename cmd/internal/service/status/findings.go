@@ -1,0 +1,236 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The checks of a status add findings: the problems that are in no job's attention. [Reporter.settle] gives each its
+// start and its acknowledgement, and makes sentences of those that have none.
+
+// topic is a sort of findings. The id of one is its topic's name and, if there can be several, a colon and its subject.
+// Ids are stored, and are part of the API.
+type topic struct {
+	name  string
+	kind  string // "": api.KindCluster
+	worst bool   // its findings come first
+	more  string // after the number of those beyond maxItems; "": each has its sentence
+}
+
+// topics has all by name. The declarations below fill it.
+var topics = map[string]topic{}
+
+func declare(t topic) topic {
+	topics[t.name] = t
+	return t
+}
+
+var (
+	noLeader     = declare(topic{name: "no-leader"})
+	silentLeader = declare(topic{name: "leader", worst: true})
+	noQuorum     = declare(topic{name: "quorum", worst: true})
+	quorumAtRisk = declare(topic{name: "quorum-at-risk", worst: true})
+	bugs         = declare(topic{name: "bugs"})
+	unknownState = declare(topic{name: "state-unknown"})
+	splitStates  = declare(topic{name: "states-split", worst: true})
+	diverged     = declare(topic{name: "diverged", worst: true})
+	rebuilt      = declare(topic{name: "rebuilt"})
+
+	silentMember  = declare(topic{name: "member"})
+	absentWorker  = declare(topic{name: "worker", kind: api.KindWorker})
+	foreignServer = declare(topic{name: "foreign"})
+	oldServer     = declare(topic{name: "too-old"})
+	memberTrouble = declare(topic{name: "trouble"})
+	leavingMember = declare(topic{name: "leaving"})
+	drainedMember = declare(topic{name: "drained"})
+	nonVoter      = declare(topic{name: "non-voter"})
+	laggingServer = declare(topic{name: "behind"})
+	wrongClock    = declare(topic{name: "clock"})
+	wrongClocks   = declare(topic{name: "clocks"})
+
+	failingArchive = declare(topic{name: "archive"})
+	unsentSnapshot = declare(topic{name: "snapshot"})
+	unsentOutput   = declare(topic{name: "output", more: "more members have output that waits to be archived"})
+	fullTable      = declare(topic{name: "full"})
+	fullShare      = declare(topic{name: "share", more: "more shares of scopes are full"})
+
+	pausedSchedule   = declare(topic{name: "schedule-paused", kind: api.KindPause})
+	pausedWrites     = declare(topic{name: "writes-paused", kind: api.KindPause})
+	endlessPause     = declare(topic{name: "pause", kind: api.KindPause, more: "more pauses have no end"})
+	unreadablePause  = declare(topic{name: "unreadable-pause", kind: api.KindPause})
+	endingCalendar   = declare(topic{name: "calendar", kind: api.KindCalendar, more: "more calendars run out of dates"})
+	smallResource    = declare(topic{name: "resource", kind: api.KindResource, more: "more resources are too small"})
+	unreadableSecret = declare(topic{name: "secret", more: "more secrets cannot be read"})
+	unworkableScope  = declare(topic{
+		name: "scope", kind: api.KindScope, more: "more scopes have no member or lack a secret",
+	})
+
+	droppedWrite  = declare(topic{name: "dropped"})
+	orphanedRun   = declare(topic{name: "orphan", kind: api.KindJob})
+	bothSides     = declare(topic{name: "both-sides", kind: api.KindJob, more: "more jobs run on both sides"})
+	earlyJob      = declare(topic{name: "early", kind: api.KindJob})
+	uncountedJobs = declare(topic{name: "uncounted", kind: api.KindJob})
+)
+
+// maxFindings is how many findings of a topic a status lists, and how many acknowledged ones.
+const maxFindings = 100
+
+// subject is what a finding is about. The zero value is the whole cluster.
+type subject struct {
+	name  string
+	scope string    // whose role run may acknowledge it; "": the whole cluster's
+	since time.Time // when the problem began; zero: unknown
+}
+
+// report adds a finding to a status.
+func (t topic) report(s *api.Status, about subject, format string, args ...any) {
+	f := api.Finding{
+		ID:    strings.TrimSuffix(t.name+":"+about.name, ":"),
+		Kind:  cmp.Or(t.kind, api.KindCluster),
+		Text:  fmt.Sprintf(format, args...),
+		Since: about.since,
+	}
+	if about.scope != orrery.AllScopes {
+		f.Scope = about.scope
+	}
+	if t.worst {
+		s.Findings = slices.Insert(s.Findings, 0, f)
+	} else {
+		s.Findings = append(s.Findings, f)
+	}
+}
+
+// topicOf returns the topic of a finding, and the name of its subject.
+func topicOf(f api.Finding) (topic, string) {
+	name, about, _ := strings.Cut(f.ID, ":")
+	return topics[name], about
+}
+
+// settle completes the findings of a status, and adds their sentences. Without the state, none is acknowledged.
+func (r *Reporter) settle(c *gateway.Client, s *api.Status) {
+	var known map[string]*orrerypb.KnownProblem
+	if len(s.Findings) > 0 && !s.JobsUnknown {
+		known, _ = c.KnownProblems()
+	}
+	now := time.Now()
+	for i := range s.Findings {
+		f := &s.Findings[i]
+		p := known[f.ID]
+		if a := p.GetAcknowledgement(); a.GetScope() == f.Scope && now.UnixNano() < a.GetUntilNs() {
+			f.Acknowledged = fromAcknowledgement(a)
+			f.Since = cmp.Or(f.Since, wire.Time(p.GetSinceNs()))
+		}
+		f.Since = r.starts.see(f.ID, f.Since, now)
+		if !c.Sees(f.Scope) {
+			conceal(f)
+		}
+	}
+	word(s)
+}
+
+// conceal removes from a finding what belongs to a scope that the caller may not read.
+func conceal(f *api.Finding) {
+	f.Scope = ""
+	if f.Acknowledged != nil {
+		f.Acknowledged.By = "its owners"
+		f.Acknowledged.Note = ""
+	}
+}
+
+func fromAcknowledgement(a *orrerypb.Acknowledgement) *api.Acknowledgement {
+	return &api.Acknowledgement{
+		By:      a.GetWho(),
+		Note:    a.GetNote(),
+		At:      wire.Time(a.GetAtNs()),
+		Until:   wire.Time(a.GetUntilNs()),
+		Lasting: a.GetLasting(),
+	}
+}
+
+// word puts sentences about the findings that nobody has acknowledged around those about attention, and shortens the
+// list of findings.
+func word(s *api.Status) {
+	open := map[topic][]string{} // the names of the subjects
+	for _, f := range s.Findings {
+		if t, name := topicOf(f); f.Acknowledged == nil {
+			open[t] = append(open[t], name)
+		}
+	}
+	var before, after api.Status
+	var listed []api.Finding
+	said, known := map[topic]int{}, map[topic]int{}
+	for _, f := range s.Findings {
+		t, _ := topicOf(f)
+		to, count := &before, said
+		if f.Kind == api.KindJob || f.Kind == api.KindScope {
+			to = &after
+		}
+		if f.Acknowledged != nil {
+			count = known
+		} else if text := t.sentence(f, said[t], open[t]); text != "" {
+			to.ProblemOf(f.Kind, "%s", text)
+		}
+		count[t]++
+		if count[t] <= maxFindings {
+			listed = append(listed, f)
+		}
+	}
+	s.Findings = listed
+	s.Problems = append(slices.Insert(s.Problems, 0, before.Problems...), after.Problems...)
+	s.ProblemKinds = append(slices.Insert(s.ProblemKinds, 0, before.ProblemKinds...), after.ProblemKinds...)
+	s.OtherProblems = slices.Concat(before.Problems, after.Problems)
+}
+
+// sentence returns what to say for the i-th finding about some subjects, or "" if an earlier sentence covers it.
+func (t topic) sentence(f api.Finding, i int, subjects []string) string {
+	merged := t == absentWorker && len(subjects) > 1
+	switch {
+	case merged && i == 0:
+		return describeAbsent(subjects)
+	case merged, t.more != "" && i > maxItems:
+		return ""
+	case t.more != "" && i == maxItems:
+		return fmt.Sprintf("%d %s", len(subjects)-maxItems, t.more)
+	}
+	return f.Text
+}
+
+// AcknowledgeProblem acknowledges a finding of the caller's status, and returns it. The error is NotFound if the status
+// has none with that id.
+func (r *Reporter) AcknowledgeProblem(c *gateway.Client, id string, request api.Acknowledge) (api.Finding, error) {
+	all := r.Status(c).Findings
+	f, invalid := api.Finding{ID: id}, error(nil)
+	if i := slices.IndexFunc(all, func(f api.Finding) bool { return f.ID == id }); i >= 0 {
+		f = all[i]
+	} else {
+		invalid = orrery.Errorf(orrery.NotFound, "no problem %q: orrery problem list shows the present ones", id)
+	}
+	if request.Lasting {
+		request.For = cmp.Or(request.For, api.Duration(attention.AcknowledgedFor))
+	}
+	err := c.Unless(invalid).AcknowledgeProblem(&orrerypb.AcknowledgeProblem{
+		Id:      id,
+		Scope:   f.Scope,
+		SinceNs: wire.Nanos(f.Since),
+		Note:    request.Note,
+		ForNs:   int64(request.For),
+	})
+	if err != nil {
+		return f, err
+	}
+	known, err := c.KnownProblems()
+	if p := known[id]; p != nil && c.Sees(p.GetAcknowledgement().GetScope()) {
+		f.Acknowledged = fromAcknowledgement(p.GetAcknowledgement())
+	}
+	return f, err
+}

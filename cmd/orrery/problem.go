@@ -1,0 +1,112 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+func problemCommand() *cobra.Command {
+	return group("problem", "List and acknowledge the problems of members, pauses and the cluster",
+		problemListCommand(), problemAcknowledgeCommand())
+}
+
+func problemListCommand() *cobra.Command {
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
+		Use:   "list",
+		Short: "List the problems, each with its ID and its start",
+		Long: "List the problems of `status` that are not in a job's attention, including acknowledged ones.\n" +
+			"For the others, run `orrery job list --status attention`.",
+		Args: checkArgs(cobra.NoArgs),
+	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		return show(cmd, s, c.Problems, problemTable)
+	})
+	s.addFlags(cmd, true)
+	return cmd
+}
+
+func problemTable(all []api.Finding) printer.Table {
+	t := printer.Table{Columns: []string{"ID", "SINCE", "PROBLEM", "KNOWN"}, NoTruncate: true}
+	for _, f := range all {
+		known := "-"
+		if f.Acknowledged != nil {
+			known = describeAcknowledgement(f.Acknowledged)
+		}
+		t.Add(f.ID, printer.Time(f.Since), f.Text, known)
+	}
+	return t.WithoutEmpty("KNOWN")
+}
+
+func problemAcknowledgeCommand() *cobra.Command {
+	var note string
+	var span time.Duration
+	var withdraw bool
+	cmd := withClient(&cobra.Command{
+		Use:     "acknowledge ID…",
+		Aliases: []string{"ack"},
+		Short:   "Say that somebody knows of a problem",
+		Long: "Acknowledge problems of `problem list`. They then no longer count in `status`, and are shown with your\n" +
+			"name and note. That ends with the problem, or after a day. With --for, it also covers a problem that\n" +
+			"ends and comes back.",
+		Example: "  orrery problem acknowledge worker:branch-7 --note 'off at night' --for 2160h",
+		Args:    checkArgs(cobra.MinimumNArgs(1)),
+	}, func(cmd *cobra.Command, c *client.Client, ids []string) (all error) {
+		if cmd.Flags().Changed("for") && span <= 0 {
+			return usagef("--for %s: expected a positive duration", span)
+		}
+		for _, id := range ids {
+			f, err := api.Finding{ID: id}, error(nil)
+			if withdraw {
+				err = c.UnacknowledgeProblem(cmd.Context(), id)
+			} else {
+				f, err = c.AcknowledgeProblem(cmd.Context(), id, api.Acknowledge{Note: note, For: api.Duration(span)})
+			}
+			if err == nil {
+				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(describeKnown(f)))
+			}
+			all = errors.Join(all, err)
+		}
+		return all
+	})
+	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
+	cmd.Flags().DurationVar(&span, "for", 0, "how long it lasts, even if the problem ends and comes back")
+	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw the acknowledgement")
+	cmd.MarkFlagsMutuallyExclusive("withdraw", "note")
+	cmd.MarkFlagsMutuallyExclusive("withdraw", "for")
+	return cmd
+}
+
+// describeKnown says in a line whether a problem is acknowledged.
+func describeKnown(f api.Finding) string {
+	if f.Acknowledged == nil {
+		return f.ID + " is not acknowledged"
+	}
+	return f.ID + ": " + describeAcknowledgement(f.Acknowledged)
+}
+
+// maxKnownShown is how many acknowledged problems leave a status on one screen.
+const maxKnownShown = 5
+
+// addFindings adds to the table of a status how to acknowledge its problems, and those that are.
+func addFindings(t *printer.Table, s api.Status) {
+	known := slices.DeleteFunc(slices.Clone(s.Findings), func(f api.Finding) bool { return f.Acknowledged == nil })
+	if len(known) < len(s.Findings) && s.Leader != "" {
+		t.Add("", "for their starts, and the IDs to acknowledge: orrery problem list")
+	}
+	for _, f := range known[:min(len(known), maxKnownShown)] {
+		t.Add("KNOWN", describeKnown(f))
+	}
+	if more := len(known) - maxKnownShown; more > 0 {
+		t.Add("KNOWN", fmt.Sprintf("%d more: see orrery problem list", more))
+	}
+}

@@ -1,0 +1,273 @@
+package store
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// Whether a run is stuck is derived on request, like all concerns. The state only records that the leader has had it
+// notified, so that this happens once, and a recovery follows.
+
+// stuck adds the oldest stuck execution of a job.
+func (in *inspection) stuck(uid uint64) {
+	if in.hidesJob(uid) {
+		return
+	}
+	var j *orrerypb.JobState
+	left := maxInspected
+	in.t.Scan(records.Open.Of(uid), "", func(key, _ string) bool {
+		left--
+		open := &lazyExecution{q: in.query, id: records.LastNumber(key)}
+		if !open.visible() {
+			return left > 0
+		}
+		if j == nil {
+			j = (&lazyJob{q: in.query, uid: uid}).brief().State
+		}
+		x := open.decoded()
+		why := cmp.Or(in.hangs(j, x), in.waitsInVain(j, x))
+		if why == nil {
+			return left > 0
+		}
+		c := in.add(j, attention.Stuck, why.SinceNs, in.now.UnixNano())
+		c.Execution = x.Id
+		c.Stuck = why
+		c.Unreported = in.s.has(feature.Stuck) && in.s.wantsStuck(in.t, j, x)
+		return false
+	})
+}
+
+// hangs returns why an execution that runs is stuck, or nil. Each attempt has its own time, so back-offs and items that
+// wait for their turn do not count. The job's current slow_after applies, so that an edit ends a false alarm.
+func (in *inspection) hangs(j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *orrerypb.Stuck {
+	if !isRunning(x) || x.Cancelling != "" {
+		return nil
+	}
+	def := in.s.definition(in.t, j.Uid, j.Version)
+	run := attention.Run{Ran: in.age(x.StartedNs), Usual: Quantile(j.Succeeded, 100), SlowAfter: def.Job.Notify.SlowAfter}
+	if !run.MayBeStuck() {
+		return nil
+	}
+	why := &orrerypb.Stuck{
+		Execution:   x.Id,
+		SinceNs:     in.runningSince(x.Id),
+		UsualNs:     int64(run.Usual),
+		SlowAfterNs: int64(run.SlowAfter),
+	}
+	run.Ran = in.age(why.SinceNs)
+	if !mayStart(j, def, overlapOf(def, true), laneCurrent) {
+		why.Skips = in.skipsSince(j, why.SinceNs)
+		run.Skips = why.Skips
+		run.Blocked = in.queuedFor(j)
+		if j.SkipsKept == 0 && j.LastSkipNs > why.SinceNs { // it keeps no history to count them in
+			run.Blocked = max(run.Blocked, time.Duration(j.LastSkipNs-why.SinceNs))
+		}
+		why.Queue = run.Blocked > 0
+	}
+	resource, wanted := in.wantedFrom(x)
+	why.Resource = resource
+	run.Blocked = min(max(run.Blocked, wanted), run.Ran)
+	if !run.IsStuck() {
+		return nil
+	}
+	return why
+}
+
+// age returns the time since a stamp; 0 for none.
+func (in *inspection) age(ns int64) time.Duration {
+	if ns == 0 {
+		return 0
+	}
+	return in.now.Sub(wire.Time(ns))
+}
+
+// runningSince returns when the oldest running attempt of an execution was assigned.
+func (in *inspection) runningSince(id uint64) int64 {
+	since := in.now.UnixNano()
+	for _, slot := range whole(in.t, loadExecution(in.t, id)).Slots {
+		if last := lastAttempt(slot); last != nil && slot.State == uint32(orrery.StateRunning) {
+			since = min(since, last.AssignedNs)
+		}
+	}
+	return since
+}
+
+// skipsSince counts the latest runs of a job that were skipped after a time because another occupied it.
+func (in *inspection) skipsSince(j *orrerypb.JobState, since int64) (n uint64) {
+	in.latest(records.Skips.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+		reason := orrery.Reason(x.Reason)
+		if x.ClosedNs > since && (reason == orrery.ReasonOverlap || reason == orrery.ReasonQueueFull) {
+			n += max(x.Skips, 1)
+		}
+		return x.ClosedNs > since
+	})
+	return n
+}
+
+// queuedFor returns the longest that a run or a booking has waited for its turn in a job.
+func (in *inspection) queuedFor(j *orrerypb.JobState) (longest time.Duration) {
+	for _, lane := range []string{laneCurrent, laneSerial, laneBackfill} {
+		if id, ok := records.FirstID(in.t, records.Queued.Of(j.Uid, lane)); ok {
+			x := loadExecution(in.t, id)
+			longest = max(longest, in.age(max(x.CreatedNs, x.ReleasedNs)))
+		}
+	}
+	return max(longest, in.age(j.BookedNs))
+}
+
+// wantedFrom returns the resource of the cluster that an execution holds and that has been wanted longest by the
+// first in its line, and for how long; or "".
+func (in *inspection) wantedFrom(x *orrerypb.ExecutionRecord) (resource string, longest time.Duration) {
+	for _, name := range slices.Sorted(maps.Keys(usesOf(x, in.s.definition(in.t, x.Uid, x.JobVersion)))) {
+		capacity, ofCluster := in.s.catalog.Capacity(name)
+		in.t.Scan(records.Wants.Of(name), "", func(key, amount string) bool {
+			waiter := loadExecution(in.t, uint64(Turn(records.LastNumber(key)).Execution()))
+			waited := in.age(cmp.Or(waiter.ReadyNs, waiter.CreatedNs))
+			if ofCluster && waited > longest && inUse(in.t, in.s.meta, name)+int64(records.ParseNumber(amount)) > capacity {
+				resource, longest = name, waited
+			}
+			return false
+		})
+	}
+	return resource, longest
+}
+
+// waitsInVain returns why the wait_for of an execution cannot be met, or nil. One that waits for a failure's repair is
+// stranded instead.
+func (in *inspection) waitsInVain(j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *orrerypb.Stuck {
+	if !awaitsJobs(x) || x.Backfill != 0 || j.Disabled {
+		return nil
+	}
+	for _, name := range x.WaitsFor {
+		outlook := in.outlookOf(name, orrery.Date(x.Date), map[string]outlook{})
+		if outlook < notDue {
+			continue
+		}
+		if culprit, _ := in.failedBefore([]string{name}, x); culprit == nil {
+			return &orrerypb.Stuck{
+				Execution: x.Id,
+				SinceNs:   x.CreatedNs,
+				Awaited:   name,
+				Disabled:  outlook == keptDisabled,
+				Date:      x.Date,
+			}
+		}
+	}
+	return nil
+}
+
+// outlook says whether a job will run for a date. The worse is the greater.
+type outlook uint8
+
+const (
+	mayRun outlook = iota
+	hasSucceeded
+	notDue
+	keptDisabled // it is disabled, or a job that it runs after is
+)
+
+// outlookOf returns the outlook of a job. In doubt it may run, as one does that people or triggers start. known has the
+// jobs that were examined.
+func (in *inspection) outlookOf(name string, date orrery.Date, known map[string]outlook) (o outlook) {
+	uid, exists := lookupName(in.t, name)
+	if former, seen := known[name]; seen || !exists || len(known) >= maxLinked {
+		return former
+	}
+	known[name] = mayRun
+	defer func() { known[name] = o }()
+	j := loadJob(in.t, uid)
+	def, next := in.s.withSchedule(in.t, uid, j.Version), wire.Time(dueOf(j))
+	switch {
+	case j.Disabled && j.Open == j.Waiting && (j.Open > 0 || EndOn(j.Ends, date) != orrery.OutcomeSucceeded):
+		return keptDisabled
+	case j.Open+j.Outbox+j.Bookings > 0, len(def.Job.Triggers) > 0:
+		return mayRun
+	case !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) <= date:
+		return mayRun
+	case EndOn(j.Ends, date) == orrery.OutcomeSucceeded:
+		return hasSucceeded
+	case len(def.Job.Needs) == 0:
+		return ifElse(next.IsZero() && j.LastDecidedNs <= def.Record.UpdatedNs, mayRun, notDue)
+	}
+	best, worst := keptDisabled, mayRun
+	for _, need := range def.Job.Needs {
+		parent := in.outlookOf(need.Job, date, known)
+		best, worst = min(best, parent), max(worst, parent)
+	}
+	if best == mayRun && (def.Job.Join != orrery.JoinAll || worst != keptDisabled) {
+		return mayRun
+	}
+	return max(worst, notDue)
+}
+
+// stuckRun returns the open execution of a job that was notified as stuck and has not moved on since, or else 0. A
+// waiter for the same date stands for the one that it has replaced.
+func stuckRun(t *tx, j *orrerypb.JobState) (id uint64) {
+	switch {
+	case j.Stuck == nil:
+	case j.Stuck.Awaited != "":
+		id, _ = records.FirstID(t, records.Queued.OfDate(j.Uid, laneAwaiting, j.Stuck.Date))
+	case slices.Contains(openIDs(t, j.Uid), j.Stuck.Execution):
+		id = j.Stuck.Execution
+	}
+	return id
+}
+
+// wantsStuck reports whether a receiver is to be notified that an execution is stuck: about one of a job at a time.
+func (s *State) wantsStuck(t *tx, j *orrerypb.JobState, x *orrerypb.ExecutionRecord) bool {
+	cluster := s.catalog.Scope(x.Scope).Notifies(s.Config().Notify)
+	_, members := s.definition(t, x.Uid, x.JobVersion).Job.Receivers(cluster, orrery.Occasion{News: jobs.NewsStuck})
+	return members == orrery.AudienceAll && stuckRun(t, j) == 0
+}
+
+// otherIsStuck reports whether another open execution of the job was notified as stuck.
+func (c *transaction) otherIsStuck(j *job, x *execution) bool {
+	if orrery.News(j.Trouble)&jobs.NewsStuck == 0 {
+		return false
+	}
+	id := stuckRun(c.Tx, j.JobState)
+	return id != 0 && id != x.Id
+}
+
+// hasOpenFrom reports whether an execution of the job that existed at a time has not ended.
+func (c *transaction) hasOpenFrom(j *job, at int64) bool {
+	return slices.ContainsFunc(openIDs(c.Tx, j.Uid), func(id uint64) bool {
+		x := c.execution(id)
+		return !x.closed() && x.CreatedNs <= at
+	})
+}
+
+var stuckCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Stuck]{
+	Since:     feature.Stuck,
+	AdminOnly: true,
+	Apply:     (*transaction).reportStuck,
+	NoAudit:   apply.Internal,
+})
+
+// reportStuck handles the leader's report that an execution is stuck.
+func (c *transaction) reportStuck(command *orrerypb.Stuck) *orrerypb.Answer {
+	x := c.execution(command.Execution)
+	if x == nil || x.closed() || awaitsJobs(x.ExecutionRecord) != (command.Awaited != "") {
+		return apply.Unchanged()
+	}
+	j := c.job(x.Uid)
+	if j.Deleted || !c.s.wantsStuck(c.Tx, j.JobState, x.ExecutionRecord) {
+		return apply.Unchanged()
+	}
+	j.Stuck = command
+	c.addTrouble(j, jobs.NewsStuck)
+	c.emitExecution(x, &orrerypb.Event{Kind: attention.EventStuck})
+	c.queueNotice(x, &orrerypb.Notification{Kind: attention.EventStuck, Stuck: command})
+	return apply.Changed()
+}
