@@ -122,8 +122,9 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, y
 	for _, change := range plan.Changes {
 		if change.Action == api.ActionDelete {
 			name := printer.Plain(change.Name)
-			if work := api.DescribeWaiting(change.Waiting, change.Bookings); work != "" {
-				name += " (with " + work + ")"
+			work := api.Unstarted{Runs: change.Waiting, Bookings: change.Bookings, Items: change.Items}
+			if !work.IsZero() {
+				name += " (with " + work.String() + ")"
 			}
 			deleted = append(deleted, name)
 		}

@@ -19,7 +19,8 @@ func executionReleaseCommand() *cobra.Command {
 		Use:   "release [JOB] ID",
 		Short: "Start a run that waits for other jobs or a pause",
 		Long: "Let an execution start that waits for the jobs in wait_for, for a pause to end or for its job to be\n" +
-			"enabled. It keeps its date, so the date runs once. Overlap and resources still apply.",
+			"enabled. It keeps its date, so the date runs once. Overlap and resources still apply, and so does\n" +
+			"whatever holds it later, such as another pause.",
 	}, byOwnID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		if _, err := c.Release(cmd.Context(), id); err != nil {
 			return err
@@ -58,10 +59,20 @@ func printWaiters(cmd *cobra.Command, c *client.Client, job, id string) {
 
 // printCancelled says what deleting a job drops. This is only a hint, so it ignores errors.
 func printCancelled(cmd *cobra.Command, c *client.Client, job string) {
-	waiting, _ := c.Executions(cmd.Context(), client.ExecutionQuery{Job: job, State: "queued"})
+	open, _ := c.Executions(cmd.Context(), client.ExecutionQuery{Job: job, State: "queued,running,backoff"})
 	outlook, _ := c.Outlook(cmd.Context(), job)
-	bookings := outlook.Bookings + countHeld(cmd.Context(), c, job)
-	if work := api.DescribeWaiting(len(waiting), bookings); work != "" {
-		printWarnings(cmd.ErrOrStderr(), "job", job, []string{"deleting it cancels " + work})
+	work := api.Unstarted{Bookings: outlook.Bookings + countHeld(cmd.Context(), c, job)}
+	for _, x := range open {
+		switch {
+		case x.Progress != nil:
+			work.Items += x.Progress.Waiting
+		case x.State == "queued":
+			work.Runs++
+		case x.State == "backoff":
+			work.Retries++
+		}
+	}
+	if !work.IsZero() {
+		printWarnings(cmd.ErrOrStderr(), "job", job, []string{"deleting it cancels " + work.String()})
 	}
 }

@@ -2,9 +2,6 @@ package api
 
 import (
 	"encoding/json"
-	"strings"
-
-	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Declaration is the desired state of a list of jobs.
@@ -84,15 +81,3 @@ const (
 	ActionDelete = "delete"
 	ActionNone   = "none"
 )
-
-// DescribeWaiting returns a phrase such as "2 waiting runs and 1 booking", or "" if there are none.
-func DescribeWaiting(runs, bookings int) string {
-	var parts []string
-	if runs > 0 {
-		parts = append(parts, check.Plural(runs, "waiting run"))
-	}
-	if bookings > 0 {
-		parts = append(parts, check.Plural(bookings, "booking"))
-	}
-	return strings.Join(parts, " and ")
-}

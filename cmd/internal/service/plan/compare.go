@@ -116,8 +116,8 @@ type existingJob struct {
 	hasRules     bool // its job names some
 	job          []byte
 
-	// Its executions, those of them that have not started, and its bookings; see countWaiting.
-	open, waiting, bookings int32
+	open, bookings int32             // its executions that have not ended, and its bookings that wait
+	runs           *orrerypb.JobRuns // what of the former waits; see countWaiting
 }
 
 // existingJobs returns all jobs by name.

@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// countWaiting finds out how many runs of the listed jobs have not started. It must be called before they are written.
+// countWaiting finds out what work of the listed jobs has not started. It must be called before they are written.
 func (l *List) countWaiting() error {
 	var busy []*orrerypb.JobView
 	for _, j := range l.jobs {
@@ -25,43 +25,73 @@ func (l *List) countWaiting() error {
 	}
 	runs, err := l.client.Runs(busy, 1)
 	for _, v := range busy {
-		l.existing[v.State.Name].waiting = int32(runs[v.State.Uid].GetWaiting())
+		l.existing[v.State.Name].runs = runs[v.State.Uid]
 	}
 	return err
 }
 
 // addWaiting adds what an update or a deletion does to the work that waits for a job. after is its new definition.
 func (e *existingJob) addWaiting(ch *api.Change, after orrery.Job) {
-	if (ch.Action != api.ActionUpdate && ch.Action != api.ActionDelete) || e.waiting+e.bookings == 0 {
+	if ch.Action != api.ActionUpdate && ch.Action != api.ActionDelete {
 		return
 	}
-	ch.Waiting = int(e.waiting)
+	ch.Waiting = int(e.runs.GetWaiting())
 	ch.Bookings = int(e.bookings)
-	work := api.DescribeWaiting(ch.Waiting, ch.Bookings)
-	if ch.Action == api.ActionDelete {
-		ch.Warnings = append(ch.Warnings, "deleting it cancels "+work)
+	ch.Items = int(e.runs.GetUnstartedItems())
+	all := api.Unstarted{Runs: ch.Waiting, Bookings: ch.Bookings, Items: ch.Items, Retries: int(e.runs.GetRetries())}
+	if all.IsZero() {
 		return
 	}
-	ch.Warnings = append(ch.Warnings, work+" will run the new definition")
-	for _, name := range slices.Sorted(maps.Keys(gateway.DefinitionOf(e.view()).Params)) {
-		if _, kept := after.Params[name]; !kept {
-			ch.Warnings = append(ch.Warnings, fmt.Sprintf("params.%s: is removed, so %s", name, e.unfit()))
-		}
+	if ch.Action == api.ActionDelete {
+		ch.Warnings = append(ch.Warnings, "deleting it cancels "+all.String())
+		return
 	}
-	if after.Ephemeral && e.waiting+e.bookings > 1 {
-		ch.Warnings = append(ch.Warnings, "ephemeral: the first success deletes the job, and cancels the rest of "+work)
+	keeps := api.Unstarted{Runs: int(e.runs.GetAssigned()), Items: all.Items, Retries: all.Retries}
+	if !keeps.IsZero() {
+		ch.Warnings = append(ch.Warnings, keeps.String()+
+			" will still run the former definition; to use the new one, cancel the execution and retry it")
+	}
+	if follows := (api.Unstarted{Runs: all.Runs - keeps.Runs, Bookings: all.Bookings}); !follows.IsZero() {
+		ch.Warnings = append(ch.Warnings, warnFollowers(follows, gateway.DefinitionOf(e.view()), after)...)
 	}
 }
 
-// unfit says what happens to the waiting work that has a value for a parameter that is removed.
-func (e *existingJob) unfit() string {
-	var fates []string
-	if e.waiting > 0 {
-		fates = append(fates,
-			"any of "+api.DescribeWaiting(int(e.waiting), 0)+" that has a value for it keeps the former definition")
+// warnFollowers says what an update does to the runs and bookings that follow it.
+func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
+	warnings := []string{work.String() + " will run the new definition"}
+	for _, name := range slices.Sorted(maps.Keys(before.Params)) {
+		if _, kept := after.Params[name]; !kept {
+			warnings = append(warnings, fmt.Sprintf("params.%s: is removed, so %s", name, unfit(work)))
+		}
 	}
-	if e.bookings > 0 {
-		fates = append(fates, "any of "+api.DescribeWaiting(0, int(e.bookings))+" that has a value for it will fail")
+	if work.Runs > 0 && changesSources(before, after) {
+		warnings = append(warnings, "needs: names other jobs, so any of "+api.Unstarted{Runs: work.Runs}.String()+
+			" that is chained keeps the former definition")
+	}
+	if after.Ephemeral && work.Runs+work.Bookings > 1 {
+		warnings = append(warnings, "ephemeral: the first success deletes the job, and cancels the rest of "+work.String())
+	}
+	return warnings
+}
+
+// changesSources reports whether an update makes a job take its values from other jobs than before.
+func changesSources(before, after orrery.Job) bool {
+	isNew := func(need orrery.Need) bool {
+		return !slices.ContainsFunc(before.Needs, func(was orrery.Need) bool { return was.Job == need.Job })
+	}
+	takesValues := len(after.Params) > 0 || after.Each.From != ""
+	return takesValues && len(before.Needs) > 0 &&
+		(len(before.Needs) != len(after.Needs) || slices.ContainsFunc(after.Needs, isNew))
+}
+
+// unfit says what happens to the waiting work that has a value for a parameter that is removed.
+func unfit(work api.Unstarted) string {
+	var fates []string
+	if runs := (api.Unstarted{Runs: work.Runs}); !runs.IsZero() {
+		fates = append(fates, "any of "+runs.String()+" that has a value for it keeps the former definition")
+	}
+	if bookings := (api.Unstarted{Bookings: work.Bookings}); !bookings.IsZero() {
+		fates = append(fates, "any of "+bookings.String()+" that has a value for it will fail")
 	}
 	return strings.Join(fates, ", and ")
 }
