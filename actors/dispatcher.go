@@ -368,6 +368,7 @@ func (d *Dispatcher) reset() {
 		},
 		edits: edits{jobs: make(map[string]bool)},
 		lines: lines{
+			rolls:   map[orrery.ExecutionID]*orrery.Job{},
 			byShape: make(map[string]*line),
 			waiting: make(map[orrery.ExecutionID]inLine),
 			grants:  make(map[orrery.ExecutionID][]*grant),

@@ -207,10 +207,11 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			} else {
 				d.sweep(store.TurnOf(e.GetRank(), execution))
 			}
-		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine, store.EventHeld:
+		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine, store.EventHeld, store.EventWaiting:
 			d.unplaced.forget(execution)
 			d.forgetRetries(execution)
 			d.leaveLine(execution)
+			d.endRoll(execution)
 		case store.EventFileSeen:
 			d.fileSeen(execution, store.TurnOf(e.GetRank(), execution))
 		case placement.EventTestHolds:

@@ -25,7 +25,10 @@ import (
 //
 // A scope's quota of runs is such a resource, but nothing is kept for a run that lacks it: other scopes would wait too.
 //
-// No counts carry over between rounds: each round computes the amounts in use from the attempts.
+// A roll holds the cluster's resources between its members too. Its next member is served first: what a round kept for
+// a run that waits for the roll would never be used.
+//
+// No counts carry over between rounds: each round computes the amounts in use from the attempts and the rolls.
 
 // overtakenFor lets short runs use what would otherwise stand idle, and still keeps the order that users see.
 const overtakenFor = time.Minute
@@ -35,6 +38,7 @@ type lines struct {
 	byShape map[string]*line
 	waiting map[orrery.ExecutionID]inLine
 	grants  map[orrery.ExecutionID][]*grant
+	rolls   map[orrery.ExecutionID]*orrery.Job // that hold resources until they end
 
 	// The run that was overtaken for overtakenFor, and for which everything is kept; 0: none.
 	starved orrery.ExecutionID
@@ -77,7 +81,11 @@ type grant struct {
 }
 
 func waiterOf(x *orrerypb.ExecutionRecord) waiter {
-	return waiter{turnOf(x), wire.Time(max(x.GetCreatedNs(), x.GetReleasedNs())), x.GetJobVersion()}
+	turn := turnOf(x)
+	if x.GetProgress().GetKeepsResources() {
+		turn = store.TurnOf(0, turn.Execution())
+	}
+	return waiter{turn, wire.Time(max(x.GetCreatedNs(), x.GetReleasedNs())), x.GetJobVersion()}
 }
 
 func (l *line) find(turn store.Turn) int {
@@ -90,6 +98,9 @@ func (l *line) find(turn store.Turn) int {
 // lineRead updates the lines with the current state of an execution.
 func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 	l := &d.lines
+	if x := je.Execution; x.GetProgress().GetKeepsResources() && orrery.Outcome(x.GetOutcome()) == orrery.OutcomeNone {
+		l.rolls[id] = &je.Definition.Job
+	}
 	if grants := l.grants[id]; grants != nil {
 		d.capacityFreed = true
 		l.grants[id] = slices.DeleteFunc(grants, func(g *grant) bool { return d.releaseSettled(g, je) })
@@ -158,6 +169,14 @@ func (d *Dispatcher) leaveLine(id orrery.ExecutionID) {
 		delete(d.lines.byShape, at.line.shape)
 	}
 	d.capacityFreed = true // whatever was kept for it is free
+}
+
+// endRoll frees what an execution that has ended held between its members, if it did.
+func (d *Dispatcher) endRoll(id orrery.ExecutionID) {
+	if d.lines.rolls[id] != nil {
+		delete(d.lines.rolls, id)
+		d.capacityFreed = true
+	}
 }
 
 // checkLines starts a round, and reads the executions whose Assign was not applied.
@@ -292,8 +311,8 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 
 func compareHeads(a, b head) int { return cmp.Compare(a.turn, b.turn) }
 
-// countUsed adds up what attempts, grants and test runs use. The cluster's resources count once for an execution, or
-// for each item.
+// countUsed adds up what attempts, grants, rolls and test runs use. The cluster's resources count once for an
+// execution, or for each item.
 func (r *round) countUsed() {
 	byMember := map[string]map[string]int64{}
 	for i := range r.candidates {
@@ -321,6 +340,9 @@ func (r *round) countUsed() {
 				count(id, p.place.GetMember(), &g.def.Job)
 			}
 		}
+	}
+	for id, job := range r.d.lines.rolls {
+		r.hold(id, job, r.d.catalog.Uses(job))
 	}
 	for _, t := range r.d.lines.tests {
 		addTo(r.used, t.hold.GetUses())

@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -18,6 +17,8 @@ import (
 //
 //	admit ──▶ wait_for ──▶ pause, disabled ──▶ overlap ──▶ resources, scope, member ──▶ first attempt
 //	          wait.go      hold.go ◀──────────────┴───────────────┘ a hold takes it back
+//
+// wait_for is asked again when a hold ends and before the first attempt; see [transaction.awaitAgain].
 
 // admit takes every new execution through the conditions, until one keeps it. If none does, it is assigned to the given
 // members, if there are any. admit reports whether it has used them.
@@ -102,17 +103,27 @@ func (c *transaction) lineLimit(j *job) int {
 	return gate.MaxInLine
 }
 
-// shedChained applies the key missed of a pause to a chained run that arrives during it. The latest runs stay.
+// shedChained bounds the owed runs that wait, and applies the key missed of a pause to a chained run that arrives during
+// it. The latest of its rivals stay.
 func (c *transaction) shedChained(j *job, x *execution) bool {
+	if c.owesTooMany(j, x) {
+		c.reportMissed(j, x, orrery.ReasonPiledUp)
+		c.skip(x, orrery.ReasonPiledUp, c.oldestOpen(j))
+		return true
+	}
 	h := c.pauseOf(j, x)
 	if h == nil {
 		return false
 	}
-	held := slices.DeleteFunc(records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneHeld)), func(id uint64) bool {
+	held := slices.DeleteFunc(c.rivalsIn(records.Queued.Of(j.Uid, laneHeld), x), func(id uint64) bool {
 		return sourceOf(c.execution(id).ExecutionRecord) != gate.Chain
 	})
 	switch orrery.Missed(h.Missed) {
 	case orrery.MissedSkip:
+		if c.keepsTurn(x) && (x.Subject != 0 || x.OwnDate) { // the pause's author has only let scheduled dates go
+			x.Pause = h.Pause
+			c.reportMissed(j, x, orrery.ReasonPaused)
+		}
 		c.skipPaused(x, h)
 		return true
 	case orrery.MissedOnce:
@@ -131,42 +142,4 @@ func (c *transaction) shedChained(j *job, x *execution) bool {
 func (c *transaction) skipPaused(x *execution, h *orrerypb.Hold) {
 	x.Pause = h.Pause
 	c.skip(x, orrery.ReasonPaused, 0)
-}
-
-var releaseCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Release]{
-	Since: feature.Holds,
-	Permit: func(c *transaction, command *orrerypb.Release) error {
-		if x := c.execution(command.Execution); x != nil {
-			return c.CheckRole(orrery.RoleRun, x.Scope, noExecution(x.Id))
-		}
-		return nil
-	},
-	Apply: (*transaction).force,
-	Audit: func(c *transaction, _ *orrerypb.Release, answer *orrerypb.Answer) *orrerypb.AuditRecord {
-		x := c.executions[answer.Execution]
-		return &orrerypb.AuditRecord{Action: ActionReleaseExecution, Job: x.JobName, Execution: x.Id}
-	},
-})
-
-// force lets an execution that waits for other jobs, or is held, continue.
-func (c *transaction) force(command *orrerypb.Release) *orrerypb.Answer {
-	x := c.execution(command.Execution)
-	if x == nil {
-		return apply.Refusal(noExecution(command.Execution))
-	}
-	if wait := gate.WaitOf(x.ExecutionRecord); wait != gate.ForJobs && !wait.Held() && !slotsHeld(x.ExecutionRecord) {
-		return apply.Refuse(orrery.Conflict, "execution %d does not wait for other jobs, a pause or its job to be enabled; only those waits can be released", x.Id)
-	}
-	j := c.job(x.Uid)
-	x.Forced = true
-	c.emitExecution(x, &orrerypb.Event{Kind: EventForced})
-	switch {
-	case awaitsJobs(x.ExecutionRecord):
-		c.endWait(j, x)
-	case slotsHeld(x.ExecutionRecord):
-		c.holdSlots(j, x)
-	default:
-		c.endHold(j, x)
-	}
-	return createdExecution(j, x)
 }

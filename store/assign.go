@@ -57,12 +57,17 @@ func (c *transaction) assignItem(x *execution, item *orrerypb.AssignItem) bool {
 	return c.strand(x, item.Slots, item.Paused)
 }
 
-// assignFirst gives an execution its members, or ends it if it can no longer start. It reports whether it did either.
+// assignFirst gives an execution its members, makes it wait for other jobs again, or ends it if it can no longer start.
+// It reports whether it did any of these.
 func (c *transaction) assignFirst(x *execution, slots []*orrerypb.SlotAssignment) bool {
 	places, whole := firstPlaces(slots)
-	switch {
-	case !whole, waitsInLane(x.ExecutionRecord):
+	if !whole || waitsInLane(x.ExecutionRecord) {
 		return false
+	}
+	if c.awaitAgain(c.job(x.Uid), x) {
+		return true
+	}
+	switch {
 	case c.tooLate(x):
 		c.skipLate(x)
 	case lacksItems(x):
@@ -143,6 +148,7 @@ func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
 // markStarted records the start of an execution, once its first attempts are assigned.
 func (c *transaction) markStarted(x *execution) {
 	x.StartedNs = c.At
+	c.keepResources(x)
 	c.startSlowTimer(x)
 	c.notifyStart(x)
 }

@@ -84,6 +84,7 @@ func (c backupTransaction) readmit(run openRun) bool {
 	x.Given = run.Given
 	x.Author = run.Author
 	x.Forced = run.Forced
+	x.Waiver = run.Waiver
 	c.carryBooking(run, x)
 	c.nameExecution(restore.Continue, run.ExecutionRecord, "")
 	c.admit(c.job(x.Uid), x, nil)

@@ -42,6 +42,9 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		if c.Has(feature.Holds) && !hasSlots(x.ExecutionRecord) && x.DueNs > x.CreatedNs {
 			x.Revision++ // see startWithin
 		}
+		if x.Progress != nil {
+			move(&x.Progress.HeldSinceNs)
+		}
 		if x.Watch != nil {
 			move(&x.Watch.SetNs)
 		}

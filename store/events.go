@@ -65,7 +65,7 @@ const (
 	EventWatched    = "watched"    // it started, and is reported if it takes longer than for_ns
 	EventSlow       = "slow"       // it takes longer than for_ns
 
-	EventWaiting  = "waiting"  // it waits for other jobs: due, date
+	EventWaiting  = "waiting"  // it waits for other jobs: due, date; reason: unmet, if it had passed them before
 	EventReleased = "released" // that wait, or the one for its turn in a backfill, is over: due, date
 
 	// It does not start while its job is paused or disabled: reason, name of the pause.
@@ -91,7 +91,8 @@ const (
 
 	EventSlotDue = "slot_due" // an item or member may start: attempt, with the number 0
 
-	// No further item or member starts: reason, name of the pause; without a reason, they do again.
+	// No further item or member starts: reason, name of the pause; without a reason, they do again. It also reports
+	// that the deadline stops or continues, so it may be repeated.
 	EventSlotsHeld = "slots_held"
 
 	EventSlotsStopped = "slots_stopped" // stop_after has ended those that had not started

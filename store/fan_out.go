@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
@@ -147,6 +148,7 @@ func (c *transaction) advanceSlots(x *execution) {
 			c.makeDue(x, int(p.Next))
 		}
 	}
+	c.holdDeadline(x)
 }
 
 func (c *transaction) failedTooOften(x *execution) bool {
@@ -218,6 +220,7 @@ func (c *transaction) holdSlots(j *job, x *execution) {
 	p := x.Progress
 	wait, pause := c.holdOf(j, x)
 	if (p.Held == string(wait) && p.HeldBy == pause) || c.Knob("items-in-pause") {
+		c.holdDeadline(x) // the hold may be older than the version of the state
 		return
 	}
 	p.Held = string(wait)
@@ -234,6 +237,25 @@ func (c *transaction) holdSlots(j *job, x *execution) {
 	}
 	c.advanceSlots(x)
 	c.save(x)
+}
+
+// holdDeadline stops the deadline of a fan-out while slots of it are held, and lets it continue afterwards.
+func (c *transaction) holdDeadline(x *execution) {
+	p, held := x.Progress, slotsHeld(x.ExecutionRecord)
+	if held == (p.HeldSinceNs != 0) || x.def.Job.Deadline == 0 || !c.Has(feature.Rechecks) || c.Knob("deadline-in-pause") {
+		return
+	}
+	e := &orrerypb.Event{Kind: EventSlotsHeld}
+	if held {
+		p.HeldSinceNs = c.At
+		e.Reason, e.Name = p.Held, p.HeldBy
+	} else {
+		p.HeldForNs += max(0, c.At-p.HeldSinceNs)
+		p.HeldSinceNs = 0
+	}
+	x.Revision++
+	c.save(x)
+	c.emitExecution(x, e)
 }
 
 // slotsHeld reports whether slots of an execution wait for the end of a pause, or for their job to be enabled.

@@ -39,7 +39,7 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 		keys = append(keys, indexKey{key: records.InLine.Key(x.Id)})
 	case !hasSlots(x):
 		keys = append(keys, indexKey{key: records.Ready.Key(uint64(TurnOf(x.Rank, orrery.ExecutionID(x.Id))))})
-	case isRunning(x), x.Progress.GetDue() > 0:
+	case holdsResources(x), x.Progress.GetDue() > 0:
 		keys = append(keys, indexKey{key: records.Assigned.Key(x.Id)})
 		if hasOrphan(x) {
 			keys = append(keys, indexKey{key: records.Orphans.Key(x.Id)})
@@ -73,8 +73,9 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 	if x.ReleasedNs != 0 {
 		since = setAt{x.ReleasedNs, x.ReleasedTerm}
 	}
-	if limit := int64(def.Job.Deadline); limit > 0 && x.Cancelling == "" && !waitsAside(x) && !isExpected(x) {
-		keys = append(keys, timerIndexKey(x, TimerDeadline, since, limit))
+	counting := x.Cancelling == "" && !waitsAside(x) && !isExpected(x) && x.Progress.GetHeldSinceNs() == 0
+	if limit := int64(def.Job.Deadline); limit > 0 && counting {
+		keys = append(keys, timerIndexKey(x, TimerDeadline, since, after(limit, x.Progress.GetHeldForNs())))
 	}
 	if w := x.Watch; w != nil && !w.Slow {
 		keys = append(keys, timerIndexKey(x, TimerSlow, setAt{w.SetNs, w.Term}, w.ForNs))

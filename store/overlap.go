@@ -32,6 +32,12 @@ func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) boo
 		c.save(x)
 	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !c.Knob("backfill-before-tonight"):
 		c.save(x)
+	case policy == orrery.OverlapSkip && c.keepsTurn(x):
+		if other := c.doneInstead(j, x); other != 0 {
+			c.skip(x, orrery.ReasonOverlap, other)
+		} else {
+			c.save(x)
+		}
 	case policy == orrery.OverlapSkip:
 		c.skip(x, orrery.ReasonOverlap, c.oldestOpen(j))
 	case policy == orrery.OverlapReplace:
@@ -132,31 +138,59 @@ func (c *transaction) skip(x *execution, reason orrery.Reason, blocker uint64) {
 	c.close(x, orrery.OutcomeSkipped, reason)
 }
 
-// enqueue makes an execution wait for its turn. The limit only counts the current lane:
-// catch-ups and backfills are limited where they are requested.
+// enqueue makes an execution wait for its turn, if the queue has room or it displaces the oldest there.
 func (c *transaction) enqueue(j *job, x *execution) {
-	limit := uint64(max(1, j.def.Job.QueueLimit))
-	for j.Waiting-j.SerialWaiting-j.BackfillsWaiting-beforeOverlap(j) >= limit {
-		if j.def.Job.QueueKeep == orrery.QueueKeepFirst {
-			c.skip(x, orrery.ReasonQueueFull, c.oldestOpen(j))
+	for oldest := c.headOfFullQueue(j, x); oldest != 0; oldest = c.headOfFullQueue(j, x) {
+		isOldest := x.Id < oldest && c.Has(feature.Rechecks) // it was held, or has waited for other jobs
+		if j.def.Job.QueueKeep == orrery.QueueKeepFirst || isOldest {
+			c.skipForQueue(j, x, c.oldestOpen(j))
 			return
 		}
-		oldest, _ := records.FirstID(c.Tx, records.Queued.Of(j.Uid, laneCurrent))
-		c.skip(c.execution(oldest), orrery.ReasonQueueFull, x.Id)
+		if other := c.execution(oldest); c.areRivals(x, other) {
+			c.skip(other, orrery.ReasonQueueFull, x.Id)
+		} else {
+			c.skipForQueue(j, other, x.Id)
+		}
 	}
 	c.save(x)
 }
 
-// replace cancels the executions that occupy the job, and makes the new one wait for them to end.
-// Other waiting executions are skipped. Waiting catch-ups keep their turn, and backfills finish.
+// headOfFullQueue returns the oldest execution in the queue that x is to join, or 0 if that has room. The limit only
+// counts the current lane: catch-ups and backfills are limited where they are requested. The default limit assumes that
+// one waiting run does the work of all, so it only counts rivals.
+func (c *transaction) headOfFullQueue(j *job, x *execution) uint64 {
+	if j.Waiting-j.SerialWaiting-j.BackfillsWaiting-beforeOverlap(j) < uint64(max(1, j.def.Job.QueueLimit)) {
+		return 0
+	}
+	lane := records.Queued.Of(j.Uid, laneCurrent)
+	if j.def.Record.Job.QueueLimit > 0 {
+		oldest, _ := records.FirstID(c.Tx, lane)
+		return oldest
+	}
+	if rivals := c.rivalsIn(lane, x); len(rivals) > 0 {
+		return rivals[0]
+	}
+	return 0
+}
+
+// skipForQueue skips an execution that a full queue has no room for. It is missed if that leaves owed work undone.
+func (c *transaction) skipForQueue(j *job, x *execution, blocker uint64) {
+	if c.keepsTurn(x) && c.doneInstead(j, x) == 0 {
+		c.reportMissed(j, x, orrery.ReasonQueueFull)
+	}
+	c.skip(x, orrery.ReasonQueueFull, blocker)
+}
+
+// replace cancels the rivals that occupy the job, and makes the new one wait for them to end.
+// Waiting rivals are skipped. Waiting catch-ups keep their turn, and backfills finish.
 func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) bool {
-	for _, id := range records.AllIDs(c.Tx, records.Queued.Of(j.Uid, laneCurrent)) {
+	for _, id := range c.rivalsIn(records.Queued.Of(j.Uid, laneCurrent), x) {
 		c.skip(c.execution(id), orrery.ReasonReplaced, x.Id)
 	}
 	// While blocked, the end of one execution does not start the next, which would be cancelled too.
 	j.blocked = c.Has(feature.KeptWaiters)
 	for _, id := range openIDs(c.Tx, j.Uid) {
-		if other := c.execution(id); !waitsInLane(other.ExecutionRecord) && other.Backfill == 0 {
+		if other := c.execution(id); !waitsInLane(other.ExecutionRecord) && other.Backfill == 0 && c.areRivals(x, other) {
 			c.stopAttempts(other, orrery.ReasonReplaced)
 		}
 	}
@@ -169,6 +203,9 @@ func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) b
 		return c.start(x, members)
 	}
 	x.Replacing = c.oldestOpen(j)
+	if blocker := c.execution(x.Replacing); blocker != nil && !c.areRivals(x, blocker) {
+		x.Replacing = 0
+	}
 	c.save(x)
 	return false
 }

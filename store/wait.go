@@ -155,7 +155,7 @@ func (c *transaction) reviewWaitsAfterEdit(j *job) {
 // unmetWaits returns the jobs that have not ended as the current wait_for of a job requires, on the
 // date of an execution. A backfill only counts its own jobs and its own ends.
 func (c *transaction) unmetWaits(j *job, x *execution) (names []string) {
-	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 ||
+	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 || (waivesAll(x) && c.Has(feature.Rechecks)) ||
 		gate.Of(sourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || c.Knob("ignore-wait-for") {
 		return nil
 	}
@@ -164,6 +164,9 @@ func (c *transaction) unmetWaits(j *job, x *execution) (names []string) {
 		awaited := c.jobNamed(need.Job)
 		if awaited == nil { // a list is being written, which creates it
 			names = append(names, need.Job)
+			continue
+		}
+		if slices.Contains(x.Waiver.GetJobs(), awaited.Uid) {
 			continue
 		}
 		ends := awaited.Ends
@@ -227,7 +230,7 @@ func byHand(x *execution) bool {
 }
 
 // await makes a new execution wait if the jobs in its wait_for have not ended, and reports whether
-// it waits. It replaces an execution that waits for the same date, so the runs of a frequent
+// it waits. It replaces a rival that waits for the same date, so the runs of a frequent
 // schedule do not pile up.
 func (c *transaction) await(j *job, x *execution) bool {
 	names := c.unmetWaits(j, x)
@@ -235,7 +238,7 @@ func (c *transaction) await(j *job, x *execution) bool {
 		return false
 	}
 	if x.Backfill == 0 {
-		for _, id := range records.AllIDs(c.Tx, records.Queued.OfDate(j.Uid, laneAwaiting, x.Date)) {
+		for _, id := range c.rivalsIn(records.Queued.OfDate(j.Uid, laneAwaiting, x.Date), x) {
 			if other := c.execution(id); other.Backfill == 0 {
 				c.skip(other, orrery.ReasonReplaced, x.Id)
 			}
@@ -244,6 +247,25 @@ func (c *transaction) await(j *job, x *execution) bool {
 	x.WaitsFor = names
 	c.save(x)
 	c.emitExecution(x, &orrerypb.Event{Kind: EventWaiting, DueNs: x.DueNs, Date: x.Date})
+	return true
+}
+
+// awaitAgain takes back an execution that has passed wait_for, if an edit or a later end has left that unmet. It
+// reports whether it has. The execution gives up its turn, and replaces no other.
+func (c *transaction) awaitAgain(j *job, x *execution) bool {
+	if !c.Has(feature.Rechecks) || c.Knob("ask-wait-for-once") {
+		return false
+	}
+	x.WaitsFor = c.unmetWaits(j, x)
+	if len(x.WaitsFor) == 0 {
+		return false
+	}
+	c.takeBack(x)
+	c.emitExecution(x, &orrerypb.Event{
+		Kind: EventWaiting, Reason: string(orrery.ReasonUnmet), DueNs: x.DueNs, Date: x.Date,
+	})
+	c.release(j)
+	c.reviewBackfill(x.Backfill)
 	return true
 }
 

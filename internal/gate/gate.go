@@ -88,4 +88,7 @@ const (
 	MaxInLine = 10
 	// MaxHeld is how many chained runs of a job a pause holds: as many as due times that are caught up by default.
 	MaxHeld = 100
+	// MaxOwed is how many owed chained runs of a job wait for other jobs, a hold or their turn, unless its queue_limit
+	// is higher. Each new one is compared with them all, so the number bounds the cost of a command.
+	MaxOwed = 1000
 )

@@ -280,6 +280,7 @@ func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
 		if r.Phase == reference.Ready {
 			j.ref.Take(reference.Subject{Kind: reference.Miss, Job: r.Job, Run: r})
 		}
+	case r.Phase == reference.Ready && e.waitsAgain(j.ids[r]) && j.ref.WaitsAgain(r):
 	case r.Phase == reference.Ready && r.LacksItems() && e.ends[j.ids[r]] != nil &&
 		e.ends[j.ids[r]].GetReason() != "start_deadline":
 		j.check(j.ref.Assign(r, []string{slots[0].GetPlace().GetMember()}), "%s ended without items", j.name(r))
@@ -292,6 +293,13 @@ func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
 			}
 		}
 	}
+}
+
+// waitsAgain reports whether the entry has sent an execution back to wait for other jobs.
+func (e *effects) waitsAgain(id uint64) bool {
+	return slices.ContainsFunc(e.commit.Events, func(event *orrerypb.Event) bool {
+		return event.GetKind() == "waiting" && event.GetExecution() == id
+	})
 }
 
 // start takes the first attempts of a run.

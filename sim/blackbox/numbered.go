@@ -88,6 +88,7 @@ func (ns *numberedScheduler) define(c *orrerypb.Command, a *orrerypb.Answer) (er
 	case *orrerypb.Command_RaiseVersion:
 		ns.ref.Upgraded = ns.ref.Upgraded || (a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers)
 		ns.version = max(ns.version, int(body.RaiseVersion.GetVersion()))
+		ns.ref.Former = ns.version < version
 	case *orrerypb.Command_SetPaused:
 		if !body.SetPaused.GetWrites() {
 			ns.ref.Pause(body.SetPaused.GetPaused())

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 const (
@@ -386,9 +388,9 @@ func (w *timekeeping) checkDeadline(x *execution) {
 		((x.backfill != nil || x.elsewhere()) && !x.released.happened()) {
 		return
 	}
-	created := start.wrote
-	limit := created + x.version.def.Deadline
-	stamped := w.wall(start.stamp) + x.version.def.Deadline // it may have waited before it was written
+	created, allowed := start.wrote, x.version.def.Deadline+w.itemsHeldFor(x)
+	limit := created + allowed
+	stamped := w.wall(start.stamp) + allowed // it may have waited before it was written
 	if end.happened() && x.reason == "deadline" &&
 		end.at < min(limit, stamped)-w.skew && !w.unknowable.touch(created, end.at) {
 		w.checks++
@@ -403,4 +405,30 @@ func (w *timekeeping) checkDeadline(x *execution) {
 		w.violation(limit, "execution %d of %s had a deadline of %v, which passed at %s, but kept running, although only clocks were faulty",
 			x.id, x.job.name, x.version.def.Deadline, moment(limit))
 	}
+}
+
+// itemsHeldFor returns for how long holds of its items have stopped the deadline of an execution.
+func (w *timekeeping) itemsHeldFor(x *execution) (sum time.Duration) {
+	const stopsDeadlines = 8 // the first version of the state that does
+	if !x.fansOut() {
+		return 0
+	}
+	from := w.raised(stopsDeadlines)
+	var since time.Duration // 0: they are not held
+	for _, c := range w.Commits {
+		for _, e := range c.Events {
+			switch {
+			case e.GetKind() != store.EventSlotsHeld || e.GetExecution() != uint64(x.id) || c.At < from:
+			case e.GetReason() != "":
+				since = cmp.Or(since, c.At)
+			case since != 0:
+				sum += c.At - since
+				since = 0
+			}
+		}
+	}
+	if since != 0 {
+		sum += w.End - since
+	}
+	return sum
 }

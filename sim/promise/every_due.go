@@ -461,7 +461,8 @@ func (t *checker) checkSkip(x *execution) {
 		case orrery.ReasonReplaced:
 			allowed = v.def.Overlap == orrery.OverlapReplace ||
 				(x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
-					return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened()
+					return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened() &&
+						x.rivals(y)
 				}))
 		case orrery.ReasonQueueFull:
 			allowed = v.def.Overlap == orrery.OverlapQueue ||

@@ -246,6 +246,9 @@ func (t *checker) checkQueue(x *execution) {
 			y.hadTurnAt(x.closed) || y.closed.before(x.closed) {
 			continue
 		}
+		if x.skippedBy.def.QueueLimit == 0 && !x.rivals(y) {
+			continue // the default limit only counts rivals
+		}
 		others++
 		if y.id < x.id {
 			older++

@@ -82,8 +82,11 @@ func capacityRespected(t *checker) {
 }
 
 // heldSince returns since when the execution of an attempt had held its resources: its members share them, its
-// items do not.
+// items do not. A roll holds them from its start.
 func (a *attempt) heldSince() point {
+	if x := a.x; !x.hasItems() && x.version.def.Parallel.Of(len(x.chosen)) < len(x.chosen) {
+		return x.firstAssigned()
+	}
 	since := a.assigned
 	for _, b := range slices.Backward(a.x.attempts) {
 		if b.assigned.before(since) && !b.over().before(since) && !b.firstLost.before(since) && !a.x.hasItems() {

@@ -71,7 +71,8 @@ func (t *checker) checkDate(x *execution, want orrery.Date) {
 
 // waitsAt reports whether an execution waited for other jobs just before a point.
 func (x *execution) waitsAt(p point) bool {
-	return x.waiting.before(p) && !x.freed.before(p) && !x.closed.before(p)
+	again := slices.ContainsFunc(x.laterWaits, func(w pause) bool { return w.from.before(p) && !w.to.before(p) })
+	return (again || (x.waiting.before(p) && !x.freed.before(p))) && !x.closed.before(p)
 }
 
 // heldAt reports whether an execution was held just before a point.
@@ -80,12 +81,25 @@ func (x *execution) heldAt(p point) bool {
 		!x.closed.before(p)
 }
 
-// holdEnded returns when the last hold of an execution ended.
-func (x *execution) holdEnded() point {
-	if x.holds == nil {
-		return point{}
+// holdEnded returns when the last hold of an execution ended, or a wait for other jobs that took it back.
+func (x *execution) holdEnded() (end point) {
+	if x.holds != nil {
+		end = x.holds[len(x.holds)-1].to
 	}
-	return x.holds[len(x.holds)-1].to
+	for _, w := range x.laterWaits {
+		end = later(end, w.to)
+	}
+	return end
+}
+
+// keepsTurn reports whether an execution is chained and owed, so that it only gives way to one for the same work.
+func (x *execution) keepsTurn() bool {
+	return x.owed && x.cause == orrery.CauseChain && x.backfill == nil
+}
+
+// rivals reports whether one of two executions of a job may be dropped in favour of the other.
+func (x *execution) rivals(y *execution) bool {
+	return (!x.keepsTurn() && !y.keepsTurn()) || x.sameWork(y)
 }
 
 // openAt reports whether an execution was open just before a point.
@@ -197,7 +211,7 @@ func later(p, q point) point {
 	return q
 }
 
-// checkWait checks the end of an execution's wait: not too early, not too late, and never beside a later one for the
+// checkWait checks the end of an execution's wait: not too early, not too late, and never beside a later rival for the
 // same date.
 func (w *timekeeping) checkWait(x *execution) {
 	end := w.orEnd(x.freed, x.firstPermitted(), x.closed)
@@ -209,7 +223,8 @@ func (w *timekeeping) checkWait(x *execution) {
 	}
 	name, since := w.awaited(x, end)
 	replaced := x.backfill == nil && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
-		return y.date == x.date && y.backfill == nil && y.waiting.happened() && x.waitsAt(y.waiting) && y != x
+		return y.date == x.date && y.backfill == nil && y.waiting.happened() && x.waitsAt(y.waiting) && y != x &&
+			x.rivals(y)
 	})
 	limit := w.wall(startsFrom(x)) + x.version.def.WaitLimit()
 	switch {

@@ -59,6 +59,9 @@ func (s *Scheduler) Assign(r *Run, members []string) error {
 	if r.Phase != Ready {
 		return errors.New("it may not start yet")
 	}
+	if s.WaitsAgain(r) {
+		return errors.New("its wait_for was no longer met")
+	}
 	if r.hasDueTime() && s.Now > s.expiry(r) {
 		return errors.New("its start deadline had passed")
 	}
@@ -84,6 +87,7 @@ func (s *Scheduler) start(r *Run, members []string) {
 		p.State = Assigned
 		p.assigned = s.Now
 	}
+	s.keepResources(r)
 	s.notifyStart(r)
 }
 
@@ -103,6 +107,7 @@ func (s *Scheduler) Retry(p *Part, member string) error {
 	err := s.checkChoice(p.Run, p, []string{member})
 	if r := p.Run; r.started == 0 {
 		r.started = s.Now
+		s.keepResources(r)
 		s.notifyStart(r)
 	}
 	p.former = p.Member
@@ -320,10 +325,10 @@ func (s *Scheduler) Withdraw(p *Part) {
 
 // deadline returns when a run is stopped, retries included.
 func (r *Run) deadline() time.Duration {
-	if r.Def.Deadline == 0 || r.stopping != "" {
+	if r.Def.Deadline == 0 || r.stopping != "" || r.heldSince != 0 {
 		return Never
 	}
-	return min(r.began+r.Def.Deadline, Never)
+	return min(r.began+r.heldFor+r.Def.Deadline, Never)
 }
 
 // stop prevents further attempts of a run. It ends at once, unless it has processes: their ends must be known first.

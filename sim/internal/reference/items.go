@@ -133,6 +133,7 @@ func (r *Run) StartsWith(members int) int {
 // makePartsDue lets the next parts of a run look for members. A part counts until it ends, also in a back-off.
 // After stop_after failures, those that have not started are skipped.
 func (s *Scheduler) makePartsDue(r *Run) {
+	defer s.holdDeadline(r)
 	if r.stopping != "" || r.Job.deleted || len(r.Parts) == 0 {
 		return
 	}
@@ -168,6 +169,24 @@ func (s *Scheduler) Holds(r *Run) bool {
 // holdsPart reports whether a part must not start, as its run could not now. Retries go on.
 func (s *Scheduler) holdsPart(p *Part) bool {
 	return p.unstarted() && p.Run.FansOut() && s.mustHold(p.Run)
+}
+
+// holdDeadline stops the deadline of a run while parts of it are held, and lets it continue afterwards.
+func (s *Scheduler) holdDeadline(r *Run) {
+	switch held := r.Def.Deadline > 0 && !s.Former && slices.ContainsFunc(r.Parts, s.holdsPart); {
+	case held:
+		r.heldSince = cmp.Or(r.heldSince, s.Now)
+	case r.heldSince != 0:
+		r.heldFor += s.Now - r.heldSince
+		r.heldSince = 0
+	}
+}
+
+// keepResources makes a starting run hold the cluster's resources until it ends, if it rolls through its members.
+func (s *Scheduler) keepResources(r *Run) {
+	cluster, _ := s.uses(r)
+	rolls := r.FansOut() && !r.hasItems() && len(r.Parts) > r.Def.width(r.Parts[0].Total)
+	r.keeps = rolls && len(cluster) > 0 && !s.Former
 }
 
 // givesWay reports whether a claim for slots comes after those of other runs of its priority, so that a long list

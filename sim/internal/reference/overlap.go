@@ -57,6 +57,10 @@ func (s *Scheduler) enqueue(r *Run) {
 	s.makeWay(r)
 	others := where(j.open, func(o *Run) bool { return o != r && o.Phase >= Queued && o.backfill == nil })
 	queue := where(others, func(o *Run) bool { return o.Phase == Queued && !o.serial() })
+	isRival := func(o *Run) bool { return rivals(r, o) }
+	if !j.limitsQueue {
+		queue = where(queue, isRival)
+	}
 	switch {
 	case r.hasRoom(), r.ignoresOverlap():
 		s.makeReady(r)
@@ -64,24 +68,54 @@ func (s *Scheduler) enqueue(r *Run) {
 		s.applyMisfire(r)
 	case r.serial(), r.Cause == Booked && r.wasHeld:
 	case j.Overlap == scenario.OverlapSkip && len(others) == 0: // it is behind a backfill
+	case j.Overlap == scenario.OverlapSkip && r.irreplaceable():
 	case j.Overlap == scenario.OverlapSkip:
 		s.close(r, Skipped, "overlap")
 	case j.Overlap == scenario.OverlapReplace:
 		for _, o := range queue {
 			s.close(o, Skipped, "replaced")
 		}
-		for _, o := range where(others, (*Run).fills) {
+		for _, o := range where(where(others, isRival), (*Run).fills) {
 			s.stop(o, "replaced")
 		}
 	case len(queue) < j.QueueLimit:
 	case j.QueueKeep == scenario.KeepLatest:
 		for _, o := range queue[:len(queue)+1-j.QueueLimit] {
-			s.close(o, Skipped, "queue_full")
+			if r.number < o.number {
+				s.skipForQueue(r)
+				break
+			}
+			s.skipForQueue(o)
 		}
 	default:
-		s.close(r, Skipped, "queue_full")
+		s.skipForQueue(r)
 	}
 	s.promote(j)
+}
+
+func (s *Scheduler) skipForQueue(r *Run) {
+	if r.irreplaceable() {
+		s.reportMissed(r)
+	}
+	s.close(r, Skipped, "queue_full")
+}
+
+// keepsTurn reports whether a run is chained and owed, so that it waits as a booking does.
+func (r *Run) keepsTurn() bool { return r.owed && r.Cause == Chained && r.backfill == nil }
+
+// rivals reports whether one of two runs of a job may be dropped in favour of the other.
+func rivals(a, b *Run) bool { return sameWork(a, b) || (!a.keepsTurn() && !b.keepsTurn()) }
+
+// irreplaceable reports whether a run keeps its turn, and no other that runs or is queued does its work.
+func (r *Run) irreplaceable() bool {
+	return r.keepsTurn() && !slices.ContainsFunc(r.Job.open, func(o *Run) bool {
+		return o != r && o.Phase >= Queued && o.backfill == nil && sameWork(r, o)
+	})
+}
+
+// owedWaiting returns how many runs of a job keep their turn, and have not had it.
+func (j *Job) owedWaiting() int {
+	return len(where(j.open, func(r *Run) bool { return r.keepsTurn() && !r.fills() }))
 }
 
 // makeWay removes what would block a new run without running itself: runs whose members are gone end, and a run of a

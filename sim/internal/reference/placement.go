@@ -89,7 +89,7 @@ func (s *Scheduler) take(used amounts, r *Run, members []string, again bool) {
 	for name, n := range cluster {
 		if r.hasItems() {
 			used[site{"", name}] += n * len(members)
-		} else if len(members) > 0 && !again {
+		} else if (len(members) > 0 || r.keeps) && !again {
 			used[site{"", name}] += n
 		}
 	}
@@ -100,7 +100,7 @@ func (s *Scheduler) take(used amounts, r *Run, members []string, again bool) {
 	}
 }
 
-// inUse returns what attempts hold. Nothing is held during a back-off.
+// inUse returns what attempts and rolls hold. Only a roll holds anything during a back-off.
 func (s *Scheduler) inUse() amounts {
 	used := amounts{}
 	for _, r := range s.open {
@@ -110,6 +110,8 @@ func (s *Scheduler) inUse() amounts {
 	}
 	return used
 }
+
+func (r *Run) holdsResources() bool { return r.keeps || len(r.busyMembers()) > 0 }
 
 func (r *Run) busyMembers() (all []string) {
 	for _, p := range r.Parts {
@@ -135,7 +137,7 @@ func (s *Scheduler) fits(r *Run, m *Member, used amounts) bool {
 func (s *Scheduler) lacks(r *Run, used amounts) (names []string) {
 	cluster, _ := s.uses(r)
 	for name, n := range cluster {
-		if used[site{"", name}]+n > s.resources[name] && (r.hasItems() || len(r.busyMembers()) == 0) {
+		if used[site{"", name}]+n > s.resources[name] && (r.hasItems() || !r.holdsResources()) {
 			names = append(names, name)
 		}
 	}
@@ -269,7 +271,8 @@ func (s *Scheduler) choose(c claim, used amounts) (names []string) {
 	return names
 }
 
-// line returns what waits for members, by priority and then by age. Backfills come last.
+// line returns what waits for members, by priority and then by age. Rolls that hold resources come first, and
+// backfills last.
 func (s *Scheduler) line() (all []claim) {
 	for _, r := range s.open {
 		if r.Phase == Ready {
@@ -287,6 +290,9 @@ func (s *Scheduler) line() (all []claim) {
 }
 
 func (r *Run) rank() int {
+	if r.keeps {
+		return 1000
+	}
 	if r.backfill != nil {
 		return -1000
 	}
@@ -313,7 +319,7 @@ func (s *Scheduler) placementSteps() (all []Step) {
 				c.By += s.heartbeat() // it could not start there anyway
 			}
 			all = append(all, c.Step)
-			s.take(used, c.Run, members, len(c.Run.busyMembers()) > 0)
+			s.take(used, c.Run, members, c.Run.holdsResources())
 		default:
 			all = append(all, s.unplacedStep(c))
 			if at := c.Run.began + overtakenFor; c.Run.Def.Uses != nil && at > s.Now {
@@ -405,6 +411,13 @@ func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
 		if seenBy := r.seenBy(); seenBy != nil && !slices.Contains(seenBy, m.Name) {
 			return fmt.Errorf("only %v have seen its file", seenBy)
 		}
+	}
+	rolling := amounts{}
+	for _, roll := range where(s.open, func(o *Run) bool { return o.keeps }) {
+		s.take(rolling, roll, nil, false)
+	}
+	if lacks := s.lacks(r, rolling); len(rolling) > 0 && lacks != nil {
+		return fmt.Errorf("a roll held %s", slices.Min(lacks))
 	}
 	c := s.claimOf(r, p)
 	steady := where(c.members, func(m *Member) bool { return !s.memberPaused(m, s.Now-moment) })

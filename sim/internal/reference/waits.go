@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -20,8 +21,8 @@ func (s *Scheduler) admit(r *Run) {
 	default:
 		for _, other := range slices.Clone(r.Job.open) {
 			if other != r && other.Phase == Waiting && other.Date == r.Date &&
-				other.backfill == nil && r.backfill == nil {
-				s.close(other, Skipped, "replaced") // only one run waits for each date
+				other.backfill == nil && r.backfill == nil && rivals(r, other) {
+				s.close(other, Skipped, "replaced") // only one of them waits for each date
 			}
 		}
 	}
@@ -35,8 +36,9 @@ func (s *Scheduler) pass(r *Run) {
 }
 
 const (
-	maxInLine = 10  // due times of a job that wait for resources
-	maxHeld   = 100 // chained runs of a job that a pause holds
+	maxInLine = 10   // due times of a job that wait for resources
+	maxHeld   = 100  // chained runs of a job that a pause holds
+	maxOwed   = 1000 // owed chained runs of a job that wait for other jobs, a hold or their turn
 )
 
 // lineLimit returns how many due times of a job may wait for resources.
@@ -55,7 +57,7 @@ func (v *Version) lineLimit() int {
 func (s *Scheduler) skipExcess(r *Run) bool {
 	others := func(phase Phase) []*Run {
 		return where(r.Job.open, func(o *Run) bool {
-			return o.Phase == phase && o.Cause == r.Cause && o.backfill == nil
+			return o.Phase == phase && o.Cause == r.Cause && o.backfill == nil && rivals(r, o)
 		})
 	}
 	follows := func(missed scenario.Misfire) bool {
@@ -64,6 +66,8 @@ func (s *Scheduler) skipExcess(r *Run) bool {
 	reason, skipped := "piled_up", []*Run{}
 	switch {
 	case r.Cause == Scheduled && r.Def.Uses != nil && len(others(Ready)) >= r.Def.lineLimit():
+		skipped = []*Run{r}
+	case r.keepsTurn() && r.Job.owedWaiting() > max(maxOwed, r.Job.QueueLimit):
 		skipped = []*Run{r}
 	case r.Cause != Chained || r.backfill != nil || s.holdsOf(r) == nil:
 	case follows(scenario.MisfireSkip):
@@ -74,7 +78,7 @@ func (s *Scheduler) skipExcess(r *Run) bool {
 		skipped = others(Held)[:max(0, len(others(Held))+1-maxHeld)]
 	}
 	for _, o := range skipped {
-		if reason == "piled_up" {
+		if reason == "piled_up" || (o == r && r.keepsTurn() && (r.subject != "" || r.ownDate)) {
 			s.reportMissed(o)
 		}
 		s.close(o, Skipped, reason)
@@ -83,11 +87,17 @@ func (s *Scheduler) skipExcess(r *Run) bool {
 }
 
 // awaited reports whether the jobs that a run waits for have ended as required on its date.
-func (s *Scheduler) awaited(r *Run) bool {
-	if r.Cause == Manual || r.Cause == Booked || r.Cause == Repaired {
-		return true
+func (s *Scheduler) awaited(r *Run) bool { return s.unmet(r) == nil }
+
+// unmet returns the jobs that a run has to wait for.
+func (s *Scheduler) unmet(r *Run) []scenario.Need {
+	if r.forced || r.Cause == Manual || r.Cause == Booked || r.Cause == Repaired || r.Cause == Booted {
+		return nil
 	}
-	return !slices.ContainsFunc(r.Job.WaitsFor, func(n scenario.Need) bool {
+	return where(r.Job.WaitsFor, func(n scenario.Need) bool {
+		if slices.Contains(r.waived, jobObstacle+n.Job) {
+			return false
+		}
 		other := s.named[n.Job]
 		end := other.ends[r.Date]
 		if b := r.backfill; b != nil {
@@ -135,13 +145,50 @@ func (s *Scheduler) endWaits() {
 	}
 }
 
-// Release lets a run pass the jobs that it waits for, and all pauses, even if its job is disabled.
-func (s *Scheduler) Release(r *Run) {
-	r.forced = true
-	if !s.recalling && r.Phase != Started {
+// WaitsAgain asks wait_for once more for a run that was held, or is about to start. It reports whether the run has
+// gone back to waiting for other jobs.
+func (s *Scheduler) WaitsAgain(r *Run) bool {
+	if s.awaited(r) {
+		return false
+	}
+	r.Phase = Waiting
+	r.began = Never
+	r.unplaced = false
+	s.settle(r.Job)
+	return true
+}
+
+// endHold takes on a run that nothing holds any more.
+func (s *Scheduler) endHold(r *Run) {
+	if !s.WaitsAgain(r) {
 		s.enqueue(r)
+	}
+}
+
+// jobObstacle begins the name of an obstacle that is a job of wait_for.
+const jobObstacle = "job "
+
+// Release lets a run pass the jobs that it waits for now, and what holds it now for as long as that lasts.
+func (s *Scheduler) Release(r *Run) {
+	r.forced = r.forced || s.Former
+	r.waived = append(r.waived, s.obstacles(r)...)
+	if r.Phase == Waiting {
+		for _, n := range s.unmet(r) {
+			r.waived = append(r.waived, jobObstacle+n.Job)
+		}
+	}
+	s.holdDeadline(r)
+	if !s.recalling && r.Phase != Started {
+		s.endHold(r)
 		s.settle(r.Job)
 	}
+}
+
+// expireWaivers forgets the holds that a run was released from, and that have ended.
+func (s *Scheduler) expireWaivers(r *Run) {
+	r.waived = where(r.waived, func(name string) bool {
+		return strings.HasPrefix(name, jobObstacle) || slices.Contains(s.obstacles(r), name)
+	})
 }
 
 // hold is a pause of jobs, from when it comes into force until it ends.
@@ -206,15 +253,34 @@ func (s *Scheduler) hold(r *Run) bool {
 }
 
 func (s *Scheduler) mustHold(r *Run) bool {
+	return slices.ContainsFunc(s.obstacles(r), func(name string) bool { return !slices.Contains(r.waived, name) })
+}
+
+// obstacles names what holds a run unless a user has released it from that.
+func (s *Scheduler) obstacles(r *Run) (names []string) {
 	if r.forced || r.Def.Elsewhere || r.Cause == Manual || r.Cause == Repaired || r.Cause == Booted {
-		return false
+		return nil
 	}
-	byClock := r.hasDueTime() || r.Cause == Booked
-	return s.holdsOf(r) != nil || (r.Job.Disabled && r.backfill == nil) || (s.paused && byClock)
+	for _, h := range s.holdsOf(r) {
+		names = append(names, "pause "+h.Name)
+	}
+	if r.Job.Disabled && r.backfill == nil {
+		names = append(names, "disabled")
+	}
+	if s.paused && (r.hasDueTime() || r.Cause == Booked) {
+		names = append(names, "schedule")
+	}
+	return names
 }
 
 // reviewHolds holds the runs of some jobs that must be held, and then frees the others, oldest first.
 func (s *Scheduler) reviewHolds(jobs ...*Job) {
+	for _, j := range jobs {
+		for _, r := range j.open {
+			s.expireWaivers(r)
+			s.holdDeadline(r)
+		}
+	}
 	if s.recalling {
 		return
 	}
@@ -232,7 +298,7 @@ func (s *Scheduler) reviewHolds(jobs ...*Job) {
 		s.promote(j)
 		for _, r := range free {
 			if r.Phase == Held {
-				s.enqueue(r)
+				s.endHold(r)
 			}
 		}
 	}

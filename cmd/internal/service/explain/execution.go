@@ -119,7 +119,9 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text += " After this failure, pause_after began the pause " +
 			r.GetPause() + ", which lasts until a run succeeds or it is resumed."
 	}
-	if r.GetForced() {
+	if r.GetForced() && (wait == gate.ForJobs || gate.Wait(w.Wait).Held()) {
+		w.Text += " A user has released it before, but not from this."
+	} else if r.GetForced() {
 		w.Text += " A user has released it."
 	}
 	for _, sentence := range c.aboutLosses(r) {
@@ -205,6 +207,8 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 			rule{}
 	case r.GetReplacing() != 0:
 		return "It is waiting for " + formatExecution(r.GetReplacing()) + ", which it replaces, to end.", decided
+	case isOwedInChain(r) && (job.Overlap == orrery.OverlapSkip || job.Overlap == orrery.OverlapReplace):
+		return sentence + ": it has its own date or values, so neither takes the place of the other.", decided
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
 	case kind == orrery.CauseCatchUp:
 		return sentence + ": missed due times run one at a time.", misfireRule(job)
@@ -214,6 +218,10 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 		return sentence + ": the due times of a backfill run one at a time.", rule{}
 	}
 	return sentence + ".", decided
+}
+
+func isOwedInChain(r *orrerypb.ExecutionRecord) bool {
+	return r.GetOwed() && orrery.CauseKind(r.GetCause()) == orrery.CauseChain
 }
 
 // minDelay is the shortest delay that an explanation mentions.
@@ -401,6 +409,10 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		if r.GetBlocker() == 0 {
 			return sentence +
 				fmt.Sprintf("a pause holds only the latest %d chained runs of a job.", gate.MaxHeld), decided
+		}
+		if isOwedInChain(r) {
+			return sentence + fmt.Sprintf("%d owed runs of the job were already waiting.",
+				max(gate.MaxOwed, job.QueueLimit)), rule{}
 		}
 		return sentence + fmt.Sprintf(
 			"%d due times of the job were already waiting for resources. To let more wait, set start_deadline.",

@@ -1,0 +1,63 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/internal/gate"
+)
+
+// chainFor runs the job a for a customer as the n-th chain, from 1, so that b gets the execution 2n.
+func chainFor(n int, customer any) string {
+	return fmt.Sprintf("run a date=1 p=customer:%v\n work %d ok\n chain %[2]d b\n", customer, 2*n-1)
+}
+
+const chainHead = "put a params=customer:0\n put master\n put b needs=a "
+
+func TestAnOwedRunGivesWayOnlyToTheSameWork(t *testing.T) {
+	for _, keys := range []string{"waits=master", "overlap=skip", "overlap=replace", "overlap=queue", "max_parallel=1"} {
+		for name, test := range map[string]struct {
+			version   int
+			customers string
+			drops     bool
+		}{
+			"other work":    {8, "x y z", false},
+			"the same work": {8, "x x x", true},
+			"version 7":     {7, "x y z", true},
+		} {
+			t.Run(keys+"/"+name, func(t *testing.T) {
+				commands := fmt.Sprintf("raise-version %d\n %s%s\n", test.version, chainHead, keys)
+				for i, customer := range strings.Fields(test.customers) {
+					commands += chainFor(i+1, customer)
+				}
+				printed, wrong := runCommands(t, commands)
+				dropped := strings.Contains(printed, "skipped b") || strings.Contains(printed, "execution_closed b")
+				if wrong != nil || dropped != test.drops || strings.Contains(printed, "missed b") {
+					t.Errorf("%v, after\n%s", wrong, printed)
+				}
+			})
+		}
+	}
+}
+
+func TestTheOwedRunsThatWaitAreBounded(t *testing.T) {
+	commands := "raise-version 8\n " + chainHead + "waits=master\n"
+	for n := 1; n <= gate.MaxOwed+1; n++ {
+		commands += chainFor(n, n)
+	}
+	printed, wrong := runCommands(t, commands)
+	last := printed[strings.LastIndex(printed, "execution_created b"):]
+	if wrong != nil || strings.Count(printed, "skipped b") != 1 ||
+		!strings.Contains(last, "missed b") || !strings.Contains(last, "piled_up") {
+		t.Errorf("%v, and the last chain ends with\n%s", wrong, last)
+	}
+}
+
+func TestAReleaseFromBeforeAnUpgradeStillWaivesEverything(t *testing.T) {
+	printed, wrong := runCommands(t, "raise-version 7\n "+chainHead+"waits=master\n"+chainFor(1, "x")+
+		"release 2\n raise-version 8\n disable b\n assign 2 on=m1")
+	if wrong != nil || !strings.Contains(printed, "attempt_assigned b") {
+		t.Errorf("%v, after\n%s", wrong, printed)
+	}
+}
