@@ -41,7 +41,6 @@ type ledger struct {
 	byID      map[orrery.ExecutionID]*execution
 	byFence   map[orrery.Fence]*attempt         // the first with each fence
 	processes map[orrery.ExecutionID][]*Process // by start
-	parents   map[*execution][]*execution       // see chainParents
 	heritages map[orrery.ExecutionID]heritage   // see heritageOf
 }
 
