@@ -98,7 +98,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 		attention.Stranded:     {"load", "enrich", "retry", `execution retry \d+`},
 		attention.Waiting:      {"reindex", "earlier|other", "inspect", `execution why \d+`},
 		attention.Stuck:        {"hangs", "slow_after is 1s", "cancel", `execution cancel \d+`},
-		attention.Secret:       {"dump", "not set: db", "set_secret", "secret set db"},
+		attention.Secret:       {"dump", "not set", "set_secret", "secret set"}, // a reader does not learn which
 		attention.Disabled:     {"middle", "does not reach tail", "enable", "job enable middle"},
 		attention.Trigger:      {"upload", "missing", "edit", "job export upload"},
 		attention.Notification: {"tells", "404", "edit", "job export tells"},

@@ -401,7 +401,7 @@ var cells = map[string]cell{
 	"rerunEarly":       {futile: true},
 	"listAttention":    {prepare: failed},
 	"acknowledgeJob":   {path: "/v1/jobs/%-fails/acknowledgement", body: `{"note":"known"}`, prepare: failed},
-	"dismissWork":      {path: "/v1/jobs/%-fails/dismiss", body: `{"note":"not needed"}`, prepare: failed},
+	"dismissWork":      {path: "/v1/jobs/%-fails/dismiss", body: `{"note":"not needed"}`, prepare: justFails},
 	"unacknowledgeJob": {path: "/v1/jobs/%-fails/acknowledgement"},
 	"runJob":           {path: "/v1/jobs/%-spare", prepare: spare},
 	"runJobToo":        {path: "/v1/jobs/%-job/run"},

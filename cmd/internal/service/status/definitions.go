@@ -55,7 +55,7 @@ func addCatalog(c *gateway.Client, s *api.Status) error {
 
 // definition returns a calendar, pause or resource as the subject of a finding.
 func definition(k gateway.Catalog, kind, name string) subject {
-	return subject{name: name, scope: k.Record(kind, name).GetNamed().GetScope()}
+	return subject{name: name, scope: wire.ScopeOf(k.Record(kind, name).GetNamed())}
 }
 
 // ends reports whether a pause that is in force will end: it has an until, or there is a gap between its next windows.
