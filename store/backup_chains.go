@@ -81,7 +81,7 @@ func (c backupTransaction) readmit(run openRun) bool {
 	}
 	x.CarriedOver = true
 	x.CreatedNs = run.CreatedNs
-	x.Given = run.Given
+	x.Given = c.fromScope(c.job(x.Uid), run.Given, run.Scope)
 	x.Author = run.Author
 	x.Forced = run.Forced
 	x.Waiver = run.Waiver

@@ -129,7 +129,7 @@ func sample(field protoreflect.FieldDescriptor, empty protoreflect.Value) protor
 		return protoreflect.ValueOfBool(true)
 	case protoreflect.Uint32Kind: // the first non-default value of an enumeration
 		return protoreflect.ValueOfUint32(1)
-	case protoreflect.Uint64Kind:
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
 		return protoreflect.ValueOfUint64(uint64(n))
 	case protoreflect.Int32Kind, protoreflect.Sint32Kind:
 		return protoreflect.ValueOfInt32(int32(n))
