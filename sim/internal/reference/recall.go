@@ -131,6 +131,7 @@ func (s *Scheduler) RecallAttempt(r *Run, part, n int, member string) *Part {
 		r.started = s.Now
 		r.unplaced = false
 		r.runID = r.Job.pinged.RunID
+		s.keepResources(r)
 	}
 	for len(r.Parts) <= part {
 		r.Parts = append(r.Parts, &Part{Run: r, State: Idle})
