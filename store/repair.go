@@ -148,6 +148,7 @@ func (c *transaction) newRepair(old *execution) *execution {
 	inheritWork(x, old)
 	x.Parents = c.currentParents(c.job(old.Uid), old.Parents)
 	x.Root = old.Root
+	c.markOwed(c.job(old.Uid), x)
 	x.Parent = old.Parent
 	x.Given = old.Given
 	x.Inherited = old.Inherited

@@ -78,6 +78,7 @@ var limits = []struct {
 	{"patterns in a pause", "internal/pause", "maxPatterns", inNumbers},
 	{"`for` of a pause", "internal/pause", "maxPauseFor", inTime},
 	{"time for which an ended pause", "internal/pause", "PauseKept", inTime},
+	{"entries of [undone work](owed.md#limits) of a job", "internal/attention", "MaxUndone", inNumbers},
 	{"due times in a backfill", "internal/schedule", "MaxFires", inNumbers},
 	{"defined scopes", "internal/access", "MaxScopes", inNumbers},
 	{"[remote workers]", "internal/placement", "MaxRemoteWorkers", inNumbers},
