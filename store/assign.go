@@ -68,7 +68,7 @@ func (c *transaction) assignFirst(x *execution, slots []*orrerypb.SlotAssignment
 		return true
 	}
 	switch {
-	case c.tooLate(x):
+	case c.tooLate(x), c.tooLateToFanOut(x):
 		c.skipLate(x)
 	case lacksItems(x):
 		c.endWithoutItems(x)

@@ -61,3 +61,10 @@ func TestAReleaseFromBeforeAnUpgradeStillWaivesEverything(t *testing.T) {
 		t.Errorf("%v, after\n%s", wrong, printed)
 	}
 }
+
+func TestAFanOutDoesNotStartAfterItsStartDeadline(t *testing.T) {
+	printed, wrong := runCommands(t, "raise-version 8\n put a shards=2 start_deadline=1m\n run a\n at 2m\n assign 1 on=m1")
+	if wrong != nil || strings.Contains(printed, "attempt_assigned") || !strings.Contains(printed, "missed a") {
+		t.Errorf("%v, after\n%s", wrong, printed)
+	}
+}

@@ -17,6 +17,14 @@ func (c *transaction) tooLate(x *execution) bool {
 		(hasDueTime(x) || x.Booking != "") && c.At > after(x.DueNs, limit)
 }
 
+// tooLateToFanOut is tooLate for a fan-out without a due time. Members refuse other attempts that come too late, but
+// cannot tell the first item from the rest.
+func (c *transaction) tooLateToFanOut(x *execution) bool {
+	limit := int64(x.def.Job.StartDeadline)
+	return c.Has(feature.Rechecks) && limit > 0 && x.fansOut() && x.Backfill == 0 && !hasDueTime(x) &&
+		c.At > after(x.CreatedNs, limit)
+}
+
 // skipLate closes an execution that did not start in time.
 func (c *transaction) skipLate(x *execution) {
 	reason := orrery.ReasonStartDeadline
