@@ -42,7 +42,7 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	row := func(key string) string { return fmt.Sprintf(".attention [data-key=%q]", key) }
+	row := func(key string) string { return fmt.Sprintf(".attention [data-key^=%q]", key) }
 	playStories(t, []story{{"each kind is shown everywhere", func(m *member, b *browsertest.Tab) {
 		due := time.Now().UTC().Add(4 * time.Second)
 		m.ask("POST", "v1/jobs:apply", strings.NewReplacer(
@@ -112,11 +112,11 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		})
 		matches(b, row("stranded load"), "resolved")
 		matches(b, "main", "Hide [12] resolved") // reindex ends at about this time too
-	}}, {"payroll is late", func(m *member, b *browsertest.Tab) { // 3 clicks, for two jobs
+	}}, {"payroll is late", func(m *member, b *browsertest.Tab) { // 2 clicks, for two jobs
 		visit(b, "")
 		b.Press("Retry all 2…")
-		b.Press("Retry 2 jobs")
-		b.Press("Close")
+		matches(b, "dialog", "statements.*timesheets|timesheets.*statements")
+		b.Press("Retry")
 		matches(b, row("late payroll"), "resolved")
 		matches(b, row("failed statements"), "resolved")
 		if job := string(m.ask("GET", "v1/jobs/payroll", "")); !strings.Contains(job, `"success_count":1`) {

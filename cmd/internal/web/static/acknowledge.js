@@ -1,6 +1,6 @@
-// Acknowledging the problems of a job, and withdrawing that.
+// Acknowledging the problems of a job, or another problem, and withdrawing that.
 
-import {jobPath, request} from "./api.js";
+import {pathOf, request} from "./api.js";
 import {loadDefaults, seconds} from "./defaults.js";
 import {h} from "./dom.js";
 import {ask, labelled} from "./form.js";
@@ -8,33 +8,39 @@ import {undoable} from "./parts.js";
 import {loadOverview} from "./state.js";
 import {span} from "./time.js";
 
-/** @param {string} job */
-export async function withdraw(job) {
-  await request("DELETE", jobPath(job, "/acknowledgement"));
+/**
+ * @param {string} kind job or problem
+ * @param {string} name
+ */
+export async function withdraw(kind, name) {
+  await request("DELETE", pathOf(kind, name, "/acknowledgement"));
   await loadOverview();
-  return `${job} needs attention again.`;
+  return `${name} needs attention again.`;
 }
 
 /** spans are the choices for how long an acknowledgement lasts, whatever succeeds meanwhile. */
 const spans = [["4h", "4 hours"], ["24h", "a day"], ["72h", "3 days"], ["168h", "a week"], ["720h", "30 days"]];
 
-/** @param {string} job */
-export async function acknowledge(job) {
+/**
+ * @param {string} kind job or problem
+ * @param {string} name
+ */
+export async function acknowledge(kind, name) {
   const note = h("input", { autocomplete: "off", autofocus: true, placeholder: "Who is on it, or a ticket" });
   const usual = span(seconds((await loadDefaults()).acknowledge_for));
   const lasts = h("select", null, h("option", { value: "" }, `until it is cured, or ${usual} if it goes on`),
     spans.map(([value, text]) => h("option", { value }, `${text}, even if it comes and goes`)));
-  const done = await ask(`Acknowledge ${job}?`,
+  const done = await ask(`Acknowledge ${name}?`,
     [
-      h("p", null,
+      h("p", null, kind === "job" && "This covers all that the job is listed for. ",
         "It no longer counts as a problem, here and in alerts, and is listed with your name. " +
           "Nothing changes about what runs."),
       h("div", { class: "fields" }, labelled("Note", note), labelled("It lasts", lasts)),
     ],
     {
       does: "Acknowledge",
-      act: () => request(
-        "PUT", jobPath(job, "/acknowledgement"), { body: { note: note.value.trim(), for: lasts.value || undefined } })
+      act: () => request("PUT", pathOf(kind, name, "/acknowledgement"),
+        { body: { note: note.value.trim(), for: lasts.value || undefined, lasting: lasts.value ? true : undefined } })
     });
-  if (done) undoable(`${job} is acknowledged.`, () => withdraw(job), "run");
+  if (done) undoable(`${name} is acknowledged.`, () => withdraw(kind, name), "run");
 }

@@ -14,14 +14,24 @@ export const kinds = /** @type {Record<string, [label: string, one: string, seve
   late: ["late", "is late", "are late"],
   paused: ["paused by failures", "was paused by its failures", "were paused by their failures"],
   held: ["held bookings", "has held bookings", "have held bookings"],
+  stuck: ["stuck", "is stuck", "are stuck"],
   failed: ["failed", "is failing", "are failing"],
   missed: ["missed", "missed a run", "missed a run"],
   unplaced: ["no member", "has no member", "have no member"],
   stranded: ["stranded", "is stranded", "are stranded"],
+  disabled: ["chain stopped", "is in a stopped chain", "are in stopped chains"],
   waiting: ["waits too long", "has waited too long", "have waited too long"],
+  secret: ["secret missing", "lacks a secret", "lack a secret"],
   trigger: ["trigger broken", "has a broken trigger", "have broken triggers"],
   notification: ["not notified", "cannot notify", "cannot notify"],
 });
+
+/**
+ * predicate is what is said of the job of an entry. Owed work stays undone while other runs succeed.
+ * @param {Attention} a
+ */
+export const predicate = (a) =>
+  (a.kind === "failed" && !a.failing ? "has work undone" : kinds[a.kind]?.[1] ?? "needs attention");
 
 /**
  * kindBadge names the kind; it is grey once acknowledged.
@@ -33,7 +43,7 @@ export const kindBadge = (a) => h("span", {class: `badge ${a.acknowledged ? "" :
       : a.kind === "failed"
       ? "✕"
       : "!"),
-  kinds[a.kind]?.[0] ?? a.kind);
+  kinds[a.kind]?.[0] ?? a.kind, a.owed && a.kind !== "late" && ", owed");
 
 /**
  * mostUrgent returns the first reason that nobody has acknowledged, or else the first.
@@ -56,9 +66,17 @@ export const consequences = (a) => [a.stranded?.length
     ? h("p", null, "Stranded behind it: ", a.stranded.map((job, i) => [i > 0 && ", ", jobLink(job)]), ".")
     : null,
   a.cure.advice && h("p", {class: "soft"}, sentence(a.cure.advice)),
-  a.acknowledged
-    && h("p", {class: "known"}, `Acknowledged by ${a.acknowledged.by} `, time(a.acknowledged.at, {ago: true}),
-      a.acknowledged.note && [": ", h("q", null, a.acknowledged.note)])];
+  a.more && h("p", null, h("a", {href: jobAddress(a.job)}, `${a.more} more of this job`)), whoKnows(a.acknowledged)];
+
+/**
+ * whoKnows says who has acknowledged something, if anybody has.
+ * @param {Attention["acknowledged"]} known
+ */
+export const whoKnows = (known) => known
+  && h("p", {class: "known"}, `Acknowledged by ${known.by} `, time(known.at, {ago: true}),
+    known.lasting && [", until ", time(known.until, {seconds: false})], known.note && [": ", h("q", null, known.note)]);
+
+const cures = () => import("./cures.js");
 
 /**
  * cureButton does the one thing that cures it, or leads to where that is done.
@@ -68,11 +86,11 @@ export const consequences = (a) => [a.stranded?.length
 export function cureButton(a, o = {}) {
   const { job, execution = "", action: kind } = a.cure;
   const own = job === (o.page ?? a.job);
-  /** @param {string} label @param {() => unknown} act */
-  const button = (label, act) => action({
+  /** @param {string} label @param {() => unknown} act @param {import("./state.js").Role} role */
+  const button = (label, act, role = "run") => action({
     label: own ? label : `${label} ${job}`,
     name: `${label} ${job}`,
-    role: "run",
+    role,
     scope: a.scope ?? "",
     class: o.class,
     not: o.not,
@@ -89,7 +107,16 @@ export function cureButton(a, o = {}) {
     case "done":
       return button("Mark as done", () => repair().then(([module, parts]) => module.markDone(parts[0])));
     case "run":
-      return button("Run", () => run(job));
+      return button("Run", () => run(job, a.cure));
+    case "cancel":
+      return button("Cancel", async () => (await cures()).cancel(job, execution, Boolean(a.running)));
+    case "enable":
+      return button("Enable", async () => (await cures()).setDisabled(job, false), "write");
+    case "set_secret":
+      return button("Set the secret",
+        async () => (await import("./pages/secrets.js")).create(a.cure.secret, a.scope || "*"), "write");
+    case "dismiss":
+      return null; // see dismissButton
     case "edit":
       return may("write", a.scope ?? "") && link("Edit", jobAddress(job, "/edit"));
     case "retry_bookings":
@@ -101,18 +128,33 @@ export function cureButton(a, o = {}) {
 }
 
 /**
- * acknowledgeButton acknowledges all present problems of a job, or withdraws that.
+ * dismissButton lets the work of an entry go, if it has any.
  * @param {Attention} a
+ * @param {{not?: string, done?: () => void}} [o]
+ */
+export const dismissButton = (a, o = {}) => a.dismissible && action({
+  label: "Dismiss",
+  name: `Dismiss: ${a.job}`,
+  role: "run",
+  scope: a.scope ?? "",
+  not: o.not,
+  act: async () => (await (await cures()).dismiss(a)) && o.done?.()
+});
+
+/**
+ * acknowledgeButton acknowledges all present problems of a job, or one that is not about a job; or it withdraws that.
+ * @param {Attention | import("../api").Finding} a
  * @param {{class?: string, not?: string}} [o]
  */
 export function acknowledgeButton(a, o = {}) {
   const label = a.acknowledged ? "Withdraw" : "Acknowledge";
+  const [kind, name] = "job" in a ? ["job", a.job] : ["problem", a.id];
   return action({
     label,
-    name: `${label}: ${a.job}`,
+    name: `${label}: ${name}`,
     role: "run",
     scope: a.scope ?? "",
     ...o,
-    act: async () => (await import("./acknowledge.js"))[a.acknowledged ? "withdraw" : "acknowledge"](a.job)
+    act: async () => (await import("./acknowledge.js"))[a.acknowledged ? "withdraw" : "acknowledge"](kind, name)
   });
 }

@@ -8,7 +8,7 @@ import {labelled} from "./form.js";
 /**
  * paramFields makes a field for each parameter, in the order of the definition. Those that come from an item have none.
  * @param {import("../api").Job} job
- * @param {readonly import("../api").Value[]} [former] values to fill in; secret ones must be typed again
+ * @param {readonly Partial<import("../api").Value>[]} [former] values to fill in; secret ones must be typed again
  */
 export function paramFields({params, each}, former = []) {
   const [item] = Object.keys(each ?? {});

@@ -20,20 +20,24 @@ const named = 5;
 /**
  * askToRun asks first, since a started command cannot be undone, then starts or books a run.
  * @param {string} name
- * @param {string} [again] an execution whose date and values are filled in
+ * @param {string | import("../api").Cure} [again] an execution or a cure, whose date and values are filled in
  * @returns {Promise<string>} the execution; "" if none was started, or the answer does not name it
  */
 export async function askToRun(name, again) {
   /** @type {[Job & {running: number}, Execution[], import("../api").Attention[]]} */
   const [job, [former], attention] = await Promise.all([
     get(jobPath(name), { fields: "description,command,running,disabled,dependent_jobs,params,each,schedule,timezone" }),
-    again ? get(`v1/executions/${again}`, { output_size_limit: 1 }).catch(() => []) : [], // it may be gone
+    typeof again === "string"
+      ? get(`v1/executions/${again}`, { output_size_limit: 1 }).catch(() => [])
+      : [], // it may be gone
     get("v1/attention", { job: name }).catch(() => []), // an older release does not know it
   ]);
   const stopped = attention.find((a) => a.cure.action === "retry" && a.cure.job === name && a.joins);
   const after = job.dependent_jobs ?? [];
-  const params = paramFields(job, former?.values);
-  const date = h("input", { type: "date", value: former?.date ?? "" });
+  const cure = typeof again === "object" ? again : undefined;
+  const params =
+    paramFields(job, former?.values ?? Object.entries(cure?.params ?? {}).map(([name, text]) => ({ name, text })));
+  const date = h("input", { type: "date", value: (former ?? cure)?.date ?? "" });
   const at = h("input", { type: "datetime-local" });
   const key = h("input", { autocomplete: "off", spellcheck: "false" });
   const booked = () => Boolean(at.value || key.value);

@@ -57,11 +57,13 @@ export function retry(parts, o = {}) {
 /**
  * retryAll asks, and retries executions in their order. One that is refused does not keep the others from it.
  * @param {readonly number[]} ids
+ * @param {import("../dom.js").Child} [which] describes them
  * @returns {Promise<boolean>} false if the user declined
  */
-export async function retryAll(ids) {
+export async function retryAll(ids, which) {
   if (!(await confirm(`Retry ${plural(ids.length, "execution")}?`,
-        "They run again with the same parameters and dates, and their chains continue.", "Retry"))) {
+        [h("p", null, "They run again with the same parameters and dates, and their chains continue."), which],
+        "Retry"))) {
     return false;
   }
   const refusals = [];
@@ -80,6 +82,14 @@ export async function retryAll(ids) {
     refusals.length ? "bad" : "good");
   return true;
 }
+
+/**
+ * retryEntries is retryAll for the cures of some entries, oldest first.
+ * @param {readonly import("../../api").Attention[]} all
+ */
+export const retryEntries = (all) => retryAll(all.map((a) => Number(a.cure.execution)).sort((a, b) => a - b),
+  all.map(({cure, cause}) => h("p", null, h("b", null, `${cure.job} ${cure.execution}`), `: ${cause}`,
+            cure.advice && `; ${cure.advice}`)));
 
 /**
  * markDone asks for results, and records a success without running anything.

@@ -1,8 +1,9 @@
 // The head of a job's page: its state in a sentence, and its actions.
 
 import {run} from "../actions.js";
-import {jobPath, post, request} from "../api.js";
-import {kinds} from "../attention.js";
+import {jobPath, request} from "../api.js";
+import {predicate} from "../attention.js";
+import {setDisabled} from "../cures.js";
 import {openDialog, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {go, stays} from "../navigation.js";
@@ -23,8 +24,7 @@ import {
   reasonText,
   scopeOf,
   streak,
-  time,
-  undoable
+  time
 } from "../parts.js";
 import {isRedacted} from "../markers.js";
 import {instant, schedule} from "../time.js";
@@ -126,20 +126,6 @@ function lastOutput(x, failing) {
 }
 
 /**
- * @param {string} name
- * @param {boolean} disabled
- * @param {() => unknown} refresh
- */
-async function setDisabled(name, disabled, refresh) {
-  const set = async (/** @type {boolean} */ to) => {
-    await post(jobPath(name, to ? "/disable" : "/enable"));
-    await refresh();
-    return to ? `${name} disabled. It can still be run by hand.` : `${name} enabled.`;
-  };
-  undoable(await set(disabled), () => set(!disabled));
-}
-
-/**
  * sentence describes the job's state.
  * @param {Summary} summary
  * @returns {Child}
@@ -158,13 +144,14 @@ function sentence({ job, runs, last, failing, attention }) {
       time(latest.at, { ago: true })),
     isBad(latest) && latest.why && `: ${latest.why}`
   ];
-  const trouble = attention.find((a) => a.job === job.name && !a.acknowledged && a.kind !== "failed"); // how says that
+  const said = latest && isBad(latest) ? "failed" : ""; // by how
+  const trouble = attention.find((a) => a.job === job.name && !a.acknowledged && a.kind !== said);
   const running = open && [
     "Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`,
     open.progress && `: ${open.progress.text}`, ". ", how && [how, "."]
   ];
   return [
-    trouble && h("span", { class: "bad" }, `It ${kinds[trouble.kind]?.[1] ?? "needs attention"}. `),
+    trouble && h("span", { class: "bad" }, `It ${predicate(trouble)}. `),
     running ?? [how ?? "Never ran", ahead(job, Boolean(latest && isBad(latest))), "."],
     failed > (failing?.failures ?? 0) && ended.length > 1
       && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} runs failed.`,
@@ -232,8 +219,8 @@ async function remove(job) {
     },
       h("h2", null, `Delete ${name}?`),
       h("p", null,
-        "All its versions are deleted too. Running executions continue; waiting ones and held bookings are " +
-          "cancelled. To keep the job, disable it instead."),
+        "All its versions are deleted too. Running attempts continue; waiting runs, items, retries and " +
+          "held bookings are cancelled. To keep the job, disable it instead."),
       h("label", null, h("span", null, "Type ", h("code", null, name), " to confirm"), field),
       h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), does));
   });

@@ -188,9 +188,11 @@ export const jobRow = (job, on, select) => [h("label", {class: "pick"}, h("input
  */
 function needs(job) {
   const a = !job.gone && mostUrgent(job.attention);
+  const others = (job.attention ?? []).reduce((sum, one) => sum + 1 + (one.more ?? 0), -1);
   return a
     && h("div", { class: "needs" },
-      h("p", null, kindBadge(a), " ", sentence(a.cause), a.acknowledged && ` Acknowledged by ${a.acknowledged.by}.`),
+      h("p", null, kindBadge(a), " ", sentence(a.cause), a.acknowledged && ` Acknowledged by ${a.acknowledged.by}.`,
+        others > 0 && [" ", h("a", { href: jobAddress(job.name) }, `${others} more`)]),
       cureButton(a, { class: "small" }));
 }
 

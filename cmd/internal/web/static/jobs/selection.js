@@ -103,8 +103,10 @@ const labels = /** @type {Record<Action, [string, string, string]>} */ ({
     "Their schedules stop until they are enabled again. Running executions continue, " +
       "and you can still run the jobs by hand."
   ],
-  delete:
-    ["Delete", "deleted", "Their history is deleted too. Running executions continue; waiting ones are cancelled."],
+  delete: [
+    "Delete", "deleted",
+    "Their history is deleted too. Running attempts continue; waiting runs, items and retries are cancelled."
+  ],
 });
 
 /** retyped is the most jobs that can be deleted without typing their number. */

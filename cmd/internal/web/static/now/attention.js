@@ -2,7 +2,7 @@
 // resolved ones are marked in place.
 
 import {get, jobPath} from "../api.js";
-import {acknowledgeButton, consequences, cureButton, kindBadge, sentence} from "../attention.js";
+import {acknowledgeButton, consequences, cureButton, dismissButton, kindBadge, sentence} from "../attention.js";
 import {h, show} from "../dom.js";
 import {subscribe} from "../live.js";
 import {action, badge, executionAddress, jobAddress, streak, strip, time} from "../parts.js";
@@ -25,10 +25,18 @@ const atFirst = 8;
 const recheck = 5000;
 
 /**
- * keyOf identifies a row. A failing job keeps its row when its failures pause it.
+ * keyOf identifies a row. A failing job keeps its row when its failures pause it, and owed work when its retry fails.
  * @param {Attention} a
  */
-const keyOf = (a) => `${a.kind === "paused" ? "failed" : a.kind} ${a.job}`;
+const keyOf = (a) => [a.kind === "paused" ? "failed" : a.kind, a.job,
+  ...a.bookings ? ["bookings"]
+    : a.owed    ? [a.date, a.since, a.booking, JSON.stringify(a.params)]
+    : a.kind === "stuck"
+    ? [a.execution]
+    : []].join(" ");
+
+/** @type {Set<string>} the key and the time of each row that was dismissed in this tab: it has not succeeded */
+const dismissed = new Set();
 
 /** @param {Attention} a */
 const began = (a) => Date.parse(a.since ?? a.at);
@@ -81,13 +89,17 @@ export function needingAttention(signal) {
     try {
       /** @type {{disabled: boolean, recent: import("../../api").Run[], attention: Attention[] | null}} */
       const job = await get(jobPath(row.job), { fields: "disabled,recent,attention" }, signal);
-      const still = job.attention?.find((a) => keyOf(a) === keyOf(row));
-      Object.assign(row, still && { acknowledged: undefined }, still,
-        { recent: job.recent,
-          resolved: still ? undefined
-            : job.disabled
-            ? "disabled"
-            : "resolved" });
+      /** @type {Attention[] | null} */
+      const all = row.owed ? await get("v1/attention", { job: row.job }, signal) : job.attention; // that has only a few
+      const still = all?.find((a) => keyOf(a) === keyOf(row));
+      Object.assign(row, still && { acknowledged: undefined, more: undefined }, still, {
+        recent: job.recent,
+        resolved: still                        ? undefined
+          : dismissed.has(keyOf(row) + row.at) ? "dismissed"
+          : job.disabled && !row.owed
+          ? "disabled"
+          : "resolved"
+      });
     } catch (error) {
       if (/** @type {any} */ (error).status === 404) row.resolved = "deleted";
     }
@@ -100,9 +112,8 @@ export function needingAttention(signal) {
     const total = overview?.all_attention ?? 0;
     const fresh = (overview?.attention ?? []).filter((a) => !rows.has(keyOf(a)) && began(a) >= floor).length;
     const resolved = all.filter((row) => row.resolved).length;
-    const retried = [
-      ...new Map(open.filter((row) => row.cure.action === "retry").map((row) => [row.cure.execution, row.job])).values()
-    ];
+    const retried =
+      [...new Map(open.filter((row) => row.cure.action === "retry").map((row) => [row.cure.execution, row])).values()];
     const renew = () => {
       adopt();
       draw();
@@ -112,9 +123,7 @@ export function needingAttention(signal) {
       draw();
       /** @type {HTMLElement | undefined} */ (node.querySelectorAll("a.name")[atFirst])?.focus();
     };
-    const retryAll = async () =>
-      (await import("../jobs/selection.js"))
-        .bulk("retry", { names: [...new Set(retried)], count: new Set(retried).size }, () => {});
+    const retryAll = async () => (await import("../executions/repair.js")).retryEntries(retried);
     node.hidden = all.length === 0;
     show(node,
       h("header", null, h("h2", null, open.length || fresh || resolved ? "Needs attention" : "Acknowledged"),
@@ -147,7 +156,7 @@ export function needingAttention(signal) {
  */
 function row(a) {
   const not = a.resolved ? "It no longer needs attention." : "";
-  const failure = a.failing && (a.kind === "failed" || a.kind === "paused") ? a.failing : undefined;
+  const failure = a.failing && !a.owed && (a.kind === "failed" || a.kind === "paused") ? a.failing : undefined;
   return h("li", {
     "data-key": keyOf(a),
     "data-row": true,
@@ -176,5 +185,5 @@ function row(a) {
     a.recent?.length ? strip(a.recent, a.job) : h("span"),
     h("div", { class: "end" },
       cureButton(a, { class: a.resolved || a.acknowledged || a.cure.action === "inspect" ? "" : "primary", not }),
-      acknowledgeButton(a, { not })));
+      acknowledgeButton(a, { not }), dismissButton(a, { not, done: () => dismissed.add(keyOf(a) + a.at) })));
 }

@@ -214,6 +214,7 @@ const words = /** @type {Record<string, string>} */ ({
   move_out: "moved",
   acknowledge: "acknowledged",
   unacknowledge: "withdrew the acknowledgement of",
+  dismiss: "dismissed work of",
   rerun_early: "repeated the early runs of",
   clear_history: "cleared the history of",
   cancel_execution: "cancelled",
@@ -306,7 +307,7 @@ export function audit(page, who) {
                 h("a",
                   { href: `#/cluster?${new URLSearchParams({ who: row.who })}`, title: `Everything ${row.who} did` },
                   row.who),
-                " ", words[row.action] ?? row.action.replaceAll("_", " "), " ", subject(row)),
+                " ", words[row.action] ?? row.action.replaceAll("_", " "), " ", subject(row), remark(row)),
               h("span", { class: "end soft" }, row.from && h("span", { class: "from" }, row.from), time(row.at))))),
         warningNotes(answer.warned),
         answer.more
@@ -324,6 +325,13 @@ export function audit(page, who) {
   return list;
 }
 
+/**
+ * remark is what a row says besides its job: a key, a number of bookings, or a note.
+ * @param {Row} row
+ */
+const remark = ({ job, about, action }) =>
+  job && about && ["release_booking", "discard_booking", "acknowledge", "dismiss"].includes(action) && ` (${about})`;
+
 /** @param {Row} row */
 function subject(row) {
   if (row.execution && row.job) {
@@ -332,9 +340,6 @@ function subject(row) {
         row.job),
       row.action === "run_job" && [" ", h("a", { href: executionAddress(row.job, row.execution) }, row.execution)]
     ];
-  }
-  if (row.job && (row.action === "release_booking" || row.action === "discard_booking")) {
-    return [h("a", { href: jobAddress(row.job) }, row.job), ` (${row.about})`]; // a key, or how many
   }
   if (row.job) {
     return row.action === "delete_job" ? h("b", null, row.job) : h("a", { href: jobAddress(row.job) }, row.job);

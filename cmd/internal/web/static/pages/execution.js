@@ -2,6 +2,7 @@
 
 import {run} from "../actions.js";
 import {get, jobPath, post} from "../api.js";
+import {cancel} from "../cures.js";
 import {confirm, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {course} from "../executions/attempts.js";
@@ -264,17 +265,7 @@ function head(loaded, id, around) {
         label: "Cancel",
         role: "run",
         class: "danger",
-        act: async () => {
-          if (!(await confirm(`Cancel execution ${id} of ${job}?`,
-                part.attempts?.length || part.progress
-                  ? "It is stopped on all its members and not retried."
-                  : "It will not start.",
-                "Cancel the execution", { danger: true, stay: "Go back" }))) {
-            return;
-          }
-          await post(jobPath(job, `/executions/${encodeURIComponent(id)}/cancel`));
-          toast("Cancelling.");
-        },
+        act: () => cancel(job, id, Boolean(part.attempts?.length || part.progress)),
       }),
       repairable && (failed || Boolean(part.children?.length)) && action({
         label: failed ? "Retry" : "Retry what failed after it",

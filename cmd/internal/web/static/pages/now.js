@@ -1,11 +1,12 @@
 // The overview: what is wrong, and what is running, waiting and due next.
 
 import {get} from "../api.js";
-import {kinds} from "../attention.js";
+import {kinds, predicate} from "../attention.js";
 import {density} from "../density.js";
 import {h, show} from "../dom.js";
 import {team} from "../navigation.js";
 import {needingAttention} from "../now/attention.js";
+import {problemList} from "../now/problems.js";
 import {trend} from "../now/trend.js";
 import {panel} from "../panel.js";
 import {dueIn, empty, executionAddress, jobAddress, lasting, time} from "../parts.js";
@@ -106,20 +107,21 @@ function drawVerdict(node, o) {
   const counted = Object.keys(kinds).flatMap((kind) => {
     const [n, [, one, several]] = [o.attention_kinds?.[kind] ?? 0, kinds[kind]];
     const only = o.attention?.find((a) => a.kind === kind || (kind === "stranded" && a.stranded));
-    return n === 0 ? [] : [n > 1
-        ? `${n} jobs ${several}`
-        : `${only ? `job ${only.kind === kind ? only.job : only.stranded?.[0]}` : "1 job"} ${one}`];
+    if (n !== 1) return n ? `${n} jobs ${several}` : [];
+    if (only?.kind === kind) return `job ${only.job} ${predicate(only)}`;
+    return `${only ? `job ${only.stranded?.[0]}` : "1 job"} ${one}`;
   });
+  const known = new Set(o.findings?.filter((f) => f.acknowledged).map((f) => f.id));
+  const failed = o.failed.filter((name) => !known.has(`member:${name}`) && !known.has(`worker:${name}`));
+  const behind = o.behind.filter(({ member }) => !known.has(`behind:${member}`)).length;
   const parts =
     [
       !o.leader && "there is no leader",
-      o.failed.length > 0
-        && (o.failed.length === 1
-            ? `member ${o.failed[0]} does not answer`
-            : `${o.failed.length} members do not answer`),
+      failed.length > 0
+        && (failed.length === 1 ? `member ${failed[0]} does not answer` : `${failed.length} members do not answer`),
       ...counted.length > 2 ? [`${digits(o.all_attention)} jobs need attention`] : counted,
-      o.behind.length > 0 && `${plural(o.behind.length, "server")} ${o.behind.length === 1 ? "is" : "are"} behind`,
-      o.schedule_paused && "the schedule is paused",
+      behind > 0 && `${plural(behind, "server")} ${behind === 1 ? "is" : "are"} behind`,
+      o.schedule_paused && !known.has("schedule-paused") && "the schedule is paused",
     ].filter(Boolean)
       .map(String);
   const sentence = parts.length > 1 ? `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` : parts[0] ?? "";
@@ -128,7 +130,7 @@ function drawVerdict(node, o) {
   const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`]
     : problems.length
     ? ["amber", minor]
-    : ["good", o.all_acknowledged ? "Nothing new needs attention." : "All is well."];
+    : ["good", o.all_acknowledged || known.size ? "Nothing new needs attention." : "All is well."];
   show(node, h("h1", { class: kind }, text),
     counted.length > 2
       && h("p", null,
@@ -141,7 +143,7 @@ function drawVerdict(node, o) {
       o.no_spare && o.servers > 1 ? "; if one more server fails, there can be no leader" : "", "."),
     o.jobs === 0 && !o.jobs_unknown
       && h("p", null, "There are no jobs yet. ", h("a", { href: "#/jobs" }, "Get started")),
-    problems.length > 0 && h("ul", { class: "problems" }, problems.map((problem) => h("li", null, problem))));
+    problemList(o));
 }
 
 /**

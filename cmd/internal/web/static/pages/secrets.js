@@ -97,9 +97,16 @@ function valueField() {
   };
 }
 
-async function create() {
+/**
+ * create asks for a new secret.
+ * @param {string} [missing] the name that a job refers to
+ * @param {string} [ofJob] that job's scope
+ */
+export async function create(missing = "", ofJob = "") {
   const name = nameField();
   const scope = scopeField("write", "none: for jobs without a team");
+  name.value = missing;
+  if (ofJob) scope.select.value = ofJob;
   const value = valueField();
   const admin = h("input", { type: "checkbox" });
   await ask("New secret",

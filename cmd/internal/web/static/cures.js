@@ -1,0 +1,64 @@
+// The dialogs that end what needs attention, other than by a repair.
+
+import {jobPath, post} from "./api.js";
+import {sentence} from "./attention.js";
+import {confirm, toast} from "./dialog.js";
+import {h} from "./dom.js";
+import {ask, choice, labelled} from "./form.js";
+import {undoable} from "./parts.js";
+
+/**
+ * dismiss asks for a note, and lets the work of an entry go.
+ * @param {import("../api").Attention} a
+ * @returns {Promise<boolean>} false if the user declined
+ */
+export async function dismiss({job, kind, cause, date, execution: shown}) {
+  const execution = kind === "late" ? undefined : shown; // a date is late, whichever run shows that
+  const one = Boolean(execution || date);
+  const note = h("input", { autocomplete: "off", autofocus: true, placeholder: "Why it is no longer needed" });
+  const all = h("input", { type: "checkbox" });
+  const what = execution ? `execution ${execution}` : date ? `the work for ${date}` : "all undone work";
+  const done = await ask(`Dismiss ${what} of ${job}?`,
+    [
+      h("p", null, h("b", null, sentence(cause))),
+      h("p", null, "The work stays undone, and is no longer listed. No job follows it. The audit log names you."),
+      h("div", { class: "fields" }, labelled("Note", note)),
+      one && h("fieldset", { "aria-label": "Options" }, choice(all, `Also all other undone work of ${job}`)),
+    ],
+    {
+      does: "Dismiss",
+      act: () => post(jobPath(job, "/dismiss"), { note: note.value.trim(), ...all.checked ? {} : { execution, date } })
+    });
+  if (done) toast("Dismissed.");
+  return Boolean(done);
+}
+
+/**
+ * cancel asks, and cancels an execution.
+ * @param {string} job
+ * @param {string} id
+ * @param {boolean} started
+ */
+export async function cancel(job, id, started) {
+  const effect = started ? "It is stopped on all its members and not retried." : "It will not start.";
+  const sure = await confirm(
+    `Cancel execution ${id} of ${job}?`, effect, "Cancel the execution", { danger: true, stay: "Go back" });
+  if (!sure) return;
+  await post(jobPath(job, `/executions/${encodeURIComponent(id)}/cancel`));
+  toast("Cancelling.");
+}
+
+/**
+ * setDisabled disables or enables a job, and offers to undo that.
+ * @param {string} name
+ * @param {boolean} disabled
+ * @param {() => unknown} [refresh]
+ */
+export async function setDisabled(name, disabled, refresh) {
+  const set = async (/** @type {boolean} */ to) => {
+    await post(jobPath(name, to ? "/disable" : "/enable"));
+    await refresh?.();
+    return to ? `${name} disabled. It can still be run by hand.` : `${name} enabled.`;
+  };
+  undoable(await set(disabled), () => set(!disabled));
+}
