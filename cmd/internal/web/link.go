@@ -201,6 +201,26 @@ func withoutBreaks(text string) string {
 	return strings.Join(lines, "")
 }
 
+// scriptFiller matches what stays, or else the spaces around punctuation that needs none. A string stays, and so does
+// the rest of a line from where a template, a regular expression or a comment may begin.
+var scriptFiller = regexp.MustCompile(`("(?:\\.|[^"\\])*"|['\x60/].*)| ?([,;:{}]) ?| (=|=>|[=!]==|&&|\|\||\?\??) `)
+
+// withoutSpaces drops the needless spaces from the result of withoutComments.
+func withoutSpaces(text string) string {
+	var out strings.Builder
+	inTemplate := false
+	for line := range strings.Lines(text) {
+		if !inTemplate {
+			line = scriptFiller.ReplaceAllString(line, "$1$2$3")
+		}
+		if strings.Count(line, "`")%2 == 1 {
+			inTemplate = !inTemplate
+		}
+		out.WriteString(line)
+	}
+	return out.String()
+}
+
 // styleFiller matches a string, which stays, or else a comment or the spaces around punctuation that needs none.
 var styleFiller = regexp.MustCompile(`(?s)("[^"]*"|'[^']*')|\s*/\*.*?\*/\s*|;?\s*(\})\s*|\s*([{;,>])\s*|(:) `)
 

@@ -113,6 +113,14 @@ func TestOnlyNeedlessBreaksAreDropped(t *testing.T) {
 	}
 }
 
+func TestOnlyNeedlessSpacesAreDropped(t *testing.T) {
+	const kept = "f(\"a, \\\" = b\");\nf('a, b');\nf(/\", {2}/);\nf(`a, b\nc: d\n, e`);\nreturn a - -b;\n"
+	got := withoutSpaces(kept + "const a = (b, c) => b && c ? { d: \"e\" } : f;\n")
+	if want := kept + "const a=(b,c)=>b&&c?{d:\"e\"}:f;\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestCompactStylesKeepTheirMeaning(t *testing.T) {
 	const sheet = "/* it's gone */\n.a :is(b, c) > d:hover { margin: calc(1px + 2px) 0; content: \"a, b; \"; } /* too */\n.e {\n}\n"
 	if got, want := compactStyles(sheet), `.a :is(b,c)>d:hover{margin:calc(1px + 2px) 0;content:"a, b; "}.e{}`; got != want {

@@ -128,11 +128,11 @@ func newSite(folder fs.FS) (*site, error) {
 		}
 	}
 	quoted, _ := json.Marshal(compactStyles(late))
-	rest = withoutBreaks(rest) + fmt.Sprintf(adoptStyles, quoted)
+	rest = withoutBreaks(withoutSpaces(rest)) + fmt.Sprintf(adoptStyles, quoted)
 	page := strings.ReplaceAll(string(s.files["index.html"].plain), "{version}", s.version)
 	s.files["index.html"] = newFile("index.html", []byte(page)).cached(cachePage)
 	s.files[restName] = newFile(restName, []byte(rest)).cached(immutable)
-	s.files["main.js"].joined = newFile("main.js", []byte(first))
+	s.files["main.js"].joined = newFile("main.js", []byte(withoutSpaces(first)))
 	s.files["ui.css"].joined = newFile("ui.css", []byte(withoutComments(styles)))
 	return s, nil
 }
