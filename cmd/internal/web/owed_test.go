@@ -49,12 +49,16 @@ func TestOwedWorkHasItsOwnRows_long(t *testing.T) {
 			m.ask("POST", "v1/jobs/invoice/run?wait=1m", fmt.Sprintf(`{"customer":%q}`, customer))
 		}
 	}
-	playStories(t, []story{{"each is retried or dismissed alone", func(m *member, b *browsertest.Tab) {
+	openNow := func(m *member, last string) *browsertest.Tab { // later rows would wait behind a button
+		m.until(last+" is listed", func() bool { return strings.Contains(string(m.ask("GET", "v1/overview", "")), last) })
+		return open(m.t, m, "")
+	}
+	playStories(t, []story{{"each is retried or dismissed alone", func(m *member, _ *browsertest.Tab) {
 		m.ask("POST", "v1/jobs:apply", `- {name: invoice, schedule: "@manually", params: {customer: {}}, `+
 			`command: "test -e `+dir+`/$customer"}`)
 		fix(m, "globex")
 		bill(m, "acme", "initech", "hooli", "globex")
-		visit(b, "")
+		b := openNow(m, "hooli")
 		b.Says("Job invoice has work undone.")
 		marked(b, "acme", "failed, owed")
 		inspect(b, "owed-now")
@@ -76,10 +80,9 @@ func TestOwedWorkHasItsOwnRows_long(t *testing.T) {
 		marked(b, "hooli", "failed")
 		visit(b, "cluster")
 		matches(b, ".audit", "dismissed work of.*invoice.*billed by hand")
-	}}, {"all of one job are retried", func(m *member, b *browsertest.Tab) {
+	}}, {"all of one job are retried", func(m *member, _ *browsertest.Tab) {
 		bill(m, "umbrella")
-		m.until("both are listed", func() bool { return strings.Contains(string(m.ask("GET", "v1/overview", "")), "umbrella") })
-		b = open(b.T, m, "")
+		b := openNow(m, "umbrella")
 		fix(m, "hooli", "umbrella")
 		b.Press("Retry all 2…")
 		matches(b, "dialog", "hooli")

@@ -2,7 +2,7 @@
 
 import {acknowledgeButton, consequences, cureButton, dismissButton, kindBadge, sentence} from "../attention.js";
 import {h} from "../dom.js";
-import {jobLink} from "../parts.js";
+import {executionAddress, jobLink} from "../parts.js";
 
 /** @typedef {import("../../api").Attention} Attention */
 
@@ -22,7 +22,8 @@ export function attentionNotices(job, all) {
   /** @param {Attention} a */
   const notice = (a) => h("li", { class: a.acknowledged ? "acknowledged" : null },
     h("div", null,
-      h("p", null, kindBadge(a), " ", a.job === job ? sentence(a.cause) : [jobLink(a.job), `: ${a.cause}.`]),
+      h("p", null, kindBadge(a), " ", a.job === job ? sentence(a.cause) : [jobLink(a.job), `: ${a.cause}.`], " ",
+        a.owed && a.execution && h("a", { href: executionAddress(a.job, a.execution) }, `Execution ${a.execution}`)),
       consequences(a)),
     h("div", { class: "end" }, cureButton(a, { class: a.acknowledged ? "" : "primary", page: job }),
       acknowledgeButton(a), dismissButton(a)));
