@@ -4,8 +4,10 @@ export interface Acknowledgement {
   by: string;
   note?: string;
   at: string;
-  /** if the problem goes on or happens again, it needs attention again from then */
+  /** if the problem continues or happens again, or the work is owed, it needs attention again from then */
   until: string;
+  /** no success ends it early */
+  lasting?: boolean;
 }
 
 export interface Agent {
@@ -66,22 +68,38 @@ export interface Attention {
   scope?: string;
   owner?: string;
   /** most urgent first */
-  kind: "late" | "paused" | "held" | "failed" | "missed" | "unplaced" | "stranded" | "waiting" | "trigger" | "notification";
+  kind: "late" | "paused" | "held" | "stuck" | "failed" | "missed" | "unplaced" | "stranded" | "disabled" | "waiting" | "secret" | "trigger" | "notification";
   /** a clause, such as: no ping arrived in time */
   cause: string;
   cure: Cure;
-  /** when it began; absent if that is unknown */
+  /** when it began, or when the leader first saw it; older releases may send none */
   since?: string;
   /** when it last happened; now if it goes on */
   at: string;
-  /** the job's execution that shows it */
+  /** the job's execution that shows it; it may have left the history */
   execution?: string;
+  /** stuck: the execution has started */
+  running?: boolean;
   /** last line of that execution's output */
   last_line?: string;
   /** absent unless the job's last run failed or was lost */
   failing?: Streak | null;
   /** latest runs, newest first; only in an overview */
   recent?: Array<Run>;
+  /** no run for another date, or with other values, ends it */
+  owed?: boolean;
+  /** that the owed or late work is for */
+  date?: string;
+  /** that were given for the owed work; secret ones are masked */
+  params?: Record<string, string>;
+  /** the key of the booking, file, call or message that the owed work is for */
+  booking?: string;
+  /** it sums up this many failed or held bookings */
+  bookings?: number;
+  /** older entries of the job that only the list for that job has */
+  more?: number;
+  /** a dismissal ends it */
+  dismissible?: boolean;
   /** other jobs that the same cure lets run */
   stranded?: Array<string>;
   /** the stranded jobs that a new run in place of the cure would leave waiting */
@@ -399,8 +417,8 @@ export interface Crowd {
 }
 
 export interface Cure {
-  /** retry the execution or mark it as done; retry the job's failed bookings, release or discard its held ones, run or edit it; inspect: the cure is outside the cluster, or needs a decision */
-  action: "retry" | "retry_bookings" | "release_bookings" | "run" | "done" | "edit" | "inspect";
+  /** retry or cancel the execution, or mark it as done; set the secret; retry the job's failed bookings, release or discard its held ones, run, edit or enable it, or dismiss its work; inspect: the cure is outside the cluster, or needs a decision */
+  action: "retry" | "retry_bookings" | "release_bookings" | "run" | "done" | "edit" | "inspect" | "cancel" | "set_secret" | "enable" | "dismiss";
   /** that the action is for; often an earlier one in the chain */
   job: string;
   execution?: string;
@@ -408,6 +426,12 @@ export interface Cure {
   advice?: string;
   /** the action on the command line */
   command: string;
+  /** with run: the date to run for; absent: today */
+  date?: string;
+  /** with run: the values to give */
+  params?: Record<string, string>;
+  /** with set_secret; absent unless the caller has the role write */
+  secret?: string;
 }
 
 export interface DST {
@@ -701,6 +725,20 @@ export interface FieldChange {
   /** possible secrets are redacted, so it equals after if only they change */
   before: unknown;
   after: unknown;
+}
+
+export interface Finding {
+  /** its topic and, after a colon, its subject, such as worker:branch-7 */
+  id: string;
+  kind: "cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker";
+  /** in which the role run may acknowledge it; absent: the whole cluster */
+  scope?: string;
+  /** one sentence */
+  text: string;
+  /** when it began, or when the leader first saw it */
+  since: string;
+  /** absent unless somebody has acknowledged it */
+  acknowledged?: Acknowledgement | null;
 }
 
 export interface Finish {
@@ -1246,6 +1284,8 @@ export interface Overview {
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
   /** the problems that do not repeat attention */
   other_problems?: Array<string>;
+  /** those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none */
+  findings?: Array<Finding>;
   /** empty if this member knows no leader */
   leader: string;
   /** when this member learned of the leader */
@@ -1842,6 +1882,8 @@ export interface Status {
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
   /** the problems that do not repeat attention */
   other_problems?: Array<string>;
+  /** those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none */
+  findings?: Array<Finding>;
   /** empty if this member knows no leader */
   leader: string;
   /** when this member learned of the leader */

@@ -4,9 +4,12 @@ import {pathOf, request} from "./api.js";
 import {loadDefaults, seconds} from "./defaults.js";
 import {h} from "./dom.js";
 import {ask, labelled} from "./form.js";
+import {publish} from "./live.js";
 import {undoable} from "./parts.js";
-import {loadOverview} from "./state.js";
 import {span} from "./time.js";
+
+/** announce updates the page: no event reports the acknowledgement of a problem without a job. */
+const announce = () => publish({ jobs: [], executions: [], more: false, cluster: true });
 
 /**
  * @param {string} kind job or problem
@@ -14,7 +17,7 @@ import {span} from "./time.js";
  */
 export async function withdraw(kind, name) {
   await request("DELETE", pathOf(kind, name, "/acknowledgement"));
-  await loadOverview();
+  announce();
   return `${name} needs attention again.`;
 }
 
@@ -42,5 +45,7 @@ export async function acknowledge(kind, name) {
       act: () => request("PUT", pathOf(kind, name, "/acknowledgement"),
         { body: { note: note.value.trim(), for: lasts.value || undefined, lasting: lasts.value ? true : undefined } })
     });
-  if (done) undoable(`${name} is acknowledged.`, () => withdraw(kind, name), "run");
+  if (!done) return;
+  announce();
+  undoable(`${name} is acknowledged.`, () => withdraw(kind, name), "run");
 }
