@@ -59,6 +59,21 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"chain-forgets-owed": {
 			"raise-version 8\n put a\n put b needs=a\n run a date=1 own\n work 1 ok\n chain 1 b\n work 2 fail\n attention", script,
 		},
+		"ask-wait-for-once": {
+			"raise-version 8\n put a\n put b next=10s\n fire b fires=10s date=1\n put b waits=a\n assign 1 on=m1", script,
+		},
+		"release-for-good": {
+			"raise-version 8\n put a\n put b waits=a next=10s\n fire b fires=10s date=1\n release 1\n pause", script,
+		},
+		"deadline-in-pause": {
+			"raise-version 8\n put a shards=2 deadline=1h next=10s\n fire a fires=10s on=m1\n pause\n timers", script,
+		},
+		"roll-frees-lock": {
+			"raise-version 8\n resource db 1\n put a everywhere parallel=1 uses=db:1\n run a\n run a\n" +
+				"assign 1 on=m1,m2\n done 1 ok\n assign 2 on=m1,m2",
+			script,
+		},
+		"drop-owed": {"raise-version 8\n" + chainHead + "overlap=skip\n" + chainFor(1, "x") + chainFor(2, "y"), script},
 		"ephemeral-goes-on": {
 			"raise-version 3\n put a ephemeral next=10s\n run a\n assign 1 on=m1\n done 1 ok\n jobs", script,
 		},
