@@ -52,6 +52,7 @@ func TestCancelCuresAStuckRun_long(t *testing.T) {
 	s.untilStatus("job sync is stuck: it has been running for .*slow_after is 1s; run orrery execution cancel 2")
 	s.do("job list", `sync .* running .* stuck: `)
 	s.do("job list -o json", `"status": "success"`)
+	s.do("execution why 2", `is\s+stuck`)
 	s.do("execution cancel 2")
 	s.until("status", "all is well")
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
@@ -253,7 +255,8 @@ func (s *Sender) firingReport(
 	case jobs.NewsStuck:
 		n.Kind = attention.EventStuck
 		n.AtNs = time.Now().UnixNano()
-		n.Stuck = job.GetStuck()
+		n.Stuck = proto.CloneOf(job.GetStuck())
+		n.Stuck.Execution = x.GetId() // it may have replaced the waiter that was reported
 	case orrery.NewsLate:
 		n.Kind = store.NotificationLate
 		n.Forecast = job.GetLate()
@@ -323,7 +326,7 @@ func (s *Sender) stuckRun(ctx context.Context, job *orrerypb.JobState) (*orreryp
 	request := &orrerypb.AttentionRequest{Job: job.GetName(), NowNs: time.Now().UnixNano()}
 	response, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}})
 	for _, c := range response.GetConcerns() {
-		if c.GetUid() == job.GetUid() && c.GetKind() == attention.Stuck {
+		if c.GetUid() == job.GetUid() && c.GetKind() == attention.Stuck && job.GetStuck() != nil {
 			record, _, err := s.record(ctx, &orrerypb.Notification{Execution: c.GetExecution()})
 			return record, err
 		}

@@ -81,8 +81,7 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 	case orrery.NewsSlow:
 		r.why = whySlow(n.GetRecord().GetWatch())
 	case jobs.NewsStuck:
-		r.why = fmt.Sprintf("The job is stuck: %s. To end that, run orrery execution cancel %d.",
-			explain.Stuck(n.GetStuck(), r.at), n.GetExecution())
+		r.why = explain.StuckAndCure(n.GetStuck(), r.at)
 	case orrery.NewsLate:
 		r.why = whyLate(r.Notice, n.GetForecast())
 	default:

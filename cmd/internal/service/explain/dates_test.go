@@ -19,7 +19,9 @@ func (s oneJob) Job(string) (*orrerypb.JobView, error) { return s.view, nil }
 func (oneJob) Executions(*orrerypb.ListExecutionsRequest, int) ([]*orrerypb.ExecutionRecord, error) {
 	return nil, nil
 }
-func (oneJob) Values(uint64) ([]*orrerypb.Value, error)                { return nil, nil }
+func (oneJob) Values(uint64) ([]*orrerypb.Value, error)                      { return nil, nil }
+func (oneJob) Concerns(string, time.Time) ([]*orrerypb.Concern, bool, error) { return nil, false, nil }
+
 func (oneJob) PeekExecution(uint64) (*orrerypb.ExecutionRecord, error) { return nil, nil }
 
 func (oneJob) ResourceUse(*orrerypb.ResourceUseRequest) ([]*orrerypb.ResourceUse, error) {

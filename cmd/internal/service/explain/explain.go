@@ -41,6 +41,9 @@ type State interface {
 
 	// ResourceUse returns who holds and who waits for resources.
 	ResourceUse(req *orrerypb.ResourceUseRequest) ([]*orrerypb.ResourceUse, error)
+
+	// Concerns returns what needs attention around a job, and whether there is more.
+	Concerns(job string, now time.Time) ([]*orrerypb.Concern, bool, error)
 }
 
 // Cluster is the current view of a cluster, from which explanations are derived.
@@ -100,6 +103,7 @@ func (c Cluster) markedExecution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	if orrery.Reason(r.GetReason()) == orrery.ReasonPaused || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
 		why.Text += aboutPause(c.Pauses, job, wire.Time(r.GetDueNs()))
 	}
+	why.Text += c.aboutStuck(r)
 	why.Output = LastLines(r)
 	return why, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -37,4 +38,25 @@ func Stuck(why *orrerypb.Stuck, now time.Time) string {
 		text += "; other runs wait for its resource " + why.GetResource()
 	}
 	return text
+}
+
+// aboutStuck returns sentences about a stuck run that an execution is, waits behind or was skipped for; or else "".
+func (c Cluster) aboutStuck(r *orrerypb.ExecutionRecord) string {
+	if r.GetClosedNs() != 0 && r.GetBlocker() == 0 {
+		return ""
+	}
+	all, _, _ := c.State.Concerns(r.GetJobName(), c.Now) // the rest of the explanation holds without it
+	for _, k := range all {
+		behind := k.GetUid() == r.GetUid() && k.GetStuck().GetQueue() && gate.WaitOf(r) == gate.ForOverlap
+		if id := k.GetExecution(); k.GetStuck() != nil && (id == r.GetId() || id == r.GetBlocker() || behind) {
+			return " " + StuckAndCure(k.GetStuck(), c.Now)
+		}
+	}
+	return ""
+}
+
+// StuckAndCure is [Stuck] in sentences, with what to do.
+func StuckAndCure(why *orrerypb.Stuck, now time.Time) string {
+	return fmt.Sprintf("The job is stuck: %s. To end that, run orrery execution cancel %d.",
+		Stuck(why, now), why.GetExecution())
 }

@@ -162,7 +162,8 @@ func fromAcknowledgement(a *orrerypb.Acknowledgement) *api.Acknowledgement {
 func word(s *api.Status) {
 	open := map[topic][]string{} // the names of the subjects
 	for _, f := range s.Findings {
-		if t, name := topicOf(f); f.Acknowledged == nil {
+		if f.Acknowledged == nil {
+			t, name := topicOf(f)
 			open[t] = append(open[t], name)
 		}
 	}
