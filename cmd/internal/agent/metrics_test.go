@@ -133,8 +133,8 @@ func TestMetricsOfManyJobs(t *testing.T) {
 	}
 }
 
-// Every metric that the alerts and the dashboard use is exported by an agent on which one job succeeds
-// and another fails.
+// Every metric that the alerts and the dashboard use is exported by an agent on which one job succeeds,
+// another fails, and writes are paused.
 func TestAlertsAndDashboardKnowTheMetrics(t *testing.T) {
 	t.Parallel()
 	ca, _, _ := trust.WriteCA(t.TempDir(), time.Hour)
@@ -149,6 +149,8 @@ func TestAlertsAndDashboardKnowTheMetrics(t *testing.T) {
 		return r.metric(`dkron_job_executions_succeeded_total{job_name="good"}`) > 0 &&
 			r.metric(`dkron_job_executions_failed_total{job_name="bad"}`) > 0
 	})
+	r.must("POST", "/v1/pause", nil)
+	r.gets("/metrics", `orrery_problem{subject="",topic="writes-paused"} 1`)
 	page := r.must("GET", "/metrics", nil)
 	for _, file := range []string{"alerts.yml", "alerts_test.yml", "dashboard.json"} {
 		text, err := os.ReadFile("../../../deploy/monitoring/" + file)

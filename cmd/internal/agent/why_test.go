@@ -296,6 +296,9 @@ func (s *simulated) Standing() gateway.Standing {
 }
 
 func (s *simulated) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	if a := r.GetAttention(); a != nil { // the API asks by the real clock
+		a.NowNs = s.text.Starts.Add(s.run.Now()).UnixNano()
+	}
 	return s.run.Read(r), nil
 }
 
