@@ -47,6 +47,7 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	switch {
 	case origin != nil:
 		w = origin.work
+		w.owed = w.owed || x.owed // an edit may have made the run before it owed
 	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.version == nil:
 		w.unknown = true
 	case r.raised < owedFrom:

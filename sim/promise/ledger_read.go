@@ -23,7 +23,9 @@ type reader struct {
 	alive    int    // jobs, so far
 	latest   int64  // of all stamps since the cluster's time was set
 
-	dated map[string]bool // see datedJobs; nil: a job has changed since
+	dated     map[string]bool   // see datedJobs; nil: a job has changed since
+	endedOwed bool              // the execution that ended last was
+	afterOwed map[chainKey]bool // the decisions that followed such an end
 
 	// Of the current commit.
 	commit    *Commit
@@ -300,11 +302,16 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.attempted(e)
 	case store.EventAttemptResumed:
 		r.resumed(e)
+	case store.EventOutboxAdded:
+		if r.endedOwed {
+			r.afterOwed[chainKey{orrery.ExecutionID(e.GetParent()), orrery.UID(e.GetUid())}] = true
+		}
 	case store.EventOutboxSettled:
 		x := r.execution(e)
 		x.cause = orrery.CauseChain
-		x.work = r.workOf(x, e) // one that is refused is never created
 		key := chainKey{orrery.ExecutionID(e.GetParent()), x.job.uid}
+		x.owed = r.afterOwed[key]
+		x.work = r.workOf(x, e) // one that is refused is never created
 		if !r.predatesHistory(x) {
 			r.facts = append(r.facts, fact{point: r.point, chained: &chainDecision{key, x}})
 		}
@@ -643,6 +650,7 @@ func (r *reader) closed(e *orrerypb.Event) {
 		x.job.over = r.point
 	}
 	x.newer = x.newerOutcome()
+	r.endedOwed = x.owed
 	r.trackWork(x, e)
 	r.requireEnd(x)
 	if !r.predatesHistory(x) {

@@ -26,6 +26,7 @@ func (s *Scheduler) workOf(r *Run) work {
 	case Repaired:
 	case Chained:
 		w = r.tree.root.work
+		w.owed = w.owed || (len(r.parents) > 0 && r.parents[len(r.parents)-1].owed) // by an edit since the root
 	default:
 		w = work{subject: r.ownSubject()}
 	}

@@ -85,7 +85,6 @@ type execution struct {
 // tree is an execution with all that ran after it.
 type tree struct {
 	work    work
-	owed    bool
 	ownDate bool
 	given   bool // its root was given a value
 	open    int
@@ -263,7 +262,7 @@ func (m *model) pass(until time.Duration) {
 				j.missed = append(j.missed, work{date: m.today(j)})
 				m.latest = m.now
 			default:
-				m.run(j, "scheduled", m.newTree(j, work{date: m.today(j)}))
+				m.run(j, "scheduled", newTree(work{date: m.today(j)}), false)
 			}
 		}
 	}
@@ -283,7 +282,7 @@ func (m *model) catchUp() {
 			// They alternate.
 			m.unsure = m.unsure ||
 				slices.ContainsFunc(j.open("running"), func(x *execution) bool { return x.cause == "catch_up" })
-			m.run(j, "catch_up", m.newTree(j, latest))
+			m.run(j, "catch_up", newTree(latest), false)
 		}
 	}
 }
@@ -380,14 +379,14 @@ func (j *job) open(state string) (all []*execution) {
 	return all
 }
 
-// run runs a job for a cause, as its overlap policy says.
-func (m *model) run(j *job, cause string, t *tree) *execution {
+// run runs a job for a cause, as its overlap policy says. With owed, the run is that even if its job is not dated.
+func (m *model) run(j *job, cause string, t *tree, owed bool) *execution {
 	if cause == "chain" {
 		m.unsure = m.unsure || (m.begun[j] && (j.def.Overlap != "allow" || j.def.Ephemeral))
 		m.begun[j] = true
 	}
 	m.last++
-	x := &execution{id: m.last, job: j, def: j.def, cause: cause, tree: t, owed: t.owed || m.isDated(j.name)}
+	x := &execution{id: m.last, job: j, def: j.def, cause: cause, tree: t, owed: owed || m.isDated(j.name)}
 	j.runs = append(j.runs, x)
 	t.open++
 	switch {
@@ -502,7 +501,7 @@ func (m *model) follow(x *execution) {
 		child := m.jobs[name]
 		if len(child.def.Needs) == 1 && matches(child.def.Needs[0], x) {
 			t.decided[child] = true
-			m.run(child, "chain", t)
+			m.run(child, "chain", t, x.owed)
 		}
 	}
 	t.open--
@@ -522,7 +521,7 @@ func (m *model) follow(x *execution) {
 	}
 	for _, child := range joins {
 		t.open--
-		m.run(child, "chain", t)
+		m.run(child, "chain", t, x.owed)
 	}
 }
 

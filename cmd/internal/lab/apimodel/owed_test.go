@@ -60,8 +60,8 @@ func (m *model) isDated(name string) bool {
 }
 
 // newTree returns the tree for a run that follows no other.
-func (m *model) newTree(j *job, w work) *tree {
-	return &tree{work: w, owed: w.value != "" || m.isDated(j.name), decided: map[*job]bool{}}
+func newTree(w work) *tree {
+	return &tree{work: w, decided: map[*job]bool{}}
 }
 
 // keepsTurn reports whether an execution waits for the other work of its job, whatever the overlap policy.
@@ -119,14 +119,13 @@ func (r *run) runByHand(j *job, s step) error {
 	if j.def.Param && s.Nth > 1 {
 		w.value = strconv.Itoa(s.Nth)
 	}
-	t := r.model.newTree(j, w)
+	t := newTree(w)
 	t.given = body != ""
 	if s.Date != "" {
 		path += "?date=" + s.Date
-		t.owed = true
 		t.ownDate = true
 	}
-	x := r.model.run(j, "manual", t)
+	x := r.model.run(j, "manual", t, t.ownDate || w.value != "")
 	answer, err := r.write("POST", path, body, 200)
 	if err == nil {
 		r.ids[x], err = strconv.ParseUint(answer.Header().Get("X-Orrery-Execution"), 10, 64)
