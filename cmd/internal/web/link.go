@@ -201,9 +201,12 @@ func withoutBreaks(text string) string {
 	return strings.Join(lines, "")
 }
 
-// scriptFiller matches what stays, or else the spaces around punctuation that needs none. A string stays, and so does
-// the rest of a line from where a template, a regular expression or a comment may begin.
-var scriptFiller = regexp.MustCompile(`("(?:\\.|[^"\\])*"|['\x60/].*)| ?([,;:{}]) ?| (=|=>|[=!]==|&&|\|\||\?\??) `)
+// scriptFiller matches what stays, or else the spaces around punctuation that needs none. Strings and simple templates
+// stay, and so does the rest of a line from where another template, a regular expression or a comment may begin.
+var scriptFiller = regexp.MustCompile(
+	`("(?:\\.|[^"\\])*"|\x60(?:[^\x60$\\]|\$\{[^\x60{}]*\})*\x60|['\x60/].*)` +
+		`| ?([,;:{}]) ?| (=>|[<>+]?=|[=!]==|[<>]|&&|\|\||\?\??) `,
+)
 
 // withoutSpaces drops the needless spaces from the result of withoutComments.
 func withoutSpaces(text string) string {

@@ -114,7 +114,8 @@ func TestOnlyNeedlessBreaksAreDropped(t *testing.T) {
 }
 
 func TestOnlyNeedlessSpacesAreDropped(t *testing.T) {
-	const kept = "f(\"a, \\\" = b\");\nf('a, b');\nf(/\", {2}/);\nf(`a, b\nc: d\n, e`);\nreturn a - -b;\n"
+	const kept = "f(\"a, \\\" = b\");\nf('a, b');\nf(/\", {2}/);\nf(`a, b\nc: d\n, e`);\nreturn a - -b;\n" +
+		"f(`a, ${b}`);\nf(`${a ? `b, c` : d}, e`);\n"
 	got := withoutSpaces(kept + "const a = (b, c) => b && c ? { d: \"e\" } : f;\n")
 	if want := kept + "const a=(b,c)=>b&&c?{d:\"e\"}:f;\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -19,7 +19,7 @@ export const kinds = /** @type {Record<string, [label: string, one: string, seve
   missed: ["missed", "missed a run", "missed a run"],
   unplaced: ["no member", "has no member", "have no member"],
   stranded: ["stranded", "is stranded", "are stranded"],
-  disabled: ["chain stopped", "is in a stopped chain", "are in stopped chains"],
+  disabled: ["disabled in a chain", "is in a stopped chain", "are in stopped chains"],
   waiting: ["waits too long", "has waited too long", "have waited too long"],
   secret: ["secret missing", "lacks a secret", "lack a secret"],
   trigger: ["trigger broken", "has a broken trigger", "have broken triggers"],
