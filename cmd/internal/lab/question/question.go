@@ -129,7 +129,7 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		return post(fmt.Sprintf("/v1/executions/%d/%s", b.Repair.GetExecution(), verb), b.Repair.GetResults())
 	case *orrerypb.Request_Dismiss:
 		if d := b.Dismiss; d.GetExecution() == 0 && d.GetDate() == 0 {
-			return Question{Method: "POST", Path: pathOf(d.GetJob()) + "/dismiss", read: parseEmpty}, nil
+			return Question{Method: "POST", Path: pathOf(d.GetJob()) + "/dismiss", Body: []byte("{}"), read: parseEmpty}, nil
 		}
 	case *orrerypb.Request_Release:
 		return post(fmt.Sprintf("/v1/executions/%d/release", b.Release.GetExecution()), nil)
