@@ -159,7 +159,7 @@ func TestAnEditSettlesDueTimesFirst(t *testing.T) {
 		"cannot be read, and is not due": {due(shell("a", "when it suits"), time.Minute, nil), 0, "", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := decisionOrNil(test.edit.settle())
+			d := test.edit.encode(test.edit.settle())
 			if len(d.GetFires()) != test.fires ||
 				d.GetSkippedReason() != string(test.skipped) || d.GetNextNs() != test.next {
 				t.Fatalf("settled %v", d)

@@ -463,7 +463,7 @@ func TestDecisionRecordIsWhole(t *testing.T) {
 	got := decisionOrNil(orrery.Decision{
 		Due: at(0), Skipped: orrery.Span{From: at(0), To: at(1), Reason: orrery.ReasonMisfire},
 		Fires: []orrery.FireTime{{Due: at(2), CatchUp: true}, {Due: at(3)}}, Next: at(4),
-	})
+	}, nil)
 	ns := func(s int) int64 { return wire.Nanos(at(s)) }
 	if got.GetDueNs() != ns(0) || got.GetSkippedFromNs() != ns(0) ||
 		got.GetSkippedToNs() != ns(1) || got.GetSkippedReason() != "misfire" ||
@@ -471,7 +471,7 @@ func TestDecisionRecordIsWhole(t *testing.T) {
 		got.GetFires()[1].GetCatchUp() || got.GetNextNs() != ns(4) {
 		t.Fatal(got)
 	}
-	if decisionOrNil(orrery.Decision{Next: at(4)}) != nil {
+	if decisionOrNil(orrery.Decision{Next: at(4)}, nil) != nil {
 		t.Fatal("a decision about nothing")
 	}
 }

@@ -57,6 +57,7 @@ func (c *transaction) endTrouble(j *job) (problems orrery.News) {
 	j.Trouble = 0
 	j.MissedNs = 0
 	j.Dismissed = false
+	j.Stuck = nil
 	return problems
 }
 

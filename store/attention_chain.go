@@ -123,15 +123,21 @@ func (in *inspection) brokenLink(j *orrerypb.JobState) (broken *orrerypb.Executi
 	return broken
 }
 
-// addLeftBehind adds the concern for owed work that another job has handed on; see [transaction.handOnUndone].
+// addLeftBehind adds the concern for owed work that a job has had no run for; see [transaction.leaveBehind].
 func (in *inspection) addLeftBehind(j *orrerypb.JobState, u *orrerypb.Undone) *orrerypb.Concern {
 	c := in.add(j, attention.Stranded, u.SinceNs, u.AtNs)
-	c.Undone = u
-	if broken := loadExecution(in.t, u.Behind); broken != nil {
+	c.Undone = ifElse(in.sees(u.Scope), u, outlineOf(u))
+	if broken := loadExecution(in.t, u.Behind); isFailure(broken.GetOutcome()) && broken.RepairedBy == 0 {
 		c.Join = len(broken.Parents) > 0
 		in.blame(c, loadJob(in.t, broken.Uid), broken)
 	}
 	return c
+}
+
+// isInOpenChain reports whether an execution, or another of its chain, has not ended.
+func (in *inspection) isInOpenChain(id uint64) bool {
+	x := loadExecution(in.t, id)
+	return x != nil && (x.Outcome == 0 || loadTree(in.t, x.Root).GetOpen() > 0)
 }
 
 // disabledLink adds a disabled job that stands between enabled jobs of a chain.

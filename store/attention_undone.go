@@ -47,42 +47,62 @@ func (in *inspection) undone(j *orrerypb.JobState) {
 		in.failedBookings(j, nil)
 	}
 	all = slices.DeleteFunc(all, isBooking)
-	all = slices.DeleteFunc(all, in.needsNobody(j, all))
+	open := in.openWork(j, maxInspected*len(all))
+	all = slices.DeleteFunc(all, in.needsNobody(j, all, open))
 	listed := min(len(all), in.perJob)
 	for i, u := range all[:listed] {
 		c := in.addUndone(j, u)
+		if other := open.byWork[workOf(u)]; other != 0 && c.Repairing == 0 && c.Culprit == j.Name {
+			c.Broken = 0 // a retry would do the work twice
+			c.Repairing = other
+		}
 		if i == 0 {
 			c.More = uint64(len(all) - listed)
 		}
 	}
 }
 
+// openWork is what the open executions of a job are doing.
+type openWork struct {
+	ids    map[uint64]bool
+	byWork map[string]uint64 // one that is no repair, by the name that the record of its work would have
+}
+
+// openWork examines up to limit executions.
+func (in *inspection) openWork(j *orrerypb.JobState, limit int) openWork {
+	open := openWork{ids: map[uint64]bool{}, byWork: map[string]uint64{}}
+	in.t.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
+		x := loadExecution(in.t, records.LastNumber(key))
+		open.ids[x.Id] = true
+		if x.Repairs == 0 && in.sees(x.Scope) {
+			open.byWork[owedWork(x.Date, x.Subject)] = x.Id
+		}
+		return len(open.ids) < limit
+	})
+	return open
+}
+
 // needsNobody returns the test for those records of a job that a run is taking care of, or that another concern reports.
-func (in *inspection) needsNobody(j *orrerypb.JobState, all []*orrerypb.Undone) func(*orrerypb.Undone) bool {
+func (in *inspection) needsNobody(
+	j *orrerypb.JobState, all []*orrerypb.Undone, open openWork,
+) func(*orrerypb.Undone) bool {
 	lazy := &lazyJob{q: in.query, uid: j.Uid}
 	dated := map[uint64]bool{} // a gap of due times has a record for each date, besides the shared one
 	for _, u := range all {
 		dated[u.Execution] = dated[u.Execution] || u.Owed
 	}
-	open, underWay := map[uint64]bool{}, map[string]bool{}
-	in.t.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
-		x := loadExecution(in.t, records.LastNumber(key))
-		open[x.Id] = true
-		if x.Repairs == 0 {
-			underWay[owedWork(x.Date, x.Subject)] = true
-		}
-		return len(open) < maxInspected*len(all)
-	})
 	var unplaced *orrerypb.ExecutionRecord // waits reports it
 	if !j.Disabled && lazy.unplaced() {
 		unplaced = loadExecution(in.t, slices.Max(pastIDs(in.t, j.Uid)))
 	}
 	return func(u *orrerypb.Undone) bool {
 		switch {
-		case open[u.Execution]: // its member has come back with it
+		case open.ids[u.Execution]: // its member has come back with it
+			return true
+		case u.Behind != 0 && in.isInOpenChain(u.Behind):
 			return true
 		case u.Owed:
-			return u.Missed && (underWay[workOf(u)] || (unplaced.GetOwed() && u.Execution == unplaced.Id))
+			return u.Missed && (open.byWork[workOf(u)] != 0 || (unplaced.GetOwed() && u.Execution == unplaced.Id))
 		case u.Missed:
 			return j.Disabled || unplaced != nil || dated[u.Execution] || lazy.runsNow()
 		}

@@ -170,6 +170,7 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	c.Tx.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
 	c.saveJob(j)
 	c.renewCheck(j)
+	c.keepOwedChains(j, former)
 	if former != nil {
 		c.keepFormer(j, former.Record.Version)
 		c.deleteUnneeded(slices.Concat(former.Job.Needs, former.Job.WaitFor))

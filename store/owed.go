@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -83,6 +84,15 @@ func subjectOf(x *execution) uint64 {
 		return 0
 	}
 	return digestOf(own)
+}
+
+// correctedSubject returns the subject that the repair of a first run has by its own values, which a person may have
+// changed. For any other execution, or without such values, it returns its subject.
+func correctedSubject(x *execution) uint64 {
+	if x.Repairs == 0 || len(x.Parents) > 0 || x.RepairsBooking != "" || x.def == nil {
+		return x.Subject
+	}
+	return cmp.Or(subjectOf(x), x.Subject)
 }
 
 func bookingSubject(key string) uint64 { return digestOf([]byte("booking " + key)) }

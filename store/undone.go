@@ -26,7 +26,7 @@ func (c *transaction) trackWork(j *job, x *execution) (settled bool) {
 	return false
 }
 
-// isDropped reports whether the scheduler has ended an owed run, although nobody has asked for that.
+// isDropped reports whether an owed run has ended early, although nobody has let its work go.
 func (c *transaction) isDropped(j *job, x *execution) bool {
 	if !x.Owed || (x.Subject == 0 && !x.OwnDate && hasSucceededOn(j.JobState, x.Date)) {
 		return false
@@ -34,6 +34,8 @@ func (c *transaction) isDropped(j *job, x *execution) bool {
 	switch orrery.Reason(x.Reason) {
 	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp:
 		return true
+	case orrery.ReasonUser: // to stop a run that hangs says nothing about its work; a backfill is cancelled as a whole
+		return hasStarted(x.ExecutionRecord) && x.Backfill == 0
 	case orrery.ReasonDisabled: // a branch of a dated chain can be turned off
 		return x.Subject != 0 || c.isDated(j)
 	case orrery.ReasonRestored: // a booking is held instead
@@ -110,7 +112,7 @@ func (c *transaction) leaveDatesUndone(j *job, gap *execution, dates []int32) {
 		u := c.undoneBy(j, gap)
 		u.Owed = true
 		u.Date = date
-		if !hasSucceededOn(j.JobState, date) && loadUndone(c.Tx, j.Uid, workOf(u)) == nil {
+		if !hasSucceededOn(j.JobState, date) && !c.owesDate(j, date) {
 			c.leaveUndone(j, u)
 		}
 	}
@@ -146,7 +148,11 @@ func (c *transaction) undoneNear(j *job, x *execution) (near []*orrerypb.Undone)
 	if j.Undone == 0 {
 		return nil
 	}
-	for _, work := range []string{owedWork(x.Date, x.Subject), sharedFailure, sharedMiss} {
+	names := []string{owedWork(x.Date, x.Subject), sharedFailure, sharedMiss}
+	if other := correctedSubject(x); other != x.Subject {
+		names = append(names, owedWork(x.Date, other))
+	}
+	for _, work := range names {
 		if u := loadUndone(c.Tx, j.Uid, work); u != nil {
 			near = append(near, u)
 		}
@@ -160,7 +166,7 @@ func (c *transaction) settleUndone(j *job, x *execution) (settled bool) {
 		if !doesWork(x, u) {
 			continue
 		}
-		settled = true
+		settled = settled || u.Behind == 0
 		c.removeUndone(j, workOf(u))
 		c.leaveChain(j, u, len(x.Parents) > 0)
 	}
@@ -181,7 +187,13 @@ func (c *transaction) settleUndone(j *job, x *execution) (settled bool) {
 // that date is not undone.
 func (c *transaction) endsLateness(j *job, x *execution) bool {
 	date := j.Late.Date
-	return (x.Date == date || (x.Date > date && !x.OwnDate)) && loadUndone(c.Tx, j.Uid, owedWork(date, 0)) == nil
+	return (x.Date == date || (x.Date > date && !x.OwnDate)) && !c.owesDate(j, date)
+}
+
+// owesDate reports whether a run of a job has left the regular work for a date undone.
+func (c *transaction) owesDate(j *job, date int32) bool {
+	u := loadUndone(c.Tx, j.Uid, owedWork(date, 0))
+	return u != nil && u.Behind == 0
 }
 
 // doesWork reports whether a success ends a record.
@@ -193,7 +205,7 @@ func doesWork(x *execution, u *orrerypb.Undone) bool {
 		return false
 	case u.Former:
 		return x.Backfill == 0
-	case x.Date == u.Date && x.Subject == u.Subject:
+	case x.Date == u.Date && (x.Subject == u.Subject || correctedSubject(x) == u.Subject):
 		return true
 	case u.Owed, x.Subject != 0, x.OwnDate:
 		return false
@@ -218,15 +230,30 @@ func (c *transaction) handOnUndone(j *job, u *orrerypb.Undone, gets func(strande
 	}
 	c.flush() // the query reads the records
 	for _, s := range (query{s: c.s, t: c.Tx}).strandedBy(j.Name, broken.ExecutionRecord) {
-		after := c.job(s.job.Uid)
-		if !gets(s) || loadUndone(c.Tx, after.Uid, workOf(u)) != nil {
-			continue
+		if gets(s) {
+			c.leaveBehind(c.job(s.job.Uid), broken)
 		}
-		c.adoptFormer(after)
-		c.leaveUndone(after, &orrerypb.Undone{
-			Behind: broken.Id, Missed: true, Owed: true, Date: u.Date, Subject: u.Subject,
-			Scope: after.Scope, SinceNs: u.SinceNs, AtNs: u.AtNs,
-		})
-		c.trim(after)
 	}
+}
+
+// leaveBehind gives a job a record for the work of an execution before it in a chain, unless it has one.
+func (c *transaction) leaveBehind(j *job, x *execution) {
+	if loadUndone(c.Tx, j.Uid, owedWork(x.Date, x.Subject)) != nil {
+		return
+	}
+	u := c.undoneBy(j, x)
+	u.Behind = x.Id
+	u.Execution = 0
+	u.Reason = ""
+	u.Missed = true
+	u.Chained = true
+	u.SinceNs = cmp.Or(x.ClosedNs, c.At)
+	if x.Scope != j.Scope {
+		u.Scope = j.Scope
+		u.Booking = ""
+		u.Values = nil
+	}
+	c.adoptFormer(j)
+	c.leaveUndone(j, u)
+	c.trim(j)
 }

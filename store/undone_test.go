@@ -127,6 +127,17 @@ func TestAttentionFollowsTheWork(t *testing.T) {
 			run r date=2; work 5 ok; chain 5 a; chain 5 b; work 6 ok; work 7 ok; chain 5 j; work 8 ok
 			= j stranded day=1 retry=2; retry 2; work 9 ok; chain 1 j; work 10 ok; =`,
 		"a dismissal covers the stranded jobs": diamond + "= a failed day=1 retry=2, j stranded day=1 retry=2; dismiss a; =",
+		"to stop a run does not let its work go, but to drop a waiting one does": `put a params=c:all
+			run a date=1 p=c:x; cancel 1; =
+			run a date=1 p=c:y; assign 2 on=m1; cancel 2; done 2 fail; = a missed day=1 retry=2`,
+		"no retry is advised beside a run for the same work": acme + "run a date=2 p=c:acme; = a failed day=2 repairing=2",
+		"a retry with other values does their work too": acme + `run a date=2 p=c:x; work 2 fail
+			retry 1 values=c:x; work 3 ok; =`,
+		"an edit of needs does not lose it": `put a for_date=previous; put b needs=a; put c needs=b
+			run a date=1; work 1 ok; chain 1 b; run a date=2; put c needs=a; =
+			work 2 ok; work 3 ok; chain 3 b; chain 3 c; work 4 ok; work 5 ok; = c stranded day=1`,
+		"a waiter that was replaced has missed no member": `put a; put b waits=a next=1s
+			fire b fires=1s date=1 next=2s; fire b fires=2s date=1 next=3s; =`,
 		"a loss that is taken back ends it": `put a for_date=previous; run a date=1; assign 1 on=m1; lost 1
 			= a failed day=1 retry=1; still-runs 1; =; done 1 ok; =`,
 		"a disabled job cuts its chain": `put a; put b needs=a; put c needs=b; disable b; = b disabled

@@ -15,11 +15,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 )
 
 func jobAcknowledgeCommand() *cobra.Command {
 	var note string
-	var span time.Duration
+	span := attention.AcknowledgedFor
 	var withdraw bool
 	cmd := eachJobCommand(&cobra.Command{
 		Use:     "acknowledge NAME…",
@@ -54,7 +55,7 @@ func jobAcknowledgeCommand() *cobra.Command {
 		return err
 	})
 	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
-	cmd.Flags().DurationVar(&span, "for", 24*time.Hour, "how long it lasts, even if the job succeeds")
+	cmd.Flags().Var((*daysFlag)(&span), "for", "how long it lasts, even if the job succeeds")
 	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw the acknowledgement")
 	cmd.MarkFlagsMutuallyExclusive("withdraw", "note")
 	cmd.MarkFlagsMutuallyExclusive("withdraw", "for")
@@ -71,7 +72,11 @@ func describeAcknowledged(a api.Attention) string {
 }
 
 func describeAcknowledgement(a *api.Acknowledgement) string {
-	return strings.TrimSuffix(fmt.Sprintf("acknowledged by %s until %s: %s", a.By, printer.Time(a.Until), a.Note), ": ")
+	until := printer.Time(a.Until)
+	if a.Until.Before(time.Now()) {
+		until = "it happens again"
+	}
+	return strings.TrimSuffix(fmt.Sprintf("acknowledged by %s until %s: %s", a.By, until, a.Note), ": ")
 }
 
 // attentionByJob returns each job's most urgent reason; an acknowledged one only if it has no other. It is empty if

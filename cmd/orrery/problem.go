@@ -79,7 +79,7 @@ func problemAcknowledgeCommand() *cobra.Command {
 		return all
 	})
 	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
-	cmd.Flags().DurationVar(&span, "for", 0, "how long it lasts, even if the problem ends and comes back")
+	cmd.Flags().Var((*daysFlag)(&span), "for", "how long it lasts, even if the problem ends and comes back")
 	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw the acknowledgement")
 	cmd.MarkFlagsMutuallyExclusive("withdraw", "note")
 	cmd.MarkFlagsMutuallyExclusive("withdraw", "for")

@@ -111,6 +111,9 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 				failure.Group,
 			)
 		}
+		if err := checkStillWanted(failure); err != nil {
+			return nil, err
+		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n",
 			job, failure.Group, printer.Time(failure.CreatedAt))
 		latest, err := c.Executions(ctx, client.ExecutionQuery{

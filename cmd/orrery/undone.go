@@ -79,7 +79,8 @@ func jobDismissCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: dismissed; %s left undone\n", name, printer.Plural(countUndone(left, name), "run"))
+		had, has := countUndone(before, name), countUndone(left, name)
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: dismissed %d; %s left undone\n", name, max(1, had-has), printer.Plural(has, "run"))
 		return nil
 	})
 	cmd.Flags().StringVar(&request.Execution, "execution", "", "only the work of this `ID`")
@@ -127,4 +128,21 @@ func (r *retryFlags) retryUndone(cmd *cobra.Command, c *client.Client, jobs []st
 	return retryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
 		return c.Retry(cmd.Context(), id, nil)
 	})
+}
+
+// checkStillWanted refuses to choose a failure that attention does not offer for a retry, if that is because its work
+// needs none. Failed bookings are offered only together.
+func checkStillWanted(failure api.Execution) error {
+	var state string
+	switch {
+	case failure.Dismissed:
+		state = "was dismissed"
+	case failure.Owed && failure.Booking == "":
+		state = "is done or under way"
+	default:
+		return nil
+	}
+	return orrery.Errorf(orrery.Conflict,
+		"job %q has nothing to retry: the work of its latest failure %s; to run it anyway, use orrery execution retry %d",
+		failure.JobName, state, failure.Group)
 }

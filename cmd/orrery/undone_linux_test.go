@@ -78,6 +78,14 @@ func TestEachCustomerIsOwed_long(t *testing.T) {
 	s.do("job retry invoice --all --wait")
 	s.untilFile("ran", "globex", "acme", "initech", "umbrella")
 	s.do("status", "all is well")
+
+	s.pipe("", "job run invoice --wait -p customer=late", exitFailed)
+	s.write("late", "")
+	s.do("job run invoice --wait -p customer=late")
+	s.pipe("", "job retry invoice", exitConflict, "is done or under way")
+	s.pipe("", "job run invoice --wait -p customer=gone", exitFailed)
+	s.do("job dismiss invoice")
+	s.pipe("", "job retry 'inv*'", exitConflict, "was dismissed")
 }
 
 func TestAnAcknowledgementWithADurationSurvivesASuccess_long(t *testing.T) {
@@ -103,7 +111,7 @@ func TestATeamSilencesOnlyItsOwnJobs_long(t *testing.T) {
 	shop.addr = strings.Replace(admin.url, "://", "://x:"+token+"@", 1)
 	shop.pipe("", "job run orders -p region=north --wait", exitFailed)
 
-	shop.do("job acknowledge orders --for 2000h")
+	shop.do("job acknowledge orders --for 90d")
 	admin.pipe("", "status", exitFailed, "job ledger is stranded")
 	admin.do("job list --status acknowledged", "stock .* stranded")
 	admin.do("job acknowledge orders")

@@ -54,7 +54,7 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	case x.cause == orrery.CauseBooking:
 		w.subject = " the booking " + birth.GetName()
 	default:
-		w.subject = x.ownValues()
+		w.subject = x.ownValues(x.version)
 		w.ownDate = r.isForAnotherDay(x)
 	}
 	if x.date != 0 {
@@ -67,10 +67,10 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	return w
 }
 
-// ownValues describes the given values of an execution that are not the defaults.
-func (x *execution) ownValues() (text string) {
+// ownValues describes the given values of an execution that are not the defaults of a version.
+func (x *execution) ownValues(v *version) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(x.given)) {
-		param, declared := x.version.def.Params[name]
+		param, declared := v.def.Params[name]
 		ofOtherJob := !declared && x.ofBackfill()
 		if !ofOtherJob && (param.Default == nil || *param.Default != x.given[name]) {
 			text += fmt.Sprintf(" %s=%q", name, x.given[name])

@@ -83,12 +83,25 @@ func (u *undone) doneBy(x *execution, cause orrery.CauseKind) bool {
 		return false
 	case u.former:
 		return !x.ofBackfill()
-	case x.task == u.task:
+	case x.task == u.task, x.corrected() == u.task:
 		return true
 	case u.owed, x.subject != "", x.ownDate:
 		return false
 	}
 	return x.day > u.day || x.day == 0 || (cause == orrery.CauseScheduled && x.id > u.x.id)
+}
+
+// corrected returns the task that the repair of a first run has by its own values, or else the task of an execution.
+func (x *execution) corrected() task {
+	first := x.original()
+	if first == x || first.cause == orrery.CauseChain || first.cause == orrery.CauseBooking || x.version == nil {
+		return x.task
+	}
+	last := x // that was given values
+	for last.given == nil && last.repairs != nil {
+		last = last.repairs
+	}
+	return task{x.day, cmp.Or(last.ownValues(x.version), x.subject)}
 }
 
 // trackWork notes what an execution that has just ended has done, or leaves undone.
@@ -142,7 +155,7 @@ func (j *job) succeededOn(date orrery.Date) bool {
 	return store.EndOn(j.initial.GetEnds(), date) == orrery.OutcomeSucceeded
 }
 
-// wasDropped reports whether the scheduler itself has ended an execution whose work is still owed.
+// wasDropped reports whether an execution has ended early, and its work is still owed.
 func (r *reader) wasDropped(x *execution) bool {
 	if !x.owed || (x.subject == "" && !x.ownDate && x.job.succeededOn(x.day)) {
 		return false
@@ -150,6 +163,8 @@ func (r *reader) wasDropped(x *execution) bool {
 	switch x.reason {
 	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp:
 		return true
+	case orrery.ReasonUser:
+		return len(x.attempts) > 0 && !x.ofBackfill()
 	case orrery.ReasonDisabled:
 		return x.subject != "" || r.isDated(x.job)
 	}

@@ -65,6 +65,8 @@ type Execution struct {
 	Caller     string            `json:"caller,omitempty" doc:"who called the webhook: the name of the secret with the key, and the address"`
 	Repairs    string            `json:"repairs,omitempty" doc:"execution that this one replaces"`
 	RepairedBy string            `json:"repaired_by,omitempty"`
+	Owed       bool              `json:"owed,omitempty" doc:"no run for another date, or with other values, makes up for it"`
+	Dismissed  bool              `json:"dismissed,omitempty" doc:"a person has let its work go"`
 	Marked     bool              `json:"marked,omitempty" doc:"it was marked as done, and did not run"`
 	By         string            `json:"by,omitempty" doc:"name of the API token that started, booked, retried or marked it"`
 	Pause      string            `json:"pause,omitempty" doc:"pause that holds or skipped it, or that its failure began"`
@@ -194,6 +196,8 @@ func common(r *orrerypb.ExecutionRecord) Execution {
 		By:         r.GetAuthor().GetWho(),
 		Repairs:    FormatID(r.GetRepairs()),
 		RepairedBy: FormatID(r.GetRepairedBy()),
+		Owed:       r.GetOwed(),
+		Dismissed:  r.GetDismissed(),
 		Marked:     r.GetMarked(),
 		Results:    r.GetResults(),
 		Booking:    cmp.Or(r.GetBooking(), r.GetRepairsBooking()),

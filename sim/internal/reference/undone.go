@@ -39,6 +39,8 @@ func (u undone) doneBy(r *Run) bool {
 		return false
 	case r.Date == u.date && r.subject == u.run.subject:
 		return true
+	case r.Date == u.date && r.Cause == Repaired && len(r.parents) == 0 && u.run.subject == cmp.Or(r.ownSubject(), r.subject):
+		return true // it was given the values of other work
 	case u.owed, r.subject != "", r.ownDate:
 		return false
 	}
@@ -67,11 +69,13 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	return false
 }
 
-// wasDropped reports whether the scheduler itself has ended a run whose work is still owed.
+// wasDropped reports whether a run has ended early, and its work is still owed.
 func (s *Scheduler) wasDropped(r *Run) bool {
 	switch {
 	case !r.owed, r.subject == "" && !r.ownDate && r.Job.hasDone(r.Date):
 		return false
+	case r.Reason == "user":
+		return r.backfill == nil && slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
 	case r.Reason == "disabled":
 		return r.subject != "" || s.isDated(r.Job)
 	}

@@ -475,7 +475,11 @@ func (r *run) finish(s step) error {
 		r.pass(time.Second)
 		return nil
 	}
-	r.model.end(x, "cancelled")
+	if x.state == "running" {
+		r.model.drop(x, "cancelled")
+	} else {
+		r.model.end(x, "cancelled")
+	}
 	_, err := r.write("POST", fmt.Sprintf("/v1/jobs/%s/executions/%d/cancel", x.job.name, r.ids[x]), "", 200)
 	return err
 }

@@ -76,7 +76,7 @@ func (x *execution) rivals(all []*execution) []*execution {
 	})
 }
 
-// drop ends an execution that nobody has cancelled.
+// drop ends an execution early, whose work nobody has let go.
 func (m *model) drop(x *execution, outcome string) {
 	j, w := x.job, x.tree.work
 	spare := w.value == "" && !x.tree.ownDate && w.date <= j.done && j.ends[w.date] == "succeeded"

@@ -29,6 +29,9 @@ func aboutOrigin(r *orrerypb.ExecutionRecord) (text string) {
 	case by != "":
 		text = fmt.Sprintf(" It was started%s.", by)
 	}
+	if r.GetDismissed() {
+		text += " Its work was dismissed."
+	}
 	if r.GetRepairedBy() != 0 {
 		text += fmt.Sprintf(" Execution %d is its repair.", r.GetRepairedBy())
 	}

@@ -109,6 +109,8 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return fmt.Sprintf("a lost attempt has succeeded: if that was all, run orrery execution done %d; or else retry", x.GetId())
 	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored:
 		return "it may have run before the restore; only if it has not, retry"
+	case orrery.Reason(x.GetReason()) == orrery.ReasonSilent:
+		return "its member went silent, and may have done the work; only if it has not, retry"
 	case orrery.Reason(x.GetReason()) != orrery.ReasonTimeout:
 		return ""
 	}
@@ -207,7 +209,7 @@ func whyStranded(k *concern) string {
 	case k.Execution != 0:
 		return "its run waits for " + k.Culprit + ", which has failed"
 	case k.Culprit == k.Job:
-		return "its chain stopped before it"
+		return "its chain has ended without it"
 	case k.Broken == 0:
 		return "its chain stopped at " + k.Culprit + ", which has failed"
 	}
@@ -262,6 +264,8 @@ func cureOf(k *concern) api.Cure {
 			api.CureInspect, k.Culprit, k.Repairing, "a retry is under way",
 			"execution", "why", api.FormatID(k.Repairing),
 		)
+	case k.Foreign && k.Undone.GetBehind() != 0:
+		return cureWithoutRepair(k)
 	case k.Foreign:
 		return inspect(k.Job, "ask the owners of "+k.Culprit)
 	case k.Kind == attention.Disabled:
