@@ -645,3 +645,15 @@ func TestMissedRunNamesRequiredTags(t *testing.T) {
 		t.Errorf("too late to start: %q", got)
 	}
 }
+
+func TestWaitingForABatchIsNoFailure(t *testing.T) {
+	url, _ := listen(t, nil)
+	lines := []string{"slack " + url + "/slack", "teams " + url + "/teams"}
+	for _, lines := range [][]string{lines[:1], lines} {
+		h := open(t, Hooks{Services: services(t, lines...)}, state(owned("")))
+		h.notify(end(1, orrery.OutcomeFailed))
+		if done := h.notify(end(2, orrery.OutcomeFailed)); done.Wait == 0 || len(h.failures.of) > 0 {
+			t.Errorf("%d receivers: %+v, with the failures %+v", len(lines), done, h.failures.of)
+		}
+	}
+}

@@ -235,7 +235,8 @@ func (s *Sender) deliver(n *orrerypb.Notification) {
 	ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
 	defer cancel()
 	done := actors.NotifyDone{ID: n.GetId()}
-	if err := s.dispatch(ctx, n); err != nil {
+	err := s.dispatch(ctx, n)
+	if err != nil {
 		done.Err, done.Final = err.Error(), orrery.CodeOf(err) == orrery.Invalid
 		if retry, ok := errors.AsType[retryAfter](err); ok {
 			done.Wait = retry.delay()
@@ -245,10 +246,13 @@ func (s *Sender) deliver(n *orrerypb.Notification) {
 			n.GetExecution(), "kind", n.GetKind(), "error", err,
 		)
 	}
-	if s.ctx.Err() == nil {
-		s.failures.record(n, done, time.Now())
-		s.cfg.Deliver(done)
+	if s.ctx.Err() != nil {
+		return
 	}
+	if !isBatched(err) {
+		s.failures.record(n, done, time.Now())
+	}
+	s.cfg.Deliver(done)
 }
 
 // dispatch notifies the job's own webhook, if the notification contains it, or else the configured

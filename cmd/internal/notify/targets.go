@@ -209,7 +209,7 @@ func (s *Sender) sendBatched(ctx context.Context, r *report, to string, send fun
 		s.batcher.confirm(key, r.id)
 		return err
 	case <-ctx.Done():
-		return &batchedError{batchRetry}
+		return &delayedError{errors.New("the receiver has not answered in time"), batchRetry}
 	}
 }
 
@@ -219,7 +219,13 @@ type retryAfter interface {
 	delay() time.Duration
 }
 
-// delayedError combines the errors of several receivers that are not notified yet.
+// isBatched reports whether an error is only a deliberate delay, which says nothing about the receiver.
+func isBatched(err error) bool {
+	_, batched := errors.AsType[*batchedError](err)
+	return batched
+}
+
+// delayedError says why one or more receivers are not notified yet.
 type delayedError struct {
 	error
 	wait time.Duration
@@ -236,6 +242,7 @@ const shortRetry = 5 * time.Second
 func combine(errs []error) error {
 	var pending, final []error
 	wait, failed := time.Duration(0), false
+	allBatched := true
 	for _, err := range errs {
 		retry, hasDelay := errors.AsType[retryAfter](err)
 		switch {
@@ -250,10 +257,13 @@ func combine(errs []error) error {
 			failed = true
 		}
 		pending = append(pending, err)
+		allBatched = allBatched && isBatched(err)
 	}
 	switch {
 	case len(pending) == 1:
 		return pending[0]
+	case len(pending) > 0 && allBatched:
+		return &batchedError{wait}
 	case len(pending) > 0 && wait > 0 && failed:
 		return &delayedError{errors.New(joinErrors(pending)), min(wait, shortRetry)}
 	case len(pending) > 0 && wait > 0:
