@@ -23,7 +23,7 @@ var arrivals = [gate.TestRun]arrival{
 	{"at 50s", ""},
 	{"at 30s", "pause early from 20s until 50s jobs j missed once"},
 	{"manually", "at 50s run j with n=1"},
-	{"after parent", "job parent at 50s"},
+	{"after parent", "job parent at 50s params n=1"},
 	{`cron "0 0 12 * * *"`, "at 50s backfill j dates 2026-01-01 with n=1"},
 	{"manually", "at 50s run j key k with n=1"},
 	{"manually listens orders", "at 50s put message orders with n=1"},

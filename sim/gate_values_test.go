@@ -32,7 +32,10 @@ func TestEachCellOfTheTableOfValues(t *testing.T) {
 	changes := []struct{ title, line, param, former, current string }{
 		{"results, after a parent's repair", "repair p", "code", "[1-9]*", "0"},
 		{"parameters, after a retry with `-p`", "repair p with n=new", "n", "old", "new"},
-		{"a default, after its edit", "put j after p on always params n, d=new OPTIONS", "d", "old", "new"},
+		{
+			"a default, after its edit",
+			"put j after p on always params n, d=new, code=none from p.exit_code OPTIONS", "d", "old", "new",
+		},
 		{
 			"results, after an edit of `needs`",
 			"put j after other params code=none from other.exit_code OPTIONS", "code", "[1-9]*", "none",

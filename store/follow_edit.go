@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -35,7 +36,7 @@ func (c *transaction) update(j *job, x *execution) bool {
 	if c.Has(feature.KeptFits) && isUnfit(x, j.def) && !c.Knob("follow-unfit-edit") {
 		return false
 	}
-	if c.Has(feature.CurrentValues) && c.changesSources(x, j.def) {
+	if c.Has(feature.CurrentValues) && (c.changesSources(x, j.def) || c.dropsHandedValue(j, x)) {
 		return false
 	}
 	c.leaveLine(x)
@@ -87,4 +88,24 @@ func (c *transaction) changesSources(x *execution, next *Definition) bool {
 		})
 	}
 	return len(next.Job.Needs) != len(x.def.Job.Needs) || slices.ContainsFunc(next.Job.Needs, isNew)
+}
+
+// dropsHandedValue reports whether the current version of a job would not take a value that a chained execution has
+// from its root or from a result: the parameter is gone, or reads a result that no parent has.
+func (c *transaction) dropsHandedValue(j *job, x *execution) bool {
+	if len(x.Parents) == 0 {
+		return false
+	}
+	former, next := &x.def.Job, &j.def.Job
+	root, given := wire.ToGiven(x.Inherited), wire.ToGiven(x.Given)
+	formerParents := neededParents(former, x.ExecutionRecord)
+	nextParents := neededParents(next, &orrerypb.ExecutionRecord{Parents: c.currentParents(j, x.Parents)})
+	return slices.ContainsFunc(former.Params.Names(), func(name string) bool {
+		if _, isGiven := given.Values[name]; isGiven || given.Sealed[name] != nil {
+			return false
+		}
+		was := jobs.HandedBy(former.Params, name, root, formerParents)
+		now := jobs.HandedBy(next.Params, name, root, nextParents)
+		return was != jobs.SourceDefault && now != was && now != jobs.SourceResult
+	})
 }

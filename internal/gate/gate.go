@@ -66,7 +66,7 @@ var table = [...]Rules{
 	{"due time", Waits, Waits, Waits, Waits, Overlap, Waits, Misfire, Misfire, Follows, Follows, Cancelled},
 	{"catch-up", Waits, Waits, Waits, Waits, Waits, Waits, Misfire, Misfire, Follows, Follows, Cancelled},
 	{"person", Passes, Passes, Passes, Passes, Overlap, Waits, Waits, Waits, Follows, Keeps, Cancelled},
-	{"chain", Waits, Passes, Waits, Waits, Overlap, Waits, Waits, Waits, Follows, Follows, Cancelled},
+	{"chain", Waits, Passes, Waits, Waits, Overlap, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 	{"backfill", Waits, Passes, Passes, Waits, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 	{"booking", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 	{"trigger", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -8,7 +9,8 @@ import (
 )
 
 // misfits reports whether another version of its job lacks a parameter that a run has a value for, or requires a new
-// one that no other job can give it, or would look for values in other jobs than those that it has followed.
+// one that no other job can give it, or would look for values in other jobs than those that it has followed, or
+// in a result that they lack.
 func (r *Run) misfits(next *Version) bool {
 	needed := func(v *Version) (jobs []string) {
 		for _, need := range v.Schedule.Needs {
@@ -25,6 +27,22 @@ func (r *Run) misfits(next *Version) bool {
 			return p, false
 		}
 		return v.Params[i], true
+	}
+	edited := *r
+	edited.Def = next
+	losesHanded := func(p scenario.Param) bool {
+		now, declared := param(next, p.Name)
+		p.Default = ""
+		switch {
+		case r.given[p.Name] != "":
+			return false
+		case !declared:
+			return r.value(p) != ""
+		}
+		return r.handed(cmp.Or(p.From, p.Name)) != "" && edited.handed(cmp.Or(now.From, now.Name)) == ""
+	}
+	if r.parents != nil && slices.ContainsFunc(r.Def.Params, losesHanded) {
+		return true
 	}
 	lacksOne := func(v *Version) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(r.given)), func(name string) bool {
