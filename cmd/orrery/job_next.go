@@ -290,7 +290,7 @@ func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, 
 			Warnings: slices.Concat(d.Warnings(), d.Job.Warnings(job, cfg, now), job.WaitWarnings(cfg, now, find)),
 		}
 		for _, other := range defined.others {
-			if name := other.Named.Resource; job.Uses[name] > 0 && job.Placement(cfg).Targets == orrery.TargetsAll {
+			if name := other.Named.Resource; job.Uses[name] > 0 && api.StartsEverywhere(job, cfg) {
 				v.Warnings = append(v.Warnings, api.SharedUseWarning(name))
 			}
 		}

@@ -262,8 +262,11 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	mux.HandleFunc("GET /v1/executions", writeExecutions)
 	mux.HandleFunc("GET /v1/jobs/{job}/executions", func(w http.ResponseWriter, r *http.Request) {
 		all := []api.Execution{sampleExecution("12", 1, "succeeded")}
-		if r.FormValue("state") == "skipped" {
+		switch r.FormValue("state") {
+		case "skipped":
 			all = all[:0]
+		case "queued,running,backoff":
+			all = []api.Execution{sampleExecution("12", 1, "queued")}
 		}
 		_ = json.NewEncoder(w).Encode(all)
 	})

@@ -75,4 +75,8 @@ func printCancelled(cmd *cobra.Command, c *client.Client, job string) {
 	if !work.IsZero() {
 		printWarnings(cmd.ErrOrStderr(), "job", job, []string{"deleting it cancels " + work.String()})
 	}
+	problems, _ := c.Attention(cmd.Context(), job)
+	if undone := countUndone(problems, job); undone > 0 {
+		printWarnings(cmd.ErrOrStderr(), "job", job, []string{api.DroppedWorkWarning(undone)})
+	}
 }

@@ -65,7 +65,12 @@ type Claim struct {
 	Test      bool   `json:"test,omitempty" doc:"it is a test run, which has no execution"`
 }
 
-// SharedUseWarning is the warning for a job on all members that uses a resource of the cluster.
+// StartsEverywhere reports whether a job runs on all members, and has no parallel by which they take turns.
+func StartsEverywhere(job orrery.Job, cfg orrery.ClusterConfig) bool {
+	return job.Placement(cfg).Targets == orrery.TargetsAll && job.Parallel.N == 0
+}
+
+// SharedUseWarning is the warning for such a job that uses a resource of the cluster.
 func SharedUseWarning(resource string) string {
 	return "uses." + resource + ": a run takes it once, and then starts on all members at the same time; for members that take turns, set parallel"
 }

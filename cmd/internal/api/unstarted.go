@@ -29,3 +29,14 @@ func (u Unstarted) String() string {
 	add(u.Retries, "further attempt")
 	return strings.Join(parts, " and ")
 }
+
+// DroppedWorkWarning is the warning for the deletion of a job whose runs have left work undone.
+func DroppedWorkWarning(runs int) string {
+	return "deleting it drops the undone work of " + check.Plural(runs, "run")
+}
+
+// MovedWorkWarning is the warning for the move of such a job to another scope.
+func MovedWorkWarning(runs int) string {
+	return "scope: the new team cannot retry the undone work of " + check.Plural(runs, "run") +
+		"; that takes the role run in both scopes"
+}

@@ -80,6 +80,7 @@ func (l *List) describe(j *listedJob) api.Change {
 	if j.deletes {
 		shown := api.Change{Name: j.name, Action: api.ActionDelete, Version: l.existing[j.name].version}
 		l.existing[j.name].addWaiting(&shown, orrery.Job{})
+		l.existing[j.name].addUndone(&shown, "")
 		return shown
 	}
 	read, cfg := l.read(j), l.catalog.Config
@@ -93,7 +94,7 @@ func (l *List) describe(j *listedJob) api.Change {
 	if ch.action == api.ActionUpdate {
 		view := l.existing[job.Name].view()
 		stored := gateway.DefinitionOf(view)
-		leftBehind = triggerWarnings(stored, ch.job)
+		leftBehind = append(triggerWarnings(stored, ch.job), l.chainWarnings(stored, ch.job)...)
 		if read.Job.MayNeedCaution() {
 			shown.Cautions = append(read.Job.Cautions(stored, job, cfg), movedDates(view, job, cfg, l.now)...)
 		}
@@ -106,6 +107,7 @@ func (l *List) describe(j *listedJob) api.Change {
 		scopeWarnings(l.members, l.catalog, ch.job), workerWarnings(l.members, l.catalog, ch.job))
 	_, shown.WarningParts = unknownFields(read)
 	l.existing[job.Name].addWaiting(&shown, job)
+	l.existing[job.Name].addUndone(&shown, ch.job.Scope())
 	shown.ScheduleText, shown.Next = l.schedule(ch.job)
 	if l.next > 0 {
 		inherited := l.catalog.Scope(ch.job.Scope()).Notifies(cfg.Notify)

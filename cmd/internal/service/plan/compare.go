@@ -117,6 +117,7 @@ type existingJob struct {
 	job          []byte
 
 	open, bookings int32             // its executions that have not ended, and its bookings that wait
+	undone         int32             // its pieces of undone work
 	runs           *orrerypb.JobRuns // what of the former waits; see countWaiting
 }
 
@@ -145,6 +146,7 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 	}
 	e.waits = int32(len(job.GetWaitFor()))
 	e.open = int32(state.GetOpen())
+	e.undone = int32(state.GetUndone() + state.GetUndoneDropped())
 	e.bookings = int32(state.GetBookings())
 	for _, former := range state.GetFormerNames() {
 		e.formerNames = append(e.formerNames, former.GetName())

@@ -166,7 +166,7 @@ func useWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
 		switch near := orrery.Nearest(name, k.Resources()); {
 		case ofCluster && job.Uses[name] > capacity:
 			all = append(all, fmt.Sprintf("uses.%s: %d is more than its capacity, %d", name, job.Uses[name], capacity))
-		case ofCluster && job.Placement(k.Config).Targets == orrery.TargetsAll:
+		case ofCluster && api.StartsEverywhere(job, k.Config):
 			all = append(all, api.SharedUseWarning(name))
 		case ofCluster || orrery.BuiltinResource(name):
 		case near != "":

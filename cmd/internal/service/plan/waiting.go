@@ -58,15 +58,26 @@ func (e *existingJob) addWaiting(ch *api.Change, after orrery.Job) {
 
 // warnFollowers says what an update does to the runs and bookings that follow it.
 func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
-	warnings := []string{work.String() + " will run the new definition"}
+	var warnings []string
+	runs := api.Unstarted{Runs: work.Runs}
 	for _, name := range slices.Sorted(maps.Keys(before.Params)) {
-		if _, kept := after.Params[name]; !kept {
+		switch now, kept := after.Params[name]; {
+		case !kept:
 			warnings = append(warnings, fmt.Sprintf("params.%s: is removed, so %s", name, unfit(work)))
+		case work.Runs > 0 && len(before.Needs) > 0 && now.From != before.Params[name].From:
+			warnings = append(warnings, fmt.Sprintf(
+				"params.%s.from: is changed, so any of %s that has only the former result keeps the former definition",
+				name, runs))
 		}
 	}
 	if work.Runs > 0 && changesSources(before, after) {
-		warnings = append(warnings, "needs: names other jobs, so any of "+api.Unstarted{Runs: work.Runs}.String()+
-			" that is chained keeps the former definition")
+		warnings = append(warnings,
+			"needs: names other jobs, so any of "+runs.String()+" that is chained keeps the former definition")
+	}
+	if warnings == nil {
+		warnings = []string{work.String() + " will run the new definition"}
+	} else {
+		warnings[len(warnings)-1] += "; any other waiting work follows the edit"
 	}
 	if after.Ephemeral && work.Runs+work.Bookings > 1 {
 		warnings = append(warnings, "ephemeral: the first success deletes the job, and cancels the rest of "+work.String())
@@ -94,4 +105,48 @@ func unfit(work api.Unstarted) string {
 		fates = append(fates, "any of "+bookings.String()+" that has a value for it will fail")
 	}
 	return strings.Join(fates, ", and ")
+}
+
+// addUndone adds what a deletion, or an update that leaves a job in a scope, does to its undone work.
+func (e *existingJob) addUndone(ch *api.Change, scope string) {
+	switch {
+	case e == nil || e.undone == 0:
+	case ch.Action == api.ActionDelete:
+		ch.Warnings = append(ch.Warnings, api.DroppedWorkWarning(int(e.undone)))
+	case ch.Action == api.ActionUpdate && scope != e.scope:
+		ch.Warnings = append(ch.Warnings, api.MovedWorkWarning(int(e.undone)))
+	}
+}
+
+// chainWarnings names the parameters that an update removes while a chain is on its way to the job.
+func (l *List) chainWarnings(before, after orrery.Job) (warnings []string) {
+	for _, name := range slices.Sorted(maps.Keys(before.Params)) {
+		if _, kept := after.Params[name]; kept {
+			continue
+		}
+		if busy := l.busyBefore(l.existing[after.Name], map[string]bool{}); busy != "" {
+			warnings = append(warnings, fmt.Sprintf(
+				"params.%s: is removed while %s has an open run; the run that follows it will not get its value for %[1]s",
+				name, busy))
+		}
+	}
+	return warnings
+}
+
+// busyBefore returns a job with an open run that e needs, directly or not, or "".
+func (l *List) busyBefore(e *existingJob, seen map[string]bool) string {
+	for _, name := range e.needs[:len(e.needs)-int(e.waits)] {
+		parent := l.existing[name]
+		if parent == nil || seen[name] {
+			continue
+		}
+		seen[name] = true
+		if parent.open > 0 {
+			return name
+		}
+		if busy := l.busyBefore(parent, seen); busy != "" {
+			return busy
+		}
+	}
+	return ""
 }

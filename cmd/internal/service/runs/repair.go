@@ -32,7 +32,7 @@ func Retry(
 	case needsRepair(old):
 		r.Values, invalid = valuesOfRetry(c, old, changed)
 		warnOfLosses(c, old)
-		warnOfMixedValues(c, old, changed)
+		warnOfItems(c, old, changed)
 	case len(changed) > 0:
 		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}
@@ -64,7 +64,7 @@ func RetryBooking(
 	if invalid == nil && needsRepair(last) {
 		if record, err := c.PeekExecution(last.Id); err == nil {
 			warnOfLosses(c, record)
-			warnOfMixedValues(c, record, changed)
+			warnOfItems(c, record, changed)
 			if b.GetDueNs() == 0 { // an earlier release has kept no values
 				last.Given = record.GetGiven()
 			}
@@ -179,15 +179,6 @@ func mayGetOtherParents(c *gateway.Client, job orrery.Job, parents []*orrerypb.P
 	})
 }
 
-// warnOfMixedValues warns if a retry with changed values leaves out items or members that have had the former ones.
-func warnOfMixedValues(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[string]string) {
-	succeeded := func(s *orrerypb.SlotRecord) bool { return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded }
-	carries := int(old.GetTotal()) > max(len(old.GetSlots()), len(old.GetRerun()))
-	if len(changed) > 0 && (carries || slices.ContainsFunc(old.GetSlots(), succeeded)) {
-		c.Warn("", "The items or members that have succeeded with the former values do not run again. To run all with the new ones, use orrery job run.")
-	}
-}
-
 // currentParents returns the parents of an execution of a job under the names that their jobs have now.
 func currentParents(c *gateway.Client, job orrery.Job, x *orrerypb.ExecutionRecord) []*orrerypb.Parent {
 	var needed []*orrerypb.JobState
@@ -214,6 +205,9 @@ func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done 
 			orrery.Unknown, "the repair is execution %d, which could not be read afterwards: %v",
 			done.GetExecution(), err,
 		)
+	}
+	if !r.Done && record.GetRepairs() != 0 {
+		warnOfDroppedValues(c, record)
 	}
 	return api.FromExecution(record), done, nil
 }

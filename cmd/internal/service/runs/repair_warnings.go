@@ -1,0 +1,84 @@
+package runs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// warnOfItems warns if a retry covers other items or members than an edit or the changed values suggest.
+func warnOfItems(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[string]string) {
+	done := countSucceeded(old)
+	hasItems := (old.GetProgress().GetItems() && len(old.GetSlots()) > 0) ||
+		(len(old.GetRerun()) > 0 && len(old.GetMembers()) == 0)
+	if view, err := c.PeekJob(old.GetJobName()); err == nil && hasItems {
+		each := gateway.DefinitionOf(view).Each
+		list, _, _ := strings.Cut(each.From, ".")
+		if _, isChanged := changed[list]; isChanged {
+			c.Warn("", fmt.Sprintf(
+				"A retry runs the former items that have not succeeded, not the new list in %s. To run that, use orrery job run.",
+				list))
+			return
+		}
+		if each.IsZero() && done > 0 {
+			c.Warn("", fmt.Sprintf("The job no longer has each, so the retry runs it as a whole, although %s had succeeded.",
+				check.Plural(done, "item")))
+			return
+		}
+	}
+	if len(changed) > 0 && done > 0 {
+		c.Warn("", "The items or members that have succeeded with the former values do not run again. To run all with the new ones, use orrery job run.")
+	}
+}
+
+// countSucceeded counts the items or members that have succeeded in an execution, or in those that it repairs.
+func countSucceeded(x *orrerypb.ExecutionRecord) int {
+	n := max(0, int(x.GetTotal())-max(len(x.GetSlots()), len(x.GetRerun())))
+	for _, slot := range x.GetSlots() {
+		if orrery.Outcome(slot.GetOutcome()) == orrery.OutcomeSucceeded {
+			n++
+		}
+	}
+	return n
+}
+
+// warnOfDroppedValues names the values of a repaired execution that its retry lacks after an edit. A value that the
+// retry has under a new name is not dropped.
+func warnOfDroppedValues(c *gateway.Client, retry *orrerypb.ExecutionRecord) {
+	old, err := c.PeekExecution(retry.GetRepairs())
+	if err != nil || old.GetJobVersion() == retry.GetJobVersion() {
+		return
+	}
+	before, _ := c.Values(old.GetId()) // without them, nothing is named
+	after, err := c.Values(retry.GetId())
+	if err != nil {
+		return
+	}
+	isWritten := func(v *orrerypb.Value) bool { return v.Source != string(orrery.SourceDefault) }
+	isNew := func(v *orrerypb.Value) bool {
+		return !slices.ContainsFunc(before, func(was *orrerypb.Value) bool { return was.Name == v.Name })
+	}
+	var dropped []string
+	for _, was := range before {
+		isKept := slices.ContainsFunc(after, func(v *orrerypb.Value) bool {
+			return (v.Name == was.Name && isWritten(v)) || (isNew(v) && !was.Secret && v.Value == was.Value)
+		})
+		switch {
+		case isKept || !isWritten(was):
+		case was.Secret:
+			dropped = append(dropped, "the secret value of "+was.Name)
+		default:
+			dropped = append(dropped, was.Name+"="+check.Shorten(was.Value))
+		}
+	}
+	if dropped != nil {
+		c.Warn("", fmt.Sprintf(
+			"The job was edited since execution %d, so the retry runs without %s. If it needs that, cancel it, and retry or run the job with -p.",
+			old.GetId(), strings.Join(dropped, ", ")))
+	}
+}

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAnEditDropsNoHandedValueUnsaid_long(t *testing.T) {
+	s := newSession(t)
+	const jobs = `
+- {name: first, params: {OLD: {default: none}}, command: "echo r_OLD=7 >> $ORRERY_RESULTS"}
+- {name: root, needs: [{job: first}], params: {OLD: {default: D}}, command: "echo $OLD >> DIR/root"}
+- {name: result, needs: [{job: first}], params: {r_OLD: {default: D}}, command: "echo $r_OLD >> DIR/result"}
+- {name: path, needs: [{job: first}], params: {v: {from: first.r_OLD, default: D}}, command: "echo $v >> DIR/path"}
+- {name: unset, needs: [{job: first}], params: {u_OLD: {default: D}}, command: "echo OLD >> DIR/unset"}
+- {name: later, needs: [{job: root}], params: {OLD: {default: D}}, command: "true"}
+- {name: broken, needs: [{job: first}], params: {OLD: {default: D}}, command: "false"}`
+	s.apply(strings.ReplaceAll(jobs, "OLD", "f"))
+	s.do("pause set work --for 1h --jobs root,result,path,unset")
+	s.do("job run first -p f=A --key A")
+	for _, job := range []string{"root", "result", "path", "unset"} {
+		s.latest(job, "queued")
+	}
+	s.latest("broken", "failed")
+	s.apply(strings.ReplaceAll(jobs, "OLD", "file"),
+		"has a value for it keeps the former definition", "params.v.from: is changed", "while root has an open run")
+	s.do("resume work")
+	s.untilFile("root", "A")
+	s.untilFile("result", "7")
+	s.untilFile("path", "7")
+	s.untilFile("unset", "file")
+	s.do("job retry broken", "the retry runs without f=A")
+}
+
+func TestUndoneWorkIsCountedBeforeItIsLost_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: bill, params: {who: {}}, command: "false"}`)
+	s.pipe("", "job run bill --wait -p who=a", exitFailed)
+	s.pipe("", "job run bill --wait -p who=b", exitFailed)
+	s.pipe(`{name: bill, scope: shop, params: {who: {}}, command: "false"}`, "job plan -f -", exitFailed,
+		"the new team cannot retry the undone work of 2 runs")
+	const dropped = "deleting it drops the undone work of 2 runs"
+	s.pipe(`{name: other, schedule: "@manually", command: "true"}`, "job plan -f - --prune", exitFailed, dropped)
+	s.do("job delete bill --yes", dropped)
+}
+
+func TestARetrySaysWhichItemsItRuns_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: bill, params: {list: {}}, each: {who: {from: list}}, command: "test $who = 1"}`)
+	s.pipe("", "job run bill --wait -p list=[1,2]", exitFailed)
+	s.pipe("", "execution retry bill --wait -p list=[1,3]", exitFailed, "not the new list in list")
+	s.apply(`{name: bill, params: {list: {}}, command: "true"}`)
+	s.do("job retry bill", "although 1 item had succeeded")
+}
