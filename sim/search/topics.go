@@ -187,7 +187,6 @@ var topics = []topic{
 		},
 		steps: []template{
 			{60, valuedJob, "at <now>..<later> run <job> with n=* every 15s"},
-			{40, valuedJob, "at <now>..<end> run <job> {|date <date -1d>} with n={0|1} every 20s"},
 			{15, valuedJob, "at <now> backfill <job> dates <date -2d>..<date -1d> with n=7"},
 		},
 	},
@@ -210,8 +209,6 @@ var topics = []topic{
 				"at <time 10s>..<end> repair <job> {|done|done with rows=0} every 30s",
 			},
 			{40, localJob, "at {<now>|<time 20s>} repair <job> {||done}"},
-			{40, failingJob, "at <now>..<end> run <job> date <date -2d> every 25s"},
-			{40, failingJob, "at <now>..<end> dismiss <job> every {20s|45s}"},
 		},
 	},
 	{ // resources
