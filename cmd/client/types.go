@@ -210,12 +210,14 @@ type Execution struct {
 	Caller          string            `json:"caller,omitzero"`            // who called the webhook: the name of the secret with the key, and the address
 	Repairs         string            `json:"repairs,omitzero"`           // execution that this one replaces
 	RepairedBy      string            `json:"repaired_by,omitzero"`
-	Marked          bool              `json:"marked,omitzero"`   // it was marked as done, and did not run
-	By              string            `json:"by,omitzero"`       // name of the API token that started, booked, retried or marked it
-	Pause           string            `json:"pause,omitzero"`    // pause that holds or skipped it, or that its failure began
-	Progress        *Progress         `json:"progress,omitzero"` // set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts
-	Item            string            `json:"item,omitzero"`     // set if this element is one of those items: its text, or the name of its member
-	Problem         string            `json:"problem,omitzero"`  // what is wrong with its list or its values, if that has kept all items from starting
+	Owed            bool              `json:"owed,omitzero"`      // no run for another date, or with other values, makes up for it
+	Dismissed       bool              `json:"dismissed,omitzero"` // a person has let its work go
+	Marked          bool              `json:"marked,omitzero"`    // it was marked as done, and did not run
+	By              string            `json:"by,omitzero"`        // name of the API token that started, booked, retried or marked it
+	Pause           string            `json:"pause,omitzero"`     // pause that holds or skipped it, or that its failure began
+	Progress        *Progress         `json:"progress,omitzero"`  // set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts
+	Item            string            `json:"item,omitzero"`      // set if this element is one of those items: its text, or the name of its member
+	Problem         string            `json:"problem,omitzero"`   // what is wrong with its list or its values, if that has kept all items from starting
 }
 
 // Parent is an execution that triggered this one.

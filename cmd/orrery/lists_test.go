@@ -61,12 +61,9 @@ func TestListsAreComplete(t *testing.T) {
 		text string
 		want []string
 	}{
-		"events in the help": {help("agent", "notify-when"), events},
-		"events of a job":    {strings.Join(enumOf[api.Notify]("When"), " "), events},
-		"events in the settings": {
-			all("cmd/internal/web/static/cluster/settings.js", `"notify_when"(.*)`)[0], events,
-		},
-		"events in the editor":     {repoFile(t, "cmd/internal/web/static/notifications.js"), events},
+		"events in the help":       {help("agent", "notify-when"), events},
+		"events of a job":          {strings.Join(enumOf[api.Notify]("When"), " "), events},
+		"events in the forms":      {repoFile(t, "cmd/internal/web/static/notifications.js"), events},
 		"events in the manual":     {docSection(t, "docs/notifications.md", "Events"), events},
 		"events in the glossary":   {term("news"), events},
 		"causes in the help":       {help("execution list", "cause"), runs.Causes},

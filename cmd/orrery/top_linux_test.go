@@ -81,6 +81,7 @@ func TestTopSaysSinceWhenItKnowsNothing(t *testing.T) {
 	go func() {
 		defer terminal.Close()
 		execute(ctx, []string{"top", "--addr", server.URL, "--every", "500ms"}, terminal, terminal, terminal)
+		_, _ = io.WriteString(terminal, "\n") // ends the last line
 	}()
 	screen := bufio.NewScanner(user)
 	shows := func(text string) {
@@ -88,6 +89,9 @@ func TestTopSaysSinceWhenItKnowsNothing(t *testing.T) {
 		for screen.Scan() {
 			if strings.Contains(screen.Text(), text) {
 				return
+			}
+			if strings.Contains(screen.Text(), leaveScreen) { // a pending read of a key keeps the terminal open
+				_, _ = io.WriteString(user, "\n")
 			}
 		}
 		t.Errorf("top never showed %q", text)

@@ -6290,8 +6290,7 @@ type KnownProblem struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Id              string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Acknowledgement *Acknowledgement       `protobuf:"bytes,2,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"` // without kinds
-	SinceNs         int64                  `protobuf:"varint,3,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"` // of the problem; 0 with lasting
-	Lasting         bool                   `protobuf:"varint,4,opt,name=lasting,proto3" json:"lasting,omitempty"`                // it also covers the problem when that comes back
+	SinceNs         int64                  `protobuf:"varint,3,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"` // of the problem; 0 if the acknowledgement is lasting
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6345,13 +6344,6 @@ func (x *KnownProblem) GetSinceNs() int64 {
 		return x.SinceNs
 	}
 	return 0
-}
-
-func (x *KnownProblem) GetLasting() bool {
-	if x != nil {
-		return x.Lasting
-	}
-	return false
 }
 
 // Acknowledgement is a stored Acknowledge.
@@ -23794,12 +23786,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x12\x15\n" +
 	"\x06for_ns\x18\x05 \x01(\x03R\x05forNs\x12\x1a\n" +
 	"\bwithdraw\x18\x06 \x01(\bR\bwithdraw\x12\x18\n" +
-	"\bif_at_ns\x18\a \x01(\x03R\x06ifAtNs\"\x99\x01\n" +
+	"\bif_at_ns\x18\a \x01(\x03R\x06ifAtNs\"\x7f\n" +
 	"\fKnownProblem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12D\n" +
 	"\x0facknowledgement\x18\x02 \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12\x19\n" +
-	"\bsince_ns\x18\x03 \x01(\x03R\asinceNs\x12\x18\n" +
-	"\alasting\x18\x04 \x01(\bR\alasting\"\xc7\x01\n" +
+	"\bsince_ns\x18\x03 \x01(\x03R\asinceNs\"\xc7\x01\n" +
 	"\x0fAcknowledgement\x12\x14\n" +
 	"\x05kinds\x18\x01 \x03(\tR\x05kinds\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x10\n" +

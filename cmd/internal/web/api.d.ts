@@ -666,6 +666,10 @@ export interface Execution {
   /** execution that this one replaces */
   repairs?: string;
   repaired_by?: string;
+  /** no run for another date, or with other values, makes up for it */
+  owed?: boolean;
+  /** a person has let its work go */
+  dismissed?: boolean;
   /** it was marked as done, and did not run */
   marked?: boolean;
   /** name of the API token that started, booked, retried or marked it */
