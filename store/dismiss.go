@@ -96,9 +96,9 @@ func (c *transaction) dismissalOf(j *job, command *orrerypb.Dismiss) (d dismissa
 		all = formerUndone(c.Tx, j.JobState, c.recordOf)
 	}
 	for _, u := range all {
-		if selects(u.Execution, u.Date) {
+		if selects(cmp.Or(u.Execution, u.Behind), u.Date) {
 			d.undone = append(d.undone, u)
-			d.late = d.late || (j.Late != nil && workOf(u) == owedWork(j.Late.Date, 0))
+			d.late = d.late || (j.Late != nil && u.Behind == 0 && workOf(u) == owedWork(j.Late.Date, 0))
 		}
 	}
 	c.Tx.Scan(records.FailedBookings.Of(j.Uid), "", func(row, _ string) bool {

@@ -138,6 +138,9 @@ func TestAttentionFollowsTheWork(t *testing.T) {
 			work 2 ok; work 3 ok; chain 3 b; chain 3 c; work 4 ok; work 5 ok; = c stranded day=1`,
 		"a waiter that was replaced has missed no member": `put a; put b waits=a next=1s
 			fire b fires=1s date=1 next=2s; fire b fires=2s date=1 next=3s; =`,
+		"work without a run is dismissed by the execution before it": `put a params=c:all; put x; put b needs=a
+			run a date=1 p=c:x; run a date=1 p=c:y; put b needs=x; work 1 ok; work 2 ok
+			= b stranded day=1, b stranded day=1; dismiss b execution=1; = b stranded day=1`,
 		"a loss that is taken back ends it": `put a for_date=previous; run a date=1; assign 1 on=m1; lost 1
 			= a failed day=1 retry=1; still-runs 1; =; done 1 ok; =`,
 		"a disabled job cuts its chain": `put a; put b needs=a; put c needs=b; disable b; = b disabled

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -42,7 +43,7 @@ func attentionTable(all []api.Attention) printer.Table {
 		if a.Acknowledged != nil {
 			known = describeAcknowledgement(a.Acknowledged)
 		}
-		t.Add(a.Job, a.Kind, a.Since, orDash(a.Execution), causeWithMore(a), a.Cure.String(), known)
+		t.Add(a.Job, a.Kind, a.Since, orDash(cmp.Or(a.Execution, a.Behind)), causeWithMore(a), a.Cure.String(), known)
 	}
 	return t.WithoutEmpty("KNOWN")
 }

@@ -31,6 +31,7 @@ type Attention struct {
 	Bookings    int               `json:"bookings,omitempty" doc:"it sums up this many failed or held bookings"`
 	More        int               `json:"more,omitempty" doc:"older entries of the job that only the list for that job has"`
 	Dismissible bool              `json:"dismissible,omitempty" doc:"a dismissal ends it"`
+	Behind      string            `json:"behind,omitempty" doc:"of stranded work that has no execution: one before it in its chain, by which to dismiss it"`
 
 	Stranded []string `json:"stranded,omitempty" doc:"other jobs that the same cure lets run"`
 	Joins    []string `json:"joins,omitempty" doc:"the stranded jobs that a new run in place of the cure would leave waiting"`

@@ -100,6 +100,8 @@ export interface Attention {
   more?: number;
   /** a dismissal ends it */
   dismissible?: boolean;
+  /** of stranded work that has no execution: one before it in its chain, by which to dismiss it */
+  behind?: string;
   /** other jobs that the same cure lets run */
   stranded?: Array<string>;
   /** the stranded jobs that a new run in place of the cure would leave waiting */

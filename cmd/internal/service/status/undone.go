@@ -53,7 +53,8 @@ func addWork(a *api.Attention, k *concern) {
 		a.Date = orrery.Date(k.Late.GetDate()).String()
 		a.Dismissible = true
 	case attention.Stranded:
-		a.Dismissible = work.GetBehind() != 0
+		a.Behind = api.FormatID(work.GetBehind())
+		a.Dismissible = a.Behind != ""
 	default:
 		a.Dismissible = work != nil || a.Owed
 	}
@@ -127,12 +128,12 @@ func cureWithoutRepair(k *concern) api.Cure {
 		for _, value := range assignments(cure.Params) {
 			command = append(command, "-p", value)
 		}
-	case work.Execution == 0:
+	case work.Execution == 0 && work.Behind == 0:
 		cure.Advice = "do its work by hand, and then dismiss it"
 		command = append(command, "--date", date)
 	default:
 		cure.Advice = "do its work by hand, and then dismiss it"
-		cure.Execution = api.FormatID(work.Execution)
+		cure.Execution = api.FormatID(cmp.Or(work.Execution, work.Behind))
 		command = append(command, "--execution", cure.Execution)
 	}
 	if work.GetBooking() != "" && !work.Chained {

@@ -12,12 +12,16 @@ import {undoable} from "./parts.js";
  * @param {import("../api").Attention} a
  * @returns {Promise<boolean>} false if the user declined
  */
-export async function dismiss({job, kind, cause, date, execution: shown}) {
-  const execution = kind === "late" ? undefined : shown; // a date is late, whichever run shows that
+export async function dismiss({job, kind, cause, date, execution: shown, behind}) {
+  const execution = kind === "late" ? undefined : shown ?? behind; // a date is late, whichever run shows that
   const one = Boolean(execution || date);
   const note = h("input", { autocomplete: "off", autofocus: true, placeholder: "Why it is no longer needed" });
   const all = h("input", { type: "checkbox" });
-  const what = execution ? `execution ${execution}` : date ? `the work for ${date}` : "all undone work";
+  const what = behind ? "this work"
+    : execution       ? `execution ${execution}`
+          : date
+          ? `the work for ${date}`
+          : "all undone work";
   const done = await ask(`Dismiss ${what} of ${job}?`,
     [
       h("p", null, h("b", null, sentence(cause))),

@@ -30,7 +30,7 @@ const recheck = 5000;
  */
 const keyOf = (a) => [a.kind === "paused" ? "failed" : a.kind, a.job,
   ...a.bookings ? ["bookings"]
-    : a.owed    ? [a.date, a.since, a.booking, JSON.stringify(a.params)]
+    : a.owed    ? [a.date, a.since, a.behind, a.booking, JSON.stringify(a.params)]
     : a.kind === "stuck"
     ? [a.execution]
     : []].join(" ");
