@@ -147,7 +147,8 @@ func (t *checker) checkUnplaced() {
 		if at < since.at {
 			since = x.firstPermitted()
 		}
-		if waited := at - since.at; waited < patience-patience/10 { // a clock may be this much too fast
+		// The wait begins with the decision, however long its entry takes to be committed.
+		if waited := at - since.wrote; waited < patience-patience/10 { // a clock may be this much too fast
 			t.violation(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one",
 				x.id, x.job.name, waited, patience)
 		}
