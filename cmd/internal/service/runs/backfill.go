@@ -57,7 +57,7 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 	}
 	request := &orrerypb.StartBackfillRequest{
 		Names:         b.Jobs,
-		Parallel:      uint32(cmp.Or(b.Parallel, DefaultParallel)),
+		Parallel:      uint32(b.Parallel),
 		LatestFirst:   b.LatestFirst,
 		StopOnFailure: b.StopOnFailure,
 	}
