@@ -271,7 +271,20 @@ func ownTopics(salt uint64) (used []topic) {
 	if netsim.Below(netsim.Stream(salt, "rules"), 100) < uint64(rules.percent) {
 		used = append(used, rules)
 	}
+	if netsim.Below(netsim.Stream(salt, "owed"), 100) < uint64(owed.percent) {
+		used = append(used, owed)
+	}
 	return used
+}
+
+// owed is about runs for their own dates or with their own values, which fail and are dismissed.
+var owed = topic{
+	percent: 15,
+	steps: []template{
+		{80, valuedJob, "at <now>..<end> run <job> {|date <date -1d>} with n={0|1} every 20s"},
+		{80, failingJob, "at <now>..<end> run <job> date <date -2d> every 25s"},
+		{80, failingJob, "at <now>..<end> dismiss <job> every {20s|45s}"},
+	},
 }
 
 // rules is about the rules of earlier releases, and the keys that choose what they did.
