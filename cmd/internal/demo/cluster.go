@@ -67,8 +67,8 @@ type member struct {
 }
 
 // sweep is the janitor's script. If the demo is killed, its input ends, and it stops the agents and
-// removes their files.
-const sweep = `trap '' TERM HUP; read -r _; kill 0; sleep 5; rm -rf "$0"`
+// removes their files. It does that twice, as an agent that is slow to stop may write more.
+const sweep = `trap '' TERM HUP; read -r _; kill 0; sleep 5; rm -rf "$0"; sleep 25; rm -rf "$0"`
 
 // newCluster prepares a cluster. Unless it fails, the caller must call stop.
 func newCluster(program string, say func(string, ...any)) (_ *cluster, err error) {

@@ -341,6 +341,7 @@ func TestNothingIsLeftBehind_long(t *testing.T) {
 		s.ready()
 		s.startLongJob()
 		must(t, s.cmd.Process.Kill())
+		defer func() { t.Logf("left behind: %q", s.leftovers()) }()
 		s.until("all is gone", func() bool { return len(s.leftovers()) == 0 })
 	})
 	t.Run("a port in use", func(t *testing.T) {
