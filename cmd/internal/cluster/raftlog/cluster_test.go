@@ -486,19 +486,12 @@ func (b *books) allHave(data string) bool {
 	return !slices.ContainsFunc(b.all, func(k *book) bool { return k.last() < index })
 }
 
-// steady prevents elections unless a server stalls for very long; see elect. It is for tests that need
-// a stable leader.
+// steady prevents elections unless a server stalls for very long. It is for tests that need a stable leader: the
+// founder, s1, which campaigns as soon as it has bootstrapped the cluster.
 func steady(rc *raft.Config) {
 	rc.HeartbeatTimeout = 10 * time.Second
 	rc.ElectionTimeout = 10 * time.Second
 	rc.LeaderLeaseTimeout = 10 * time.Second
-}
-
-// elect makes a server campaign once it belongs to a cluster.
-func (s *server) elect() {
-	s.c.t.Helper()
-	s.c.reaches("that "+s.name+" can be elected", s.log.Bootstrapped)
-	s.log.transport.inject(&raft.TimeoutNowRequest{RPCHeader: s.log.header()})
 }
 
 // leader waits for a server that leads.

@@ -27,9 +27,6 @@ type patient struct {
 func newPatient(t *testing.T, servers int) *patient {
 	c, b := begin(t, servers, servers, true, func(cfg *Config) { cfg.tune = steady })
 	p := &patient{server: c.servers[0], t: t, b: b, states: b.withStates(t)}
-	if servers > 1 {
-		p.elect()
-	}
 	p.change()
 	return p
 }

@@ -82,7 +82,6 @@ func withDisks(t *testing.T, wrap func(logFile, *atomic.Bool) logFile) (*cluster
 		disk := newStorage(wrap(memory{raft.NewInmemStore()}, broken[cfg.Self]), &memorySnapshots{})
 		cfg.disk = func() (storage, error) { return disk, nil }
 	})
-	c.servers[0].elect()
 	b.write("before")
 	return c, b, broken
 }

@@ -65,10 +65,9 @@ func TestTwoClustersNeverMerge(t *testing.T) {
 	}
 }
 
-// forgetID makes a running server look as if an earlier release had bootstrapped its cluster.
+// forgetID makes the disk of a stopped server look as if an earlier release had bootstrapped its cluster.
 func (s *server) forgetID() {
 	s.c.t.Helper()
-	s.log.ids.Store(&identity{Committed: true})
 	err := s.kept.Set(identityKey, nil)
 	last, _ := s.kept.LastIndex()
 	for i := uint64(1); i <= last && err == nil; i++ {
@@ -92,14 +91,15 @@ func TestAClusterOfAnEarlierRelease(t *testing.T) {
 			c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.Cluster = hint })
 			b.write("before")
 			c.oneCluster(c.servers...)
-			for _, s := range c.servers {
+			for i, s := range c.servers {
+				s.crash()
 				s.forgetID()
+				b.all[i] = &book{}
 			}
-			lead := b.leader()
-			c.servers[lead].crash()
-			b.all[lead] = &book{}
-			b.leader()
-			c.servers[lead].start()
+			c.servers[0].start()
+			c.servers[1].start()
+			c.oneCluster(c.servers[:2]...)
+			c.servers[2].start()
 			id := c.oneCluster(c.servers...)
 			if hint != "" && id != hint {
 				t.Errorf("the id is %s, want %s", id, hint)

@@ -301,7 +301,6 @@ func TestAddressesChange(t *testing.T) {
 func TestPeersHaveTheirCurrentAddresses(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 2, 2, false, func(cfg *Config) { cfg.tune = steady })
-	c.servers[0].elect()
 	b.votersReach("s1", "s2")
 	lead := b.leader()
 	other := c.servers[1-lead].log
@@ -319,7 +318,6 @@ func TestPeersHaveTheirCurrentAddresses(t *testing.T) {
 func TestRemovePeer(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 2, 2, false, func(cfg *Config) { cfg.tune = steady })
-	c.servers[0].elect()
 	lead := b.leader()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -351,7 +349,6 @@ func TestRemovePeer(t *testing.T) {
 func TestARemovedDeadServerIsNotAddedAgain(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 6, 4, false, func(cfg *Config) { cfg.tune = steady })
-	c.servers[0].elect()
 	b.votersReach("s1", "s2", "s3", "s4")
 	lead := b.leader()
 	dead, successor := c.servers[(lead+1)%4], c.servers[(lead+2)%4]
@@ -383,7 +380,7 @@ func TestARemovedDeadServerIsNotAddedAgain(t *testing.T) {
 	c.reaches("that "+successor.name+" has all", func() bool {
 		return successor.log.raft.LastIndex() == c.servers[lead].log.raft.LastIndex()
 	})
-	successor.elect()
+	successor.log.campaign()
 	c.reaches("that "+successor.name+" leads", func() bool { return b.all[successor.index].term != 0 })
 	votes(c.servers[5])
 	if was, want := successor.log.roles(dead.name), "votes, is not there"; was != want {
@@ -433,7 +430,6 @@ func TestARemovedServerStaysOut(t *testing.T) {
 func TestRetiredAndForeignServers(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 4, 3, false, func(cfg *Config) { cfg.tune = steady })
-	c.servers[0].elect()
 	b.votersReach("s1", "s2", "s3")
 	lead := b.leader()
 	agent := c.servers[(lead+1)%3]
@@ -485,7 +481,6 @@ func (l *Log) roles(name string) string {
 func TestQuorumIsRecovered(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, true, func(cfg *Config) { cfg.tune = steady })
-	c.servers[0].elect()
 	lead := b.leader()
 	entry, err := wire.EncodeEntry(&orrerypb.Entry{Term: b.all[lead].term, Commands: []*orrerypb.Command{
 		{Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: true}}},
@@ -617,9 +612,6 @@ func TestBackupIsRestored(t *testing.T) {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
 			c, b := begin(t, servers, servers, servers == 3, func(cfg *Config) { cfg.tune = steady })
 			states := b.withStates(t)
-			if servers > 1 { // a single server does not wait
-				c.servers[0].elect()
-			}
 			ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 			defer cancel()
 			setPaused := func(yes bool) {
@@ -674,7 +666,7 @@ func TestBackupIsRestored(t *testing.T) {
 			}); err != nil {
 				t.Fatal(err)
 			}
-			c.servers[lead].elect() // it leads no longer, and the others wait
+			c.servers[lead].log.campaign() // it leads no longer, and the others wait
 			c.reaches("a leader of a later term", func() bool { return b.all[b.leader()].term > term })
 			c.reaches("that all states are as they were", func() bool {
 				return !slices.ContainsFunc(states, func(s *stateful) bool { return !s.state.Paused() })
@@ -701,7 +693,6 @@ func TestBackupIsRestored(t *testing.T) {
 func TestOnlyTheLeaderRestores(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.tune = steady })
-	c.servers[0].elect()
 	lead := b.leader()
 	err := restoreInto(t.Context(), c.servers[(lead+1)%3].log, strings.NewReader(""))
 	if orrery.CodeOf(err) != orrery.Unavailable {
@@ -892,7 +883,6 @@ func TestTheOldLeaderIsNotNamedForANewTerm(t *testing.T) {
 	for _, s := range c.servers {
 		s.start()
 	}
-	c.servers[0].elect()
 	c.reaches("that s1 leads", func() bool { return b.all[0].term != 0 })
 	l := c.servers[1].log
 	follows := func(name string) func() bool {
@@ -915,7 +905,7 @@ func TestTheOldLeaderIsNotNamedForANewTerm(t *testing.T) {
 	if name, in := l.Leader(); name != "" {
 		t.Errorf("it names %s for term %d; it led in %d", name, in, term)
 	}
-	c.servers[2].elect()
+	c.servers[2].log.campaign()
 	c.reaches("that s2 follows the new leader", follows("s3"))
 }
 

@@ -13,7 +13,6 @@ func TestALogWithACommandThatPanics(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, true, func(cfg *Config) { cfg.tune = steady })
 	states := b.withStates(t)
-	c.servers[0].elect()
 	lead := b.leader()
 	entry, err := wire.EncodeEntry(&orrerypb.Entry{Term: b.all[lead].term, Commands: []*orrerypb.Command{
 		{AtNs: 1, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{}}}, // no leader proposes an empty job

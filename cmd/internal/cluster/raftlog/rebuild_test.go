@@ -26,7 +26,6 @@ func TestRebuildReplacesTheStateAndKeepsTheLog(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, true, func(cfg *Config) { cfg.tune = steady })
 	states := b.withStates(t)
-	c.servers[0].elect()
 	term := b.all[b.leader()].term
 	leader := c.servers[0]
 	follower := c.servers[1]

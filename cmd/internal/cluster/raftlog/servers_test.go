@@ -163,7 +163,6 @@ func TestABarrierOfALostLeadership(t *testing.T) {
 func TestAnOldRemovalBarsNobody(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 4, 4, false, func(cfg *Config) { cfg.tune = steady })
-	c.servers[0].elect()
 	b.votersReach("s1", "s2", "s3", "s4")
 	lead := b.leader()
 	back, late := c.servers[(lead+1)%4], c.servers[(lead+2)%4]
@@ -186,6 +185,6 @@ func TestAnOldRemovalBarsNobody(t *testing.T) {
 	late.log.nextChange(time.Now()) // with its old log
 	c.isolate(late.index, false)
 	c.reaches("that "+late.name+" has caught up again", late.log.CaughtUp)
-	late.elect()
+	late.log.campaign()
 	c.reaches("that "+back.name+" votes again", func() bool { return slices.Contains(late.log.Servers(), back.name) })
 }

@@ -250,7 +250,6 @@ func losesItsVote(t *testing.T, idle bool) {
 		cfg.DeadAfter = time.Hour
 		cfg.tune = steady
 	})
-	c.servers[0].elect()
 	b.write("before")
 	l, full := c.servers[b.leader()].log, c.servers[(b.leader()+1)%3]
 	full.log.deleted.Store(true)

@@ -21,7 +21,6 @@ func TestAFailedCallWaitsForItsServer(t *testing.T) {
 		s.start()
 	}
 	c.gossip()
-	c.servers[0].elect()
 	b.write("before")
 	lead := b.leader()
 	l := c.servers[lead].log
