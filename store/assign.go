@@ -48,6 +48,10 @@ func (c *transaction) assignItem(x *execution, item *orrerypb.AssignItem) bool {
 	if !hasSlots(x.ExecutionRecord) {
 		return c.assignFirst(x, item.Slots)
 	}
+	if c.tooLateForFirstSlot(x) {
+		c.skipLate(x)
+		return true
+	}
 	if c.assignNext(x, item.Slots) {
 		return true
 	}

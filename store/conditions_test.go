@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,5 +67,17 @@ func TestAFanOutDoesNotStartAfterItsStartDeadline(t *testing.T) {
 	printed, wrong := runCommands(t, "raise-version 8\n put a shards=2 start_deadline=1m\n run a\n at 2m\n assign 1 on=m1")
 	if wrong != nil || strings.Contains(printed, "attempt_assigned") || !strings.Contains(printed, "missed a") {
 		t.Errorf("%v, after\n%s", wrong, printed)
+	}
+}
+
+func TestTheRepairOfARollDoesNotStartAfterItsStartDeadline(t *testing.T) {
+	s := scripted(t, "put a everywhere parallel=1 start_deadline=1m")
+	s.tell(t, `run a date=1; assign 1 on=m1,m2; done 1 ok; assign 1 slot=1 on=m2; done 1 slot=1 fail
+		retry 1; at 2m; assign 2 on=m2; retry 2`)
+	if x := s.wholeExecution(2); x.Reason != "start_deadline" || !x.Missed || hasStarted(x) {
+		t.Errorf("the late repair is %v", x)
+	}
+	if x := s.wholeExecution(3); !slices.Equal(x.Members, []string{"m2"}) {
+		t.Errorf("the next repair runs on %v, want the member that has failed", x.Members)
 	}
 }

@@ -25,8 +25,19 @@ func (c *transaction) tooLateToFanOut(x *execution) bool {
 		c.At > after(x.CreatedNs, limit)
 }
 
+// tooLateForFirstSlot is tooLate for a fan-out that has slots but no attempt, and so no timer: the repair of a roll, or
+// one whose first attempts were withdrawn.
+func (c *transaction) tooLateForFirstSlot(x *execution) bool {
+	waits := x.Progress != nil && !hasStarted(x.ExecutionRecord)
+	return c.Has(feature.Rechecks) && waits && (c.tooLate(x) || c.tooLateToFanOut(x))
+}
+
 // skipLate closes an execution that did not start in time.
 func (c *transaction) skipLate(x *execution) {
+	if x.Progress != nil {
+		c.closeWaiting(x, orrery.OutcomeSkipped)
+		c.gather(x)
+	}
 	reason := orrery.ReasonStartDeadline
 	switch {
 	case x.Elsewhere:

@@ -286,6 +286,9 @@ func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
 		j.check(j.ref.Assign(r, []string{slots[0].GetPlace().GetMember()}), "%s ended without items", j.name(r))
 	case r.Phase != reference.Started:
 		j.start(r, e)
+	case j.ref.AwaitsFirstPart(r) && e.ends[j.ids[r]].GetReason() == "start_deadline":
+		j.notBefore(j.ref.StartsBy(r), r, reference.Expire)
+		j.ref.Take(reference.Subject{Kind: reference.Expire, Job: r.Job, Run: r})
 	default:
 		for _, slot := range slots {
 			if int(slot.GetSlot()) < len(r.Parts) {

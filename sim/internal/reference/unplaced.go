@@ -116,9 +116,24 @@ func (s *Scheduler) giveUpParts(r *Run) {
 
 // expiry returns when a run that has not started is skipped.
 func (s *Scheduler) expiry(r *Run) time.Duration {
+	if r.Phase >= Started {
+		return Never
+	}
+	return s.StartsBy(r)
+}
+
+// AwaitsFirstPart reports whether a run that fans out has parts, and none has an attempt yet. If it is too late, it is
+// skipped when the first would get one.
+func (s *Scheduler) AwaitsFirstPart(r *Run) bool {
+	return !s.Former && r.Phase == Started && r.FansOut() &&
+		!slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
+}
+
+// StartsBy returns until when a run may start.
+func (s *Scheduler) StartsBy(r *Run) time.Duration {
 	from, limit := r.Created, r.Def.StartDeadline
 	switch {
-	case r.Phase >= Started, r.backfill != nil:
+	case r.backfill != nil:
 		return Never
 	case r.Due != 0 && r.Cause != Repaired:
 		from = r.Due + r.shift
@@ -141,6 +156,10 @@ func (s *Scheduler) expire(r *Run) {
 		reason = "no_ping"
 	case r.Phase == Waiting && !s.awaited(r):
 		reason = "unmet"
+	}
+	for _, p := range where(r.Parts, (*Part).waits) {
+		p.State = Ended
+		p.outcome = Skipped
 	}
 	s.reportMissed(r)
 	s.close(r, Skipped, reason)
