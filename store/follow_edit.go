@@ -76,18 +76,22 @@ func isUnfit(x *execution, next *Definition) bool {
 }
 
 // changesSources reports whether an edit would make a chained execution look for values in other jobs than those that
-// it has followed. A job that was renamed is the same.
+// it has followed.
 func (c *transaction) changesSources(x *execution, next *Definition) bool {
-	if len(x.Parents) == 0 || (len(next.Job.Params) == 0 && next.Job.Each.From == "") {
-		return false
-	}
+	takesValues := len(next.Job.Params) > 0 || next.Job.Each.From != ""
+	return len(x.Parents) > 0 && takesValues && c.changesParents(x.def, next)
+}
+
+// changesParents reports whether a definition needs other jobs than the former one. A job that was renamed is the same.
+func (c *transaction) changesParents(former, next *Definition) bool {
 	isNew := func(need orrery.Need) bool {
 		parent := c.jobNamed(need.Job)
-		return !slices.ContainsFunc(x.def.Job.Needs, func(was orrery.Need) bool {
-			return was.Job == need.Job || (parent != nil && HadName(parent.JobState, was.Job))
+		return !slices.ContainsFunc(former.Job.Needs, func(was orrery.Need) bool {
+			renamed := parent != nil && HadName(parent.JobState, was.Job) && c.jobNamed(was.Job) == nil
+			return was.Job == need.Job || renamed
 		})
 	}
-	return len(next.Job.Needs) != len(x.def.Job.Needs) || slices.ContainsFunc(next.Job.Needs, isNew)
+	return len(next.Job.Needs) != len(former.Job.Needs) || slices.ContainsFunc(next.Job.Needs, isNew)
 }
 
 // dropsHandedValue reports whether the current version of a job would not take a value that a chained execution has

@@ -14,11 +14,15 @@ import (
 
 // trackWork updates the undone work of a job for an execution that has just ended. It reports whether that has done any.
 func (c *transaction) trackWork(j *job, x *execution) (settled bool) {
-	switch {
-	case !c.Has(feature.Owed), j.Deleted, isWithdrawn(x.ExecutionRecord):
-	case x.Outcome == uint32(orrery.OutcomeSucceeded):
+	if !c.Has(feature.Owed) || j.Deleted || isWithdrawn(x.ExecutionRecord) {
+		return false
+	}
+	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
 		return c.settleUndone(j, x)
-	case c.followUndone(j, x):
+	}
+	switch former := c.continuedUndone(j, x); {
+	case former != nil:
+		c.followUndone(j, x, former)
 	case isReopened(x.ExecutionRecord): // its work was done or dismissed meanwhile, or a newer run stands for it
 	case isFailure(x.Outcome), x.Missed && x.Outcome == uint32(orrery.OutcomeSkipped), c.isDropped(j, x):
 		c.leaveUndone(j, c.undoneBy(j, x))
@@ -38,6 +42,8 @@ func (c *transaction) isDropped(j *job, x *execution) bool {
 		return hasStarted(x.ExecutionRecord) && x.Backfill == 0
 	case orrery.ReasonDisabled: // a branch of a dated chain can be turned off
 		return x.Subject != 0 || c.isDated(j)
+	case orrery.ReasonEarly, orrery.ReasonOver: // a job owes no date outside its life, and an ephemeral one only one success
+		return x.Subject != 0 && !j.def.Job.Ephemeral
 	case orrery.ReasonRestored: // a booking is held instead
 		return BookingKeyOf(x.ExecutionRecord) == ""
 	}
@@ -119,23 +125,25 @@ func (c *transaction) leaveDatesUndone(j *job, gap *execution, dates []int32) {
 	c.trim(j)
 }
 
-// followUndone moves a record on to the unsuccessful repair, or the second end, of its execution. It reports whether
-// there is such a record.
-func (c *transaction) followUndone(j *job, x *execution) bool {
-	for _, former := range c.undoneNear(j, x) {
-		if !continuesWork(x, former) {
-			continue
+// continuedUndone returns the record of an execution, or of the one that it repairs, or nil.
+func (c *transaction) continuedUndone(j *job, x *execution) *orrerypb.Undone {
+	for _, u := range c.undoneNear(j, x) {
+		if continuesWork(x, u) {
+			return u
 		}
-		u := c.undoneBy(j, x)
-		u.Missed = u.Missed && former.Missed
-		u.SinceNs = former.SinceNs
-		u.Booking = former.Booking
-		u.Values = cmp.Or(u.Values, former.Values)
-		c.removeUndone(j, workOf(former))
-		c.leaveUndone(j, u)
-		return true
 	}
-	return false
+	return nil
+}
+
+// followUndone moves a record on to the unsuccessful repair, or the second end, of its execution.
+func (c *transaction) followUndone(j *job, x *execution, former *orrerypb.Undone) {
+	u := c.undoneBy(j, x)
+	u.Missed = u.Missed && former.Missed
+	u.SinceNs = former.SinceNs
+	u.Booking = former.Booking
+	u.Values = cmp.Or(u.Values, former.Values)
+	c.removeUndone(j, workOf(former))
+	c.leaveUndone(j, u)
 }
 
 // continuesWork reports whether an execution is that of a record, or its repair.

@@ -12,7 +12,7 @@ import (
 
 // keepOwedChains notes the owed work that a job was still to do under its former definition, which may be nil.
 func (c *transaction) keepOwedChains(j *job, former *Definition) {
-	if former == nil || !c.Has(feature.Owed) || former.Job.Disabled || !c.changesParents(j, former) {
+	if former == nil || !c.Has(feature.Owed) || former.Job.Disabled || !c.changesParents(former, j.def) {
 		return
 	}
 	for _, before := range c.mustSucceedBefore(former) {
@@ -27,14 +27,6 @@ func (c *transaction) keepOwedChains(j *job, former *Definition) {
 			}
 		}
 	}
-}
-
-// changesParents reports whether a job needs other jobs than in its former definition. A new name is no other job.
-func (c *transaction) changesParents(j *job, former *Definition) bool {
-	was, is := namesOfNeeds(former.Record.Job.Needs), namesOfNeeds(j.def.Record.Job.Needs)
-	slices.Sort(was)
-	slices.Sort(is)
-	return !slices.Equal(was, is) && !slices.ContainsFunc(was, func(name string) bool { return c.jobNamed(name) == nil })
 }
 
 // mustSucceedBefore returns the jobs whose successes lead to a run of a definition, nearest first.

@@ -114,6 +114,14 @@ func TestAttentionFollowsTheWork(t *testing.T) {
 		"overlap does not drop it unseen": `put a params=c:all overlap=skip
 			run a date=1 p=c:x; run a date=1 p=c:x; =
 			run a date=1 p=c:y; work 1 ok; = a missed day=1 retry=3`,
+		"nor does a job that has not begun, or has expired": `put a params=c:all; put b needs=a starts=1h expires=2h
+			run a date=1; work 1 ok; chain 1 b; =
+			run a date=1 p=c:x; work 3 ok; chain 3 b; = b missed day=1 retry=4
+			at 3h; run a date=1; work 5 ok; chain 5 b; = b missed day=1 retry=4
+			run a date=1 p=c:y; work 7 ok; chain 7 b; = b missed day=1 retry=4, b missed day=1 retry=8
+			retry 4; work 9 ok; = b missed day=1 retry=8`,
+		"an ephemeral job owes only one success": `put a params=c:all; put b needs=a ephemeral; put c needs=b
+			run a date=1 p=c:x; work 1 ok; chain 1 b; work 2 ok; run a date=1 p=c:y; work 3 ok; chain 3 b; =`,
 		"a gap leaves each of its dates": `put a for_date=previous next=1h; at 50h
 			fire a skip=1h..49h/misfire dates=1,2 next=73h; = a missed day=1, a missed day=2
 			run a date=3; work 2 ok; run a date=1 own; work 3 ok; = a missed day=2`,
@@ -153,6 +161,13 @@ func TestAttentionFollowsTheWork(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { scripted(t).tell(t, story) })
 	}
+}
+
+func TestARenamedParentIsTheSameJobAndItsFormerNameAnother(t *testing.T) {
+	s := scripted(t, "put a params=c:all", "put b needs=a", "run a date=1 p=c:x")
+	begins(t, s.rename(t, nil, "a", "z"), "done")
+	s.tell(t, `work 1 ok; chain 1 b; work 2 ok; =
+		put a params=c:all; put b needs=a; run a date=1 p=c:y; put b needs=z; work 3 ok; = b stranded day=1`)
 }
 
 func TestAFailureOfAnEarlierVersionEndsWithAnySuccess(t *testing.T) {

@@ -167,6 +167,8 @@ func (r *reader) wasDropped(x *execution) bool {
 		return len(x.attempts) > 0 && !x.ofBackfill()
 	case orrery.ReasonDisabled:
 		return x.subject != "" || r.isDated(x.job)
+	case orrery.ReasonEarly, orrery.ReasonOver:
+		return x.subject != "" && !x.job.current().def.Ephemeral
 	}
 	return false
 }

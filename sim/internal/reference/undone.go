@@ -78,6 +78,8 @@ func (s *Scheduler) wasDropped(r *Run) bool {
 		return r.backfill == nil && slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
 	case r.Reason == "disabled":
 		return r.subject != "" || s.isDated(r.Job)
+	case r.Reason == "early", r.Reason == "over":
+		return r.subject != "" && !r.Job.Ephemeral
 	}
 	return slices.Contains([]string{"overlap", "queue_full", "replaced", "piled_up"}, r.Reason)
 }
