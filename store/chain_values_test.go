@@ -84,3 +84,25 @@ func TestARestoreKnowsTheRepairOfAForgottenFailure(t *testing.T) {
 	got, _ := r.into("OLD", s)
 	begins(t, got.run("retry 1"), "conflict")
 }
+
+func TestNoDefaultStandsInForAResultThatTheRecordHadNoRoomFor(t *testing.T) {
+	const items = 300
+	s := turnsScript(t, fmt.Sprint("put a shards=", items), "put b needs=a params=rare:0", "put c needs=a params=other:0", "run a")
+	for i := range items {
+		results := map[string]string{"rows": strings.Repeat("x", 2000)}
+		if i == items-2 {
+			results["rare"] = "7"
+		}
+		s.workSlot(1, i, 1, &orrerypb.Result{Succeeded: i != items-1, Results: results})
+	}
+	s.run("retry 1")
+	s.workSlot(2, 0, 1, &orrerypb.Result{Succeeded: true})
+	s.do(t, "chain 2 b", "chain 2 c")
+	for id, want := range map[uint64]string{3: "rare lacks some items", 4: "other=0 by default"} {
+		x := s.wholeExecution(id)
+		def, _ := s.state.InForce(x.JobName)
+		if got := fmt.Sprint(ValuesOf(&def.Job, x)); !strings.Contains(got, want) {
+			t.Errorf("%s has %s, want %s", x.JobName, got, want)
+		}
+	}
+}

@@ -1,10 +1,12 @@
 package store
 
 import (
+	"iter"
 	"maps"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -15,28 +17,60 @@ import (
 // maxPartialBytes bounds those names. It has room for a short name for each item of the longest list.
 const maxPartialBytes = 16 * orrery.MaxItems
 
+// nameSet collects the names of results, up to maxPartialBytes. [jobs.UnknownResults] stands for the rest.
+type nameSet struct {
+	names map[string]bool
+	size  int
+}
+
+func newNameSet(names []string) *nameSet {
+	s := &nameSet{names: map[string]bool{}}
+	s.add(slices.Values(names))
+	return s
+}
+
+func (s *nameSet) add(names iter.Seq[string]) {
+	for _, name := range slices.Sorted(names) {
+		switch {
+		case s.names[name]:
+		case s.size+len(name) > maxPartialBytes:
+			s.names[jobs.UnknownResults] = true
+		default:
+			s.names[name] = true
+			s.size += len(name)
+		}
+	}
+}
+
+func (s *nameSet) sorted() []string { return slices.Sorted(maps.Keys(s.names)) }
+
+// noteCutResults keeps the names of results for whose values the record of an execution has no room.
+func (c *transaction) noteCutResults(x *execution, results map[string]string) {
+	if c.Has(feature.CurrentValues) {
+		names := newNameSet(x.Partial)
+		names.add(maps.Keys(results))
+		x.Partial = names.sorted()
+	}
+}
+
 // partialResults returns the names of the results of a closed execution that may lack an item or a member, sorted.
 func partialResults(x *orrerypb.ExecutionRecord, results map[string]string, leftOut []string) []string {
-	if x.Marked || len(leftOut) == 0 {
-		return x.Partial
+	if x.Marked {
+		return slices.Clone(x.Partial)
 	}
-	names, byKey := map[string]string{}, resultsByKey(x)
-	maps.Copy(names, results)
-	size := 0
+	if len(leftOut) == 0 {
+		return nil
+	}
+	names, byKey := newNameSet(nil), resultsByKey(x)
+	names.add(maps.Keys(results))
+	names.add(slices.Values(x.Partial))
 	for _, key := range leftOut {
-		own := byKey[key].Plain
-		for name := range own {
-			if _, known := names[name]; !known {
-				size += len(name)
-			}
-		}
-		if len(own) == 0 || size > maxPartialBytes {
-			names[jobs.UnknownResults] = ""
-		} else {
-			maps.Copy(names, own)
+		names.add(maps.Keys(byKey[key].Plain))
+		if len(byKey[key].Plain)+len(x.Partial) == 0 { // an earlier version has cut them
+			names.names[jobs.UnknownResults] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	return names.sorted()
 }
 
 // markPartial notes what the results lack that a repair, marked as done, takes over. The given ones are whole.

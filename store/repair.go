@@ -155,6 +155,7 @@ func (c *transaction) newRepair(old *execution) *execution {
 	x.Members = old.Members
 	x.ByMember = old.ByMember
 	x.Carried = old.Carried
+	x.Partial = old.Partial
 	x.Outputs = old.Outputs
 	x.Rerun = old.Rerun
 	x.ByIndex = old.ByIndex

@@ -10,7 +10,11 @@ func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 	slot := c.slot(x, i)
 	again := c.shouldRetry(x, slot, how)
 	if x.Progress != nil {
+		results := lastAttempt(slot).Result.GetResults()
 		bound(x.Progress, slot, !again)
+		if slot.ResultsCut {
+			c.noteCutResults(x, results)
+		}
 	}
 	if again {
 		c.backOff(x, i)
