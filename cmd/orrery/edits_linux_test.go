@@ -32,6 +32,15 @@ func TestAnEditDropsNoHandedValueUnsaid_long(t *testing.T) {
 	s.do("job retry broken", "the retry runs without f=A")
 }
 
+func TestARetryOfItemsNamesAnEditedDefault_long(t *testing.T) {
+	s := newSession(t)
+	const job = `{name: bill, each: {n: [a, b]}, params: {rate: {default: RATE}}, command: 'test $n$rate != b1'}`
+	s.apply(strings.ReplaceAll(job, "RATE", "1"))
+	s.pipe("", "job run bill --wait", exitFailed)
+	s.apply(strings.ReplaceAll(job, "RATE", "2"))
+	s.do("job retry bill", "the new default of rate")
+}
+
 func TestUndoneWorkIsCountedBeforeItIsLost_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`{name: bill, params: {who: {}}, command: "false"}`)

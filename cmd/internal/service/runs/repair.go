@@ -207,7 +207,7 @@ func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done 
 		)
 	}
 	if !r.Done && record.GetRepairs() != 0 {
-		warnOfDroppedValues(c, record)
+		warnOfEditedValues(c, record)
 	}
 	return api.FromExecution(record), done, nil
 }

@@ -47,9 +47,8 @@ func countSucceeded(x *orrerypb.ExecutionRecord) int {
 	return n
 }
 
-// warnOfDroppedValues names the values of a repaired execution that its retry lacks after an edit. A value that the
-// retry has under a new name is not dropped.
-func warnOfDroppedValues(c *gateway.Client, retry *orrerypb.ExecutionRecord) {
+// warnOfEditedValues says how an edit has made the values of a retry differ from those of the execution that it repairs.
+func warnOfEditedValues(c *gateway.Client, retry *orrerypb.ExecutionRecord) {
 	old, err := c.PeekExecution(retry.GetRepairs())
 	if err != nil || old.GetJobVersion() == retry.GetJobVersion() {
 		return
@@ -59,11 +58,36 @@ func warnOfDroppedValues(c *gateway.Client, retry *orrerypb.ExecutionRecord) {
 	if err != nil {
 		return
 	}
-	isWritten := func(v *orrerypb.Value) bool { return v.Source != string(orrery.SourceDefault) }
+	if dropped := droppedValues(before, after); dropped != nil {
+		c.Warn("", fmt.Sprintf(
+			"The job was edited since execution %d, so the retry runs without %s. If it needs that, cancel it, and retry or run the job with -p.",
+			old.GetId(), strings.Join(dropped, ", ")))
+	}
+	if edited := editedDefaults(before, after); edited != nil && countSucceeded(old) > 0 {
+		c.Warn("", fmt.Sprintf(
+			"The retry has the new default of %s. The items or members that have succeeded with the former one do not run again. To run all, use orrery job run.",
+			strings.Join(edited, ", ")))
+	}
+}
+
+func isWritten(v *orrerypb.Value) bool { return v.Source != string(orrery.SourceDefault) }
+
+// editedDefaults names the parameters that have their default both times, and another value.
+func editedDefaults(before, after []*orrerypb.Value) (names []string) {
+	for _, was := range before {
+		isEdited := func(v *orrerypb.Value) bool { return v.Name == was.Name && !isWritten(v) && v.Value != was.Value }
+		if !isWritten(was) && slices.ContainsFunc(after, isEdited) {
+			names = append(names, was.Name)
+		}
+	}
+	return names
+}
+
+// droppedValues describes the written values that are gone. One that has a new name is not.
+func droppedValues(before, after []*orrerypb.Value) (dropped []string) {
 	isNew := func(v *orrerypb.Value) bool {
 		return !slices.ContainsFunc(before, func(was *orrerypb.Value) bool { return was.Name == v.Name })
 	}
-	var dropped []string
 	for _, was := range before {
 		isKept := slices.ContainsFunc(after, func(v *orrerypb.Value) bool {
 			return (v.Name == was.Name && isWritten(v)) || (isNew(v) && !was.Secret && v.Value == was.Value)
@@ -76,9 +100,5 @@ func warnOfDroppedValues(c *gateway.Client, retry *orrerypb.ExecutionRecord) {
 			dropped = append(dropped, was.Name+"="+check.Shorten(was.Value))
 		}
 	}
-	if dropped != nil {
-		c.Warn("", fmt.Sprintf(
-			"The job was edited since execution %d, so the retry runs without %s. If it needs that, cancel it, and retry or run the job with -p.",
-			old.GetId(), strings.Join(dropped, ", ")))
-	}
+	return dropped
 }
