@@ -77,7 +77,7 @@ func neededParents(job *orrery.Job, x *orrerypb.ExecutionRecord) (parents []orre
 			parents = append(parents, wire.ToParent(p))
 		}
 	}
-	return parents
+	return jobs.ParentsFor(job, parents)
 }
 
 // shownValues returns the values of an execution for clients. If they cannot be computed, because

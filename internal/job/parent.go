@@ -38,6 +38,8 @@ type Parent struct {
 	Exact   bool
 	Several bool     // Stdout is a JSON object by item or member
 	Partial []string // the results that may lack an item or a member; see UnknownResults
+
+	mixesOutput bool // for a job with earlier rules; see [ParentsFor]
 }
 
 // outputResult is the name of the result with a parent's output.
@@ -103,8 +105,8 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 	if sealed := p.Sealed[path]; sealed != nil {
 		return Value{Sealed: sealed}, true, nil
 	}
-	output := p.Output
-	if (p.Exact || path != outputResult) && (len(p.Stdout) > 0 || p.NoStdout) {
+	output, mixed := p.Output, path == outputResult && (!p.Exact || p.mixesOutput)
+	if !mixed && (len(p.Stdout) > 0 || p.NoStdout) {
 		output = p.Stdout
 	}
 	all := map[string]string{
@@ -113,9 +115,12 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 		outputResult: OutputText(output),
 	}
 	maps.Copy(all, p.Results)
-	v.Text, found = valueAt(all, path)
 	name := resultOf(all, path)
 	_, written := p.Results[name]
+	if name == outputResult && !written {
+		path = p.withOnlyKey(all[name], path)
+	}
+	v.Text, found = valueAt(all, path)
 	unreadable := !found && !json.Valid([]byte(all[name]))
 	switch {
 	case written &&
@@ -126,9 +131,9 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 		err = fmt.Errorf("lacks %d items, as the results of all may total at most %d bytes; let the items store their results elsewhere", p.ItemsLeftOut, MaxValueBytes)
 	case written, name != outputResult:
 		err = p.checkPartial(path, found)
+	case mixed:
 	case p.Exact:
 		err = p.checkOutput(all[name], path)
-	case path == outputResult:
 	case strings.Contains(v.Text, option.Redacted):
 		err = errMaskedOutput
 	case unreadable && p.Cut && p.Outcome == execution.OutcomeSucceeded:

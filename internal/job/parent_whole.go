@@ -61,6 +61,19 @@ func (p Parent) checkPartial(path string, found bool) error {
 	return nil
 }
 
+// withOnlyKey completes a path into the output of a run that had one item or member, unless it names that.
+func (p Parent) withOnlyKey(output, path string) string {
+	rest, isPart := strings.CutPrefix(path, outputResult+".")
+	if !isPart || !p.Several || p.Cut {
+		return path
+	}
+	byKey := elementsOf([]byte(output))
+	if _, found := valueAt(byKey, rest); found || len(byKey) != 1 {
+		return path
+	}
+	return outputResult + "." + slices.Collect(maps.Keys(byKey))[0] + "." + rest
+}
+
 // checkOutput returns an error unless a path into the output leads to what was written there, or nothing was.
 func (p Parent) checkOutput(output, path string) error {
 	text, found := valueAt(map[string]string{outputResult: output}, path)

@@ -8,7 +8,8 @@ import (
 
 func TestADefaultAppliesOnlyIfNobodyWroteTheValue(t *testing.T) {
 	byMember := Parent{Results: map[string]string{"port": `{"a":"80"}`}, Partial: []string{"port", "zone"}}
-	outputs := Parent{Stdout: []byte(`{"a":"{\"id\":7}"}`), Several: true}
+	outputs := Parent{Stdout: []byte(`{"a":"{\"id\":7}","b":""}`), Several: true}
+	single := Parent{Stdout: []byte(`{"a":"{\"id\":7}"}`), Several: true}
 	for name, c := range map[string]struct {
 		parent     Parent
 		from, want string
@@ -27,6 +28,8 @@ func TestADefaultAppliesOnlyIfNobodyWroteTheValue(t *testing.T) {
 		"a mask beside the path":           {Parent{Output: []byte(`{"pin":"[redacted]"}`)}, "output.id", "by default"},
 		"a path into one output":           {outputs, "output.a.id", "v=7 from"},
 		"a path without its item":          {outputs, "output.id", "names no item"},
+		"a path without its only item":     {single, "output.id", "v=7 from"},
+		"a path that this item lacks":      {single, "output.other", "by default"},
 	} {
 		c.parent.Job = "p"
 		c.parent.Exact = true

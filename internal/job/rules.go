@@ -37,6 +37,14 @@ func RuleChanges(j Job, rules schedule.Rules) []RuleChange {
 			"slash: allow",
 		})
 	}
+	for _, key := range keysTakingOutput(j) {
+		all = append(all, RuleChange{
+			key,
+			schedule.Rules8,
+			"output is only stdout, is an object if it is from items or several members, and fails the run unless it is whole",
+			"",
+		})
+	}
 	if len(j.Uses) > 0 && j.Schedule != "" && j.Schedule != "@manually" &&
 		j.StartDeadline == 0 && j.ResourceQueue == 0 {
 		all = append(all, RuleChange{
@@ -94,6 +102,32 @@ func FirstMove(a, b Job, cfg ClusterConfig, now time.Time) (before, after schedu
 	}
 	from, to := first.Next(at.Add(-1)), second.Next(at.Add(-1))
 	return schedule.DateOf(from, first.Zone()), schedule.DateOf(to, first.Zone()), !from.IsZero() && !to.IsZero()
+}
+
+// keysTakingOutput returns the keys of a job that take all the output of a job that it needs.
+func keysTakingOutput(j Job) (keys []string) {
+	takesOutput := func(from string) bool {
+		_, path := inJobs(from, j.neededJobs())
+		return len(j.Needs) > 0 && path == outputResult
+	}
+	for _, name := range j.Params.Names() {
+		if takesOutput(j.Params[name].path(name)) {
+			keys = append(keys, "params."+name)
+		}
+	}
+	if j.listIsResult() && takesOutput(j.Each.From) {
+		keys = append(keys, "each."+j.Each.Name)
+	}
+	return keys
+}
+
+// ParentsFor returns parents as a job sees them, and may modify its argument. Before rules 8, their result output is
+// both streams of all their items or members, as far as they were kept.
+func ParentsFor(j *Job, parents []Parent) []Parent {
+	for i := range parents {
+		parents[i].mixesOutput = schedule.OrCurrent(j.Rules) < schedule.Rules8
+	}
+	return parents
 }
 
 // Slash says whether the value of a parameter may have a / in the middle of a URL's path, where it
