@@ -127,9 +127,13 @@ func (in *inspection) brokenLink(j *orrerypb.JobState) (broken *orrerypb.Executi
 func (in *inspection) addLeftBehind(j *orrerypb.JobState, u *orrerypb.Undone) *orrerypb.Concern {
 	c := in.add(j, attention.Stranded, u.SinceNs, u.AtNs)
 	c.Undone = ifElse(in.sees(u.Scope), u, outlineOf(u))
-	if broken := loadExecution(in.t, u.Behind); isFailure(broken.GetOutcome()) && broken.RepairedBy == 0 {
+	broken := loadExecution(in.t, u.Behind)
+	if !isFailure(broken.GetOutcome()) || broken.RepairedBy != 0 {
+		return c
+	}
+	if culprit := loadJob(in.t, broken.Uid); !culprit.Deleted {
 		c.Join = len(broken.Parents) > 0
-		in.blame(c, loadJob(in.t, broken.Uid), broken)
+		in.blame(c, culprit, broken)
 	}
 	return c
 }

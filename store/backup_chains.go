@@ -8,9 +8,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Runs that began after a backup leave the history, unless work still depends on them. A booking that has failed needs
-// its run, which knows the items that have succeeded. A chain that was under way needs its tree. The restore repeats
-// their ends, as it does those of the backup's own executions.
+// Runs that began after a backup leave the history, unless work still depends on them. A failed booking, or other owed
+// work, needs its run, which knows the items that have succeeded. A chain that was under way, or has stopped, needs its
+// tree. The restore repeats their ends, as it does those of the backup's own executions.
 
 // replayChains repeats the chains that began after the backup and are not finished. A lone run is a chain too.
 func (c backupTransaction) replayChains() {

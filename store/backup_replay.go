@@ -24,10 +24,8 @@ func (r *restorer) gatherEvidence() *restore.Evidence {
 	if !r.plan.Own {
 		return evidence
 	}
-	for root, tree := range r.as.Work.trees {
-		if tree.isOpen {
-			restore.Follow(evidence, root)
-		}
+	for _, root := range r.as.Work.unfinishedRoots() {
+		restore.Follow(evidence, root)
 	}
 	for _, row := range r.as.Work.archive.Rows() { // an earlier restore may have taken them out of the history
 		evidence.Add(row)

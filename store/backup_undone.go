@@ -15,6 +15,7 @@ import (
 // undoneWork is what a job of the replaced state has left undone.
 type undoneWork struct {
 	records   []*orrerypb.Undone
+	roots     []uint64 // of the chains in which owed work can still be repaired
 	dropped   uint64
 	droppedAt int64
 	late      bool
@@ -26,7 +27,31 @@ func undoneWorkOf(t *tx, j *orrerypb.JobState) *undoneWork {
 	if !j.UndoneKnown {
 		return nil
 	}
-	return &undoneWork{allUndone(t, j), j.UndoneDropped, j.UndoneDroppedNs, j.Late != nil, j.Trouble}
+	w := &undoneWork{
+		records: allUndone(t, j), dropped: j.UndoneDropped, droppedAt: j.UndoneDroppedNs,
+		late: j.Late != nil, trouble: j.Trouble,
+	}
+	for _, u := range w.records {
+		if x := loadExecution(t, u.Execution); x != nil && u.Owed && x.SkippedToNs == 0 {
+			w.roots = append(w.roots, x.Root)
+		}
+	}
+	return w
+}
+
+// unfinishedRoots returns the roots of the chains that are under way, or have left owed work undone, in any order.
+func (w Work) unfinishedRoots() (roots []uint64) {
+	for root, tree := range w.trees {
+		if tree.isOpen {
+			roots = append(roots, root)
+		}
+	}
+	for _, j := range w.jobs {
+		if j.undone != nil {
+			roots = append(roots, j.undone.roots...)
+		}
+	}
+	return roots
 }
 
 // keepUndone replaces the undone work of the backup's jobs with that of its own cluster.

@@ -141,7 +141,7 @@ func (c *transaction) followUndone(j *job, x *execution, former *orrerypb.Undone
 	u.Missed = u.Missed && former.Missed
 	u.SinceNs = former.SinceNs
 	u.Booking = former.Booking
-	u.Values = cmp.Or(u.Values, former.Values)
+	u.Values = cmp.Or(former.Values, u.Values) // they name the work, whatever the repair was given
 	c.removeUndone(j, workOf(former))
 	c.leaveUndone(j, u)
 }

@@ -144,6 +144,8 @@ func TestAttentionFollowsTheWork(t *testing.T) {
 		"an edit of needs does not lose it": `put a for_date=previous; put b needs=a; put c needs=b
 			run a date=1; work 1 ok; chain 1 b; run a date=2; put c needs=a; =
 			work 2 ok; work 3 ok; chain 3 b; chain 3 c; work 4 ok; work 5 ok; = c stranded day=1`,
+		"the run of a deleted job is no cure": `put a params=c:all; put b needs=a; put c needs=b
+			run a date=1 p=c:x; work 1 ok; chain 1 b; work 2 fail; put c needs=a; delete b; = c stranded day=1`,
 		"a waiter that was replaced has missed no member": `put a; put b waits=a next=1s
 			fire b fires=1s date=1 next=2s; fire b fires=2s date=1 next=3s; =`,
 		"work without a run is dismissed by the execution before it": `put a params=c:all; put x; put b needs=a
@@ -203,7 +205,22 @@ func TestARestoreNeitherDoesWorkNorUndoesIt(t *testing.T) {
 	r := backUp(t, s)
 	s.tell(t, "run a date=1; work 3 ok; dismiss a; run a date=3; work 4 fail")
 	own, _ := r.into("OLD", s)
-	own.tell(t, "= a failed day=3")
+	own.tell(t, "= a failed day=3 retry=4")
 	rebuilt, _ := r.into("NEW", scripted(t))
 	rebuilt.tell(t, "= a failed day=1 retry=1, a failed day=2 retry=2")
+}
+
+func TestARestoreKeepsAChainThatHasStoppedAtOwedWork(t *testing.T) {
+	s := scripted(t, "put a params=c:all", "put b needs=a", "put c needs=b")
+	r := backUp(t, s)
+	const listed = "= b failed day=1 retry=2, c stranded day=1 retry=2"
+	s.tell(t, "run a date=1 p=c:x; work 1 ok; chain 1 b; work 2 fail;"+listed)
+	own, _ := r.into("OLD", s)
+	own.tell(t, listed)
+	if rows := own.state.Outbox(10); len(rows) > 0 {
+		t.Errorf("the restore runs a job again: %v", rows)
+	}
+	own.tell(t, "retry 2")
+	repair := own.wholeExecution(2).RepairedBy
+	own.tell(t, fmt.Sprintf("work %d ok; chain %[1]d c; work %d ok; =", repair, repair+1))
 }
