@@ -55,7 +55,9 @@ func (c *transaction) dismiss(command *orrerypb.Dismiss) *orrerypb.Answer {
 	}
 	d := c.dismissalOf(j, command)
 	if len(d.undone)+len(d.bookings) == 0 && !d.late && !d.dropped {
-		return apply.Refuse(orrery.Conflict, "job %q has no such undone work; it may be done or dismissed already", j.Name)
+		return apply.Refuse(orrery.Conflict,
+			"job %q has no such undone work; it may be done or dismissed already. If it is stranded, dismiss the job that has failed",
+			j.Name)
 	}
 	c.adoptFormer(j)
 	for _, u := range d.undone {

@@ -41,6 +41,25 @@ func TestARetryOfItemsNamesAnEditedDefault_long(t *testing.T) {
 	s.do("job retry bill", "the new default of rate")
 }
 
+func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
+	s := newSession(t)
+	const jobs = `
+- {name: count, params: {who: {}}, command: "echo rows=12 >> $ORRERY_RESULTS"}
+- {name: load, needs: [{job: count}], params: {who: {}, rows: {default: 0}}, command: "echo draft=1 >> $ORRERY_RESULTS; false"}
+- {name: send, needs: [{job: load}], params: {NAME: {default: all}, sum: {default: 0}}, command: "true"}
+- {name: parts, schedule: "@manually", each: {n: [a, b]}, command: "test $n = a && echo amount=1 >> $ORRERY_RESULTS"}
+- {name: total, needs: [{job: parts}], params: {amount: {}}, command: "true"}`
+	s.apply(strings.ReplaceAll(jobs, "NAME", "who"))
+	s.do("job run count -p who=acme")
+	failed := s.latest("load", "failed")
+	s.apply(strings.ReplaceAll(jobs, "NAME", "customer"), "params.who: is removed while load has a run to retry")
+	s.do("job run load -p who=acme", "does the work of execution "+failed+", but lacks what its chain gave to that: rows=12")
+	s.do("execution done "+failed, "the unsuccessful attempt has written for draft", "gets its default for customer and sum")
+
+	s.do("job run parts")
+	s.do("execution done "+s.latest("parts", "failed"), "get amount with nothing for b")
+}
+
 func TestUndoneWorkIsCountedBeforeItIsLost_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`{name: bill, params: {who: {}}, command: "false"}`)

@@ -118,35 +118,39 @@ func (e *existingJob) addUndone(ch *api.Change, scope string) {
 	}
 }
 
-// chainWarnings names the parameters that an update removes while a chain is on its way to the job.
+// chainWarnings names the parameters that an update removes while a chain is on its way to the job, or has stopped.
 func (l *List) chainWarnings(before, after orrery.Job) (warnings []string) {
 	for _, name := range slices.Sorted(maps.Keys(before.Params)) {
 		if _, kept := after.Params[name]; kept {
 			continue
 		}
-		if busy := l.busyBefore(l.existing[after.Name], map[string]bool{}); busy != "" {
+		if busy := l.busyBefore(l.existing[after.Name], map[string]bool{}); busy != nil {
+			has := "an open run"
+			if busy.open == 0 {
+				has = "a run to retry"
+			}
 			warnings = append(warnings, fmt.Sprintf(
-				"params.%s: is removed while %s has an open run; the run that follows it will not get its value for %[1]s",
-				name, busy))
+				"params.%s: is removed while %s has %s; the run that follows it will not get its value for %[1]s",
+				name, busy.name, has))
 		}
 	}
 	return warnings
 }
 
-// busyBefore returns a job with an open run that e needs, directly or not, or "".
-func (l *List) busyBefore(e *existingJob, seen map[string]bool) string {
+// busyBefore returns a job with an open run or undone work that e needs, directly or not, or nil.
+func (l *List) busyBefore(e *existingJob, seen map[string]bool) *existingJob {
 	for _, name := range e.needs[:len(e.needs)-int(e.waits)] {
 		parent := l.existing[name]
 		if parent == nil || seen[name] {
 			continue
 		}
 		seen[name] = true
-		if parent.open > 0 {
-			return name
+		if parent.open > 0 || parent.undone > 0 {
+			return parent
 		}
-		if busy := l.busyBefore(parent, seen); busy != "" {
+		if busy := l.busyBefore(parent, seen); busy != nil {
 			return busy
 		}
 	}
-	return ""
+	return nil
 }

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,7 +54,7 @@ func MarkDone(
 const maxMismatches = 6
 
 // prepareResults seals the results of a repair that the jobs after it declare secret. It returns a warning for each of
-// those jobs that the caller can see, and that the results do not fit.
+// those jobs that the caller can see, and that the results do not fit, after one about results that are unfinished.
 func prepareResults(
 	c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair,
 ) (mismatches []string, err error) {
@@ -99,9 +100,13 @@ func prepareResults(
 		if !follows || next.GetState().GetDisabled() {
 			continue
 		}
-		if text := describeMismatch(child, parent, wire.ToGiven(store.RootValues(&job, old))); text != "" {
+		root := wire.ToGiven(store.RootValues(&job, old))
+		if text := cmp.Or(describeMismatch(child, parent, root), describeDefaults(child, parent, root)); text != "" {
 			mismatches = append(mismatches, text)
 		}
+	}
+	if text := describeTakenOver(old, r.Results); text != "" && len(view.GetDependents()) > 0 {
+		mismatches = slices.Insert(mismatches, 0, text)
 	}
 	r.Results, r.Sealed, err = c.SealResults(r.Results, secret)
 	return mismatches, err

@@ -39,9 +39,16 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	if invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || r.Strict) {
 		run.Values, invalid = seal(c, params, r.Values)
 	}
+	var stopped []*orrerypb.Undone
+	if len(params) > 0 && len(before.GetRecord().GetJob().GetNeeds()) > 0 {
+		stopped = undoneInChains(c, r.Job) // afterwards, the run may have ended one
+	}
 	done, err = c.Unless(invalid).Run(run)
 	if before == nil {
 		before = done.ViewOf(orrery.Job{Name: r.Job})
+	}
+	if err == nil && stopped != nil {
+		warnOfLostResults(c, stopped, done.GetExecution())
 	}
 	return done, before, err
 }
