@@ -56,8 +56,12 @@ func TestServicesGetLateAndItsRecovery(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			url, got := listen(t, nil)
-			h := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, lateState().ask)
+			now := lateState()
+			h := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, now.ask)
 			for i, n := range []*orrerypb.Notification{late(7), recovered(8, orrery.NewsLate)} {
+				if n.Recovers != 0 {
+					now.jobs["backup"].state = &orrerypb.JobState{}
+				}
 				if done := h.notify(n); done.Err != "" || len(got()) != i+1 {
 					t.Fatalf("%+v, received %v", done, got())
 				}

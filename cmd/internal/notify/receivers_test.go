@@ -592,6 +592,44 @@ func TestLateAlertIsResolved(t *testing.T) {
 	}
 }
 
+// A recovery waits for a minute, and a new leader sends it again. The job may have failed again by then.
+func TestGoodNewsIsNotTheLastWordAboutAJobWithProblems(t *testing.T) {
+	always := owned("")
+	always.Notify.On = orrery.NotifyAlways
+	for name, c := range map[string]struct {
+		job  orrery.Job
+		now  orrery.News
+		n    *orrerypb.Notification
+		want string
+	}{
+		"it has recovered":           {owned(""), 0, recovered(7, orrery.NewsFailure), "/pd /slack"},
+		"it has failed again":        {owned(""), orrery.NewsFailure, recovered(7, orrery.NewsFailure), ""},
+		"no recovery would follow":   {owned(""), orrery.NewsSlow, recovered(7, orrery.NewsFailure), "/pd /slack"},
+		"other work of it succeeded": {always, orrery.NewsFailure, end(7, orrery.OutcomeSucceeded), "/slack"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			url, got := listen(t, nil)
+			hooks := Hooks{Services: services(t, "pagerduty "+url+"/pd KEY", "slack "+url+"/slack")}
+			h := open(t, hooks, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+				response, err := state(c.job)(ctx, r)
+				for _, job := range response.GetJobs() {
+					job.State = &orrerypb.JobState{Trouble: uint32(c.now)}
+				}
+				return response, err
+			})
+			done := h.notify(c.n)
+			var paths []string
+			for _, request := range got() {
+				paths = append(paths, request.path)
+			}
+			slices.Sort(paths)
+			if done.Err != "" || strings.Join(paths, " ") != c.want {
+				t.Errorf("%+v, received %v; want %q", done, got(), c.want)
+			}
+		})
+	}
+}
+
 // For a job with notify.when, services that monitor executions get everything, and others only the
 // selected events.
 func TestAudienceOfJobWithNotifyWhen(t *testing.T) {

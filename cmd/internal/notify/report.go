@@ -38,6 +38,9 @@ type report struct {
 	owner       string      // owner_email of its job; "": none, or the job is gone
 	always      bool        // the job reports everything
 	memberCount string      // how many members share the outcome; "": only one
+
+	job      orrery.Job  // as it is now, with its defaults
+	problems orrery.News // that the job has now
 }
 
 // where returns " on " and the member or members, or "" if they are unknown.
@@ -72,6 +75,10 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 		Notice: notice, id: n.GetId(), uid: n.GetUid(), at: wire.Time(n.GetAtNs()),
 		event: eventOf(n), recovers: orrery.News(n.GetRecovers()),
 		owner: job.OwnerEmail, always: job.Notify.On == orrery.NotifyAlways,
+	}
+	if state := view.GetState(); state != nil {
+		r.job = job.WithDefaults(orrery.ClusterConfig{})
+		r.problems = store.TroubleOf(state)
 	}
 	r.suffix = keySuffix(n)
 	r.member = r.NodeName
@@ -187,6 +194,16 @@ func (r *report) isProblemOrRecovery() bool { return r.event != 0 || r.always }
 
 // isProblem reports whether something went wrong.
 func (r *report) isProblem() bool { return r.event&problems != 0 }
+
+// precedesRecovery reports whether a report is good news about a job that has problems now, and whose recovery from
+// them will be reported. Such news must not be a receiver's last word.
+func (r *report) precedesRecovery(wants orrery.ClusterNotify) bool {
+	if r.isProblem() || r.problems == 0 {
+		return false
+	}
+	_, members := r.job.Receivers(wants, orrery.Occasion{Ended: orrery.OutcomeSucceeded, Recovers: r.problems})
+	return members == orrery.AudienceAll
+}
 
 // cause returns the key by which executions are combined in one message.
 func (r *report) cause() string {

@@ -62,6 +62,7 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 	if err != nil {
 		return nil, err
 	}
+	wants := scope.Notifies(hooks.Wants())
 	hooks.Services = hooks.servicesOf(scope)
 	var r *report
 	if hooks.hasMailOrServices() {
@@ -86,12 +87,19 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 	if r == nil {
 		return all, nil
 	}
+	outdated := r.precedesRecovery(wants)
+	if outdated { // a recovery that was delayed or is repeated is only a success by now
+		r.event = 0
+	}
 	mail := hooks.Mail
 	if mail.Host != "" && r.owner != "" && !before && audience <= orrery.AudienceRegular &&
 		(!mail.OnlyFailure || r.isProblemOrRecovery()) {
 		all = append(all, target{"mail", func(ctx context.Context) error { return s.mail(ctx, mail, r, hooks.Link) }})
 	}
 	for _, service := range hooks.Services {
+		if outdated && service.kind.alerts { // it would resolve the alert
+			continue
+		}
 		if service.kind.pings || (!before && audience == orrery.AudienceAll && r.isProblemOrRecovery()) {
 			all = append(all, target{
 				service.Name + " " + service.url + " " + service.key,
