@@ -89,6 +89,15 @@ func TestOwedWorkHasItsOwnRows_long(t *testing.T) {
 		inspect(b, "owed-retry-all")
 		b.Press("Retry")
 		b.Says("All is well.")
+	}}, {"work that is dismissed meanwhile is not retried", func(m *member, _ *browsertest.Tab) {
+		bill(m, "stark", "wayne")
+		b := openNow(m, "wayne")
+		b.Press("Retry all 2…")
+		matches(b, "dialog", "stark")
+		m.ask("POST", "v1/jobs/invoice/dismiss", "{}")
+		b.Press("Retry")
+		b.Says("0 executions retried. 2 refused.")
+		inspect(b, "owed-retry-late")
 	}}, {"many are folded, and dismissed together", func(m *member, b *browsertest.Tab) {
 		bill(m, "a", "b", "c", "d", "e", "f", "g", "globex")
 		visit(b, "jobs")

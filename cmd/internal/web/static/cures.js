@@ -12,7 +12,7 @@ import {undoable} from "./parts.js";
  * @param {import("../api").Attention} a
  * @returns {Promise<boolean>} false if the user declined
  */
-export async function dismiss({job, kind, cause, date, execution: shown, behind}) {
+export async function dismiss({job, kind, cause, date, execution: shown, behind, bookings = 0}) {
   const execution = kind === "late" ? undefined : shown ?? behind; // a date is late, whichever run shows that
   const one = Boolean(execution || date);
   const note = h("input", { autocomplete: "off", autofocus: true, placeholder: "Why it is no longer needed" });
@@ -25,6 +25,7 @@ export async function dismiss({job, kind, cause, date, execution: shown, behind}
   const done = await ask(`Dismiss ${what} of ${job}?`,
     [
       h("p", null, h("b", null, sentence(cause))),
+      one && bookings > 1 && h("p", null, "That is only the latest of these bookings. The page of the job lists them."),
       h("p", null, "The work stays undone, and is no longer listed. No job follows it. The audit log names you."),
       h("div", { class: "fields" }, labelled("Note", note)),
       one && h("fieldset", { "aria-label": "Options" }, choice(all, `Also all other undone work of ${job}`)),

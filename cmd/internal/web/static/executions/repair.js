@@ -1,6 +1,6 @@
 // Repairing an execution: running it again within its chain, or marking it as done.
 
-import {request} from "../api.js";
+import {get, request} from "../api.js";
 import {confirm, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {ask} from "../form.js";
@@ -10,6 +10,7 @@ import {plural} from "../time.js";
 import {warnings} from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
+/** @typedef {import("../../api").Attention} Attention */
 
 /**
  * repair sends the request, and opens the execution that it makes. With stay, or if the user has left the page,
@@ -58,17 +59,20 @@ export function retry(parts, o = {}) {
  * retryAll asks, and retries executions in their order. One that is refused does not keep the others from it.
  * @param {readonly number[]} ids
  * @param {import("../dom.js").Child} [which] describes them
+ * @param {() => Promise<number[]>} [undone] those that still need it, once the user has agreed
  * @returns {Promise<boolean>} false if the user declined
  */
-export async function retryAll(ids, which) {
+export async function retryAll(ids, which, undone) {
   if (!(await confirm(`Retry ${plural(ids.length, "execution")}?`,
         [h("p", null, "They run again with the same parameters and dates, and their chains continue."), which],
         "Retry"))) {
     return false;
   }
   const refusals = [];
+  const still = await undone?.() ?? ids;
   for (const id of ids) {
     try {
+      if (!still.includes(id)) throw new Error("its work is done, under way or dismissed by now");
       await request("POST", `v1/executions/${id}/retry`);
     } catch (error) {
       refusals.push(`${id}: ${/** @type {Error} */ (error).message}`);
@@ -84,12 +88,24 @@ export async function retryAll(ids, which) {
 }
 
 /**
- * retryEntries is retryAll for the cures of some entries, oldest first.
- * @param {readonly import("../../api").Attention[]} all
+ * curedBy returns the executions whose retries cure some entries, oldest first.
+ * @param {readonly Attention[]} all
  */
-export const retryEntries = (all) => retryAll(all.map((a) => Number(a.cure.execution)).sort((a, b) => a - b),
-  all.map(({cure, cause}) => h("p", null, h("b", null, `${cure.job} ${cure.execution}`), `: ${cause}`,
-            cure.advice && `; ${cure.advice}`)));
+const curedBy = (all) =>
+  all.filter(({ cure }) => cure.action === "retry").map(({ cure }) => Number(cure.execution)).sort((a, b) => a - b);
+
+/**
+ * retryEntries is retryAll for the cures of some entries. It leaves out those that have ended while it asked.
+ * @param {readonly Attention[]} all
+ */
+export function retryEntries(all) {
+  const jobs = [...new Set(all.map((a) => a.job))];
+  const undone = async () => curedBy((await Promise.all(jobs.map((job) => get("v1/attention", { job })))).flat());
+  const which = all.map(
+    ({ cure, cause }) =>
+      h("p", null, h("b", null, `${cure.job} ${cure.execution}`), `: ${cause}`, cure.advice && `; ${cure.advice}`));
+  return retryAll(curedBy(all), which, undone);
+}
 
 /**
  * markDone asks for results, and records a success without running anything.
