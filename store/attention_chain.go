@@ -71,21 +71,23 @@ func (q query) hasMadeUp(j *orrerypb.JobState, broken *orrerypb.ExecutionRecord)
 	return has || (!sawAny && !broken.Owed) // the job keeps no history
 }
 
-// strandedBehind adds the jobs that the failures of a job keep from running in their chains, each with the latest.
+// strandedBehind adds the jobs that the failures of a job keep from running in their chains: for each piece of
+// owed work, and for the latest of the failed bookings and of the other runs.
 func (in *inspection) strandedBehind(uid uint64) {
 	lazy := &lazyJob{q: in.query, uid: uid}
 	if _, has := records.FirstID(in.t, records.Edges.Of(lazy.name())); !has || in.s.jobIndex.disabled.Contains(uid) {
 		return
 	}
 	culprit, added := lazy.brief().State, map[uint64]bool{}
-	behind := func(broken *orrerypb.ExecutionRecord, work *orrerypb.Undone) {
+	behind := func(broken *orrerypb.ExecutionRecord, u *orrerypb.Undone) {
+		hasOwnEntry := u.GetOwed() && BookingKeyOf(broken) == ""
 		for _, s := range in.strandedBy(culprit.Name, broken) {
 			handedOn := loadUndone(in.t, s.job.Uid, owedWork(broken.Date, broken.Subject)).GetBehind() != 0
-			if !handedOn && !added[s.job.Uid] && !in.hidesJob(s.job.Uid) {
+			if !handedOn && (hasOwnEntry || !added[s.job.Uid]) && !in.hidesJob(s.job.Uid) {
 				added[s.job.Uid] = true
 				c := in.add(s.job, attention.Stranded, broken.ClosedNs, broken.ClosedNs)
 				c.Join = s.join
-				c.Undone = work
+				c.Undone = in.workBehind(u)
 				in.blame(c, culprit, broken)
 			}
 		}
@@ -97,7 +99,7 @@ func (in *inspection) strandedBehind(uid uint64) {
 			x = link // it was run again alone, and has failed again
 		}
 		if x != nil && !u.Missed && x.RepairedBy == 0 {
-			behind(x, outlineOf(u))
+			behind(x, u)
 		}
 		left--
 		return left > 0
@@ -105,6 +107,19 @@ func (in *inspection) strandedBehind(uid uint64) {
 	if link != nil && !link.Owed && (len(link.Parents) > 0 || !culprit.UndoneKnown) { // owed work is handed on
 		behind(link, nil)
 	}
+}
+
+// workBehind describes the work of a record for a job that is stranded behind it. It returns nil for nil.
+func (in *inspection) workBehind(u *orrerypb.Undone) *orrerypb.Undone {
+	if u == nil {
+		return nil
+	}
+	work := outlineOf(u)
+	if in.sees(u.Scope) {
+		work.Booking = u.Booking
+		work.Values = u.Values
+	}
+	return work
 }
 
 // brokenLink returns the latest execution of a job within a chain if that has failed and was neither repaired nor

@@ -59,6 +59,10 @@ func (c *transaction) dismiss(command *orrerypb.Dismiss) *orrerypb.Answer {
 			"job %q has no such undone work; it may be done or dismissed already. If it is stranded, dismiss the job that has failed",
 			j.Name)
 	}
+	if repair := c.openRepairOf(d.undone); repair != nil {
+		return apply.Refuse(orrery.Conflict,
+			"execution %d is retrying the work of execution %d; wait for it, or cancel it first", repair.Id, repair.Repairs)
+	}
 	c.adoptFormer(j)
 	for _, u := range d.undone {
 		c.letGo(j, u)
@@ -111,6 +115,16 @@ func (c *transaction) dismissalOf(j *job, command *orrerypb.Dismiss) (d dismissa
 		return true
 	})
 	return d
+}
+
+// openRepairOf returns a repair that would still do some of this work after its dismissal, or nil.
+func (c *transaction) openRepairOf(undone []*orrerypb.Undone) *execution {
+	for _, u := range undone {
+		if repair := c.execution(c.recordOf(u.Execution).GetRepairedBy()); repair != nil && !repair.closed() {
+			return repair
+		}
+	}
+	return nil
 }
 
 // letGo removes a record, and with it the jobs that are stranded behind its execution. Those in which the author lacks

@@ -144,6 +144,12 @@ func TestAttentionFollowsTheWork(t *testing.T) {
 		"an edit of needs does not lose it": `put a for_date=previous; put b needs=a; put c needs=b
 			run a date=1; work 1 ok; chain 1 b; run a date=2; put c needs=a; =
 			work 2 ok; work 3 ok; chain 3 b; chain 3 c; work 4 ok; work 5 ok; = c stranded day=1`,
+		"a backfill does not drop a date whose import has failed": `put a schedule=@daily next=240h; put b schedule=@daily waits=a next=240h
+			at 240h; fill a,b from=2 to=2; work 1 fail; = a failed day=2 retry=1, b missed day=2 retry=1
+			retry 1; work 3 ok; = b missed day=2 retry=2; retry 2; work 4 ok; =`,
+		"a job is stranded for each piece of owed work": `put a params=c:all; put b needs=a
+			run a date=1 p=c:x; work 1 fail; run a date=1 p=c:y; work 2 fail
+			= a failed day=1 retry=1, a failed day=1 retry=2, b stranded day=1 retry=1, b stranded day=1 retry=2`,
 		"the run of a deleted job is no cure": `put a params=c:all; put b needs=a; put c needs=b
 			run a date=1 p=c:x; work 1 ok; chain 1 b; work 2 fail; put c needs=a; delete b; = c stranded day=1`,
 		"a waiter that was replaced has missed no member": `put a; put b waits=a next=1s
@@ -170,6 +176,12 @@ func TestARenamedParentIsTheSameJobAndItsFormerNameAnother(t *testing.T) {
 	begins(t, s.rename(t, nil, "a", "z"), "done")
 	s.tell(t, `work 1 ok; chain 1 b; work 2 ok; =
 		put a params=c:all; put b needs=a; run a date=1 p=c:y; put b needs=z; work 3 ok; = b stranded day=1`)
+}
+
+func TestWorkIsNotDismissedWhileItsRetryWouldDoIt(t *testing.T) {
+	s := scripted(t, "put a params=c:all", "run a date=1 p=c:x", "work 1 fail", "retry 1")
+	begins(t, s.run("dismiss a"), "conflict")
+	s.tell(t, "cancel 2; dismiss a; =")
 }
 
 func TestAFailureOfAnEarlierVersionEndsWithAnySuccess(t *testing.T) {

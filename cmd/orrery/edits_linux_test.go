@@ -60,6 +60,15 @@ func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
 	s.do("execution done "+s.latest("parts", "failed"), "get amount with nothing for b")
 }
 
+func TestARunBesideTheRetryOfItsWorkIsWarnedOf_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: bill, params: {who: {}}, command: "test -e DIR/broken && sleep 600; touch DIR/broken; false"}`)
+	s.pipe("", "job run bill --wait -p who=a", exitFailed)
+	s.do("job retry bill")
+	s.pipe("", "job dismiss bill --all", exitConflict, "execution 2 is retrying the work of execution 1")
+	s.do("job run bill -p who=a", "Execution 2 is for the same date and values")
+}
+
 func TestUndoneWorkIsCountedBeforeItIsLost_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`{name: bill, params: {who: {}}, command: "false"}`)

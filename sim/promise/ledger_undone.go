@@ -161,7 +161,7 @@ func (r *reader) wasDropped(x *execution) bool {
 		return false
 	}
 	switch x.reason {
-	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp:
+	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp, orrery.ReasonUnmet:
 		return true
 	case orrery.ReasonUser:
 		return len(x.attempts) > 0 && !x.ofBackfill()

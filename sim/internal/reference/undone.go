@@ -81,7 +81,7 @@ func (s *Scheduler) wasDropped(r *Run) bool {
 	case r.Reason == "early", r.Reason == "over":
 		return r.subject != "" && !r.Job.Ephemeral
 	}
-	return slices.Contains([]string{"overlap", "queue_full", "replaced", "piled_up"}, r.Reason)
+	return slices.Contains([]string{"overlap", "queue_full", "replaced", "piled_up", "unmet"}, r.Reason)
 }
 
 // hasDone reports whether a job has succeeded on a date, and not only by runs with values of their own.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
@@ -68,36 +67,6 @@ func warnOfEditedValues(c *gateway.Client, retry *orrerypb.ExecutionRecord) {
 		c.Warn("", fmt.Sprintf(
 			"The retry has the new default of %s. The items or members that have succeeded with the former one do not run again. To run all, use orrery job run.",
 			strings.Join(edited, ", ")))
-	}
-}
-
-// undoneInChains returns the work that a job has left undone within chains, and that a retry would do.
-func undoneInChains(c *gateway.Client, job string) (all []*orrerypb.Undone) {
-	concerns, _, _ := c.Concerns(job, time.Now()) // without them, nothing is warned of
-	for _, k := range concerns {
-		if k.Job == job && k.Undone.GetChained() && k.Broken != 0 && k.Broken == k.Undone.Execution {
-			all = append(all, k.Undone)
-		}
-	}
-	return all
-}
-
-// warnOfLostResults warns if a new execution does some of that work, and lacks values that its chain has given to it.
-func warnOfLostResults(c *gateway.Client, undone []*orrerypb.Undone, id uint64) {
-	x, _ := c.PeekExecution(id)
-	i := slices.IndexFunc(undone, func(u *orrerypb.Undone) bool {
-		return x != nil && u.Date == x.Date && u.Subject == x.Subject
-	})
-	if i < 0 {
-		return
-	}
-	failed := undone[i].Execution
-	before, _ := c.Values(failed)
-	after, _ := c.Values(id)
-	if dropped := droppedValues(before, after); dropped != nil {
-		c.Warn("", fmt.Sprintf(
-			"This run does the work of execution %d, but lacks what its chain gave to that: %s. If it needs that, cancel it, and use orrery execution retry %[1]d.",
-			failed, strings.Join(dropped, ", ")))
 	}
 }
 

@@ -39,16 +39,16 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	if invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || r.Strict) {
 		run.Values, invalid = seal(c, params, r.Values)
 	}
-	var stopped []*orrerypb.Undone
-	if len(params) > 0 && len(before.GetRecord().GetJob().GetNeeds()) > 0 {
-		stopped = undoneInChains(c, r.Job) // afterwards, the run may have ended one
+	var undone []*orrerypb.Concern
+	if before.GetState().GetUndone() > 0 {
+		undone, _, _ = c.Concerns(r.Job, time.Now()) // now, as the run may end one; without them, there is no warning
 	}
 	done, err = c.Unless(invalid).Run(run)
 	if before == nil {
 		before = done.ViewOf(orrery.Job{Name: r.Job})
 	}
-	if err == nil && stopped != nil {
-		warnOfLostResults(c, stopped, done.GetExecution())
+	if err == nil && len(undone) > 0 {
+		warnOfSameWork(c, undone, done.GetExecution())
 	}
 	return done, before, err
 }

@@ -83,7 +83,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		}
 	}
 	if details && a.Cure.Advice == "" && k.Stuck == nil {
-		a.Cure.Advice = s.cautionFor(k, job, x)
+		a.Cure.Advice = cmp.Or(s.cautionForBookings(k), s.cautionFor(k, job, x))
 	}
 	a.Owner = job.Owner
 	a.Cause = cmp.Or(whyForgotten(k), s.causeOf(k, job, x), wordings[k.Kind].cause)
@@ -122,6 +122,25 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return "the call has timed out, but may have taken effect; only if it has not, retry"
 	}
 	return ""
+}
+
+// cautionForBookings returns what to consider before several failed bookings are retried together, or "". It examines a
+// page of the oldest.
+func (s *survey) cautionForBookings(k *concern) string {
+	if k.Kind != attention.Failed || k.Bookings < 2 {
+		return ""
+	}
+	failed, _, _, _ := s.c.Bookings(&orrerypb.ListBookingsRequest{Job: k.Job, Failed: true}) // without them, there is none
+	var lost []string
+	for _, b := range failed {
+		if orrery.Outcome(b.GetOutcome()) == orrery.OutcomeLost {
+			lost = append(lost, b.GetKey())
+		}
+	}
+	if lost == nil {
+		return ""
+	}
+	return "the run of " + api.ListNames(lost) + " was lost, and may have done the work; only if it has not, retry"
 }
 
 // callsWithEffect reports whether a job makes an HTTP request that is not safe to repeat.
