@@ -20,7 +20,7 @@ func executionReleaseCommand() *cobra.Command {
 		Short: "Start a run that waits for other jobs or a pause",
 		Long: "Let an execution start that waits for the jobs in wait_for, for a pause to end or for its job to be\n" +
 			"enabled. It keeps its date, so the date runs once. Overlap and resources still apply, and so does\n" +
-			"whatever holds it later, such as another pause.",
+			"anything that holds it later, such as another pause.",
 	}, byOwnID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		if _, err := c.Release(cmd.Context(), id); err != nil {
 			return err

@@ -62,7 +62,7 @@ func (x *execution) original() *execution {
 
 func (t *checker) valueOf(x *execution, name string, param orrery.Param) (value string, found bool) {
 	def, h := x.version.def, t.heritageOf(x)
-	if value, found = x.givenValues()[name]; found {
+	if value, found := x.givenValues()[name]; found {
 		return value, true
 	}
 	isExact := func(parent *execution) bool { return parent.closed.at >= t.raised(currentValuesFrom) }
@@ -85,11 +85,11 @@ func (t *checker) valueOf(x *execution, name string, param orrery.Param) (value 
 		}
 	}
 	for _, parent := range parents {
-		if value, found = t.results(parent)[strings.TrimPrefix(cmp.Or(param.From, name), parent.job.name+".")]; found {
+		if value, found := t.results(parent)[strings.TrimPrefix(cmp.Or(param.From, name), parent.job.name+".")]; found {
 			return value, true
 		}
 	}
-	if value, found = h.values[name]; found {
+	if value, found := h.values[name]; found {
 		return value, true
 	}
 	if param.Default == nil {

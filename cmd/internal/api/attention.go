@@ -16,7 +16,7 @@ type Attention struct {
 	Cure  Cure   `json:"cure"`
 
 	Since time.Time `json:"since,omitzero" doc:"when it began, or when the leader first saw it; older releases may send none"`
-	At    time.Time `json:"at" doc:"when it last happened; now if it goes on"`
+	At    time.Time `json:"at" doc:"when it last happened; now if it continues"`
 
 	Execution string  `json:"execution,omitempty" doc:"the job's execution that shows it; it may have left the history"`
 	Running   bool    `json:"running,omitempty" doc:"stuck: the execution has started"`
@@ -87,7 +87,7 @@ type Acknowledgement struct {
 // Acknowledge is the request to acknowledge all present problems of a job.
 type Acknowledge struct {
 	Note string   `json:"note,omitempty" doc:"for the others, such as a ticket; at most 500 bytes"`
-	For  Duration `json:"for,omitempty" doc:"how long it covers a problem that goes on or happens again; default 24h, at most 92 days"`
+	For  Duration `json:"for,omitempty" doc:"how long it covers a problem that continues or happens again; default 24h, at most 92 days"`
 
 	Lasting bool `json:"lasting,omitempty" doc:"no success ends it early, and it covers further failures; implied by any for but 24h"`
 }

@@ -6,7 +6,7 @@ import "github.com/orrery-scheduler/orrery"
 type Defaults struct {
 	NotifyWhen       []string `json:"notify_when" nullable:"false" doc:"events that people are notified of, unless a job or its scope chooses others"`
 	NotifyWhenUnset  []string `json:"notify_when_unset" nullable:"false" doc:"what notify_when is if the cluster sets no list"`
-	AcknowledgeFor   Duration `json:"acknowledge_for" doc:"how long an acknowledgement covers a problem that goes on"`
+	AcknowledgeFor   Duration `json:"acknowledge_for" doc:"how long an acknowledgement covers a problem that continues"`
 	TokenExpires     Duration `json:"token_expires" doc:"how long a new token is valid"`
 	BackfillParallel int      `json:"backfill_parallel" doc:"concurrent runs of each job in a backfill"`
 	RehearsalTakes   Duration `json:"rehearsal_takes" doc:"duration that a rehearsal assumes for jobs that have never run"`

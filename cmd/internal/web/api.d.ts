@@ -74,7 +74,7 @@ export interface Attention {
   cure: Cure;
   /** when it began, or when the leader first saw it; older releases may send none */
   since?: string;
-  /** when it last happened; now if it goes on */
+  /** when it last happened; now if it continues */
   at: string;
   /** the job's execution that shows it; it may have left the history */
   execution?: string;
@@ -464,7 +464,7 @@ export interface Defaults {
   notify_when: Array<string>;
   /** what notify_when is if the cluster sets no list */
   notify_when_unset: Array<string>;
-  /** how long an acknowledgement covers a problem that goes on */
+  /** how long an acknowledgement covers a problem that continues */
   acknowledge_for: string;
   /** how long a new token is valid */
   token_expires: string;

@@ -31,7 +31,7 @@ const spans = [["4h", "4 hours"], ["24h", "a day"], ["72h", "3 days"], ["168h", 
 export async function acknowledge(kind, name) {
   const note = h("input", { autocomplete: "off", autofocus: true, placeholder: "Who is on it, or a ticket" });
   const usual = span(seconds((await loadDefaults()).acknowledge_for));
-  const lasts = h("select", null, h("option", { value: "" }, `until cured; ${usual} if it goes on`),
+  const lasts = h("select", null, h("option", { value: "" }, `until cured; ${usual} if it continues`),
     spans.map(([value, text]) => h("option", { value }, `${text}, even if it returns`)));
   const done = await ask(`Acknowledge ${name}?`,
     [
