@@ -105,8 +105,8 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 	if sealed := p.Sealed[path]; sealed != nil {
 		return Value{Sealed: sealed}, true, nil
 	}
-	output, mixed := p.Output, path == outputResult && (!p.Exact || p.mixesOutput)
-	if !mixed && (len(p.Stdout) > 0 || p.NoStdout) {
+	output, exact := p.Output, p.Exact && !p.mixesOutput
+	if (exact && p.NoStdout) || (len(p.Stdout) > 0 && (exact || path != outputResult)) {
 		output = p.Stdout
 	}
 	all := map[string]string{
@@ -131,9 +131,9 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 		err = fmt.Errorf("lacks %d items, as the results of all may total at most %d bytes; let the items store their results elsewhere", p.ItemsLeftOut, MaxValueBytes)
 	case written, name != outputResult:
 		err = p.checkPartial(path, found)
-	case mixed:
-	case p.Exact:
+	case exact:
 		err = p.checkOutput(all[name], path)
+	case path == outputResult:
 	case strings.Contains(v.Text, option.Redacted):
 		err = errMaskedOutput
 	case unreadable && p.Cut && p.Outcome == execution.OutcomeSucceeded:

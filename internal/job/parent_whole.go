@@ -61,14 +61,17 @@ func (p Parent) checkPartial(path string, found bool) error {
 	return nil
 }
 
-// withOnlyKey completes a path into the output of a run that had one item or member, unless it names that.
+// withOnlyKey completes a path into the output of a run in which only one item or member has written any, unless it names
+// that.
 func (p Parent) withOnlyKey(output, path string) string {
 	rest, isPart := strings.CutPrefix(path, outputResult+".")
 	if !isPart || !p.Several || p.Cut {
 		return path
 	}
 	byKey := elementsOf([]byte(output))
-	if _, found := valueAt(byKey, rest); found || len(byKey) != 1 {
+	namesKey := resultOf(byKey, rest) != ""
+	maps.DeleteFunc(byKey, func(_, text string) bool { return text == "" })
+	if namesKey || len(byKey) != 1 {
 		return path
 	}
 	return outputResult + "." + slices.Collect(maps.Keys(byKey))[0] + "." + rest

@@ -8,8 +8,8 @@ import (
 
 func TestADefaultAppliesOnlyIfNobodyWroteTheValue(t *testing.T) {
 	byMember := Parent{Results: map[string]string{"port": `{"a":"80"}`}, Partial: []string{"port", "zone"}}
-	outputs := Parent{Stdout: []byte(`{"a":"{\"id\":7}","b":""}`), Several: true}
-	single := Parent{Stdout: []byte(`{"a":"{\"id\":7}"}`), Several: true}
+	outputs := Parent{Stdout: []byte(`{"a":"{\"id\":7}","b":"x"}`), Several: true}
+	single := Parent{Stdout: []byte(`{"a":"{\"id\":7}","b":""}`), Several: true}
 	for name, c := range map[string]struct {
 		parent     Parent
 		from, want string
@@ -37,6 +37,25 @@ func TestADefaultAppliesOnlyIfNobodyWroteTheValue(t *testing.T) {
 		got := fmt.Sprint(Params{"v": {From: c.from, Default: &none}}.Resolve(Given{}, Given{}, []Parent{c.parent}))
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestEarlierRulesKeepWhatAPathIntoOutputMeant(t *testing.T) {
+	none := "none"
+	j := Job{Needs: []Need{{Job: "p"}}, Params: Params{"v": {From: "p.output.id", Default: &none}}, Rules: 7}
+	if changes := RuleChanges(j, j.Rules); len(changes) != 1 || changes[0].Key != "params.v" {
+		t.Errorf("the current rules would change %v", changes)
+	}
+	for want, parent := range map[string]Parent{
+		"v=8 from":   {Output: []byte(`{"id":8}`), NoStdout: true},
+		"v=7 from":   {Output: []byte(`noise{"id":7}`), Stdout: []byte(`{"id":7}`)},
+		"by default": {Output: []byte("the end of a long error"), Cut: true},
+	} {
+		parent.Job = "p"
+		parent.Exact = true
+		if got := fmt.Sprint(j.Params.Resolve(Given{}, Given{}, ParentsFor(&j, []Parent{parent}))); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package job
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -104,11 +105,12 @@ func FirstMove(a, b Job, cfg ClusterConfig, now time.Time) (before, after schedu
 	return schedule.DateOf(from, first.Zone()), schedule.DateOf(to, first.Zone()), !from.IsZero() && !to.IsZero()
 }
 
-// keysTakingOutput returns the keys of a job that take all the output of a job that it needs.
+// keysTakingOutput returns the keys of a job that take the output of a job that it needs, or a part of it.
 func keysTakingOutput(j Job) (keys []string) {
 	takesOutput := func(from string) bool {
 		_, path := inJobs(from, j.neededJobs())
-		return len(j.Needs) > 0 && path == outputResult
+		name, _, _ := strings.Cut(path, ".")
+		return len(j.Needs) > 0 && name == outputResult
 	}
 	for _, name := range j.Params.Names() {
 		if takesOutput(j.Params[name].path(name)) {
@@ -122,7 +124,8 @@ func keysTakingOutput(j Job) (keys []string) {
 }
 
 // ParentsFor returns parents as a job sees them, and may modify its argument. Before rules 8, their result output is
-// both streams of all their items or members, as far as they were kept.
+// both streams of all their items or members, as far as they were kept, and a path into it reads stderr if stdout is
+// empty.
 func ParentsFor(j *Job, parents []Parent) []Parent {
 	for i := range parents {
 		parents[i].mixesOutput = schedule.OrCurrent(j.Rules) < schedule.Rules8
