@@ -20,6 +20,8 @@ type undoneWork struct {
 	droppedAt int64
 	late      bool
 	trouble   uint32
+	ends      []uint32 // how its recent dates have ended
+	doneDate  int32
 }
 
 // undoneWorkOf returns nil if a job has no records yet.
@@ -29,7 +31,7 @@ func undoneWorkOf(t *tx, j *orrerypb.JobState) *undoneWork {
 	}
 	w := &undoneWork{
 		records: allUndone(t, j), dropped: j.UndoneDropped, droppedAt: j.UndoneDroppedNs,
-		late: j.Late != nil, trouble: j.Trouble,
+		late: j.Late != nil, trouble: j.Trouble, ends: j.Ends, doneDate: j.DoneDate,
 	}
 	for _, u := range w.records {
 		if x := loadExecution(t, u.Execution); x != nil && u.Owed && x.SkippedToNs == 0 {
@@ -86,6 +88,29 @@ func (c backupTransaction) replaceUndone(j *job, known *undoneWork) {
 	}
 	c.trim(j)
 	c.saveJob(j)
+}
+
+// keepEnds gives the jobs that others wait for the ends that their dates have in the backup's own cluster. Otherwise a
+// run would wait for an import that is done, and its cure would repeat that.
+func (c backupTransaction) keepEnds() {
+	if !c.plan.Own || !c.Has(feature.Owed) {
+		return
+	}
+	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
+		known := c.as.Work.jobs[uid].undone
+		if known == nil || len(known.ends) == 0 {
+			continue
+		}
+		state := loadJob(c.Tx, uid)
+		if state == nil || !c.as.Work.isSame(c.Tx, state) || len(linkedIDs(c.Tx, state.Name, edgeWaits)) == 0 {
+			continue
+		}
+		j := c.job(uid)
+		j.Ends = slices.Clone(known.ends)
+		j.DoneDate = known.doneDate
+		c.saveJob(j)
+		c.reviewWaitersOf(j, 0)
+	}
 }
 
 // settleBooked removes the records of bookings that a witness has seen succeed.

@@ -236,3 +236,13 @@ func TestARestoreKeepsAChainThatHasStoppedAtOwedWork(t *testing.T) {
 	repair := own.wholeExecution(2).RepairedBy
 	own.tell(t, fmt.Sprintf("work %d ok; chain %[1]d c; work %d ok; =", repair, repair+1))
 }
+
+func TestARestoreDoesNotAdviseAnImportThatIsDone(t *testing.T) {
+	s := scripted(t)
+	s.tell(t, `put a schedule=@daily next=240h; put b schedule=@daily waits=a next=240h
+		at 200h; fill a,b from=2 to=2; work 1 fail; = a failed day=2 retry=1, b missed day=2 retry=1`)
+	r := backUp(t, s)
+	s.tell(t, "run a date=2 own; work 3 ok; = b missed day=2 retry=2")
+	own, _ := r.into("OLD", s)
+	own.tell(t, "= b missed day=2 retry=2")
+}
