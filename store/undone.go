@@ -44,7 +44,7 @@ func (c *transaction) isDropped(j *job, x *execution) bool {
 		return hasStarted(x.ExecutionRecord) && x.Backfill == 0
 	case orrery.ReasonDisabled: // a branch of a dated chain can be turned off
 		return x.Subject != 0 || c.isDated(j)
-	case orrery.ReasonEarly, orrery.ReasonOver: // a job owes no date outside its life, and an ephemeral one only one success
+	case orrery.ReasonEarly, orrery.ReasonOver: // a job owes no date outside its life, nor a second success if ephemeral
 		return x.Subject != 0 && !j.def.Job.Ephemeral
 	case orrery.ReasonRestored: // a booking is held instead
 		return BookingKeyOf(x.ExecutionRecord) == ""
@@ -143,7 +143,7 @@ func (c *transaction) followUndone(j *job, x *execution, former *orrerypb.Undone
 	u.Missed = u.Missed && former.Missed
 	u.SinceNs = former.SinceNs
 	u.Booking = former.Booking
-	u.Values = cmp.Or(former.Values, u.Values) // they name the work, whatever the repair was given
+	u.Values = cmp.Or(former.Values, u.Values) // they name the work, even if the repair had others
 	c.removeUndone(j, workOf(former))
 	c.leaveUndone(j, u)
 }

@@ -3,6 +3,9 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 func TestAnEditDropsNoHandedValueUnsaid_long(t *testing.T) {
@@ -43,6 +46,7 @@ func TestARetryOfItemsNamesAnEditedDefault_long(t *testing.T) {
 
 func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
 	s := newSession(t)
+	longtest.Avoid(t, "@daily", time.Minute) // both runs must be for the same date
 	const jobs = `
 - {name: count, params: {who: {}}, command: "echo rows=12 >> $ORRERY_RESULTS"}
 - {name: load, needs: [{job: count}], params: {who: {}, rows: {default: 0}}, command: "echo draft=1 >> $ORRERY_RESULTS; false"}
@@ -62,11 +66,21 @@ func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
 
 func TestARunBesideTheRetryOfItsWorkIsWarnedOf_long(t *testing.T) {
 	s := newSession(t)
+	longtest.Avoid(t, "@daily", time.Minute) // both runs must be for the same date
 	s.apply(`{name: bill, params: {who: {}}, command: "test -e DIR/broken && sleep 600; touch DIR/broken; false"}`)
 	s.pipe("", "job run bill --wait -p who=a", exitFailed)
 	s.do("job retry bill")
 	s.pipe("", "job dismiss bill --all", exitConflict, "execution 2 is retrying the work of execution 1")
 	s.do("job run bill -p who=a", "Execution 2 is for the same date and values")
+}
+
+func TestTheCureForBookingsNamesAnOlderOneThatWasLost_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: bill, params: {how: {}}, command: "test $how = lost && kill -9 $PPID; false"}`)
+	s.do("job run bill -p how=lost --key first")
+	s.latest("bill", "lost")
+	s.pipe("", "job run bill -p how=failed --key second --wait", exitFailed)
+	s.until("job attention bill", "the run of first.* was lost, and may have done the work")
 }
 
 func TestUndoneWorkIsCountedBeforeItIsLost_long(t *testing.T) {

@@ -61,8 +61,8 @@ func (p Parent) checkPartial(path string, found bool) error {
 	return nil
 }
 
-// withOnlyKey completes a path into the output of a run in which only one item or member has written any, unless it names
-// that.
+// withOnlyKey completes a path into the output of a run in which only one item or member has written any, unless it
+// names that.
 func (p Parent) withOnlyKey(output, path string) string {
 	rest, isPart := strings.CutPrefix(path, outputResult+".")
 	if !isPart || !p.Several || p.Cut {

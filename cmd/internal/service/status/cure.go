@@ -130,7 +130,8 @@ func (s *survey) cautionForBookings(k *concern) string {
 	if k.Kind != attention.Failed || k.Bookings < 2 {
 		return ""
 	}
-	failed, _, _, _ := s.c.Bookings(&orrerypb.ListBookingsRequest{Job: k.Job, Failed: true}) // without them, there is none
+	request := &orrerypb.ListBookingsRequest{Job: k.Job, Failed: true}
+	failed, _, _, _ := s.c.Bookings(request) // without them, there is no caution
 	var lost []string
 	for _, b := range failed {
 		if orrery.Outcome(b.GetOutcome()) == orrery.OutcomeLost {
