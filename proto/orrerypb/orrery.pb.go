@@ -10301,8 +10301,8 @@ type ExecutionRecord struct {
 	Dismissed     bool              `protobuf:"varint,324,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                                                      // a person has let its work go
 	Waiver        *Waiver           `protobuf:"bytes,330,opt,name=waiver,proto3" json:"waiver,omitempty"`                                                                             // with forced; absent: an earlier version has released it, from everything
 	Outputs       map[string]string `protobuf:"bytes,340,rep,name=outputs,proto3" json:"outputs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 8, as are the following: for a repair, the stdout of the items or members that have succeeded
-	LeftOut       []string          `protobuf:"bytes,341,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                                                            // with marked, as is the following; see Parent
-	Partial       []string          `protobuf:"bytes,342,rep,name=partial,proto3" json:"partial,omitempty"`
+	LeftOut       []string          `protobuf:"bytes,341,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                                                            // with marked; see Parent
+	Partial       []string          `protobuf:"bytes,342,rep,name=partial,proto3" json:"partial,omitempty"`                                                                           // the same; without marked, the names of the results that slots had no room for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
