@@ -251,6 +251,9 @@ func (l *serverConn) readHead(from *bufio.Reader) (body io.Reader, length int64,
 	return l.head.Body, l.head.ContentLength, nil
 }
 
+// corrections are the outcomes that follow the key of an end that corrects a loss.
+var corrections = []string{"succeeded", "failed", "lost", "cancelled", "skipped"}
+
 // notification parses a request; see package notify.
 func notification(r *http.Request, body []byte) (n Notification, err error) {
 	if r.Method != http.MethodPost {
@@ -260,6 +263,9 @@ func notification(r *http.Request, body []byte) (n Notification, err error) {
 	n.Own = n.Path != MembersBefore && n.Path != MembersAfter
 	key := r.Header.Get("Idempotency-Key")
 	parts := strings.Split("-"+key, "-") // the cluster's id comes first
+	if last := len(parts) - 1; parts[last-1] == store.NotificationAfter && slices.Contains(corrections, parts[last]) {
+		parts = parts[:last]
+	}
 	execution, kind := parts[len(parts)-2], parts[len(parts)-1]
 	id, err := strconv.ParseUint(execution, 10, 64)
 	if err != nil || !slices.Contains(kinds, kind) {

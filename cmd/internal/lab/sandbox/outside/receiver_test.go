@@ -61,7 +61,7 @@ const (
 func TestNotificationsOfOneConnection(t *testing.T) {
 	d := newInbox(t, 0)
 	p := d.dial()
-	p.send(post("/a", "42-after", 7, "first") + post(MembersAfter, "42-after", 8, "second"))
+	p.send(post("/a", "42-after", 7, "first") + post(MembersAfter, "C1-42-after-succeeded", 8, "second"))
 	d.Pass(time.Second)
 	p.send(post(MembersBefore, "43-before", 9, ""))
 	d.Pass(time.Minute)
@@ -102,6 +102,7 @@ func TestInvalidNotifications(t *testing.T) {
 		"a question":         "GET / HTTP/1.1\r\nHost: x\r\n\r\n",
 		"no key":             "POST / HTTP/1.1\r\nHost: x\r\nX-Orrery-Notification: 1\r\nContent-Length: 0\r\n\r\n",
 		"a key without kind": post("/", "42", 1, ""),
+		"a wrong outcome":    post("/", "1-after-soon", 1, ""),
 		"a key of words":     post("/", "x-after", 1, ""),
 		"no number":          "POST / HTTP/1.1\r\nHost: x\r\nIdempotency-Key: 42-after\r\nContent-Length: 0\r\n\r\n",
 		"noise":              "\x16\x03\x01\x00\r\n\r\n",
