@@ -183,6 +183,7 @@ func (ns *numberedScheduler) definitionOf(w *orrerypb.Named) scenario.Definition
 	if scope := w.GetTeam(); scope != nil {
 		d.Members = placesOf(scope.GetMembers())
 		d.RunAs = scope.GetRunAs()
+		d.Runs = int(scope.GetQuotas()["runs"])
 	}
 	return d
 }

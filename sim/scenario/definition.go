@@ -16,6 +16,7 @@ type Definition struct {
 	Dates    []string // of a calendar; at least one
 	Capacity int      // of a resource
 	RunAs    []string // of a scope, which also has Members
+	Runs     int      // of a scope: its quota of runs; 0: none
 
 	// When a pause is in force: from From to Until, or for For from each time of Cron.
 
@@ -193,6 +194,7 @@ var pauseOptions = []option[Definition]{
 var scopeOptions = []option[Definition]{
 	places("members", (*line).tagPair, func(d *Definition) *[]Place { return &d.Members }),
 	entryList("run-as", "a user", func(d *Definition) *[]string { return &d.RunAs }),
+	number("runs", "a number of runs", func(d *Definition) *int { return &d.Runs }),
 }
 
 // String writes d as a scenario does: calendar holidays 12-25, 12-26.

@@ -272,6 +272,7 @@ func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
 	if kind == KindScope {
 		d.Members = []Place{{Key: "team", Value: "shop"}}
 		d.RunAs = []string{"shop", "admin:admin"}
+		d.Runs = rapid.IntRange(0, 9).Draw(t, "runs")
 		return d
 	}
 	if kind == KindResource {

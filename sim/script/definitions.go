@@ -45,7 +45,11 @@ func resourceOf(d scenario.Definition) orrery.Resource {
 }
 
 func scopeOf(d scenario.Definition) orrery.Scope {
-	return orrery.Scope{Name: d.Name, Members: tagsOf(d.Members), RunAs: d.RunAs}
+	scope := orrery.Scope{Name: d.Name, Members: tagsOf(d.Members), RunAs: d.RunAs}
+	if d.Runs > 0 {
+		scope.Quotas = map[orrery.Quota]int64{orrery.QuotaRuns: int64(d.Runs)}
+	}
+	return scope
 }
 
 func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,11 +50,15 @@ func (s shares) wantAtLeast(t *testing.T, percent int) {
 	}
 }
 
+// undrawn are the fields and verbs that only written scenarios have, such as scenarios/swarm-pipelines. To draw them
+// would change the scenario of every salt.
+var undrawn = []string{"Times", "Runs"}
+
 // fields reports each field of a struct, and whether it is set.
 func fields(of any, has func(string, bool)) {
 	v := reflect.ValueOf(of)
 	for i := range v.NumField() {
-		if name := v.Type().Field(i).Name; name != "Times" {
+		if name := v.Type().Field(i).Name; !slices.Contains(undrawn, name) {
 			has(v.Type().Name()+"."+name, !v.Field(i).IsZero())
 		}
 	}
