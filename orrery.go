@@ -166,6 +166,9 @@ const (
 	ReasonElsewhere     = execution.ReasonElsewhere
 	ReasonPiledUp       = execution.ReasonPiledUp
 	ReasonResumed       = execution.ReasonResumed
+	ReasonIncomplete    = execution.ReasonIncomplete
+	ReasonRejected      = execution.ReasonRejected
+	ReasonUnapproved    = execution.ReasonUnapproved
 	ReasonUnplaced      = execution.ReasonUnplaced
 )
 
@@ -954,6 +957,19 @@ func TakesResult(j Job, parent, result string) bool { return job.TakesResult(j, 
 
 // Parallel says how many items or members of a run are in progress at once. See [job.Parallel].
 type Parallel = job.Parallel
+
+// Approval makes each run of a job wait until a person approves it. See [job.Approval].
+type Approval = job.Approval
+
+// ApproverRole is the lowest role in the job's scope that may approve. See [job.ApproverRole].
+type ApproverRole = job.ApproverRole
+
+// The values of [ApproverRole].
+const (
+	ApproverRun   = job.ApproverRun
+	ApproverWrite = job.ApproverWrite
+	ApproverAdmin = job.ApproverAdmin
+)
 
 // ParseParallel parses a number or a percentage. See [job.ParseParallel].
 func ParseParallel(text string) (Parallel, error) { return job.ParseParallel(text) }

@@ -84,6 +84,13 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 		FormerRules:     uint32(j.Former.Rules),
 		FormerUntil:     int32(j.Former.Until),
 		ResourceQueue:   int64(j.ResourceQueue),
+
+		StopAfterPercent: int64(j.StopAfterPercent),
+		MemberOf:         j.MemberOf,
+		Approval:         fromApproval(j.Approval),
+	}
+	for _, step := range j.Canary {
+		w.Canary = append(w.Canary, &orrerypb.CanaryStep{N: int64(step.N), Percent: step.Percent})
 	}
 	if j.Retry != (orrery.Retry{}) {
 		w.Retry = fromRetry(j.Retry)
@@ -183,6 +190,12 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 			Rules: orrery.Rules(narrow(w.GetFormerRules())),
 			Until: orrery.Date(w.GetFormerUntil()),
 		},
+		StopAfterPercent: int(w.GetStopAfterPercent()),
+		MemberOf:         w.GetMemberOf(),
+		Approval:         ToApproval(w.GetApproval()),
+	}
+	for _, step := range w.GetCanary() {
+		j.Canary = append(j.Canary, orrery.Parallel{N: int(step.GetN()), Percent: step.GetPercent()})
 	}
 	for _, t := range w.GetTriggers() {
 		j.Triggers = append(j.Triggers, ToTrigger(t))
@@ -211,6 +224,23 @@ func toNeeds(w []*orrerypb.Need) (needs []orrery.Need) {
 		needs = append(needs, orrery.Need{Job: n.GetJob(), On: orrery.NeedOn(narrow(n.GetOn()))})
 	}
 	return needs
+}
+
+func fromApproval(a orrery.Approval) *orrerypb.ApprovalRule {
+	if !a.Required {
+		return nil
+	}
+	return &orrerypb.ApprovalRule{Role: uint32(a.Role), SecondPerson: a.SecondPerson, WithinNs: int64(a.Within)}
+}
+
+// ToApproval converts the rule of an approval from the wire. nil asks for none.
+func ToApproval(w *orrerypb.ApprovalRule) orrery.Approval {
+	return orrery.Approval{
+		Required:     w != nil,
+		Role:         orrery.ApproverRole(narrow(w.GetRole())),
+		SecondPerson: w.GetSecondPerson(),
+		Within:       time.Duration(w.GetWithinNs()),
+	}
 }
 
 // FromDays converts days to the wire. The zero value is nil.

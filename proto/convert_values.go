@@ -112,6 +112,7 @@ func ToParent(w *orrerypb.Parent) orrery.Parent {
 		Cut:          w.GetCut(),
 		Sealed:       w.GetSealed().GetSealed(),
 		ItemsLeftOut: int(w.GetItemsLeftOut()),
+		NoItems:      w.GetFannedOut() && w.GetRowsDone() == 0 && w.GetOutcome() == uint32(orrery.OutcomeSucceeded),
 		NoStdout:     w.GetNoStdout(),
 		Exact:        w.GetExact(),
 		Several:      w.GetSeveral(),

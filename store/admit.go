@@ -52,6 +52,8 @@ func sourceOf(x *orrerypb.ExecutionRecord) gate.Source {
 		return gate.CatchUp
 	case cause == orrery.CauseChain:
 		return gate.Chain
+	case x.FollowUp:
+		return gate.FollowUp
 	case cause == orrery.CauseRepair:
 		return gate.Repair
 	case cause == orrery.CauseBooking && x.Source != "":

@@ -41,9 +41,15 @@ func listNeeds(of func(*orrerypb.PutJob) feature.Feature) func(*orrerypb.WriteJo
 	}
 }
 
-// putRulesNeed is for the rules that a job names, and for its keys that choose a rule.
+// putRulesNeed is for the rules that a job names, and for the keys that a leader of 1.1.0 would pass on unread.
 func putRulesNeed(put *orrerypb.PutJob) feature.Feature {
 	j := put.GetJob()
+	if j.GetApproval() != nil {
+		return feature.Approvals
+	}
+	if len(j.GetCanary()) > 0 || j.GetStopAfterPercent() != 0 || j.GetMemberOf() != "" {
+		return feature.ItemRows
+	}
 	chooses := j.GetFormerRules() != 0 || j.GetResourceQueue() != 0
 	for _, params := range []map[string]*orrerypb.Param{j.GetParams(), j.GetEach().GetParams()} {
 		for _, p := range params {

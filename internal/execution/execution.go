@@ -95,6 +95,9 @@ const (
 	ReasonPiledUp       Reason = "piled_up"     // too many runs of the job were waiting already
 	ReasonElsewhere     Reason = "elsewhere"    // the cluster cannot start it, as the job runs elsewhere
 	ReasonResumed       Reason = "resumed"      // a repair was withdrawn, as the lost execution has continued
+	ReasonIncomplete    Reason = "incomplete"   // none of its own items failed, but others of its run are not done
+	ReasonRejected      Reason = "rejected"     // a person refused the approval
+	ReasonUnapproved    Reason = "unapproved"   // nobody approved it in time
 
 	// ReasonUnplaced means that an execution has waited longer than MisfireAfter for a member:
 	// none matches, or the matching ones are full. It also marks a due time that was skipped
@@ -110,6 +113,7 @@ var Reasons = []Reason{
 	ReasonSilent, ReasonRestarted, ReasonRefused, ReasonShutdown, ReasonStartFailed,
 	ReasonOver, ReasonRestored, ReasonUnmet, ReasonParameters,
 	ReasonResults, ReasonNoPing, ReasonElsewhere, ReasonPiledUp, ReasonResumed,
+	ReasonIncomplete, ReasonRejected, ReasonUnapproved,
 }
 
 // Result is how an attempt ended, as reported by its member.

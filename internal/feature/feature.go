@@ -149,4 +149,6 @@ const (
 	CurrentValues // a value is whole and current, or its run fails
 	Stuck         // runs that are stuck are notified
 	Problems      // problems of the cluster can be acknowledged; refused calls are counted
+	ItemRows      // items continue in the next job, and can be handled alone; canaries; member_of
+	Approvals     // runs wait for a person
 )

@@ -19,8 +19,9 @@ const (
 	Trigger         // a booking by a call, a file or a message
 	Retry           // the next attempt of a run that has started
 	Repair
-	TestRun // of a draft, outside the state
-	Item    // or member that waits for its turn in a run that has started
+	TestRun  // of a draft, outside the state
+	Item     // or member that waits for its turn in a run that has started
+	FollowUp // the items that have succeeded late in the job that it follows
 
 	// Sources is their number.
 	Sources
@@ -74,6 +75,7 @@ var table = [...]Rules{
 	{"repair", Passes, Passes, Passes, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 	{"test run", Passes, Passes, Passes, Passes, Refused, Refused, Refused, Refused, Keeps, Keeps, Keeps},
 	{"item", Inherits, Inherits, Inherits, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
+	{"follow-up", Waits, Passes, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 }
 
 // Nor does a new source, until it has a row.

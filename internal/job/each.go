@@ -2,7 +2,6 @@ package job
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -26,7 +25,7 @@ const (
 type Each struct {
 	Name   string   // of the parameter that holds the item; "" only with Shards
 	List   []string // the items: texts, or compact JSON for anything else
-	From   string   // the path to a JSON list: in a parameter of the job, or else in the results of a needed job
+	From   string   // the path to a JSON list: in a parameter of the job, or else in the results of a needed job. See also [Followed]
 	Shards int      // the items are the numbers from 0 to Shards-1
 
 	// Params take their values from the item, so no caller gives them: Name itself, if it is declared, and those whose
@@ -84,46 +83,6 @@ func (j Job) commandParams() Params {
 	return withEntry(maps.Clone(all), j.Each.Name, Param{})
 }
 
-// Parallel says how many items or members of a run are in progress at once. The zero value is all.
-type Parallel struct {
-	N       int
-	Percent bool // N is a percentage, 1 to 100
-}
-
-// Of returns how many of a total may be in progress. A percentage is rounded down, but not below 1.
-func (p Parallel) Of(total int) int {
-	switch {
-	case p.N == 0:
-		return total
-	case p.Percent:
-		return max(1, total*p.N/100)
-	}
-	return min(p.N, total)
-}
-
-// String returns the value as a definition writes it: 8 or 25%.
-func (p Parallel) String() string {
-	if p.Percent {
-		return strconv.Itoa(p.N) + "%"
-	}
-	return strconv.Itoa(p.N)
-}
-
-// ParseParallel is the inverse of [Parallel.String]. It rejects 0, which would read as "none". The error
-// has code Invalid.
-func ParseParallel(text string) (Parallel, error) {
-	digits, percent := strings.CutSuffix(text, "%")
-	n, err := strconv.Atoi(digits)
-	if err != nil || n < 1 || (percent && n > 100) {
-		return Parallel{}, check.Valuef("parallel", "%s: expected a number from 1, or a percentage from 1%% to 100%%",
-			check.Quote(text))
-	}
-	return Parallel{N: n, Percent: percent}, nil
-}
-
-// FansOut reports whether the job has each, parallel or stop_after. The slots of its runs then become due in order.
-func (j Job) FansOut() bool { return !j.Each.IsZero() || j.Parallel != Parallel{} || j.StopAfter != 0 }
-
 // Items returns the list of a run. values are those of Params, and parents are in the order of Needs. Every item is
 // checked as by [Each.Values]. The error has code Invalid, and says what is wrong with the list.
 func (e Each) Items(values Values, parents []Parent) ([]string, error) {
@@ -171,6 +130,10 @@ func (e Each) find(values Values, parents []Parent) (text, origin string, err er
 	} else {
 		if v, found, err = resultAt(Param{}, e.From, parents); err != nil {
 			return "", "", err
+		}
+		if !found && slices.ContainsFunc(parents, func(p Parent) bool { return p.Job == e.From }) {
+			return "", "", check.Invalidf("missing: %s has handed on no items; for a list in its results, write %[1]s.NAME",
+				e.From)
 		}
 		if !found {
 			return "", "", check.Invalidf("missing: no job in needs has the result %s", check.Shorten(e.From))
@@ -313,29 +276,3 @@ func (j Job) checkItemParams() error {
 	}
 	return nil
 }
-
-// checkFanOut checks parallel and stop_after.
-func (j Job) checkFanOut(cfg ClusterConfig) error {
-	if !j.FansOut() {
-		return nil
-	}
-	field := "stop_after"
-	if j.Parallel != (Parallel{}) {
-		field = "parallel"
-		if _, err := ParseParallel(j.Parallel.String()); err != nil {
-			return err
-		}
-	}
-	if !j.Each.IsZero() {
-		field = "each"
-	} else if j.Placement(cfg).Count() == 1 {
-		return check.Fieldf(field, "requires each, or several members as with targets: all; for runs of the job, see max_parallel and pause_after")
-	}
-	if s, err := DraftSchedule(j, cfg); err == nil && s.OnBoot() {
-		return check.Fieldf(field, "with @reboot, each boot has its own run on one member: remove it")
-	}
-	return cmp.Or(check.Count("parallel", j.Parallel.N, maxFanOut), check.Count("stop_after", j.StopAfter, maxFanOut))
-}
-
-// maxFanOut bounds parallel and stop_after. It is above any number of items or members.
-const maxFanOut = 100_000

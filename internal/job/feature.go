@@ -26,6 +26,7 @@ var variableFeatures = map[string]placement.Features{
 	"ORRERY_CLUSTER": placement.RunVariables,
 	"ORRERY_RESULTS": placement.RunVariables,
 	"ORRERY_INDEX":   placement.IndexVariables,
+	ItemsVariable:    placement.ItemsFile,
 	"ORRERY_TOTAL":   placement.IndexVariables,
 }
 

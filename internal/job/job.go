@@ -78,6 +78,12 @@ type Job struct {
 	Parallel  Parallel // how many items or members of a run are in progress at once
 	StopAfter int      // failed items or members after which no more start; 0: never
 
+	Canary           []Parallel // batches that must succeed one after another before Parallel applies
+	StopAfterPercent int        // instead of StopAfter: 1 to 100 percent of the items or members
+
+	MemberOf string // a job in Needs, on whose member its chained runs are placed; "": none
+	Approval Approval
+
 	Executor       string
 	ExecutorConfig map[string]string
 	Processors     map[string]map[string]string
@@ -288,7 +294,7 @@ func (j Job) Placement(cfg ClusterConfig) placement.Placement {
 		Scope:    j.Scope(),
 	}
 	placedAsInDkron := (cfg.DkronPlacement && j.Compat != schedule.CompatNone) || j.asDkron(cfg)
-	if placedAsInDkron && !p.Items && placement.AskedCount(p.Tags) == 0 {
+	if placedAsInDkron && !p.Items && j.MemberOf == "" && placement.AskedCount(p.Tags) == 0 {
 		p.Targets = placement.TargetsAll
 	}
 	return p

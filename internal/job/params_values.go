@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
@@ -115,6 +116,8 @@ func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
 		switch {
 		case !found && p.Default != nil:
 			v = Value{Text: *p.Default, Source: SourceDefault}
+		case !found && len(parents) == 1 && parents[0].NoItems && !strings.Contains(p.path(name), "."):
+			v = Value{Text: emptyResult, Source: SourceResult, Job: parents[0].Job, Execution: parents[0].Execution}
 		case !found && len(parents) > 0:
 			return nil, check.Invalidf("%s: missing: no job in needs has the result %s, and there is no default",
 				field, check.Shorten(p.path(name)))

@@ -25,7 +25,8 @@ type Parent struct {
 	Output    []byte
 	Results   map[string]string
 
-	ItemsLeftOut int // items whose results did not fit
+	ItemsLeftOut int  // items whose results did not fit
+	NoItems      bool // its list was empty, or all its items were skipped
 
 	// See [execution.Handed].
 	Stdout   []byte
@@ -44,6 +45,9 @@ type Parent struct {
 
 // outputResult is the name of the result with a parent's output.
 const outputResult = "output"
+
+// emptyResult is any result of a run without items: an object by item.
+const emptyResult = "{}"
 
 // inJobs splits a path into the job that it begins with, or "", and the rest. Of several such names,
 // the longest counts.
@@ -69,6 +73,9 @@ func resultAt(param Param, path string, parents []Parent) (v Value, found bool, 
 			continue
 		}
 		v, found, problem := p.result(path)
+		if !found && p.NoItems && param.Default == nil && named != "" && !strings.Contains(path, ".") {
+			v.Text, found = emptyResult, true
+		}
 		if v.Sealed != nil && !param.Secret && (param.Type != ParamText || param.Choices != nil) {
 			problem = errors.New("is secret, so its type cannot be checked; declare the parameter as secret")
 		}
@@ -128,7 +135,7 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 		err = errMaskedResult
 	case written && p.ItemsLeftOut > 0 && (path == name || !found):
 		// A sum over some of the items would be silently wrong.
-		err = fmt.Errorf("lacks %d items, as the results of all may total at most %d bytes; let the items store their results elsewhere", p.ItemsLeftOut, MaxValueBytes)
+		err = fmt.Errorf("lacks %d items, as the results of all may total at most %d bytes; read them from the file $%s instead", p.ItemsLeftOut, MaxValueBytes, ItemsVariable)
 	case written, name != outputResult:
 		err = p.checkPartial(path, found)
 	case exact:

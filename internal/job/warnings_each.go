@@ -13,12 +13,24 @@ import (
 // warnEach reports what is probably wrong with each, parallel and stop_after.
 func (j Job) warnEach() (all []string) {
 	e, field := j.Each, "each."+j.Each.Name
-	if j.StopAfter > 0 && (j.Parallel == Parallel{}) {
+	if j.stops() && (j.Parallel == Parallel{}) {
 		all = append(all,
 			"stop_after: without parallel, all start at once, so few or none are left to stop; set parallel too")
 	}
 	if e.IsZero() {
 		return all
+	}
+	if j.MaxParallel > 0 && (j.Parallel == Parallel{}) {
+		all = append(all, fmt.Sprintf(
+			"max_parallel: limits the runs of the job, not the items of a run; for those, write parallel: %d", j.MaxParallel))
+	}
+	namesJob := slices.Contains(j.neededJobs(), e.From)
+	if namesJob && !j.listIsResult() {
+		all = append(all, fmt.Sprintf("%s.from: reads the parameter %s, not the items of that job", field, e.From))
+	} else if namesJob && Followed(&j) == "" {
+		all = append(all, fmt.Sprintf(
+			"%s.from: the items of %s are only followed with on: success or always; for its failed items, read $%s",
+			field, e.From, ItemsVariable))
 	}
 	first, _, isPath := strings.Cut(e.From, ".")
 	_, isParam := j.Params[first]
@@ -27,7 +39,7 @@ func (j Job) warnEach() (all []string) {
 		all = append(all, fmt.Sprintf("%s.from: reads the parameter %s, not a result of the job %s; rename the parameter",
 			field, first, needed))
 	}
-	if isPath && !isParam && first != "output" && len(j.Needs) > 0 && needed == "" {
+	if isPath && !isParam && !namesJob && first != "output" && len(j.Needs) > 0 && needed == "" {
 		all = append(all, fmt.Sprintf(
 			"%s.from: %s is not in needs, so runs fail unless %s has a result of that name; add it to needs",
 			field, check.Shorten(first), j.Needs[0].Job,

@@ -30,6 +30,7 @@ const (
 	TestsWithHolding                      // its test runs hold the cluster's resources
 	Slashes                               // parameters with slash: allow
 	FormerSlashes                         // the same, by the rules of 1.0.0
+	ItemsFile                             // ORRERY_ITEMS
 )
 
 // Release is a release of Orrery. Later ones are greater.
@@ -76,6 +77,7 @@ var features = []feature{
 	{TestsWithHolding, ThisRelease, "test_resources", "tests that use a resource of the cluster"},
 	{Slashes, ThisRelease, "slash", "jobs with slash: allow"},
 	{FormerSlashes, ThisRelease, "former_slash", "jobs of 1.0.0 with a / in a value"},
+	{ItemsFile, ThisRelease, "items_file", "jobs that use ORRERY_ITEMS"},
 }
 
 // preferred are the features that only some runs turn out to need. Members that lack them are chosen last, not never:

@@ -29,66 +29,70 @@ const (
 
 // Job mirrors orrery.Job, field by field; enumerations are encoded as their Go values.
 type Job struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Name            string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	DisplayName     string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	Description     string                 `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
-	Owner           string                 `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`
-	OwnerEmail      string                 `protobuf:"bytes,5,opt,name=owner_email,json=ownerEmail,proto3" json:"owner_email,omitempty"`
-	Schedule        string                 `protobuf:"bytes,6,opt,name=schedule,proto3" json:"schedule,omitempty"`
-	Timezone        string                 `protobuf:"bytes,7,opt,name=timezone,proto3" json:"timezone,omitempty"`
-	Gap             uint32                 `protobuf:"varint,8,opt,name=gap,proto3" json:"gap,omitempty"`
-	Repeat          uint32                 `protobuf:"varint,9,opt,name=repeat,proto3" json:"repeat,omitempty"`
-	StartsAtNs      int64                  `protobuf:"varint,10,opt,name=starts_at_ns,json=startsAtNs,proto3" json:"starts_at_ns,omitempty"`
-	ExpiresAtNs     int64                  `protobuf:"varint,11,opt,name=expires_at_ns,json=expiresAtNs,proto3" json:"expires_at_ns,omitempty"`
-	Disabled        bool                   `protobuf:"varint,12,opt,name=disabled,proto3" json:"disabled,omitempty"`
-	Ephemeral       bool                   `protobuf:"varint,13,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
-	Tags            map[string]string      `protobuf:"bytes,14,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Targets         uint32                 `protobuf:"varint,15,opt,name=targets,proto3" json:"targets,omitempty"`
-	Metadata        map[string]string      `protobuf:"bytes,16,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Labels          map[string]string      `protobuf:"bytes,17,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Overlap         uint32                 `protobuf:"varint,18,opt,name=overlap,proto3" json:"overlap,omitempty"`
-	QueueLimit      int64                  `protobuf:"varint,19,opt,name=queue_limit,json=queueLimit,proto3" json:"queue_limit,omitempty"`
-	QueueKeep       uint32                 `protobuf:"varint,20,opt,name=queue_keep,json=queueKeep,proto3" json:"queue_keep,omitempty"`
-	MaxParallel     int64                  `protobuf:"varint,21,opt,name=max_parallel,json=maxParallel,proto3" json:"max_parallel,omitempty"`
-	Misfire         uint32                 `protobuf:"varint,22,opt,name=misfire,proto3" json:"misfire,omitempty"`
-	MisfireWindowNs int64                  `protobuf:"varint,23,opt,name=misfire_window_ns,json=misfireWindowNs,proto3" json:"misfire_window_ns,omitempty"`
-	MisfireMax      int64                  `protobuf:"varint,24,opt,name=misfire_max,json=misfireMax,proto3" json:"misfire_max,omitempty"`
-	Retry           *Retry                 `protobuf:"bytes,25,opt,name=retry,proto3" json:"retry,omitempty"`
-	TimeoutNs       int64                  `protobuf:"varint,26,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
-	KillGraceNs     int64                  `protobuf:"varint,27,opt,name=kill_grace_ns,json=killGraceNs,proto3" json:"kill_grace_ns,omitempty"`
-	StartDeadlineNs int64                  `protobuf:"varint,28,opt,name=start_deadline_ns,json=startDeadlineNs,proto3" json:"start_deadline_ns,omitempty"`
-	DeadlineNs      int64                  `protobuf:"varint,29,opt,name=deadline_ns,json=deadlineNs,proto3" json:"deadline_ns,omitempty"`
-	OnLost          uint32                 `protobuf:"varint,31,opt,name=on_lost,json=onLost,proto3" json:"on_lost,omitempty"`
-	Delivery        uint32                 `protobuf:"varint,32,opt,name=delivery,proto3" json:"delivery,omitempty"`
-	Needs           []*Need                `protobuf:"bytes,33,rep,name=needs,proto3" json:"needs,omitempty"`
-	Join            uint32                 `protobuf:"varint,34,opt,name=join,proto3" json:"join,omitempty"`
-	Executor        string                 `protobuf:"bytes,35,opt,name=executor,proto3" json:"executor,omitempty"`
-	ExecutorConfig  map[string]string      `protobuf:"bytes,36,rep,name=executor_config,json=executorConfig,proto3" json:"executor_config,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Processors      map[string]*Processor  `protobuf:"bytes,37,rep,name=processors,proto3" json:"processors,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	History         int64                  `protobuf:"varint,38,opt,name=history,proto3" json:"history,omitempty"`
-	Notify          *Notify                `protobuf:"bytes,39,opt,name=notify,proto3" json:"notify,omitempty"`
-	Priority        int64                  `protobuf:"varint,40,opt,name=priority,proto3" json:"priority,omitempty"`
-	Compat          uint32                 `protobuf:"varint,41,opt,name=compat,proto3" json:"compat,omitempty"` // version 6, as are the following
-	Days            *Days                  `protobuf:"bytes,42,opt,name=days,proto3" json:"days,omitempty"`
-	ForDate         uint32                 `protobuf:"varint,43,opt,name=for_date,json=forDate,proto3" json:"for_date,omitempty"`
-	WaitFor         []*Need                `protobuf:"bytes,44,rep,name=wait_for,json=waitFor,proto3" json:"wait_for,omitempty"`
-	FinishBy        string                 `protobuf:"bytes,45,opt,name=finish_by,json=finishBy,proto3" json:"finish_by,omitempty"`
-	Params          map[string]*Param      `protobuf:"bytes,46,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Triggers        []*JobTrigger          `protobuf:"bytes,47,rep,name=triggers,proto3" json:"triggers,omitempty"`
-	Uses            map[string]int64       `protobuf:"bytes,48,rep,name=uses,proto3" json:"uses,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	PauseAfter      int64                  `protobuf:"varint,49,opt,name=pause_after,json=pauseAfter,proto3" json:"pause_after,omitempty"`
-	Legacy          bool                   `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"` // Apply ignores it, so it needs no version
-	Each            *Each                  `protobuf:"bytes,220,opt,name=each,proto3" json:"each,omitempty"`     // version 7, as are the following
-	Parallel        int64                  `protobuf:"varint,221,opt,name=parallel,proto3" json:"parallel,omitempty"`
-	ParallelPercent bool                   `protobuf:"varint,222,opt,name=parallel_percent,json=parallelPercent,proto3" json:"parallel_percent,omitempty"`
-	StopAfter       int64                  `protobuf:"varint,223,opt,name=stop_after,json=stopAfter,proto3" json:"stop_after,omitempty"`
-	Rules           uint32                 `protobuf:"varint,280,opt,name=rules,proto3" json:"rules,omitempty"`                                // needs that version
-	FormerRules     uint32                 `protobuf:"varint,281,opt,name=former_rules,json=formerRules,proto3" json:"former_rules,omitempty"` // version 8, as are the following
-	FormerUntil     int32                  `protobuf:"varint,282,opt,name=former_until,json=formerUntil,proto3" json:"former_until,omitempty"`
-	ResourceQueue   int64                  `protobuf:"varint,283,opt,name=resource_queue,json=resourceQueue,proto3" json:"resource_queue,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Name             string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	DisplayName      string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	Description      string                 `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	Owner            string                 `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`
+	OwnerEmail       string                 `protobuf:"bytes,5,opt,name=owner_email,json=ownerEmail,proto3" json:"owner_email,omitempty"`
+	Schedule         string                 `protobuf:"bytes,6,opt,name=schedule,proto3" json:"schedule,omitempty"`
+	Timezone         string                 `protobuf:"bytes,7,opt,name=timezone,proto3" json:"timezone,omitempty"`
+	Gap              uint32                 `protobuf:"varint,8,opt,name=gap,proto3" json:"gap,omitempty"`
+	Repeat           uint32                 `protobuf:"varint,9,opt,name=repeat,proto3" json:"repeat,omitempty"`
+	StartsAtNs       int64                  `protobuf:"varint,10,opt,name=starts_at_ns,json=startsAtNs,proto3" json:"starts_at_ns,omitempty"`
+	ExpiresAtNs      int64                  `protobuf:"varint,11,opt,name=expires_at_ns,json=expiresAtNs,proto3" json:"expires_at_ns,omitempty"`
+	Disabled         bool                   `protobuf:"varint,12,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	Ephemeral        bool                   `protobuf:"varint,13,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
+	Tags             map[string]string      `protobuf:"bytes,14,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Targets          uint32                 `protobuf:"varint,15,opt,name=targets,proto3" json:"targets,omitempty"`
+	Metadata         map[string]string      `protobuf:"bytes,16,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Labels           map[string]string      `protobuf:"bytes,17,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Overlap          uint32                 `protobuf:"varint,18,opt,name=overlap,proto3" json:"overlap,omitempty"`
+	QueueLimit       int64                  `protobuf:"varint,19,opt,name=queue_limit,json=queueLimit,proto3" json:"queue_limit,omitempty"`
+	QueueKeep        uint32                 `protobuf:"varint,20,opt,name=queue_keep,json=queueKeep,proto3" json:"queue_keep,omitempty"`
+	MaxParallel      int64                  `protobuf:"varint,21,opt,name=max_parallel,json=maxParallel,proto3" json:"max_parallel,omitempty"`
+	Misfire          uint32                 `protobuf:"varint,22,opt,name=misfire,proto3" json:"misfire,omitempty"`
+	MisfireWindowNs  int64                  `protobuf:"varint,23,opt,name=misfire_window_ns,json=misfireWindowNs,proto3" json:"misfire_window_ns,omitempty"`
+	MisfireMax       int64                  `protobuf:"varint,24,opt,name=misfire_max,json=misfireMax,proto3" json:"misfire_max,omitempty"`
+	Retry            *Retry                 `protobuf:"bytes,25,opt,name=retry,proto3" json:"retry,omitempty"`
+	TimeoutNs        int64                  `protobuf:"varint,26,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
+	KillGraceNs      int64                  `protobuf:"varint,27,opt,name=kill_grace_ns,json=killGraceNs,proto3" json:"kill_grace_ns,omitempty"`
+	StartDeadlineNs  int64                  `protobuf:"varint,28,opt,name=start_deadline_ns,json=startDeadlineNs,proto3" json:"start_deadline_ns,omitempty"`
+	DeadlineNs       int64                  `protobuf:"varint,29,opt,name=deadline_ns,json=deadlineNs,proto3" json:"deadline_ns,omitempty"`
+	OnLost           uint32                 `protobuf:"varint,31,opt,name=on_lost,json=onLost,proto3" json:"on_lost,omitempty"`
+	Delivery         uint32                 `protobuf:"varint,32,opt,name=delivery,proto3" json:"delivery,omitempty"`
+	Needs            []*Need                `protobuf:"bytes,33,rep,name=needs,proto3" json:"needs,omitempty"`
+	Join             uint32                 `protobuf:"varint,34,opt,name=join,proto3" json:"join,omitempty"`
+	Executor         string                 `protobuf:"bytes,35,opt,name=executor,proto3" json:"executor,omitempty"`
+	ExecutorConfig   map[string]string      `protobuf:"bytes,36,rep,name=executor_config,json=executorConfig,proto3" json:"executor_config,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Processors       map[string]*Processor  `protobuf:"bytes,37,rep,name=processors,proto3" json:"processors,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	History          int64                  `protobuf:"varint,38,opt,name=history,proto3" json:"history,omitempty"`
+	Notify           *Notify                `protobuf:"bytes,39,opt,name=notify,proto3" json:"notify,omitempty"`
+	Priority         int64                  `protobuf:"varint,40,opt,name=priority,proto3" json:"priority,omitempty"`
+	Compat           uint32                 `protobuf:"varint,41,opt,name=compat,proto3" json:"compat,omitempty"` // version 6, as are the following
+	Days             *Days                  `protobuf:"bytes,42,opt,name=days,proto3" json:"days,omitempty"`
+	ForDate          uint32                 `protobuf:"varint,43,opt,name=for_date,json=forDate,proto3" json:"for_date,omitempty"`
+	WaitFor          []*Need                `protobuf:"bytes,44,rep,name=wait_for,json=waitFor,proto3" json:"wait_for,omitempty"`
+	FinishBy         string                 `protobuf:"bytes,45,opt,name=finish_by,json=finishBy,proto3" json:"finish_by,omitempty"`
+	Params           map[string]*Param      `protobuf:"bytes,46,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Triggers         []*JobTrigger          `protobuf:"bytes,47,rep,name=triggers,proto3" json:"triggers,omitempty"`
+	Uses             map[string]int64       `protobuf:"bytes,48,rep,name=uses,proto3" json:"uses,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	PauseAfter       int64                  `protobuf:"varint,49,opt,name=pause_after,json=pauseAfter,proto3" json:"pause_after,omitempty"`
+	Legacy           bool                   `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"` // Apply ignores it, so it needs no version
+	Each             *Each                  `protobuf:"bytes,220,opt,name=each,proto3" json:"each,omitempty"`     // version 7, as are the following
+	Parallel         int64                  `protobuf:"varint,221,opt,name=parallel,proto3" json:"parallel,omitempty"`
+	ParallelPercent  bool                   `protobuf:"varint,222,opt,name=parallel_percent,json=parallelPercent,proto3" json:"parallel_percent,omitempty"`
+	StopAfter        int64                  `protobuf:"varint,223,opt,name=stop_after,json=stopAfter,proto3" json:"stop_after,omitempty"`
+	Rules            uint32                 `protobuf:"varint,280,opt,name=rules,proto3" json:"rules,omitempty"`                                // needs that version
+	FormerRules      uint32                 `protobuf:"varint,281,opt,name=former_rules,json=formerRules,proto3" json:"former_rules,omitempty"` // version 8, as are the following
+	FormerUntil      int32                  `protobuf:"varint,282,opt,name=former_until,json=formerUntil,proto3" json:"former_until,omitempty"`
+	ResourceQueue    int64                  `protobuf:"varint,283,opt,name=resource_queue,json=resourceQueue,proto3" json:"resource_queue,omitempty"`
+	Canary           []*CanaryStep          `protobuf:"bytes,360,rep,name=canary,proto3" json:"canary,omitempty"`
+	StopAfterPercent int64                  `protobuf:"varint,361,opt,name=stop_after_percent,json=stopAfterPercent,proto3" json:"stop_after_percent,omitempty"`
+	MemberOf         string                 `protobuf:"bytes,362,opt,name=member_of,json=memberOf,proto3" json:"member_of,omitempty"`
+	Approval         *ApprovalRule          `protobuf:"bytes,363,opt,name=approval,proto3" json:"approval,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -520,6 +524,148 @@ func (x *Job) GetResourceQueue() int64 {
 	return 0
 }
 
+func (x *Job) GetCanary() []*CanaryStep {
+	if x != nil {
+		return x.Canary
+	}
+	return nil
+}
+
+func (x *Job) GetStopAfterPercent() int64 {
+	if x != nil {
+		return x.StopAfterPercent
+	}
+	return 0
+}
+
+func (x *Job) GetMemberOf() string {
+	if x != nil {
+		return x.MemberOf
+	}
+	return ""
+}
+
+func (x *Job) GetApproval() *ApprovalRule {
+	if x != nil {
+		return x.Approval
+	}
+	return nil
+}
+
+// CanaryStep mirrors orrery.Parallel.
+type CanaryStep struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	N             int64                  `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
+	Percent       bool                   `protobuf:"varint,2,opt,name=percent,proto3" json:"percent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CanaryStep) Reset() {
+	*x = CanaryStep{}
+	mi := &file_orrery_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CanaryStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CanaryStep) ProtoMessage() {}
+
+func (x *CanaryStep) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CanaryStep.ProtoReflect.Descriptor instead.
+func (*CanaryStep) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *CanaryStep) GetN() int64 {
+	if x != nil {
+		return x.N
+	}
+	return 0
+}
+
+func (x *CanaryStep) GetPercent() bool {
+	if x != nil {
+		return x.Percent
+	}
+	return false
+}
+
+// ApprovalRule mirrors orrery.Approval.
+type ApprovalRule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Role          uint32                 `protobuf:"varint,1,opt,name=role,proto3" json:"role,omitempty"`
+	SecondPerson  bool                   `protobuf:"varint,2,opt,name=second_person,json=secondPerson,proto3" json:"second_person,omitempty"`
+	WithinNs      int64                  `protobuf:"varint,3,opt,name=within_ns,json=withinNs,proto3" json:"within_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApprovalRule) Reset() {
+	*x = ApprovalRule{}
+	mi := &file_orrery_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApprovalRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApprovalRule) ProtoMessage() {}
+
+func (x *ApprovalRule) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApprovalRule.ProtoReflect.Descriptor instead.
+func (*ApprovalRule) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ApprovalRule) GetRole() uint32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
+}
+
+func (x *ApprovalRule) GetSecondPerson() bool {
+	if x != nil {
+		return x.SecondPerson
+	}
+	return false
+}
+
+func (x *ApprovalRule) GetWithinNs() int64 {
+	if x != nil {
+		return x.WithinNs
+	}
+	return 0
+}
+
 type Each struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -533,7 +679,7 @@ type Each struct {
 
 func (x *Each) Reset() {
 	*x = Each{}
-	mi := &file_orrery_proto_msgTypes[1]
+	mi := &file_orrery_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -545,7 +691,7 @@ func (x *Each) String() string {
 func (*Each) ProtoMessage() {}
 
 func (x *Each) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[1]
+	mi := &file_orrery_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -558,7 +704,7 @@ func (x *Each) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Each.ProtoReflect.Descriptor instead.
 func (*Each) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{1}
+	return file_orrery_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Each) GetName() string {
@@ -613,7 +759,7 @@ type Param struct {
 
 func (x *Param) Reset() {
 	*x = Param{}
-	mi := &file_orrery_proto_msgTypes[2]
+	mi := &file_orrery_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -625,7 +771,7 @@ func (x *Param) String() string {
 func (*Param) ProtoMessage() {}
 
 func (x *Param) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[2]
+	mi := &file_orrery_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -638,7 +784,7 @@ func (x *Param) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Param.ProtoReflect.Descriptor instead.
 func (*Param) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{2}
+	return file_orrery_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Param) GetType() uint32 {
@@ -708,7 +854,7 @@ type JobTrigger struct {
 
 func (x *JobTrigger) Reset() {
 	*x = JobTrigger{}
-	mi := &file_orrery_proto_msgTypes[3]
+	mi := &file_orrery_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -720,7 +866,7 @@ func (x *JobTrigger) String() string {
 func (*JobTrigger) ProtoMessage() {}
 
 func (x *JobTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[3]
+	mi := &file_orrery_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -733,7 +879,7 @@ func (x *JobTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobTrigger.ProtoReflect.Descriptor instead.
 func (*JobTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{3}
+	return file_orrery_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *JobTrigger) GetKind() string {
@@ -763,7 +909,7 @@ type Values struct {
 
 func (x *Values) Reset() {
 	*x = Values{}
-	mi := &file_orrery_proto_msgTypes[4]
+	mi := &file_orrery_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -775,7 +921,7 @@ func (x *Values) String() string {
 func (*Values) ProtoMessage() {}
 
 func (x *Values) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[4]
+	mi := &file_orrery_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -788,7 +934,7 @@ func (x *Values) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Values.ProtoReflect.Descriptor instead.
 func (*Values) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{4}
+	return file_orrery_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Values) GetPlain() map[string]string {
@@ -834,7 +980,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_orrery_proto_msgTypes[5]
+	mi := &file_orrery_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -846,7 +992,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[5]
+	mi := &file_orrery_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -859,7 +1005,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{5}
+	return file_orrery_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Value) GetName() string {
@@ -916,7 +1062,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_orrery_proto_msgTypes[6]
+	mi := &file_orrery_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -928,7 +1074,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[6]
+	mi := &file_orrery_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -941,7 +1087,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{6}
+	return file_orrery_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Days) GetOnly() []string {
@@ -980,7 +1126,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_orrery_proto_msgTypes[7]
+	mi := &file_orrery_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -992,7 +1138,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[7]
+	mi := &file_orrery_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1005,7 +1151,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{7}
+	return file_orrery_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Retry) GetMax() int64 {
@@ -1067,7 +1213,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_orrery_proto_msgTypes[8]
+	mi := &file_orrery_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1225,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[8]
+	mi := &file_orrery_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1238,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{8}
+	return file_orrery_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Need) GetJob() string {
@@ -1123,7 +1269,7 @@ type Notify struct {
 
 func (x *Notify) Reset() {
 	*x = Notify{}
-	mi := &file_orrery_proto_msgTypes[9]
+	mi := &file_orrery_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1135,7 +1281,7 @@ func (x *Notify) String() string {
 func (*Notify) ProtoMessage() {}
 
 func (x *Notify) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[9]
+	mi := &file_orrery_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1148,7 +1294,7 @@ func (x *Notify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notify.ProtoReflect.Descriptor instead.
 func (*Notify) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{9}
+	return file_orrery_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Notify) GetOn() uint32 {
@@ -1197,7 +1343,7 @@ type Webhook struct {
 
 func (x *Webhook) Reset() {
 	*x = Webhook{}
-	mi := &file_orrery_proto_msgTypes[10]
+	mi := &file_orrery_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1209,7 +1355,7 @@ func (x *Webhook) String() string {
 func (*Webhook) ProtoMessage() {}
 
 func (x *Webhook) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[10]
+	mi := &file_orrery_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1222,7 +1368,7 @@ func (x *Webhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
 func (*Webhook) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{10}
+	return file_orrery_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Webhook) GetUrl() string {
@@ -1255,7 +1401,7 @@ type Processor struct {
 
 func (x *Processor) Reset() {
 	*x = Processor{}
-	mi := &file_orrery_proto_msgTypes[11]
+	mi := &file_orrery_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1267,7 +1413,7 @@ func (x *Processor) String() string {
 func (*Processor) ProtoMessage() {}
 
 func (x *Processor) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[11]
+	mi := &file_orrery_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1280,7 +1426,7 @@ func (x *Processor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Processor.ProtoReflect.Descriptor instead.
 func (*Processor) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{11}
+	return file_orrery_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Processor) GetConfig() map[string]string {
@@ -1308,7 +1454,7 @@ type Named struct {
 
 func (x *Named) Reset() {
 	*x = Named{}
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1320,7 +1466,7 @@ func (x *Named) String() string {
 func (*Named) ProtoMessage() {}
 
 func (x *Named) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1333,7 +1479,7 @@ func (x *Named) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Named.ProtoReflect.Descriptor instead.
 func (*Named) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{12}
+	return file_orrery_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Named) GetKind() string {
@@ -1411,7 +1557,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1423,7 +1569,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1436,7 +1582,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{13}
+	return file_orrery_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Scope) GetMembers() map[string]string {
@@ -1521,7 +1667,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1533,7 +1679,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1546,7 +1692,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{14}
+	return file_orrery_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Grant) GetScope() string {
@@ -1592,7 +1738,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1604,7 +1750,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1617,7 +1763,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{15}
+	return file_orrery_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Pause) GetSchedule() string {
@@ -1734,7 +1880,7 @@ type ClusterConfig struct {
 
 func (x *ClusterConfig) Reset() {
 	*x = ClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1746,7 +1892,7 @@ func (x *ClusterConfig) String() string {
 func (*ClusterConfig) ProtoMessage() {}
 
 func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1759,7 +1905,7 @@ func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterConfig.ProtoReflect.Descriptor instead.
 func (*ClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{16}
+	return file_orrery_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ClusterConfig) GetZone() string {
@@ -1876,7 +2022,7 @@ type Decision struct {
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +2034,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +2047,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{17}
+	return file_orrery_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Decision) GetDueNs() int64 {
@@ -1971,7 +2117,7 @@ type FireTime struct {
 
 func (x *FireTime) Reset() {
 	*x = FireTime{}
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1983,7 +2129,7 @@ func (x *FireTime) String() string {
 func (*FireTime) ProtoMessage() {}
 
 func (x *FireTime) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1996,7 +2142,7 @@ func (x *FireTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireTime.ProtoReflect.Descriptor instead.
 func (*FireTime) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{18}
+	return file_orrery_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FireTime) GetDueNs() int64 {
@@ -2037,7 +2183,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2049,7 +2195,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2062,7 +2208,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{19}
+	return file_orrery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Result) GetSucceeded() bool {
@@ -2139,7 +2285,7 @@ type HandOver struct {
 
 func (x *HandOver) Reset() {
 	*x = HandOver{}
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2151,7 +2297,7 @@ func (x *HandOver) String() string {
 func (*HandOver) ProtoMessage() {}
 
 func (x *HandOver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2164,7 +2310,7 @@ func (x *HandOver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOver.ProtoReflect.Descriptor instead.
 func (*HandOver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{20}
+	return file_orrery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *HandOver) GetSecret() []string {
@@ -2195,7 +2341,7 @@ type Handed struct {
 
 func (x *Handed) Reset() {
 	*x = Handed{}
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2353,7 @@ func (x *Handed) String() string {
 func (*Handed) ProtoMessage() {}
 
 func (x *Handed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2366,7 @@ func (x *Handed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Handed.ProtoReflect.Descriptor instead.
 func (*Handed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{21}
+	return file_orrery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Handed) GetOutput() []byte {
@@ -2270,7 +2416,7 @@ type AttemptRef struct {
 
 func (x *AttemptRef) Reset() {
 	*x = AttemptRef{}
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2282,7 +2428,7 @@ func (x *AttemptRef) String() string {
 func (*AttemptRef) ProtoMessage() {}
 
 func (x *AttemptRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2295,7 +2441,7 @@ func (x *AttemptRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRef.ProtoReflect.Descriptor instead.
 func (*AttemptRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{22}
+	return file_orrery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AttemptRef) GetExecution() uint64 {
@@ -2340,7 +2486,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2498,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2511,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{23}
+	return file_orrery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Entry) GetNeedsVersion() uint32 {
@@ -2408,7 +2554,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2420,7 +2566,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2433,7 +2579,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{24}
+	return file_orrery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Ticket) GetMember() string {
@@ -2519,6 +2665,7 @@ type Command struct {
 	//	*Command_CountCalls
 	//	*Command_AcknowledgeProblem
 	//	*Command_Resume
+	//	*Command_Approve
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2526,7 +2673,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2538,7 +2685,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2551,7 +2698,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{25}
+	return file_orrery_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Command) GetRequestId() string {
@@ -3055,6 +3202,15 @@ func (x *Command) GetResume() *Resume {
 	return nil
 }
 
+func (x *Command) GetApprove() *Approve {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Approve); ok {
+			return x.Approve
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -3263,6 +3419,10 @@ type Command_Resume struct {
 	Resume *Resume `protobuf:"bytes,85,opt,name=resume,proto3,oneof"` // version 8
 }
 
+type Command_Approve struct {
+	Approve *Approve `protobuf:"bytes,360,opt,name=approve,proto3,oneof"`
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -3365,6 +3525,8 @@ func (*Command_AcknowledgeProblem) isCommand_Body() {}
 
 func (*Command_Resume) isCommand_Body() {}
 
+func (*Command_Approve) isCommand_Body() {}
+
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3379,13 +3541,14 @@ type Author struct {
 	Groups        []string               `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`         // of a person behind a proxy; not stored
 	Person        string                 `protobuf:"bytes,120,opt,name=person,proto3" json:"person,omitempty"`       // version 7: the provider's iss and sub, joined by "#"; "": it is no person, or only a name is known
 	Proxy         uint64                 `protobuf:"varint,121,opt,name=proxy,proto3" json:"proxy,omitempty"`        // version 7: the id of the token that vouches for it; 0: none, or one of the configuration
+	Maker         *Author                `protobuf:"bytes,360,opt,name=maker,proto3" json:"maker,omitempty"`         // version 8: the person who has created its token, with only who and person
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Author) Reset() {
 	*x = Author{}
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +3560,7 @@ func (x *Author) String() string {
 func (*Author) ProtoMessage() {}
 
 func (x *Author) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +3573,7 @@ func (x *Author) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Author.ProtoReflect.Descriptor instead.
 func (*Author) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{26}
+	return file_orrery_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Author) GetWho() string {
@@ -3490,6 +3653,13 @@ func (x *Author) GetProxy() uint64 {
 	return 0
 }
 
+func (x *Author) GetMaker() *Author {
+	if x != nil {
+		return x.Maker
+	}
+	return nil
+}
+
 // JobBase is the version of a job that the leader computed a write from; uid 0: the job did not
 // exist. The write applies only if this is still current, and settle starts at the job's head.
 // Otherwise, unless check_version reports a conflict, the answer is unavailable and is not stored
@@ -3504,7 +3674,7 @@ type JobBase struct {
 
 func (x *JobBase) Reset() {
 	*x = JobBase{}
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3516,7 +3686,7 @@ func (x *JobBase) String() string {
 func (*JobBase) ProtoMessage() {}
 
 func (x *JobBase) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3529,7 +3699,7 @@ func (x *JobBase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBase.ProtoReflect.Descriptor instead.
 func (*JobBase) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{27}
+	return file_orrery_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *JobBase) GetUid() uint64 {
@@ -3562,7 +3732,7 @@ type PutJob struct {
 
 func (x *PutJob) Reset() {
 	*x = PutJob{}
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3574,7 +3744,7 @@ func (x *PutJob) String() string {
 func (*PutJob) ProtoMessage() {}
 
 func (x *PutJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3587,7 +3757,7 @@ func (x *PutJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJob.ProtoReflect.Descriptor instead.
 func (*PutJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{28}
+	return file_orrery_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PutJob) GetJob() *Job {
@@ -3659,7 +3829,7 @@ type WriteNamed struct {
 
 func (x *WriteNamed) Reset() {
 	*x = WriteNamed{}
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3671,7 +3841,7 @@ func (x *WriteNamed) String() string {
 func (*WriteNamed) ProtoMessage() {}
 
 func (x *WriteNamed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3684,7 +3854,7 @@ func (x *WriteNamed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteNamed.ProtoReflect.Descriptor instead.
 func (*WriteNamed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{29}
+	return file_orrery_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WriteNamed) GetNamed() *Named {
@@ -3727,7 +3897,7 @@ type WriteJobs struct {
 
 func (x *WriteJobs) Reset() {
 	*x = WriteJobs{}
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3739,7 +3909,7 @@ func (x *WriteJobs) String() string {
 func (*WriteJobs) ProtoMessage() {}
 
 func (x *WriteJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3752,7 +3922,7 @@ func (x *WriteJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobs.ProtoReflect.Descriptor instead.
 func (*WriteJobs) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{30}
+	return file_orrery_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WriteJobs) GetPuts() []*PutJob {
@@ -3789,7 +3959,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +3971,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +3984,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{31}
+	return file_orrery_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Tally) GetSuccesses() uint64 {
@@ -3857,7 +4027,7 @@ type DeleteJob struct {
 
 func (x *DeleteJob) Reset() {
 	*x = DeleteJob{}
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3869,7 +4039,7 @@ func (x *DeleteJob) String() string {
 func (*DeleteJob) ProtoMessage() {}
 
 func (x *DeleteJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3882,7 +4052,7 @@ func (x *DeleteJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJob.ProtoReflect.Descriptor instead.
 func (*DeleteJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{32}
+	return file_orrery_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DeleteJob) GetName() string {
@@ -3927,7 +4097,7 @@ type SetEnabled struct {
 
 func (x *SetEnabled) Reset() {
 	*x = SetEnabled{}
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3939,7 +4109,7 @@ func (x *SetEnabled) String() string {
 func (*SetEnabled) ProtoMessage() {}
 
 func (x *SetEnabled) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3952,7 +4122,7 @@ func (x *SetEnabled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabled.ProtoReflect.Descriptor instead.
 func (*SetEnabled) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{33}
+	return file_orrery_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SetEnabled) GetName() string {
@@ -4006,7 +4176,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4018,7 +4188,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4031,7 +4201,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{34}
+	return file_orrery_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Fire) GetItems() []*FireItem {
@@ -4056,7 +4226,7 @@ type FireItem struct {
 
 func (x *FireItem) Reset() {
 	*x = FireItem{}
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4068,7 +4238,7 @@ func (x *FireItem) String() string {
 func (*FireItem) ProtoMessage() {}
 
 func (x *FireItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4081,7 +4251,7 @@ func (x *FireItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireItem.ProtoReflect.Descriptor instead.
 func (*FireItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{35}
+	return file_orrery_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FireItem) GetUid() uint64 {
@@ -4125,13 +4295,14 @@ type Place struct {
 	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
 	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // version 7: of a remote worker
+	Away          []string               `protobuf:"bytes,360,rep,name=away,proto3" json:"away,omitempty"`            // version 8, in the first place of a roll: the matching members that get no slot
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4143,7 +4314,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4156,7 +4327,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{36}
+	return file_orrery_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Place) GetMember() string {
@@ -4180,6 +4351,13 @@ func (x *Place) GetAdmission() uint64 {
 	return 0
 }
 
+func (x *Place) GetAway() []string {
+	if x != nil {
+		return x.Away
+	}
+	return nil
+}
+
 // Trigger starts an execution without a due time.
 type Trigger struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4196,7 +4374,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4208,7 +4386,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4221,7 +4399,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{37}
+	return file_orrery_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Trigger) GetCause() isTrigger_Cause {
@@ -4308,7 +4486,7 @@ type Boot struct {
 
 func (x *Boot) Reset() {
 	*x = Boot{}
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4320,7 +4498,7 @@ func (x *Boot) String() string {
 func (*Boot) ProtoMessage() {}
 
 func (x *Boot) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4333,7 +4511,7 @@ func (x *Boot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boot.ProtoReflect.Descriptor instead.
 func (*Boot) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{38}
+	return file_orrery_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Boot) GetPlace() *Place {
@@ -4371,13 +4549,14 @@ type Manual struct {
 	Values        *Values                `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"`                     // version 6
 	Unknown       bool                   `protobuf:"varint,4,opt,name=unknown,proto3" json:"unknown,omitempty"`                  // version 6: the leader found no such job; if there is one now, the command is computed again
 	OwnDate       bool                   `protobuf:"varint,320,opt,name=own_date,json=ownDate,proto3" json:"own_date,omitempty"` // version 8: a person chose the date, and it is not that of a run now
+	Items         []string               `protobuf:"bytes,360,rep,name=items,proto3" json:"items,omitempty"`                     // version 8: it runs only these items or members; none: all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Manual) Reset() {
 	*x = Manual{}
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4389,7 +4568,7 @@ func (x *Manual) String() string {
 func (*Manual) ProtoMessage() {}
 
 func (x *Manual) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4402,7 +4581,7 @@ func (x *Manual) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manual.ProtoReflect.Descriptor instead.
 func (*Manual) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{39}
+	return file_orrery_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Manual) GetJob() string {
@@ -4440,6 +4619,13 @@ func (x *Manual) GetOwnDate() bool {
 	return false
 }
 
+func (x *Manual) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
 // Backfill runs past due times of one job, one at a time.
 type Backfill struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4453,7 +4639,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4651,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4664,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Backfill) GetJob() string {
@@ -4520,7 +4706,7 @@ type StartBackfill struct {
 
 func (x *StartBackfill) Reset() {
 	*x = StartBackfill{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4532,7 +4718,7 @@ func (x *StartBackfill) String() string {
 func (*StartBackfill) ProtoMessage() {}
 
 func (x *StartBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4545,7 +4731,7 @@ func (x *StartBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfill.ProtoReflect.Descriptor instead.
 func (*StartBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StartBackfill) GetJobs() []*Backfill {
@@ -4574,7 +4760,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4586,7 +4772,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4599,7 +4785,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CancelBackfill) GetId() uint64 {
@@ -4633,13 +4819,15 @@ type Repair struct {
 	Booking       string                 `protobuf:"bytes,91,opt,name=booking,proto3" json:"booking,omitempty"`                                                                          // instead of execution: the key whose last run is repaired, even if that has left the history
 	Values        *Values                `protobuf:"bytes,92,opt,name=values,proto3" json:"values,omitempty"`                                                                            // replace all given values; absent: they stay
 	Sealed        map[string][]byte      `protobuf:"bytes,93,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`  // with done; see Handed
+	Items         []string               `protobuf:"bytes,360,rep,name=items,proto3" json:"items,omitempty"`                                                                             // version 8, as is the following: only these items or members; none: all
+	Skip          bool                   `protobuf:"varint,361,opt,name=skip,proto3" json:"skip,omitempty"`                                                                              // with done and items: they are let go, and no job follows them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Repair) Reset() {
 	*x = Repair{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4651,7 +4839,7 @@ func (x *Repair) String() string {
 func (*Repair) ProtoMessage() {}
 
 func (x *Repair) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4664,7 +4852,7 @@ func (x *Repair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repair.ProtoReflect.Descriptor instead.
 func (*Repair) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Repair) GetExecution() uint64 {
@@ -4716,6 +4904,20 @@ func (x *Repair) GetSealed() map[string][]byte {
 	return nil
 }
 
+func (x *Repair) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *Repair) GetSkip() bool {
+	if x != nil {
+		return x.Skip
+	}
+	return false
+}
+
 // CheckFinish is the leader's verdict on a job's finish_by. It applies only while the job's check
 // has this number.
 type CheckFinish struct {
@@ -4730,7 +4932,7 @@ type CheckFinish struct {
 
 func (x *CheckFinish) Reset() {
 	*x = CheckFinish{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4742,7 +4944,7 @@ func (x *CheckFinish) String() string {
 func (*CheckFinish) ProtoMessage() {}
 
 func (x *CheckFinish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4755,7 +4957,7 @@ func (x *CheckFinish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFinish.ProtoReflect.Descriptor instead.
 func (*CheckFinish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CheckFinish) GetUid() uint64 {
@@ -4799,7 +5001,7 @@ type Book struct {
 
 func (x *Book) Reset() {
 	*x = Book{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4811,7 +5013,7 @@ func (x *Book) String() string {
 func (*Book) ProtoMessage() {}
 
 func (x *Book) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4824,7 +5026,7 @@ func (x *Book) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Book.ProtoReflect.Descriptor instead.
 func (*Book) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Book) GetRequest() *BookRequest {
@@ -4868,7 +5070,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4880,7 +5082,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4893,7 +5095,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Ping) GetRequest() *PingRequest {
@@ -4935,7 +5137,7 @@ type CancelBooking struct {
 
 func (x *CancelBooking) Reset() {
 	*x = CancelBooking{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4947,7 +5149,7 @@ func (x *CancelBooking) String() string {
 func (*CancelBooking) ProtoMessage() {}
 
 func (x *CancelBooking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4960,7 +5162,7 @@ func (x *CancelBooking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBooking.ProtoReflect.Descriptor instead.
 func (*CancelBooking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CancelBooking) GetJob() string {
@@ -4989,7 +5191,7 @@ type SettleHeld struct {
 
 func (x *SettleHeld) Reset() {
 	*x = SettleHeld{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5001,7 +5203,7 @@ func (x *SettleHeld) String() string {
 func (*SettleHeld) ProtoMessage() {}
 
 func (x *SettleHeld) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5014,7 +5216,7 @@ func (x *SettleHeld) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleHeld.ProtoReflect.Descriptor instead.
 func (*SettleHeld) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SettleHeld) GetJob() string {
@@ -5050,7 +5252,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5062,7 +5264,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5075,7 +5277,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -5103,7 +5305,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5115,7 +5317,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5128,7 +5330,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -5150,7 +5352,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5162,7 +5364,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5175,7 +5377,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -5217,7 +5419,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5229,7 +5431,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5242,7 +5444,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -5275,7 +5477,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5287,7 +5489,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5300,7 +5502,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -5322,7 +5524,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5334,7 +5536,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5347,7 +5549,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -5387,7 +5589,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5399,7 +5601,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5412,7 +5614,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -5433,7 +5635,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5445,7 +5647,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5458,7 +5660,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -5494,7 +5696,7 @@ type MarkOrphan struct {
 
 func (x *MarkOrphan) Reset() {
 	*x = MarkOrphan{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5506,7 +5708,7 @@ func (x *MarkOrphan) String() string {
 func (*MarkOrphan) ProtoMessage() {}
 
 func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5519,7 +5721,7 @@ func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkOrphan.ProtoReflect.Descriptor instead.
 func (*MarkOrphan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MarkOrphan) GetAttempt() *AttemptRef {
@@ -5547,7 +5749,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5559,7 +5761,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5572,7 +5774,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Resume) GetAttempt() *AttemptRef {
@@ -5602,7 +5804,7 @@ type RerunEarly struct {
 
 func (x *RerunEarly) Reset() {
 	*x = RerunEarly{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5614,7 +5816,7 @@ func (x *RerunEarly) String() string {
 func (*RerunEarly) ProtoMessage() {}
 
 func (x *RerunEarly) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5627,7 +5829,7 @@ func (x *RerunEarly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunEarly.ProtoReflect.Descriptor instead.
 func (*RerunEarly) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RerunEarly) GetJob() string {
@@ -5672,7 +5874,7 @@ type Acknowledge struct {
 
 func (x *Acknowledge) Reset() {
 	*x = Acknowledge{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5684,7 +5886,7 @@ func (x *Acknowledge) String() string {
 func (*Acknowledge) ProtoMessage() {}
 
 func (x *Acknowledge) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5697,7 +5899,7 @@ func (x *Acknowledge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledge.ProtoReflect.Descriptor instead.
 func (*Acknowledge) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Acknowledge) GetJob() string {
@@ -5758,7 +5960,7 @@ type Undone struct {
 
 func (x *Undone) Reset() {
 	*x = Undone{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5770,7 +5972,7 @@ func (x *Undone) String() string {
 func (*Undone) ProtoMessage() {}
 
 func (x *Undone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5783,7 +5985,7 @@ func (x *Undone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undone.ProtoReflect.Descriptor instead.
 func (*Undone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Undone) GetExecution() uint64 {
@@ -5897,7 +6099,7 @@ type Dismiss struct {
 
 func (x *Dismiss) Reset() {
 	*x = Dismiss{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5909,7 +6111,7 @@ func (x *Dismiss) String() string {
 func (*Dismiss) ProtoMessage() {}
 
 func (x *Dismiss) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5922,7 +6124,7 @@ func (x *Dismiss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
 func (*Dismiss) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Dismiss) GetJob() string {
@@ -5972,7 +6174,7 @@ type Stuck struct {
 
 func (x *Stuck) Reset() {
 	*x = Stuck{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5984,7 +6186,7 @@ func (x *Stuck) String() string {
 func (*Stuck) ProtoMessage() {}
 
 func (x *Stuck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5997,7 +6199,7 @@ func (x *Stuck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stuck.ProtoReflect.Descriptor instead.
 func (*Stuck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Stuck) GetExecution() uint64 {
@@ -6082,7 +6284,7 @@ type CountCalls struct {
 
 func (x *CountCalls) Reset() {
 	*x = CountCalls{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6094,7 +6296,7 @@ func (x *CountCalls) String() string {
 func (*CountCalls) ProtoMessage() {}
 
 func (x *CountCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6107,7 +6309,7 @@ func (x *CountCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountCalls.ProtoReflect.Descriptor instead.
 func (*CountCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CountCalls) GetJob() string {
@@ -6143,7 +6345,7 @@ type RefusedCalls struct {
 
 func (x *RefusedCalls) Reset() {
 	*x = RefusedCalls{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6155,7 +6357,7 @@ func (x *RefusedCalls) String() string {
 func (*RefusedCalls) ProtoMessage() {}
 
 func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6168,7 +6370,7 @@ func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedCalls.ProtoReflect.Descriptor instead.
 func (*RefusedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RefusedCalls) GetCount() uint64 {
@@ -6208,7 +6410,7 @@ type AcknowledgeProblem struct {
 
 func (x *AcknowledgeProblem) Reset() {
 	*x = AcknowledgeProblem{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6220,7 +6422,7 @@ func (x *AcknowledgeProblem) String() string {
 func (*AcknowledgeProblem) ProtoMessage() {}
 
 func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6233,7 +6435,7 @@ func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeProblem.ProtoReflect.Descriptor instead.
 func (*AcknowledgeProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AcknowledgeProblem) GetId() string {
@@ -6297,7 +6499,7 @@ type KnownProblem struct {
 
 func (x *KnownProblem) Reset() {
 	*x = KnownProblem{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6309,7 +6511,7 @@ func (x *KnownProblem) String() string {
 func (*KnownProblem) ProtoMessage() {}
 
 func (x *KnownProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6322,7 +6524,7 @@ func (x *KnownProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownProblem.ProtoReflect.Descriptor instead.
 func (*KnownProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *KnownProblem) GetId() string {
@@ -6363,7 +6565,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6375,7 +6577,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6388,7 +6590,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -6459,7 +6661,7 @@ type AttentionRequest struct {
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6471,7 +6673,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6484,7 +6686,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -6536,13 +6738,14 @@ type Concern struct {
 	Unreported      bool                   `protobuf:"varint,351,opt,name=unreported,proto3" json:"unreported,omitempty"`                         // stuck: a receiver wants it, and has not been notified
 	Secrets         []string               `protobuf:"bytes,352,rep,name=secrets,proto3" json:"secrets,omitempty"`                                // that are not set
 	RefusedCalls    uint64                 `protobuf:"varint,353,opt,name=refused_calls,json=refusedCalls,proto3" json:"refused_calls,omitempty"` // trigger: in a row
+	Approval        *Approval              `protobuf:"bytes,360,opt,name=approval,proto3" json:"approval,omitempty"`                              // of that kind
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6554,7 +6757,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6567,7 +6770,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Concern) GetJob() string {
@@ -6745,6 +6948,13 @@ func (x *Concern) GetRefusedCalls() uint64 {
 	return 0
 }
 
+func (x *Concern) GetApproval() *Approval {
+	if x != nil {
+		return x.Approval
+	}
+	return nil
+}
+
 // Holds lists the pauses of jobs that are in force. Only the leader computes times, so it tells the state, which keeps
 // the latest list.
 type Holds struct {
@@ -6756,7 +6966,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6768,7 +6978,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6781,7 +6991,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -6806,7 +7016,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6818,7 +7028,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6831,7 +7041,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Hold) GetPause() string {
@@ -6886,7 +7096,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6898,7 +7108,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6911,7 +7121,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -6921,19 +7131,89 @@ func (x *Release) GetExecution() uint64 {
 	return 0
 }
 
+// Approve answers an execution that waits for an approval.
+type Approve struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
+	Reject        bool                   `protobuf:"varint,2,opt,name=reject,proto3" json:"reject,omitempty"`
+	Note          string                 `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"`
+	Digest        string                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"` // of the question that the person has seen; "": the current one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Approve) Reset() {
+	*x = Approve{}
+	mi := &file_orrery_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Approve) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Approve) ProtoMessage() {}
+
+func (x *Approve) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Approve.ProtoReflect.Descriptor instead.
+func (*Approve) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *Approve) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *Approve) GetReject() bool {
+	if x != nil {
+		return x.Reject
+	}
+	return false
+}
+
+func (x *Approve) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *Approve) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
 // Cancel prevents further attempts of an execution.
 type Cancel struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`       // user, deadline, start_deadline
 	Revision      uint32                 `protobuf:"varint,80,opt,name=revision,proto3" json:"revision,omitempty"` // version 7: of the execution, when its deadline passed
+	Items         []string               `protobuf:"bytes,360,rep,name=items,proto3" json:"items,omitempty"`       // version 8, with the reason user: only these items or members; none: all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6945,7 +7225,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6958,7 +7238,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -6982,6 +7262,13 @@ func (x *Cancel) GetRevision() uint32 {
 	return 0
 }
 
+func (x *Cancel) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
 // Forget drops what retention allows.
 type Forget struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -7001,7 +7288,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7013,7 +7300,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7026,7 +7313,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -7109,7 +7396,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7408,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7421,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -7161,7 +7448,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7173,7 +7460,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7186,7 +7473,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -7205,7 +7492,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7217,7 +7504,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7230,7 +7517,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -7251,7 +7538,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7263,7 +7550,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7276,7 +7563,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -7311,7 +7598,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7323,7 +7610,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7336,7 +7623,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -7375,7 +7662,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7387,7 +7674,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7400,7 +7687,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -7449,7 +7736,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7461,7 +7748,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7474,7 +7761,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -7497,7 +7784,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7509,7 +7796,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7522,7 +7809,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PutSecret) GetName() string {
@@ -7563,7 +7850,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7575,7 +7862,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7588,7 +7875,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -7622,7 +7909,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7634,7 +7921,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7647,7 +7934,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -7748,7 +8035,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7760,7 +8047,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7773,7 +8060,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Note) GetAction() string {
@@ -7812,7 +8099,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7824,7 +8111,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7837,7 +8124,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -7890,7 +8177,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7902,7 +8189,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7915,7 +8202,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -7973,7 +8260,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7985,7 +8272,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7998,7 +8285,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -8025,7 +8312,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8037,7 +8324,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8050,7 +8337,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -8088,7 +8375,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8100,7 +8387,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8113,7 +8400,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Answer) GetCode() string {
@@ -8287,13 +8574,14 @@ type StateMeta struct {
 	SkippedSeven      bool                   `protobuf:"varint,280,opt,name=skipped_seven,json=skippedSeven,proto3" json:"skipped_seven,omitempty"` // version 8: the state never had version 7
 	TestHolds         []*TestHold            `protobuf:"bytes,300,rep,name=test_holds,json=testHolds,proto3" json:"test_holds,omitempty"`           // version 8: oldest first
 	Restored          *Restored              `protobuf:"bytes,310,opt,name=restored,proto3" json:"restored,omitempty"`                              // version 8; absent: no snapshot was restored
+	Unapproved        uint64                 `protobuf:"varint,360,opt,name=unapproved,proto3" json:"unapproved,omitempty"`                         // version 8: the sum of that of all jobs
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8305,7 +8593,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8318,7 +8606,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -8573,6 +8861,13 @@ func (x *StateMeta) GetRestored() *Restored {
 	return nil
 }
 
+func (x *StateMeta) GetUnapproved() uint64 {
+	if x != nil {
+		return x.Unapproved
+	}
+	return 0
+}
+
 // Restored is what a state knows of the restores that it has come from.
 type Restored struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8586,7 +8881,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8598,7 +8893,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8611,7 +8906,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Restored) GetAtNs() int64 {
@@ -8660,13 +8955,14 @@ type JobRecord struct {
 	LegacyKept      bool                   `protobuf:"varint,96,opt,name=legacy_kept,json=legacyKept,proto3" json:"legacy_kept,omitempty"`                         // version 7: it only enables or disables a legacy job
 	Rules           uint32                 `protobuf:"varint,280,opt,name=rules,proto3" json:"rules,omitempty"`                                                    // version 8: those that it has, unless job.rules names others; 0: they are inferred
 	DatesMoved      bool                   `protobuf:"varint,281,opt,name=dates_moved,json=datesMoved,proto3" json:"dates_moved,omitempty"`                        // never stored: 1.0.0 wrote it, and 1.1.0 has changed how its W counts
+	Editor          *Author                `protobuf:"bytes,360,opt,name=editor,proto3" json:"editor,omitempty"`                                                   // version 8, with approval, if this version only enables, disables or renames: who last edited the job
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8678,7 +8974,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8691,7 +8987,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -8799,6 +9095,13 @@ func (x *JobRecord) GetDatesMoved() bool {
 	return false
 }
 
+func (x *JobRecord) GetEditor() *Author {
+	if x != nil {
+		return x.Editor
+	}
+	return nil
+}
+
 // JobState is the part of a job that changes while its definition does not.
 type JobState struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -8883,13 +9186,14 @@ type JobState struct {
 	DoneDate         int32                  `protobuf:"varint,325,opt,name=done_date,json=doneDate,proto3" json:"done_date,omitempty"`                          // the latest for which a run without a subject has succeeded
 	Stuck            *Stuck                 `protobuf:"bytes,350,opt,name=stuck,proto3" json:"stuck,omitempty"`                                                 // version 8: the latest run that was notified as stuck; absent: none
 	RefusedCalls     *RefusedCalls          `protobuf:"bytes,351,opt,name=refused_calls,json=refusedCalls,proto3" json:"refused_calls,omitempty"`               // version 8; absent: none since the last accepted call
+	Unapproved       uint64                 `protobuf:"varint,360,opt,name=unapproved,proto3" json:"unapproved,omitempty"`                                      // version 8: of the waiting ones, those that wait for an approval
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8901,7 +9205,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8914,7 +9218,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -9484,6 +9788,13 @@ func (x *JobState) GetRefusedCalls() *RefusedCalls {
 	return nil
 }
 
+func (x *JobState) GetUnapproved() uint64 {
+	if x != nil {
+		return x.Unapproved
+	}
+	return 0
+}
+
 // UsualItems describes the items or members of a job's latest run that fanned out, for rehearsals.
 type UsualItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9495,7 +9806,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9507,7 +9818,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9520,7 +9831,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -9549,7 +9860,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9561,7 +9872,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9574,7 +9885,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *FormerName) GetName() string {
@@ -9610,7 +9921,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9622,7 +9933,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9635,7 +9946,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -9674,7 +9985,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9686,7 +9997,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9699,7 +10010,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -9762,7 +10073,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9774,7 +10085,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9787,7 +10098,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Forecast) GetJob() string {
@@ -9866,7 +10177,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9878,7 +10189,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9891,7 +10202,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -9948,7 +10259,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9960,7 +10271,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9973,7 +10284,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -10065,7 +10376,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10077,7 +10388,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10090,7 +10401,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -10174,7 +10485,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10186,7 +10497,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10199,7 +10510,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -10303,13 +10614,20 @@ type ExecutionRecord struct {
 	Outputs       map[string]string `protobuf:"bytes,340,rep,name=outputs,proto3" json:"outputs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 8, as are the following: for a repair, the stdout of the items or members that have succeeded
 	LeftOut       []string          `protobuf:"bytes,341,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                                                            // with marked; see Parent
 	Partial       []string          `protobuf:"bytes,342,rep,name=partial,proto3" json:"partial,omitempty"`                                                                           // the same; without marked, the names of the results that slots had no room for
+	Others        []*ItemRow        `protobuf:"bytes,360,rep,name=others,proto3" json:"others,omitempty"`                                                                             // the items or members of its run that it has no slot for; their results are in carried. Not in lists
+	FollowUp      bool              `protobuf:"varint,361,opt,name=follow_up,json=followUp,proto3" json:"follow_up,omitempty"`                                                        // a repair that the state has made, for items that have succeeded late in the job that it follows
+	Completes     bool              `protobuf:"varint,362,opt,name=completes,proto3" json:"completes,omitempty"`                                                                      // a repair for members that were away, of a roll that has succeeded; no job runs after it
+	Chosen        bool              `protobuf:"varint,363,opt,name=chosen,proto3" json:"chosen,omitempty"`                                                                            // a person has chosen its items
+	RanOn         []string          `protobuf:"bytes,364,rep,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`                                                                  // with marked: see Parent
+	Approval      *Approval         `protobuf:"bytes,365,opt,name=approval,proto3" json:"approval,omitempty"`                                                                         // absent: it has not asked for one
+	OfMembers     bool              `protobuf:"varint,366,opt,name=of_members,json=ofMembers,proto3" json:"of_members,omitempty"`                                                     // its others are members, not items
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10321,7 +10639,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10334,7 +10652,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -10918,6 +11236,55 @@ func (x *ExecutionRecord) GetPartial() []string {
 	return nil
 }
 
+func (x *ExecutionRecord) GetOthers() []*ItemRow {
+	if x != nil {
+		return x.Others
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetFollowUp() bool {
+	if x != nil {
+		return x.FollowUp
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetCompletes() bool {
+	if x != nil {
+		return x.Completes
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetChosen() bool {
+	if x != nil {
+		return x.Chosen
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetRanOn() []string {
+	if x != nil {
+		return x.RanOn
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetApproval() *Approval {
+	if x != nil {
+		return x.Approval
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetOfMembers() bool {
+	if x != nil {
+		return x.OfMembers
+	}
+	return false
+}
+
 // Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
 type Waiver struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -10931,7 +11298,7 @@ type Waiver struct {
 
 func (x *Waiver) Reset() {
 	*x = Waiver{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10943,7 +11310,7 @@ func (x *Waiver) String() string {
 func (*Waiver) ProtoMessage() {}
 
 func (x *Waiver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10956,7 +11323,7 @@ func (x *Waiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiver.ProtoReflect.Descriptor instead.
 func (*Waiver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Waiver) GetJobs() []uint64 {
@@ -10990,15 +11357,17 @@ func (x *Waiver) GetSchedulePaused() bool {
 // Item is an element of the list of a run, or the position of one of its members.
 type Item struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // from 0; in a repair it stays that of the first run, and so differs from the number of its slot
-	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`    // a string without quotes, or compact JSON; "" for a member
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`    // from 0; in a repair it stays that of the first run, and so differs from the number of its slot
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`       // a string without quotes, or compact JSON; "" for a member
+	Source        *ItemRow               `protobuf:"bytes,360,opt,name=source,proto3" json:"source,omitempty"` // version 8, as is the following, in a slot: the item in the job that it follows
+	Home          string                 `protobuf:"bytes,361,opt,name=home,proto3" json:"home,omitempty"`     // it runs on no other member; "": any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11010,7 +11379,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11023,7 +11392,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -11038,6 +11407,347 @@ func (x *Item) GetText() string {
 		return x.Text
 	}
 	return ""
+}
+
+func (x *Item) GetSource() *ItemRow {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
+func (x *Item) GetHome() string {
+	if x != nil {
+		return x.Home
+	}
+	return ""
+}
+
+// ItemRow says where one item or member of a run stands. Version 8.
+type ItemRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`         // as in Item
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`            // as in Item; in a roll, the member
+	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`          // an items.State
+	Execution     uint64                 `protobuf:"varint,4,opt,name=execution,proto3" json:"execution,omitempty"` // that last ran or marked it; 0: none has
+	Slot          uint32                 `protobuf:"varint,5,opt,name=slot,proto3" json:"slot,omitempty"`           // of that execution, if it has run it
+	Member        string                 `protobuf:"bytes,6,opt,name=member,proto3" json:"member,omitempty"`        // of its last attempt; "": it had none
+	ExitCode      int64                  `protobuf:"varint,7,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"`
+	Results       *Values                `protobuf:"bytes,8,opt,name=results,proto3" json:"results,omitempty"`                          // only in an ItemTable and as a source, like the following
+	ResultsCut    bool                   `protobuf:"varint,9,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // there was no room for them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemRow) Reset() {
+	*x = ItemRow{}
+	mi := &file_orrery_proto_msgTypes[111]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemRow) ProtoMessage() {}
+
+func (x *ItemRow) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[111]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemRow.ProtoReflect.Descriptor instead.
+func (*ItemRow) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{111}
+}
+
+func (x *ItemRow) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ItemRow) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ItemRow) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ItemRow) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *ItemRow) GetSlot() uint32 {
+	if x != nil {
+		return x.Slot
+	}
+	return 0
+}
+
+func (x *ItemRow) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *ItemRow) GetExitCode() int64 {
+	if x != nil {
+		return x.ExitCode
+	}
+	return 0
+}
+
+func (x *ItemRow) GetResults() *Values {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+func (x *ItemRow) GetResultsCut() bool {
+	if x != nil {
+		return x.ResultsCut
+	}
+	return false
+}
+
+// ItemTable is what a run that fanned out hands to the jobs after it. Version 8.
+type ItemTable struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rows          []*ItemRow             `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`    // by index
+	Total         uint32                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"` // as in ExecutionRecord, like the following
+	ByIndex       bool                   `protobuf:"varint,3,opt,name=by_index,json=byIndex,proto3" json:"by_index,omitempty"`
+	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemTable) Reset() {
+	*x = ItemTable{}
+	mi := &file_orrery_proto_msgTypes[112]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemTable) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemTable) ProtoMessage() {}
+
+func (x *ItemTable) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[112]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemTable.ProtoReflect.Descriptor instead.
+func (*ItemTable) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{112}
+}
+
+func (x *ItemTable) GetRows() []*ItemRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *ItemTable) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *ItemTable) GetByIndex() bool {
+	if x != nil {
+		return x.ByIndex
+	}
+	return false
+}
+
+func (x *ItemTable) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+// Approval is the question whether an execution may start, and its answer. Version 8.
+type Approval struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rule          *ApprovalRule          `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`     // under which it was asked
+	Digest        string                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"` // names the question
+	AskedNs       int64                  `protobuf:"varint,3,opt,name=asked_ns,json=askedNs,proto3" json:"asked_ns,omitempty"`
+	AskedTerm     uint64                 `protobuf:"varint,4,opt,name=asked_term,json=askedTerm,proto3" json:"asked_term,omitempty"`    // of the leader that stamped asked_ns
+	AskedAgain    uint32                 `protobuf:"varint,5,opt,name=asked_again,json=askedAgain,proto3" json:"asked_again,omitempty"` // how often a change has renewed the question
+	Barred        []*Author              `protobuf:"bytes,6,rep,name=barred,proto3" json:"barred,omitempty"`                            // with second_person: who may not approve
+	Items         []string               `protobuf:"bytes,7,rep,name=items,proto3" json:"items,omitempty"`                              // the first of those that it would run
+	ItemCount     uint32                 `protobuf:"varint,8,opt,name=item_count,json=itemCount,proto3" json:"item_count,omitempty"`
+	DecidedNs     int64                  `protobuf:"varint,9,opt,name=decided_ns,json=decidedNs,proto3" json:"decided_ns,omitempty"` // 0: nobody has answered
+	By            *Author                `protobuf:"bytes,10,opt,name=by,proto3" json:"by,omitempty"`
+	Rejected      bool                   `protobuf:"varint,11,opt,name=rejected,proto3" json:"rejected,omitempty"`
+	Note          string                 `protobuf:"bytes,12,opt,name=note,proto3" json:"note,omitempty"`
+	Subject       []byte                 `protobuf:"bytes,13,opt,name=subject,proto3" json:"subject,omitempty"`                 // a hash of what is approved; not for clients
+	UntilNs       int64                  `protobuf:"varint,14,opt,name=until_ns,json=untilNs,proto3" json:"until_ns,omitempty"` // when within or start_deadline ends the wait
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Approval) Reset() {
+	*x = Approval{}
+	mi := &file_orrery_proto_msgTypes[113]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Approval) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Approval) ProtoMessage() {}
+
+func (x *Approval) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[113]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Approval.ProtoReflect.Descriptor instead.
+func (*Approval) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{113}
+}
+
+func (x *Approval) GetRule() *ApprovalRule {
+	if x != nil {
+		return x.Rule
+	}
+	return nil
+}
+
+func (x *Approval) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+func (x *Approval) GetAskedNs() int64 {
+	if x != nil {
+		return x.AskedNs
+	}
+	return 0
+}
+
+func (x *Approval) GetAskedTerm() uint64 {
+	if x != nil {
+		return x.AskedTerm
+	}
+	return 0
+}
+
+func (x *Approval) GetAskedAgain() uint32 {
+	if x != nil {
+		return x.AskedAgain
+	}
+	return 0
+}
+
+func (x *Approval) GetBarred() []*Author {
+	if x != nil {
+		return x.Barred
+	}
+	return nil
+}
+
+func (x *Approval) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *Approval) GetItemCount() uint32 {
+	if x != nil {
+		return x.ItemCount
+	}
+	return 0
+}
+
+func (x *Approval) GetDecidedNs() int64 {
+	if x != nil {
+		return x.DecidedNs
+	}
+	return 0
+}
+
+func (x *Approval) GetBy() *Author {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *Approval) GetRejected() bool {
+	if x != nil {
+		return x.Rejected
+	}
+	return false
+}
+
+func (x *Approval) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *Approval) GetSubject() []byte {
+	if x != nil {
+		return x.Subject
+	}
+	return nil
+}
+
+func (x *Approval) GetUntilNs() int64 {
+	if x != nil {
+		return x.UntilNs
+	}
+	return 0
 }
 
 // Progress counts the slots of an execution. Each is in one of the counts from waiting to unstarted.
@@ -11064,13 +11774,18 @@ type Progress struct {
 	HeldSinceNs    int64                  `protobuf:"varint,330,opt,name=held_since_ns,json=heldSinceNs,proto3" json:"held_since_ns,omitempty"`        // version 8, as are the following: since when a hold has stopped its deadline; 0: it has not
 	HeldForNs      int64                  `protobuf:"varint,331,opt,name=held_for_ns,json=heldForNs,proto3" json:"held_for_ns,omitempty"`              // how long earlier holds have stopped it
 	KeepsResources bool                   `protobuf:"varint,332,opt,name=keeps_resources,json=keepsResources,proto3" json:"keeps_resources,omitempty"` // it is a roll that has started, and holds the cluster's resources until it ends
+	Settled        uint32                 `protobuf:"varint,360,opt,name=settled,proto3" json:"settled,omitempty"`                                     // of the execution's others, as are the following three: succeeded, marked as done or skipped
+	Left           uint32                 `protobuf:"varint,361,opt,name=left,proto3" json:"left,omitempty"`                                           // they need a repair
+	Awaited        uint32                 `protobuf:"varint,362,opt,name=awaited,proto3" json:"awaited,omitempty"`                                     // they have not succeeded in the job that it follows
+	Away           uint32                 `protobuf:"varint,363,opt,name=away,proto3" json:"away,omitempty"`                                           // members that were absent when the roll started
+	Canary         bool                   `protobuf:"varint,364,opt,name=canary,proto3" json:"canary,omitempty"`                                       // parallel is that of a step of the canary
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11082,7 +11797,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11095,7 +11810,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -11245,6 +11960,41 @@ func (x *Progress) GetKeepsResources() bool {
 	return false
 }
 
+func (x *Progress) GetSettled() uint32 {
+	if x != nil {
+		return x.Settled
+	}
+	return 0
+}
+
+func (x *Progress) GetLeft() uint32 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+func (x *Progress) GetAwaited() uint32 {
+	if x != nil {
+		return x.Awaited
+	}
+	return 0
+}
+
+func (x *Progress) GetAway() uint32 {
+	if x != nil {
+		return x.Away
+	}
+	return 0
+}
+
+func (x *Progress) GetCanary() bool {
+	if x != nil {
+		return x.Canary
+	}
+	return false
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11259,7 +12009,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11271,7 +12021,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11284,7 +12034,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -11340,13 +12090,19 @@ type Parent struct {
 	NoStdout      bool                   `protobuf:"varint,341,opt,name=no_stdout,json=noStdout,proto3" json:"no_stdout,omitempty"`               // see Handed
 	Several       bool                   `protobuf:"varint,342,opt,name=several,proto3" json:"several,omitempty"`                                 // stdout is an object by item or member
 	Partial       []string               `protobuf:"bytes,343,rep,name=partial,proto3" json:"partial,omitempty"`                                  // the results that lack something; "": others may be missing altogether
+	FannedOut     bool                   `protobuf:"varint,360,opt,name=fanned_out,json=fannedOut,proto3" json:"fanned_out,omitempty"`            // it has a table, which may be empty
+	Rows          uint32                 `protobuf:"varint,361,opt,name=rows,proto3" json:"rows,omitempty"`                                       // of that table
+	RowsDone      uint32                 `protobuf:"varint,362,opt,name=rows_done,json=rowsDone,proto3" json:"rows_done,omitempty"`               // of them, those that have succeeded or were marked as done
+	Table         []byte                 `protobuf:"bytes,363,opt,name=table,proto3" json:"table,omitempty"`                                      // an encoded ItemTable. Only in a tree and, without sealed values, in a RunAttempt
+	TableProblem  string                 `protobuf:"bytes,364,opt,name=table_problem,json=tableProblem,proto3" json:"table_problem,omitempty"`    // only in a RunAttempt: why the table is missing
+	RanOn         []string               `protobuf:"bytes,365,rep,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`                         // the members of its last attempts; at most two
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11358,7 +12114,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11371,7 +12127,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Parent) GetJob() string {
@@ -11479,6 +12235,48 @@ func (x *Parent) GetPartial() []string {
 	return nil
 }
 
+func (x *Parent) GetFannedOut() bool {
+	if x != nil {
+		return x.FannedOut
+	}
+	return false
+}
+
+func (x *Parent) GetRows() uint32 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *Parent) GetRowsDone() uint32 {
+	if x != nil {
+		return x.RowsDone
+	}
+	return 0
+}
+
+func (x *Parent) GetTable() []byte {
+	if x != nil {
+		return x.Table
+	}
+	return nil
+}
+
+func (x *Parent) GetTableProblem() string {
+	if x != nil {
+		return x.TableProblem
+	}
+	return ""
+}
+
+func (x *Parent) GetRanOn() []string {
+	if x != nil {
+		return x.RanOn
+	}
+	return nil
+}
+
 type SlotRecord struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	State        uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed; with Progress also StateQueued: it is not due yet
@@ -11499,13 +12297,14 @@ type SlotRecord struct {
 	// cancelled or failed (the deadline).
 	Item          *Item `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
 	ResultsCut    bool  `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
+	Cancelling    bool  `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                   // version 8: a person has cancelled this slot alone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11517,7 +12316,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11530,7 +12329,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -11638,6 +12437,13 @@ func (x *SlotRecord) GetResultsCut() bool {
 	return false
 }
 
+func (x *SlotRecord) GetCancelling() bool {
+	if x != nil {
+		return x.Cancelling
+	}
+	return false
+}
+
 type AttemptRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	N             uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
@@ -11657,7 +12463,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11669,7 +12475,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11682,7 +12488,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -11781,7 +12587,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11793,7 +12599,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11806,7 +12612,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -11892,13 +12698,14 @@ type TreeRecord struct {
 	Repaired      bool                   `protobuf:"varint,7,opt,name=repaired,proto3" json:"repaired,omitempty"`
 	Forgotten     []*ExecutionRecord     `protobuf:"bytes,340,rep,name=forgotten,proto3" json:"forgotten,omitempty"`     // version 8, as is the following: what repairs need of broken executions that have left the history
 	Corrections   []*Correction          `protobuf:"bytes,341,rep,name=corrections,proto3" json:"corrections,omitempty"` // in the order of their ends
+	Starters      []*Author              `protobuf:"bytes,360,rep,name=starters,proto3" json:"starters,omitempty"`       // who has started, retried or marked its executions that have ended
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11910,7 +12717,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11923,7 +12730,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -11989,6 +12796,13 @@ func (x *TreeRecord) GetCorrections() []*Correction {
 	return nil
 }
 
+func (x *TreeRecord) GetStarters() []*Author {
+	if x != nil {
+		return x.Starters
+	}
+	return nil
+}
+
 // Correction has the values that the repair of a chained execution was given. The jobs after it inherit them.
 type Correction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12000,7 +12814,7 @@ type Correction struct {
 
 func (x *Correction) Reset() {
 	*x = Correction{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12012,7 +12826,7 @@ func (x *Correction) String() string {
 func (*Correction) ProtoMessage() {}
 
 func (x *Correction) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12025,7 +12839,7 @@ func (x *Correction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Correction.ProtoReflect.Descriptor instead.
 func (*Correction) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Correction) GetUid() uint64 {
@@ -12056,7 +12870,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12068,7 +12882,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12081,7 +12895,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -12154,7 +12968,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12166,7 +12980,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12179,7 +12993,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -12313,7 +13127,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12325,7 +13139,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12338,7 +13152,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -12377,7 +13191,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12389,7 +13203,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12402,7 +13216,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -12470,7 +13284,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12482,7 +13296,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12495,7 +13309,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -12624,7 +13438,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12636,7 +13450,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12649,7 +13463,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Booking) GetKey() string {
@@ -12797,7 +13611,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12809,7 +13623,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12822,7 +13636,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Body) GetContent() []byte {
@@ -12863,7 +13677,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12875,7 +13689,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12888,7 +13702,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -12960,7 +13774,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12972,7 +13786,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12985,7 +13799,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -13037,7 +13851,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13049,7 +13863,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13062,7 +13876,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -13157,7 +13971,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13169,7 +13983,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13182,7 +13996,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -13225,7 +14039,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13237,7 +14051,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13250,7 +14064,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -13277,7 +14091,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13289,7 +14103,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13302,7 +14116,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -13362,7 +14176,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13374,7 +14188,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13387,7 +14201,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -13637,7 +14451,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13649,7 +14463,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13662,7 +14476,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -13756,7 +14570,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13768,7 +14582,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13781,7 +14595,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -14013,7 +14827,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14025,7 +14839,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14038,7 +14852,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -14077,7 +14891,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14089,7 +14903,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14102,7 +14916,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -14195,7 +15009,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14207,7 +15021,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14220,7 +15034,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -14258,7 +15072,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14270,7 +15084,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14283,7 +15097,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *AskHash) GetMember() string {
@@ -14336,7 +15150,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14348,7 +15162,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14361,7 +15175,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -14429,7 +15243,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14441,7 +15255,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14454,7 +15268,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -14568,7 +15382,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14580,7 +15394,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14593,7 +15407,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -14628,7 +15442,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14640,7 +15454,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14653,7 +15467,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -14682,7 +15496,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14694,7 +15508,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14707,7 +15521,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -14735,7 +15549,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14747,7 +15561,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14760,7 +15574,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -14790,7 +15604,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14802,7 +15616,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14815,7 +15629,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -14854,7 +15668,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14866,7 +15680,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14879,7 +15693,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -14959,7 +15773,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14971,7 +15785,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14984,7 +15798,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -15213,7 +16027,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15225,7 +16039,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15238,7 +16052,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -15289,7 +16103,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15301,7 +16115,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15314,7 +16128,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -15357,7 +16171,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15369,7 +16183,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15382,7 +16196,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Confinement) GetScope() string {
@@ -15420,7 +16234,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15432,7 +16246,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15445,7 +16259,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -15499,7 +16313,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15511,7 +16325,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15524,7 +16338,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -15582,7 +16396,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15594,7 +16408,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15607,7 +16421,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -15651,7 +16465,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15663,7 +16477,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15676,7 +16490,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -15714,7 +16528,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15726,7 +16540,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15739,7 +16553,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -15787,7 +16601,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15799,7 +16613,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15812,7 +16626,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -15840,7 +16654,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15852,7 +16666,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15865,7 +16679,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -15928,7 +16742,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15940,7 +16754,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15953,7 +16767,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -16048,6 +16862,10 @@ type Request struct {
 	//	*Request_Stuck
 	//	*Request_CountCalls
 	//	*Request_AcknowledgeProblem
+	//	*Request_Approve
+	//	*Request_RunItems
+	//	*Request_CancelItems
+	//	*Request_RepairItems
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -16055,7 +16873,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16067,7 +16885,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16080,7 +16898,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *Request) GetRequestId() string {
@@ -16674,6 +17492,42 @@ func (x *Request) GetAcknowledgeProblem() *AcknowledgeProblem {
 	return nil
 }
 
+func (x *Request) GetApprove() *Approve {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Approve); ok {
+			return x.Approve
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetRunItems() *RunRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_RunItems); ok {
+			return x.RunItems
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetCancelItems() *CancelRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_CancelItems); ok {
+			return x.CancelItems
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetRepairItems() *Repair {
+	if x != nil {
+		if x, ok := x.Body.(*Request_RepairItems); ok {
+			return x.RepairItems
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -16924,6 +17778,22 @@ type Request_AcknowledgeProblem struct {
 	AcknowledgeProblem *AcknowledgeProblem `protobuf:"bytes,352,opt,name=acknowledge_problem,json=acknowledgeProblem,proto3,oneof"`
 }
 
+type Request_Approve struct {
+	Approve *Approve `protobuf:"bytes,360,opt,name=approve,proto3,oneof"`
+}
+
+type Request_RunItems struct {
+	RunItems *RunRequest `protobuf:"bytes,361,opt,name=run_items,json=runItems,proto3,oneof"` // as run_for_date, with items
+}
+
+type Request_CancelItems struct {
+	CancelItems *CancelRequest `protobuf:"bytes,362,opt,name=cancel_items,json=cancelItems,proto3,oneof"` // as cancel, with items
+}
+
+type Request_RepairItems struct {
+	RepairItems *Repair `protobuf:"bytes,363,opt,name=repair_items,json=repairItems,proto3,oneof"` // as repair, with items
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -17046,6 +17916,14 @@ func (*Request_CountCalls) isRequest_Body() {}
 
 func (*Request_AcknowledgeProblem) isRequest_Body() {}
 
+func (*Request_Approve) isRequest_Body() {}
+
+func (*Request_RunItems) isRequest_Body() {}
+
+func (*Request_CancelItems) isRequest_Body() {}
+
+func (*Request_RepairItems) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -17057,7 +17935,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17069,7 +17947,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17082,7 +17960,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -17111,7 +17989,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17123,7 +18001,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17136,7 +18014,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -17169,7 +18047,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17181,7 +18059,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17194,7 +18072,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -17259,7 +18137,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17271,7 +18149,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17284,7 +18162,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *Objection) GetKind() string {
@@ -17326,7 +18204,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17338,7 +18216,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17351,7 +18229,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *Detach) GetJob() string {
@@ -17384,7 +18262,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17396,7 +18274,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17409,7 +18287,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -17472,7 +18350,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17484,7 +18362,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17497,7 +18375,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -17535,7 +18413,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17547,7 +18425,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17560,7 +18438,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *Pipeline) GetName() string {
@@ -17610,7 +18488,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17622,7 +18500,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17635,7 +18513,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -17671,7 +18549,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17683,7 +18561,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17696,7 +18574,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -17726,7 +18604,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17738,7 +18616,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17751,7 +18629,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -17799,7 +18677,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17811,7 +18689,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17824,7 +18702,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *JobRequest) GetName() string {
@@ -17855,7 +18733,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17867,7 +18745,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17880,7 +18758,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -17916,13 +18794,14 @@ type RunRequest struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"` // only with run_for_date, as is the following; 0: today's
 	Values        *Values                `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"`
+	Items         []string               `protobuf:"bytes,360,rep,name=items,proto3" json:"items,omitempty"` // only with run_items
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17934,7 +18813,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17947,7 +18826,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *RunRequest) GetName() string {
@@ -17971,6 +18850,13 @@ func (x *RunRequest) GetValues() *Values {
 	return nil
 }
 
+func (x *RunRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
 type ClearHistoryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -17980,7 +18866,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17992,7 +18878,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18005,7 +18891,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -18026,7 +18912,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18038,7 +18924,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18051,7 +18937,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -18086,13 +18972,14 @@ type StartBackfillRequest struct {
 	Values        *Values                `protobuf:"bytes,6,opt,name=values,proto3" json:"values,omitempty"`                                        // each job gets those that it declares
 	Dates         []int32                `protobuf:"varint,80,rep,packed,name=dates,proto3" json:"dates,omitempty"`                                 // version 7, as is the following: only these dates of the range, ascending; none: all
 	StopOnFailure bool                   `protobuf:"varint,81,opt,name=stop_on_failure,json=stopOnFailure,proto3" json:"stop_on_failure,omitempty"` // the first run that fails or is lost cancels those that have not started
+	Repairs       []uint64               `protobuf:"varint,360,rep,packed,name=repairs,proto3" json:"repairs,omitempty"`                            // version 8: executions that are repaired as part of it. With these, no dates means none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18104,7 +18991,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18117,7 +19004,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -18176,6 +19063,13 @@ func (x *StartBackfillRequest) GetStopOnFailure() bool {
 	return false
 }
 
+func (x *StartBackfillRequest) GetRepairs() []uint64 {
+	if x != nil {
+		return x.Repairs
+	}
+	return nil
+}
+
 // ListBackfillsRequest asks for backfills, newest first.
 type ListBackfillsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -18188,7 +19082,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18200,7 +19094,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18213,7 +19107,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -18250,7 +19144,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18262,7 +19156,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18275,7 +19169,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -18302,13 +19196,14 @@ func (x *ForecastRequest) GetNowNs() int64 {
 type CancelRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
+	Items         []string               `protobuf:"bytes,360,rep,name=items,proto3" json:"items,omitempty"` // only with cancel_items
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18320,7 +19215,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18333,7 +19228,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -18341,6 +19236,13 @@ func (x *CancelRequest) GetExecution() uint64 {
 		return x.Execution
 	}
 	return 0
+}
+
+func (x *CancelRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
 }
 
 // PauseRequest pauses or resumes due times, or writes of jobs; see package store.
@@ -18354,7 +19256,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18366,7 +19268,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18379,7 +19281,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -18407,7 +19309,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18419,7 +19321,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18432,7 +19334,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -18468,7 +19370,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18480,7 +19382,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18493,7 +19395,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -18535,7 +19437,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18547,7 +19449,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18560,7 +19462,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -18606,7 +19508,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18618,7 +19520,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18631,7 +19533,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -18787,7 +19689,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18799,7 +19701,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18812,7 +19714,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -18846,7 +19748,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18858,7 +19760,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18871,7 +19773,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -18901,7 +19803,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18913,7 +19815,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18926,7 +19828,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -18972,7 +19874,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18984,7 +19886,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18997,7 +19899,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -19054,7 +19956,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19066,7 +19968,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19079,7 +19981,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -19123,7 +20025,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19135,7 +20037,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19148,7 +20050,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -19183,7 +20085,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19195,7 +20097,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19208,7 +20110,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -19237,7 +20139,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19249,7 +20151,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19262,7 +20164,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -19298,7 +20200,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19310,7 +20212,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19323,7 +20225,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -19378,7 +20280,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19390,7 +20292,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19403,7 +20305,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -19579,7 +20481,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19591,7 +20493,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19604,7 +20506,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -19649,7 +20551,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19661,7 +20563,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19674,7 +20576,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -19738,7 +20640,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19750,7 +20652,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19763,7 +20665,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *BookRequest) GetName() string {
@@ -19892,7 +20794,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19904,7 +20806,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19917,7 +20819,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *PingRequest) GetName() string {
@@ -20038,7 +20940,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20050,7 +20952,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20063,7 +20965,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -20148,14 +21050,15 @@ type ResourceUseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
 	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
-	Execution     uint64                 `protobuf:"varint,3,opt,name=execution,proto3" json:"execution,omitempty"` // whose position is wanted; 0: none
+	Execution     uint64                 `protobuf:"varint,3,opt,name=execution,proto3" json:"execution,omitempty"`           // whose position is wanted; 0: none
+	SlotsOf       []string               `protobuf:"bytes,4,rep,name=slots_of,json=slotsOf,proto3" json:"slots_of,omitempty"` // members: one more ResourceUse, the last, says who holds their slots. Older releases ignore this
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20167,7 +21070,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20180,7 +21083,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -20204,6 +21107,13 @@ func (x *ResourceUseRequest) GetExecution() uint64 {
 	return 0
 }
 
+func (x *ResourceUseRequest) GetSlotsOf() []string {
+	if x != nil {
+		return x.SlotsOf
+	}
+	return nil
+}
+
 // ListAuditRequest asks for rows of the audit log, newest first.
 type ListAuditRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -20221,7 +21131,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20233,7 +21143,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20246,7 +21156,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -20315,7 +21225,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20327,7 +21237,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20340,7 +21250,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -20406,7 +21316,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20418,7 +21328,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20431,7 +21341,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -20738,7 +21648,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20750,7 +21660,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20763,7 +21673,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -20834,7 +21744,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20846,7 +21756,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20859,7 +21769,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -20899,7 +21809,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20911,7 +21821,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20924,7 +21834,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *Run) GetId() uint64 {
@@ -20994,13 +21904,14 @@ type Count struct {
 	Paused        uint64                 `protobuf:"varint,81,opt,name=paused,proto3" json:"paused,omitempty"`                       // that a pause or disabled holds
 	Orphaned      []uint64               `protobuf:"varint,80,rep,packed,name=orphaned,proto3" json:"orphaned,omitempty"`            // executions with an orphaned attempt; the first hundred
 	BothSides     []string               `protobuf:"bytes,60,rep,name=both_sides,json=bothSides,proto3" json:"both_sides,omitempty"` // jobs that members run, and that were pinged within a day; the first hundred
+	Unapproved    uint64                 `protobuf:"varint,360,opt,name=unapproved,proto3" json:"unapproved,omitempty"`              // that wait for an approval
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21012,7 +21923,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21025,7 +21936,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -21140,6 +22051,13 @@ func (x *Count) GetBothSides() []string {
 	return nil
 }
 
+func (x *Count) GetUnapproved() uint64 {
+	if x != nil {
+		return x.Unapproved
+	}
+	return 0
+}
+
 // ReadyJob is a job with executions that wait for members.
 type ReadyJob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -21151,7 +22069,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21163,7 +22081,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21176,7 +22094,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -21211,7 +22129,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21223,7 +22141,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21236,7 +22154,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *SecretView) GetName() string {
@@ -21320,7 +22238,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21332,7 +22250,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21345,7 +22263,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -21426,7 +22344,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21438,7 +22356,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21451,7 +22369,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *Fill) GetOf() string {
@@ -21509,7 +22427,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21521,7 +22439,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21534,7 +22452,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -21588,7 +22506,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21600,7 +22518,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21613,7 +22531,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *TestHold) GetId() string {
@@ -21681,7 +22599,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21693,7 +22611,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21706,7 +22624,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -21792,7 +22710,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21804,7 +22722,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21817,7 +22735,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -21869,7 +22787,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21881,7 +22799,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21894,7 +22812,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -22043,7 +22961,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22055,7 +22973,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22068,7 +22986,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -22111,7 +23029,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22123,7 +23041,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22136,7 +23054,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -22229,7 +23147,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22241,7 +23159,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22254,7 +23172,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -22299,7 +23217,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22311,7 +23229,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22324,7 +23242,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -22358,7 +23276,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22370,7 +23288,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22383,7 +23301,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -22402,7 +23320,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22414,7 +23332,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22427,7 +23345,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -22439,7 +23357,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22451,7 +23369,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22464,7 +23382,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -22476,7 +23394,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22488,7 +23406,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22501,7 +23419,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -22516,7 +23434,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22528,7 +23446,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22541,7 +23459,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{222}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *Archived) GetName() string {
@@ -22583,7 +23501,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22595,7 +23513,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22608,7 +23526,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{223}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -22688,7 +23606,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22700,7 +23618,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22713,7 +23631,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{224}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -22765,7 +23683,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22777,7 +23695,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22790,7 +23708,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{225}
+	return file_orrery_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -22840,7 +23758,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22852,7 +23770,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22865,7 +23783,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{226}
+	return file_orrery_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -22900,7 +23818,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22912,7 +23830,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22925,7 +23843,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{227}
+	return file_orrery_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -23004,7 +23922,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23016,7 +23934,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23029,7 +23947,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{228}
+	return file_orrery_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -23084,7 +24002,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23096,7 +24014,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23109,7 +24027,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{229}
+	return file_orrery_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -23143,7 +24061,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23155,7 +24073,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23168,7 +24086,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{230}
+	return file_orrery_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -23189,7 +24107,7 @@ var File_orrery_proto protoreflect.FileDescriptor
 
 const file_orrery_proto_rawDesc = "" +
 	"\n" +
-	"\forrery.proto\x12\torrery.v1\"\x9d\x13\n" +
+	"\forrery.proto\x12\torrery.v1\"\xd0\x14\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12 \n" +
@@ -23259,7 +24177,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12\"\n" +
 	"\fformer_rules\x18\x99\x02 \x01(\rR\vformerRules\x12\"\n" +
 	"\fformer_until\x18\x9a\x02 \x01(\x05R\vformerUntil\x12&\n" +
-	"\x0eresource_queue\x18\x9b\x02 \x01(\x03R\rresourceQueue\x1a7\n" +
+	"\x0eresource_queue\x18\x9b\x02 \x01(\x03R\rresourceQueue\x12.\n" +
+	"\x06canary\x18\xe8\x02 \x03(\v2\x15.orrery.v1.CanaryStepR\x06canary\x12-\n" +
+	"\x12stop_after_percent\x18\xe9\x02 \x01(\x03R\x10stopAfterPercent\x12\x1c\n" +
+	"\tmember_of\x18\xea\x02 \x01(\tR\bmemberOf\x124\n" +
+	"\bapproval\x18\xeb\x02 \x01(\v2\x17.orrery.v1.ApprovalRuleR\bapproval\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
@@ -23280,7 +24202,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a7\n" +
 	"\tUsesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01J\x04\b\x1e\x10\x1f\"\xdc\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01J\x04\b\x1e\x10\x1f\"4\n" +
+	"\n" +
+	"CanaryStep\x12\f\n" +
+	"\x01n\x18\x01 \x01(\x03R\x01n\x12\x18\n" +
+	"\apercent\x18\x02 \x01(\bR\apercent\"d\n" +
+	"\fApprovalRule\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\rR\x04role\x12#\n" +
+	"\rsecond_person\x18\x02 \x01(\bR\fsecondPerson\x12\x1b\n" +
+	"\twithin_ns\x18\x03 \x01(\x03R\bwithinNs\"\xdc\x01\n" +
 	"\x04Each\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04list\x18\x02 \x03(\tR\x04list\x12\x12\n" +
@@ -23484,7 +24414,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xdc\x16\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x8d\x17\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -23556,8 +24486,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\vcount_calls\x18\xdf\x02 \x01(\v2\x15.orrery.v1.CountCallsH\x00R\n" +
 	"countCalls\x12Q\n" +
 	"\x13acknowledge_problem\x18\xe0\x02 \x01(\v2\x1d.orrery.v1.AcknowledgeProblemH\x00R\x12acknowledgeProblem\x12+\n" +
-	"\x06resume\x18U \x01(\v2\x11.orrery.v1.ResumeH\x00R\x06resumeB\x06\n" +
-	"\x04body\"\xfd\x01\n" +
+	"\x06resume\x18U \x01(\v2\x11.orrery.v1.ResumeH\x00R\x06resume\x12/\n" +
+	"\aapprove\x18\xe8\x02 \x01(\v2\x12.orrery.v1.ApproveH\x00R\aapproveB\x06\n" +
+	"\x04body\"\xa7\x02\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
@@ -23569,7 +24500,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04role\x18\a \x01(\rR\x04role\x12\x16\n" +
 	"\x06groups\x18\b \x03(\tR\x06groups\x12\x16\n" +
 	"\x06person\x18x \x01(\tR\x06person\x12\x14\n" +
-	"\x05proxy\x18y \x01(\x04R\x05proxy\"5\n" +
+	"\x05proxy\x18y \x01(\x04R\x05proxy\x12(\n" +
+	"\x05maker\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x05maker\"5\n" +
 	"\aJobBase\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"\x9c\x02\n" +
@@ -23617,11 +24549,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12/\n" +
 	"\bdecision\x18\x03 \x01(\v2\x13.orrery.v1.DecisionR\bdecision\x12*\n" +
 	"\amembers\x18\x04 \x03(\v2\x10.orrery.v1.PlaceR\amembers\x12\x1a\n" +
-	"\bbookings\x18\x05 \x01(\rR\bbookings\"`\n" +
+	"\bbookings\x18\x05 \x01(\rR\bbookings\"u\n" +
 	"\x05Place\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xc7\x01\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x13\n" +
+	"\x04away\x18\xe8\x02 \x03(\tR\x04away\"\xc7\x01\n" +
 	"\aTrigger\x12+\n" +
 	"\x06manual\x18\x01 \x01(\v2\x11.orrery.v1.ManualH\x00R\x06manual\x12,\n" +
 	"\x05chain\x18\x02 \x01(\v2\x14.orrery.v1.OutboxKeyH\x00R\x05chain\x121\n" +
@@ -23632,13 +24565,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05place\x18\x01 \x01(\v2\x10.orrery.v1.PlaceR\x05place\x12\x12\n" +
 	"\x04boot\x18\x02 \x01(\tR\x04boot\x12&\n" +
 	"\x04jobs\x18\x03 \x03(\v2\x12.orrery.v1.JobBaseR\x04jobs\x12\x14\n" +
-	"\x05dates\x18\x04 \x03(\x05R\x05dates\"\x8f\x01\n" +
+	"\x05dates\x18\x04 \x03(\x05R\x05dates\"\xa6\x01\n" +
 	"\x06Manual\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\x05R\x04date\x12)\n" +
 	"\x06values\x18\x03 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x18\n" +
 	"\aunknown\x18\x04 \x01(\bR\aunknown\x12\x1a\n" +
-	"\bown_date\x18\xc0\x02 \x01(\bR\aownDate\"t\n" +
+	"\bown_date\x18\xc0\x02 \x01(\bR\aownDate\x12\x15\n" +
+	"\x05items\x18\xe8\x02 \x03(\tR\x05items\"t\n" +
 	"\bBackfill\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x15\n" +
 	"\x06due_ns\x18\x02 \x03(\x03R\x05dueNs\x12\x14\n" +
@@ -23650,7 +24584,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0eCancelBackfill\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\bR\arunning\x12\x14\n" +
-	"\x05reach\x18d \x03(\tR\x05reach\"\xf9\x02\n" +
+	"\x05reach\x18d \x03(\tR\x05reach\"\xa5\x03\n" +
 	"\x06Repair\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\bR\x04done\x128\n" +
@@ -23658,7 +24592,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03job\x18Z \x01(\tR\x03job\x12\x18\n" +
 	"\abooking\x18[ \x01(\tR\abooking\x12)\n" +
 	"\x06values\x18\\ \x01(\v2\x11.orrery.v1.ValuesR\x06values\x125\n" +
-	"\x06sealed\x18] \x03(\v2\x1d.orrery.v1.Repair.SealedEntryR\x06sealed\x1a:\n" +
+	"\x06sealed\x18] \x03(\v2\x1d.orrery.v1.Repair.SealedEntryR\x06sealed\x12\x15\n" +
+	"\x05items\x18\xe8\x02 \x03(\tR\x05items\x12\x13\n" +
+	"\x04skip\x18\xe9\x02 \x01(\bR\x04skip\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
@@ -23805,7 +24741,7 @@ const file_orrery_proto_rawDesc = "" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x15\n" +
 	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\x12\x10\n" +
-	"\x03job\x18\x03 \x01(\tR\x03job\"\xf7\x05\n" +
+	"\x03job\x18\x03 \x01(\tR\x03job\"\xa9\x06\n" +
 	"\aConcern\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -23834,7 +24770,8 @@ const file_orrery_proto_rawDesc = "" +
 	"unreported\x18\xdf\x02 \x01(\bR\n" +
 	"unreported\x12\x19\n" +
 	"\asecrets\x18\xe0\x02 \x03(\tR\asecrets\x12$\n" +
-	"\rrefused_calls\x18\xe1\x02 \x01(\x04R\frefusedCalls\".\n" +
+	"\rrefused_calls\x18\xe1\x02 \x01(\x04R\frefusedCalls\x120\n" +
+	"\bapproval\x18\xe8\x02 \x01(\v2\x13.orrery.v1.ApprovalR\bapproval\".\n" +
 	"\x05Holds\x12%\n" +
 	"\x05holds\x18\x01 \x03(\v2\x0f.orrery.v1.HoldR\x05holds\"\xa1\x01\n" +
 	"\x04Hold\x12\x14\n" +
@@ -23845,11 +24782,17 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0elast_execution\x18\x05 \x01(\x04R\rlastExecution\x12\x1a\n" +
 	"\bdue_only\x18\x98\x02 \x01(\bR\adueOnly\"'\n" +
 	"\aRelease\x12\x1c\n" +
-	"\texecution\x18\x01 \x01(\x04R\texecution\"Z\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\"k\n" +
+	"\aApprove\x12\x1c\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
+	"\x06reject\x18\x02 \x01(\bR\x06reject\x12\x12\n" +
+	"\x04note\x18\x03 \x01(\tR\x04note\x12\x16\n" +
+	"\x06digest\x18\x04 \x01(\tR\x06digest\"q\n" +
 	"\x06Cancel\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\brevision\x18P \x01(\rR\brevision\"\x8d\x03\n" +
+	"\brevision\x18P \x01(\rR\brevision\x12\x15\n" +
+	"\x05items\x18\xe8\x02 \x03(\tR\x05items\"\x8d\x03\n" +
 	"\x06Forget\x12(\n" +
 	"\x10closed_before_ns\x18\x01 \x01(\x03R\x0eclosedBeforeNs\x12*\n" +
 	"\x11history_max_bytes\x18\x02 \x01(\x03R\x0fhistoryMaxBytes\x12,\n" +
@@ -23950,7 +24893,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\x12\x19\n" +
 	"\asettled\x18\xb6\x02 \x01(\x04R\asettled\x12\x1e\n" +
 	"\n" +
-	"still_held\x18\xb7\x02 \x01(\x04R\tstillHeld\"\xaa\n" +
+	"still_held\x18\xb7\x02 \x01(\x04R\tstillHeld\"\xcb\n" +
 	"\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
@@ -23996,12 +24939,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\rskipped_seven\x18\x98\x02 \x01(\bR\fskippedSeven\x123\n" +
 	"\n" +
 	"test_holds\x18\xac\x02 \x03(\v2\x13.orrery.v1.TestHoldR\ttestHolds\x120\n" +
-	"\brestored\x18\xb6\x02 \x01(\v2\x13.orrery.v1.RestoredR\brestored\"\x84\x01\n" +
+	"\brestored\x18\xb6\x02 \x01(\v2\x13.orrery.v1.RestoredR\brestored\x12\x1f\n" +
+	"\n" +
+	"unapproved\x18\xe8\x02 \x01(\x04R\n" +
+	"unapproved\"\x84\x01\n" +
 	"\bRestored\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12#\n" +
 	"\rversion_floor\x18\x02 \x01(\x04R\fversionFloor\x12\x1a\n" +
 	"\bclusters\x18\x03 \x03(\tR\bclusters\x12\"\n" +
-	"\rtaken_over_ns\x18\x04 \x01(\x03R\vtakenOverNs\"\xf4\x03\n" +
+	"\rtaken_over_ns\x18\x04 \x01(\x03R\vtakenOverNs\"\xa0\x04\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -24022,7 +24968,8 @@ const file_orrery_proto_rawDesc = "" +
 	"legacyKept\x12\x15\n" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
-	"datesMoved\"\xc2\x15\n" +
+	"datesMoved\x12*\n" +
+	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xe3\x15\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -24116,7 +25063,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\tdismissed\x18\xc4\x02 \x01(\bR\tdismissed\x12\x1c\n" +
 	"\tdone_date\x18\xc5\x02 \x01(\x05R\bdoneDate\x12'\n" +
 	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckR\x05stuck\x12=\n" +
-	"\rrefused_calls\x18\xdf\x02 \x01(\v2\x17.orrery.v1.RefusedCallsR\frefusedCalls\";\n" +
+	"\rrefused_calls\x18\xdf\x02 \x01(\v2\x17.orrery.v1.RefusedCallsR\frefusedCalls\x12\x1f\n" +
+	"\n" +
+	"unapproved\x18\xe8\x02 \x01(\x04R\n" +
+	"unapproved\";\n" +
 	"\n" +
 	"UsualItems\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x17\n" +
@@ -24181,7 +25131,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xd3\x16\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xc0\x18\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -24276,7 +25226,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06waiver\x18\xca\x02 \x01(\v2\x11.orrery.v1.WaiverR\x06waiver\x12B\n" +
 	"\aoutputs\x18\xd4\x02 \x03(\v2'.orrery.v1.ExecutionRecord.OutputsEntryR\aoutputs\x12\x1a\n" +
 	"\bleft_out\x18\xd5\x02 \x03(\tR\aleftOut\x12\x19\n" +
-	"\apartial\x18\xd6\x02 \x03(\tR\apartial\x1aM\n" +
+	"\apartial\x18\xd6\x02 \x03(\tR\apartial\x12+\n" +
+	"\x06others\x18\xe8\x02 \x03(\v2\x12.orrery.v1.ItemRowR\x06others\x12\x1c\n" +
+	"\tfollow_up\x18\xe9\x02 \x01(\bR\bfollowUp\x12\x1d\n" +
+	"\tcompletes\x18\xea\x02 \x01(\bR\tcompletes\x12\x17\n" +
+	"\x06chosen\x18\xeb\x02 \x01(\bR\x06chosen\x12\x16\n" +
+	"\x06ran_on\x18\xec\x02 \x03(\tR\x05ranOn\x120\n" +
+	"\bapproval\x18\xed\x02 \x01(\v2\x13.orrery.v1.ApprovalR\bapproval\x12\x1e\n" +
+	"\n" +
+	"of_members\x18\xee\x02 \x01(\bR\tofMembers\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -24293,10 +25251,48 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04jobs\x18\x01 \x03(\x04R\x04jobs\x12\x16\n" +
 	"\x06pauses\x18\x02 \x03(\tR\x06pauses\x12\x1a\n" +
 	"\bdisabled\x18\x03 \x01(\bR\bdisabled\x12'\n" +
-	"\x0fschedule_paused\x18\x04 \x01(\bR\x0eschedulePaused\"0\n" +
+	"\x0fschedule_paused\x18\x04 \x01(\bR\x0eschedulePaused\"r\n" +
 	"\x04Item\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"\xc8\x04\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12+\n" +
+	"\x06source\x18\xe8\x02 \x01(\v2\x12.orrery.v1.ItemRowR\x06source\x12\x13\n" +
+	"\x04home\x18\xe9\x02 \x01(\tR\x04home\"\xfe\x01\n" +
+	"\aItemRow\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x14\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\x12\x1c\n" +
+	"\texecution\x18\x04 \x01(\x04R\texecution\x12\x12\n" +
+	"\x04slot\x18\x05 \x01(\rR\x04slot\x12\x16\n" +
+	"\x06member\x18\x06 \x01(\tR\x06member\x12\x1b\n" +
+	"\texit_code\x18\a \x01(\x03R\bexitCode\x12+\n" +
+	"\aresults\x18\b \x01(\v2\x11.orrery.v1.ValuesR\aresults\x12\x1f\n" +
+	"\vresults_cut\x18\t \x01(\bR\n" +
+	"resultsCut\"z\n" +
+	"\tItemTable\x12&\n" +
+	"\x04rows\x18\x01 \x03(\v2\x12.orrery.v1.ItemRowR\x04rows\x12\x14\n" +
+	"\x05total\x18\x02 \x01(\rR\x05total\x12\x19\n" +
+	"\bby_index\x18\x03 \x01(\bR\abyIndex\x12\x14\n" +
+	"\x05scope\x18\x04 \x01(\tR\x05scope\"\xb1\x03\n" +
+	"\bApproval\x12+\n" +
+	"\x04rule\x18\x01 \x01(\v2\x17.orrery.v1.ApprovalRuleR\x04rule\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\tR\x06digest\x12\x19\n" +
+	"\basked_ns\x18\x03 \x01(\x03R\aaskedNs\x12\x1d\n" +
+	"\n" +
+	"asked_term\x18\x04 \x01(\x04R\taskedTerm\x12\x1f\n" +
+	"\vasked_again\x18\x05 \x01(\rR\n" +
+	"askedAgain\x12)\n" +
+	"\x06barred\x18\x06 \x03(\v2\x11.orrery.v1.AuthorR\x06barred\x12\x14\n" +
+	"\x05items\x18\a \x03(\tR\x05items\x12\x1d\n" +
+	"\n" +
+	"item_count\x18\b \x01(\rR\titemCount\x12\x1d\n" +
+	"\n" +
+	"decided_ns\x18\t \x01(\x03R\tdecidedNs\x12!\n" +
+	"\x02by\x18\n" +
+	" \x01(\v2\x11.orrery.v1.AuthorR\x02by\x12\x1a\n" +
+	"\brejected\x18\v \x01(\bR\brejected\x12\x12\n" +
+	"\x04note\x18\f \x01(\tR\x04note\x12\x18\n" +
+	"\asubject\x18\r \x01(\fR\asubject\x12\x19\n" +
+	"\buntil_ns\x18\x0e \x01(\x03R\auntilNs\"\xc1\x05\n" +
 	"\bProgress\x12\x14\n" +
 	"\x05slots\x18\x01 \x01(\rR\x05slots\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\rR\awaiting\x12\x10\n" +
@@ -24319,13 +25315,18 @@ const file_orrery_proto_rawDesc = "" +
 	"\fresult_bytes\x18\x12 \x01(\x04R\vresultBytes\x12#\n" +
 	"\rheld_since_ns\x18\xca\x02 \x01(\x03R\vheldSinceNs\x12\x1f\n" +
 	"\vheld_for_ns\x18\xcb\x02 \x01(\x03R\theldForNs\x12(\n" +
-	"\x0fkeeps_resources\x18\xcc\x02 \x01(\bR\x0ekeepsResources\"s\n" +
+	"\x0fkeeps_resources\x18\xcc\x02 \x01(\bR\x0ekeepsResources\x12\x19\n" +
+	"\asettled\x18\xe8\x02 \x01(\rR\asettled\x12\x13\n" +
+	"\x04left\x18\xe9\x02 \x01(\rR\x04left\x12\x19\n" +
+	"\aawaited\x18\xea\x02 \x01(\rR\aawaited\x12\x13\n" +
+	"\x04away\x18\xeb\x02 \x01(\rR\x04away\x12\x17\n" +
+	"\x06canary\x18\xec\x02 \x01(\bR\x06canary\"s\n" +
 	"\x05Watch\x12\x15\n" +
 	"\x06set_ns\x18\x01 \x01(\x03R\x05setNs\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x14\n" +
 	"\x05usual\x18\x04 \x01(\bR\x05usual\x12\x12\n" +
-	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xff\x03\n" +
+	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xa7\x05\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x18\n" +
@@ -24341,10 +25342,17 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05exact\x18\xd4\x02 \x01(\bR\x05exact\x12\x1c\n" +
 	"\tno_stdout\x18\xd5\x02 \x01(\bR\bnoStdout\x12\x19\n" +
 	"\aseveral\x18\xd6\x02 \x01(\bR\aseveral\x12\x19\n" +
-	"\apartial\x18\xd7\x02 \x03(\tR\apartial\x1a:\n" +
+	"\apartial\x18\xd7\x02 \x03(\tR\apartial\x12\x1e\n" +
+	"\n" +
+	"fanned_out\x18\xe8\x02 \x01(\bR\tfannedOut\x12\x13\n" +
+	"\x04rows\x18\xe9\x02 \x01(\rR\x04rows\x12\x1c\n" +
+	"\trows_done\x18\xea\x02 \x01(\rR\browsDone\x12\x15\n" +
+	"\x05table\x18\xeb\x02 \x01(\fR\x05table\x12$\n" +
+	"\rtable_problem\x18\xec\x02 \x01(\tR\ftableProblem\x12\x16\n" +
+	"\x06ran_on\x18\xed\x02 \x03(\tR\x05ranOn\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe4\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x04\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -24363,7 +25371,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\x12$\n" +
 	"\x04item\x18\xdc\x01 \x01(\v2\x0f.orrery.v1.ItemR\x04item\x12 \n" +
 	"\vresults_cut\x18\xdd\x01 \x01(\bR\n" +
-	"resultsCut\"\xb1\x02\n" +
+	"resultsCut\x12\x1f\n" +
+	"\n" +
+	"cancelling\x18\xe8\x02 \x01(\bR\n" +
+	"cancelling\"\xb1\x02\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -24388,7 +25399,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tinherited\x18\a \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x13\n" +
 	"\x04owed\x18\xc0\x02 \x01(\bR\x04owed\x12\x19\n" +
 	"\asubject\x18\xc1\x02 \x01(\x06R\asubject\x12\x1a\n" +
-	"\bown_date\x18\xc2\x02 \x01(\bR\aownDate\"\xd1\x02\n" +
+	"\bown_date\x18\xc2\x02 \x01(\bR\aownDate\"\x81\x03\n" +
 	"\n" +
 	"TreeRecord\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x12\n" +
@@ -24399,7 +25410,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06broken\x18\x06 \x03(\x04R\x06broken\x12\x1a\n" +
 	"\brepaired\x18\a \x01(\bR\brepaired\x129\n" +
 	"\tforgotten\x18\xd4\x02 \x03(\v2\x1a.orrery.v1.ExecutionRecordR\tforgotten\x128\n" +
-	"\vcorrections\x18\xd5\x02 \x03(\v2\x15.orrery.v1.CorrectionR\vcorrections\"I\n" +
+	"\vcorrections\x18\xd5\x02 \x03(\v2\x15.orrery.v1.CorrectionR\vcorrections\x12.\n" +
+	"\bstarters\x18\xe8\x02 \x03(\v2\x11.orrery.v1.AuthorR\bstarters\"I\n" +
 	"\n" +
 	"Correction\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12)\n" +
@@ -24807,7 +25819,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xa6\x1d\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x87\x1f\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -24890,7 +25902,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckH\x00R\x05stuck\x129\n" +
 	"\vcount_calls\x18\xdf\x02 \x01(\v2\x15.orrery.v1.CountCallsH\x00R\n" +
 	"countCalls\x12Q\n" +
-	"\x13acknowledge_problem\x18\xe0\x02 \x01(\v2\x1d.orrery.v1.AcknowledgeProblemH\x00R\x12acknowledgeProblemB\x06\n" +
+	"\x13acknowledge_problem\x18\xe0\x02 \x01(\v2\x1d.orrery.v1.AcknowledgeProblemH\x00R\x12acknowledgeProblem\x12/\n" +
+	"\aapprove\x18\xe8\x02 \x01(\v2\x12.orrery.v1.ApproveH\x00R\aapprove\x125\n" +
+	"\trun_items\x18\xe9\x02 \x01(\v2\x15.orrery.v1.RunRequestH\x00R\brunItems\x12>\n" +
+	"\fcancel_items\x18\xea\x02 \x01(\v2\x18.orrery.v1.CancelRequestH\x00R\vcancelItems\x127\n" +
+	"\frepair_items\x18\xeb\x02 \x01(\v2\x11.orrery.v1.RepairH\x00R\vrepairItemsB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -24971,18 +25987,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04flip\x18\x02 \x01(\bR\x04flip\x12\x18\n" +
 	"\aenabled\x18\x03 \x01(\bR\aenabled\x12#\n" +
-	"\rcheck_version\x18\x04 \x01(\x04R\fcheckVersion\"_\n" +
+	"\rcheck_version\x18\x04 \x01(\x04R\fcheckVersion\"v\n" +
 	"\n" +
 	"RunRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\x05R\x04date\x12)\n" +
-	"\x06values\x18\x03 \x01(\v2\x11.orrery.v1.ValuesR\x06values\")\n" +
+	"\x06values\x18\x03 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x15\n" +
+	"\x05items\x18\xe8\x02 \x03(\tR\x05items\")\n" +
 	"\x13ClearHistoryRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"S\n" +
 	"\x0fBackfillRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\afrom_ns\x18\x02 \x01(\x03R\x06fromNs\x12\x13\n" +
-	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\x8a\x02\n" +
+	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\xa5\x02\n" +
 	"\x14StartBackfillRequest\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x1b\n" +
 	"\tfrom_date\x18\x02 \x01(\x05R\bfromDate\x12\x17\n" +
@@ -24991,7 +26008,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\flatest_first\x18\x05 \x01(\bR\vlatestFirst\x12)\n" +
 	"\x06values\x18\x06 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x14\n" +
 	"\x05dates\x18P \x03(\x05R\x05dates\x12&\n" +
-	"\x0fstop_on_failure\x18Q \x01(\bR\rstopOnFailure\"X\n" +
+	"\x0fstop_on_failure\x18Q \x01(\bR\rstopOnFailure\x12\x19\n" +
+	"\arepairs\x18\xe8\x02 \x03(\x04R\arepairs\"X\n" +
 	"\x14ListBackfillsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -25003,9 +26021,10 @@ const file_orrery_proto_rawDesc = "" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x15\n" +
-	"\x06now_ns\x18\x03 \x01(\x03R\x05nowNs\"-\n" +
+	"\x06now_ns\x18\x03 \x01(\x03R\x05nowNs\"D\n" +
 	"\rCancelRequest\x12\x1c\n" +
-	"\texecution\x18\x01 \x01(\x04R\texecution\">\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x15\n" +
+	"\x05items\x18\xe8\x02 \x03(\tR\x05items\">\n" +
 	"\fPauseRequest\x12\x16\n" +
 	"\x06paused\x18\x01 \x01(\bR\x06paused\x12\x16\n" +
 	"\x06writes\x18\x02 \x01(\bR\x06writes\"[\n" +
@@ -25192,13 +26211,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\tafter_key\x18\x06 \x01(\tR\bafterKey\x12\x14\n" +
 	"\x05limit\x18\a \x01(\x04R\x05limit\x12\x16\n" +
 	"\x06search\x18\\ \x01(\tR\x06search\x12\x13\n" +
-	"\x04held\x18\xb6\x02 \x01(\bR\x04held\"h\n" +
+	"\x04held\x18\xb6\x02 \x01(\bR\x04held\"\x83\x01\n" +
 	"\x12ResourceUseRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\x12\x1c\n" +
-	"\texecution\x18\x03 \x01(\x04R\texecution\"\xce\x01\n" +
+	"\texecution\x18\x03 \x01(\x04R\texecution\x12\x19\n" +
+	"\bslots_of\x18\x04 \x03(\tR\aslotsOf\"\xce\x01\n" +
 	"\x10ListAuditRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -25283,7 +26303,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"started_ns\x18\x05 \x01(\x03R\tstartedNs\x12\x1b\n" +
 	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\x12\x17\n" +
-	"\atook_ns\x18P \x01(\x03R\x06tookNs\"\xb6\x03\n" +
+	"\atook_ns\x18P \x01(\x03R\x06tookNs\"\xd7\x03\n" +
 	"\x05Count\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\x04R\x04jobs\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\x04R\bdisabled\x12\x18\n" +
@@ -25303,7 +26323,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06paused\x18Q \x01(\x04R\x06paused\x12\x1a\n" +
 	"\borphaned\x18P \x03(\x04R\borphaned\x12\x1d\n" +
 	"\n" +
-	"both_sides\x18< \x03(\tR\tbothSides\"4\n" +
+	"both_sides\x18< \x03(\tR\tbothSides\x12\x1f\n" +
+	"\n" +
+	"unapproved\x18\xe8\x02 \x01(\x04R\n" +
+	"unapproved\"4\n" +
 	"\bReadyJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"\xeb\x01\n" +
@@ -25494,686 +26517,711 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 273)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 279)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
-	(*Each)(nil),                   // 1: orrery.v1.Each
-	(*Param)(nil),                  // 2: orrery.v1.Param
-	(*JobTrigger)(nil),             // 3: orrery.v1.JobTrigger
-	(*Values)(nil),                 // 4: orrery.v1.Values
-	(*Value)(nil),                  // 5: orrery.v1.Value
-	(*Days)(nil),                   // 6: orrery.v1.Days
-	(*Retry)(nil),                  // 7: orrery.v1.Retry
-	(*Need)(nil),                   // 8: orrery.v1.Need
-	(*Notify)(nil),                 // 9: orrery.v1.Notify
-	(*Webhook)(nil),                // 10: orrery.v1.Webhook
-	(*Processor)(nil),              // 11: orrery.v1.Processor
-	(*Named)(nil),                  // 12: orrery.v1.Named
-	(*Scope)(nil),                  // 13: orrery.v1.Scope
-	(*Grant)(nil),                  // 14: orrery.v1.Grant
-	(*Pause)(nil),                  // 15: orrery.v1.Pause
-	(*ClusterConfig)(nil),          // 16: orrery.v1.ClusterConfig
-	(*Decision)(nil),               // 17: orrery.v1.Decision
-	(*FireTime)(nil),               // 18: orrery.v1.FireTime
-	(*Result)(nil),                 // 19: orrery.v1.Result
-	(*HandOver)(nil),               // 20: orrery.v1.HandOver
-	(*Handed)(nil),                 // 21: orrery.v1.Handed
-	(*AttemptRef)(nil),             // 22: orrery.v1.AttemptRef
-	(*Entry)(nil),                  // 23: orrery.v1.Entry
-	(*Ticket)(nil),                 // 24: orrery.v1.Ticket
-	(*Command)(nil),                // 25: orrery.v1.Command
-	(*Author)(nil),                 // 26: orrery.v1.Author
-	(*JobBase)(nil),                // 27: orrery.v1.JobBase
-	(*PutJob)(nil),                 // 28: orrery.v1.PutJob
-	(*WriteNamed)(nil),             // 29: orrery.v1.WriteNamed
-	(*WriteJobs)(nil),              // 30: orrery.v1.WriteJobs
-	(*Tally)(nil),                  // 31: orrery.v1.Tally
-	(*DeleteJob)(nil),              // 32: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),             // 33: orrery.v1.SetEnabled
-	(*Fire)(nil),                   // 34: orrery.v1.Fire
-	(*FireItem)(nil),               // 35: orrery.v1.FireItem
-	(*Place)(nil),                  // 36: orrery.v1.Place
-	(*Trigger)(nil),                // 37: orrery.v1.Trigger
-	(*Boot)(nil),                   // 38: orrery.v1.Boot
-	(*Manual)(nil),                 // 39: orrery.v1.Manual
-	(*Backfill)(nil),               // 40: orrery.v1.Backfill
-	(*StartBackfill)(nil),          // 41: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),         // 42: orrery.v1.CancelBackfill
-	(*Repair)(nil),                 // 43: orrery.v1.Repair
-	(*CheckFinish)(nil),            // 44: orrery.v1.CheckFinish
-	(*Book)(nil),                   // 45: orrery.v1.Book
-	(*Ping)(nil),                   // 46: orrery.v1.Ping
-	(*CancelBooking)(nil),          // 47: orrery.v1.CancelBooking
-	(*SettleHeld)(nil),             // 48: orrery.v1.SettleHeld
-	(*OutboxKey)(nil),              // 49: orrery.v1.OutboxKey
-	(*Assign)(nil),                 // 50: orrery.v1.Assign
-	(*AssignItem)(nil),             // 51: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),         // 52: orrery.v1.SlotAssignment
-	(*Finish)(nil),                 // 53: orrery.v1.Finish
-	(*FinishItem)(nil),             // 54: orrery.v1.FinishItem
-	(*Lost)(nil),                   // 55: orrery.v1.Lost
-	(*LostItem)(nil),               // 56: orrery.v1.LostItem
-	(*MarkOrphan)(nil),             // 57: orrery.v1.MarkOrphan
-	(*Resume)(nil),                 // 58: orrery.v1.Resume
-	(*RerunEarly)(nil),             // 59: orrery.v1.RerunEarly
-	(*Acknowledge)(nil),            // 60: orrery.v1.Acknowledge
-	(*Undone)(nil),                 // 61: orrery.v1.Undone
-	(*Dismiss)(nil),                // 62: orrery.v1.Dismiss
-	(*Stuck)(nil),                  // 63: orrery.v1.Stuck
-	(*CountCalls)(nil),             // 64: orrery.v1.CountCalls
-	(*RefusedCalls)(nil),           // 65: orrery.v1.RefusedCalls
-	(*AcknowledgeProblem)(nil),     // 66: orrery.v1.AcknowledgeProblem
-	(*KnownProblem)(nil),           // 67: orrery.v1.KnownProblem
-	(*Acknowledgement)(nil),        // 68: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 69: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 70: orrery.v1.Concern
-	(*Holds)(nil),                  // 71: orrery.v1.Holds
-	(*Hold)(nil),                   // 72: orrery.v1.Hold
-	(*Release)(nil),                // 73: orrery.v1.Release
-	(*Cancel)(nil),                 // 74: orrery.v1.Cancel
-	(*Forget)(nil),                 // 75: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 76: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 77: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 78: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 79: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 80: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 81: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 82: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 83: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 84: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 85: orrery.v1.WriteToken
-	(*Note)(nil),                   // 86: orrery.v1.Note
-	(*MoveDue)(nil),                // 87: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 88: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 89: orrery.v1.SetClock
-	(*Drained)(nil),                // 90: orrery.v1.Drained
-	(*Answer)(nil),                 // 91: orrery.v1.Answer
-	(*StateMeta)(nil),              // 92: orrery.v1.StateMeta
-	(*Restored)(nil),               // 93: orrery.v1.Restored
-	(*JobRecord)(nil),              // 94: orrery.v1.JobRecord
-	(*JobState)(nil),               // 95: orrery.v1.JobState
-	(*UsualItems)(nil),             // 96: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 97: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 98: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 99: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 100: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 101: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 102: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 103: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 104: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 105: orrery.v1.ExecutionRecord
-	(*Waiver)(nil),                 // 106: orrery.v1.Waiver
-	(*Item)(nil),                   // 107: orrery.v1.Item
-	(*Progress)(nil),               // 108: orrery.v1.Progress
-	(*Watch)(nil),                  // 109: orrery.v1.Watch
-	(*Parent)(nil),                 // 110: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 111: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 112: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 113: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 114: orrery.v1.TreeRecord
-	(*Correction)(nil),             // 115: orrery.v1.Correction
-	(*RequestRecord)(nil),          // 116: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 117: orrery.v1.Notification
-	(*DayCount)(nil),               // 118: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 119: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 120: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 121: orrery.v1.Booking
-	(*Body)(nil),                   // 122: orrery.v1.Body
-	(*NamedRecord)(nil),            // 123: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 124: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 125: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 126: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 127: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 128: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 129: orrery.v1.Event
-	(*Envelope)(nil),               // 130: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 131: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 132: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 133: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 134: orrery.v1.Watches
-	(*AskHash)(nil),                // 135: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 136: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 137: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 138: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 139: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 140: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 141: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),          // 142: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 143: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 144: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 145: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 146: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 147: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 148: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 149: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 150: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 151: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 152: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 153: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 154: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 155: orrery.v1.ClientReply
-	(*Request)(nil),                // 156: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 157: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 158: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 159: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 160: orrery.v1.Objection
-	(*Detach)(nil),                 // 161: orrery.v1.Detach
-	(*RenameJob)(nil),              // 162: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 163: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 164: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 165: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 166: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 167: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 168: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 169: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 170: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 171: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 172: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 173: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 174: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 175: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 176: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 177: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 178: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 179: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 180: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 181: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 182: orrery.v1.ListPart
-	(*ListRest)(nil),               // 183: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 184: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 185: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 186: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 187: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 188: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 189: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 190: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 191: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 192: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 193: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 194: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 195: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 196: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 197: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 198: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 199: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 200: orrery.v1.Response
-	(*JobRuns)(nil),                // 201: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 202: orrery.v1.Streak
-	(*Run)(nil),                    // 203: orrery.v1.Run
-	(*Count)(nil),                  // 204: orrery.v1.Count
-	(*ReadyJob)(nil),               // 205: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 206: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 207: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 208: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 209: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 210: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 211: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 212: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 213: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 214: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 215: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 216: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 217: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 218: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 219: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 220: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 221: orrery.v1.Seal
-	(*Archived)(nil),               // 222: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 223: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 224: orrery.v1.NamedView
-	(*JobView)(nil),                // 225: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 226: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 227: orrery.v1.WorkerRecord
-	(*WriteWorker)(nil),            // 228: orrery.v1.WriteWorker
-	(*AdmitWorker)(nil),            // 229: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 230: orrery.v1.ListWorkersRequest
-	nil,                            // 231: orrery.v1.Job.TagsEntry
-	nil,                            // 232: orrery.v1.Job.MetadataEntry
-	nil,                            // 233: orrery.v1.Job.LabelsEntry
-	nil,                            // 234: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 235: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 236: orrery.v1.Job.ParamsEntry
-	nil,                            // 237: orrery.v1.Job.UsesEntry
-	nil,                            // 238: orrery.v1.Each.ParamsEntry
-	nil,                            // 239: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 240: orrery.v1.Values.PlainEntry
-	nil,                            // 241: orrery.v1.Values.SealedEntry
-	nil,                            // 242: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 243: orrery.v1.Processor.ConfigEntry
-	nil,                            // 244: orrery.v1.Scope.MembersEntry
-	nil,                            // 245: orrery.v1.Scope.QuotasEntry
-	nil,                            // 246: orrery.v1.Pause.MembersEntry
-	nil,                            // 247: orrery.v1.Result.ResultsEntry
-	nil,                            // 248: orrery.v1.Handed.SealedEntry
-	nil,                            // 249: orrery.v1.Repair.ResultsEntry
-	nil,                            // 250: orrery.v1.Repair.SealedEntry
-	nil,                            // 251: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 252: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 253: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 254: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 255: orrery.v1.Parent.ResultsEntry
-	nil,                            // 256: orrery.v1.Notification.SecretsEntry
-	nil,                            // 257: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 258: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 259: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 260: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 261: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 262: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 263: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 264: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 265: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 266: orrery.v1.Confinement.MembersEntry
-	nil,                            // 267: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 268: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 269: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 270: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 271: orrery.v1.TestHold.UsesEntry
-	nil,                            // 272: orrery.v1.WorkerRecord.TagsEntry
+	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
+	(*ApprovalRule)(nil),           // 2: orrery.v1.ApprovalRule
+	(*Each)(nil),                   // 3: orrery.v1.Each
+	(*Param)(nil),                  // 4: orrery.v1.Param
+	(*JobTrigger)(nil),             // 5: orrery.v1.JobTrigger
+	(*Values)(nil),                 // 6: orrery.v1.Values
+	(*Value)(nil),                  // 7: orrery.v1.Value
+	(*Days)(nil),                   // 8: orrery.v1.Days
+	(*Retry)(nil),                  // 9: orrery.v1.Retry
+	(*Need)(nil),                   // 10: orrery.v1.Need
+	(*Notify)(nil),                 // 11: orrery.v1.Notify
+	(*Webhook)(nil),                // 12: orrery.v1.Webhook
+	(*Processor)(nil),              // 13: orrery.v1.Processor
+	(*Named)(nil),                  // 14: orrery.v1.Named
+	(*Scope)(nil),                  // 15: orrery.v1.Scope
+	(*Grant)(nil),                  // 16: orrery.v1.Grant
+	(*Pause)(nil),                  // 17: orrery.v1.Pause
+	(*ClusterConfig)(nil),          // 18: orrery.v1.ClusterConfig
+	(*Decision)(nil),               // 19: orrery.v1.Decision
+	(*FireTime)(nil),               // 20: orrery.v1.FireTime
+	(*Result)(nil),                 // 21: orrery.v1.Result
+	(*HandOver)(nil),               // 22: orrery.v1.HandOver
+	(*Handed)(nil),                 // 23: orrery.v1.Handed
+	(*AttemptRef)(nil),             // 24: orrery.v1.AttemptRef
+	(*Entry)(nil),                  // 25: orrery.v1.Entry
+	(*Ticket)(nil),                 // 26: orrery.v1.Ticket
+	(*Command)(nil),                // 27: orrery.v1.Command
+	(*Author)(nil),                 // 28: orrery.v1.Author
+	(*JobBase)(nil),                // 29: orrery.v1.JobBase
+	(*PutJob)(nil),                 // 30: orrery.v1.PutJob
+	(*WriteNamed)(nil),             // 31: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),              // 32: orrery.v1.WriteJobs
+	(*Tally)(nil),                  // 33: orrery.v1.Tally
+	(*DeleteJob)(nil),              // 34: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),             // 35: orrery.v1.SetEnabled
+	(*Fire)(nil),                   // 36: orrery.v1.Fire
+	(*FireItem)(nil),               // 37: orrery.v1.FireItem
+	(*Place)(nil),                  // 38: orrery.v1.Place
+	(*Trigger)(nil),                // 39: orrery.v1.Trigger
+	(*Boot)(nil),                   // 40: orrery.v1.Boot
+	(*Manual)(nil),                 // 41: orrery.v1.Manual
+	(*Backfill)(nil),               // 42: orrery.v1.Backfill
+	(*StartBackfill)(nil),          // 43: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),         // 44: orrery.v1.CancelBackfill
+	(*Repair)(nil),                 // 45: orrery.v1.Repair
+	(*CheckFinish)(nil),            // 46: orrery.v1.CheckFinish
+	(*Book)(nil),                   // 47: orrery.v1.Book
+	(*Ping)(nil),                   // 48: orrery.v1.Ping
+	(*CancelBooking)(nil),          // 49: orrery.v1.CancelBooking
+	(*SettleHeld)(nil),             // 50: orrery.v1.SettleHeld
+	(*OutboxKey)(nil),              // 51: orrery.v1.OutboxKey
+	(*Assign)(nil),                 // 52: orrery.v1.Assign
+	(*AssignItem)(nil),             // 53: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),         // 54: orrery.v1.SlotAssignment
+	(*Finish)(nil),                 // 55: orrery.v1.Finish
+	(*FinishItem)(nil),             // 56: orrery.v1.FinishItem
+	(*Lost)(nil),                   // 57: orrery.v1.Lost
+	(*LostItem)(nil),               // 58: orrery.v1.LostItem
+	(*MarkOrphan)(nil),             // 59: orrery.v1.MarkOrphan
+	(*Resume)(nil),                 // 60: orrery.v1.Resume
+	(*RerunEarly)(nil),             // 61: orrery.v1.RerunEarly
+	(*Acknowledge)(nil),            // 62: orrery.v1.Acknowledge
+	(*Undone)(nil),                 // 63: orrery.v1.Undone
+	(*Dismiss)(nil),                // 64: orrery.v1.Dismiss
+	(*Stuck)(nil),                  // 65: orrery.v1.Stuck
+	(*CountCalls)(nil),             // 66: orrery.v1.CountCalls
+	(*RefusedCalls)(nil),           // 67: orrery.v1.RefusedCalls
+	(*AcknowledgeProblem)(nil),     // 68: orrery.v1.AcknowledgeProblem
+	(*KnownProblem)(nil),           // 69: orrery.v1.KnownProblem
+	(*Acknowledgement)(nil),        // 70: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 71: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 72: orrery.v1.Concern
+	(*Holds)(nil),                  // 73: orrery.v1.Holds
+	(*Hold)(nil),                   // 74: orrery.v1.Hold
+	(*Release)(nil),                // 75: orrery.v1.Release
+	(*Approve)(nil),                // 76: orrery.v1.Approve
+	(*Cancel)(nil),                 // 77: orrery.v1.Cancel
+	(*Forget)(nil),                 // 78: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 79: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 80: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 81: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 82: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 83: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 84: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 85: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 86: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 87: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 88: orrery.v1.WriteToken
+	(*Note)(nil),                   // 89: orrery.v1.Note
+	(*MoveDue)(nil),                // 90: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 91: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 92: orrery.v1.SetClock
+	(*Drained)(nil),                // 93: orrery.v1.Drained
+	(*Answer)(nil),                 // 94: orrery.v1.Answer
+	(*StateMeta)(nil),              // 95: orrery.v1.StateMeta
+	(*Restored)(nil),               // 96: orrery.v1.Restored
+	(*JobRecord)(nil),              // 97: orrery.v1.JobRecord
+	(*JobState)(nil),               // 98: orrery.v1.JobState
+	(*UsualItems)(nil),             // 99: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 100: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 101: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 102: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 103: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 104: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 105: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 106: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 107: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 108: orrery.v1.ExecutionRecord
+	(*Waiver)(nil),                 // 109: orrery.v1.Waiver
+	(*Item)(nil),                   // 110: orrery.v1.Item
+	(*ItemRow)(nil),                // 111: orrery.v1.ItemRow
+	(*ItemTable)(nil),              // 112: orrery.v1.ItemTable
+	(*Approval)(nil),               // 113: orrery.v1.Approval
+	(*Progress)(nil),               // 114: orrery.v1.Progress
+	(*Watch)(nil),                  // 115: orrery.v1.Watch
+	(*Parent)(nil),                 // 116: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 117: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 118: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 119: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 120: orrery.v1.TreeRecord
+	(*Correction)(nil),             // 121: orrery.v1.Correction
+	(*RequestRecord)(nil),          // 122: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 123: orrery.v1.Notification
+	(*DayCount)(nil),               // 124: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 125: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 126: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 127: orrery.v1.Booking
+	(*Body)(nil),                   // 128: orrery.v1.Body
+	(*NamedRecord)(nil),            // 129: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 130: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 131: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 132: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 133: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 134: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 135: orrery.v1.Event
+	(*Envelope)(nil),               // 136: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 137: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 138: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 139: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 140: orrery.v1.Watches
+	(*AskHash)(nil),                // 141: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 142: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 143: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 144: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 145: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 146: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 147: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),          // 148: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 149: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 150: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 151: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 152: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 153: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 154: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 155: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 156: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 157: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 158: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 159: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 160: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 161: orrery.v1.ClientReply
+	(*Request)(nil),                // 162: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 163: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 164: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 165: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 166: orrery.v1.Objection
+	(*Detach)(nil),                 // 167: orrery.v1.Detach
+	(*RenameJob)(nil),              // 168: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 169: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 170: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 171: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 172: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 173: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 174: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 175: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 176: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 177: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 178: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 179: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 180: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 181: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 182: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 183: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 184: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 185: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 186: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 187: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 188: orrery.v1.ListPart
+	(*ListRest)(nil),               // 189: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 190: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 191: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 192: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 193: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 194: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 195: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 196: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 197: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 198: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 199: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 200: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 201: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 202: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 203: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 204: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 205: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 206: orrery.v1.Response
+	(*JobRuns)(nil),                // 207: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 208: orrery.v1.Streak
+	(*Run)(nil),                    // 209: orrery.v1.Run
+	(*Count)(nil),                  // 210: orrery.v1.Count
+	(*ReadyJob)(nil),               // 211: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 212: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 213: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 214: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 215: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 216: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 217: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 218: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 219: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 220: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 221: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 222: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 223: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 224: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 225: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 226: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 227: orrery.v1.Seal
+	(*Archived)(nil),               // 228: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 229: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 230: orrery.v1.NamedView
+	(*JobView)(nil),                // 231: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 232: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 233: orrery.v1.WorkerRecord
+	(*WriteWorker)(nil),            // 234: orrery.v1.WriteWorker
+	(*AdmitWorker)(nil),            // 235: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 236: orrery.v1.ListWorkersRequest
+	nil,                            // 237: orrery.v1.Job.TagsEntry
+	nil,                            // 238: orrery.v1.Job.MetadataEntry
+	nil,                            // 239: orrery.v1.Job.LabelsEntry
+	nil,                            // 240: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 241: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 242: orrery.v1.Job.ParamsEntry
+	nil,                            // 243: orrery.v1.Job.UsesEntry
+	nil,                            // 244: orrery.v1.Each.ParamsEntry
+	nil,                            // 245: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 246: orrery.v1.Values.PlainEntry
+	nil,                            // 247: orrery.v1.Values.SealedEntry
+	nil,                            // 248: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 249: orrery.v1.Processor.ConfigEntry
+	nil,                            // 250: orrery.v1.Scope.MembersEntry
+	nil,                            // 251: orrery.v1.Scope.QuotasEntry
+	nil,                            // 252: orrery.v1.Pause.MembersEntry
+	nil,                            // 253: orrery.v1.Result.ResultsEntry
+	nil,                            // 254: orrery.v1.Handed.SealedEntry
+	nil,                            // 255: orrery.v1.Repair.ResultsEntry
+	nil,                            // 256: orrery.v1.Repair.SealedEntry
+	nil,                            // 257: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 258: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 259: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 260: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 261: orrery.v1.Parent.ResultsEntry
+	nil,                            // 262: orrery.v1.Notification.SecretsEntry
+	nil,                            // 263: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 264: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 265: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 266: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 267: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 268: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 269: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 270: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 271: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 272: orrery.v1.Confinement.MembersEntry
+	nil,                            // 273: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 274: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 275: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 276: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 277: orrery.v1.TestHold.UsesEntry
+	nil,                            // 278: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	231, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	232, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	233, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
-	7,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
-	8,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	234, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	235, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
-	9,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
-	6,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
-	8,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	236, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
-	3,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	237, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	1,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
-	238, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	239, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	240, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	241, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
-	10,  // 18: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
-	10,  // 19: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	242, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	243, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
-	15,  // 22: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
-	13,  // 23: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	244, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
-	14,  // 25: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	164, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	245, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
-	6,   // 28: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	246, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
-	18,  // 30: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	247, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
-	21,  // 32: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	248, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
-	24,  // 34: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
-	25,  // 35: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
-	26,  // 36: orrery.v1.Command.author:type_name -> orrery.v1.Author
-	28,  // 37: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
-	32,  // 38: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
-	33,  // 39: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
-	34,  // 40: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
-	37,  // 41: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	50,  // 42: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	53,  // 43: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	55,  // 44: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	74,  // 45: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	75,  // 46: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	78,  // 47: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	79,  // 48: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	80,  // 49: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	90,  // 50: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	82,  // 51: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	83,  // 52: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	84,  // 53: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	86,  // 54: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	87,  // 55: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	77,  // 56: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
-	30,  // 57: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	89,  // 58: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
-	29,  // 59: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
-	41,  // 60: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
-	42,  // 61: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	44,  // 62: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	45,  // 63: orrery.v1.Command.book:type_name -> orrery.v1.Book
-	47,  // 64: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
-	43,  // 65: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	85,  // 66: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
-	46,  // 67: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	161, // 68: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	162, // 69: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
-	57,  // 70: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
-	59,  // 71: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	71,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	73,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
-	60,  // 74: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	218, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	219, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	220, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	221, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	222, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	228, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	211, // 81: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
-	48,  // 82: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
-	62,  // 83: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
-	63,  // 84: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
-	64,  // 85: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
-	66,  // 86: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	58,  // 87: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
-	0,   // 88: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	27,  // 89: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	17,  // 90: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	31,  // 91: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	12,  // 92: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	28,  // 93: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	32,  // 94: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	27,  // 95: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	17,  // 96: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	27,  // 97: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	17,  // 98: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	35,  // 99: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	17,  // 100: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	36,  // 101: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	39,  // 102: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	49,  // 103: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	40,  // 104: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	38,  // 105: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	36,  // 106: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	27,  // 107: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	4,   // 108: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	4,   // 109: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	40,  // 110: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	173, // 111: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	249, // 112: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	4,   // 113: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	250, // 114: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	100, // 115: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	99,  // 116: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	194, // 117: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	27,  // 118: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	195, // 119: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	27,  // 120: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	17,  // 121: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	51,  // 122: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	52,  // 123: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	36,  // 124: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	54,  // 125: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	22,  // 126: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 127: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	56,  // 128: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	22,  // 129: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 130: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 131: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
-	36,  // 132: orrery.v1.Resume.place:type_name -> orrery.v1.Place
-	27,  // 133: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	41,  // 134: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	4,   // 135: orrery.v1.Undone.values:type_name -> orrery.v1.Values
-	68,  // 136: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	202, // 137: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	100, // 138: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	68,  // 139: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	61,  // 140: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
-	63,  // 141: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
-	72,  // 142: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	76,  // 143: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	16,  // 144: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	81,  // 145: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 146: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	27,  // 147: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	120, // 148: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	88,  // 149: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	16,  // 150: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	213, // 151: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	190, // 152: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	190, // 153: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	210, // 154: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	93,  // 155: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
-	0,   // 156: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	26,  // 157: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	138, // 158: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	104, // 159: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	104, // 160: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	99,  // 161: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	100, // 162: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	98,  // 163: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	98,  // 164: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	68,  // 165: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	190, // 166: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	97,  // 167: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	96,  // 168: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	63,  // 169: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
-	65,  // 170: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
-	101, // 171: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	173, // 172: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	103, // 173: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	42,  // 174: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	26,  // 175: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	110, // 176: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	111, // 177: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	109, // 178: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	4,   // 179: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	4,   // 180: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	26,  // 181: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	251, // 182: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	252, // 183: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	20,  // 184: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	253, // 185: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	5,   // 186: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	108, // 187: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	107, // 188: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	106, // 189: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	254, // 190: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
-	255, // 191: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	4,   // 192: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	112, // 193: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	21,  // 194: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	107, // 195: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	19,  // 196: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	49,  // 197: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	110, // 198: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	4,   // 199: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	110, // 200: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	4,   // 201: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	105, // 202: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	115, // 203: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	4,   // 204: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	91,  // 205: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	10,  // 206: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	105, // 207: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	256, // 208: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	100, // 209: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	63,  // 210: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	26,  // 211: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	26,  // 212: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	257, // 213: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	4,   // 214: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	26,  // 215: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	122, // 216: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	12,  // 217: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	26,  // 218: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	123, // 219: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	16,  // 220: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	26,  // 221: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	22,  // 222: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	210, // 223: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	132, // 224: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	258, // 225: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	259, // 226: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	22,  // 227: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	137, // 228: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	3,   // 229: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	260, // 230: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	261, // 231: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	138, // 232: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	147, // 233: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	3,   // 234: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	22,  // 235: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	262, // 236: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	263, // 237: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	110, // 238: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	264, // 239: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	4,   // 240: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	147, // 241: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	20,  // 242: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	146, // 243: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	265, // 244: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	147, // 245: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	266, // 246: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	22,  // 247: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 248: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 249: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 250: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 251: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 252: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	156, // 253: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	200, // 254: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	26,  // 255: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	167, // 256: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	168, // 257: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	169, // 258: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	170, // 259: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	176, // 260: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	177, // 261: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	78,  // 262: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	178, // 263: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	181, // 264: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	191, // 265: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	199, // 266: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	172, // 267: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	179, // 268: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	171, // 269: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	180, // 270: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	83,  // 271: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	84,  // 272: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	192, // 273: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	86,  // 274: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	198, // 275: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	181, // 276: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	187, // 277: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	188, // 278: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	189, // 279: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	165, // 280: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	166, // 281: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	29,  // 282: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	193, // 283: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	170, // 284: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	173, // 285: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	42,  // 286: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	174, // 287: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	175, // 288: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	194, // 289: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	47,  // 290: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	196, // 291: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	197, // 292: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	43,  // 293: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	85,  // 294: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	157, // 295: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	158, // 296: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	159, // 297: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	161, // 298: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	163, // 299: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	195, // 300: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	168, // 301: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	73,  // 302: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	69,  // 303: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	60,  // 304: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	218, // 305: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	219, // 306: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	223, // 307: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	185, // 308: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	228, // 309: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	230, // 310: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	211, // 311: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	48,  // 312: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	62,  // 313: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	63,  // 314: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	64,  // 315: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	66,  // 316: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	267, // 317: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	12,  // 318: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	30,  // 319: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	27,  // 320: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	17,  // 321: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	268, // 322: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	167, // 323: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	168, // 324: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 325: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	31,  // 326: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	4,   // 327: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	4,   // 328: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	269, // 329: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	270, // 330: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	182, // 331: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	184, // 332: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	184, // 333: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	94,  // 334: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	182, // 335: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	4,   // 336: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	122, // 337: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	91,  // 338: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	225, // 339: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	105, // 340: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	16,  // 341: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	118, // 342: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	206, // 343: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	125, // 344: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	201, // 345: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	204, // 346: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	224, // 347: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	102, // 348: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	100, // 349: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	121, // 350: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	207, // 351: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	5,   // 352: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	120, // 353: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	14,  // 354: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	160, // 355: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	81,  // 356: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	70,  // 357: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	183, // 358: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	186, // 359: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	208, // 360: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	208, // 361: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	213, // 362: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	215, // 363: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	227, // 364: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	67,  // 365: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	203, // 366: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	202, // 367: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	205, // 368: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	26,  // 369: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	209, // 370: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	209, // 371: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	271, // 372: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	210, // 373: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	210, // 374: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	212, // 375: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	217, // 376: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	216, // 377: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	214, // 378: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	105, // 379: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	125, // 380: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	216, // 381: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	212, // 382: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	123, // 383: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	123, // 384: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	94,  // 385: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	95,  // 386: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	94,  // 387: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	144, // 388: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	19,  // 389: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	272, // 390: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	229, // 391: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	11,  // 392: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	2,   // 393: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	2,   // 394: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 395: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	2,   // 396: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	11,  // 397: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	398, // [398:398] is the sub-list for method output_type
-	398, // [398:398] is the sub-list for method input_type
-	398, // [398:398] is the sub-list for extension type_name
-	398, // [398:398] is the sub-list for extension extendee
-	0,   // [0:398] is the sub-list for field type_name
+	237, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	238, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	239, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
+	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
+	240, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	241, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
+	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
+	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
+	242, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
+	243, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
+	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
+	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
+	244, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	245, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	246, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	247, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
+	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
+	248, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	249, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
+	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
+	250, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
+	170, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	251, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
+	252, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
+	253, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	23,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
+	254, // 35: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	26,  // 36: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
+	27,  // 37: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
+	28,  // 38: orrery.v1.Command.author:type_name -> orrery.v1.Author
+	30,  // 39: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
+	34,  // 40: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
+	35,  // 41: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
+	36,  // 42: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
+	39,  // 43: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
+	52,  // 44: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	55,  // 45: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	57,  // 46: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	77,  // 47: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	78,  // 48: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	81,  // 49: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	82,  // 50: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	83,  // 51: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	93,  // 52: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	85,  // 53: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	86,  // 54: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	87,  // 55: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	89,  // 56: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	90,  // 57: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	80,  // 58: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	32,  // 59: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
+	92,  // 60: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	31,  // 61: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
+	43,  // 62: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
+	44,  // 63: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	46,  // 64: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
+	47,  // 65: orrery.v1.Command.book:type_name -> orrery.v1.Book
+	49,  // 66: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
+	45,  // 67: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
+	88,  // 68: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	48,  // 69: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
+	167, // 70: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	168, // 71: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	59,  // 72: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
+	61,  // 73: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	73,  // 74: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	75,  // 75: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	62,  // 76: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
+	224, // 77: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	225, // 78: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	226, // 79: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	227, // 80: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	228, // 81: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	234, // 82: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	217, // 83: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	50,  // 84: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
+	64,  // 85: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
+	65,  // 86: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
+	66,  // 87: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
+	68,  // 88: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	60,  // 89: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
+	76,  // 90: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
+	28,  // 91: orrery.v1.Author.maker:type_name -> orrery.v1.Author
+	0,   // 92: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	29,  // 93: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	19,  // 94: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	33,  // 95: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	14,  // 96: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	30,  // 97: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	34,  // 98: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	29,  // 99: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	19,  // 100: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	29,  // 101: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	19,  // 102: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	37,  // 103: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	19,  // 104: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	38,  // 105: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	41,  // 106: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	51,  // 107: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	42,  // 108: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	40,  // 109: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	38,  // 110: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	29,  // 111: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	6,   // 112: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	6,   // 113: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	42,  // 114: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	179, // 115: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	255, // 116: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	6,   // 117: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	256, // 118: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	103, // 119: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	102, // 120: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	200, // 121: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	29,  // 122: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	201, // 123: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	29,  // 124: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	19,  // 125: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	53,  // 126: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	54,  // 127: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	38,  // 128: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	56,  // 129: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	24,  // 130: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 131: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	58,  // 132: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	24,  // 133: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 134: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 135: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
+	38,  // 136: orrery.v1.Resume.place:type_name -> orrery.v1.Place
+	29,  // 137: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	43,  // 138: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	6,   // 139: orrery.v1.Undone.values:type_name -> orrery.v1.Values
+	70,  // 140: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	208, // 141: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	103, // 142: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	70,  // 143: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	63,  // 144: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
+	65,  // 145: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
+	113, // 146: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
+	74,  // 147: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	79,  // 148: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	18,  // 149: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	84,  // 150: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 151: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	29,  // 152: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	126, // 153: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	91,  // 154: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	18,  // 155: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	219, // 156: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	196, // 157: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	196, // 158: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	216, // 159: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	96,  // 160: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	0,   // 161: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	28,  // 162: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	144, // 163: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	28,  // 164: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
+	107, // 165: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	107, // 166: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	102, // 167: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	103, // 168: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	101, // 169: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	101, // 170: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	70,  // 171: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	196, // 172: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	100, // 173: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	99,  // 174: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	65,  // 175: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
+	67,  // 176: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
+	104, // 177: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	179, // 178: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	106, // 179: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	44,  // 180: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	28,  // 181: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	116, // 182: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	117, // 183: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	115, // 184: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	6,   // 185: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	6,   // 186: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	28,  // 187: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	257, // 188: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	258, // 189: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	22,  // 190: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	259, // 191: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	7,   // 192: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	114, // 193: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	110, // 194: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	109, // 195: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
+	260, // 196: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	111, // 197: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
+	113, // 198: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
+	111, // 199: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 200: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	111, // 201: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 202: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	28,  // 203: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	28,  // 204: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	261, // 205: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 206: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	118, // 207: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	23,  // 208: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	110, // 209: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	21,  // 210: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	51,  // 211: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	116, // 212: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 213: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	116, // 214: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 215: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	108, // 216: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	121, // 217: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	28,  // 218: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	6,   // 219: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	94,  // 220: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 221: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	108, // 222: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	262, // 223: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	103, // 224: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	65,  // 225: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	28,  // 226: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	28,  // 227: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	263, // 228: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 229: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	28,  // 230: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	128, // 231: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 232: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	28,  // 233: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	129, // 234: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 235: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	28,  // 236: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	24,  // 237: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	216, // 238: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	138, // 239: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	264, // 240: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	265, // 241: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	24,  // 242: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	143, // 243: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 244: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	266, // 245: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	267, // 246: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	144, // 247: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	153, // 248: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 249: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	24,  // 250: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	268, // 251: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	269, // 252: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	116, // 253: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	270, // 254: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 255: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	153, // 256: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	22,  // 257: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	152, // 258: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	271, // 259: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	153, // 260: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	272, // 261: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	24,  // 262: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 263: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 264: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 265: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 266: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 267: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	162, // 268: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	206, // 269: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	28,  // 270: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	173, // 271: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	174, // 272: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	175, // 273: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	176, // 274: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	182, // 275: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	183, // 276: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	81,  // 277: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	184, // 278: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	187, // 279: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	197, // 280: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	205, // 281: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	178, // 282: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	185, // 283: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	177, // 284: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	186, // 285: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	86,  // 286: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	87,  // 287: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	198, // 288: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	89,  // 289: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	204, // 290: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	187, // 291: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	193, // 292: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	194, // 293: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	195, // 294: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	171, // 295: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	172, // 296: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	31,  // 297: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	199, // 298: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	176, // 299: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	179, // 300: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	44,  // 301: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	180, // 302: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	181, // 303: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	200, // 304: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	49,  // 305: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	202, // 306: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	203, // 307: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	45,  // 308: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	88,  // 309: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	163, // 310: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	164, // 311: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	165, // 312: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	167, // 313: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	169, // 314: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	201, // 315: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	174, // 316: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	75,  // 317: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	71,  // 318: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	62,  // 319: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	224, // 320: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	225, // 321: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	229, // 322: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	191, // 323: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	234, // 324: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	236, // 325: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	217, // 326: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	50,  // 327: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	64,  // 328: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	65,  // 329: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	66,  // 330: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	68,  // 331: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	76,  // 332: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	176, // 333: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	182, // 334: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	45,  // 335: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	273, // 336: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 337: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	32,  // 338: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	29,  // 339: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 340: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	274, // 341: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	173, // 342: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	174, // 343: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 344: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	33,  // 345: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 346: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 347: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	275, // 348: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	276, // 349: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	188, // 350: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	190, // 351: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	190, // 352: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	97,  // 353: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	188, // 354: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 355: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	128, // 356: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	94,  // 357: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	231, // 358: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	108, // 359: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 360: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	124, // 361: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	212, // 362: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	131, // 363: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	207, // 364: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	210, // 365: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	230, // 366: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	105, // 367: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	103, // 368: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	127, // 369: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	213, // 370: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 371: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	126, // 372: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 373: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	166, // 374: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	84,  // 375: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	72,  // 376: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	189, // 377: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	192, // 378: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	214, // 379: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	214, // 380: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	219, // 381: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	221, // 382: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	233, // 383: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	69,  // 384: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	209, // 385: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	208, // 386: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	211, // 387: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	28,  // 388: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	215, // 389: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	215, // 390: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	277, // 391: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	216, // 392: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	216, // 393: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	218, // 394: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	223, // 395: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	222, // 396: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	220, // 397: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	108, // 398: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	131, // 399: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	222, // 400: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	218, // 401: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	129, // 402: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	129, // 403: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	97,  // 404: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	98,  // 405: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	97,  // 406: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	150, // 407: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 408: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	278, // 409: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	235, // 410: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	13,  // 411: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 412: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 413: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 414: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 415: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 416: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	417, // [417:417] is the sub-list for method output_type
+	417, // [417:417] is the sub-list for method input_type
+	417, // [417:417] is the sub-list for extension type_name
+	417, // [417:417] is the sub-list for extension extendee
+	0,   // [0:417] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -26181,8 +27229,8 @@ func file_orrery_proto_init() {
 	if File_orrery_proto != nil {
 		return
 	}
-	file_orrery_proto_msgTypes[2].OneofWrappers = []any{}
-	file_orrery_proto_msgTypes[25].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[4].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[27].OneofWrappers = []any{
 		(*Command_PutJob)(nil),
 		(*Command_DeleteJob)(nil),
 		(*Command_SetEnabled)(nil),
@@ -26234,21 +27282,22 @@ func file_orrery_proto_init() {
 		(*Command_CountCalls)(nil),
 		(*Command_AcknowledgeProblem)(nil),
 		(*Command_Resume)(nil),
+		(*Command_Approve)(nil),
 	}
-	file_orrery_proto_msgTypes[37].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[39].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
 		(*Trigger_Chain)(nil),
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[85].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[88].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[156].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[162].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -26310,24 +27359,28 @@ func file_orrery_proto_init() {
 		(*Request_Stuck)(nil),
 		(*Request_CountCalls)(nil),
 		(*Request_AcknowledgeProblem)(nil),
+		(*Request_Approve)(nil),
+		(*Request_RunItems)(nil),
+		(*Request_CancelItems)(nil),
+		(*Request_RepairItems)(nil),
 	}
-	file_orrery_proto_msgTypes[195].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[201].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[211].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[217].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[215].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[221].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[228].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[234].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 	}
@@ -26337,7 +27390,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   273,
+			NumMessages:   279,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,201 @@
+// Package items says where each item of a run stands. The members of a roll count as items.
+//
+// A run may take several executions: the first one, and its repairs. Each has slots for the items that it runs, and
+// carries a row for every other. So the latest execution alone describes the whole run, whatever the history keeps.
+package items
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// State is where an item stands. The values are stored, and are part of the API.
+type State string
+
+// The states.
+const (
+	Open       State = "open" // its slot has not ended
+	Succeeded  State = "succeeded"
+	Done       State = "done"    // a person has marked it
+	Skipped    State = "skipped" // a person has let it go, in this job or in one that it follows
+	Failed     State = "failed"
+	Lost       State = "lost"
+	Cancelled  State = "cancelled"
+	NotStarted State = "not_started" // its run has stopped before its turn
+	Awaited    State = "awaited"     // it has not succeeded in the job that this one follows
+	Away       State = "away"        // the member was absent when the roll started
+)
+
+// ReasonAway is the reason of undone work that consists of [Away] members.
+const ReasonAway = string(Away)
+
+// StateOf returns the state of a row, or "" for nil.
+func StateOf(row *orrerypb.ItemRow) State { return State(row.GetState()) }
+
+// GoesOn reports whether a job that follows the items runs this one.
+func (s State) GoesOn() bool { return s == Succeeded || s == Done }
+
+// Settled reports whether nothing is left to do for the item.
+func (s State) Settled() bool { return s.GoesOn() || s == Skipped }
+
+// Left reports whether the item needs a repair.
+func (s State) Left() bool { return s == Failed || s == Lost || s == Cancelled || s == NotStarted }
+
+// HasRows reports whether the list of an execution is known. It may be empty.
+func HasRows(x *orrerypb.ExecutionRecord) bool {
+	return x.GetProgress() != nil || len(x.GetOthers()) > 0
+}
+
+// Rows returns a new row for every item of an execution's run, by index and without results. The record must be whole,
+// unlike those in lists. A repair under release 1.1.0 knows only its own items.
+func Rows(x *orrerypb.ExecutionRecord) (rows []*orrerypb.ItemRow) {
+	if !HasRows(x) {
+		return nil
+	}
+	for _, row := range x.Others {
+		rows = append(rows, proto.CloneOf(row))
+	}
+	for i, slot := range x.Slots {
+		rows = append(rows, RowOf(x, i, slot))
+	}
+	slices.SortFunc(rows, func(a, b *orrerypb.ItemRow) int { return cmp.Compare(a.Index, b.Index) })
+	return rows
+}
+
+// RowOf returns the row of the i-th slot of an execution that fans out.
+func RowOf(x *orrerypb.ExecutionRecord, i int, slot *orrerypb.SlotRecord) *orrerypb.ItemRow {
+	row := &orrerypb.ItemRow{
+		Index:     slot.Item.GetIndex(),
+		Text:      slot.Item.GetText(),
+		State:     string(stateOfSlot(slot)),
+		Execution: x.Id,
+		Slot:      uint32(i),
+	}
+	if !x.Progress.GetItems() {
+		row.Text = slot.Member
+	}
+	if n := len(slot.Attempts); n > 0 && slot.N > 0 {
+		row.Member = slot.Member
+		row.ExitCode = slot.Attempts[n-1].GetResult().GetExitCode()
+	}
+	return row
+}
+
+func stateOfSlot(slot *orrerypb.SlotRecord) State {
+	switch outcome := execution.Outcome(slot.Outcome); {
+	case execution.State(slot.State) != execution.StateClosed:
+		return Open
+	case outcome == execution.OutcomeSucceeded:
+		return Succeeded
+	case outcome == execution.OutcomeLost:
+		return Lost
+	case slot.N == 0 && !slot.Cancelling:
+		return NotStarted
+	case outcome == execution.OutcomeFailed:
+		return Failed
+	}
+	return Cancelled
+}
+
+// Key returns the name under which an execution keeps the results of a row.
+func Key(x *orrerypb.ExecutionRecord, row *orrerypb.ItemRow) string {
+	if x.ByIndex {
+		return strconv.Itoa(int(row.Index))
+	}
+	return row.Text
+}
+
+// CountOthers sets the counts of an execution's other rows in its progress.
+func CountOthers(p *orrerypb.Progress, others []*orrerypb.ItemRow) {
+	p.Settled = Count(others, State.Settled)
+	p.Left = Count(others, State.Left)
+	p.Awaited = Count(others, Awaited.Is)
+	p.Away = Count(others, Away.Is)
+}
+
+// Is reports whether two states are equal. It makes a state a condition for [Count] and [Filter].
+func (s State) Is(other State) bool { return s == other }
+
+// Count returns how many rows meet a condition.
+func Count(rows []*orrerypb.ItemRow, meets func(State) bool) uint32 {
+	return uint32(len(Filter(rows, meets)))
+}
+
+// Filter returns the rows that meet a condition.
+func Filter(rows []*orrerypb.ItemRow, meets func(State) bool) (found []*orrerypb.ItemRow) {
+	for _, row := range rows {
+		if meets(StateOf(row)) {
+			found = append(found, row)
+		}
+	}
+	return found
+}
+
+// OnlyAwaits reports whether all that an execution has not done waits for the job that it follows. p may be nil.
+func OnlyAwaits(p *orrerypb.Progress) bool {
+	return p.GetAwaited() > 0 && p.Left == 0 && p.Succeeded == p.Slots
+}
+
+// IndexName returns a name for [Find] that means an index, even if the items are numbers.
+func IndexName(index uint32) string { return "#" + strconv.Itoa(int(index)) }
+
+// Find returns the row that a name means: the one with that text, or else with that [IndexName]. Unless items are
+// numbers, a bare index will do. The error has code NotFound, or Invalid if several rows have the text.
+func Find(rows []*orrerypb.ItemRow, name string) (*orrerypb.ItemRow, error) {
+	found, err := FindAll(rows, []string{name})
+	if err != nil {
+		return nil, err
+	}
+	return found[0], nil
+}
+
+// FindAll is [Find] for several names. It returns each row once, in the order of rows.
+func FindAll(rows []*orrerypb.ItemRow, names []string) ([]*orrerypb.ItemRow, error) {
+	byName := nameRows(rows)
+	chosen := map[*orrerypb.ItemRow]bool{}
+	for _, name := range names {
+		switch found := byName[name]; len(found) {
+		case 0:
+			return nil, notFound(rows, name)
+		case 1:
+			chosen[found[0]] = true
+		default:
+			return nil, check.Invalidf("item %s is listed %d times; name one by its index, such as '%s'",
+				check.Quote(name), len(found), IndexName(found[0].Index))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(rows), func(row *orrerypb.ItemRow) bool { return !chosen[row] }), nil
+}
+
+func nameRows(rows []*orrerypb.ItemRow) map[string][]*orrerypb.ItemRow {
+	byName := map[string][]*orrerypb.ItemRow{}
+	numbers := false // then a mistyped item must not mean another by its index
+	for _, row := range rows {
+		byName[row.Text] = append(byName[row.Text], row)
+		numbers = numbers || check.IsNumber(row.Text)
+	}
+	for i, row := range rows {
+		if name := IndexName(row.Index); byName[name] == nil {
+			byName[name] = rows[i : i+1]
+		}
+		if !numbers {
+			byName[strconv.Itoa(int(row.Index))] = rows[i : i+1]
+		}
+	}
+	return byName
+}
+
+func notFound(rows []*orrerypb.ItemRow, name string) error {
+	if len(rows) == 0 {
+		return check.Errorf(check.NotFound, "no item %s: the list is empty", check.Quote(name))
+	}
+	return check.Errorf(check.NotFound, "no item %s; expected one such as %s, or its index '%s'",
+		check.Quote(name), check.Quote(rows[0].Text), IndexName(rows[0].Index))
+}
