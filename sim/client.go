@@ -219,6 +219,16 @@ func (w *World) knowsNewer() bool {
 // takeStep sends the request of a step. done receives the answer, or nil if the client
 // gave up; it may be nil.
 func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Response)) {
+	if lookup := script.Lookup(s); lookup != nil {
+		c.ask(lookup, script.Patience, func(r *orrerypb.Response) {
+			if next := script.Found(s, r); next != nil {
+				c.ask(next, script.Patience, done)
+			} else if done != nil {
+				done(r)
+			}
+		})
+		return
+	}
 	switch s.Verb {
 	case scenario.StepPut:
 		w.jobs.Defs[s.Job] = s.Put
@@ -232,14 +242,6 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 		}
 	case scenario.StepSaveSnapshot:
 		w.saveSnapshot(done)
-	case scenario.StepCancelBackfill, scenario.StepRepair, scenario.StepRelease:
-		c.ask(script.Lookup(s), script.Patience, func(r *orrerypb.Response) {
-			if next := script.Found(s, r); next != nil {
-				c.ask(next, script.Patience, done)
-			} else if done != nil {
-				done(r)
-			}
-		})
 	default:
 		c.ask(script.RequestFrom(s, w.scenario.Starts), script.Patience, done)
 	}

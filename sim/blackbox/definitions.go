@@ -54,6 +54,14 @@ func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
 		Parallel:  scenario.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()},
 		StopAfter: int(w.GetStopAfter()),
 
+		StopAfterPercent: int(w.GetStopAfterPercent()),
+		MemberOf:         w.GetMemberOf(),
+		Approval: scenario.Approval{
+			Required:     w.GetApproval() != nil,
+			SecondPerson: w.GetApproval().GetSecondPerson(),
+			Within:       time.Duration(w.GetApproval().GetWithinNs()),
+		},
+
 		Overlap:       word(w.GetOverlap(), "", scenario.OverlapSkip, scenario.OverlapQueue, scenario.OverlapReplace),
 		QueueLimit:    int(w.GetQueueLimit()),
 		QueueKeep:     word(w.GetQueueKeep(), "", scenario.KeepLatest),
@@ -89,6 +97,9 @@ func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
 		j.NotifyOn = word(
 			notify.GetOn(), scenario.NotifyAlways, scenario.NotifyAlways, scenario.NotifyFailure, scenario.NotifyNever,
 		)
+	}
+	for _, batch := range w.GetCanary() {
+		j.Canary = append(j.Canary, scenario.Parallel{N: int(batch.GetN()), Percent: batch.GetPercent()})
 	}
 	for _, trigger := range w.GetTriggers() {
 		if topic := trigger.GetOptions()["topic"]; topic != "" {

@@ -143,7 +143,7 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 
 // ranByHand reports whether a request has certainly started a run.
 func ranByHand(r *promise.Request) bool {
-	return (r.Request.GetRun() != nil || r.Request.GetRunForDate() != nil) &&
+	return cmp.Or(r.Request.GetRun(), r.Request.GetRunForDate(), r.Request.GetRunItems()) != nil &&
 		r.Answered >= 0 && !r.Doubtful && r.Response.GetAnswer().GetCode() == ""
 }
 

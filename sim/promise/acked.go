@@ -175,6 +175,10 @@ func isWrite(r *orrerypb.Request) bool {
 		*orrerypb.Request_SettleHeld,
 		*orrerypb.Request_Repair,
 		*orrerypb.Request_Dismiss,
+		*orrerypb.Request_Approve,
+		*orrerypb.Request_RunItems,
+		*orrerypb.Request_CancelItems,
+		*orrerypb.Request_RepairItems,
 		*orrerypb.Request_Release:
 		return true
 	}

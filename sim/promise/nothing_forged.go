@@ -96,8 +96,8 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 			id, requestText(r.Request), moment(c.At), r.Client, moment(r.Sent))
 	case again && r.Request.GetPutJob().GetRunOnCreate() &&
 		command.GetTrigger().GetManual().GetJob() == r.Request.GetPutJob().GetJob().GetName():
-	case r.Request.GetRunForDate() != nil &&
-		command.GetTrigger().GetManual().GetJob() == r.Request.GetRunForDate().GetName() && !effective(c, n):
+	case detailedRun(r.Request) != nil &&
+		command.GetTrigger().GetManual().GetJob() == detailedRun(r.Request).GetName() && !effective(c, n):
 		// For a job that does not exist, the command has no values.
 	case again, !matchesRequest(r.Request, command):
 		t.violation(c.At, "request %s was committed at %s with other content than %s requested (%s)",
@@ -135,6 +135,8 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking, *orrerypb.Command_SettleHeld,
 		*orrerypb.Command_Repair:
 		return "booking or repair"
+	case *orrerypb.Command_Approve:
+		return "verdict on a run"
 	case *orrerypb.Command_Dismiss:
 		return "dismissal for " + b.Dismiss.GetJob()
 	case *orrerypb.Command_Trigger:
@@ -175,11 +177,11 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 	case *orrerypb.Request_Run:
 		manual := command.GetTrigger().GetManual()
 		return manual != nil && manual.GetJob() == b.Run.GetName()
-	case *orrerypb.Request_RunForDate:
-		manual := command.GetTrigger().GetManual()
-		return manual.GetJob() == b.RunForDate.GetName() &&
-			manual.GetDate() == cmp.Or(b.RunForDate.GetDate(), manual.GetDate()) &&
-			maps.Equal(manual.GetValues().GetPlain(), b.RunForDate.GetValues().GetPlain())
+	case *orrerypb.Request_RunForDate, *orrerypb.Request_RunItems:
+		manual, run := command.GetTrigger().GetManual(), detailedRun(r)
+		return manual.GetJob() == run.GetName() && slices.Equal(manual.GetItems(), run.GetItems()) &&
+			manual.GetDate() == cmp.Or(run.GetDate(), manual.GetDate()) &&
+			maps.Equal(manual.GetValues().GetPlain(), run.GetValues().GetPlain())
 	case *orrerypb.Request_Book:
 		book := command.GetBook().GetRequest()
 		return book.GetName() == b.Book.GetName() &&
@@ -199,6 +201,10 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 		return proto.Equal(command.GetDismiss(), b.Dismiss)
 	case *orrerypb.Request_Repair:
 		return proto.Equal(command.GetRepair(), b.Repair)
+	case *orrerypb.Request_RepairItems:
+		return proto.Equal(command.GetRepair(), b.RepairItems)
+	case *orrerypb.Request_Approve:
+		return proto.Equal(command.GetApprove(), b.Approve)
 	case *orrerypb.Request_WriteNamed:
 		w, named := command.GetWriteNamed(), b.WriteNamed.GetNamed()
 		if b.WriteNamed.GetDelete() {
@@ -215,10 +221,10 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 		fill := command.GetTrigger().GetBackfill()
 		return fill != nil && fill.GetJob() == b.Backfill.GetName() &&
 			within(fill.GetDueNs(), b.Backfill.GetFromNs(), b.Backfill.GetToNs())
-	case *orrerypb.Request_Cancel:
-		cancel := command.GetCancel()
-		return cancel != nil && cancel.GetExecution() == b.Cancel.GetExecution() &&
-			orrery.Reason(cancel.GetReason()) == orrery.ReasonUser
+	case *orrerypb.Request_Cancel, *orrerypb.Request_CancelItems:
+		cancel, asked := command.GetCancel(), cmp.Or(r.GetCancel(), r.GetCancelItems())
+		return cancel != nil && cancel.GetExecution() == asked.GetExecution() &&
+			slices.Equal(cancel.GetItems(), asked.GetItems()) && orrery.Reason(cancel.GetReason()) == orrery.ReasonUser
 	case *orrerypb.Request_Pause:
 		set := command.GetSetPaused()
 		return set != nil && set.GetPaused() == b.Pause.GetPaused() &&
@@ -231,6 +237,11 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 		return false // a read causes no command
 	}
 	return true
+}
+
+// detailedRun returns the run that a request asks for with a date, values or items, or nil.
+func detailedRun(r *orrerypb.Request) *orrerypb.RunRequest {
+	return cmp.Or(r.GetRunForDate(), r.GetRunItems())
 }
 
 // within reports whether all due times lie in a span, its ends included.

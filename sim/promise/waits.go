@@ -16,7 +16,7 @@ func waits(t *checker) {
 	requested, log := map[orrery.ExecutionID]orrery.Date{}, readRequests(t.History)
 	for _, r := range t.Requests {
 		for _, e := range log.effects[r.Request.GetRequestId()] {
-			if run := r.Request.GetRunForDate(); run != nil {
+			if run := detailedRun(r.Request); run != nil {
 				requested[orrery.ExecutionID(e.answer.GetExecution())] = orrery.Date(run.GetDate())
 			}
 		}

@@ -291,7 +291,7 @@ func (c *checker) steps() {
 			for _, name := range st.Backfill.Jobs {
 				c.job(st.Line, name)
 			}
-		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepDismiss,
+		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepDismiss, StepApprove, StepReject,
 			StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease, StepReleaseHeld, StepDiscardHeld:
 			c.job(st.Line, st.Job)
 		}
@@ -301,6 +301,10 @@ func (c *checker) steps() {
 		switch {
 		case st.Date != "" && (st.Key != "" || st.Due > 0):
 			c.failf(st.Line, "a booking has the date on which it is due; leave out date, or key and due")
+		case len(st.Items) > 0 && (st.Key != "" || st.Due > 0):
+			c.failf(st.Line, "a booking runs all items; leave out item, or key and due")
+		case st.Skip && (!st.Done || len(st.Items) == 0):
+			c.failf(st.Line, "skip needs done and an item, such as: repair %s done skip item acme", st.Job)
 		case (st.Start && st.Log) || ((st.Start || st.Log) && st.Exit > 0):
 			c.failf(st.Line, "a ping says only one of start, log and exit")
 		case st.Verb == StepCancelBooking && st.Key == "":

@@ -215,6 +215,16 @@ func drawJob(t *rapid.T) Job {
 			{Name: "ids", Least: 1, Most: 4, Malformed: Always / 10},
 		}).Draw(t, "lists"),
 	}
+	if j.Parallel.N > 0 && yes("has a canary") {
+		j.Canary = []Parallel{{N: 1}, {N: 10, Percent: true}}
+	}
+	if j.StopAfter == 0 {
+		j.StopAfterPercent = count("stop after a share") % 101
+	}
+	if yes("needs approval") {
+		j.Approval = Approval{Required: true, SecondPerson: yes("second person"), Within: drawOptional(t)}
+	}
+	j.MemberOf = drawText(t, "import")
 	if yes("fails by chance") {
 		j.Fails = chance("fails")
 	} else if yes("fails for items") {
@@ -451,6 +461,10 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 	case StepRepair:
 		st.Done = rapid.Bool().Draw(t, "done")
 		st.Values = drawPairs(t)
+		st.Items = drawEntries(t, 0)
+		st.Skip = st.Done && len(st.Items) > 1
+	case StepApprove, StepReject:
+		st.By = drawText(t, "ops")
 	case StepResumePause:
 		st.Definition.Missed = drawMaybe(t, misfires)
 	case StepCancelBackfill:

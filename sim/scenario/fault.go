@@ -160,6 +160,10 @@ type Step struct {
 
 	Start, Log bool // for StepPing; with neither, the run has ended
 	Exit       int  // with this code
+
+	Items []string // for StepRun, StepRepair and StepCancel: only these items or members, by text or index
+	Skip  bool     // for StepRepair with Done and Items: they are let go
+	By    string   // for StepRun, StepRepair, StepApprove and StepReject: the person who asks; "": nobody known
 }
 
 // StepVerb is the kind of request of a step.
@@ -167,6 +171,7 @@ type StepVerb string
 
 // The verbs of steps. StepCancel cancels the job's running execution, StepRepair repairs its latest closed one, and
 // StepRelease releases its oldest one that waits for other jobs or is held. StepDismiss lets all its undone work go.
+// StepApprove and StepReject answer its oldest execution that waits for an approval.
 const (
 	StepRun             StepVerb = "run"
 	StepToggle          StepVerb = "toggle"
@@ -197,6 +202,8 @@ const (
 	StepReleaseHeld     StepVerb = "release held"
 	StepDiscardHeld     StepVerb = "discard held"
 	StepDismiss         StepVerb = "dismiss"
+	StepApprove         StepVerb = "approve"
+	StepReject          StepVerb = "reject"
 )
 
 // scheduler distinguishes the steps that pause and resume the scheduler from the faults that pause and resume members.
@@ -210,7 +217,7 @@ var stepVerbs = vocabulary[StepVerb]{
 		StepResumePause, StepBackfill, StepCancelBackfill,
 		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair,
 		StepPutFile, StepDeleteFile, StepPutMessage, StepPing, StepPutScope,
-		StepRelease, StepSaveSnapshot, StepReleaseHeld, StepDiscardHeld, StepDismiss,
+		StepRelease, StepSaveSnapshot, StepReleaseHeld, StepDiscardHeld, StepDismiss, StepApprove, StepReject,
 	},
 }
 

@@ -13,7 +13,7 @@ type Each struct {
 	Shards int      // the items are only numbered, and have no Name
 	Name   string   // of the parameter that has the item
 	Items  []string // a fixed list
-	From   string   // the path of a result or a parameter that is a JSON list
+	From   string   // the path of a result or a parameter that is a JSON list, or a parent whose items go on
 }
 
 // Given reports whether a job has the option each.
@@ -84,6 +84,40 @@ func showEach(j *Job) (string, bool) {
 		return e.Name + " in " + showEntries(e.Items), true
 	}
 	return strconv.Itoa(j.Each.Shards), j.Each.Shards > 0
+}
+
+func (l *line) share() Parallel { return value(l, "a number or a percentage", parseParallel) }
+
+// readParallel reads the batches of a canary, if there are any, and then the width of the rest.
+func readParallel(l *line, j *Job) {
+	j.Parallel = l.share()
+	for l.accept(",") {
+		j.Canary = append(j.Canary, j.Parallel)
+		j.Parallel = l.share()
+	}
+}
+
+func showParallel(j *Job) (string, bool) {
+	var steps []string
+	for _, batch := range j.Canary {
+		steps = append(steps, batch.String())
+	}
+	return join(append(steps, j.Parallel.String())), j.Parallel.N > 0
+}
+
+func readStopAfter(l *line, j *Job) {
+	if strings.HasSuffix(l.ahead(0), "%") {
+		j.StopAfterPercent = l.share().N
+	} else {
+		j.StopAfter = l.count("a number of failures", 1)
+	}
+}
+
+func showStopAfter(j *Job) (string, bool) {
+	if j.StopAfterPercent > 0 {
+		return strconv.Itoa(j.StopAfterPercent) + "%", true
+	}
+	return strconv.Itoa(j.StopAfter), j.StopAfter > 0
 }
 
 func parseParallel(text string) (Parallel, error) {

@@ -79,6 +79,11 @@ type Job struct {
 	Elsewhere     bool          // steps report its runs; the behavior of the process does not apply
 	Su            string        // the user that it chooses
 
+	Canary           []Parallel // the batches before Parallel applies
+	StopAfterPercent int        // of the total; excludes StopAfter
+	MemberOf         string     // a job that it needs; not validated here
+	Approval         Approval
+
 	Line int
 }
 

@@ -79,9 +79,8 @@ func isVerb(word string) bool {
 
 // isSoftVerb reports whether word is a verb that jobs can be named like, because released scenarios could.
 func isSoftVerb(word string) bool {
-	return word == string(StepBackfill) || word == string(StepRepair) ||
-		word == string(StepPing) || word == string(StepRelease) || word == string(StepDismiss) ||
-		HitsRemotes(Verb(word)) || restores(Verb(word))
+	soft := []StepVerb{StepBackfill, StepRepair, StepPing, StepRelease, StepDismiss, StepApprove, StepReject}
+	return slices.Contains(soft, StepVerb(word)) || HitsRemotes(Verb(word)) || restores(Verb(word))
 }
 
 // aboutEvery reads a line that begins with about.
@@ -134,7 +133,12 @@ var stepOptions = map[StepVerb][]option[Step]{
 			func(l *line) string { return l.checkDate(l.word("a date")) },
 			func(date string) string { return date },
 		),
-		keyOption, duration("due", func(s *Step) *time.Duration { return &s.Due }), withOption,
+		keyOption, duration("due", func(s *Step) *time.Duration { return &s.Due }), itemOption, withOption, byOption,
+	},
+	StepRepair: {
+		bare("done", func(s *Step) *bool { return &s.Done }),
+		bare("skip", func(s *Step) *bool { return &s.Skip }),
+		itemOption, withOption, byOption,
 	},
 	StepPing: {
 		bare("start", func(s *Step) *bool { return &s.Start }),
@@ -146,7 +150,9 @@ var stepOptions = map[StepVerb][]option[Step]{
 	StepCancelBooking:  {keyOption},
 	StepReleaseHeld:    {keyOption},
 	StepDiscardHeld:    {keyOption},
-	StepRepair:         {bare("done", func(s *Step) *bool { return &s.Done }), withOption},
+	StepCancel:         {itemOption},
+	StepApprove:        {byOption},
+	StepReject:         {byOption},
 	StepPutFile:        {onOption, duration("takes", func(s *Step) *time.Duration { return &s.Takes })},
 	StepDeleteFile:     {onOption},
 	StepPutMessage:     {withOption},

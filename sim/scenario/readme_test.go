@@ -52,6 +52,7 @@ func allWords() []string {
 	all = append(all, scheduleWords.words...)
 	all = append(all, optionWords(jobOptions)...)
 	all = append(all, optionWords(backoffOptions)...)
+	all = append(all, optionWords(approvalOptions)...)
 	all = append(all, optionWords(dayOptions)...)
 	all = append(all, optionWords(pauseOptions)...)
 	all = append(all, optionWords(backfillOptions)...)

@@ -25,6 +25,7 @@ const Settle = 2 * time.Second
 func (j Job) NeedsUpgrade() bool {
 	return j.ForDate != "" || j.FinishBy != "" || j.PauseAfter > 0 || j.Rules > 0 || j.HasTriggers() || j.Elsewhere ||
 		j.Each.Given() || j.Parallel.N > 0 || j.StopAfter > 0 || j.Lists.Name != "" ||
+		j.StopAfterPercent > 0 || j.MemberOf != "" || j.Approval.Required ||
 		len(j.Days.Only)+len(j.Days.Except)+len(j.WaitsFor)+len(j.Params)+len(j.Results)+len(j.Uses) > 0
 }
 
@@ -141,6 +142,8 @@ func showParams(params []Param) string {
 var (
 	withOption = pairs("with", parsePair, func(s *Step) *[]Pair { return &s.Values })
 	keyOption  = plain("key", "a key", func(s *Step) *string { return &s.Key })
+	byOption   = plain("by", "the name of a person", func(s *Step) *string { return &s.By })
+	itemOption = entryList("item", "an item, a member or an index", func(s *Step) *[]string { return &s.Items })
 	onOption   = several(
 		"on",
 		func(s *Step) *[]string { return &s.On },

@@ -122,6 +122,14 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 				Jitter:  int(j.Backoff.Jitter / 1000),
 			},
 		},
+		StopAfterPercent: j.StopAfterPercent,
+		MemberOf:         j.MemberOf,
+		Approval: orrery.Approval{
+			Required: j.Approval.Required, SecondPerson: j.Approval.SecondPerson, Within: j.Approval.Within,
+		},
+	}
+	for _, batch := range j.Canary {
+		w.Canary = append(w.Canary, orrery.Parallel(batch))
 	}
 	webhook := orrery.Webhook{URL: "http://receivers.test/" + name}
 	if j.SlowAfter > 0 {
@@ -313,8 +321,8 @@ func (b *Jobs) Params(s *scenario.Scenario, name string) (params promise.Params)
 }
 
 // JobLike converts a job of a cluster to a job of a scenario that starts at the given time. The behavior of its
-// processes is up to the caller. Parameters and triggers are left out. Items become shards: one, if each run has its
-// own list.
+// processes is up to the caller. Parameters, triggers and approvals are left out. Items become shards: one, if each
+// run has its own list.
 func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenario.Job {
 	full, where := def.WithDefaults(cfg), def.Placement(cfg)
 	j := scenario.Job{
@@ -367,6 +375,13 @@ func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenari
 			Max:     def.Retry.Backoff.Max,
 			Jitter:  scenario.Chance(max(def.Retry.Backoff.Jitter, 0) * 1000),
 		},
+		StopAfterPercent: def.StopAfterPercent,
+	}
+	for _, batch := range def.Canary {
+		j.Canary = append(j.Canary, scenario.Parallel(batch))
+	}
+	if def.MemberOf != def.Each.From { // shards have no members of their own
+		j.MemberOf = def.MemberOf
 	}
 	if !def.Each.IsZero() {
 		j.Each.Shards = max(1, def.Each.Shards, len(def.Each.List))

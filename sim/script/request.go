@@ -67,7 +67,7 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 			Values:        givenOf(s),
 		}}
 	case scenario.StepRun:
-		return run(s, start)
+		r = run(s, start)
 	case scenario.StepPing:
 		r.Body = &orrerypb.Request_Ping{Ping: pingOf(s)}
 	case scenario.StepCancelBooking:
@@ -87,6 +87,14 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 		r.Body = &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: s.Verb == scenario.StepPauseScheduler}}
 	default:
 		panic("script: no such step: " + string(s.Verb))
+	}
+	return signed(r, s)
+}
+
+// signed names the person of a step as the author of its request.
+func signed(r *orrerypb.Request, s scenario.Step) *orrerypb.Request {
+	if s.By != "" {
+		r.Author = &orrerypb.Author{Who: s.By, Admin: true}
 	}
 	return r
 }
@@ -196,6 +204,9 @@ func run(s scenario.Step, start time.Time) *orrerypb.Request {
 			Values: givenOf(s),
 		}
 		return &orrerypb.Request{Body: &orrerypb.Request_Book{Book: book}}
+	case len(s.Items) > 0:
+		some := &orrerypb.RunRequest{Name: s.Job, Date: dateOf(s.Date), Values: givenOf(s), Items: s.Items}
+		return &orrerypb.Request{Body: &orrerypb.Request_RunItems{RunItems: some}}
 	case s.Date != "" || len(s.Values) > 0:
 		return &orrerypb.Request{
 			Body: &orrerypb.Request_RunForDate{
@@ -219,68 +230,4 @@ func pingOf(s scenario.Step) *orrerypb.PingRequest {
 		p.Signal = &orrerypb.PingRequest_Log{Log: true}
 	}
 	return p
-}
-
-// Lookup returns the read that finds the backfill or execution that a step is about, or nil if it needs none. [Found]
-// continues with its response.
-func Lookup(s scenario.Step) *orrerypb.Request {
-	const latest = 20 // executions, among which is a closed one unless the job is stuck
-	switch s.Verb {
-	case scenario.StepCancelBackfill:
-		return &orrerypb.Request{
-			Body: &orrerypb.Request_ListBackfills{
-				ListBackfills: &orrerypb.ListBackfillsRequest{Job: s.Job, Consistent: true},
-			},
-		}
-	case scenario.StepRepair:
-		return &orrerypb.Request{
-			Body: &orrerypb.Request_ListExecutions{
-				ListExecutions: &orrerypb.ListExecutionsRequest{Job: s.Job, Limit: latest, Consistent: true},
-			},
-		}
-	case scenario.StepRelease:
-		return &orrerypb.Request{
-			Body: &orrerypb.Request_ListExecutions{
-				ListExecutions: &orrerypb.ListExecutionsRequest{
-					Job:        s.Job,
-					Open:       true,
-					Ascending:  true,
-					Limit:      latest,
-					Consistent: true,
-				},
-			},
-		}
-	}
-	return nil
-}
-
-// Found returns the request of a step for the response to its [Lookup], or nil if that found nothing.
-func Found(s scenario.Step, r *orrerypb.Response) *orrerypb.Request {
-	if all := r.GetBackfills(); len(all) > 0 && all[0].GetOpen() > 0 {
-		return &orrerypb.Request{
-			Body: &orrerypb.Request_CancelBackfill{
-				CancelBackfill: &orrerypb.CancelBackfill{Id: all[0].GetId(), Running: s.Running},
-			},
-		}
-	}
-	for _, x := range r.GetExecutions() {
-		if s.Verb == scenario.StepRelease && (x.GetHeld() != "" || len(x.GetWaitsFor()) > 0) {
-			return &orrerypb.Request{Body: &orrerypb.Request_Release{Release: &orrerypb.Release{Execution: x.GetId()}}}
-		}
-	}
-	i := slices.IndexFunc(r.GetExecutions(), func(x *orrerypb.ExecutionRecord) bool {
-		return orrery.State(x.GetState()) == orrery.StateClosed &&
-			orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped
-	})
-	if i < 0 {
-		return nil
-	}
-	old := r.GetExecutions()[i]
-	repair := &orrerypb.Repair{Execution: old.GetId(), Done: s.Done}
-	if s.Done {
-		repair.Results = Values(s.Values)
-	} else if len(s.Values) > 0 {
-		repair.Values = wire.FromGiven(wire.ToGiven(old.GetGiven()).With(orrery.Given{Values: Values(s.Values)}))
-	}
-	return &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: repair}}
 }

@@ -52,7 +52,9 @@ func (s shares) wantAtLeast(t *testing.T, percent int) {
 
 // undrawn are the fields and verbs that only written scenarios have, such as scenarios/swarm-pipelines. To draw them
 // would change the scenario of every salt.
-var undrawn = []string{"Times", "Runs"}
+var undrawn = []string{
+	"Times", "Runs", "Canary", "StopAfterPercent", "MemberOf", "Approval", "Items", "Skip", "By", "approve", "reject",
+}
 
 // fields reports each field of a struct, and whether it is set.
 func fields(of any, has func(string, bool)) {
@@ -89,7 +91,8 @@ func TestFaultlessDrawsEveryOptionAndStep(t *testing.T) {
 			fields(step, has)
 			fields(step.Backfill, has)
 			for _, verb := range scenario.StepVerbs() {
-				if !(&scenario.Scenario{Steps: []scenario.Step{{Verb: verb}}}).UsesRestores() { // scenarios/swarm-restore has those
+				restores := (&scenario.Scenario{Steps: []scenario.Step{{Verb: verb}}}).UsesRestores()
+				if !restores && !slices.Contains(undrawn, string(verb)) { // scenarios/swarm-restore has the former
 					has(string(verb), step.Verb == verb)
 				}
 			}
