@@ -51,7 +51,7 @@ func parseList(text string) (words []string, err error) {
 
 var (
 	argumentVariable = regexp.MustCompile(`\$(?:\$|[A-Za-z_]\w*|\{[^}]*\}?)`)
-	runVariable      = regexp.MustCompile(`^(?:ENV_JOB_NAME|TRACEPARENT|ORRERY_(?:CLUSTER|JOB|EXECUTION|DUE|DATE|ATTEMPT|INDEX|TOTAL|FENCE|CAUSE|RESULTS|PARENTS|PARENT_\w+))$`)
+	runVariable      = regexp.MustCompile(`^(?:ENV_JOB_NAME|TRACEPARENT|ORRERY_(?:CLUSTER|JOB|EXECUTION|DUE|DATE|ATTEMPT|INDEX|TOTAL|ITEMS|FENCE|CAUSE|RESULTS|PARENTS|PARENT_\w+))$`)
 )
 
 // expand replaces $NAME and ${NAME} with a value, and $$ with $.

@@ -40,6 +40,7 @@ func TestContainers_long(t *testing.T) {
 		"start lost":               testStartLost,
 		"name in use":              testNameInUse,
 		"arguments":                testContainerArguments,
+		"items":                    testContainerItems,
 		"latin-1":                  testInvalidTextSurvives,
 	})
 }

@@ -562,6 +562,9 @@ func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error 
 	if run.GetConfinement().GetUser() != "" && conn.protocol < supervisor.ProtocolScopes {
 		return orrery.Invalidf(old, "scopes")
 	}
+	if conn.protocol < supervisor.ProtocolItems && task.NeedsItems(run) {
+		return orrery.Invalidf(old, "the file of items")
+	}
 	all := run.GetSecrets()
 	if params := run.GetParams().GetSealed(); len(params) > 0 {
 		all = map[string][]byte{}

@@ -79,3 +79,19 @@ func TestOldSupervisorGetsNoSecrets(t *testing.T) {
 		t.Errorf("ours: %v", s)
 	}
 }
+
+// A supervisor of an older release would run the attempt without the file.
+func TestOldSupervisorGetsNoAttemptThatNeedsItems(t *testing.T) {
+	for command, refused := range map[string]bool{`sort $ORRERY_ITEMS`: true, "true": false} {
+		c := &Client{}
+		conn := &connection{protocol: supervisor.ProtocolItems - 1}
+		c.peers = []*peer{c.newPeer(conn, nil)}
+		c.Start(actors.StartProcess{Run: &orrerypb.RunAttempt{
+			ExecutorConfig: map[string]string{"command": command},
+			Parents:        []*orrerypb.Parent{{FannedOut: true}},
+		}})
+		if orders, ends, _ := c.own().orders(conn); (len(ends) == 1) != refused || (len(orders) == 0) != refused {
+			t.Errorf("%s: orders %v, ends %v", command, orders, ends)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -79,6 +80,9 @@ func (c *container) run(j job) task.Exit {
 		return notStarted("create the container", err)
 	}
 	c.prepareResults()
+	if err := j.items.Write(c.out, c.writeItems); err != nil {
+		return notStarted("write $"+jobs.ItemsVariable, err)
+	}
 	output, err := c.attach(j.payload)
 	if err != nil {
 		return notStarted("attach to the container", err)

@@ -23,6 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -51,6 +52,7 @@ type job struct {
 	pull, login string
 	payload     []byte // nil: none
 	script      string // runs in the shell instead of Cmd if the image has no entrypoint; "": none
+	items       task.Items
 }
 
 // Plan is the [task.Planner] of docker attempts.
@@ -98,11 +100,16 @@ func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
 		// Now with their values filled in.
 		return job{}, err
 	}
+	items, err := task.ItemsOf(run)
+	if err != nil {
+		return job{}, err
+	}
 	j := job{
 		spec:    spec{Image: o.Text("image"), WorkingDir: o.Text("cwd"), User: o.Text("user")},
 		pull:    o.Word("pull"),
 		login:   o.Text("login"),
 		payload: o.Bytes("payload"),
+		items:   items,
 	}
 	j.OpenStdin = j.payload != nil
 	j.StdinOnce = j.payload != nil
@@ -117,13 +124,13 @@ func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
 	for _, v := range task.Environment(run) {
 		env.Set(v.Name, v.Value)
 	}
-	env.Set(orrery.ResultsVariable, resultsFile)
+	j.nameFiles(&env)
 	// Before env, which may have secrets.
 	j.Entrypoint, j.Cmd = o.Arguments("entrypoint", env.Get), o.Arguments("args", env.Get)
 	for _, v := range o.Variables("env") {
 		env.Set(v.Name, v.Value)
 	}
-	env.Set(orrery.ResultsVariable, resultsFile)
+	j.nameFiles(&env)
 	j.Env = env.Lines
 	if !o.Has("command") {
 		return j, o.Err()
@@ -143,6 +150,14 @@ func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
 		j.Cmd = command.Args[1:]
 	}
 	return j, o.Err()
+}
+
+// nameFiles sets the variables with the paths of the attempt's files.
+func (j job) nameFiles(env *task.Variables) {
+	env.Set(orrery.ResultsVariable, resultsFile)
+	if j.items.Offered {
+		env.Set(jobs.ItemsVariable, itemsFile)
+	}
 }
 
 // chooseProgram gives a command such as exit 1 to the shell, unless there is an entrypoint to take it.

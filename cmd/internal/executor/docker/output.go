@@ -101,13 +101,22 @@ const resultsFile = "/.orrery/results"
 
 // prepareResults creates the folder of resultsFile. If that fails, only jobs that write results fail.
 func (c *container) prepareResults() {
+	_ = c.copyIn(tar.Header{Typeflag: tar.TypeDir, Name: path.Dir(resultsFile)[1:], Mode: 0o777}, nil)
+}
+
+// copyIn creates a file or a folder in the container. Its name is relative to the root.
+func (c *container) copyIn(header tar.Header, content []byte) error {
+	header.Size = int64(len(content))
 	var archive bytes.Buffer
-	w := tar.NewWriter(&archive)
-	_ = w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: path.Dir(resultsFile)[1:], Mode: 0o777})
+	w := tar.NewWriter(&archive) // a buffer never fails
+	_ = w.WriteHeader(&header)
+	_, _ = w.Write(content)
 	_ = w.Close()
-	if answer, err := c.open(c.termed, "PUT", c.path+"/archive?path=/", nil, archive.Bytes()); err == nil {
-		answer.Close()
+	answer, err := c.open(c.termed, "PUT", c.path+"/archive?path=/", nil, archive.Bytes())
+	if err != nil {
+		return err
 	}
+	return answer.Close()
 }
 
 // readResults reads resultsFile from an ended container.

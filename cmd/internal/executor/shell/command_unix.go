@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -36,6 +37,8 @@ type command struct {
 	detached     bool        // runs outside the attempt's cgroup, and may outlive it
 	results      resultsFile // "": it hands nothing on
 	resultsLimit int         // in bytes
+	items        task.Items
+	itemsFile    itemsFile
 }
 
 var shellOptions, _ = orrery.ExecutorOptions(orrery.ExecutorShell)
@@ -56,7 +59,8 @@ func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command
 	if err != nil {
 		return c, err
 	}
-	return c, o.Err()
+	c.items, err = task.ItemsOf(run)
+	return c, cmp.Or(o.Err(), err)
 }
 
 // newProgram returns a job's process, set up as by cron.
@@ -70,6 +74,9 @@ func newProgram(c command, u platform.User, run *orrerypb.RunAttempt, s *supervi
 	}
 	if c.results != "" {
 		env.Set(orrery.ResultsVariable, string(c.results))
+	}
+	if c.itemsFile != "" {
+		env.Set(jobs.ItemsVariable, string(c.itemsFile))
 	}
 	dir := u.DefaultDir()
 	if c.cwd != "" {

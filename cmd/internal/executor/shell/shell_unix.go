@@ -34,6 +34,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -108,6 +109,9 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 	if !c.detached {
 		c.results, c.resultsLimit = sh.results.name(u, sh.Sockets), task.ResultsLimit(run)
 	}
+	if c.items.Offered {
+		c.itemsFile = itemsFile(c.results + ".items")
+	}
 	cmd, err := newProgram(c, u, run, s)
 	if err != nil {
 		return task.Plan{}, err
@@ -160,8 +164,13 @@ func (sh *Executor) run(
 	defer func() {
 		if err != nil {
 			pipes.closeParent()
+			c.itemsFile.remove(u)
 		}
 	}()
+	err = c.items.Write(out, func(lines []byte) error { return c.itemsFile.write(u, lines) })
+	if err != nil {
+		return nil, fmt.Errorf("write $%s: %w", jobs.ItemsVariable, err)
+	}
 	cmd.Files, err = pipes.open(c.payload != nil, sh.reaper.null)
 	if err != nil {
 		return nil, err
@@ -209,6 +218,7 @@ func (sh *Executor) run(
 		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
 		left.report(out)
 		j.remove(left)
+		c.itemsFile.remove(u)
 		e.Results, e.BadResults = c.results.take(u, c.resultsLimit)
 		ended(e)
 	}()

@@ -18,13 +18,14 @@ import (
 // older side would do something wrong with a message, not with each new field. Each side
 // accepts versions from OldestProtocol to its own.
 const (
-	Protocol       = 5
+	Protocol       = 6
 	OldestProtocol = 1
 
 	ProtocolUsers  = 2 // the first with users and secrets of attempts
 	ProtocolPings  = 3 // the first that answers Ping
 	ProtocolParams = 4 // the first with parameters and results
 	ProtocolScopes = 5 // the first that runs attempts as the user of their scope
+	ProtocolItems  = 6 // the first that writes $ORRERY_ITEMS
 )
 
 // helloTimeout is the timeout for an agent's Hello, its first message.

@@ -18,6 +18,7 @@ package supervisor
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -60,6 +61,7 @@ type process struct {
 
 	settings *supervisorpb.Settings // of the agent that started it; nil: it ended before this supervisor started
 	secrets  map[string]string      // for run, until it has ended
+	parents  []*orrerypb.Parent     // those of run with their tables, until it is planned
 
 	step       step
 	reason     orrery.Reason // why it is being terminated; the first reason counts
@@ -220,7 +222,8 @@ func (s *Supervisor) start(o *supervisorpb.Start) {
 		return
 	}
 	p := &process{
-		run:      o.GetRun(),
+		run:      task.WithoutTables(o.GetRun()),
+		parents:  o.GetRun().GetParents(),
 		id:       id,
 		fence:    fence,
 		leased:   o.GetLeased(),
@@ -288,12 +291,15 @@ func (s *Supervisor) launch(p *process) {
 	plan, err := s.plan(p)
 
 	s.mu.Lock()
+	p.parents = nil
 	switch {
 	case p.step != waiting: // already stopped
 	case s.leaseExpired(p):
 		s.end(p, orrery.ReasonCutOff, task.Exit{})
 	case s.pastStartDeadline(p):
 		s.end(p, orrery.ReasonStartDeadline, task.Exit{})
+	case errors.Is(err, task.ErrNoItems):
+		s.end(p, orrery.ReasonParameters, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
 	case err != nil:
 		s.end(p, orrery.ReasonStartFailed, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
 	default:
@@ -341,7 +347,7 @@ func (s *Supervisor) started(p *process, t task.Task, err error, elapsed time.Du
 }
 
 // plan parses p's options. Only the plan contains the values of secrets and of secret
-// parameters: run is reported and recorded without them.
+// parameters, and the tables of the parents: run is reported and recorded without them.
 func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	kind := s.executors[p.run.GetExecutor()]
 	if kind == nil || (p.run.GetExecutor() == orrery.ExecutorDocker && p.settings.GetDocker() == "") {
@@ -372,6 +378,7 @@ func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	}
 	run := proto.CloneOf(p.run)
 	run.ExecutorConfig = config
+	run.Parents = p.parents
 	run.Params = &orrerypb.Values{Plain: params}
 	return kind(run, p.settings)
 }
@@ -652,7 +659,7 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 	switch reason {
 	case orrery.ReasonNone:
 		return ""
-	case orrery.ReasonExit, orrery.ReasonStartFailed, orrery.ReasonResults:
+	case orrery.ReasonExit, orrery.ReasonStartFailed, orrery.ReasonResults, orrery.ReasonParameters:
 		line = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
 	case e.Reason:
 		line = e.Message

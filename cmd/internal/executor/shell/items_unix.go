@@ -1,0 +1,37 @@
+//go:build unix
+
+package shell
+
+import (
+	"errors"
+	"os"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+)
+
+// itemsFile is the path in $ORRERY_ITEMS; "" is none. It is beside the attempt's [resultsFile], and is likewise only
+// touched with the permissions of the job's user.
+type itemsFile string
+
+// write creates the file. After an error, no part of it is left.
+func (i itemsFile) write(u platform.User, lines []byte) error {
+	return u.Do(func() error {
+		f, err := os.OpenFile(string(i), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return err
+		}
+		_, err = f.Write(lines)
+		err = errors.Join(err, f.Close())
+		if err != nil {
+			_ = os.Remove(string(i))
+		}
+		return err
+	})
+}
+
+// remove removes the file, unless the job has.
+func (i itemsFile) remove(u platform.User) {
+	if i != "" {
+		_ = u.Do(func() error { return os.Remove(string(i)) })
+	}
+}
