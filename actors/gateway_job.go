@@ -2,6 +2,7 @@ package actors
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -63,8 +64,8 @@ func (e jobEdit) encode(d orrery.Decision) *orrerypb.Decision {
 	return decisionOrNil(d, e.Schedule)
 }
 
-// withDroppedKeys returns a request with the rules of the stored job, and its keys that choose a rule, if a member of
-// an older release has read the job: it drops these. Any other request is returned as it is.
+// withDroppedKeys returns a request with the rules of the stored job, and its newer keys, if a member of an
+// older release has read the job: it drops these. Any other request is returned as it is.
 func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrerypb.Author) *orrerypb.PutJobRequest {
 	if request.GetKnowsRules() || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
 		return request
@@ -80,7 +81,23 @@ func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrery
 			p.Slash = cmp.Or(p.Slash, stored.GetParams()[name].GetSlash())
 		}
 	}
+	keepPipelineKeys(job, stored)
 	return request
+}
+
+// keepPipelineKeys gives a job the stored keys that release 1.1.0 does not know, as far as they still fit it.
+func keepPipelineKeys(job, stored *orrerypb.Job) {
+	job.Approval = cmp.Or(job.Approval, stored.Approval)
+	if len(job.Canary) == 0 && job.Parallel != 0 {
+		job.Canary = stored.Canary
+	}
+	hasParts := job.Each != nil || wire.ToJob(job).Placement(orrery.ClusterConfig{}).Count() != 1
+	if job.StopAfter == 0 && hasParts {
+		job.StopAfterPercent = cmp.Or(job.StopAfterPercent, stored.StopAfterPercent)
+	}
+	if slices.ContainsFunc(job.Needs, func(need *orrerypb.Need) bool { return need.GetJob() == stored.MemberOf }) {
+		job.MemberOf = cmp.Or(job.MemberOf, stored.MemberOf)
+	}
 }
 
 // withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns

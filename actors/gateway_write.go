@@ -104,6 +104,8 @@ func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 		return b.Run.GetName(), true
 	case *orrerypb.Request_RunForDate:
 		return b.RunForDate.GetName(), true
+	case *orrerypb.Request_RunItems:
+		return b.RunItems.GetName(), true
 	case *orrerypb.Request_Backfill:
 		return b.Backfill.GetName(), true
 	case *orrerypb.Request_ClearHistory:
@@ -157,6 +159,10 @@ func (g *Gateway) jobRead(m JobRead) {
 		command.Body, err = edit.run(&orrerypb.RunRequest{Name: b.Run.GetName()})
 	case *orrerypb.Request_RunForDate:
 		command.Body, err = edit.run(b.RunForDate)
+	case *orrerypb.Request_RunItems:
+		command.Body, err = edit.run(b.RunItems)
+		command.GetTrigger().GetManual().Items = b.RunItems.GetItems()
+		err = cmp.Or(checkChosen(b.RunItems.GetItems()), g.checkRaised(command, m.Version), err)
 	case *orrerypb.Request_DeleteJob:
 		command.Body = edit.delete(b.DeleteJob)
 	case *orrerypb.Request_RenameJob:
@@ -351,6 +357,9 @@ func versionWanted(r *orrerypb.Request) bool {
 		*orrerypb.Request_HoldForTest,
 		*orrerypb.Request_Detach,
 		*orrerypb.Request_Repair,
+		*orrerypb.Request_RepairItems,
+		*orrerypb.Request_CancelItems,
+		*orrerypb.Request_Approve,
 		*orrerypb.Request_Release,
 		*orrerypb.Request_Acknowledge,
 		*orrerypb.Request_Dismiss,
@@ -396,6 +405,20 @@ func (g *Gateway) versionRead(m VersionRead) {
 	case *orrerypb.Request_Repair:
 		command.Body = &orrerypb.Command_Repair{Repair: b.Repair}
 		err = cmp.Or(g.checkRaised(command, m.Version), orrery.CheckResults(b.Repair.GetResults()))
+	case *orrerypb.Request_RepairItems:
+		repair := b.RepairItems
+		command.Body = &orrerypb.Command_Repair{Repair: repair}
+		err = cmp.Or(
+			checkChosen(repair.GetItems()), g.checkRaised(command, m.Version), orrery.CheckResults(repair.GetResults()),
+		)
+	case *orrerypb.Request_CancelItems:
+		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
+			Execution: b.CancelItems.GetExecution(), Reason: string(orrery.ReasonUser), Items: b.CancelItems.GetItems(),
+		}}
+		err = cmp.Or(checkChosen(b.CancelItems.GetItems()), g.checkRaised(command, m.Version))
+	case *orrerypb.Request_Approve:
+		command.Body = &orrerypb.Command_Approve{Approve: b.Approve}
+		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Detach:
 		command.Body = &orrerypb.Command_Detach{Detach: b.Detach}
 		err = g.checkRaised(command, m.Version)
@@ -448,6 +471,14 @@ func (g *Gateway) versionRead(m VersionRead) {
 	if !g.waitsForVersion(r, command, m.Version) {
 		g.propose(r, command, g.clock.now())
 	}
+}
+
+// checkChosen rejects a request for single items that names none: its command would act on all.
+func checkChosen(items []string) error {
+	if len(items) == 0 {
+		return orrery.Invalidf("items: missing: expected at least one item or member")
+	}
+	return nil
 }
 
 // writeWorker adds to an admission what the state cannot know: whether another kind of member has the name.
