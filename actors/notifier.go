@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -246,7 +247,7 @@ func (n *Notifier) happened(events []*orrerypb.Event) {
 	for _, e := range events {
 		switch e.GetKind() {
 		case store.EventAttemptAssigned, store.EventExecutionClosed,
-			store.EventMissed, store.EventSlow, store.EventLate, attention.EventStuck:
+			store.EventMissed, store.EventSlow, store.EventLate, attention.EventStuck, gate.EventAsked:
 			added = true
 		case store.EventNotificationDropped:
 			n.evicted(e.GetNotification())

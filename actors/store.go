@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -411,7 +412,7 @@ var interests = map[string][]string{
 	store.EventUnpaused:            {SchedulerName},
 	store.EventConfigSet:           {SchedulerName, DispatcherName},
 	store.EventVersionRaised:       {DispatcherName},
-	store.EventExecutionCreated:    {SchedulerName}, // its deadlines
+	store.EventExecutionCreated:    {SchedulerName, DispatcherName}, // its deadlines, and its place in the queue
 	store.EventBackoffSet:          {SchedulerName},
 	store.EventExecutionReady:      {DispatcherName},
 	store.EventHeld:                {DispatcherName, SchedulerName}, // its timers have a new revision
@@ -433,6 +434,7 @@ var interests = map[string][]string{
 	store.EventFinishWatched:       {SchedulerName},
 	store.EventLate:                {NotifierName},
 	store.EventMissed:              {NotifierName},
+	gate.EventAsked:                {NotifierName},
 	attention.EventStuck:           {NotifierName},
 	store.EventSlow:                {NotifierName},
 	store.EventBookingsDue:         {SchedulerName},

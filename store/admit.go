@@ -15,8 +15,8 @@ import (
 // Every execution passes the conditions of package gate in one order. Where it stands is in its record, and
 // [gate.WaitOf] reads it there.
 //
-//	admit ──▶ wait_for ──▶ pause, disabled ──▶ overlap ──▶ resources, scope, member ──▶ first attempt
-//	          wait.go      hold.go ◀──────────────┴───────────────┘ a hold takes it back
+//	admit ──▶ wait_for ──▶ approval ──▶ pause, disabled ──▶ overlap ──▶ resources, scope, member ──▶ first attempt
+//	          wait.go      approval.go  hold.go ◀──────────────┴───────────────┘ a hold takes it back
 //
 // wait_for is asked again when a hold ends and before the first attempt; see [transaction.awaitAgain].
 
@@ -32,6 +32,14 @@ func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) boo
 		return false
 	}
 	if c.await(j, x) {
+		return false
+	}
+	return c.proceed(j, x, members)
+}
+
+// proceed is [transaction.admit] for the conditions after wait_for.
+func (c *transaction) proceed(j *job, x *execution, members []*orrerypb.Place) bool {
+	if c.awaitApproval(j, x) {
 		return false
 	}
 	if c.holdRun(j, x) {

@@ -61,7 +61,7 @@ func (c *transaction) assignItem(x *execution, item *orrerypb.AssignItem) bool {
 	return c.strand(x, item.Slots, item.Paused)
 }
 
-// assignFirst gives an execution its members, makes it wait for other jobs again, or ends it if it can no longer start.
+// assignFirst gives an execution its members, makes it wait again, or ends it if it can no longer start.
 // It reports whether it did any of these.
 func (c *transaction) assignFirst(x *execution, slots []*orrerypb.SlotAssignment) bool {
 	places, whole := firstPlaces(slots)
@@ -69,6 +69,9 @@ func (c *transaction) assignFirst(x *execution, slots []*orrerypb.SlotAssignment
 		return false
 	}
 	if c.awaitAgain(c.job(x.Uid), x) {
+		return true
+	}
+	if c.askAgain(c.job(x.Uid), x) {
 		return true
 	}
 	switch {

@@ -28,7 +28,7 @@ var commands = apply.NewTable(
 		fireCommand, triggerCommand, bookCommand, startBackfillCommand, rerunEarlyCommand, repairCommand, pingCommand,
 
 		// What holds them, and lets them continue.
-		setPausedCommand, holdsCommand, releaseCommand, holdForTestCommand, settleHeldCommand,
+		setPausedCommand, holdsCommand, releaseCommand, approveCommand, holdForTestCommand, settleHeldCommand,
 
 		// Attempts.
 		assignCommand, finishCommand, lostCommand, resumeCommand, markOrphanCommand,

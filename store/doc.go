@@ -14,7 +14,7 @@
 // commands.go lists the commands, and takes each through the same checks. Then read, in this order:
 //
 //	fire.go     a due time becomes an execution; so do trigger.go, booking.go, backfill.go, boot.go and ping.go
-//	admit.go    it passes the conditions for a start: wait.go, hold.go, overlap.go, resource.go
+//	admit.go    it passes the conditions for a start: wait.go, approval.go, hold.go, overlap.go, resource.go
 //	assign.go   it gets members, and its slots their attempts; fan_out.go starts many slots one by one
 //	finish.go   an attempt ends, and retry.go decides whether another follows
 //	close.go    the execution ends, and notify.go and alerts.go report that

@@ -18,11 +18,15 @@ func (c *transaction) followEdit(j *job) {
 	for _, id := range openIDs(c.Tx, j.Uid) {
 		x := c.execution(id)
 		updated := c.update(j, x)
+		if mayAsk(x) {
+			c.ask(j, x)
+		}
 		if updated && x.Ready {
 			c.emitReady(x)
 		}
 	}
 	c.reviewHolds(j)
+	c.dropQuestions(j)
 }
 
 // update moves an execution without members to the current version of its job, and reports whether it has

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -67,7 +68,9 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 	if awaitsJobs(x) {
 		limit = int64(def.Job.WaitLimit())
 	}
-	if limit > 0 && !hasSlots(x) && x.Backfill == 0 {
+	if a := x.Approval; expiresByWithin(x) {
+		keys = append(keys, timerIndexKey(x, TimerStartDeadline, setAt{a.AskedNs, a.AskedTerm}, a.Rule.WithinNs))
+	} else if limit > 0 && !hasSlots(x) && x.Backfill == 0 {
 		keys = append(keys, timerIndexKey(x, TimerStartDeadline, since, startWithin(x, limit)))
 	}
 	if x.ReleasedNs != 0 {
@@ -142,7 +145,11 @@ func after(at, span int64) int64 {
 }
 
 // counts is an execution's contribution to the counters of its job.
-type counts struct{ open, waiting, awaiting, held, serial, serialWaiting, backfills, backfillsWaiting, bookedAhead, kept, skips, runsAside, skipsAside uint64 }
+type counts struct {
+	open, waiting, awaiting, unapproved, held                       uint64
+	serial, serialWaiting, backfills, backfillsWaiting, bookedAhead uint64
+	kept, skips, runsAside, skipsAside                              uint64
+}
 
 func countsOf(x *orrerypb.ExecutionRecord) counts {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
@@ -163,6 +170,8 @@ func countsOf(x *orrerypb.ExecutionRecord) counts {
 	switch laneOf(x) {
 	case laneAwaiting:
 		s.awaiting = 1
+	case laneUnapproved:
+		s.unapproved = 1
 	case laneHeld:
 		s.held = 1
 	case laneSerial:
@@ -180,6 +189,7 @@ func (s counts) apply(j *orrerypb.JobState, before counts) {
 	j.Open += s.open - before.open
 	j.Waiting += s.waiting - before.waiting
 	j.Awaiting += s.awaiting - before.awaiting
+	j.Unapproved += s.unapproved - before.unapproved
 	j.Held += s.held - before.held
 	j.Backfills += s.backfills - before.backfills
 	j.BackfillsWaiting += s.backfillsWaiting - before.backfillsWaiting
@@ -218,10 +228,10 @@ func isRunning(x *orrerypb.ExecutionRecord) bool {
 		})
 }
 
-// waitsAside reports whether an open execution waits for other jobs, is held, or waits for its turn in a backfill.
-// It then blocks nothing, and its deadline has not begun.
+// waitsAside reports whether an open execution waits for other jobs or an approval, is held, or waits for its turn in a
+// backfill. It then blocks nothing, and its deadline has not begun.
 func waitsAside(x *orrerypb.ExecutionRecord) bool {
-	return awaitsJobs(x) || isHeld(x) || (x.Backfill != 0 && waitsInLane(x))
+	return awaitsJobs(x) || gate.AwaitsApproval(x) || isHeld(x) || (x.Backfill != 0 && waitsInLane(x))
 }
 
 // laneOf returns the lane of an open execution. Backfills from before version 6 are serial.
@@ -229,6 +239,8 @@ func laneOf(x *orrerypb.ExecutionRecord) string {
 	switch cause := orrery.CauseKind(x.Cause); {
 	case awaitsJobs(x):
 		return laneAwaiting
+	case gate.AwaitsApproval(x):
+		return laneUnapproved
 	case isHeld(x):
 		return laneHeld
 	case x.Backfill != 0:
@@ -301,9 +313,10 @@ func rankOf(priority int) uint32 { return uint32(defaultRank - priority) }
 
 // A job's waiting executions are in lanes.
 const (
-	laneCurrent  = "c" // due times, requests and parents
-	laneSerial   = "s" // catch-ups and repairs, which run one at a time whatever the overlap policy
-	laneBackfill = "b" // served after both
-	laneAwaiting = "w" // those that wait for other jobs; they enter one of the others when released
-	laneHeld     = "h" // those of a job that is paused or disabled; likewise
+	laneCurrent    = "c" // due times, requests and parents
+	laneSerial     = "s" // catch-ups and repairs, which run one at a time whatever the overlap policy
+	laneBackfill   = "b" // served after both
+	laneAwaiting   = "w" // those that wait for other jobs; they enter one of the others when released
+	laneUnapproved = "u" // those that wait for an approval; likewise
+	laneHeld       = "h" // those of a job that is paused or disabled; likewise
 )

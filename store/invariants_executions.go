@@ -238,7 +238,7 @@ func (a *checker) checkBackfills() {
 	delete(a.backfills, 0)
 	a.must(
 		a.s.meta.Awaiting == all.awaiting && a.s.meta.Held == all.held &&
-			a.s.meta.BackfillsWaiting == all.backfillsWaiting,
+			a.s.meta.BackfillsWaiting == all.backfillsWaiting && a.s.meta.Unapproved == all.unapproved,
 		"the totals of waiting executions are not those of %+v",
 		all,
 	)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -17,6 +18,7 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 		open:             j.Open,
 		waiting:          j.Waiting,
 		awaiting:         j.Awaiting,
+		unapproved:       j.Unapproved,
 		held:             j.Held,
 		serial:           j.Serial,
 		serialWaiting:    j.SerialWaiting,
@@ -160,7 +162,7 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	a.must(j.Serial-j.SerialWaiting <= 1, "job %q: %d catch-ups run at once", j.Name, j.Serial-j.SerialWaiting)
 }
 
-// checkHolds checks that exactly those executions of a job are held that must be.
+// checkHolds checks that exactly those executions of a job are held, or wait for an approval, that must.
 func (a *checker) checkHolds(state *orrerypb.JobState, def *Definition) {
 	c, j := newTransaction(a.s, a.t), &job{JobState: state, def: def}
 	for _, id := range openIDs(a.t, j.Uid) {
@@ -169,7 +171,11 @@ func (a *checker) checkHolds(state *orrerypb.JobState, def *Definition) {
 		if x.Progress != nil {
 			a.must(x.Progress.Held == string(wait) && x.Progress.HeldBy == pause,
 				"the slots of execution %d are held for %q, want %q %s", id, x.Progress.Held, wait, pause)
+		} else if gate.AwaitsApproval(x.ExecutionRecord) {
+			a.must(mayAsk(x) && !x.Ready && x.Held == "" && c.approvalRule(j, x) != nil,
+				"execution %d waits for an approval out of turn", id)
 		} else if len(x.Slots) == 0 && !awaitsJobs(x.ExecutionRecord) {
+			a.must(isApproved(x) || c.approvalRule(j, x) == nil, "execution %d has passed without an approval", id)
 			a.must(x.Held == string(wait) && x.HeldBy == pause, "execution %d is held for %q, want %q %s",
 				id, x.Held, wait, pause)
 		}

@@ -75,6 +75,7 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 		c.importTally(j, command.Tally)
 	}
 	c.settle(j, command.Settle)
+	c.auditWeakening(j, command.Job)
 	c.NoteMove("", j.Scope, scopeOfJob(command.Job))
 	c.setVersion(j, &orrerypb.JobRecord{
 		Job:         command.Job,

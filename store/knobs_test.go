@@ -168,6 +168,10 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 			"raise-version 7\n put a\n worker-token berlin\n admit w1 k token=1\n book a k worker=w1", script,
 		},
 
+		"start-unapproved": {"raise-version 8\n put a approval\n run a\n cancel 1\n retry 1", script},
+		"keep-approval":    {"raise-version 8\n put a approval\n run a\n approve 1\n put a approval params=n:1", script},
+		"approve-own-run":  {"raise-version 8\n put a approval second-person\n run a by=u\n approve 1 by=u", script},
+
 		"apply-new-early":        {"put a", invariants},
 		"old-record-drops-field": {"put a next=10s\n raise-version 3\n run a\n jobs", script},
 

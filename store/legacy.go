@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
@@ -98,6 +100,9 @@ func (c *transaction) toggled(j *job, disabled bool) *orrerypb.JobRecord {
 	}
 	if c.Has(feature.Rules) {
 		record.Rules = uint32(c.s.rulesOf(stored))
+	}
+	if stored.Job.Approval != nil {
+		record.Editor = cmp.Or(editorOf(stored), &orrerypb.Author{})
 	}
 	return record
 }

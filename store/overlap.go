@@ -30,6 +30,8 @@ func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) boo
 		return c.start(x, members)
 	case lane == laneSerial, x.Booking != "" && x.WasHeld: // no policy drops a booking
 		c.save(x)
+	case isApproved(x) && policy != orrery.OverlapReplace: // nor what a person has agreed to
+		c.save(x)
 	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !c.Knob("backfill-before-tonight"):
 		c.save(x)
 	case policy == orrery.OverlapSkip && c.keepsTurn(x):
@@ -81,7 +83,7 @@ func (c *transaction) leaveLine(x *execution) {
 }
 
 // beforeOverlap returns how many executions of a job have not reached the overlap policy.
-func beforeOverlap(j *job) uint64 { return j.Awaiting + j.Held }
+func beforeOverlap(j *job) uint64 { return j.Awaiting + j.Unapproved + j.Held }
 
 // onlyBackfillsAhead reports whether all executions that occupy a job, or wait for their turn, belong to backfills.
 func onlyBackfillsAhead(j *job) bool { return j.Open == beforeOverlap(j)+j.Backfills }

@@ -34,6 +34,10 @@ func (c *transaction) force(command *orrerypb.Release) *orrerypb.Answer {
 	if x == nil {
 		return apply.Refusal(noExecution(command.Execution))
 	}
+	if gate.AwaitsApproval(x.ExecutionRecord) {
+		return apply.Refuse(orrery.Conflict,
+			"execution %d waits for an approval, which no release waives: run orrery execution approve %[1]d", x.Id)
+	}
 	if wait := gate.WaitOf(x.ExecutionRecord); wait != gate.ForJobs && !wait.Held() && !slotsHeld(x.ExecutionRecord) {
 		return apply.Refuse(orrery.Conflict, "execution %d does not wait for other jobs, a pause or its job to be enabled; only those waits can be released", x.Id)
 	}

@@ -194,6 +194,7 @@ func (c *transaction) reopenTree(old *execution) {
 	}
 	tree.Open = tree.Open + 1
 	tree.Repaired = true
+	c.noteStarter(tree, old)
 	tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == old.Id })
 	tree.Forgotten = slices.DeleteFunc(tree.Forgotten, func(x *orrerypb.ExecutionRecord) bool { return x.Id == old.Id })
 	c.saveTree(tree)

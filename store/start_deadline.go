@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -44,6 +45,8 @@ func (c *transaction) skipLate(x *execution) {
 		reason = orrery.ReasonNoPing
 	case awaitsJobs(x.ExecutionRecord):
 		reason = orrery.ReasonUnmet
+	case gate.AwaitsApproval(x.ExecutionRecord):
+		reason = orrery.ReasonUnapproved
 	}
 	c.reportMissed(c.job(x.Uid), x, reason)
 	c.skip(x, reason, 0)

@@ -84,11 +84,14 @@ func (c *transaction) runManually(command *orrerypb.Manual) *orrerypb.Answer {
 	return createdExecution(j, x)
 }
 
-// starter returns whom an execution records as having started it, or nil. It has only the name, since a backfill
+// starter returns whom an execution records as having started it, or nil. It only says who it is, since a backfill
 // repeats it in each run; the audit log has the rest.
 func (c *transaction) starter() *orrerypb.Author {
 	if c.Author.GetWho() == "" || c.Author.Way == WayAnonymous || !c.Has(feature.Starter) {
 		return nil
+	}
+	if c.Has(feature.Approvals) {
+		return identityOf(c.Author)
 	}
 	return &orrerypb.Author{Who: c.Author.Who}
 }

@@ -38,7 +38,7 @@ func (c *transaction) isDropped(j *job, x *execution) bool {
 	switch orrery.Reason(x.Reason) {
 	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp:
 		return true
-	case orrery.ReasonUnmet: // in a backfill, which reports no misses
+	case orrery.ReasonUnmet, orrery.ReasonUnapproved: // in a backfill, which reports no misses
 		return true
 	case orrery.ReasonUser: // to stop a run that hangs says nothing about its work; a backfill is cancelled as a whole
 		return hasStarted(x.ExecutionRecord) && x.Backfill == 0

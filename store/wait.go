@@ -298,9 +298,7 @@ func (c *transaction) reviewWaits(uid uint64, prefix string) {
 func (c *transaction) endWait(j *job, x *execution) {
 	x.WaitsFor = nil
 	c.markReleased(x)
-	if !c.holdRun(j, x) {
-		c.enter(j, x, nil)
-	}
+	c.proceed(j, x, nil)
 }
 
 // markReleased records the end of a wait that does not count against an execution's deadline.

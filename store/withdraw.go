@@ -94,6 +94,9 @@ func (c *transaction) requeue(x *execution, since int64) {
 		c.skipLate(x)
 		return
 	}
+	if c.askAgain(j, x) {
+		return
+	}
 	if c.holdRun(j, x) {
 		c.release(j)
 		return

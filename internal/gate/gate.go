@@ -51,6 +51,7 @@ type Rules struct {
 	SchedulePaused Effect // the whole schedule is paused
 	Disabled       Effect
 	WaitFor        Effect // the jobs of wait_for have not ended as required
+	Approval       Effect // no person has approved it yet
 	Overlap        Effect // its job allows no further run
 	Resources      Effect // a resource of the cluster is in use
 	Scope          Effect // its scope allows none of the members
@@ -63,19 +64,19 @@ type Rules struct {
 
 // table has no keys on purpose: a new condition or edit does not compile until each source has a cell for it.
 var table = [...]Rules{
-	//            pause, schedule, disabled, wait_for, overlap, resources, scope, member; edit, unfit, delete
-	{"due time", Waits, Waits, Waits, Waits, Overlap, Waits, Misfire, Misfire, Follows, Follows, Cancelled},
-	{"catch-up", Waits, Waits, Waits, Waits, Waits, Waits, Misfire, Misfire, Follows, Follows, Cancelled},
-	{"person", Passes, Passes, Passes, Passes, Overlap, Waits, Waits, Waits, Follows, Keeps, Cancelled},
-	{"chain", Waits, Passes, Waits, Waits, Overlap, Waits, Waits, Waits, Follows, Keeps, Cancelled},
-	{"backfill", Waits, Passes, Passes, Waits, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
-	{"booking", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
-	{"trigger", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
-	{"retry", Passes, Passes, Passes, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
-	{"repair", Passes, Passes, Passes, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
-	{"test run", Passes, Passes, Passes, Passes, Refused, Refused, Refused, Refused, Keeps, Keeps, Keeps},
-	{"item", Inherits, Inherits, Inherits, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
-	{"follow-up", Waits, Passes, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	//            pause, schedule, disabled, wait_for, approval, overlap, resources, scope, member; edit, unfit, delete
+	{"due time", Waits, Waits, Waits, Waits, Waits, Overlap, Waits, Misfire, Misfire, Follows, Follows, Cancelled},
+	{"catch-up", Waits, Waits, Waits, Waits, Waits, Waits, Waits, Misfire, Misfire, Follows, Follows, Cancelled},
+	{"person", Passes, Passes, Passes, Passes, Waits, Overlap, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	{"chain", Waits, Passes, Waits, Waits, Waits, Overlap, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	{"backfill", Waits, Passes, Passes, Waits, Waits, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	{"booking", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	{"trigger", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	{"retry", Passes, Passes, Passes, Passes, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
+	{"repair", Passes, Passes, Passes, Passes, Waits, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	{"test run", Passes, Passes, Passes, Passes, Refused, Refused, Refused, Refused, Refused, Keeps, Keeps, Keeps},
+	{"item", Inherits, Inherits, Inherits, Passes, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
+	{"follow-up", Waits, Passes, Waits, Passes, Waits, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 }
 
 // Nor does a new source, until it has a row.

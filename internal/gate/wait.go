@@ -13,6 +13,7 @@ type Wait string
 // The reasons, in the order in which a run meets them. The zero value means that it does not wait.
 const (
 	ForJobs      Wait = "wait_for"
+	ForApproval  Wait = "approval"
 	ForEnabling  Wait = "disabled"
 	ForPause     Wait = "pause"
 	ForSchedule  Wait = "schedule_paused"
@@ -47,6 +48,8 @@ func WaitOf(x *orrerypb.ExecutionRecord) Wait {
 		return ForRetry
 	case len(x.GetWaitsFor()) > 0:
 		return ForJobs
+	case AwaitsApproval(x):
+		return ForApproval
 	case x.GetElsewhere():
 		return ForPing
 	case x.GetHeld() != "":

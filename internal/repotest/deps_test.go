@@ -32,7 +32,7 @@ var mayImport = map[string][]string{
 	"internal/fixedseed":    {},
 	"internal/attention":    {"internal/access", "internal/check", "proto/orrerypb"},
 	"internal/message":      {"proto/orrerypb"},
-	"internal/gate":         {"internal/execution", "proto/orrerypb"},
+	"internal/gate":         {"internal/access", "internal/check", "internal/execution", "proto/orrerypb"},
 	"internal/snapshotfile": {"internal/check", "proto/orrerypb"},
 	"internal/execution":    {"internal/check"},
 	"internal/restore":      {"internal/check", "internal/execution", "proto/orrerypb"},
@@ -81,6 +81,7 @@ var mayImport = map[string][]string{
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {
+		"internal/gate",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
 	},

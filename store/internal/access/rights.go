@@ -119,11 +119,22 @@ func Authenticate(c *apply.Context, scopes *Scopes) (err error) {
 	if author.Way == WayLogin && c.Has(feature.People) { // the person of a login is in the state
 		author.Person = loadToken(c.Tx, author.Token).GetAuthor().GetPerson()
 	}
+	if author.Way == WayToken && c.Has(feature.Approvals) {
+		author.Maker = makerOf(loadToken(c.Tx, author.Token))
+	}
 	author.Admin = c.Rights.May(orrery.RoleAdmin, orrery.AllScopes)
 	author.Pipelines = nil
 	author.Groups = nil
 	c.Author = author
 	return nil
+}
+
+// makerOf returns the person who has created a token, or nil if a token of the configuration has.
+func makerOf(token *orrerypb.TokenRecord) *orrerypb.Author {
+	if way := token.Author.GetWay(); way != WayLogin && way != WayProxy {
+		return nil
+	}
+	return &orrerypb.Author{Who: token.Author.Who, Person: token.Author.Person}
 }
 
 // Homes returns the scopes to which a token or the token of pipelines belongs, or nil for other authors.
