@@ -141,6 +141,8 @@ type Run struct {
 	ready      time.Duration // when it became Ready
 	started    time.Duration
 	ended      time.Duration
+	itemEnded  time.Duration // when an attempt of one of its items last ended
+	rejoined   time.Duration // when it last went to the back of the queue; 0: it has the place of its creation
 	stopping   string // the reason why it gets no further attempts
 	stopped    time.Duration
 	superseded bool          // it is for a start of a machine that has started again
