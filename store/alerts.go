@@ -31,7 +31,7 @@ func (c *transaction) endOf(j *job, x *execution, settled bool) orrery.Occasion 
 	case outdated:
 	case isFailure(x.Outcome):
 		o.News = orrery.NewsFailure
-		if len(x.Slots) == 0 && !x.Missed && x.Problem == "" {
+		if len(x.Slots) == 0 && x.Progress == nil && !x.Missed && x.Problem == "" {
 			o.News |= orrery.NewsMissed
 		}
 		c.addTrouble(j, o.News)

@@ -34,8 +34,8 @@ func (c *transaction) itemsToApprove(x *execution) (texts []string) {
 	if x.def.Job.Each.IsZero() {
 		return x.Members
 	}
-	items, _, _, _ := itemsOf(x) // with a wrong list it runs nothing
-	for _, item := range items {
+	plan, _ := c.planItems(x) // with a wrong list it runs nothing
+	for _, item := range plan.items {
 		texts = append(texts, item.Text)
 	}
 	return texts

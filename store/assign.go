@@ -74,11 +74,14 @@ func (c *transaction) assignFirst(x *execution, slots []*orrerypb.SlotAssignment
 	if c.askAgain(c.job(x.Uid), x) {
 		return true
 	}
+	moved := c.findHomes(x)
 	switch {
 	case c.tooLate(x), c.tooLateToFanOut(x):
 		c.skipLate(x)
-	case lacksItems(x):
-		c.endWithoutItems(x)
+	case c.endsUnstarted(x):
+		c.endUnstarted(x)
+	case moved, isAwayFromHome(x, places[0]):
+		c.placeAgain(x)
 	case !c.fits(x):
 		return false
 	default:
@@ -97,6 +100,9 @@ func (c *transaction) assignNext(x *execution, slots []*orrerypb.SlotAssignment)
 		}
 		if p := x.Progress; p != nil && !p.Items && s.Place.Member != c.slot(x, int(s.Slot)).Member {
 			continue // a repeated first assignment, which may have chosen other members
+		}
+		if home := c.slot(x, int(s.Slot)).Item.GetHome(); home != "" && home != s.Place.Member {
+			continue // likewise
 		}
 		c.beginAttempt(x, int(s.Slot), s.Place)
 		changed = true
@@ -165,7 +171,7 @@ func (c *transaction) markStarted(x *execution) {
 func (c *transaction) pinSlots(x *execution) {
 	x.HandOver = c.handOver(x)
 	if x.fansOut() {
-		c.lineUp(x, x.Members)
+		c.lineUp(x, x.Members, nil)
 	} else {
 		for i, member := range x.Members {
 			x.Slots = append(x.Slots, &orrerypb.SlotRecord{

@@ -19,7 +19,7 @@ type strandedJob struct {
 
 // strandedBy returns the enabled jobs that wait for the repair of an execution of a job, nearest first.
 func (q query) strandedBy(name string, broken *orrerypb.ExecutionRecord) (all []strandedJob) {
-	tree := loadTree(q.t, broken.Root)
+	tree := loadBriefTree(q.t, broken.Root)
 	if tree == nil || tree.Open > 0 {
 		return nil
 	}
@@ -156,7 +156,7 @@ func (in *inspection) addLeftBehind(j *orrerypb.JobState, u *orrerypb.Undone) *o
 // isInOpenChain reports whether an execution, or another of its chain, has not ended.
 func (in *inspection) isInOpenChain(id uint64) bool {
 	x := loadExecution(in.t, id)
-	return x != nil && (x.Outcome == 0 || loadTree(in.t, x.Root).GetOpen() > 0)
+	return x != nil && (x.Outcome == 0 || loadBriefTree(in.t, x.Root).GetOpen() > 0)
 }
 
 // disabledLink adds a disabled job that stands between enabled jobs of a chain.

@@ -215,5 +215,29 @@ func (c backupTransaction) recordStopped(run openRun, j *job) {
 	x.Inherited = c.inherit(j, run.Inherited)
 	x.Parents = c.receive(j, run.Parents)
 	x.Author = run.Author
+	c.carryChoice(run, x)
 	c.stopAttempts(x, orrery.ReasonRestored)
+}
+
+// carryChoice limits x to the items of a run that had not started, if those were chosen or awaited.
+func (c backupTransaction) carryChoice(run openRun, x *execution) {
+	if !run.Chosen && !run.FollowUp {
+		return
+	}
+	j, from := c.job(x.Uid), protobuf.CloneOf(run.ExecutionRecord)
+	x.Chosen = from.Chosen
+	x.FollowUp = from.FollowUp
+	x.Completes = from.Completes
+	x.SharedGiven = c.fromScope(j, from.SharedGiven, from.Scope)
+	x.Members = from.Members
+	x.Rerun = from.Rerun
+	x.Others = from.Others
+	x.OfMembers = from.OfMembers
+	x.Total = from.Total
+	x.ByIndex = from.ByIndex
+	x.ByMember = from.ByMember
+	x.Carried = from.Carried
+	for key, results := range x.Carried {
+		x.Carried[key] = c.fromScope(j, results, from.Scope)
+	}
 }

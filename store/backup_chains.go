@@ -85,6 +85,7 @@ func (c backupTransaction) readmit(run openRun) bool {
 	x.Author = run.Author
 	x.Forced = run.Forced
 	x.Waiver = run.Waiver
+	c.carryChoice(run, x)
 	c.carryBooking(run, x)
 	c.nameExecution(restore.Continue, run.ExecutionRecord, "")
 	c.admit(c.job(x.Uid), x, nil)

@@ -40,6 +40,7 @@ func (r *restorer) step(do func(c backupTransaction)) {
 	r.state.kv.Update(func(t *tx) {
 		c := backupTransaction{newTransaction(r.state, t), r}
 		c.At = r.as.Floor.UnixNano()
+		c.restoring = true
 		do(c)
 		c.flush()
 	})

@@ -113,7 +113,7 @@ func (c backupTransaction) originalOf(seen *orrerypb.ExecutionRecord) *execution
 	}
 	for _, x := range candidates {
 		if x != nil && x.Uid == seen.Uid && x.Root == seen.Root && x.Id < seen.Id && x.RepairedBy == 0 &&
-			x.Outcome != uint32(orrery.OutcomeSucceeded) {
+			(x.Outcome != uint32(orrery.OutcomeSucceeded) || (seen.Completes && missesMembers(x.ExecutionRecord))) {
 			return x
 		}
 	}

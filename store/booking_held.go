@@ -122,7 +122,7 @@ func (c *transaction) continueRun(x *execution, b *orrerypb.Booking) {
 	}
 	c.supersede(old, x.Id)
 	switch {
-	case hasDoneParts(old.ExecutionRecord):
+	case hasDoneParts(old.ExecutionRecord), len(old.Others) > 0:
 		c.rerunFailed(x, old.ExecutionRecord)
 	case !hasSlots(old.ExecutionRecord) && len(old.Rerun) > 0: // a repair that had not started
 		x.Members = old.Members

@@ -9,6 +9,9 @@ import (
 
 var cancelCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Cancel]{
 	Since: feature.Basics,
+	Fields: func(command *orrerypb.Cancel) feature.Feature {
+		return ifElse(len(command.GetItems()) > 0, feature.ItemRows, 0)
+	},
 	Permit: func(c *transaction, command *orrerypb.Cancel) error {
 		if x := c.execution(command.Execution); x != nil {
 			return c.CheckRole(orrery.RoleRun, x.Scope, orrery.Errorf(orrery.NotFound, "no execution %d", x.Id))
@@ -21,7 +24,8 @@ var cancelCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Cancel]{
 		if x.gone && !c.s.has(feature.Ungated) {
 			return &orrerypb.AuditRecord{Action: ActionCancelExecution, Execution: x.Id}
 		}
-		return &orrerypb.AuditRecord{Action: ActionCancelExecution, Job: x.JobName, Execution: x.Id}
+		about := aboutItems(command.Items)
+		return &orrerypb.AuditRecord{Action: ActionCancelExecution, Job: x.JobName, Execution: x.Id, About: about}
 	},
 })
 
@@ -32,10 +36,13 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 	if x == nil {
 		return apply.Refuse(orrery.NotFound, "no execution %d", command.Execution)
 	}
+	if len(command.Items) > 0 {
+		return c.cancelItems(x, command.Items)
+	}
 	reason := orrery.Reason(command.Reason)
 	if x.closed() && reason == orrery.ReasonUser && c.mayStillRun(x) {
 		c.cancelLost(x)
-		return &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id, Changed: true}
+		return changedExecution(x)
 	}
 	if x.closed() {
 		return apply.Refuse(orrery.Conflict, "execution %d is closed", x.Id)
@@ -51,7 +58,7 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 		}
 		if c.Has(feature.StartDeadline) {
 			c.skipLate(x)
-			return &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id, Changed: true}
+			return changedExecution(x)
 		}
 	default:
 		return apply.Refuse(orrery.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted",

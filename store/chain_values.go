@@ -23,15 +23,8 @@ func (c *transaction) handDownAgain(tree *orrerypb.TreeRecord, x *execution) {
 	if !c.keepsValuesCurrent() {
 		return
 	}
-	tree.Corrections = slices.DeleteFunc(tree.Corrections, func(k *orrerypb.Correction) bool { return k.Uid == x.Uid })
-	switch {
-	case len(x.Parents) == 0 && tree.Inherited != nil:
-		tree.Inherited = cmp.Or(rootValues(x), &orrerypb.Values{}) // with nil, the next end would set them
-	case len(x.Parents) == 0:
-		tree.Inherited = rootValues(x)
-	case x.Given != nil:
-		values := &orrerypb.Values{Plain: x.Given.Plain, Sealed: x.Given.Sealed, Scope: x.Scope}
-		tree.Corrections = append(tree.Corrections, &orrerypb.Correction{Uid: x.Uid, Values: values})
+	if x.SharedGiven == nil { // otherwise its values were for some items alone
+		correctTree(tree, x)
 	}
 	for _, uid := range tree.Decided {
 		for _, id := range openIDs(c.Tx, uid) {
@@ -41,6 +34,20 @@ func (c *transaction) handDownAgain(tree *orrerypb.TreeRecord, x *execution) {
 				c.save(other)
 			}
 		}
+	}
+}
+
+// correctTree makes a tree hand down the values of an execution that has replaced another.
+func correctTree(tree *orrerypb.TreeRecord, x *execution) {
+	tree.Corrections = slices.DeleteFunc(tree.Corrections, func(k *orrerypb.Correction) bool { return k.Uid == x.Uid })
+	switch {
+	case len(x.Parents) == 0 && tree.Inherited != nil:
+		tree.Inherited = cmp.Or(rootValues(x), &orrerypb.Values{}) // with nil, the next end would set them
+	case len(x.Parents) == 0:
+		tree.Inherited = rootValues(x)
+	case x.Given != nil:
+		values := &orrerypb.Values{Plain: x.Given.Plain, Sealed: x.Given.Sealed, Scope: x.Scope}
+		tree.Corrections = append(tree.Corrections, &orrerypb.Correction{Uid: x.Uid, Values: values})
 	}
 }
 
@@ -55,10 +62,14 @@ func (c *transaction) refreshValues(tree *orrerypb.TreeRecord, x *execution) {
 	if !ok || len(parents) == 0 {
 		return
 	}
-	// The execution may have kept an earlier version, in another scope.
-	j := &job{JobState: &orrerypb.JobState{Uid: x.Uid, Scope: x.Scope}, def: x.def}
+	j := x.asJob()
 	x.Parents = c.receive(j, append(formerParents(&x.def.Job, x.Parents), parents...))
 	x.Inherited = c.inherit(j, c.handedDown(tree, j))
+}
+
+// asJob returns the job as an execution has it. It may have kept an earlier version, in another scope.
+func (x *execution) asJob() *job {
+	return &job{JobState: &orrerypb.JobState{Uid: x.Uid, Scope: x.Scope}, def: x.def}
 }
 
 // formerParents returns the parents that a job no longer needs, in a new slice.

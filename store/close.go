@@ -17,23 +17,25 @@ func (c *transaction) closeIfDone(x *execution) {
 		}
 		c.gather(x)
 	}
-	worst := x.Slots[0]
+	var worst *orrerypb.SlotRecord // nil: each was cancelled alone
 	for _, slot := range x.Slots {
 		if slot.State != uint32(orrery.StateClosed) {
 			c.save(x)
 			return
 		}
-		if severity(slot) > severity(worst) {
+		if !isCancelledAlone(x, slot) && (worst == nil || severity(slot) > severity(worst)) {
 			worst = slot
 		}
 	}
-	outcome := orrery.Outcome(worst.Outcome)
-	if outcome == orrery.OutcomeSucceeded && x.Progress.GetStopped() && c.Has(feature.Resume) {
+	switch {
+	case worst != nil && worst.Outcome != uint32(orrery.OutcomeSucceeded):
+		c.close(x, orrery.Outcome(worst.Outcome), c.closeReason(x, worst))
+	case x.Progress.GetStopped() && c.Has(feature.Resume):
 		// The losses that stop_after counted were taken back, but the slots that it has skipped need a repair.
 		c.close(x, orrery.OutcomeLost, orrery.ReasonSilent)
-		return
+	default:
+		c.closeUnfailed(x)
 	}
-	c.close(x, outcome, c.closeReason(x, worst))
 }
 
 // severity orders the outcomes of slots: the execution gets the highest. So an execution only
@@ -57,8 +59,6 @@ func severity(slot *orrerypb.SlotRecord) int {
 func (c *transaction) closeReason(x *execution, slot *orrerypb.SlotRecord) orrery.Reason {
 	last := lastAttempt(slot)
 	switch {
-	case slot.Outcome == uint32(orrery.OutcomeSucceeded):
-		return orrery.ReasonNone
 	case x.Cancelling != "" && slot.Outcome == uint32(stoppedOutcome(x.Cancelling)):
 		return orrery.Reason(x.Cancelling)
 	case slot.Outcome == uint32(orrery.OutcomeCancelled):
@@ -84,7 +84,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	if c.Has(feature.RunTime) {
 		x.TookNs = took(x.ExecutionRecord)
 	}
-	if x.Progress.GetStarted() > 0 && x.Repairs == 0 { // slow alerts and finish_by are about the whole run
+	if x.Progress.GetStarted() > 0 && x.Repairs == 0 && !x.Chosen { // slow alerts and finish_by are about the whole run
 		c.keepSpan(x, outcome, &orrerypb.Result{StartedNs: c.At - x.TookNs, FinishedNs: c.At})
 		c.keepUsualItems(j, x)
 	}
@@ -105,6 +105,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	}
 	settled := c.trackWork(j, x)
 	end := c.endOf(j, x, settled)
+	c.leaveAwayUndone(j, x)
 	c.countEnd(j, x)
 	c.countDay(outcome)
 	c.s.endCounts.add(c.At, endKind{x.Scope, outcome})
@@ -125,6 +126,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	c.releaseVersion(j, x.JobVersion)
 	c.stopOnFailure(x)
 	c.release(j)
+	c.followUp(x)
 	c.reviewBackfill(x.Backfill)
 }
 

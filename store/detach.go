@@ -98,6 +98,9 @@ func (c *transaction) dropParent(j *job, parent string) {
 	if len(next.Needs)+len(next.Triggers) == 0 && next.Schedule == "" {
 		next.Schedule = "@manually"
 	}
+	if next.MemberOf == parent {
+		next.MemberOf = ""
+	}
 	record.Job = next
 	c.setVersion(j, record, dueOf(j.JobState))
 	c.emitWritten(j, EventJobPut)

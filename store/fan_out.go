@@ -5,6 +5,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
@@ -24,83 +26,52 @@ const maxDue = 64
 // fansOut reports whether the slots of an execution will start one by one.
 func (x *execution) fansOut() bool { return x.def.Job.FansOut() }
 
-// itemsOf returns the items that an execution without slots is to run, and how many the first run had. The error says
-// what is wrong with its values or its list.
-func itemsOf(x *execution) (items []*orrerypb.Item, total int, byIndex bool, err error) {
-	job := &x.def.Job
-	values, err := ValuesOf(job, x.ExecutionRecord)
-	if err != nil || len(x.Rerun) > 0 {
-		return x.Rerun, int(x.Total), x.ByIndex, err
-	}
-	texts, err := job.Each.Items(values, neededParents(job, x.ExecutionRecord))
-	for i, text := range texts {
-		items = append(items, &orrerypb.Item{Index: uint32(i), Text: text})
-	}
-	return items, len(items), !orrery.KeyedByText(texts), err
-}
-
-// lacksItems reports whether an execution will end without an attempt, because its list is empty or wrong.
-func lacksItems(x *execution) bool {
-	if x.def.Job.Each.IsZero() {
-		return false
-	}
-	items, _, _, err := itemsOf(x)
-	return err != nil || len(items) == 0
-}
-
-// endWithoutItems closes an execution that lacks items.
-func (c *transaction) endWithoutItems(x *execution) {
-	if _, _, _, err := itemsOf(x); err != nil {
-		x.Problem = err.Error()
-		c.close(x, orrery.OutcomeFailed, orrery.ReasonParameters)
-		return
-	}
-	x.Progress = &orrerypb.Progress{Items: true}
-	x.StartedNs = c.At
-	c.close(x, orrery.OutcomeSucceeded, orrery.ReasonNone)
-}
-
-// followEach makes a repair run afresh if its job has gained or lost each since the execution that it repairs.
-func followEach(x *execution) {
-	hadItems, hasItems := len(x.Rerun) > 0 && len(x.Members) == 0, !x.def.Job.Each.IsZero()
-	if hadItems != hasItems {
-		x.Members = nil
-		x.Rerun = nil
-		x.Total = 0
-		x.Carried = nil
-		x.ByMember = false
-		x.ByIndex = false
-	}
-}
-
 // lineUp creates the slots of an execution that fans out: one for each item, or else for each member. All of them wait.
-func (c *transaction) lineUp(x *execution, members []string) {
-	job, total := &x.def.Job, cmp.Or(int(x.Total), len(members))
+// away are the members that a new roll must do without.
+func (c *transaction) lineUp(x *execution, members, away []string) {
 	var slots []*orrerypb.SlotRecord
-	if job.Each.IsZero() {
+	if x.def.Job.Each.IsZero() {
 		for i, member := range members {
 			slots = append(slots, &orrerypb.SlotRecord{
 				Member: member,
 				Item:   cmp.Or(rerunAt(x, i), &orrerypb.Item{Index: uint32(i)}),
 			})
 		}
+		x.adopt(planRoll(x, len(members), away), true)
 	} else {
-		var items []*orrerypb.Item
-		items, total, x.ByIndex, _ = itemsOf(x) // see lacksItems
-		for _, item := range items {
+		plan, _ := c.planItems(x) // see endsUnstarted
+		for _, item := range plan.items {
 			slots = append(slots, &orrerypb.SlotRecord{Item: item})
 		}
+		x.adopt(plan, false)
 	}
-	x.Rerun = nil
-	x.Total = uint32(total)
-	x.Progress = &orrerypb.Progress{Items: !job.Each.IsZero(), Parallel: uint32(job.Parallel.Of(total))}
-	if c.Knob("too-many-items") {
-		x.Progress.Parallel++
-	}
+	c.setWindow(x)
 	for _, carried := range x.Carried {
 		x.Progress.ResultBytes += uint64(len(records.Encode(carried)))
 	}
 	c.setApart(x, slots)
+}
+
+// planRoll returns the plan of a roll with some slots. The members that are away come after them.
+func planRoll(x *execution, slots int, away []string) itemPlan {
+	plan := planRows(x, x.Others)
+	plan.total = cmp.Or(plan.total, slots)
+	for i, member := range away {
+		row := &orrerypb.ItemRow{Index: uint32(plan.total + i), Text: member, State: string(items.Away)}
+		plan.others = append(plan.others, row)
+	}
+	return plan
+}
+
+// setWindow sets how many slots may be in progress. With a canary, that depends on how many have succeeded.
+func (c *transaction) setWindow(x *execution) {
+	p := x.Progress
+	size, canary := jobs.Window(&x.def.Job, int(x.Total), int(p.Succeeded))
+	p.Parallel = uint32(size)
+	p.Canary = canary
+	if c.Knob("too-many-items") {
+		p.Parallel++
+	}
 }
 
 // rerunAt returns the position that a slot of a repair had in the first run, or nil.
@@ -117,12 +88,13 @@ func (c *transaction) startFanOut(x *execution, places []*orrerypb.Place) {
 	for i, place := range places {
 		members[i] = place.Member
 	}
-	c.lineUp(x, members)
+	c.lineUp(x, members, ifElse(c.Has(feature.ItemRows), places[0].Away, nil))
 	if x.Progress.Items {
-		places = places[:1]
-	}
-	for i, place := range places[:min(len(places), int(x.Progress.Parallel))] {
-		c.beginAttempt(x, i, place)
+		c.beginAttempt(x, c.firstSlotFor(x, places[0].Member), places[0])
+	} else {
+		for i, place := range places[:min(len(places), int(x.Progress.Parallel))] {
+			c.beginAttempt(x, i, place)
+		}
 	}
 	c.advanceSlots(x)
 }
@@ -133,6 +105,9 @@ func (c *transaction) advanceSlots(x *execution) {
 	p := x.Progress
 	if p == nil {
 		return
+	}
+	if p.Canary {
+		c.setWindow(x)
 	}
 	if p.Waiting+p.Due > 0 && c.failedTooOften(x) {
 		for i, slot := range c.slots(x) {
@@ -152,7 +127,10 @@ func (c *transaction) advanceSlots(x *execution) {
 }
 
 func (c *transaction) failedTooOften(x *execution) bool {
-	limit := x.def.Job.StopAfter
+	limit := jobs.FailureLimit(&x.def.Job, int(x.Total))
+	if x.Progress.Canary && !c.Knob("ignore-canary-failure") {
+		limit = 1
+	}
 	return limit > 0 && int(x.Progress.Failed) >= limit && !c.Knob("ignore-stop-after")
 }
 
@@ -180,7 +158,7 @@ func (c *transaction) deferSlot(x *execution, i int) {
 // afterWithdrawal decides what becomes of a slot of a fan-out, after its attempt was withdrawn.
 func (c *transaction) afterWithdrawal(x *execution, i int) {
 	switch slot := c.slot(x, i); {
-	case x.Cancelling != "", c.job(x.Uid).Deleted:
+	case x.Cancelling != "", slot.Cancelling, c.job(x.Uid).Deleted:
 		c.closeSlot(x, i, stoppedOutcome(x.Cancelling))
 	case slot.N > 0:
 	case c.failedTooOften(x):

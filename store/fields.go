@@ -23,7 +23,8 @@ var (
 	stateScope       = peek.FieldOf((*orrerypb.JobState)(nil), "scope")
 	statePartly      = peek.FieldOf((*orrerypb.JobState)(nil), "partly")
 
-	treeOpen = peek.FieldOf((*orrerypb.TreeRecord)(nil), "open")
+	treeOpen   = peek.FieldOf((*orrerypb.TreeRecord)(nil), "open")
+	treeTables = peek.FieldOf((*orrerypb.TreeRecord)(nil), "tables")
 
 	recordJob      = peek.FieldOf((*orrerypb.JobRecord)(nil), "job")
 	recordCreated  = peek.FieldOf((*orrerypb.JobRecord)(nil), "created_ns")
@@ -58,6 +59,7 @@ var (
 	executionProgress = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "progress")
 	executionRerun    = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "rerun")
 	executionCarried  = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "carried")
+	executionOthers   = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "others")
 	itemText          = peek.FieldOf((*orrerypb.Item)(nil), "text")
 
 	executionDate           = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "date")

@@ -43,6 +43,9 @@ func (c *transaction) update(j *job, x *execution) bool {
 	if c.Has(feature.CurrentValues) && (c.changesSources(x, j.def) || c.dropsHandedValue(j, x)) {
 		return false
 	}
+	if losesChoice(x, j.def) {
+		return false
+	}
 	c.leaveLine(x)
 	x.Inherited = c.inherit(j, x.Inherited)
 	x.def = j.def
@@ -50,6 +53,7 @@ func (c *transaction) update(j *job, x *execution) bool {
 	x.Scope = j.Scope
 	x.Parents, x.UnderQuota = c.receive(j, x.Parents), c.isUnderQuota(x)
 	followEach(x)
+	c.findHomes(x)
 	x.Revision++
 	if x.Backfill == 0 {
 		x.Rank = rankOf(j.def.Job.Priority)

@@ -201,16 +201,8 @@ func MarkedResults(
 	old *orrerypb.ExecutionRecord, given *orrerypb.Repair,
 ) (results map[string]string, sealed map[string][]byte) {
 	former, leftOut := ResultsOf(old)
-	results, sealed = map[string]string{}, map[string][]byte{}
-	maps.Copy(results, former)
-	maps.Copy(results, given.Results)
-	for path, value := range sealedResults(old, leftOut) {
-		if name, _ := (orrery.Parent{Results: given.Results}).ResultPath(path); name == "" {
-			sealed[path] = value
-		}
-	}
-	maps.Copy(sealed, given.Sealed)
-	return results, sealed
+	all := withGivenResults(&orrerypb.Values{Plain: former, Sealed: sealedResults(old, leftOut)}, given)
+	return all.Plain, all.Sealed
 }
 
 // getsSecretsOf reports whether secret values from a scope reach a job. They do not enter another defined scope, whose

@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
@@ -79,14 +80,18 @@ func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *Definition) {
 			"slot %d of execution %d has a wrong index", i, x.Id)
 		a.must(slot.State != uint32(orrery.StateQueued) || (slot.N == 0 && i >= int(p.Next)),
 			"slot %d of execution %d will never be due", i, x.Id)
+		a.must(rowAt(x.Others, slot.Item.GetIndex()) == nil, "slot %d of execution %d is also among its others", i, x.Id)
 	}
+	a.must(int(p.Settled+p.Left+p.Awaited+p.Away) == len(x.Others), "execution %d miscounts its others: %v", x.Id, p)
 	a.must(rest.Waiting|rest.Due|rest.Running|rest.Backoff|rest.Succeeded|rest.Failed|rest.Cancelled|rest.Unstarted|rest.Started|rest.Orphaned == 0,
 		"execution %d: its counts do not match its slots: %v", x.Id, p)
 	if x.Outcome != 0 {
 		return
 	}
-	inProgress, limit := p.Due+p.Running+p.Backoff, uint32(def.Job.Parallel.Of(int(x.Total)))
-	stopped := x.Cancelling != "" || (def.Job.StopAfter > 0 && int(p.Failed) >= def.Job.StopAfter)
+	window, canary := jobs.Window(&def.Job, int(x.Total), int(p.Succeeded))
+	inProgress, limit := p.Due+p.Running+p.Backoff, uint32(window)
+	failures := ifElse(canary, 1, jobs.FailureLimit(&def.Job, int(x.Total)))
+	stopped := x.Cancelling != "" || (failures > 0 && int(p.Failed) >= failures)
 	a.must(inProgress <= limit+outOfTurn(x), "execution %d has %d slots in progress, parallel allows %d",
 		x.Id, inProgress, limit)
 	a.must(p.Waiting == 0 || p.Held != "" || inProgress >= limit || p.Due >= maxDue,

@@ -109,6 +109,7 @@ func mayStart(j *orrerypb.JobState, def *Definition, policy orrery.Overlap, lane
 // start lets an execution run on the chosen members, or once some are found.
 func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
 	followEach(x)
+	c.findHomes(x)
 	if len(x.Members) > 0 {
 		c.pinSlots(x)
 		return false
@@ -117,7 +118,7 @@ func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
 	if x.UnderQuota {
 		members = nil // it must wait in line for its quota
 	}
-	if len(members) > 0 && lacksItems(x) {
+	if len(members) > 0 && c.endsUnstarted(x) {
 		// A later Assign ends it, so that its consequences do not interrupt this decision.
 		members = nil
 	}

@@ -28,7 +28,7 @@ func (c *transaction) markOwed(j *job, x *execution) {
 		x.Subject = subjectOf(x)
 	}
 	x.OwnDate = x.OwnDate || x.Backfill != 0
-	x.Owed = x.Owed || x.OwnDate || x.Subject != 0 || (x.Date != 0 && c.isDated(j))
+	x.Owed = x.Owed || x.OwnDate || x.Subject != 0 || (x.Date != 0 && c.isDated(j)) || c.passesItems(j)
 }
 
 // workSource is an execution, or the decision to run a job after one.
@@ -36,6 +36,7 @@ type workSource interface {
 	GetOwed() bool
 	GetSubject() uint64
 	GetOwnDate() bool
+	GetPartOfList() bool
 }
 
 // inheritWork makes an execution stand for the work of another. The caller sets the date.
@@ -43,6 +44,7 @@ func inheritWork(x *execution, from workSource) {
 	x.Owed = from.GetOwed()
 	x.Subject = from.GetSubject()
 	x.OwnDate = from.GetOwnDate()
+	x.PartOfList = from.GetPartOfList()
 }
 
 // isDated reports whether each date of a job counts: it, or a job after it, has for_date, finish_by or a waiter.
@@ -61,23 +63,23 @@ func (c *transaction) isDated(j *job) bool {
 
 func namesDates(j *job) bool { return j.def.Job.ForDate.Shift() != 0 || j.def.Job.FinishBy != "" }
 
-// subjectOf returns a digest of the key of a root's booking, or else of its given values that are not the defaults. It
-// is 0 if there are none. A secret value is sealed differently each time, so it equals no other.
+// subjectOf returns a digest of the key of a root's booking, or else of its chosen items and its given values that are
+// not the defaults. It is 0 if there are none. A secret value is sealed differently each time, so it equals no other.
 func subjectOf(x *execution) uint64 {
 	if x.Booking != "" {
 		return bookingSubject(x.Booking)
 	}
-	if x.Given == nil {
+	own := chosenWork(x)
+	if x.Given == nil && own == nil {
 		return 0
 	}
-	var own []byte
-	for _, name := range slices.Sorted(maps.Keys(x.Given.Plain)) {
+	for _, name := range slices.Sorted(maps.Keys(x.Given.GetPlain())) {
 		value, usual := x.Given.Plain[name], x.def.Job.Params[name].Default
 		if usual == nil || *usual != value {
 			own = fmt.Appendf(own, "%x=%x,", name, value)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(x.Given.Sealed)) {
+	for _, name := range slices.Sorted(maps.Keys(x.Given.GetSealed())) {
 		own = fmt.Appendf(own, "%x:%x,", name, x.Given.Sealed[name])
 	}
 	if own == nil {
@@ -90,6 +92,9 @@ func subjectOf(x *execution) uint64 {
 // changed. For any other execution, or without such values, it returns its subject.
 func correctedSubject(x *execution) uint64 {
 	if x.Repairs == 0 || len(x.Parents) > 0 || x.RepairsBooking != "" || x.def == nil {
+		return x.Subject
+	}
+	if x.SharedGiven != nil || x.PartOfList { // not all items had these values
 		return x.Subject
 	}
 	return cmp.Or(subjectOf(x), x.Subject)

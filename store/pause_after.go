@@ -41,6 +41,7 @@ func (c *transaction) countFailures(j *job, x *execution) {
 			c.endFailurePause(j)
 		}
 	case !isFailure(x.Outcome) || j.def.Job.PauseAfter == 0 || c.Knob("never-pause-after"):
+	case x.Reason == string(orrery.ReasonIncomplete): // nothing has failed in it
 	case !byHand(x) && x.Backfill == 0 && !isReopened(x.ExecutionRecord):
 		j.Failures++
 		if j.Failures >= uint64(j.def.Job.PauseAfter) {

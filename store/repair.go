@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
@@ -18,6 +21,8 @@ var repairCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Repair]{
 	Since: feature.Values,
 	Fields: func(command *orrerypb.Repair) feature.Feature {
 		switch {
+		case len(command.GetItems()) > 0, command.GetSkip():
+			return feature.ItemRows
 		case command.GetBooking() != "", command.GetValues() != nil:
 			return feature.BookingRetries
 		case len(command.GetSealed()) > 0:
@@ -39,7 +44,8 @@ var repairCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Repair]{
 		}
 		x := c.executions[command.Execution] // it may have left the history already
 		action := ifElse(command.Done, ActionMarkDone, ActionRetryExecution)
-		return &orrerypb.AuditRecord{Action: action, Job: x.JobName, Execution: x.Id}
+		about := aboutItems(command.Items) + ifElse(command.Skip, ", skipped", "")
+		return &orrerypb.AuditRecord{Action: action, Job: x.JobName, Execution: x.Id, About: about}
 	},
 })
 
@@ -53,6 +59,40 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 			return refused
 		}
 	}
+	if len(command.Items) > 0 {
+		x = c.latestRepair(x)
+	}
+	if refused := c.refuseRepair(x, command); refused != nil {
+		return refused
+	}
+	if len(command.Items) > 0 {
+		return c.repairItems(x, command)
+	}
+	broken, refused := c.toRepair(x, command)
+	if refused != nil {
+		return refused
+	}
+	var repairs []*execution
+	for _, old := range broken { // all join the tree first, so that it stays open until the last has ended
+		repairs = append(repairs, c.newRepair(old))
+	}
+	for i, repair := range repairs {
+		c.touch(broken[i])
+		if command.Values != nil {
+			repair.Given = command.Values
+		}
+		c.touch(repair)
+		if command.Done {
+			c.markDone(repair, broken[i], command)
+		} else {
+			c.admit(c.job(repair.Uid), repair, nil)
+		}
+	}
+	return changedExecution(repairs[0])
+}
+
+// refuseRepair returns why a command cannot repair an execution, or nil. x is nil if there is none.
+func (c *transaction) refuseRepair(x *execution, command *orrerypb.Repair) *orrerypb.Answer {
 	switch {
 	case x == nil:
 		return apply.Refuse(orrery.NotFound, "no execution %d; it never existed or is no longer kept",
@@ -74,44 +114,35 @@ func (c *transaction) repair(command *orrerypb.Repair) *orrerypb.Answer {
 	case !command.Done && c.succeededUnseen(x):
 		return apply.Refuse(orrery.Conflict,
 			"the booking of execution %d has succeeded, although a restore has lost that end; mark it as done instead", x.Id)
+	case command.Skip && (!command.Done || len(command.Items) == 0):
+		return apply.Refuse(orrery.Invalid, "only items that are marked as done can be skipped; name them")
+	case !command.Done && len(command.Items) == 0:
+		return c.refuseAwaiting(x)
 	}
-	broken := []*execution{x}
-	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
-		broken = c.brokenAfter(x)
-		if command.Done {
-			return apply.Refuse(orrery.Conflict, "execution %d has succeeded", x.Id)
-		}
-		if command.Values != nil {
-			return apply.Refuse(orrery.Conflict,
-				"execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
-		}
-		if len(broken) == 0 {
-			return apply.Refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair",
-				x.Id)
-		}
+	return nil
+}
+
+// toRepair returns the executions that a command for x repairs: itself or, if it has succeeded, those after it. If
+// there are none, a roll is completed on the members that were away.
+func (c *transaction) toRepair(x *execution, command *orrerypb.Repair) ([]*execution, *orrerypb.Answer) {
+	if x.Outcome != uint32(orrery.OutcomeSucceeded) {
+		return []*execution{x}, nil
 	}
-	var repairs []*execution
-	for _, old := range broken { // all join the tree first, so that it stays open until the last has ended
-		repairs = append(repairs, c.newRepair(old))
+	broken := c.brokenAfter(x)
+	canComplete := missesMembers(x.ExecutionRecord) && c.job(x.Uid).def.Job.Each.IsZero()
+	switch {
+	case canComplete && (command.Done || len(broken) == 0):
+		return []*execution{x}, nil
+	case command.Done:
+		return nil, apply.Refuse(orrery.Conflict, "execution %d has succeeded", x.Id)
+	case command.Values != nil:
+		return nil, apply.Refuse(orrery.Conflict,
+			"execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
+	case len(broken) == 0:
+		return nil, apply.Refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair",
+			x.Id)
 	}
-	for i, repair := range repairs {
-		c.touch(broken[i])
-		if command.Values != nil {
-			repair.Given = command.Values
-		}
-		c.touch(repair)
-		if command.Done {
-			c.markDone(repair, broken[i], command)
-		} else {
-			c.admit(c.job(repair.Uid), repair, nil)
-		}
-	}
-	return &orrerypb.Answer{
-		Uid:       repairs[0].Uid,
-		Version:   repairs[0].JobVersion,
-		Execution: repairs[0].Id,
-		Changed:   true,
-	}
+	return broken, nil
 }
 
 // brokenAfter returns the unsuccessful executions of a tree whose jobs run after that of x. A disabled job
@@ -125,6 +156,7 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 	for _, old := range c.brokenIn(tree) {
 		if slices.Contains(after, old.Uid) &&
 			enabled(c.job(old.Uid).JobState) &&
+			c.refuseAwaiting(old) == nil &&
 			c.Rights.May(orrery.RoleRun, old.Scope) &&
 			c.Rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
 			broken = append(broken, old)
@@ -151,6 +183,10 @@ func (c *transaction) newRepair(old *execution) *execution {
 	c.markOwed(c.job(old.Uid), x)
 	x.Parent = old.Parent
 	x.Given = old.Given
+	if old.SharedGiven != nil {
+		x.Given = ifElse(proto.Size(old.SharedGiven) > 0, old.SharedGiven, nil)
+	}
+	x.Completes = old.Completes || (old.Outcome == uint32(orrery.OutcomeSucceeded) && missesMembers(old.ExecutionRecord))
 	x.Inherited = old.Inherited
 	x.Members = old.Members
 	x.ByMember = old.ByMember
@@ -168,7 +204,7 @@ func (c *transaction) newRepair(old *execution) *execution {
 	}
 	pinned := len(old.Members) > 0 || runsOnSeveral(x.def, old.ExecutionRecord) ||
 		orrery.CauseKind(old.Cause) == orrery.CauseBoot
-	if pinned && len(old.Slots) > 0 && !c.Knob("repair-reruns-all") {
+	if ((pinned && len(old.Slots) > 0) || len(old.Others) > 0) && !c.Knob("repair-reruns-all") {
 		c.rerunFailed(x, old.ExecutionRecord)
 	}
 	c.followRepair(old, x)
@@ -203,6 +239,10 @@ func (c *transaction) reopenTree(old *execution) {
 // rerunFailed limits a repair to the members or items that have not succeeded, and carries the results of
 // the others over.
 func (c *transaction) rerunFailed(x *execution, old *orrerypb.ExecutionRecord) {
+	if items.HasRows(old) && c.Has(feature.ItemRows) {
+		rerunRows(x, old, rowsToRetry(x, old))
+		return
+	}
 	x.Carried = resultsByKey(old)
 	x.Members = nil
 	x.Rerun = nil
@@ -234,6 +274,12 @@ func (c *transaction) markDone(x, old *execution, command *orrerypb.Repair) {
 	if c.Has(feature.CurrentValues) {
 		x.Outputs = nil
 		markPartial(x, old.ExecutionRecord, command.Results)
+	}
+	if c.Has(feature.ItemRows) {
+		x.RanOn = ranOn(old.ExecutionRecord)
+	}
+	if len(x.Others) > 0 {
+		markAllRows(x, old.ExecutionRecord, command)
 	}
 	c.emitCreated(x)
 	c.close(x, orrery.OutcomeSucceeded, orrery.ReasonNone)

@@ -50,8 +50,9 @@ func (c *transaction) pruneForgotten(tree *orrerypb.TreeRecord, leaving uint64) 
 func remainsOf(tree *orrerypb.TreeRecord, x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
 	x = proto.CloneOf(x)
 	for _, slot := range x.Slots {
-		results := lastAttempt(slot).GetResult().GetResults()
-		slot.Attempts = []*orrerypb.AttemptRecord{{Result: &orrerypb.Result{Results: results}}}
+		last := lastAttempt(slot).GetResult()
+		result := &orrerypb.Result{Results: last.GetResults(), ExitCode: last.GetExitCode()}
+		slot.Attempts = []*orrerypb.AttemptRecord{{Result: result}}
 	}
 	for i, p := range x.Parents {
 		if successIn(tree, p.Execution) != nil {
@@ -74,6 +75,7 @@ func successIn(tree *orrerypb.TreeRecord, id uint64) *orrerypb.Parent {
 // brokenIn returns the executions of a tree that need a repair, with stand-ins for those that have left the history.
 func (c *transaction) brokenIn(tree *orrerypb.TreeRecord) (broken []*execution) {
 	for _, record := range tree.GetForgotten() {
+		record = proto.CloneOf(record) // the caller may save the tree
 		for i, p := range record.Parents {
 			if whole := successIn(tree, p.Execution); whole != nil {
 				record.Parents[i] = whole

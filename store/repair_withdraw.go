@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -28,11 +29,21 @@ func (c *transaction) repairGivesWay(x *execution, a *orrerypb.AttemptRecord) bo
 		!proto.Equal(repair.Given, x.Given) {
 		return false
 	}
+	if repeatsOthers(c.slots(repair), repair.Rerun, x.Others) {
+		return false
+	}
 	return !slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
 		last := lastAttempt(slot)
 		mayReturn := last.GetOutcome() == uint32(orrery.OutcomeLost) && last.Result == nil && last.Member == a.Member
 		return slot.Outcome != uint32(orrery.OutcomeSucceeded) && !mayReturn
 	})
+}
+
+// repeatsOthers reports whether the slots or items of a repair include some that its original has not run itself.
+func repeatsOthers(slots []*orrerypb.SlotRecord, rerun []*orrerypb.Item, others []*orrerypb.ItemRow) bool {
+	isOther := func(item *orrerypb.Item) bool { return rowAt(others, item.GetIndex()) != nil }
+	return slices.ContainsFunc(rerun, isOther) ||
+		slices.ContainsFunc(slots, func(slot *orrerypb.SlotRecord) bool { return isOther(slot.Item) })
 }
 
 // withdrawRepair ends a repair that has not started. Its original must be open again, so that no other execution gets
@@ -59,18 +70,24 @@ func (c *transaction) leaveOutOfRepair(x *execution, slot *orrerypb.SlotRecord, 
 		return
 	}
 	i := slices.IndexFunc(repair.Rerun, func(item *orrerypb.Item) bool { return item.Index == slot.Item.Index })
-	if i < 0 {
+	row := rowAt(repair.Others, slot.Item.Index)
+	if i < 0 && items.StateOf(row) != items.Lost {
 		return
 	}
-	repair.Rerun = slices.Concat(repair.Rerun[:i], repair.Rerun[i+1:]) // an earlier repair may share the list
+	if i >= 0 {
+		repair.Rerun = slices.Concat(repair.Rerun[:i], repair.Rerun[i+1:]) // an earlier repair may share the list
+	}
+	if row != nil {
+		row.State = string(items.Succeeded)
+	}
 	carry(repair, KeyOf(x.ExecutionRecord, slot), result)
-	if len(repair.Rerun) > 0 {
+	plan := planRows(repair, repair.Others)
+	if len(plan.items) > 0 {
 		c.save(repair)
 		return
 	}
-	repair.Progress = &orrerypb.Progress{Items: true}
-	repair.StartedNs = c.At
-	c.close(repair, orrery.OutcomeSucceeded, orrery.ReasonNone)
+	repair.adopt(plan, false)
+	c.closeWithoutSlots(repair)
 }
 
 // waitingRepair returns the repair that is to run an execution again with the same values and has no member yet, or

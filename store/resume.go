@@ -69,7 +69,7 @@ func (c *transaction) isProvisional(x *execution, i int, a *orrerypb.AttemptReco
 	if a.Outcome != uint32(orrery.OutcomeLost) || a.Result != nil || a != lastAttempt(c.slot(x, i)) {
 		return false
 	}
-	return x.Cancelling == "" && !c.cancellationOf(x).GetRunning() &&
+	return x.Cancelling == "" && !c.slot(x, i).Cancelling && !c.cancellationOf(x).GetRunning() &&
 		!x.Elsewhere && x.def != nil && !c.job(x.Uid).Deleted && !c.Knob("lost-is-final")
 }
 

@@ -22,7 +22,7 @@ func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 		c.checkSoon(c.job(x.Uid), x.Date)
 		return
 	}
-	if how != orrery.OutcomeSucceeded && x.Cancelling != "" {
+	if how != orrery.OutcomeSucceeded && (x.Cancelling != "" || slot.Cancelling) {
 		how = stoppedOutcome(x.Cancelling)
 	}
 	c.closeSlot(x, i, how)
@@ -48,7 +48,7 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 	if c.Knob("retry-for-ever") {
 		return true
 	}
-	stopped := x.Cancelling != "" && !c.Knob("ignore-cancel")
+	stopped := (x.Cancelling != "" || slot.Cancelling) && !c.Knob("ignore-cancel")
 	if stopped || c.job(x.Uid).Deleted || c.bootedSince(x) {
 		return false
 	}

@@ -15,7 +15,7 @@ var triggerCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Trigger
 		if command.GetBoot() != nil {
 			return feature.Boot
 		}
-		return 0
+		return ifElse(len(command.GetManual().GetItems()) > 0, feature.ItemRows, 0)
 	},
 	Permit: func(c *transaction, command *orrerypb.Trigger) error {
 		switch cause := command.GetCause().(type) {
@@ -36,6 +36,7 @@ var triggerCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Trigger
 		case *orrerypb.Trigger_Manual:
 			row.Action = ActionRunJob
 			row.Job = cause.Manual.Job
+			row.About = aboutItems(cause.Manual.Items)
 		case *orrerypb.Trigger_Backfill:
 			row.Action = ActionBackfillJob
 			row.Job = cause.Backfill.Job
@@ -73,7 +74,14 @@ func (c *transaction) runManually(command *orrerypb.Manual) *orrerypb.Answer {
 	if refused := cmp.Or(refuseElsewhere(j), refuseDisabled(j)); refused != nil {
 		return refused
 	}
+	plan, err := planChosen(&j.def.Job, command.Items)
+	if err != nil {
+		return apply.Refuse(orrery.Invalid, "job %q: %v", j.Name, err)
+	}
 	x := c.newExecution(j, orrery.CauseManual)
+	if len(plan.items) > 0 {
+		x.choose(plan)
+	}
 	x.RequestId = c.Request
 	x.Date = c.dateToStore(command.Date)
 	x.Given = command.Values
@@ -101,4 +109,9 @@ func createdExecution(j *job, x *execution) *orrerypb.Answer {
 	answer := changedJob(j)
 	answer.Execution = x.Id
 	return answer
+}
+
+// changedExecution answers a command that changed an execution, or created a repair.
+func changedExecution(x *execution) *orrerypb.Answer {
+	return &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id, Changed: true}
 }

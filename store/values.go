@@ -27,13 +27,18 @@ func CheckValues(def *Definition, values *orrerypb.Values) error {
 	return nil
 }
 
-// ValuesOf returns the values of an execution of a job. The error says what does not fit.
+// ValuesOf returns the values of an execution of a job. If it follows the items of a parent, those that differ by item
+// are left out. The error says what does not fit.
 func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, error) {
 	if err := job.Params.CheckDeclared(wire.ToGiven(x.Given)); err != nil || len(job.Params) == 0 {
 		return nil, err
 	}
 	parents := neededParents(job, x)
-	values, err := job.Params.Resolve(wire.ToGiven(x.Given), wire.ToGiven(x.Inherited), parents)
+	params := job.Params
+	if followed := followedParent(job, x.Parents); followed != nil {
+		params = jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(followed))
+	}
+	values, err := params.Resolve(wire.ToGiven(x.Given), wire.ToGiven(x.Inherited), parents)
 	withheld := slices.Concat(x.Given.GetWithheld(), x.Inherited.GetWithheld())
 	if err := cmp.Or(err, jobs.CheckFallbacks(job, values, parents, withheld)); err != nil {
 		return nil, err
@@ -43,7 +48,7 @@ func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, erro
 
 // ValuesOfSlot is like [ValuesOf], and adds the values that an item gives. item may be nil.
 func ValuesOfSlot(job *orrery.Job, x *orrerypb.ExecutionRecord, item *orrerypb.Item) (orrery.Values, error) {
-	values, err := ValuesOf(job, x)
+	values, err := valuesWithSource(job, x, item.GetSource())
 	if err != nil || job.Each.Name == "" {
 		return values, err
 	}
@@ -51,6 +56,20 @@ func ValuesOfSlot(job *orrery.Job, x *orrerypb.ExecutionRecord, item *orrerypb.I
 	return slices.SortedFunc(slices.Values(append(values, own...)), func(a, b orrery.Value) int {
 		return cmp.Compare(a.Name, b.Name)
 	}), err
+}
+
+// valuesWithSource is like [ValuesOf], with the results that an item has in the followed parent. source may be nil.
+func valuesWithSource(job *orrery.Job, x *orrerypb.ExecutionRecord, source *orrerypb.ItemRow) (orrery.Values, error) {
+	followed := followedParent(job, x.Parents)
+	if followed == nil || source == nil {
+		return ValuesOf(job, x)
+	}
+	if source.ResultsCut && len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(followed))) < len(job.Params) {
+		return nil, resultsCut(followed)
+	}
+	parents := slices.Clone(x.Parents)
+	parents[slices.Index(parents, followed)] = itemAsParent(followed, source)
+	return ValuesOf(job, &orrerypb.ExecutionRecord{Given: x.Given, Inherited: x.Inherited, Parents: parents})
 }
 
 // PositionOf returns the index of the item or member in a slot of an execution, and how many the run has. A repair has

@@ -89,7 +89,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 		c.checkSoon(j, x.Date)
 	}
 	defer c.reviewWaitersOf(j, x.Date)
-	if x.Outcome == uint32(orrery.OutcomeSkipped) || c.droppedWithBackfill(x) {
+	if x.Outcome == uint32(orrery.OutcomeSkipped) || c.droppedWithBackfill(x) || x.PartOfList || x.Completes {
 		return
 	}
 	waiters, kept := linkedIDs(c.Tx, j.Name, edgeWaits), fewDatesKept

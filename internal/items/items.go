@@ -65,8 +65,13 @@ func Rows(x *orrerypb.ExecutionRecord) (rows []*orrerypb.ItemRow) {
 	for i, slot := range x.Slots {
 		rows = append(rows, RowOf(x, i, slot))
 	}
-	slices.SortFunc(rows, func(a, b *orrerypb.ItemRow) int { return cmp.Compare(a.Index, b.Index) })
+	Sort(rows)
 	return rows
+}
+
+// Sort orders rows by index.
+func Sort(rows []*orrerypb.ItemRow) {
+	slices.SortFunc(rows, func(a, b *orrerypb.ItemRow) int { return cmp.Compare(a.Index, b.Index) })
 }
 
 // RowOf returns the row of the i-th slot of an execution that fans out.

@@ -10621,6 +10621,8 @@ type ExecutionRecord struct {
 	RanOn         []string          `protobuf:"bytes,364,rep,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`                                                                  // with marked: see Parent
 	Approval      *Approval         `protobuf:"bytes,365,opt,name=approval,proto3" json:"approval,omitempty"`                                                                         // absent: it has not asked for one
 	OfMembers     bool              `protobuf:"varint,366,opt,name=of_members,json=ofMembers,proto3" json:"of_members,omitempty"`                                                     // its others are members, not items
+	SharedGiven   *Values           `protobuf:"bytes,367,opt,name=shared_given,json=sharedGiven,proto3" json:"shared_given,omitempty"`                                                // what later repairs are given, if its own values were only for its chosen items
+	PartOfList    bool              `protobuf:"varint,368,opt,name=part_of_list,json=partOfList,proto3" json:"part_of_list,omitempty"`                                                // its root was started for chosen items, so its end is not that of its date
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11285,6 +11287,20 @@ func (x *ExecutionRecord) GetOfMembers() bool {
 	return false
 }
 
+func (x *ExecutionRecord) GetSharedGiven() *Values {
+	if x != nil {
+		return x.SharedGiven
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetPartOfList() bool {
+	if x != nil {
+		return x.PartOfList
+	}
+	return false
+}
+
 // Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
 type Waiver struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -11539,6 +11555,7 @@ type ItemTable struct {
 	Total         uint32                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"` // as in ExecutionRecord, like the following
 	ByIndex       bool                   `protobuf:"varint,3,opt,name=by_index,json=byIndex,proto3" json:"by_index,omitempty"`
 	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`
+	Execution     uint64                 `protobuf:"varint,5,opt,name=execution,proto3" json:"execution,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11599,6 +11616,13 @@ func (x *ItemTable) GetScope() string {
 		return x.Scope
 	}
 	return ""
+}
+
+func (x *ItemTable) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
 }
 
 // Approval is the question whether an execution may start, and its answer. Version 8.
@@ -12093,7 +12117,7 @@ type Parent struct {
 	FannedOut     bool                   `protobuf:"varint,360,opt,name=fanned_out,json=fannedOut,proto3" json:"fanned_out,omitempty"`            // it has a table, which may be empty
 	Rows          uint32                 `protobuf:"varint,361,opt,name=rows,proto3" json:"rows,omitempty"`                                       // of that table
 	RowsDone      uint32                 `protobuf:"varint,362,opt,name=rows_done,json=rowsDone,proto3" json:"rows_done,omitempty"`               // of them, those that have succeeded or were marked as done
-	Table         []byte                 `protobuf:"bytes,363,opt,name=table,proto3" json:"table,omitempty"`                                      // an encoded ItemTable. Only in a tree and, without sealed values, in a RunAttempt
+	Table         *ItemTable             `protobuf:"bytes,363,opt,name=table,proto3" json:"table,omitempty"`                                      // only in a RunAttempt, and without sealed values
 	TableProblem  string                 `protobuf:"bytes,364,opt,name=table_problem,json=tableProblem,proto3" json:"table_problem,omitempty"`    // only in a RunAttempt: why the table is missing
 	RanOn         []string               `protobuf:"bytes,365,rep,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`                         // the members of its last attempts; at most two
 	unknownFields protoimpl.UnknownFields
@@ -12256,7 +12280,7 @@ func (x *Parent) GetRowsDone() uint32 {
 	return 0
 }
 
-func (x *Parent) GetTable() []byte {
+func (x *Parent) GetTable() *ItemTable {
 	if x != nil {
 		return x.Table
 	}
@@ -12581,6 +12605,7 @@ type OutboxRow struct {
 	Owed          bool                   `protobuf:"varint,320,opt,name=owed,proto3" json:"owed,omitempty"` // version 8, as are the following: see ExecutionRecord
 	Subject       uint64                 `protobuf:"fixed64,321,opt,name=subject,proto3" json:"subject,omitempty"`
 	OwnDate       bool                   `protobuf:"varint,322,opt,name=own_date,json=ownDate,proto3" json:"own_date,omitempty"`
+	PartOfList    bool                   `protobuf:"varint,360,opt,name=part_of_list,json=partOfList,proto3" json:"part_of_list,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12685,6 +12710,13 @@ func (x *OutboxRow) GetOwnDate() bool {
 	return false
 }
 
+func (x *OutboxRow) GetPartOfList() bool {
+	if x != nil {
+		return x.PartOfList
+	}
+	return false
+}
+
 // TreeRecord tracks the executions of one root that has dependents, so that a job with several
 // needs is decided once, after everything it might wait for has ended.
 type TreeRecord struct {
@@ -12699,6 +12731,7 @@ type TreeRecord struct {
 	Forgotten     []*ExecutionRecord     `protobuf:"bytes,340,rep,name=forgotten,proto3" json:"forgotten,omitempty"`     // version 8, as is the following: what repairs need of broken executions that have left the history
 	Corrections   []*Correction          `protobuf:"bytes,341,rep,name=corrections,proto3" json:"corrections,omitempty"` // in the order of their ends
 	Starters      []*Author              `protobuf:"bytes,360,rep,name=starters,proto3" json:"starters,omitempty"`       // who has started, retried or marked its executions that have ended
+	Tables        []*ItemTable           `protobuf:"bytes,361,rep,name=tables,proto3" json:"tables,omitempty"`           // of the ends that have fanned out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12799,6 +12832,13 @@ func (x *TreeRecord) GetCorrections() []*Correction {
 func (x *TreeRecord) GetStarters() []*Author {
 	if x != nil {
 		return x.Starters
+	}
+	return nil
+}
+
+func (x *TreeRecord) GetTables() []*ItemTable {
+	if x != nil {
+		return x.Tables
 	}
 	return nil
 }
@@ -25131,7 +25171,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xc0\x18\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\x9a\x19\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -25234,7 +25274,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06ran_on\x18\xec\x02 \x03(\tR\x05ranOn\x120\n" +
 	"\bapproval\x18\xed\x02 \x01(\v2\x13.orrery.v1.ApprovalR\bapproval\x12\x1e\n" +
 	"\n" +
-	"of_members\x18\xee\x02 \x01(\bR\tofMembers\x1aM\n" +
+	"of_members\x18\xee\x02 \x01(\bR\tofMembers\x125\n" +
+	"\fshared_given\x18\xef\x02 \x01(\v2\x11.orrery.v1.ValuesR\vsharedGiven\x12!\n" +
+	"\fpart_of_list\x18\xf0\x02 \x01(\bR\n" +
+	"partOfList\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -25267,12 +25310,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\texit_code\x18\a \x01(\x03R\bexitCode\x12+\n" +
 	"\aresults\x18\b \x01(\v2\x11.orrery.v1.ValuesR\aresults\x12\x1f\n" +
 	"\vresults_cut\x18\t \x01(\bR\n" +
-	"resultsCut\"z\n" +
+	"resultsCut\"\x98\x01\n" +
 	"\tItemTable\x12&\n" +
 	"\x04rows\x18\x01 \x03(\v2\x12.orrery.v1.ItemRowR\x04rows\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\rR\x05total\x12\x19\n" +
 	"\bby_index\x18\x03 \x01(\bR\abyIndex\x12\x14\n" +
-	"\x05scope\x18\x04 \x01(\tR\x05scope\"\xb1\x03\n" +
+	"\x05scope\x18\x04 \x01(\tR\x05scope\x12\x1c\n" +
+	"\texecution\x18\x05 \x01(\x04R\texecution\"\xb1\x03\n" +
 	"\bApproval\x12+\n" +
 	"\x04rule\x18\x01 \x01(\v2\x17.orrery.v1.ApprovalRuleR\x04rule\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12\x19\n" +
@@ -25326,7 +25370,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x14\n" +
 	"\x05usual\x18\x04 \x01(\bR\x05usual\x12\x12\n" +
-	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xa7\x05\n" +
+	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xbd\x05\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x18\n" +
@@ -25346,8 +25390,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"fanned_out\x18\xe8\x02 \x01(\bR\tfannedOut\x12\x13\n" +
 	"\x04rows\x18\xe9\x02 \x01(\rR\x04rows\x12\x1c\n" +
-	"\trows_done\x18\xea\x02 \x01(\rR\browsDone\x12\x15\n" +
-	"\x05table\x18\xeb\x02 \x01(\fR\x05table\x12$\n" +
+	"\trows_done\x18\xea\x02 \x01(\rR\browsDone\x12+\n" +
+	"\x05table\x18\xeb\x02 \x01(\v2\x14.orrery.v1.ItemTableR\x05table\x12$\n" +
 	"\rtable_problem\x18\xec\x02 \x01(\tR\ftableProblem\x12\x16\n" +
 	"\x06ran_on\x18\xed\x02 \x03(\tR\x05ranOn\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
@@ -25387,7 +25431,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06result\x18\b \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x12\n" +
 	"\x04late\x18\t \x01(\bR\x04late\x12\x18\n" +
 	"\aresumed\x18P \x01(\bR\aresumed\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xc0\x02\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xe3\x02\n" +
 	"\tOutboxRow\x12&\n" +
 	"\x03key\x18\x01 \x01(\v2\x14.orrery.v1.OutboxKeyR\x03key\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12+\n" +
@@ -25399,7 +25443,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\tinherited\x18\a \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x13\n" +
 	"\x04owed\x18\xc0\x02 \x01(\bR\x04owed\x12\x19\n" +
 	"\asubject\x18\xc1\x02 \x01(\x06R\asubject\x12\x1a\n" +
-	"\bown_date\x18\xc2\x02 \x01(\bR\aownDate\"\x81\x03\n" +
+	"\bown_date\x18\xc2\x02 \x01(\bR\aownDate\x12!\n" +
+	"\fpart_of_list\x18\xe8\x02 \x01(\bR\n" +
+	"partOfList\"\xb0\x03\n" +
 	"\n" +
 	"TreeRecord\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x12\n" +
@@ -25411,7 +25457,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\brepaired\x18\a \x01(\bR\brepaired\x129\n" +
 	"\tforgotten\x18\xd4\x02 \x03(\v2\x1a.orrery.v1.ExecutionRecordR\tforgotten\x128\n" +
 	"\vcorrections\x18\xd5\x02 \x03(\v2\x15.orrery.v1.CorrectionR\vcorrections\x12.\n" +
-	"\bstarters\x18\xe8\x02 \x03(\v2\x11.orrery.v1.AuthorR\bstarters\"I\n" +
+	"\bstarters\x18\xe8\x02 \x03(\v2\x11.orrery.v1.AuthorR\bstarters\x12-\n" +
+	"\x06tables\x18\xe9\x02 \x03(\v2\x14.orrery.v1.ItemTableR\x06tables\"I\n" +
 	"\n" +
 	"Correction\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12)\n" +
@@ -26999,229 +27046,232 @@ var file_orrery_proto_depIdxs = []int32{
 	260, // 196: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
 	111, // 197: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
 	113, // 198: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
-	111, // 199: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
-	6,   // 200: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
-	111, // 201: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
-	2,   // 202: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
-	28,  // 203: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
-	28,  // 204: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	261, // 205: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	6,   // 206: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	118, // 207: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	23,  // 208: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	110, // 209: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	21,  // 210: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	51,  // 211: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	116, // 212: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	6,   // 213: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	116, // 214: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	6,   // 215: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	108, // 216: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	121, // 217: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	28,  // 218: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
-	6,   // 219: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	94,  // 220: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	12,  // 221: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	108, // 222: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	262, // 223: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	103, // 224: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	65,  // 225: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	28,  // 226: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	28,  // 227: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	263, // 228: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	6,   // 229: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	28,  // 230: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	128, // 231: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	14,  // 232: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	28,  // 233: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	129, // 234: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	18,  // 235: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	28,  // 236: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	24,  // 237: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	216, // 238: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	138, // 239: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	264, // 240: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	265, // 241: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	24,  // 242: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	143, // 243: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	5,   // 244: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	266, // 245: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	267, // 246: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	144, // 247: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	153, // 248: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	5,   // 249: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	24,  // 250: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	268, // 251: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	269, // 252: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	116, // 253: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	270, // 254: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 255: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	153, // 256: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	22,  // 257: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	152, // 258: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	271, // 259: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	153, // 260: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	272, // 261: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	24,  // 262: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 263: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 264: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 265: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 266: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 267: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	162, // 268: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	206, // 269: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	28,  // 270: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	173, // 271: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	174, // 272: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	175, // 273: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	176, // 274: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	182, // 275: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	183, // 276: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	81,  // 277: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	184, // 278: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	187, // 279: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	197, // 280: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	205, // 281: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	178, // 282: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	185, // 283: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	177, // 284: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	186, // 285: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	86,  // 286: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	87,  // 287: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	198, // 288: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	89,  // 289: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	204, // 290: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	187, // 291: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	193, // 292: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	194, // 293: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	195, // 294: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	171, // 295: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	172, // 296: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	31,  // 297: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	199, // 298: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	176, // 299: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	179, // 300: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	44,  // 301: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	180, // 302: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	181, // 303: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	200, // 304: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	49,  // 305: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	202, // 306: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	203, // 307: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	45,  // 308: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	88,  // 309: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	163, // 310: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	164, // 311: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	165, // 312: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	167, // 313: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	169, // 314: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	201, // 315: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	174, // 316: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	75,  // 317: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	71,  // 318: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	62,  // 319: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	224, // 320: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	225, // 321: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	229, // 322: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	191, // 323: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	234, // 324: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	236, // 325: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	217, // 326: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	50,  // 327: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	64,  // 328: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	65,  // 329: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	66,  // 330: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	68,  // 331: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	76,  // 332: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	176, // 333: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	182, // 334: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	45,  // 335: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	273, // 336: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 337: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	32,  // 338: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	29,  // 339: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 340: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	274, // 341: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	173, // 342: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	174, // 343: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 344: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	33,  // 345: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 346: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 347: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	275, // 348: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	276, // 349: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	188, // 350: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	190, // 351: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	190, // 352: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	97,  // 353: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	188, // 354: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 355: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	128, // 356: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	94,  // 357: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	231, // 358: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	108, // 359: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 360: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	124, // 361: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	212, // 362: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	131, // 363: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	207, // 364: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	210, // 365: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	230, // 366: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	105, // 367: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	103, // 368: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	127, // 369: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	213, // 370: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 371: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	126, // 372: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 373: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	166, // 374: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	84,  // 375: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	72,  // 376: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	189, // 377: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	192, // 378: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	214, // 379: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	214, // 380: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	219, // 381: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	221, // 382: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	233, // 383: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	69,  // 384: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	209, // 385: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	208, // 386: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	211, // 387: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	28,  // 388: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	215, // 389: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	215, // 390: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	277, // 391: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	216, // 392: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	216, // 393: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	218, // 394: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	223, // 395: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	222, // 396: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	220, // 397: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	108, // 398: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	131, // 399: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	222, // 400: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	218, // 401: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	129, // 402: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	129, // 403: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	97,  // 404: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	98,  // 405: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	97,  // 406: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	150, // 407: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 408: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	278, // 409: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	235, // 410: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	13,  // 411: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 412: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 413: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 414: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 415: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 416: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	417, // [417:417] is the sub-list for method output_type
-	417, // [417:417] is the sub-list for method input_type
-	417, // [417:417] is the sub-list for extension type_name
-	417, // [417:417] is the sub-list for extension extendee
-	0,   // [0:417] is the sub-list for field type_name
+	6,   // 199: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
+	111, // 200: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 201: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	111, // 202: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 203: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	28,  // 204: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	28,  // 205: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	261, // 206: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 207: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	112, // 208: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
+	118, // 209: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	23,  // 210: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	110, // 211: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	21,  // 212: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	51,  // 213: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	116, // 214: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 215: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	116, // 216: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 217: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	108, // 218: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	121, // 219: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	28,  // 220: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	112, // 221: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
+	6,   // 222: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	94,  // 223: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 224: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	108, // 225: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	262, // 226: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	103, // 227: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	65,  // 228: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	28,  // 229: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	28,  // 230: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	263, // 231: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 232: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	28,  // 233: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	128, // 234: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 235: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	28,  // 236: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	129, // 237: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 238: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	28,  // 239: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	24,  // 240: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	216, // 241: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	138, // 242: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	264, // 243: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	265, // 244: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	24,  // 245: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	143, // 246: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 247: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	266, // 248: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	267, // 249: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	144, // 250: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	153, // 251: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 252: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	24,  // 253: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	268, // 254: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	269, // 255: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	116, // 256: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	270, // 257: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 258: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	153, // 259: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	22,  // 260: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	152, // 261: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	271, // 262: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	153, // 263: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	272, // 264: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	24,  // 265: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 266: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 267: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 268: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 269: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 270: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	162, // 271: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	206, // 272: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	28,  // 273: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	173, // 274: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	174, // 275: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	175, // 276: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	176, // 277: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	182, // 278: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	183, // 279: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	81,  // 280: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	184, // 281: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	187, // 282: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	197, // 283: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	205, // 284: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	178, // 285: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	185, // 286: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	177, // 287: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	186, // 288: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	86,  // 289: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	87,  // 290: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	198, // 291: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	89,  // 292: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	204, // 293: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	187, // 294: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	193, // 295: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	194, // 296: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	195, // 297: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	171, // 298: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	172, // 299: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	31,  // 300: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	199, // 301: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	176, // 302: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	179, // 303: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	44,  // 304: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	180, // 305: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	181, // 306: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	200, // 307: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	49,  // 308: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	202, // 309: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	203, // 310: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	45,  // 311: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	88,  // 312: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	163, // 313: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	164, // 314: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	165, // 315: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	167, // 316: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	169, // 317: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	201, // 318: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	174, // 319: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	75,  // 320: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	71,  // 321: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	62,  // 322: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	224, // 323: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	225, // 324: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	229, // 325: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	191, // 326: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	234, // 327: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	236, // 328: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	217, // 329: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	50,  // 330: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	64,  // 331: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	65,  // 332: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	66,  // 333: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	68,  // 334: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	76,  // 335: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	176, // 336: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	182, // 337: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	45,  // 338: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	273, // 339: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 340: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	32,  // 341: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	29,  // 342: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 343: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	274, // 344: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	173, // 345: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	174, // 346: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 347: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	33,  // 348: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 349: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 350: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	275, // 351: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	276, // 352: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	188, // 353: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	190, // 354: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	190, // 355: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	97,  // 356: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	188, // 357: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 358: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	128, // 359: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	94,  // 360: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	231, // 361: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	108, // 362: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 363: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	124, // 364: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	212, // 365: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	131, // 366: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	207, // 367: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	210, // 368: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	230, // 369: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	105, // 370: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	103, // 371: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	127, // 372: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	213, // 373: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 374: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	126, // 375: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 376: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	166, // 377: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	84,  // 378: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	72,  // 379: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	189, // 380: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	192, // 381: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	214, // 382: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	214, // 383: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	219, // 384: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	221, // 385: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	233, // 386: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	69,  // 387: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	209, // 388: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	208, // 389: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	211, // 390: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	28,  // 391: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	215, // 392: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	215, // 393: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	277, // 394: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	216, // 395: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	216, // 396: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	218, // 397: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	223, // 398: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	222, // 399: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	220, // 400: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	108, // 401: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	131, // 402: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	222, // 403: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	218, // 404: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	129, // 405: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	129, // 406: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	97,  // 407: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	98,  // 408: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	97,  // 409: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	150, // 410: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 411: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	278, // 412: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	235, // 413: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	13,  // 414: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 415: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 416: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 417: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 418: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 419: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	420, // [420:420] is the sub-list for method output_type
+	420, // [420:420] is the sub-list for method input_type
+	420, // [420:420] is the sub-list for extension type_name
+	420, // [420:420] is the sub-list for extension extendee
+	0,   // [0:420] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }

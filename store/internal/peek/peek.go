@@ -4,6 +4,8 @@ package peek
 
 import (
 	"encoding/binary"
+	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -127,4 +129,17 @@ func Max(record string, list, at protowire.Number) (most uint64) {
 		}
 	}
 	return most
+}
+
+// Without returns a record without some of its fields.
+func Without(record string, fields ...protowire.Number) string {
+	var kept strings.Builder
+	for record != "" {
+		f, rest := Next(record)
+		if !slices.Contains(fields, f.At) {
+			kept.WriteString(record[:len(record)-len(rest)])
+		}
+		record = rest
+	}
+	return kept.String()
 }

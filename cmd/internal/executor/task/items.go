@@ -98,10 +98,7 @@ func itemLines(parents []*orrerypb.Parent) ([]byte, error) {
 		if problem := parent.GetTableProblem(); problem != "" {
 			return nil, errors.New(problem)
 		}
-		var table orrerypb.ItemTable
-		if err := proto.Unmarshal(parent.GetTable(), &table); err != nil {
-			return nil, fmt.Errorf("read the items of %s: %w", parent.GetJob(), err)
-		}
+		table := parent.GetTable()
 		for _, row := range table.Rows {
 			if row.GetResultsCut() {
 				return nil, fmt.Errorf("there was no room for the results of item %d of %s", row.Index, parent.GetJob())

@@ -1,0 +1,136 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A run that has fanned out hands on a table, with a row and the results of each item. A table may be large, so only
+// the tree keeps it. The jobs after the run read it there when they start.
+
+// maxTablesBytes bounds the tables of one attempt, which must fit a message.
+const maxTablesBytes = wire.MaxMessage / 2
+
+// handOnItems notes in the end of an execution where it ran, and keeps its table in its tree.
+func (c *transaction) handOnItems(tree *orrerypb.TreeRecord, x *execution, end *orrerypb.Parent) {
+	if !c.Has(feature.ItemRows) {
+		return
+	}
+	end.RanOn = ranOn(x.ExecutionRecord)
+	end.FannedOut = items.HasRows(x.ExecutionRecord)
+	rows := items.Rows(x.ExecutionRecord)
+	end.Rows = uint32(len(rows))
+	end.RowsDone = items.Count(rows, items.State.GoesOn)
+	if table := newTable(x.ExecutionRecord); table != nil {
+		tree.Tables = append(tree.Tables, table)
+	}
+}
+
+// dropEnds removes the ends of a job from a tree, with their tables.
+func dropEnds(tree *orrerypb.TreeRecord, name string) {
+	tree.Ended = slices.DeleteFunc(tree.Ended, func(p *orrerypb.Parent) bool { return p.Job == name })
+	tree.Tables = slices.DeleteFunc(tree.Tables, func(table *orrerypb.ItemTable) bool {
+		return !slices.ContainsFunc(tree.Ended, func(p *orrerypb.Parent) bool { return p.Execution == table.Execution })
+	})
+}
+
+// newTable returns the table of a closed execution. It returns nil if that has not fanned out, or lacks the rows that a
+// repair under release 1.1.0 has dropped.
+func newTable(x *orrerypb.ExecutionRecord) *orrerypb.ItemTable {
+	rows := items.Rows(x)
+	if !items.HasRows(x) || (len(rows) < int(x.Total) && !x.PartOfList) {
+		return nil
+	}
+	results := resultsByKey(x)
+	for _, row := range rows {
+		row.Results = results[items.Key(x, row)]
+		row.ResultsCut = row.Results != nil && len(row.Results.Plain) == 0
+	}
+	return &orrerypb.ItemTable{Execution: x.Id, Rows: rows, Total: x.Total, ByIndex: x.ByIndex, Scope: x.Scope}
+}
+
+// tableOf returns the table of a parent, or nil if it is gone. The history stands in if a repair has replaced that end,
+// or a restore has lost the tree. tree may be nil.
+func tableOf(t *tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orrerypb.ItemTable {
+	for _, table := range tree.GetTables() {
+		if table.Execution == parent.Execution {
+			return table
+		}
+	}
+	x := loadExecution(t, parent.Execution)
+	if x.GetJobName() != parent.Job || x.Outcome != parent.Outcome {
+		return nil
+	}
+	return newTable(x)
+}
+
+func tableGone(parent *orrerypb.Parent) error {
+	return orrery.Invalidf("the items of %s %d are no longer kept; run the chain again", parent.Job, parent.Execution)
+}
+
+// addTables gives the parents in a fresh copy of a running execution what its members need for the file of items.
+func addTables(t *tx, x *orrerypb.ExecutionRecord, job *orrery.Job) {
+	if !slices.ContainsFunc(x.Parents, (*orrerypb.Parent).GetFannedOut) || !isRunning(x) || !jobs.ReadsFiles(job) {
+		return
+	}
+	wanted := !job.FansOut() || jobs.NamesItemsFile(job.ExecutorConfig) // each item would get the rows of all
+	var tree *orrerypb.TreeRecord
+	if wanted {
+		tree = loadTree(t, x.Root)
+	}
+	room := maxTablesBytes
+	for _, p := range x.Parents {
+		switch {
+		case !p.FannedOut:
+		case !wanted:
+			p.TableProblem = "a job that fans out only gets the file if its options name " + jobs.ItemsVariable
+		default:
+			p.Table, p.TableProblem = tableForMember(p, tableOf(t, tree, p), room)
+			room -= proto.Size(p.Table)
+		}
+	}
+}
+
+// tableForMember removes the sealed values from a table, or says why it cannot be sent whole. table may be nil.
+func tableForMember(p *orrerypb.Parent, table *orrerypb.ItemTable, room int) (_ *orrerypb.ItemTable, problem string) {
+	if table == nil {
+		return nil, tableGone(p).Error()
+	}
+	for _, row := range table.Rows {
+		if row.ResultsCut {
+			return nil, resultsCut(p).Error()
+		}
+		if row.Results != nil {
+			row.Results.Sealed = nil
+		}
+	}
+	if proto.Size(table) > room {
+		return nil, fmt.Sprintf("the items of all jobs in needs may total at most %d bytes", maxTablesBytes)
+	}
+	return table, ""
+}
+
+func resultsCut(p *orrerypb.Parent) error {
+	return orrery.Invalidf(
+		"results of %s %d were not kept, as those of all items may total at most %d bytes; hand on references instead",
+		p.Job, p.Execution, maxResultBytes)
+}
+
+// parentNamed returns the end of a job among some, or nil.
+func parentNamed(ends []*orrerypb.Parent, name string) *orrerypb.Parent {
+	for _, p := range ends {
+		if p.Job == name {
+			return p
+		}
+	}
+	return nil
+}
