@@ -27,7 +27,7 @@ type Notice struct {
 	NodeName      string
 	Output        string // the tail that the record keeps; of each member, if several had this outcome
 
-	Kind      string // before, after, missed, slow or late
+	Kind      string // before, after, missed, slow, late, stuck or approval
 	News      string // failure, recovery, missed, slow or late; "": not an alert
 	Execution uint64
 	Outcome   string // none before its end
@@ -36,12 +36,14 @@ type Notice struct {
 	Due       time.Time // zero: it was not scheduled
 	Members   string    // the outcome on each of several members; "": it ran on one
 	Attempt   int
-	ExitCode  int    // 0 only for a success or a start; 255: unknown
+	ExitCode  int    // 0 only for a success, a start or a question; 255: unknown
 	Date      string // that the run is for, such as 2027-05-06; "": none
 
 	Values *Values // the run's parameters; nil: none. Templates write {{.Values}} or {{.Values.NAME}}
 	Key    string  // of the booking, call, message or file that started it or its chain; "": none
 	File   string  // the path of that file
+
+	Link string // only with the kind approval, whose Output is the question: the run's page; "": unknown
 
 	// Only with the kind late:
 	FinishBy    time.Time // the promised end
@@ -114,8 +116,8 @@ var noticeFields = func() (names []string) {
 	return names
 }()
 
-// summary is the default body: all fields except the report; members, date, values, key, file and those of late
-// only if set.
+// summary is the default body: all fields except the report; members, date, values, key, file, link and those of
+// late only if set.
 func (n Notice) summary() string {
 	instant := func(t time.Time) any {
 		if t.IsZero() {
@@ -153,6 +155,9 @@ func (n Notice) summary() string {
 	}
 	if n.File != "" {
 		all["file"] = n.File
+	}
+	if n.Link != "" {
+		all["link"] = n.Link
 	}
 	if !n.FinishBy.IsZero() {
 		all["finish_by"] = n.FinishBy

@@ -99,7 +99,7 @@ func valuesOf(n *orrerypb.Notification, shown []*orrerypb.Value) *orrery.Values 
 // exited with 0 after its timeout. Many receivers check nothing else.
 const unknownExit = 255
 
-// kindOf returns before, after, missed, slow, late or stuck. Version 1 of Apply had another name for after.
+// kindOf returns before, after, missed, slow, late, stuck or approval. Version 1 of Apply had another name for after.
 func kindOf(n *orrerypb.Notification) string {
 	if n.GetKind() == store.NotificationClosed {
 		return store.NotificationAfter

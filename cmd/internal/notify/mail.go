@@ -112,6 +112,8 @@ func (m Mail) compose(r *report, recipients []*mail.Address, others []string, li
 func (m Mail) subject(r *report, others int) string {
 	how := "Failed"
 	switch {
+	case r.asks():
+		return oneLine(m.SubjectPrefix+r.headline(), maxSubject)
 	case r.Success:
 		how = "Success"
 	case r.event == orrery.NewsMissed:
@@ -132,7 +134,7 @@ func (m Mail) subject(r *report, others int) string {
 }
 
 func (m Mail) text(r *report, text message) (string, error) {
-	if m.Payload == "" {
+	if m.Payload == "" || r.asks() { // a template for ends would lack the link
 		return text.title + "\n\n" + text.body() + "\n", nil
 	}
 	filled, err := orrery.Webhook{Payload: m.Payload}.Fill(r.Notice)

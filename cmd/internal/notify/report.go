@@ -82,6 +82,10 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 	}
 	r.suffix = keySuffix(n)
 	r.member = r.NodeName
+	if r.asks() {
+		r.why = r.Output
+		return r, nil
+	}
 	switch r.event {
 	case orrery.NewsMissed:
 		r.why = whyMissed(n, record, then)
@@ -189,8 +193,8 @@ func whyOf(record *orrerypb.ExecutionRecord, job orrery.Job) string {
 	return explain.FromRecord(record, job).Text
 }
 
-// isProblemOrRecovery reports whether the report goes to receivers that only want problems and recoveries.
-func (r *report) isProblemOrRecovery() bool { return r.event != 0 || r.always }
+// isNotable reports whether the report goes to receivers that do not want every end.
+func (r *report) isNotable() bool { return r.event != 0 || r.always || r.asks() }
 
 // isProblem reports whether something went wrong.
 func (r *report) isProblem() bool { return r.event&problems != 0 }
@@ -207,6 +211,9 @@ func (r *report) precedesRecovery(wants orrery.ClusterNotify) bool {
 
 // cause returns the key by which executions are combined in one message.
 func (r *report) cause() string {
+	if r.asks() {
+		return r.suffix
+	}
 	if r.event == orrery.NewsFailure || r.event == 0 {
 		return r.Outcome + " " + r.Reason
 	}
@@ -217,6 +224,12 @@ func (r *report) cause() string {
 func (r *report) headline() string {
 	how := r.Outcome
 	switch {
+	case r.asks():
+		return oneLine(r.JobName+" needs an approval", 200)
+	case r.Reason == string(orrery.ReasonIncomplete):
+		return oneLine(r.JobName+" is incomplete", 200)
+	case r.Reason == string(orrery.ReasonRejected):
+		how = "was rejected"
 	case r.event == orrery.NewsMissed:
 		return oneLine(r.JobName+" did not start", 200)
 	case r.event == orrery.NewsSlow:
@@ -255,6 +268,7 @@ func (r *report) line() string {
 type message struct {
 	title  string // one line
 	good   bool
+	asks   bool // for an approval; it overrides good
 	why    string
 	origin string   // the run's file or key, and its values; "": none
 	output string   // the last lines; "": none
@@ -270,6 +284,7 @@ func (r *report) message(others []string, link string) message {
 	m := message{
 		title:  r.headline(),
 		good:   !r.isProblem(),
+		asks:   r.asks(),
 		why:    r.why,
 		origin: r.origin(),
 		output: r.ownOutput(),
@@ -304,6 +319,9 @@ func (r *report) origin() string {
 
 // ownOutput returns the end of the job's own output, without the exit status, which the field why already has.
 func (r *report) ownOutput() string {
+	if r.asks() {
+		return ""
+	}
 	if r.Success {
 		return strings.TrimRight(plain(r.Output), "\n ")
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -258,6 +259,9 @@ func (s *Sender) deliver(n *orrerypb.Notification) {
 // dispatch notifies the job's own webhook, if the notification contains it, or else the configured
 // receivers. An error with code Invalid is final.
 func (s *Sender) dispatch(ctx context.Context, n *orrerypb.Notification) error {
+	if answered, err := s.isAnswered(ctx, n); err != nil || answered {
+		return err
+	}
 	if n.GetWebhook() == nil {
 		return s.notifyConfigured(ctx, n)
 	}
@@ -381,6 +385,9 @@ func keySuffix(n *orrerypb.Notification) string {
 	if kindOf(n) == store.NotificationAfter && n.GetRecord().GetFormerOutcome() != 0 {
 		return kindOf(n) + "-" + orrery.Outcome(n.GetOutcome()).String()
 	}
+	if n.GetKind() == gate.NotificationAsked {
+		return kindOf(n) + "-" + n.GetRecord().GetApproval().GetDigest()
+	}
 	return kindOf(n)
 }
 
@@ -455,6 +462,9 @@ func (s *Sender) notice(
 	record, values, err := s.record(ctx, n)
 	notice := noticeOf(n, record, s.cfg.Self)
 	notice.Values = valuesOf(n, values)
+	if n.GetKind() == gate.NotificationAsked {
+		addQuestion(&notice, record, s.hooks.Load().Link)
+	}
 	return notice, record, err
 }
 

@@ -182,6 +182,9 @@ func slack(_ Service, _ *report, m message) orrery.Webhook {
 	if m.good {
 		sign = ":large_green_circle:"
 	}
+	if m.asks {
+		sign = ":raised_hand:"
+	}
 	// Escaping makes a text up to five times longer.
 	text := slackEscapes.Replace(m.title + "\n" + m.truncated(slackText/2))
 	return payload(map[string]any{"text": sign + " " + cut(text, slackText), "unfurl_links": false})
@@ -198,6 +201,9 @@ func teams(_ Service, _ *report, m message) orrery.Webhook {
 	colour := "Attention"
 	if m.good {
 		colour = "Good"
+	}
+	if m.asks {
+		colour = "Accent"
 	}
 	link := m.link
 	m.link = ""
@@ -227,7 +233,9 @@ func ntfy(s Service, _ *report, m message) orrery.Webhook {
 		"Tags":         "rotating_light",
 		"Priority":     "high",
 	}}
-	if m.good {
+	if m.asks {
+		h.Headers["Tags"] = "raised_hand"
+	} else if m.good {
 		h.Headers["Tags"] = "white_check_mark"
 		h.Headers["Priority"] = "default"
 	}

@@ -79,7 +79,7 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 		hook = hooks.Before
 	}
 	if hook.URL != "" && audience <= orrery.AudienceRegular &&
-		(r == nil || before || !hooks.OnlyFailure || r.isProblem() || r.always) {
+		(r == nil || before || !hooks.OnlyFailure || r.isProblem() || r.always || r.asks()) {
 		all = append(all, target{
 			"webhook " + hook.URL, func(ctx context.Context) error { return s.send(ctx, n, hook) },
 		})
@@ -93,14 +93,17 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 	}
 	mail := hooks.Mail
 	if mail.Host != "" && r.owner != "" && !before && audience <= orrery.AudienceRegular &&
-		(!mail.OnlyFailure || r.isProblemOrRecovery()) {
+		(!mail.OnlyFailure || r.isNotable()) {
 		all = append(all, target{"mail", func(ctx context.Context) error { return s.mail(ctx, mail, r, hooks.Link) }})
 	}
 	for _, service := range hooks.Services {
+		if r.asks() && (service.kind.alerts || service.kind.pings) {
+			continue
+		}
 		if outdated && service.kind.alerts { // it would resolve the alert
 			continue
 		}
-		if service.kind.pings || (!before && audience == orrery.AudienceAll && r.isProblemOrRecovery()) {
+		if service.kind.pings || (!before && audience == orrery.AudienceAll && r.isNotable()) {
 			all = append(all, target{
 				service.Name + " " + service.url + " " + service.key,
 				func(ctx context.Context) error { return s.notifyService(ctx, service, r, hooks.Link) },

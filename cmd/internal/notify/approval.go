@@ -1,0 +1,61 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The question of a run that waits for an approval is neither a problem nor a success. It goes to the receivers that
+// people read, each in a message of its own, and to none that would raise or resolve an alert.
+
+// asks reports whether the report is such a question.
+func (r *report) asks() bool { return r.Kind == gate.NotificationAsked }
+
+// isAnswered reports whether a notification is a question that is no longer open. That of a backfill is always sent,
+// as it stands for the other dates too. The error is temporary.
+func (s *Sender) isAnswered(ctx context.Context, n *orrerypb.Notification) (bool, error) {
+	if n.GetKind() != gate.NotificationAsked || n.GetRecord().GetBackfill() != 0 {
+		return false, nil
+	}
+	record, _, err := s.record(ctx, n)
+	isOpen := gate.AwaitsApproval(record) && record.Approval.Digest == n.GetRecord().GetApproval().GetDigest()
+	return !isOpen, err
+}
+
+// addQuestion adds the question of an execution, which may be nil, to template data. address is that of the API, or "".
+func addQuestion(notice *orrery.Notice, record *orrerypb.ExecutionRecord, address string) {
+	notice.ExitCode = 0
+	notice.Output = questionOf(record)
+	r := &report{Notice: *notice, why: notice.Output}
+	m := r.message(nil, address)
+	notice.Link = m.link
+	notice.Report = m.title + "\n\n" + m.body() + "\n"
+}
+
+// questionOf says who may approve an execution, until when, and which items it would run.
+func questionOf(record *orrerypb.ExecutionRecord) string {
+	if record == nil {
+		return ""
+	}
+	text, a := explain.FromRecord(record, orrery.Job{}).Text, record.GetApproval()
+	if record.GetOwnDate() {
+		text += " It is for " + orrery.Date(record.GetDate()).String() + "."
+	}
+	if record.GetBackfill() != 0 {
+		text += fmt.Sprintf(" Each date of backfill %d needs its own approval.", record.GetBackfill())
+	}
+	if a.GetItemCount() == 0 {
+		return text
+	}
+	items := strings.Join(a.Items, ", ")
+	if len(a.Items) < int(a.ItemCount) {
+		items += ", …"
+	}
+	return text + "\n" + oneLine(fmt.Sprintf("Items (%d): %s", a.ItemCount, items), maxOrigin)
+}
