@@ -147,6 +147,7 @@ func TestATestRunFollowsTheTable(t *testing.T) {
 		"schedule paused": {rules.SchedulePaused, `"timeout":"1m"`, "/v1/schedule/pause"},
 		"disabled":        {rules.Disabled, `"disabled":true`, ""},
 		"wait_for":        {rules.WaitFor, `"wait_for":[{"job":"import"}]`, ""},
+		"approval":        {rules.Approval, `"approval":true`, ""},
 		"overlap":         {rules.Overlap, `"overlap":"skip"`, "/v1/jobs/report"},
 		"resources":       {rules.Resources, `"uses":{"db":1}`, ""},
 		"scope":           {rules.Scope, `"scope":"lab"`, ""},
@@ -163,6 +164,12 @@ func TestATestRunFollowsTheTable(t *testing.T) {
 				want(map[gate.Effect]int{gate.Passes: 200, gate.Refused: 409}[cell.want], "")
 		})
 	}
+}
+
+func TestADraftCannotLeaveOutTheApproval(t *testing.T) {
+	w := newWorld(t, testsInto(make(chan *orrerypb.RunAttempt, 1)))
+	w.a.ask("POST", "/v1/jobs:apply", "["+job("deploy", "true", `"approval":true`)+"]").want(200, "")
+	w.a.ask("POST", "/v1/jobs:test", job("deploy", "true", `"timeout":"1m"`)).want(409, "needs an approval")
 }
 
 func TestATestRunHoldsAFreeResource(t *testing.T) {

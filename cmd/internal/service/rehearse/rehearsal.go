@@ -202,7 +202,8 @@ func Thin(j orrery.Job) orrery.Job {
 	j.Labels = nil
 	j.Notify = orrery.Notify{}
 	j.History = 1
-	// Values are taken to fit, and nothing arrives.
+	// Values are taken to fit, people approve at once, and nothing arrives.
+	j.Approval = orrery.Approval{}
 	j.Params = nil
 	j.Triggers = nil
 	j.Each = orrery.Each{Name: j.Each.Name, From: j.Each.From, Shards: j.Each.Shards + len(j.Each.List)}

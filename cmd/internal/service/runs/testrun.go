@@ -38,6 +38,9 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	if err := cmp.Or(c.Caller().Rights.Check(orrery.RoleWrite, job.Scope()), k.CheckJob(job)); err != nil {
 		return nil, err
 	}
+	if err := checkNoApproval(c, job); err != nil {
+		return nil, err
+	}
 	secrets, err := sealedSecrets(c, job, k.Scope(job.Scope()))
 	if err != nil {
 		return nil, err
@@ -205,4 +208,17 @@ func sealedSecrets(c *gateway.Client, job orrery.Job, scope *orrery.Scope) (map[
 		sealed[secret.GetName()] = secret.GetSealed()
 	}
 	return sealed, nil
+}
+
+// checkNoApproval refuses the test of a job whose runs need an approval, even if the draft leaves the key out.
+func checkNoApproval(c *gateway.Client, draft orrery.Job) error {
+	stored, err := c.LatestJob(draft.Name)
+	if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		return err
+	}
+	if draft.Approval.Required || stored.GetRecord().GetJob().GetApproval() != nil {
+		return orrery.Errorf(orrery.Conflict,
+			"job %q needs an approval, which a test run cannot get: save the job and run it", draft.Name)
+	}
+	return nil
 }
