@@ -86,6 +86,8 @@ func (c *transaction) unacknowledgeCured(j *job) {
 			return !c.Has(feature.Owed)
 		case attention.Stuck:
 			return !c.Has(feature.Stuck) || !c.hasOpenFrom(j, j.Acknowledgement.AtNs)
+		case attention.Approval:
+			return j.Unapproved == 0
 		case attention.Late:
 			return j.Late == nil
 		case attention.Failed:

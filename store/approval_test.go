@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -290,6 +291,20 @@ func TestQuestionsAreBounded(t *testing.T) {
 	s.expect(dates+gate.MaxUnapproved+2, "approval")
 	if got, want := s.questionsSent(), gate.MaxUnapproved+2; got != want {
 		t.Errorf("%d notifications, want %d: one for the backfill", got, want)
+	}
+}
+
+func TestEachQuestionNeedsAttention(t *testing.T) {
+	s := newApprovals(t, "put deploy")
+	s.do("run deploy", "acknowledge deploy approval for=1h", "at 1m")
+	s.do(slices.Repeat([]string{"run deploy"}, attention.FewUndone+1)...)
+	request := &orrerypb.AttentionRequest{NowNs: ns(s.now)}
+	all := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}}).Concerns
+	if len(all) != attention.FewUndone || all[0].Execution != 1 || all[0].More != 2 {
+		t.Fatalf("got %v", all)
+	}
+	if now := epoch.Add(s.now); !attention.IsAcknowledged(all[0], now) || attention.IsAcknowledged(all[1], now) {
+		t.Error("the acknowledgement must cover only the question before it")
 	}
 }
 

@@ -74,12 +74,13 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 - {name: reindex, schedule: "@manually", overlap: queue, command: "until [ -e DIR/up ]; do sleep 1; done"}
 - {name: hangs, schedule: "@manually", notify: {slow_after: 1s}, command: "until [ -e DIR/up ]; do sleep 1; done"}
 - {name: dump, schedule: "@manually", executor: shell, executor_config: {command: "true", env: {KEY: "secret://db"}}}
+- {name: ship, schedule: "@manually", approval: true, command: "true"}
 - {name: head, schedule: "@manually", command: "true"}
 - {name: middle, needs: [{job: head}], disabled: true, command: "true"}
 - {name: tail, needs: [{job: middle}], command: "true"}
 - {name: upload, triggers: [{file: "DIR/missing/*.csv"}], params: {path: {}}, command: "true"}
 - {name: tells, schedule: "@manually", notify: {after: {url: %[3]q}}, command: "true"}`, soon, due.Add(2*time.Hour).Format("15:04"), refuses.URL))
-	for _, job := range []string{"export", "reindex", "reindex", "tells", "hangs"} {
+	for _, job := range []string{"export", "reindex", "reindex", "tells", "hangs", "ship"} {
 		s.do("job run " + job)
 	}
 	defer s.write("up", "")
@@ -99,6 +100,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 		attention.Waiting:      {"reindex", "earlier|other", "inspect", `execution why \d+`},
 		attention.Stuck:        {"hangs", "slow_after is 1s", "cancel", `execution cancel \d+`},
 		attention.Secret:       {"dump", "not set", "set_secret", "secret set"}, // a reader does not learn which
+		attention.Approval:     {"ship", "with the role run", "approve", `execution approve \d+`},
 		attention.Disabled:     {"middle", "does not reach tail", "enable", "job enable middle"},
 		attention.Trigger:      {"upload", "missing", "edit", "job export upload"},
 		attention.Notification: {"tells", "404", "edit", "job export tells"},
@@ -154,7 +156,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 			places["job list --status attention"], summaries["status"])
 	}
 
-	s.do("job acknowledge charge hours payroll statements enrich nas train reindex upload tells hangs dump middle --note known")
+	s.do("job acknowledge charge hours payroll statements enrich nas train reindex upload tells hangs dump middle ship --note known")
 	s.do("status", "all is well", `KNOWN +nas \(missed\): acknowledged by .*: known`)
 	s.do("job list --status attention -o json", `^\[\]`)
 	s.do("job list --status acknowledged", `load .* stranded .*acknowledged by`)

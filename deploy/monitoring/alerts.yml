@@ -123,7 +123,7 @@ groups:
 
       - alert: OrreryJobNeedsAttention
         expr: |
-          max by (job, job_name, kind, cure, cure_job) (orrery_job_attention) == 1
+          max by (job, job_name, kind, cure, cure_job) (orrery_job_attention{kind!="approval"}) == 1
             unless on (job, job_name, kind) (orrery_job_attention{kind="failed"} and on (job, job_name) orrery_job_failing == 1)
         for: 1m
         labels: {severity: warning}

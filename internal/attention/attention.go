@@ -27,6 +27,7 @@ const (
 	Stranded     Kind = "stranded"     // it waits for a run that has failed
 	Disabled     Kind = "disabled"     // it is, between enabled jobs of a chain
 	Waiting      Kind = "waiting"      // an execution has waited too long
+	Approval     Kind = "approval"     // an execution waits for one
 	Secret       Kind = "secret"       // one that it refers to is not set
 	Trigger      Kind = "trigger"      // a trigger does not work
 	Notification Kind = "notification" // a notification cannot be delivered
@@ -34,7 +35,8 @@ const (
 
 // Kinds lists all kinds, the most urgent first.
 var Kinds = []Kind{
-	Late, Paused, Held, Stuck, Failed, Missed, Unplaced, Stranded, Disabled, Waiting, Secret, Trigger, Notification,
+	Late, Paused, Held, Stuck, Failed, Missed, Unplaced, Stranded, Disabled, Waiting, Approval,
+	Secret, Trigger, Notification,
 }
 
 const (
@@ -87,6 +89,8 @@ func IsAcknowledged(c *orrerypb.Concern, now time.Time) bool {
 		return c.AtNs <= a.AtNs && !IsOwed(c)
 	case a.Lasting, work.GetFormer(), c.Kind == Unplaced: // which is acknowledged before its due times
 		return true
+	case c.Kind == Approval: // a later question is a new one
+		return c.SinceNs <= a.AtNs
 	case work == nil && IsOwed(c): // it sums up several
 		return c.AtNs <= a.AtNs
 	}

@@ -11,7 +11,7 @@ type Attention struct {
 	Job   string `json:"job"`
 	Scope string `json:"scope,omitempty"`
 	Owner string `json:"owner,omitempty"`
-	Kind  string `json:"kind" enum:"late,paused,held,stuck,failed,missed,unplaced,stranded,disabled,waiting,secret,trigger,notification" doc:"most urgent first"`
+	Kind  string `json:"kind" enum:"late,paused,held,stuck,failed,missed,unplaced,stranded,disabled,waiting,approval,secret,trigger,notification" doc:"most urgent first"`
 	Cause string `json:"cause" doc:"a clause, such as: no ping arrived in time"`
 	Cure  Cure   `json:"cure"`
 
@@ -41,7 +41,7 @@ type Attention struct {
 
 // Cure is the one thing to do about an [Attention].
 type Cure struct {
-	Action    string `json:"action" enum:"retry,retry_bookings,release_bookings,run,done,edit,inspect,cancel,set_secret,enable,dismiss" doc:"retry or cancel the execution, or mark it as done; set the secret; retry the job's failed bookings, release or discard its held ones, run, edit or enable it, or dismiss its work; inspect: the cure is outside the cluster, or needs a decision"`
+	Action    string `json:"action" enum:"retry,retry_bookings,release_bookings,run,done,edit,inspect,cancel,set_secret,enable,dismiss,approve" doc:"retry, approve or cancel the execution, or mark it as done; set the secret; retry the job's failed bookings, release or discard its held ones, run, edit or enable it, or dismiss its work; inspect: the cure is outside the cluster, or needs a decision"`
 	Job       string `json:"job" doc:"that the action is for; often an earlier one in the chain"`
 	Execution string `json:"execution,omitempty"`
 	Advice    string `json:"advice,omitempty" doc:"what to do, as a clause, where the action does not say it"`
@@ -64,6 +64,7 @@ const (
 	CureCancel          = "cancel"
 	CureSetSecret       = "set_secret"
 	CureEnable          = "enable"
+	CureApprove         = "approve"
 	CureDismiss         = "dismiss"
 )
 

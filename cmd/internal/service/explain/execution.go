@@ -79,6 +79,8 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	switch {
 	case r.GetMarked():
 		w.Text = "It was marked as done, and did not run."
+	case lacksApproval(r):
+		w.Text, decided = whyUnapproved(r, job)
 	case api.HasItems(r):
 		w.Text, decided = c.whyItems(r, job)
 		w.Wait = r.GetProgress().GetHeld()
@@ -119,7 +121,10 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text += " After this failure, pause_after began the pause " +
 			r.GetPause() + ", which lasts until a run succeeds or it is resumed."
 	}
-	if r.GetForced() && (wait == gate.ForJobs || gate.Wait(w.Wait).Held()) {
+	if gate.ApprovalStateOf(r) == gate.Approved {
+		w.Text += " " + describeAnswer(r)
+	}
+	if r.GetForced() && (wait == gate.ForJobs || wait == gate.ForApproval || gate.Wait(w.Wait).Held()) {
 		w.Text += " A user has released it before, but not from this."
 	} else if r.GetForced() {
 		w.Text += " A user has released it."
@@ -252,7 +257,9 @@ func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 		first = "for the end of a pause"
 	}
 	second := "for the jobs in wait_for"
-	if r.GetWasHeld() && len(job.WaitFor) > 0 {
+	if r.GetApproval() != nil {
+		second = "until it was approved and free to start"
+	} else if r.GetWasHeld() && len(job.WaitFor) > 0 {
 		second += " or the end of a pause"
 	} else if r.GetWasHeld() {
 		second = "while its job was paused or disabled"

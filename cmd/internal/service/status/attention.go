@@ -309,7 +309,7 @@ func (s *survey) arrange() {
 // sortBy sorts the concerns by kind, and then by a time: the latest first, but of waits the longest.
 func (s *survey) sortBy(at func(*concern) int64) {
 	key := func(k *concern) int64 {
-		if k.open {
+		if k.open || k.Kind == attention.Approval {
 			return k.SinceNs
 		}
 		return -at(k)

@@ -40,6 +40,7 @@ var wordings = map[attention.Kind]wording{
 	attention.Stranded: {"a job before it has failed", "is stranded", "more jobs are stranded"},
 	attention.Disabled: {"a job in it is disabled", "is in a chain that is cut", "more jobs are in chains that are cut"},
 	attention.Waiting:  {"it has not started", "has waited too long", "more jobs have waited too long"},
+	attention.Approval: {"nobody has answered", "waits for an approval", "more jobs wait for an approval"},
 	attention.Secret:   {"one that it refers to is not set", "lacks a secret", "more jobs lack secrets"},
 	attention.Trigger: {
 		"it does not work", "has a trigger that does not work", "more jobs have triggers that do not work",
@@ -86,7 +87,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		a.Cure.Advice = cmp.Or(s.cautionForBookings(k), s.cautionFor(k, job, x))
 	}
 	a.Owner = job.Owner
-	a.Cause = cmp.Or(whyForgotten(k), s.causeOf(k, job, x), wordings[k.Kind].cause)
+	a.Cause = cmp.Or(whyItemsAreLeft(k, x), whyForgotten(k), s.causeOf(k, job, x), wordings[k.Kind].cause)
 	addWork(&a, k)
 	a.LastLine = lastLine(x)
 	return a
@@ -163,6 +164,8 @@ func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord
 		return fmt.Sprintf("%d may have run before the restore", k.Bookings)
 	case attention.Stuck:
 		return explain.Stuck(k.Stuck, s.now)
+	case attention.Approval:
+		return s.whyUnapproved(k, x)
 	case attention.Secret:
 		if len(k.Secrets) > 0 {
 			return "not set: " + api.ListNames(k.Secrets)
@@ -265,6 +268,8 @@ func cureOf(k *concern) api.Cure {
 			advice = "start it anyway with orrery execution release " + id + ", or cancel it"
 		}
 		return cure(api.CureCancel, k.Job, k.Execution, advice, "execution", "cancel", id)
+	case k.Kind == attention.Approval:
+		return cure(api.CureApprove, k.Job, k.Execution, "", "execution", "approve", api.FormatID(k.Execution))
 	case k.Kind == attention.Secret:
 		return cureOfSecret(k)
 	case k.RefusedCalls > 0:
@@ -304,6 +309,8 @@ func cureOf(k *concern) api.Cure {
 		return inspect(k.Culprit, "check "+k.Culprit+" on its own machine; a ping that reports a success ends this")
 	case k.Kind == attention.Failed && k.Bookings > 0:
 		return cure(api.CureRetryBookings, k.Job, 0, "", "booking", "retry", k.Job, "--failed")
+	case k.Broken != 0 && k.leftMembersOut():
+		return cure(api.CureRetry, k.Job, k.Broken, "once they are back, complete it", "execution", "retry", broken)
 	case k.Broken != 0:
 		return cure(api.CureRetry, k.Culprit, k.Broken, "", "execution", "retry", broken)
 	case k.Culprit == k.Job && (k.Undone.GetOwed() || k.Dropped > 0):

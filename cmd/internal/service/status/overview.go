@@ -69,7 +69,7 @@ func addCounts(c *gateway.Client, o *api.Overview) error {
 	o.Disabled = int(n.GetDisabled())
 	o.Running = int(n.GetRunning())
 	o.Retrying = int(n.GetRetrying())
-	o.Waiting = int(n.GetHeld() + n.GetReady() + n.GetAwaiting() + n.GetBackfills() + n.GetPaused())
+	o.Waiting = int(n.GetHeld() + n.GetReady() + n.GetAwaiting() + n.GetBackfills() + n.GetPaused() + n.GetUnapproved())
 	ended := func(outcome orrery.Outcome) int { return int(n.GetEnds()[outcome]) }
 	o.LastHour = api.Ends{
 		Succeeded: ended(orrery.OutcomeSucceeded), Failed: ended(orrery.OutcomeFailed), Lost: ended(orrery.OutcomeLost),
@@ -99,6 +99,7 @@ func countWaits(c *gateway.Client, n *orrerypb.Count) []api.Wait {
 	why := map[string]int{
 		api.DescribeWait(gate.ForOverlap):  int(n.GetHeld()),
 		api.DescribeWait(gate.ForJobs):     int(n.GetAwaiting()),
+		api.DescribeWait(gate.ForApproval): int(n.GetUnapproved()),
 		api.DescribeWait(gate.ForBackfill): int(n.GetBackfills()),
 		"its job is paused or disabled":    int(n.GetPaused()),
 	}

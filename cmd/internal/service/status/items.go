@@ -1,0 +1,37 @@
+package status
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// leftMembersOut reports whether a concern is about the members that were away at the start of a roll.
+func (k *concern) leftMembersOut() bool { return k.GetUndone().GetReason() == items.ReasonAway }
+
+// whyItemsAreLeft returns the cause of undone items or members that have not failed in x, or "" for any other concern.
+// x may be nil.
+func whyItemsAreLeft(k *concern, x *orrerypb.ExecutionRecord) string {
+	p := x.GetProgress()
+	switch {
+	case k.leftMembersOut() && p.GetAway() == 0:
+		return "its roll has left out members that were away"
+	case k.leftMembersOut():
+		return "its roll has left out members that were away: " + nameItems(x, items.Away.Is)
+	case p == nil || orrery.Reason(x.GetReason()) != orrery.ReasonIncomplete:
+		return ""
+	case items.OnlyAwaits(p) && k.Culprit != k.Job:
+		return "it awaits items from " + k.Culprit + ": " + nameItems(x, items.Awaited.Is)
+	}
+	return api.ProgressOf(x).Text + "; not done: " + nameItems(x, func(s items.State) bool { return !s.Settled() })
+}
+
+// nameItems names the first items of a run that meet a condition.
+func nameItems(x *orrerypb.ExecutionRecord, meets func(items.State) bool) string {
+	var names []string
+	for _, row := range items.Filter(items.Rows(x), meets) {
+		names = append(names, api.ShortItem(row.Text))
+	}
+	return api.ListNames(names)
+}
