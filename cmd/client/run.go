@@ -20,6 +20,7 @@ type RunOption func(*runRequest)
 type runRequest struct {
 	query  url.Values
 	params map[string]string
+	items  []string // nil: all
 }
 
 // Params sets the job's parameters. An unknown, missing or wrong one is Invalid, and nothing runs.
@@ -38,6 +39,10 @@ func At(t time.Time) RunOption {
 // Date sets the date that the run is for, such as "2027-05-06". The default is today. It cannot be combined with
 // [Key] or [At], since a booking has the date of its time.
 func Date(date string) RunOption { return func(r *runRequest) { set(r.query, "date", date) } }
+
+// Strict makes a run Invalid that would fail because only an earlier job has its list. [Params] with values implies
+// it, and a booking ignores it.
+func Strict() RunOption { return func(r *runRequest) { r.query.Set("strict", "true") } }
 
 // booking is what a client needs to know about one.
 type booking struct{ Key, State, Execution string }
@@ -60,6 +65,11 @@ func (c *Client) Run(ctx context.Context, job string, options ...RunOption) (Run
 			Invalid, "run %s: Date cannot be combined with Key or At: a booking has the date of its time",
 			job,
 		)
+	case booked && o.items != nil:
+		return Run{}, errorf(Invalid, "run %s: OnlyItems cannot be combined with Key or At", job)
+	case o.items != nil:
+		body := itemRequest{Items: o.items, Values: o.params, Date: o.query.Get("date")}
+		r = Request{Method: http.MethodPost, Path: jobPath(job, "items:run"), Body: body}
 	case booked:
 		var b booking
 		r.Path = jobPath(job, "bookings")
@@ -98,6 +108,19 @@ func (c *Client) Cancel(ctx context.Context, run Run) error {
 	}
 	_, err := c.Do(ctx, Request{Method: http.MethodPost, Path: jobPath(run.Job, "executions", run.ID, "cancel")}, nil)
 	return err
+}
+
+// act posts to a route of a run's execution. It returns the execution that this has created, if any.
+func (c *Client) act(ctx context.Context, run Run, route string, body any) (Run, error) {
+	if run.ID == "" {
+		return Run{}, errorf(Invalid, "%s %s: the run has no ID yet", route, run.Job)
+	}
+	path := "/v1/executions/" + url.PathEscape(run.ID) + "/" + route
+	header, err := c.Do(ctx, Request{Method: http.MethodPost, Path: path, Body: body}, nil)
+	if err != nil {
+		return Run{}, err
+	}
+	return Run{Job: run.Job, ID: header.Get("X-Orrery-Execution")}, nil
 }
 
 func (c *Client) booking(ctx context.Context, run Run) (b booking, err error) {

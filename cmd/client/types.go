@@ -10,82 +10,86 @@ import (
 // Job is the definition of a job, and its state in the read-only fields. Zero values select the defaults.
 // It needs a Name, a Command or an Executor, and something that starts it, such as the Schedule "@manually".
 type Job struct {
-	ID             string                       `json:"id,omitzero"`              // read-only: the name
-	Name           string                       `json:"name,omitzero"`            // letters and digits of any script, '_', '-' and '.'; at most 128 bytes
-	DisplayName    string                       `json:"displayname,omitzero"`     // display name
-	Timezone       string                       `json:"timezone,omitzero"`        // time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's
-	Schedule       string                       `json:"schedule,omitzero"`        // when the job runs. Required unless parent_job, needs, params or triggers is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs
-	Owner          string                       `json:"owner,omitzero"`           // person or team responsible
-	OwnerEmail     string                       `json:"owner_email,omitzero"`     // email addresses of the owner, comma-separated
-	SuccessCount   uint64                       `json:"success_count,omitzero"`   // read-only: number of executions that succeeded
-	ErrorCount     uint64                       `json:"error_count,omitzero"`     // read-only: number of executions that failed or were lost
-	LastSuccess    time.Time                    `json:"last_success,omitzero"`    // read-only: time of the last success
-	LastError      time.Time                    `json:"last_error,omitzero"`      // read-only: time of the last failure
-	Disabled       bool                         `json:"disabled,omitzero"`        // do not schedule the job; it can still be run manually
-	Tags           map[string]string            `json:"tags,omitzero"`            // run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member
-	Metadata       map[string]string            `json:"metadata,omitzero"`        // your own key-value pairs, by which jobs can be filtered
-	Retries        int                          `json:"retries,omitzero"`         // number of retries after a failure
-	DependentJobs  []string                     `json:"dependent_jobs,omitzero"`  // read-only: jobs that run after this one
-	ParentJob      string                       `json:"parent_job,omitzero"`      // run after each success of this job instead of on a schedule
-	Processors     map[string]map[string]string `json:"processors,omitzero"`      // output processors and their options
-	Concurrency    string                       `json:"concurrency,omitzero"`     // Dkron's name for overlap: allow, or forbid for skip. Empty if overlap is queue or replace (allow, forbid)
-	Executor       string                       `json:"executor,omitzero"`        // name of a built-in executor or a plugin
-	ExecutorConfig map[string]string            `json:"executor_config,omitzero"` // options of the executor
-	Status         string                       `json:"status,omitzero"`          // read-only: outcome of the last execution (success, failed, partially_failed, cancelled)
-	Next           time.Time                    `json:"next,omitzero"`            // read-only: next due time; zero if there is none
-	Ephemeral      bool                         `json:"ephemeral,omitzero"`       // run until the first success, then delete the job
-	ExpiresAt      time.Time                    `json:"expires_at,omitzero"`      // from this time on, neither the schedule nor other jobs trigger the job
-	StartsAt       time.Time                    `json:"starts_at,omitzero"`       // before this time, neither the schedule nor other jobs trigger the job; @every counts from it
-	Description    string                       `json:"description,omitzero"`     // what the job does
-	Scope          string                       `json:"scope,omitzero"`           // the team or repository that the job belongs to. Default: the list's, else the one that it has, else the only one in which its author may write
-	Labels         map[string]string            `json:"labels,omitzero"`          // like metadata, but not shown to Dkron's clients
-	DST            *DST                         `json:"dst,omitzero"`             // how fixed times are handled at DST transitions
-	Days           *Days                        `json:"days,omitzero"`            // days on which the schedule applies
-	ForDate        string                       `json:"for_date,omitzero"`        // the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it (same, previous, next)
-	Targets        string                       `json:"targets,omitzero"`         // run on one matching member or on all of them (one, all)
-	Each           *Each                        `json:"each,omitzero"`            // do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter
-	Parallel       Amount                       `json:"parallel,omitzero"`        // how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. Default: all
-	StopAfter      int                          `json:"stop_after,omitzero"`      // start no more items or members of a run once this many have failed; 0 is never
-	Overlap        string                       `json:"overlap,omitzero"`         // if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it (allow, skip, queue, replace)
-	QueueLimit     *int                         `json:"queue_limit,omitzero"`     // maximum number of waiting executions with overlap queue; 0 means overlap skip
-	Priority       int                          `json:"priority,omitzero"`        // when members are full, executions with a higher priority are placed first; -100 to 100
-	QueueKeep      string                       `json:"queue_keep,omitzero"`      // when the queue is full, keep the waiting executions or the latest ones (first, latest)
-	MaxParallel    int                          `json:"max_parallel,omitzero"`    // maximum number of concurrent executions with overlap allow; 0 is unlimited
-	Misfire        string                       `json:"misfire,omitzero"`         // which due times to run after they were missed for lack of a leader or member: the latest, none, or all (once, skip, all)
-	MisfireWindow  *Duration                    `json:"misfire_window,omitzero"`  // catch up only on due times missed within this period; 0 disables catch-up
-	MisfireMax     *int                         `json:"misfire_max,omitzero"`     // maximum number of missed due times to run with misfire all; 0 means misfire skip
-	Retry          *Retry                       `json:"retry,omitzero"`           // retry policy
-	Timeout        Duration                     `json:"timeout,omitzero"`         // kill an attempt after this time; 0 is unlimited
-	KillGrace      *Duration                    `json:"kill_grace,omitzero"`      // time between SIGTERM and SIGKILL; 0 kills immediately
-	StartDeadline  Duration                     `json:"start_deadline,omitzero"`  // skip an execution that could not start within this time after it was due; 0 is unlimited, or 24 hours with wait_for
-	Deadline       Duration                     `json:"deadline,omitzero"`        // end the execution, retries included, this long after its creation; 0 is unlimited
-	OnLost         string                       `json:"on_lost,omitzero"`         // when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it (retry, fail, wait)
-	Delivery       string                       `json:"delivery,omitzero"`        // if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive (default, exclusive, at_least_once)
-	Needs          []Need                       `json:"needs,omitzero"`           // jobs after which this one runs
-	Join           string                       `json:"join,omitzero"`            // run after all of the needed jobs or after any of them (all, any)
-	WaitFor        []Need                       `json:"wait_for,omitzero"`        // jobs that must have ended for the same date before a due run starts
-	FinishBy       string                       `json:"finish_by,omitzero"`       // time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that
-	Params         map[string]Param             `json:"params,omitzero"`          // parameters of a run, by name; forms keep their order
-	Triggers       []Trigger                    `json:"triggers,omitzero"`        // calls, files and messages that start the job
-	Uses           map[string]Amount            `json:"uses,omitzero"`            // amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'
-	ResourceQueue  int                          `json:"resource_queue,omitzero"`  // with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline
-	PauseAfter     int                          `json:"pause_after,omitzero"`     // pause the job after this many failures in a row; 0 is never
-	History        *int                         `json:"history,omitzero"`         // number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
-	Notify         *Notify                      `json:"notify,omitzero"`          // webhooks of the job, and when to send notifications
-	Compat         string                       `json:"compat,omitzero"`          // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
-	Rules          int                          `json:"rules,omitzero"`           // the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed
-	Legacy         bool                         `json:"legacy,omitzero"`          // the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference
-	Command        string                       `json:"command,omitzero"`         // shorthand for executor shell with this command
-	SkipCount      uint64                       `json:"skip_count,omitzero"`      // read-only: number of skipped due times
-	LastSkip       time.Time                    `json:"last_skip,omitzero"`       // read-only: time of the last skip
-	PausedBy       string                       `json:"paused_by,omitzero"`       // read-only: pause that holds the job now, or its next due time
-	PausedFrom     time.Time                    `json:"paused_from,omitzero"`     // read-only: when that pause begins; absent if it holds the job now
-	PausedUntil    time.Time                    `json:"paused_until,omitzero"`    // read-only: when it ends; absent if it has no end
-	PauseCause     string                       `json:"pause_cause,omitzero"`     // read-only: set if Orrery wrote that pause for this job: its pause_after, job skip, or job disable --until (failures, skip, disable)
-	ScheduleText   string                       `json:"schedule_text,omitzero"`   // read-only: human-readable description of the schedule
-	Version        uint64                       `json:"version,omitzero"`         // read-only: version of the definition, also in the ETag; use it with If-Match
-	CreatedAt      time.Time                    `json:"created_at,omitzero"`      // read-only: time of creation
-	UpdatedAt      time.Time                    `json:"updated_at,omitzero"`      // read-only: time of the last change
+	ID               string                       `json:"id,omitzero"`                 // read-only: the name
+	Name             string                       `json:"name,omitzero"`               // letters and digits of any script, '_', '-' and '.'; at most 128 bytes
+	DisplayName      string                       `json:"displayname,omitzero"`        // display name
+	Timezone         string                       `json:"timezone,omitzero"`           // time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's
+	Schedule         string                       `json:"schedule,omitzero"`           // when the job runs. Required unless parent_job, needs, params or triggers is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs
+	Owner            string                       `json:"owner,omitzero"`              // person or team responsible
+	OwnerEmail       string                       `json:"owner_email,omitzero"`        // email addresses of the owner, comma-separated
+	SuccessCount     uint64                       `json:"success_count,omitzero"`      // read-only: number of executions that succeeded
+	ErrorCount       uint64                       `json:"error_count,omitzero"`        // read-only: number of executions that failed or were lost
+	LastSuccess      time.Time                    `json:"last_success,omitzero"`       // read-only: time of the last success
+	LastError        time.Time                    `json:"last_error,omitzero"`         // read-only: time of the last failure
+	Disabled         bool                         `json:"disabled,omitzero"`           // do not schedule the job; it can still be run manually
+	Tags             map[string]string            `json:"tags,omitzero"`               // run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member
+	Metadata         map[string]string            `json:"metadata,omitzero"`           // your own key-value pairs, by which jobs can be filtered
+	Retries          int                          `json:"retries,omitzero"`            // number of retries after a failure
+	DependentJobs    []string                     `json:"dependent_jobs,omitzero"`     // read-only: jobs that run after this one
+	ParentJob        string                       `json:"parent_job,omitzero"`         // run after each success of this job instead of on a schedule
+	Processors       map[string]map[string]string `json:"processors,omitzero"`         // output processors and their options
+	Concurrency      string                       `json:"concurrency,omitzero"`        // Dkron's name for overlap: allow, or forbid for skip. Empty if overlap is queue or replace (allow, forbid)
+	Executor         string                       `json:"executor,omitzero"`           // name of a built-in executor or a plugin
+	ExecutorConfig   map[string]string            `json:"executor_config,omitzero"`    // options of the executor
+	Status           string                       `json:"status,omitzero"`             // read-only: outcome of the last execution (success, failed, partially_failed, cancelled)
+	Next             time.Time                    `json:"next,omitzero"`               // read-only: next due time; zero if there is none
+	Ephemeral        bool                         `json:"ephemeral,omitzero"`          // run until the first success, then delete the job
+	ExpiresAt        time.Time                    `json:"expires_at,omitzero"`         // from this time on, neither the schedule nor other jobs trigger the job
+	StartsAt         time.Time                    `json:"starts_at,omitzero"`          // before this time, neither the schedule nor other jobs trigger the job; @every counts from it
+	Description      string                       `json:"description,omitzero"`        // what the job does
+	Scope            string                       `json:"scope,omitzero"`              // the team or repository that the job belongs to. Default: the list's, else the one that it has, else the only one in which its author may write
+	Labels           map[string]string            `json:"labels,omitzero"`             // like metadata, but not shown to Dkron's clients
+	DST              *DST                         `json:"dst,omitzero"`                // how fixed times are handled at DST transitions
+	Days             *Days                        `json:"days,omitzero"`               // days on which the schedule applies
+	ForDate          string                       `json:"for_date,omitzero"`           // the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it (same, previous, next)
+	Targets          string                       `json:"targets,omitzero"`            // run on one matching member or on all of them (one, all)
+	Each             *Each                        `json:"each,omitzero"`               // do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter, or a job in needs whose items it follows
+	Parallel         Amount                       `json:"parallel,omitzero"`           // how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all
+	StopAfter        int                          `json:"stop_after,omitzero"`         // start no more items or members of a run once this many have failed, or a percentage such as '10%'; 0 is never
+	Overlap          string                       `json:"overlap,omitzero"`            // if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it (allow, skip, queue, replace)
+	QueueLimit       *int                         `json:"queue_limit,omitzero"`        // maximum number of waiting executions with overlap queue; 0 means overlap skip
+	Priority         int                          `json:"priority,omitzero"`           // when members are full, executions with a higher priority are placed first; -100 to 100
+	QueueKeep        string                       `json:"queue_keep,omitzero"`         // when the queue is full, keep the waiting executions or the latest ones (first, latest)
+	MaxParallel      int                          `json:"max_parallel,omitzero"`       // maximum number of concurrent executions with overlap allow; 0 is unlimited
+	Misfire          string                       `json:"misfire,omitzero"`            // which due times to run after they were missed for lack of a leader or member: the latest, none, or all (once, skip, all)
+	MisfireWindow    *Duration                    `json:"misfire_window,omitzero"`     // catch up only on due times missed within this period; 0 disables catch-up
+	MisfireMax       *int                         `json:"misfire_max,omitzero"`        // maximum number of missed due times to run with misfire all; 0 means misfire skip
+	Retry            *Retry                       `json:"retry,omitzero"`              // retry policy
+	Timeout          Duration                     `json:"timeout,omitzero"`            // kill an attempt after this time; 0 is unlimited
+	KillGrace        *Duration                    `json:"kill_grace,omitzero"`         // time between SIGTERM and SIGKILL; 0 kills immediately
+	StartDeadline    Duration                     `json:"start_deadline,omitzero"`     // skip an execution that could not start within this time after it was due; 0 is unlimited, or 24 hours with wait_for
+	Deadline         Duration                     `json:"deadline,omitzero"`           // end the execution, retries included, this long after its creation; 0 is unlimited
+	OnLost           string                       `json:"on_lost,omitzero"`            // when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it (retry, fail, wait)
+	Delivery         string                       `json:"delivery,omitzero"`           // if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive (default, exclusive, at_least_once)
+	Needs            []Need                       `json:"needs,omitzero"`              // jobs after which this one runs
+	Join             string                       `json:"join,omitzero"`               // run after all of the needed jobs or after any of them (all, any)
+	WaitFor          []Need                       `json:"wait_for,omitzero"`           // jobs that must have ended for the same date before a due run starts
+	FinishBy         string                       `json:"finish_by,omitzero"`          // time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that
+	Params           map[string]Param             `json:"params,omitzero"`             // parameters of a run, by name; forms keep their order
+	Triggers         []Trigger                    `json:"triggers,omitzero"`           // calls, files and messages that start the job
+	Uses             map[string]Amount            `json:"uses,omitzero"`               // amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'
+	ResourceQueue    int                          `json:"resource_queue,omitzero"`     // with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline
+	PauseAfter       int                          `json:"pause_after,omitzero"`        // pause the job after this many failures in a row; 0 is never
+	History          *int                         `json:"history,omitzero"`            // number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
+	Notify           *Notify                      `json:"notify,omitzero"`             // webhooks of the job, and when to send notifications
+	Compat           string                       `json:"compat,omitzero"`             // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
+	Rules            int                          `json:"rules,omitzero"`              // the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed
+	Legacy           bool                         `json:"legacy,omitzero"`             // the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference
+	Command          string                       `json:"command,omitzero"`            // shorthand for executor shell with this command
+	MemberOf         string                       `json:"member_of,omitzero"`          // a job in needs: run on the member on which that job has run
+	Approval         *ApprovalRule                `json:"approval,omitzero"`           // each run waits until a person approves it: 'true', or these settings
+	Canary           []Amount                     `json:"canary,omitzero"`             // how the API returns the steps of parallel before the last
+	StopAfterPercent int                          `json:"stop_after_percent,omitzero"` // how the API returns a percentage in stop_after
+	SkipCount        uint64                       `json:"skip_count,omitzero"`         // read-only: number of skipped due times
+	LastSkip         time.Time                    `json:"last_skip,omitzero"`          // read-only: time of the last skip
+	PausedBy         string                       `json:"paused_by,omitzero"`          // read-only: pause that holds the job now, or its next due time
+	PausedFrom       time.Time                    `json:"paused_from,omitzero"`        // read-only: when that pause begins; absent if it holds the job now
+	PausedUntil      time.Time                    `json:"paused_until,omitzero"`       // read-only: when it ends; absent if it has no end
+	PauseCause       string                       `json:"pause_cause,omitzero"`        // read-only: set if Orrery wrote that pause for this job: its pause_after, job skip, or job disable --until (failures, skip, disable)
+	ScheduleText     string                       `json:"schedule_text,omitzero"`      // read-only: human-readable description of the schedule
+	Version          uint64                       `json:"version,omitzero"`            // read-only: version of the definition, also in the ETag; use it with If-Match
+	CreatedAt        time.Time                    `json:"created_at,omitzero"`         // read-only: time of creation
+	UpdatedAt        time.Time                    `json:"updated_at,omitzero"`         // read-only: time of the last change
 
 	// Extra has the fields of newer releases, so that reading, changing and writing a job keeps them.
 	Extra map[string]json.RawMessage `json:"-"`
@@ -149,6 +153,13 @@ type Notify struct {
 	After     *Webhook `json:"after,omitzero"`      // called when an execution ends, is missed, or is slow
 }
 
+// ApprovalRule makes each run of a job wait until a person approves it. The zero value has the defaults.
+type ApprovalRule struct {
+	Role         string   `json:"role,omitzero"`          // each run waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' (run, write, admin)
+	SecondPerson bool     `json:"second_person,omitzero"` // who started the run or last edited the job cannot approve it
+	Within       Duration `json:"within,omitzero"`        // skip a run that nobody has approved or rejected in this time. Default: 24h
+}
+
 // Backoff is the delay between attempts.
 type Backoff struct {
 	Initial *Duration `json:"initial,omitzero"` // delay before the first retry; 0 disables all delays
@@ -197,7 +208,7 @@ type Execution struct {
 	Warnings        []string          `json:"warnings,omitzero"`
 	OutputHasReason bool              `json:"output_has_reason,omitzero"` // the first line of output says why it failed, and the job's own output follows
 	JobVersion      uint64            `json:"job_version,omitzero"`       // version of the job that it runs; it follows edits until it has members
-	Wait            string            `json:"wait,omitzero"`              // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn)
+	Wait            string            `json:"wait,omitzero"`              // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn, approval)
 	Awaits          []string          `json:"awaits,omitzero"`            // with the wait wait_for: the jobs that have not ended as required on its date
 	WaitsFor        string            `json:"waits_for,omitzero"`         // the wait in words
 	RetryAt         time.Time         `json:"retry_at,omitzero"`          // time of the next attempt, in state backoff
@@ -210,14 +221,21 @@ type Execution struct {
 	Caller          string            `json:"caller,omitzero"`            // who called the webhook: the name of the secret with the key, and the address
 	Repairs         string            `json:"repairs,omitzero"`           // execution that this one replaces
 	RepairedBy      string            `json:"repaired_by,omitzero"`
-	Owed            bool              `json:"owed,omitzero"`      // no run for another date, or with other values, makes up for it
-	Dismissed       bool              `json:"dismissed,omitzero"` // a person has let its work go
-	Marked          bool              `json:"marked,omitzero"`    // it was marked as done, and did not run
-	By              string            `json:"by,omitzero"`        // name of the API token that started, booked, retried or marked it
-	Pause           string            `json:"pause,omitzero"`     // pause that holds or skipped it, or that its failure began
-	Progress        *Progress         `json:"progress,omitzero"`  // set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts
-	Item            string            `json:"item,omitzero"`      // set if this element is one of those items: its text, or the name of its member
-	Problem         string            `json:"problem,omitzero"`   // what is wrong with its list or its values, if that has kept all items from starting
+	Owed            bool              `json:"owed,omitzero"`       // no run for another date, or with other values, makes up for it
+	Dismissed       bool              `json:"dismissed,omitzero"`  // a person has let its work go
+	Marked          bool              `json:"marked,omitzero"`     // it was marked as done, and did not run
+	By              string            `json:"by,omitzero"`         // name of the API token that started, booked, retried or marked it
+	Pause           string            `json:"pause,omitzero"`      // pause that holds or skipped it, or that its failure began
+	Progress        *Progress         `json:"progress,omitzero"`   // set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts
+	Item            string            `json:"item,omitzero"`       // set if this element is one of those items: its text, or the name of its member
+	Problem         string            `json:"problem,omitzero"`    // what is wrong with its list or its values, if that has kept all items from starting
+	Index           *int              `json:"index,omitzero"`      // of an item: its position in the list of the run, from 0
+	ItemState       string            `json:"item_state,omitzero"` // of an item: where it stands in the run (open, succeeded, done, skipped, failed, lost, cancelled, not_started, awaited, away)
+	Earlier         string            `json:"earlier,omitzero"`    // of an item that this execution does not run: the id under which it last ran
+	Chosen          bool              `json:"chosen,omitzero"`     // a person has chosen its items
+	FollowUp        bool              `json:"follow_up,omitzero"`  // it is for items that have succeeded late in the job that it follows
+	Completes       bool              `json:"completes,omitzero"`  // it is for members that were away from a roll that has succeeded; no job runs after it
+	Approval        *Approval         `json:"approval,omitzero"`   // absent unless it has asked for one
 }
 
 // Parent is an execution that triggered this one.
@@ -258,9 +276,9 @@ type Value struct {
 
 // Progress counts the items of an execution by their state. With Parallel or StopAfter, members count as items.
 type Progress struct {
-	Text       string    `json:"text,omitzero"` // the counts in words, such as '9 of 12 items succeeded, 3 failed'
-	Of         string    `json:"of,omitzero"`   // what is counted (item, member)
-	Total      int       `json:"total,omitzero"`
+	Text       string    `json:"text,omitzero"`  // the counts in words, such as '9 of 12 items succeeded, 3 failed'
+	Of         string    `json:"of,omitzero"`    // what is counted (item, member)
+	Total      int       `json:"total,omitzero"` // that this execution runs
 	Succeeded  int       `json:"succeeded,omitzero"`
 	Failed     int       `json:"failed,omitzero"`  // failed or were lost, with no retry left
 	Running    int       `json:"running,omitzero"` // run, or wait to retry
@@ -268,6 +286,30 @@ type Progress struct {
 	Cancelled  int       `json:"cancelled,omitzero"`
 	NotStarted int       `json:"not_started,omitzero"` // ended without an attempt, as after stop_after
 	Failures   []Failure `json:"failures,omitzero"`    // the first 10 that failed; absent in lists
+	Settled    int       `json:"settled,omitzero"`     // beyond total: have succeeded earlier, or were marked as done or skipped
+	Left       int       `json:"left,omitzero"`        // beyond total: did not succeed earlier, and need a retry
+	Awaited    int       `json:"awaited,omitzero"`     // beyond total: have not succeeded in the job whose items it follows
+	Away       int       `json:"away,omitzero"`        // beyond total: members that were absent when the roll started
+	Canary     bool      `json:"canary,omitzero"`      // it is in a step of parallel that must succeed before more start
+}
+
+// Approval is the question whether an execution may start, and its answer.
+type Approval struct {
+	State         string    `json:"state,omitzero"` // withdrawn: the execution has ended otherwise, without an answer (waiting, approved, rejected, expired, withdrawn)
+	Role          string    `json:"role,omitzero"`  // that an answer needs (run, write, admin)
+	SecondPerson  bool      `json:"second_person,omitzero"`
+	Barred        []string  `json:"barred,omitzero"` // with second_person: who cannot approve
+	AskedAt       time.Time `json:"asked_at,omitzero"`
+	Until         time.Time `json:"until,omitzero"`       // when the question expires
+	Digest        string    `json:"digest,omitzero"`      // of what is approved; send it with the answer
+	AskedAgain    int       `json:"asked_again,omitzero"` // how often a change has renewed the question
+	Items         []string  `json:"items,omitzero"`       // the first of those that it would run
+	ItemCount     int       `json:"item_count,omitzero"`
+	By            string    `json:"by,omitzero"` // who has answered
+	At            time.Time `json:"at,omitzero"` // time of the answer
+	Note          string    `json:"note,omitzero"`
+	CannotApprove string    `json:"cannot_approve,omitzero"` // why the caller may not; only for a single execution that waits
+	CannotReject  string    `json:"cannot_reject,omitzero"`  // likewise
 }
 
 // Failure is an item that has failed.

@@ -22,10 +22,11 @@ import (
 )
 
 func executionCommand() *cobra.Command {
-	return group("execution", "Inspect, cancel, release and repair executions",
+	return group("execution", "Inspect, approve, cancel, release and repair executions",
 		executionListCommand(), executionGetCommand(), executionItemsCommand(), executionWhyCommand(),
 		executionLogsCommand(), executionCancelCommand(), executionWaitCommand(),
-		executionReleaseCommand(), executionRetryCommand(), executionDoneCommand())
+		executionReleaseCommand(), executionRetryCommand(), executionDoneCommand(),
+		executionApproveCommand(), executionRejectCommand())
 }
 
 func executionListCommand() *cobra.Command {
@@ -81,7 +82,7 @@ func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 		&l.query.Search,
 		"search",
 		"",
-		"filter by text in a parameter (as name=value), the key of the booking, or who started them; ignores case",
+		"filter by text in a parameter (as name=value), an item, the key of the booking, or who started them; ignores case",
 	)
 	f.StringVar(&l.query.Date, "date", "", "filter by the date that they run for, such as 2027-01-31")
 	f.StringVar(&l.query.Key, "key", "", "filter by the key of their booking")
@@ -291,12 +292,22 @@ func executionLogsCommand() *cobra.Command {
 }
 
 func executionCancelCommand() *cobra.Command {
-	return withExecution(&cobra.Command{
+	var chosen []string
+	cmd := withExecution(&cobra.Command{
 		Use:   "cancel [JOB] ID",
-		Short: "Cancel an execution",
-	}, byID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
+		Short: "Cancel an execution, or some of its items",
+		Long: "Cancel an execution. With --item, or the ID of an item such as 17.3, the other items continue, and a retry\n" +
+			"can run the cancelled ones later. With --item, JOB alone selects its only execution in progress.",
+		Example: "  orrery execution cancel 41\n  orrery execution cancel invoice --item acme",
+	}, byOpenItem(&chosen), func(cmd *cobra.Command, c *client.Client, job, id string) error {
+		if len(chosen) > 0 {
+			return printOnSuccess(cmd, c.CancelItems(cmd.Context(), id, chosen),
+				"cancelling "+printer.Plain(api.ListNames(chosen))+" in execution "+id)
+		}
 		return printOnSuccess(cmd, c.Cancel(cmd.Context(), job, id), "execution "+id+" is being cancelled")
 	})
+	itemsFlag(cmd, &chosen, "cancel")
+	return cmd
 }
 
 func executionWaitCommand() *cobra.Command {
@@ -366,19 +377,35 @@ func findExecutions(ctx context.Context, c *client.Client, names []string) (ids 
 	return names, nil
 }
 
+// namesOnlyJob reports whether a command's arguments are a job without an ID.
+func namesOnlyJob(names []string) bool {
+	_, _, notID := api.ParseExecutionID(names[0])
+	return len(names) == 1 && notID != nil
+}
+
+func listIDs(all []api.Execution) string {
+	return api.ListNames(namesOf(all, func(x api.Execution) string { return x.ID }))
+}
+
 // byJob is like byID, but also accepts JOB alone, which means its latest execution.
 func byJob(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
-	if _, _, notID := api.ParseExecutionID(names[0]); len(names) == 2 || notID == nil {
+	if !namesOnlyJob(names) {
 		return byID(ctx, c, names)
 	}
-	latest, err := c.Executions(ctx, client.ExecutionQuery{Job: names[0], NoSkips: true, Limit: 1})
+	id, err = latestID(ctx, c, names[0])
+	return names[0], id, err
+}
+
+// latestID returns the latest execution of a job that was not skipped.
+func latestID(ctx context.Context, c *client.Client, job string) (string, error) {
+	latest, err := c.Executions(ctx, client.ExecutionQuery{Job: job, NoSkips: true, Limit: 1})
 	if err == nil && len(latest) == 0 {
-		err = orrery.Errorf(orrery.NotFound, "job %q has no executions", names[0])
+		err = orrery.Errorf(orrery.NotFound, "job %q has no executions", job)
 	}
 	if err != nil {
-		return "", "", err
+		return "", err
 	}
-	return names[0], strconv.FormatInt(latest[0].Group, 10), nil
+	return strconv.FormatInt(latest[0].Group, 10), nil
 }
 
 // explainExecution explains the execution named by ID, or by JOB and ID.

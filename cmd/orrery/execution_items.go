@@ -31,7 +31,9 @@ func executionItemsCommand() *cobra.Command {
 	}, byJob, func(cmd *cobra.Command, c *client.Client, _, id string) error {
 		fetch := func(ctx context.Context) ([]api.Execution, error) { return c.Items(ctx, id, states) }
 		if s.format != "csv" {
-			return show(cmd, s, fetch, itemTable)
+			return show(cmd, s, fetch, func(all []api.Execution) printer.Table {
+				return itemTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+			})
 		}
 		if s.watch {
 			return errWatchedCSV
@@ -44,12 +46,25 @@ func executionItemsCommand() *cobra.Command {
 	})
 	s.addFlags(cmd, true)
 	cmd.Flags().StringVar(
-		&states, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", "),
+		&states, "state", "", "filter by state, comma-separated: waiting, "+strings.Join(executionStates, ", "),
 	)
 	return cmd
 }
 
-func itemTable(all []api.Execution) printer.Table {
+// stateForPeople returns the state of an item in plain words. Pipes get the API's, as in earlier releases.
+func stateForPeople(x api.Execution) string {
+	switch {
+	case x.State == "queued":
+		return "waiting"
+	case x.Reason == api.ReasonAwaited:
+		return "awaited"
+	case x.State == "skipped" && !x.Marked:
+		return "not started"
+	}
+	return x.State
+}
+
+func itemTable(all []api.Execution, forPeople bool) printer.Table {
 	t := printer.Table{
 		Columns:  []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY"},
 		Optional: []string{"ATTEMPT", "STARTED"},
@@ -58,6 +73,14 @@ func itemTable(all []api.Execution) printer.Table {
 		why := x.WaitsFor
 		if x.Closed() && x.Reason != "" {
 			why = x.Ending()
+		} else if x.Marked {
+			why = "it was marked as done"
+		}
+		if x.Earlier != "" {
+			why += "; see " + x.Earlier
+		}
+		if forPeople {
+			x.State = stateForPeople(x)
 		}
 		t.Add(
 			x.ID, orDash(api.ShortItem(x.Item)), x.State, x.StartedAt, tookCell(x),
@@ -69,14 +92,21 @@ func itemTable(all []api.Execution) printer.Table {
 
 // itemsCell returns the progress of an execution with items for a table: "9/12, 3 failed".
 func itemsCell(x api.Execution) string {
-	switch p := x.Progress; {
-	case p == nil:
+	p := x.Progress
+	if p == nil {
 		return "-"
-	case p.Failed > 0:
-		return fmt.Sprintf("%d/%d, %d failed", p.Succeeded, p.Total, p.Failed)
-	default:
-		return fmt.Sprintf("%d/%d", p.Succeeded, p.Total)
 	}
+	cell := fmt.Sprintf("%d/%d", p.Succeeded, p.Total)
+	add := func(n int, state string) {
+		if n > 0 {
+			cell += fmt.Sprintf(", %d %s", n, state)
+		}
+	}
+	add(p.Failed, "failed")
+	add(p.Left, "left")
+	add(p.Awaited, "awaited")
+	add(p.Away, "away")
+	return cell
 }
 
 // withItem is withExecution for a command that --item can point at one item of the execution.
@@ -107,6 +137,9 @@ func findItem(ctx context.Context, c *client.Client, id, name string) (string, e
 			return x.ID, nil
 		}
 		names = append(names, x.Item)
+	}
+	if i := slices.IndexFunc(items, func(x api.Execution) bool { return hasName(x, name) }); i >= 0 {
+		return items[i].ID, nil
 	}
 	advice := "list them with orrery execution items " + id
 	if repaired := items[0].Repairs; repaired != "" {
@@ -190,6 +223,7 @@ func waitForItems(cmd *cobra.Command, c *client.Client, job, id string) error {
 		switch {
 		case x.Closed():
 			bar.Hide()
+			printOtherItems(cmd, c, x)
 			end, err := c.Wait(ctx, job, id)
 			if err != nil {
 				return explainWaitError(cmd, c, job, id, err)

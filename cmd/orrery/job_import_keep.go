@@ -78,6 +78,7 @@ func withAdditions(job, stored api.Job, says []string) (_ api.Job, notes []strin
 
 func additions(job, stored api.Job, says []string) (all []addition) {
 	given := job.Definition()
+	stored = stored.Folded()
 	for _, f := range stored.Definition() {
 		switch {
 		case f.Name == "legacy": // it describes the former options

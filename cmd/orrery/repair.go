@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -18,6 +19,7 @@ import (
 // retryFlags has the flags that job retry and execution retry share.
 type retryFlags struct {
 	values    valuesFlag
+	chosen    []string // items
 	wait, yes bool
 }
 
@@ -29,7 +31,16 @@ func (r *retryFlags) addFlags(cmd *cobra.Command) {
 		false,
 		"show the output and wait until it ends; of several jobs after a success, only the first",
 	)
+	itemsFlag(cmd, &r.chosen, "retry")
 	yesFlag(cmd, &r.yes)
+}
+
+// retry retries an execution, or its chosen items.
+func (r *retryFlags) retry(ctx context.Context, c *client.Client, id string) ([]api.Execution, error) {
+	if len(r.chosen) > 0 {
+		return c.RetryItems(ctx, id, api.ItemRepair{Items: r.chosen, Values: api.GivenValues(r.values)})
+	}
+	return c.Retry(ctx, id, r.values)
 }
 
 func jobRetryCommand() *cobra.Command {
@@ -49,13 +60,14 @@ func jobRetryCommand() *cobra.Command {
 	r.addFlags(cmd)
 	all := cmd.Flags().Bool("all", false, "retry every run that is not done, oldest first")
 	cmd.MarkFlagsMutuallyExclusive("all", "param")
+	cmd.MarkFlagsMutuallyExclusive("all", "item")
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
 		if *all {
 			jobs, err := matchJobs(cmd.Context(), c, patterns)
 			return errors.Join(err, r.retryUndone(cmd, c, jobs))
 		}
 		jobs, err := matchJobsWith(cmd.Context(), c, "failed", patterns)
-		return errors.Join(err, r.retryJobs(cmd, c, jobs))
+		return errors.Join(err, r.retryJobs(cmd, c, withoutFollowers(cmd, c, jobs)))
 	})
 }
 
@@ -67,19 +79,22 @@ func executionRetryCommand() *cobra.Command {
 		Long: "Run again what did not succeed, and print the new execution's ID. Of several items or members, only\n" +
 			"those that failed or never started run again. If ID succeeded, the jobs after it that did not are retried. The date\n" +
 			"stays the same, and so do the parameters that -p does not change. The definition is today's, and the jobs\n" +
-			"that need a success follow. JOB alone selects the job's latest failure, as in `job retry`.",
-		Example:           "  orrery execution retry 41\n  orrery execution retry 41 -p rows=12",
+			"that need a success follow. JOB alone selects the job's latest failure, as in `job retry`.\n\n" +
+			"With --item, or the ID of an item such as 41.3, only those items run, and only they decide the exit code\n" +
+			"of --wait. JOB alone then selects the execution that has left the first of them undone.",
+		Example: "  orrery execution retry 41\n  orrery execution retry 41 -p rows=12\n" +
+			"  orrery execution retry invoice --item acme --wait",
 		Args:              checkArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: completeFirst(jobNames),
 	}
 	r.addFlags(cmd)
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		if _, _, notID := api.ParseExecutionID(names[0]); len(names) == 1 && notID != nil {
+		if namesOnlyJob(names) {
 			return r.retryJobs(cmd, c, names)
 		}
 		ids, err := findExecutions(cmd.Context(), c, names)
 		return errors.Join(err, retryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
-			return c.Retry(cmd.Context(), id, r.values)
+			return r.retry(cmd.Context(), c, id)
 		}))
 	})
 }
@@ -89,6 +104,13 @@ func executionRetryCommand() *cobra.Command {
 func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []string) error {
 	return retryEach(cmd, c, jobs, r.wait, func(job string) ([]api.Execution, error) {
 		ctx := cmd.Context()
+		if len(r.chosen) > 0 {
+			id, err := findUndoneItem(ctx, c, job, r.chosen[0])
+			if err != nil {
+				return nil, err
+			}
+			return r.retry(ctx, c, id)
+		}
 		if a := retryWanted(ctx, c, job); a.Cure.Execution != "" {
 			// Also one that has stopped a chain, although the job has run alone since.
 			fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
@@ -160,7 +182,7 @@ func retryEach(
 	for _, name := range names {
 		parts, err := retry(name)
 		if err == nil {
-			err = showStarted(cmd, c, parts[0].JobName, fmt.Sprint(parts[0].Group), wait)
+			err = showRepair(cmd, c, parts[0], wait)
 		}
 		failed = append(failed, err)
 		if cmd.Context().Err() != nil {
@@ -170,21 +192,60 @@ func retryEach(
 	return errors.Join(failed...)
 }
 
+// showRepair is showStarted for a repair.
+func showRepair(cmd *cobra.Command, c *client.Client, x api.Execution, wait bool) error {
+	id := fmt.Sprint(x.Group)
+	if !wait || !x.Chosen {
+		return showStarted(cmd, c, x.JobName, id, wait)
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "execution %s of %s\n", id, x.JobName)
+	return waitForChosen(cmd, c, x.JobName, id)
+}
+
 func executionDoneCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "done [JOB] ID",
-		Short: "Mark a failed execution as done, and let the chain continue",
+		Short: "Mark a failed execution or item as done, and let the chain continue",
 		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
-			"jobs that need a success follow. A warning names each of them that the results do not fit.",
-		Example: "  orrery execution done 41 -p rows=0",
+			"jobs that need a success follow. A warning names each of them that the results do not fit, and the items\n" +
+			"that have never started. About those, a terminal asks first.\n\n" +
+			"With --item, or the ID of an item such as 41.3, only those items are marked, and `execution retry` runs\n" +
+			"the rest. JOB alone then selects the execution that has left the first of them undone.",
+		Example: "  orrery execution done 41 -p rows=0\n  orrery execution done invoice --item acme --skip",
 	}
-	results := addValuesFlag(cmd, "result for the jobs that follow")
-	force := cmd.Flags().Bool("force", false, "do not warn of results that do not fit a job that follows")
-	return withExecution(cmd, byOwnID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
-		parts, err := c.MarkDone(cmd.Context(), id, results, *force)
+	var d doneFlags
+	d.results = addValuesFlag(cmd, "result for the jobs that follow")
+	itemsFlag(cmd, &d.chosen, "mark")
+	cmd.Flags().BoolVar(&d.skip, "skip", false, "let the items go: the jobs that follow the items skip them too")
+	cmd.Flags().BoolVar(&d.force, "force", false, "do not warn of results that do not fit a job that follows")
+	yesFlag(cmd, &d.yes)
+	return withExecution(cmd, byUndoneItem(&d.chosen), func(cmd *cobra.Command, c *client.Client, _, id string) error {
+		parts, err := d.mark(cmd, c, id)
 		if err != nil {
 			return err
 		}
-		return showStarted(cmd, c, job, fmt.Sprint(parts[0].Group), false)
+		printOtherItems(cmd, c, parts[0])
+		return showRepair(cmd, c, parts[0], false)
 	})
+}
+
+// doneFlags has the flags of execution done.
+type doneFlags struct {
+	results          valuesFlag
+	chosen           []string // items
+	skip, force, yes bool
+}
+
+func (d *doneFlags) mark(cmd *cobra.Command, c *client.Client, id string) ([]api.Execution, error) {
+	if len(d.chosen) > 0 || strings.Contains(id, ".") {
+		request := api.ItemRepair{Items: d.chosen, Values: api.GivenValues(d.results), Skip: d.skip}
+		return c.MarkItemsDone(cmd.Context(), id, request, d.force)
+	}
+	if d.skip {
+		return nil, usagef("--skip needs --item; to let a whole run go, use orrery job dismiss")
+	}
+	if err := confirmUnstarted(cmd, c, id, d.yes); err != nil {
+		return nil, err
+	}
+	return c.MarkDone(cmd.Context(), id, d.results, d.force)
 }

@@ -48,13 +48,16 @@ func (v valuesFlag) Set(text string) error {
 func jobRunCommand() *cobra.Command {
 	var wait bool
 	var date, at, key string
+	var chosen []string
 	cmd := &cobra.Command{
 		Use:   "run NAME",
 		Short: "Run a job now, or book a run",
 		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1\n" +
 			"if it fails.\n\n" +
 			"With --at or --key, book the run instead, and print the booking's key. Each key runs only once, so the\n" +
-			"command is safe to repeat. Before its time, the same key replaces the booking.",
+			"command is safe to repeat. Before its time, the same key replaces the booking.\n\n" +
+			"With --item, the run has only those items or members, and so have the jobs after it. If the job's list\n" +
+			"comes from a result or a parameter, they are the list. To repair an earlier run, use `execution retry`.",
 		Example: "  orrery job run report -p customer=42 --wait\n" +
 			"  orrery job run remind -p customer=42 --at 2027-03-03T09:00 --key customer-42",
 		Args:              checkArgs(cobra.ExactArgs(1)),
@@ -68,6 +71,7 @@ func jobRunCommand() *cobra.Command {
 		"",
 		"the date that the run is for, such as 2027-01-31 (default: today, moved by the job's for_date)",
 	)
+	itemsFlag(cmd, &chosen, "run")
 	f.StringVar(&at, "at", "", "book the run for this time in the job's time zone, or after this duration")
 	f.StringVar(&key, "key", "", "book the run under this key (default: with --at, a new one)")
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
@@ -77,6 +81,15 @@ func jobRunCommand() *cobra.Command {
 			return usagef("--at and --key cannot be empty")
 		case at+key != "" && date != "":
 			return usagef("--date cannot be combined with --at or --key: a booking has the date of its time")
+		case at+key != "" && len(chosen) > 0:
+			return usagef("--item cannot be combined with --at or --key: a booking runs all items")
+		case len(chosen) > 0:
+			request := api.ItemRun{Items: chosen, Values: api.GivenValues(values), Date: date}
+			id, err := c.RunItems(cmd.Context(), names[0], request)
+			if err != nil {
+				return err
+			}
+			return showStarted(cmd, c, names[0], id, wait)
 		case at+key != "":
 			b, err := c.Book(cmd.Context(), names[0], at, key, values)
 			if err != nil {

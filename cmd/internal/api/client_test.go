@@ -61,6 +61,9 @@ var clientDocs = map[string]string{
 	"Value":    "is the value of a parameter in a run.",
 	"Mistake":  "is an error in a job's definition.",
 
+	"ApprovalRule": "makes each run of a job wait until a person approves it. The zero value has the defaults.",
+	"Approval":     "is the question whether an execution may start, and its answer.",
+
 	"ArchiveLocation": "says where an archive is. Credentials are in the servers' environment.",
 	"Archive":         "is the archive's setting, and how far it is written.",
 	"ArchiveLoss":     "counts what is missing in an archive.",
@@ -74,6 +77,8 @@ var clientNames = map[reflect.Type]string{
 	reflect.TypeFor[api.DurationOrDefault](): "*Duration",
 	reflect.TypeFor[api.CountOrDefault]():    "*int",
 	reflect.TypeFor[api.Amount]():            "Amount",
+	reflect.TypeFor[api.Steps]():             "Amount",
+	reflect.TypeFor[api.Threshold]():         "int",
 	reflect.TypeFor[api.Each]():              "Each",
 }
 

@@ -116,6 +116,8 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		Notify:         c.notify(j.Notify),
 		Legacy:         j.Legacy,
 		ResourceQueue:  j.ResourceQueue,
+		MemberOf:       j.MemberOf,
+		Approval:       c.approval(j.Approval),
 	}
 	c.rules(&w, j.Rules)
 	c.scope(&w, j.Scope)
@@ -434,6 +436,8 @@ func FromDomain(w orrery.Job) Job {
 		Compat:         enumName(w.Compat),
 		Legacy:         w.Legacy && w.LegacyChanges() != nil,
 		ResourceQueue:  w.ResourceQueue,
+		MemberOf:       w.MemberOf,
+		Approval:       fromApproval(w.Approval),
 	}
 	if jobs.KeepsRules(w) {
 		j.Rules = int(w.Rules)
@@ -552,7 +556,7 @@ func (j *Job) Warnings(w orrery.Job, cfg orrery.ClusterConfig, now time.Time) (a
 	if j.Command != "" && w.ExecutorConfig["command"] != j.Command {
 		all = append(all, "command: ignored because the executor is "+w.Executor)
 	}
-	return append(all, w.Warnings(cfg, now)...)
+	return slices.Concat(all, j.Each.warnOfRange(), w.Warnings(cfg, now))
 }
 
 // convertMap converts the values of a map, in the order of the keys. An empty map becomes nil.

@@ -34,7 +34,9 @@ func (e *Each) UnmarshalJSON(data []byte) error {
 	case map[string]any:
 		maps.DeleteFunc(value, isAnchor)
 		names := slices.Sorted(maps.Keys(value))
-		if len(names) > 1 {
+		if i := slices.IndexFunc(names, isKeyOfJob); i >= 0 && len(names) > 1 {
+			return orrery.Invalidf("%s does not belong into each: write %s beside it", names[i], keysOfJob[names[i]])
+		} else if len(names) > 1 {
 			return orrery.Invalidf(
 				"%d names, such as %s and %s: expected one; for several values an item, list objects",
 				len(names), names[0], names[1],
@@ -45,6 +47,9 @@ func (e *Each) UnmarshalJSON(data []byte) error {
 		e.Name = names[0]
 		return e.setItems(value[e.Name])
 	default:
+		if advice := adviseOnRange("NAME", itemText(value)); advice != nil {
+			return advice
+		}
 		return e.setShards(value)
 	}
 }
@@ -69,22 +74,17 @@ func (e *Each) setItems(value any) error {
 				e.From, _ = path.(string)
 			}
 		}
+		if value["to"] != nil && value["from"] != nil {
+			return notAList(e.Name, itemText(value["from"])+".."+itemText(value["to"]))
+		}
 		if e.From == "" {
 			return orrery.Invalidf("%s: expected {from: PATH} with a parameter, or a result such as customers.ids",
 				excerpt([]byte(itemText(value))))
 		}
 		return nil
 	case string:
-		if _, isNumber := yaml.Int(value); !isNumber && e.Name == "from" {
-			return orrery.Invalidf(
-				"the list needs the name of the parameter that gets each item: write {NAME: {from: %s}}",
-				excerpt([]byte(value)),
-			)
-		} else if !isNumber {
-			return orrery.Invalidf(
-				"%q is not a list: write [%[1]s] for these items, or {from: %[1]s} for a parameter or a result",
-				excerpt([]byte(value)),
-			)
+		if _, isNumber := yaml.Int(value); !isNumber {
+			return notAList(e.Name, value)
 		}
 	}
 	return e.setShards(value)
@@ -152,20 +152,14 @@ func (Each) Schema(huma.Registry) *huma.Schema {
 	}
 }
 
-// fanOut converts each and parallel, and gives the items their parameters.
+// fanOut converts each, parallel and stop_after, and gives the items their parameters.
 func (c *conversion) fanOut(w *orrery.Job, j *Job) {
 	if e := j.Each; e != nil {
 		w.Each = orrery.Each{Name: e.Name, List: e.List, From: e.From, Shards: e.Shards}
 		*w = w.WithParams(w.Params)
 	}
-	if j.Parallel != "" {
-		var err error
-		w.Parallel, err = orrery.ParseParallel(strings.ReplaceAll(string(j.Parallel), " ", ""))
-		if err != nil {
-			c.fail(err)
-		}
-	}
-	w.StopAfter = j.StopAfter
+	c.parallel(w, j)
+	c.stopAfter(w, j)
 }
 
 func (j *Job) setFanOut(w orrery.Job) {
@@ -173,9 +167,13 @@ func (j *Job) setFanOut(w orrery.Job) {
 		j.Each = &Each{Name: e.Name, List: e.List, From: e.From, Shards: e.Shards}
 	}
 	if w.Parallel != (orrery.Parallel{}) {
-		j.Parallel = Amount(w.Parallel.String())
+		j.Parallel = Steps{Amount(w.Parallel.String())}
 	}
-	j.StopAfter = w.StopAfter
+	for _, step := range w.Canary {
+		j.Canary = append(j.Canary, Amount(step.String()))
+	}
+	j.StopAfter = thresholdOf(int64(w.StopAfter))
+	j.StopAfterPercent = w.StopAfterPercent
 }
 
 // RunParams returns the parameters that a caller can give: those that do not take their value from an item.

@@ -137,7 +137,7 @@ func (j Job) Definition() Fields {
 		j.Concurrency = ""
 	}
 	var fields Fields
-	v := reflect.ValueOf(j)
+	v := reflect.ValueOf(j.Folded())
 	for _, c := range jobColumns {
 		if value := v.Field(c.index); !isEmpty(value) && v.Type().Field(c.index).Tag.Get("readOnly") == "" {
 			fields = append(fields, Field{c.name, asWritten(value.Interface(), j.Executor)})
@@ -175,6 +175,10 @@ func (j Job) AsWritten() Fields {
 // to maps. An option that would not survive the round trip stays a string.
 func asWritten(value any, executor string) any {
 	switch value := value.(type) {
+	case *ApprovalRule:
+		if *value == (ApprovalRule{}) {
+			return true
+		}
 	case Options:
 		set, _ := orrery.ExecutorOptions(executor)
 		return optionsAsWritten(set, value)

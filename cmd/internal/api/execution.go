@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -51,7 +52,7 @@ type Execution struct {
 	OutputHasReason bool `json:"output_has_reason,omitempty" doc:"the first line of output says why it failed, and the job's own output follows"`
 
 	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job that it runs; it follows edits until it has members"`
-	Wait       string    `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping,turn" doc:"the condition that it waits for"`
+	Wait       string    `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping,turn,approval" doc:"the condition that it waits for"`
 	Awaits     []string  `json:"awaits,omitempty" doc:"with the wait wait_for: the jobs that have not ended as required on its date"`
 	WaitsFor   string    `json:"waits_for,omitempty" doc:"the wait in words"`
 	RetryAt    time.Time `json:"retry_at,omitzero" doc:"time of the next attempt, in state backoff"`
@@ -74,6 +75,14 @@ type Execution struct {
 	Progress *Progress `json:"progress,omitempty" doc:"set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts"`
 	Item     string    `json:"item,omitempty" doc:"set if this element is one of those items: its text, or the name of its member"`
 	Problem  string    `json:"problem,omitempty" doc:"what is wrong with its list or its values, if that has kept all items from starting"`
+
+	Index     *int      `json:"index,omitempty" doc:"of an item: its position in the list of the run, from 0"`
+	ItemState string    `json:"item_state,omitempty" enum:"open,succeeded,done,skipped,failed,lost,cancelled,not_started,awaited,away" doc:"of an item: where it stands in the run"`
+	Earlier   string    `json:"earlier,omitempty" doc:"of an item that this execution does not run: the id under which it last ran"`
+	Chosen    bool      `json:"chosen,omitempty" doc:"a person has chosen its items"`
+	FollowUp  bool      `json:"follow_up,omitempty" doc:"it is for items that have succeeded late in the job that it follows"`
+	Completes bool      `json:"completes,omitempty" doc:"it is for members that were away from a roll that has succeeded; no job runs after it"`
+	Approval  *Approval `json:"approval,omitempty" doc:"absent unless it has asked for one"`
 }
 
 // Child is an execution that this one triggered.
@@ -136,6 +145,8 @@ func (x *Execution) Ending() string {
 		)
 	} else if x.Problem != "" {
 		return x.Problem
+	} else if p != nil && orrery.Reason(x.Reason) == orrery.ReasonIncomplete {
+		return p.Text
 	}
 	switch reason := orrery.Reason(x.Reason); reason {
 	case "":
@@ -160,9 +171,7 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 func Slots(r *orrerypb.ExecutionRecord) []Execution {
 	base := common(r)
 	if HasItems(r) {
-		base.Values = nil
-		base.Results = nil
-		base.Reason = ""
+		base = commonToItems(r)
 	} else {
 		for _, s := range r.GetSlots() {
 			base.Members = append(base.Members, s.GetMember())
@@ -202,6 +211,10 @@ func common(r *orrerypb.ExecutionRecord) Execution {
 		Results:    r.GetResults(),
 		Booking:    cmp.Or(r.GetBooking(), r.GetRepairsBooking()),
 		Source:     r.GetSource(),
+		Chosen:     r.GetChosen(),
+		FollowUp:   r.GetFollowUp(),
+		Completes:  r.GetCompletes(),
+		Approval:   ApprovalOf(r),
 	}
 	base.Trigger, base.Caller = TriggerOf(r.GetBooking(), r.GetSource(), r.GetAuthor())
 	base.Values = FromValues(r.GetValues())
@@ -262,6 +275,7 @@ var waits = map[gate.Wait]string{
 	gate.ForScope:     "its scope allows none of the members",
 	gate.ForMember:    "no suitable member is free",
 	gate.ForRetry:     "its next attempt is scheduled",
+	gate.ForApproval:  "it waits for an approval",
 	gate.ForPing:      "no ping has arrived yet",
 }
 
@@ -272,6 +286,9 @@ func DescribeWait(w gate.Wait) string { return cmp.Or(waits[w], string(w)) }
 func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	s := r.GetSlots()[slot]
 	x.ID, x.Item = ExecutionID(r, slot), ItemName(r, slot)
+	if HasItems(r) {
+		x.setStanding(items.RowOf(r, slot, s))
+	}
 	x.NodeName = s.GetMember()
 	x.Fence = s.GetFence()
 	x.Attempt = int(s.GetN())
@@ -310,7 +327,10 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	x.ExitCode = int(result.GetExitCode())
 	x.Results = result.GetResults()
 	x.Reason = cmp.Or(last.GetReason(), x.Reason)
-	if x.Closed() && len(r.GetSlots()) == 1 { // a deadline or a user may have ended it after that attempt
+	switch { // a deadline or a user may have ended it after that attempt
+	case s.GetCancelling() && x.State == "cancelled":
+		x.Reason = string(orrery.ReasonUser)
+	case x.Closed() && len(r.GetSlots()) == 1 && orrery.Reason(r.GetReason()) != orrery.ReasonIncomplete:
 		x.Reason = cmp.Or(r.GetReason(), x.Reason)
 	}
 	if x.Output == "" && orrery.Outcome(last.GetOutcome()) == orrery.OutcomeLost {
@@ -354,6 +374,14 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonNoPing:        "no ping arrived in time",
 	reasonStopAfter:            "too many others had failed",
 	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",
+	orrery.ReasonIncomplete:    "some items of its run are not done",
+	orrery.ReasonRejected:      "a person rejected it",
+	orrery.ReasonUnapproved:    "nobody approved it in time",
+
+	orrery.Reason(ReasonAwaited): "it has not succeeded in the job before",
+	orrery.Reason(ReasonAway):    "the member was away when the roll started",
+	ReasonLeft:                   "it is left from an earlier execution",
+	ReasonLetGo:                  "a person has let it go",
 }
 
 // DescribeReason returns a reason as a clause about an execution, such as "a user cancelled it". member is ""
@@ -402,7 +430,7 @@ func slotState(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) string {
 	switch state := orrery.State(s.GetState()); {
 	case state == orrery.StateClosed:
 		return orrery.Outcome(s.GetOutcome()).String()
-	case orrery.State(r.GetState()) == orrery.StateCancelling:
+	case orrery.State(r.GetState()) == orrery.StateCancelling, s.GetCancelling():
 		return orrery.StateCancelling.String()
 	default:
 		return state.String()
@@ -444,7 +472,7 @@ type Why struct {
 	JobName       string      `json:"job_name"`
 	Due           time.Time   `json:"due,omitzero" doc:"requested due time"`
 	State         string      `json:"state" doc:"state of the execution"`
-	Wait          string      `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping,turn" doc:"the condition that it waits for"`
+	Wait          string      `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping,turn,approval" doc:"the condition that it waits for"`
 	Text          string      `json:"text" doc:"explanation in one or more sentences"`
 	Rule          string      `json:"rule,omitempty" doc:"field of the job that decided this, with its value"`
 	RuleIsDefault bool        `json:"unsaid,omitempty" doc:"the rule is the default, not set in the job"`

@@ -56,9 +56,9 @@ type Job struct {
 	Days          *Days             `json:"days,omitempty" doc:"days on which the schedule applies"`
 	ForDate       string            `json:"for_date,omitempty" enum:"same,previous,next" doc:"the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it"`
 	Targets       string            `json:"targets,omitempty" enum:"one,all" doc:"run on one matching member or on all of them"`
-	Each          *Each             `json:"each,omitempty" doc:"do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter"`
-	Parallel      Amount            `json:"parallel,omitempty" doc:"how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. Default: all"`
-	StopAfter     int               `json:"stop_after,omitempty" minimum:"0" doc:"start no more items or members of a run once this many have failed; 0 is never"`
+	Each          *Each             `json:"each,omitempty" doc:"do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter, or a job in needs whose items it follows"`
+	Parallel      Steps             `json:"parallel,omitempty" doc:"how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all"`
+	StopAfter     Threshold         `json:"stop_after,omitempty" minimum:"0" doc:"start no more items or members of a run once this many have failed, or a percentage such as '10%'; 0 is never"`
 	Overlap       string            `json:"overlap,omitempty" enum:"allow,skip,queue,replace" doc:"if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it"`
 	QueueLimit    CountOrDefault    `json:"queue_limit,omitempty" doc:"maximum number of waiting executions with overlap queue; 0 means overlap skip"`
 	Priority      int               `json:"priority,omitempty" doc:"when members are full, executions with a higher priority are placed first; -100 to 100"`
@@ -89,6 +89,11 @@ type Job struct {
 	Rules         int               `json:"rules,omitempty" minimum:"0" maximum:"8" doc:"the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed"`
 	Legacy        bool              `json:"legacy,omitempty" doc:"the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference"`
 	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"shorthand for executor shell with this command"`
+
+	MemberOf         string        `json:"member_of,omitempty" doc:"a job in needs: run on the member on which that job has run"`
+	Approval         *ApprovalRule `json:"approval,omitempty" doc:"each run waits until a person approves it: 'true', or these settings"`
+	Canary           []Amount      `json:"canary,omitempty" doc:"how the API returns the steps of parallel before the last"`
+	StopAfterPercent int           `json:"stop_after_percent,omitempty" minimum:"0" doc:"how the API returns a percentage in stop_after"`
 
 	SkipCount    uint64 `json:"skip_count,omitempty" readOnly:"true" doc:"number of skipped due times"`
 	LastSkip     Time   `json:"last_skip,omitzero" readOnly:"true" doc:"time of the last skip"`

@@ -18,7 +18,7 @@ import (
 type Progress struct {
 	Text       string    `json:"text" doc:"the counts in words, such as '9 of 12 items succeeded, 3 failed'"`
 	Of         string    `json:"of" enum:"item,member" doc:"what is counted"`
-	Total      int       `json:"total"`
+	Total      int       `json:"total" doc:"that this execution runs"`
 	Succeeded  int       `json:"succeeded"`
 	Failed     int       `json:"failed" doc:"failed or were lost, with no retry left"`
 	Running    int       `json:"running" doc:"run, or wait to retry"`
@@ -26,6 +26,12 @@ type Progress struct {
 	Cancelled  int       `json:"cancelled"`
 	NotStarted int       `json:"not_started" doc:"ended without an attempt, as after stop_after"`
 	Failures   []Failure `json:"failures,omitempty" doc:"the first 10 that failed; absent in lists"`
+
+	Settled int  `json:"settled,omitempty" doc:"beyond total: have succeeded earlier, or were marked as done or skipped"`
+	Left    int  `json:"left,omitempty" doc:"beyond total: did not succeed earlier, and need a retry"`
+	Awaited int  `json:"awaited,omitempty" doc:"beyond total: have not succeeded in the job whose items it follows"`
+	Away    int  `json:"away,omitempty" doc:"beyond total: members that were absent when the roll started"`
+	Canary  bool `json:"canary,omitempty" doc:"it is in a step of parallel that must succeed before more start"`
 }
 
 // Failure is an item that has failed.
@@ -50,6 +56,8 @@ func ProgressOf(r *orrerypb.ExecutionRecord) *Progress {
 		Of: "member", Total: int(n.GetSlots()), Succeeded: int(n.GetSucceeded()), Failed: int(n.GetFailed()),
 		Running: int(n.GetRunning() + n.GetBackoff()), Waiting: int(n.GetWaiting() + n.GetDue()),
 		Cancelled: int(n.GetCancelled()), NotStarted: int(n.GetUnstarted()),
+		Settled: int(n.GetSettled()), Left: int(n.GetLeft()), Awaited: int(n.GetAwaited()), Away: int(n.GetAway()),
+		Canary: n.GetCanary(),
 	}
 	if n.GetItems() {
 		p.Of = "item"
@@ -73,13 +81,16 @@ func hasFailed(s *orrerypb.SlotRecord) bool {
 }
 
 func (p *Progress) describe() string {
+	total := p.Total + p.Left + p.Awaited + p.Away
+	counts := fmt.Sprintf("%d of %s succeeded", p.Succeeded, check.Plural(total, p.Of))
 	switch {
-	case p.Total == 0:
+	case total+p.Settled == 0:
 		return "the list is empty"
-	case p.Total > 1 && p.Succeeded == p.Total:
+	case p.Total == 0:
+		counts = fmt.Sprintf("%d of %s done or skipped", p.Settled, check.Plural(total+p.Settled, p.Of))
+	case total > 1 && p.Succeeded == total:
 		return fmt.Sprintf("all %d %ss succeeded", p.Total, p.Of)
 	}
-	counts := fmt.Sprintf("%d of %s succeeded", p.Succeeded, check.Plural(p.Total, p.Of))
 	for _, count := range []struct {
 		n     int
 		state string
@@ -89,6 +100,9 @@ func (p *Progress) describe() string {
 		{p.NotStarted, "not started"},
 		{p.Running, "running"},
 		{p.Waiting, "waiting"},
+		{p.Left, "left for a retry"},
+		{p.Awaited, "awaited from the job before"},
+		{p.Away, "away and not started"},
 	} {
 		if count.n > 0 {
 			counts += fmt.Sprintf(", %d %s", count.n, count.state)
@@ -99,6 +113,11 @@ func (p *Progress) describe() string {
 
 // Ended returns how many items have ended, or will not start.
 func (p *Progress) Ended() int { return p.Total - p.Running - p.Waiting }
+
+// OnlyAwaits reports whether all that is not done waits for the job whose items it follows. p may be nil.
+func (p *Progress) OnlyAwaits() bool {
+	return p != nil && p.Awaited > 0 && p.Left == 0 && p.Succeeded == p.Total
+}
 
 // NameFailures names up to n failures, such as "acme (exit code 3), zenith (it exceeded its timeout) and 4 more".
 func (p *Progress) NameFailures(n int) string {
@@ -133,6 +152,8 @@ func (x *Execution) summarizeItems(r *orrerypb.ExecutionRecord) {
 func (x *Execution) setUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) {
 	p := r.GetProgress()
 	switch outcome := orrery.Outcome(s.GetOutcome()); {
+	case s.GetCancelling():
+		x.Reason = string(orrery.ReasonUser)
 	case outcome == orrery.OutcomeSkipped:
 		x.Reason = reasonStopAfter
 	case outcome == orrery.OutcomeLost:

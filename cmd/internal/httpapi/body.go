@@ -37,21 +37,38 @@ func (c *call) rawBody() ([]byte, error) {
 
 // decodeBody decodes the body and warns about unknown fields.
 func (c *call) decodeBody(into any) error {
-	body, err := c.body()
-	if err != nil {
-		return err
-	}
-	if err := definition.CheckValues(body); err != nil {
-		return orrery.Invalidf("Unable to parse payload: %v", err)
-	}
-	unknown, err := definition.Decode(body, into)
-	if err != nil {
-		return orrery.Invalidf("Unable to parse payload: %v", err)
-	}
+	unknown, err := c.decodeKnown(into)
 	if len(unknown) > 0 {
 		c.warn("ignored unknown fields: " + strings.Join(unknown, ", "))
 	}
-	return nil
+	return err
+}
+
+// decodeExactBody decodes the body, if there is one. It refuses unknown fields, for writes that cannot be undone.
+func (c *call) decodeExactBody(into any) error {
+	if c.r.ContentLength == 0 {
+		return nil
+	}
+	unknown, err := c.decodeKnown(into)
+	if len(unknown) > 0 {
+		return orrery.Invalidf("unknown fields: %s", strings.Join(unknown, ", "))
+	}
+	return err
+}
+
+func (c *call) decodeKnown(into any) (unknown []string, err error) {
+	body, err := c.body()
+	if err != nil {
+		return nil, err
+	}
+	if err := definition.CheckValues(body); err != nil {
+		return nil, orrery.Invalidf("Unable to parse payload: %v", err)
+	}
+	unknown, err = definition.Decode(body, into)
+	if err != nil {
+		return nil, orrery.Invalidf("Unable to parse payload: %v", err)
+	}
+	return unknown, nil
 }
 
 // definitions reads a body with definitions, in JSON or YAML.

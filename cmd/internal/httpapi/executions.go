@@ -98,7 +98,7 @@ type executionListParams struct {
 	Member      string            `query:"member" doc:"only executions with an attempt on this member"`
 	Reasons     commaList         `query:"reason" doc:"only executions that ended for one of these comma-separated reasons"`
 	Causes      commaList         `query:"cause" doc:"only executions with one of these comma-separated causes: $causes"`
-	Search      string            `query:"search" doc:"only executions with this text in a parameter (as name=value), the key of their booking, or who started them; ignores case"`
+	Search      string            `query:"search" doc:"only executions with this text in a parameter (as name=value), the name of an item, the key of their booking, or who started them; ignores case"`
 	Date        string            `query:"date" doc:"only executions that run for this date, such as 2027-05-06"`
 	Key         string            `query:"key" doc:"only the execution of the booking with this key, and its repairs"`
 	By          string            `query:"by" doc:"only executions that this person or token started, booked, retried or marked; ignores case"`
@@ -244,14 +244,16 @@ func getParts(c *call, q executionParams) error {
 }
 
 type itemListParams struct {
-	States      commaList `query:"state" doc:"only those in one of these comma-separated states"`
+	States      commaList `query:"state" doc:"only those in one of these comma-separated states; waiting means queued"`
+	All         bool      `query:"all" doc:"also the items that earlier executions of the run have settled"`
 	Search      string    `query:"search" doc:"only those with this text in their name; ignores case"`
 	Limit       int       `query:"limit" default:"10000" max:"10000" doc:"return only the first; the header X-Total-Count has the number of all that match"`
 	OutputLimit int       `query:"output_size_limit" default:"1024" max:"256000" doc:"maximum bytes of each output; default 1024"`
 }
 
 func listItems(c *call, q itemListParams) error {
-	all, err := runs.Items(c.client(), c.r.PathValue("id"), runs.ItemQuery{States: q.States, Text: q.Search})
+	query := runs.ItemQuery{States: q.States, Text: q.Search, All: q.All}
+	all, err := runs.Items(c.client(), c.r.PathValue("id"), query)
 	page := all[:min(len(all), q.Limit)]
 	c.api.outputs.FillList(page, q.OutputLimit)
 	return c.replyList(page, len(all), err)

@@ -248,7 +248,27 @@ func awaiting(w *teams, r room) string {
 	return started[0].ID
 }
 
+// starting returns an execution of a new job with some keys, once that shows a text. The job's earlier runs end.
+func starting(name, keys, shows string) func(*teams, room) string {
+	return func(w *teams, r room) string {
+		sending("DELETE", "/v1/jobs/"+name, "")(w, r)
+		w.apply(r.fill(`{name: "` + name + `", scope: "$scope", schedule: "@manually", ` + keys + `}`))
+		id := sending("POST", "/v1/jobs/"+name, "")(w, r)
+		eventually(w.t, "the run shows "+shows, func() bool {
+			return strings.Contains(w.try(w.a, secret+"admin", "GET", "/v1/executions/"+id, "").Body.String(), shows)
+		})
+		return id
+	}
+}
+
+var (
+	itemsFail = starting("%-items", `each: {x: ["%"]}, command: "fail %"`, `"state":"failed"`)
+	itemsHang = starting("%-items", `each: {x: ["%"]}, command: "hang %"`, `"progress"`)
+	asking    = starting("%-asks", `approval: true, command: "say %"`, `"wait":"approval"`)
+)
+
 const (
+	anItem      = `{"items":["#0"]}`
 	spareJob    = `{"name":"%-spare","scope":"$scope","schedule":"0 3 * * *","command":"say %"}`
 	changedJob  = `{"name":"%-spare","scope":"$scope","schedule":"0 3 * * *","command":"say changed"}`
 	aBackfill   = `{"jobs":["%-waits"],"from":"2020-01-01","to":"2020-01-01"}`
@@ -429,6 +449,13 @@ var cells = map[string]cell{
 	"releaseExecution": {path: "/v1/executions/$id/release", prepare: awaiting},
 	"retryExecution":   {path: "/v1/executions/$id/retry", prepare: justFails},
 	"markDone":         {path: "/v1/executions/$id/done", prepare: justFails},
+
+	"runItems":         {path: "/v1/jobs/%-items/items:run", body: anItem, prepare: itemsFail},
+	"retryItems":       {path: "/v1/executions/$id/items:retry", body: anItem, prepare: itemsFail},
+	"markItemsDone":    {path: "/v1/executions/$id.0/items:done", prepare: itemsFail},
+	"cancelItems":      {path: "/v1/executions/$id/items:cancel", body: anItem, prepare: itemsHang},
+	"approveExecution": {path: "/v1/executions/$id/approve", prepare: asking},
+	"rejectExecution":  {path: "/v1/executions/$id/reject", body: `{"note":"%"}`, prepare: asking},
 
 	"startBackfill":  {body: aBackfill},
 	"backfillOfJob":  {path: "/v1/jobs/%-waits/backfill"},

@@ -244,16 +244,20 @@ var bodyTypes = map[bodyKind]reflect.Type{
 	bodyExchange:     typeOf[api.Exchange](),
 	bodyDismiss:      typeOf[api.Dismiss](),
 	bodyAcknowledge:  typeOf[api.Acknowledge](),
+	bodyItemChoice:   typeOf[api.ItemChoice](),
+	bodyItemRepair:   typeOf[api.ItemRepair](),
+	bodyItemRun:      typeOf[api.ItemRun](),
+	bodyDecision:     typeOf[api.Decision](),
 	bodyJob:          typeOf[api.Job](),
 	bodyJobs:         typeOf[api.Declaration](),
 	bodyOptionalJobs: typeOf[api.Declaration](),
 }
 
+var optionalBodies = []bodyKind{bodyOptionalJobs, bodyValues, bodyAcknowledge, bodyOutput, bodyDecision}
+
 // bodyOf describes one form of each body. For alternatives, generators make a class for each and a union of them.
 func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
-	body := &huma.RequestBody{
-		Required: kind != bodyOptionalJobs && kind != bodyValues && kind != bodyAcknowledge && kind != bodyOutput,
-	}
+	body := &huma.RequestBody{Required: !slices.Contains(optionalBodies, kind)}
 	media, schema := "application/json", binarySchema()
 	switch kind {
 	case bodyNone:

@@ -33,7 +33,7 @@ func TestThePublishedSchemasAreOpenAndPlain(t *testing.T) {
 		`"additionalProperties":false`: 0,
 		`"enum":`:                      0,
 		`"oneOf":`:                     0,
-		`"anyOf":`:                     5, // a number or something else: capacity, uses, quotas, parallel and each
+		`"anyOf":`:                     6, // a number or something else: capacity, uses, quotas, parallel, canary and each
 		`known values: [\"failure\",\"recovery\",\"missed\",\"slow\",\"late\"]`: 2,
 		`known values: [\"one\",\"all\"]`:                                       1,
 	} {
@@ -205,6 +205,10 @@ func (w *typeWriter) name(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[api.Time]():
 		return "string | null"
+	case t == reflect.TypeFor[api.Steps]():
+		return "number | string"
+	case t == reflect.TypeFor[api.Threshold]():
+		return "number"
 	case t == reflect.TypeFor[api.Each]():
 		return "number | Record<string, unknown>"
 	case t == reflect.TypeFor[time.Time](), t.Implements(reflect.TypeFor[encoding.TextMarshaler]()):

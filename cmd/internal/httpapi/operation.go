@@ -39,6 +39,8 @@ var operations = slices.Concat(
 	pauseRoutes,
 	rehearsalRoutes,
 	runRoutes,
+	itemRoutes,
+	approvalRoutes,
 	testRunRoutes,
 	executionRoutes,
 	outputRoutes,
@@ -117,6 +119,10 @@ const (
 	bodyExchange              // the ID token of a CI system
 	bodyToken                 // what a new token may do
 	bodyHolidays              // a file in iCalendar, JSON or CSV
+	bodyItemChoice            // names of items
+	bodyItemRepair            // those, and values
+	bodyItemRun               // those, values and a date
+	bodyDecision              // a note and a digest; optional
 )
 
 // Combinations of common parameters.

@@ -47,7 +47,7 @@ var runRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/jobs/{job}/executions/{id}/cancel",
 	id:       "cancelExecution",
-	summary:  "cancel an execution on all its members",
+	summary:  "cancel an execution on all its members, or one item",
 	needs:    runScope,
 	common:   prettyWrite,
 	response: typeOf[api.Execution](),
@@ -86,7 +86,7 @@ var runRoutes = []operation{{
 type runParams struct {
 	Wait   time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
 	Date   string        `query:"date" doc:"the date that the run is for, such as 2027-05-06; default today, moved by for_date"`
-	Strict bool          `query:"strict" doc:"refuse values for a job without params, instead of ignoring the body"`
+	Strict bool          `query:"strict" doc:"refuse values for a job without params, instead of ignoring the body; and a run whose list only a parent has, instead of letting it fail"`
 	At     string        `query:"at" doc:"-"`
 	Key    string        `query:"key" doc:"-"`
 }
@@ -147,7 +147,7 @@ func retryExecution(c *call) error {
 	} else if err != nil {
 		c.warn("the body is ignored: " + err.Error())
 	}
-	return c.replyRepair(runs.Retry(c.client(), c.r.PathValue("id"), values))
+	return c.replyRepair(runs.Retry(c.client(), runs.Target{ID: c.r.PathValue("id")}, values))
 }
 
 type markDoneParams struct {
@@ -159,10 +159,11 @@ func markDone(c *call, q markDoneParams) error {
 	if err != nil {
 		return err
 	}
-	return c.replyRepair(runs.MarkDone(c.client(), c.r.PathValue("id"), results, q.Force))
+	target := runs.Target{ID: c.r.PathValue("id")}
+	return c.replyRepair(runs.MarkDone(c.client(), target, runs.Mark{Results: results, Force: q.Force}))
 }
 
-// replyRepair responds with the new execution of a repair.
+// replyRepair responds with the new execution of a repair, or of a run of items.
 func (c *call) replyRepair(parts []api.Execution, done gateway.Written, err error) error {
 	c.setResultHeaders(done)
 	return c.reply(parts, err)

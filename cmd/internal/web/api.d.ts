@@ -17,6 +17,44 @@ export interface Agent {
   tags: Record<string, string>;
 }
 
+export interface Approval {
+  /** withdrawn: the execution has ended otherwise, without an answer */
+  state: "waiting" | "approved" | "rejected" | "expired" | "withdrawn";
+  /** that an answer needs */
+  role: "run" | "write" | "admin";
+  second_person?: boolean;
+  /** with second_person: who cannot approve */
+  barred?: Array<string>;
+  asked_at: string;
+  /** when the question expires */
+  until: string;
+  /** of what is approved; send it with the answer */
+  digest: string;
+  /** how often a change has renewed the question */
+  asked_again?: number;
+  /** the first of those that it would run */
+  items?: Array<string>;
+  item_count?: number;
+  /** who has answered */
+  by?: string;
+  /** time of the answer */
+  at?: string;
+  note?: string;
+  /** why the caller may not; only for a single execution that waits */
+  cannot_approve?: string;
+  /** likewise */
+  cannot_reject?: string;
+}
+
+export interface ApprovalRule {
+  /** each run waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' */
+  role?: "run" | "write" | "admin";
+  /** who started the run or last edited the job cannot approve it */
+  second_person?: boolean;
+  /** skip a run that nobody has approved or rejected in this time. Default: 24h */
+  within?: string;
+}
+
 export interface Archive {
   /** empty if the cluster has no archive */
   url: string;
@@ -644,7 +682,7 @@ export interface Execution {
   /** version of the job that it runs; it follows edits until it has members */
   job_version?: number;
   /** the condition that it waits for */
-  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping" | "turn";
+  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping" | "turn" | "approval";
   /** with the wait wait_for: the jobs that have not ended as required on its date */
   awaits?: Array<string>;
   /** the wait in words */
@@ -684,6 +722,20 @@ export interface Execution {
   item?: string;
   /** what is wrong with its list or its values, if that has kept all items from starting */
   problem?: string;
+  /** of an item: its position in the list of the run, from 0 */
+  index?: number | null;
+  /** of an item: where it stands in the run */
+  item_state?: "open" | "succeeded" | "done" | "skipped" | "failed" | "lost" | "cancelled" | "not_started" | "awaited" | "away";
+  /** of an item that this execution does not run: the id under which it last ran */
+  earlier?: string;
+  /** a person has chosen its items */
+  chosen?: boolean;
+  /** it is for items that have succeeded late in the job that it follows */
+  follow_up?: boolean;
+  /** it is for members that were away from a roll that has succeeded; no job runs after it */
+  completes?: boolean;
+  /** absent unless it has asked for one */
+  approval?: Approval | null;
 }
 
 export interface ExecutionDigest {
@@ -899,11 +951,11 @@ export interface Job {
   for_date?: "same" | "previous" | "next";
   /** run on one matching member or on all of them */
   targets?: "one" | "all";
-  /** do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter */
+  /** do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter, or a job in needs whose items it follows */
   each?: number | Record<string, unknown> | null;
-  /** how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. Default: all */
-  parallel?: string;
-  /** start no more items or members of a run once this many have failed; 0 is never */
+  /** how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all */
+  parallel?: number | string;
+  /** start no more items or members of a run once this many have failed, or a percentage such as '10%'; 0 is never */
   stop_after?: number;
   /** if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it */
   overlap?: "allow" | "skip" | "queue" | "replace";
@@ -965,6 +1017,14 @@ export interface Job {
   legacy?: boolean;
   /** shorthand for executor shell with this command */
   command?: string;
+  /** a job in needs: run on the member on which that job has run */
+  member_of?: string;
+  /** each run waits until a person approves it: 'true', or these settings */
+  approval?: ApprovalRule | null;
+  /** how the API returns the steps of parallel before the last */
+  canary?: Array<string>;
+  /** how the API returns a percentage in stop_after */
+  stop_after_percent?: number;
   /** number of skipped due times */
   skip_count?: number;
   /** time of the last skip */
@@ -1444,6 +1504,7 @@ export interface Progress {
   text: string;
   /** what is counted */
   of: "item" | "member";
+  /** that this execution runs */
   total: number;
   succeeded: number;
   /** failed or were lost, with no retry left */
@@ -1457,6 +1518,16 @@ export interface Progress {
   not_started: number;
   /** the first 10 that failed; absent in lists */
   failures?: Array<Failure>;
+  /** beyond total: have succeeded earlier, or were marked as done or skipped */
+  settled?: number;
+  /** beyond total: did not succeed earlier, and need a retry */
+  left?: number;
+  /** beyond total: have not succeeded in the job whose items it follows */
+  awaited?: number;
+  /** beyond total: members that were absent when the roll started */
+  away?: number;
+  /** it is in a step of parallel that must succeed before more start */
+  canary?: boolean;
 }
 
 export interface Provider {
@@ -2154,7 +2225,7 @@ export interface Why {
   /** state of the execution */
   state: string;
   /** the condition that it waits for */
-  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping" | "turn";
+  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping" | "turn" | "approval";
   /** explanation in one or more sentences */
   text: string;
   /** field of the job that decided this, with its value */

@@ -15,6 +15,7 @@ import (
 // names says, by the path of a field, what its values name. For a map, it is what the keys name.
 var names = map[string]string{
 	"needs.job": api.KindJob, "wait_for.job": api.KindJob, "parent_job": api.KindJob, "jobs": api.KindJob,
+	"member_of": api.KindJob,
 	"days.only": api.KindCalendar, "days.except": api.KindCalendar,
 	"uses": api.KindResource, "scope": api.KindScope,
 	"secrets": "secret", "triggers.call": "secret-reference",
@@ -28,6 +29,9 @@ var examples = map[string][]any{
 
 // describedDefaults are the paths of the fields that have a default, and whose description explains it.
 var describedDefaults = []string{"compat", "delivery", "params.slash"}
+
+// notOffered are the paths of the fields that the API writes, and people do not.
+var notOffered = []string{"legacy", "canary", "stop_after_percent"}
 
 // field describes a field of a struct. parent is the path of the struct with a dot at its end, or "". anchor is that of
 // its section in the reference.
@@ -62,7 +66,7 @@ func field(f reflect.StructField, parent, anchor string) *node {
 	if IsDkronSynonym(path) {
 		anchor = dkronAnchor
 	}
-	if s.ReadOnly || IsDkronSynonym(path) || path == "legacy" {
+	if s.ReadOnly || IsDkronSynonym(path) || slices.Contains(notOffered, path) {
 		hide(s)
 	}
 	return describe(s, Doc(f), anchor)
@@ -85,6 +89,14 @@ func value(t reflect.Type, path, anchor string) *node {
 		return &node{Types: []string{"string", "null"}}
 	case reflect.TypeFor[api.Each]():
 		return each(anchor)
+	case reflect.TypeFor[api.Steps]():
+		return oneOrMore(text())
+	case reflect.TypeFor[api.Threshold]():
+		return &node{Types: []string{"integer", "string", "null"}, Pattern: `^\d+ *%?$`}
+	case reflect.TypeFor[*api.ApprovalRule]():
+		s := value(t.Elem(), path, anchor)
+		s.Types = append(s.Types, "boolean")
+		return s
 	case reflect.TypeFor[api.Options]():
 		return &node{Types: []string{"object", "null"}}
 	case reflect.TypeFor[api.Processors]():
@@ -130,7 +142,9 @@ func each(anchor string) *node {
 	items.Required = []string{"from"}
 	items.MaxItems = new(orrery.MaxItems)
 	add(items, "from", describe(
-		&node{Type: "string"}, "path to a JSON list: a parameter, or a result such as `customers.ids`", anchor,
+		&node{Type: "string"},
+		"a job in needs, for its items; or the path to a JSON list: a parameter, or a result such as `customers.ids`",
+		anchor,
 	))
 	return &node{
 		Types:                []string{"object", "integer", "null"},

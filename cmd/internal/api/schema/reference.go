@@ -27,8 +27,8 @@ var sections = []struct {
 	fields []string
 }{
 	{"what-to-run", strings.Fields("name command executor executor_config params processors description displayname owner owner_email scope metadata labels compat rules legacy")},
-	{"when", strings.Fields("schedule timezone dst days for_date starts_at expires_at disabled ephemeral needs join wait_for finish_by triggers")},
-	{"where", strings.Fields("tags targets each parallel stop_after uses resource_queue")},
+	{"when", strings.Fields("schedule timezone dst days for_date starts_at expires_at disabled ephemeral needs join wait_for finish_by triggers approval")},
+	{"where", strings.Fields("tags targets member_of each parallel canary stop_after stop_after_percent uses resource_queue")},
 	{"late-long-and-overlapping-runs", strings.Fields("overlap priority queue_limit queue_keep max_parallel misfire misfire_window misfire_max start_deadline deadline timeout kill_grace")},
 	{"failures-and-notifications", strings.Fields("retries retry pause_after on_lost delivery history notify")},
 	{"read-only-fields", strings.Fields("id schedule_text next paused_by paused_from paused_until pause_cause status success_count error_count skip_count last_success last_error last_skip dependent_jobs version created_at updated_at")},

@@ -146,7 +146,7 @@ func (c *Client) Run(ctx context.Context, name string) (execution string, err er
 func (c *Client) RunWith(
 	ctx context.Context, name, date string, values map[string]string,
 ) (execution string, err error) {
-	run, err := c.public.Run(ctx, name, public.Date(date), public.Params(values))
+	run, err := c.public.Run(ctx, name, public.Date(date), public.Params(values), public.Strict())
 	return run.ID, c.convert(err)
 }
 

@@ -10,27 +10,36 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
+func executionPath(id, route string) string {
+	return "/v1/executions/" + url.PathEscape(id) + "/" + route
+}
+
 // Retry runs again what did not succeed in an execution, or after it. It returns the parts of the first repair.
 func (c *Client) Retry(ctx context.Context, id string, values map[string]string) (parts []api.Execution, err error) {
-	return parts, c.do(ctx, http.MethodPost, "/v1/executions/"+url.PathEscape(id)+"/retry", valuesBody(values), &parts)
+	return parts, c.do(ctx, http.MethodPost, executionPath(id, "retry"), valuesBody(values), &parts)
 }
 
 // Release lets an execution start that waits for other jobs, a pause or its job to be enabled.
 func (c *Client) Release(ctx context.Context, id string) (parts []api.Execution, err error) {
-	return parts, c.do(ctx, http.MethodPost, "/v1/executions/"+url.PathEscape(id)+"/release", nil, &parts)
+	return parts, c.do(ctx, http.MethodPost, executionPath(id, "release"), nil, &parts)
 }
 
 // MarkDone repairs an execution without running it, and returns the repair.
 func (c *Client) MarkDone(
 	ctx context.Context, id string, results map[string]string, force bool,
 ) (parts []api.Execution, err error) {
-	return parts, c.doWith(ctx,
-		http.MethodPost,
-		"/v1/executions/"+url.PathEscape(id)+"/done",
-		flag("force", force),
-		valuesBody(results),
-		&parts,
-	)
+	path := executionPath(id, "done")
+	return parts, c.doWith(ctx, http.MethodPost, path, flag("force", force), valuesBody(results), &parts)
+}
+
+// Approve lets an execution start that waits for an approval.
+func (c *Client) Approve(ctx context.Context, id string, d api.Decision) error {
+	return c.convert(c.public.Approve(ctx, public.Run{ID: id}, public.Decision(d)))
+}
+
+// Reject ends an execution that waits for an approval.
+func (c *Client) Reject(ctx context.Context, id string, d api.Decision) error {
+	return c.convert(c.public.Reject(ctx, public.Run{ID: id}, public.Decision(d)))
 }
 
 // Wait is [public.Client.Wait] for an execution.

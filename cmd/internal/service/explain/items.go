@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -19,7 +20,7 @@ const maxFailuresNamed = 5
 // whyItems explains an execution that fans out over items or members.
 func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
 	p, counts := api.ProgressOf(r), r.GetProgress()
-	if p.Total == 0 {
+	if p.Total+p.Settled+p.Left+p.Awaited+p.Away == 0 {
 		return "It succeeded with nothing to do: its list is empty.", rule{}
 	}
 	parts := []string{capitalize(p.Text) + "."}
@@ -30,15 +31,21 @@ func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 	switch {
 	case r.GetCancelling() != "" || reason == orrery.ReasonDeadline || reason == orrery.ReasonDeleted:
 		parts, decided = append(parts, "It was stopped"+because(string(reason), "")+"."), ruleForReason(reason, job)
+	case counts.GetStopped() && p.Canary:
+		parts = append(parts, fmt.Sprintf("No more %ss were started, as the canary did not succeed.", p.Of))
+		decided = parallelRule(job)
 	case counts.GetStopped():
 		parts = append(parts, fmt.Sprintf("No more %ss were started after %s.",
-			p.Of, check.Plural(max(job.StopAfter, 1), "failure")))
+			p.Of, check.Plural(max(jobs.FailureLimit(&job, int(r.GetTotal())), 1), "failure")))
 		decided = stopAfterRule(job)
 	case counts.GetHeld() != "" && p.Waiting > 0:
 		parts, decided = append(parts, whyItemsHeld(r)), rule{}
 	case counts.GetDue() > 0:
 		parts = append(parts, fmt.Sprintf("The next %s is waiting for %s.", p.Of, c.lackOfItems(r, job)))
 		decided = rule{}
+	case counts.GetWaiting() > 0 && p.Canary:
+		parts = append(parts, "The others wait until the canary has succeeded.")
+		decided = parallelRule(job)
 	case counts.GetWaiting() > 0:
 		parts = append(parts, fmt.Sprintf("The others wait for their turn: %d at a time.", counts.GetParallel()))
 		decided = parallelRule(job)
@@ -47,11 +54,7 @@ func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 		about, _ := c.whySilent(r.GetSlots()[i], job)
 		parts = append(parts, fmt.Sprintf("%s is running%s.", api.ExecutionID(r, i), about))
 	}
-	if orrery.State(r.GetState()) == orrery.StateClosed && p.Succeeded < p.Total &&
-		r.GetRepairedBy() == 0 && reason != orrery.ReasonDeleted {
-		parts = append(parts, fmt.Sprintf("To run only the %ss that did not succeed: orrery execution retry %d.",
-			p.Of, r.GetId()))
-	}
+	parts = slices.Concat(parts, c.aboutOthers(r, job), toRepairItems(r, p))
 	return strings.Join(parts, " "), decided
 }
 
@@ -59,10 +62,22 @@ func parallelRule(job orrery.Job) rule {
 	if job.Parallel == (orrery.Parallel{}) {
 		return rule{}
 	}
-	return ruleOf("parallel", job.Parallel, false)
+	if len(job.Canary) == 0 {
+		return ruleOf("parallel", job.Parallel, false)
+	}
+	steps := ""
+	for _, step := range job.Canary {
+		steps += step.String() + ", "
+	}
+	return ruleOf("parallel", "["+steps+job.Parallel.String()+"]", false)
 }
 
-func stopAfterRule(job orrery.Job) rule { return ruleOf("stop_after", job.StopAfter, false) }
+func stopAfterRule(job orrery.Job) rule {
+	if job.StopAfterPercent != 0 {
+		return ruleOf("stop_after", fmt.Sprint(job.StopAfterPercent, "%"), false)
+	}
+	return ruleOf("stop_after", job.StopAfter, false)
+}
 
 func whyItemsHeld(r *orrerypb.ExecutionRecord) string {
 	clause := api.DescribeWait(gate.Wait(r.GetProgress().GetHeld()))
@@ -77,7 +92,7 @@ func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string
 	if !r.GetProgress().GetItems() {
 		return "its turn on a member that is full, paused or absent"
 	}
-	short := cmp.Or(c.lacksWorker(c.placement(job)), c.placement(job).Shortfall(c.Members))
+	short := cmp.Or(c.lacksFile(r, job), c.lacksWorker(c.placement(job)), c.placement(job).Shortfall(c.Members))
 	if short != "" && len(c.Members) > 0 {
 		return "a member: " + short
 	}
@@ -87,25 +102,36 @@ func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string
 	return "a free member"
 }
 
-// Item explains one item of an execution. The error has code NotFound if there is no such slot.
+// Item explains one item of an execution. The error has code NotFound if there is no such part.
 func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
-	if slot >= len(r.GetSlots()) {
-		return api.Why{}, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0",
-			r.GetId(), slot, len(r.GetSlots()))
+	row := api.RowAt(r, slot)
+	if row == nil {
+		return api.Why{}, api.NoSuchPart(r, slot)
 	}
 	view, err := c.State.Job(r.GetJobName())
 	if err != nil && orrery.CodeOf(err) != orrery.NotFound {
 		return api.Why{}, err
 	}
-	x := api.Slots(r)[slot]
-	s := r.GetSlots()[slot]
+	x := api.AllItems(r)[slot]
+	var s *orrerypb.SlotRecord
+	if slot < len(r.GetSlots()) {
+		s = r.GetSlots()[slot]
+	}
 	job := JobThen(view, r)
 	w := api.Why{Execution: x.ID, JobName: x.JobName, State: x.State, Wait: x.Wait, Output: lastLines(s)}
 	var decided rule
 	switch outcome := orrery.Outcome(s.GetOutcome()); {
+	case s == nil:
+		w.Text = c.whyRow(r, row, x, job)
+	case s.GetCancelling() && outcome == orrery.OutcomeNone:
+		w.Text = "A user cancelled it alone, and it is being stopped on " + s.GetMember() + "."
+	case s.GetCancelling() && outcome == orrery.OutcomeCancelled:
+		w.Text = "A user cancelled it alone." + toRetryItem(r, row, "To run it")
 	case len(s.GetAttempts()) > 0:
 		w.Text, decided = c.whySlot(r, s, job)
 		w.Text = strings.Join(append([]string{w.Text}, whyRetried(s)...), " ")
+	case outcome == orrery.OutcomeSkipped && r.GetProgress().GetCanary():
+		w.Text, decided = "It never started: the canary did not succeed.", parallelRule(job)
 	case outcome == orrery.OutcomeSkipped:
 		w.Text, decided = "It never started"+because(x.Reason, "")+".", stopAfterRule(job)
 	case outcome == orrery.OutcomeLost:
@@ -114,9 +140,14 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 		w.Text, decided = whyUnstarted(r, s, job)
 	case r.GetProgress().GetHeld() != "":
 		w.Text = whyItemsHeld(r)
+	case orrery.State(s.GetState()) == orrery.StateQueued && r.GetProgress().GetCanary():
+		w.Text, decided = "It is waiting until the canary has succeeded.", parallelRule(job)
 	case orrery.State(s.GetState()) == orrery.StateQueued:
 		w.Text, decided = fmt.Sprintf("It is waiting for its turn: %d run at a time, in the order of the list.",
 			r.GetProgress().GetParallel()), parallelRule(job)
+	case s.GetItem().GetHome() != "":
+		w.Text = "It is waiting for " + s.GetItem().GetHome() + ", where it has to run."
+		decided = ruleOf("member_of", job.MemberOf, false)
 	default:
 		w.Text = "It is waiting for " + c.lackOfItems(r, job) + "."
 	}

@@ -18,6 +18,12 @@ func aboutOrigin(r *orrerypb.ExecutionRecord) (text string) {
 		by = " by " + who
 	}
 	switch {
+	case r.GetFollowUp():
+		text = fmt.Sprintf(" It continues %s with the items that were repaired in the job before.",
+			formatExecution(r.GetRepairs()))
+	case r.GetCompletes():
+		text = fmt.Sprintf(" It was started%s to complete %s, so no job runs after it.",
+			by, formatExecution(r.GetRepairs()))
 	case r.GetRepairs() != 0:
 		text = fmt.Sprintf(" It is a repair of %s%s.", formatExecution(r.GetRepairs()), by)
 	case r.GetSource() != "" && member != "":

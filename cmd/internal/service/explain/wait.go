@@ -69,7 +69,8 @@ func (c Cluster) WaitOfExecution(r *orrerypb.ExecutionRecord, job orrery.Job) Wa
 	return w.Of(r)
 }
 
-// lacksFile returns a clause if an execution is for a file, and no member that has seen it can run the job now.
+// lacksFile returns a clause if an execution is for a file or has member_of, and none of the members that this
+// leaves can run the job now.
 func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	if len(r.GetSeenBy()) == 0 || len(c.Members) == 0 {
 		return ""
@@ -79,6 +80,9 @@ func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	})
 	if len(c.Members) > 0 && c.shortfall(job) == "" {
 		return ""
+	}
+	if job.MemberOf != "" && len(r.GetParents()) > 0 {
+		return job.MemberOf + " ran on " + api.ListNames(r.GetSeenBy()) + ", where this job cannot run now (member_of)"
 	}
 	return "its file is only on " + strings.Join(r.GetSeenBy(), ", ") + ", where the job cannot run now"
 }

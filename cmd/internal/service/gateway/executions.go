@@ -2,13 +2,13 @@ package gateway
 
 import (
 	"cmp"
-	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -155,17 +155,34 @@ func (c *Client) DayCounts() ([]*orrerypb.DayCount, error) {
 // Run starts an execution of a job.
 func (c *Client) Run(r *orrerypb.RunRequest) (Written, error) {
 	body := &orrerypb.Request{Body: &orrerypb.Request_RunForDate{RunForDate: r}}
-	if r.Date == 0 && r.Values == nil { // older releases know this request, and would ignore these fields in it
+	if len(r.Items) > 0 {
+		body.Body = &orrerypb.Request_RunItems{RunItems: r}
+	} else if r.Date == 0 && r.Values == nil { // older releases know this request, and would ignore these fields in it
 		body.Body = &orrerypb.Request_Run{Run: r}
 	}
 	return c.write(change{action: store.ActionRunJob, target: r.GetName(), body: body})
 }
 
-// Cancel cancels an execution on all its members.
-func (c *Client) Cancel(execution uint64) error {
+// Cancel cancels some items of an execution or, without any, all of it.
+func (c *Client) Cancel(execution uint64, items ...string) error {
+	r := &orrerypb.CancelRequest{Execution: execution, Items: items}
+	body := &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: r}}
+	if len(items) > 0 { // an older release would cancel all
+		body.Body = &orrerypb.Request_CancelItems{CancelItems: r}
+	}
+	_, err := c.write(change{action: store.ActionCancelExecution, target: api.FormatID(execution), body: body})
+	return err
+}
+
+// Approve answers an execution that waits for an approval.
+func (c *Client) Approve(a *orrerypb.Approve) error {
+	action := gate.ActionApprove
+	if a.Reject {
+		action = gate.ActionReject
+	}
 	_, err := c.write(change{
-		action: store.ActionCancelExecution, target: strconv.FormatUint(execution, 10),
-		body: &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: execution}}},
+		action: action, target: api.FormatID(a.Execution), fits: hasExecution,
+		body: &orrerypb.Request{Body: &orrerypb.Request_Approve{Approve: a}},
 	})
 	return err
 }
@@ -184,11 +201,15 @@ func (c *Client) Release(execution uint64) error {
 
 // Repair runs again what did not succeed in an execution, or marks it as done. The answer has the first new execution.
 func (c *Client) Repair(r *orrerypb.Repair) (Written, error) {
+	body := &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: r}}
+	if len(r.Items) > 0 { // an older release would repair all
+		body.Body = &orrerypb.Request_RepairItems{RepairItems: r}
+	}
 	return c.write(change{
 		action: store.ActionRetryExecution,
 		target: cmp.Or(r.GetJob(), api.FormatID(r.GetExecution())),
 		fits:   hasExecution,
-		body:   &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: r}},
+		body:   body,
 	})
 }
 

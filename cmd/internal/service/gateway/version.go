@@ -207,6 +207,16 @@ func checkedWriteOf(r *orrerypb.Request) checkedWrite {
 	case *orrerypb.Request_Repair:
 		command.Body = &orrerypb.Command_Repair{Repair: body.Repair}
 		return checkedWrite{command, feature.BookingRetries, orrery.Conflict}
+	case *orrerypb.Request_RepairItems:
+		command.Body = &orrerypb.Command_Repair{Repair: body.RepairItems}
+		return checkedWrite{command, feature.ItemRows, orrery.Conflict}
+	case *orrerypb.Request_CancelItems:
+		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Items: body.CancelItems.GetItems()}}
+		return checkedWrite{command, feature.ItemRows, orrery.Conflict}
+	case *orrerypb.Request_RunItems:
+		manual := &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Items: body.RunItems.GetItems()}}
+		command.Body = &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: manual}}
+		return checkedWrite{command, feature.ItemRows, orrery.Conflict}
 	case *orrerypb.Request_SetArchive:
 		command.Body = &orrerypb.Command_SetArchive{SetArchive: body.SetArchive}
 		return checkedWrite{command, feature.Archive, orrery.Conflict}

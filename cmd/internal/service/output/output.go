@@ -9,6 +9,7 @@
 package output
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -83,6 +84,11 @@ func Find(c *gateway.Client, job, id string) (Part, error) {
 	record, slot, err := runs.Find(c, job, id)
 	if err != nil {
 		return Part{}, err
+	}
+	if runs.NamesPart(id) && slot >= len(record.GetSlots()) && api.RowAt(record, slot) != nil {
+		x := api.AllItems(record)[slot]
+		return Part{}, orrery.Errorf(orrery.NotFound, "%s did not run in execution %d; its last run: %s",
+			api.ShortItem(x.Item), x.Group, cmp.Or(x.Earlier, "none"))
 	}
 	if n := len(record.GetSlots()); n > 1 && api.HasItems(record) && !runs.NamesPart(id) {
 		return Part{}, orrery.Invalidf(

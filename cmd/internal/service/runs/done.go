@@ -15,29 +15,34 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// MarkDone records a success with results in the place of the execution with an id, and returns what [Retry] does.
-// It warns of lost attempts and, without force, of each job that follows and that the results do not fit.
-func MarkDone(
-	c *gateway.Client, id string, results map[string]string, force bool,
-) (parts []api.Execution, done gateway.Written, err error) {
-	r := &orrerypb.Repair{Done: true, Results: results}
-	r.Execution, err = parseRepaired(id)
-	if err != nil {
-		return nil, done, err
+// Mark says how to mark a target as done.
+type Mark struct {
+	Results map[string]string // for chosen items, those of each
+	Skip    bool              // the chosen items are let go, and no job follows them
+	Force   bool              // no warnings about the results
+}
+
+// MarkDone records a success in the place of a target, and returns what [Retry] does. It warns of items that have never
+// started, of lost attempts, and of each job that follows and that the results do not fit.
+func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done gateway.Written, err error) {
+	if m.Skip && len(m.Results) > 0 {
+		return nil, done, orrery.Invalidf("skip: no job follows a skipped item: expected no results")
 	}
-	old, invalid := c.LatestExecution(r.Execution)
+	r := &orrerypb.Repair{Done: true, Results: m.Results, Skip: m.Skip}
+	old, invalid := t.prepare(c, r)
 	var mismatches []string
-	if invalid == nil && needsRepair(old) {
+	if needsRepair(old) && !m.Skip {
 		mismatches, invalid = prepareResults(c, old, r)
 	}
-	if orrery.CodeOf(invalid) == orrery.NotFound { // the leader says what is gone
+	if orrery.CodeOf(invalid) == orrery.NotFound && old != nil { // the leader says that its job is gone
 		invalid = nil
 	}
 	parts, done, err = repair(c.Unless(invalid), r)
 	if err == nil && needsRepair(old) {
+		warnOfUnstarted(c, old, r)
 		c.Warn("", explain.LossesOf(c, old).AboutDone()...)
 	}
-	if err != nil || force {
+	if err != nil || m.Force {
 		return parts, done, err
 	}
 	if more := len(mismatches) - maxMismatches; more > 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -48,4 +49,15 @@ func describeDefaults(child orrery.Job, parent orrery.Parent, root orrery.Given)
 	}
 	return fmt.Sprintf("job %q, which follows, gets its default for %s, as there is no such result",
 		child.Name, api.ListNames(names))
+}
+
+// warnOfUnstarted names the items that a repair has marked as done although they never had an attempt.
+func warnOfUnstarted(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) {
+	rows := slices.DeleteFunc(rowsOfRepair(old, r.Items), func(row *orrerypb.ItemRow) bool { return row.Member != "" })
+	if len(rows) == 0 || r.Skip {
+		return
+	}
+	c.Warn("", fmt.Sprintf(
+		"%d never started, and will not: %s. If that work is still needed, use orrery job run %s --item NAME.",
+		len(rows), api.ListItems(rows), old.GetJobName()))
 }

@@ -29,7 +29,7 @@ func Find(c *gateway.Client, job, id string) (*orrerypb.ExecutionRecord, int, er
 	if err != nil {
 		return nil, 0, err
 	}
-	if !belongsTo(c, record, job) || (part > 0 && part >= len(record.GetSlots())) {
+	if !belongsTo(c, record, job) || (part > 0 && part >= len(record.GetSlots()) && api.RowAt(record, part) == nil) {
 		return nil, 0, unknown
 	}
 	return record, part, nil
@@ -76,15 +76,17 @@ func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord, id string) ([
 	_, part, _ := api.ParseExecutionID(id)
 	if NamesPart(id) {
 		if api.HasItems(record) {
-			parts = api.Slots(record)
+			parts = api.AllItems(record)
 		}
 		if part >= len(parts) {
-			return nil, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0",
-				record.GetId(), part, len(parts))
+			return nil, api.NoSuchPart(record, part)
 		}
 		parts = parts[part : part+1]
 	}
 	explain.AddWaits(c, []*orrerypb.ExecutionRecord{record}, parts)
+	if parts[0].AwaitsApproval() {
+		addRefusals(c, record, parts[0].Approval)
+	}
 	stored, err := c.Values(record.GetId())
 	if orrery.CodeOf(err) == orrery.NotFound { // the record is from the archive
 		stored = record.GetValues()
@@ -137,12 +139,11 @@ func childrenOf(c *gateway.Client, x *orrerypb.ExecutionRecord) (children []api.
 	return children
 }
 
-// Cancel cancels an execution of a job on all its members, and returns the part that id names.
+// Cancel cancels an execution of a job on all its members, or one item, and returns the part that id names.
 func Cancel(c *gateway.Client, job, id string) (api.Execution, error) {
 	record, part, err := Find(c, job, id)
 	if err == nil && api.HasItems(record) && NamesPart(id) {
-		err = orrery.Invalidf("execution %q: an item cannot be cancelled alone: expected %d, which cancels all",
-			id, record.GetId())
+		return cancelItem(c, record, part)
 	}
 	if c.MayBeRetry(err) {
 		record, err = cancelledEarlier(c, job, id, err)
@@ -165,6 +166,29 @@ func Cancel(c *gateway.Client, job, id string) (api.Execution, error) {
 	}
 	all := api.FromExecution(record)
 	return all[min(part, len(all)-1)], nil
+}
+
+// CancelItems cancels the items of a target from [ItemsOf], and returns their execution. Its other items continue.
+func CancelItems(c *gateway.Client, t Target) ([]api.Execution, error) {
+	execution, names, invalid := t.resolve(c)
+	if err := c.Unless(invalid).Cancel(execution, names...); err != nil {
+		return nil, err
+	}
+	return readAfter(c, execution, "changed")
+}
+
+// cancelItem cancels the item that is a part of an execution, and returns it.
+func cancelItem(c *gateway.Client, record *orrerypb.ExecutionRecord, part int) (api.Execution, error) {
+	if api.RowAt(record, part) == nil {
+		return api.Execution{}, api.NoSuchPart(record, part)
+	}
+	if _, err := CancelItems(c, Target{ID: api.ExecutionID(record, part)}); err != nil {
+		return api.Execution{}, err
+	}
+	if again, _ := c.PeekExecution(record.GetId()); api.RowAt(again, part) != nil {
+		record = again
+	}
+	return api.AllItems(record)[part], nil
 }
 
 // cancelledEarlier returns a placeholder for an execution that an earlier try cancelled and that has since left the
@@ -194,12 +218,17 @@ func Release(c *gateway.Client, id string) ([]api.Execution, error) {
 	if err != nil {
 		return nil, err
 	}
-	record, err := c.PeekExecution(uint64(execution))
-	if orrery.CodeOf(err) == orrery.NotFound { // it has run, and left the history
+	return readAfter(c, uint64(execution), "released")
+}
+
+// readAfter returns the parts of an execution after a write, which a participle names.
+func readAfter(c *gateway.Client, execution uint64, written string) ([]api.Execution, error) {
+	record, err := c.PeekExecution(execution)
+	if orrery.CodeOf(err) == orrery.NotFound { // it has ended, and left the history
 		return []api.Execution{}, nil
 	} else if err != nil {
-		return nil, orrery.Errorf(orrery.Unknown, "execution %d was released, but could not be read afterwards: %v",
-			execution, err)
+		return nil, orrery.Errorf(orrery.Unknown, "execution %d was %s, but could not be read afterwards: %v",
+			execution, written, err)
 	}
 	return api.FromExecution(record), nil
 }

@@ -13,16 +13,21 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// ItemQuery selects among the items or members of one execution. The zero value selects all.
+// ItemQuery selects among the items or members of one execution. The zero value selects all that were not
+// settled before it.
 type ItemQuery struct {
 	States []string // any of these
 	Text   string   // occurs in its name; case is ignored
+	All    bool     // also those that earlier executions of its run have settled
 }
 
 // byUrgency is the order in which items are listed.
 var byUrgency = []string{
 	"failed", "lost", "backoff", "cancelling", "running", "cancelled", "queued", "skipped", "succeeded",
 }
+
+// stateWaiting is what people call an item that is queued.
+const stateWaiting = "waiting"
 
 // Items returns the items of an execution, or else its members: first those that have failed, last those
 // that have succeeded.
@@ -31,8 +36,11 @@ func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 	if err != nil {
 		return nil, err
 	}
+	if slices.Contains(q.States, stateWaiting) {
+		q.States = append(slices.Clone(q.States), "queued")
+	}
 	for _, state := range q.States {
-		if !slices.Contains(byUrgency, state) {
+		if state != stateWaiting && !slices.Contains(byUrgency, state) {
 			return nil, orrery.Invalidf("state %q: expected any of %s", state, strings.Join(byUrgency, ", "))
 		}
 	}
@@ -41,7 +49,11 @@ func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 		return nil, err
 	}
 	text := strings.ToLower(q.Text)
-	all := slices.DeleteFunc(api.Slots(record), func(x api.Execution) bool {
+	list := api.Items
+	if q.All {
+		list = api.AllItems
+	}
+	all := slices.DeleteFunc(list(record), func(x api.Execution) bool {
 		return (len(q.States) > 0 && !slices.Contains(q.States, x.State)) ||
 			!strings.Contains(strings.ToLower(cmp.Or(x.Item, x.NodeName)), text)
 	})

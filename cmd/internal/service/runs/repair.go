@@ -15,20 +15,14 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Retry runs again what did not succeed in the execution with an id, and returns the parts of the first new execution.
-// changed replace the values of their names. done is set whenever the repair has happened, even with an error.
+// Retry runs again what did not succeed in a target, and returns the parts of the first new execution. changed replace
+// the values of their names. done is set whenever the repair has happened, even with an error.
 func Retry(
-	c *gateway.Client, id string, changed map[string]string,
+	c *gateway.Client, t Target, changed map[string]string,
 ) (parts []api.Execution, done gateway.Written, err error) {
 	r := &orrerypb.Repair{}
-	r.Execution, err = parseRepaired(id)
-	if err != nil {
-		return nil, done, err
-	}
-	var invalid error
-	switch old, err := c.LatestExecution(r.Execution); {
-	case err != nil && orrery.CodeOf(err) != orrery.NotFound:
-		invalid = err
+	old, invalid := t.prepare(c, r)
+	switch {
 	case needsRepair(old):
 		r.Values, invalid = valuesOfRetry(c, old, changed)
 		warnOfLosses(c, old)
@@ -72,15 +66,6 @@ func RetryBooking(
 		r.Values, invalid = readAgain(c, last, b.GetBody(), changed)
 	}
 	return repair(c.Unless(invalid), r)
-}
-
-func parseRepaired(id string) (uint64, error) {
-	execution, _, err := api.ParseExecutionID(id)
-	if err == nil && NamesPart(id) {
-		err = orrery.Invalidf("execution %q: a repair covers all parts that did not succeed: expected %d",
-			id, execution)
-	}
-	return uint64(execution), err
 }
 
 func needsRepair(x *orrerypb.ExecutionRecord) bool {

@@ -1,0 +1,163 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// An execution has slots for the items that it runs, and a row for every other item of its run. Both are parts with an
+// id: the rows are numbered after the slots.
+
+// The reasons of an item without a slot.
+const (
+	ReasonAwaited = string(items.Awaited)
+	ReasonAway    = string(items.Away)
+	ReasonLeft    = "left"   // it did not succeed in an earlier execution
+	ReasonLetGo   = "let_go" // a person has skipped it
+)
+
+// AllItems returns an element for each item of an execution's run, or else for each of its members, in the order of
+// their ids.
+func AllItems(r *orrerypb.ExecutionRecord) []Execution {
+	all := Slots(r)
+	if !HasItems(r) { // the ids of its rows are not known until it has its slots
+		return all
+	}
+	base := commonToItems(r)
+	for _, row := range r.GetOthers() {
+		x := base
+		x.ID = fmt.Sprintf("%d.%d", r.GetId(), len(all))
+		x.setRow(row)
+		all = append(all, x)
+	}
+	return all
+}
+
+// Items is [AllItems] without those that were settled before the execution.
+func Items(r *orrerypb.ExecutionRecord) (listed []Execution) {
+	for i, x := range AllItems(r) {
+		if row := RowAt(r, i); !items.StateOf(row).Settled() || row.GetExecution() == r.GetId() {
+			listed = append(listed, x)
+		}
+	}
+	return NotNull(listed)
+}
+
+// RowAt returns the row of the item that is a part of an execution, or nil if there is none. Do not modify it.
+func RowAt(r *orrerypb.ExecutionRecord, part int) *orrerypb.ItemRow {
+	slots := r.GetSlots()
+	switch {
+	case !HasItems(r) || part >= len(slots)+len(r.GetOthers()):
+		return nil
+	case part < len(slots):
+		return items.RowOf(r, part, slots[part])
+	}
+	return r.GetOthers()[part-len(slots)]
+}
+
+// NoSuchPart returns the error for a part beyond those of an execution. Its code is NotFound.
+func NoSuchPart(r *orrerypb.ExecutionRecord, part int) error {
+	n := len(FromExecution(r))
+	if HasItems(r) {
+		n = len(r.GetSlots()) + len(r.GetOthers())
+	}
+	return orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0", r.GetId(), part, n)
+}
+
+// commonToItems returns the fields that the items of an execution take from it.
+func commonToItems(r *orrerypb.ExecutionRecord) Execution {
+	base := common(r)
+	base.Values = nil
+	base.Results = nil
+	base.Reason = ""
+	base.Approval = nil
+	return base
+}
+
+// rowStates translates the state of a row to those that all clients know.
+var rowStates = map[items.State]struct{ state, reason string }{
+	items.Succeeded:  {"succeeded", ""},
+	items.Done:       {"succeeded", ""},
+	items.Skipped:    {"skipped", ReasonLetGo},
+	items.Failed:     {"failed", ReasonLeft},
+	items.Lost:       {"lost", ReasonLeft},
+	items.Cancelled:  {"cancelled", ReasonLeft},
+	items.NotStarted: {"skipped", ReasonLeft},
+	items.Awaited:    {"skipped", ReasonAwaited},
+	items.Away:       {"skipped", ReasonAway},
+}
+
+// setRow adds the data of an item without a slot.
+func (x *Execution) setRow(row *orrerypb.ItemRow) {
+	state := items.StateOf(row)
+	x.setStanding(row)
+	x.Item = cmp.Or(row.GetText(), `""`)
+	x.State = rowStates[state].state
+	x.Reason = rowStates[state].reason
+	x.Success = state.GoesOn()
+	x.Marked = state == items.Done || state == items.Skipped
+	if row.GetMember() != "" && !x.Marked {
+		x.Earlier = fmt.Sprintf("%d.%d", row.GetExecution(), row.GetSlot())
+		x.NodeName = row.GetMember()
+		x.ExitCode = int(row.GetExitCode())
+	}
+}
+
+func (x *Execution) setStanding(row *orrerypb.ItemRow) {
+	x.Index = new(int(row.GetIndex()))
+	x.ItemState = row.GetState()
+}
+
+// ListItems names the first of some rows, and counts the others.
+func ListItems(rows []*orrerypb.ItemRow) string {
+	names := make([]string, len(rows))
+	for i, row := range rows {
+		names[i] = ShortItem(cmp.Or(row.GetText(), `""`))
+	}
+	return ListNames(names)
+}
+
+// ItemFlag returns the flag that chooses a row of an execution in a shell: by its text if that is short, plain and
+// unique, or else by its index.
+func ItemFlag(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow) string {
+	if !r.GetByIndex() && isPlainWord.MatchString(row.GetText()) {
+		return "--item " + row.GetText()
+	}
+	return "--item '" + items.IndexName(row.GetIndex()) + "'"
+}
+
+var isPlainWord = regexp.MustCompile(`^[\pL\pN/][\pL\pN_.@/:-]{0,59}$`)
+
+// ItemChoice is the request to cancel some items of an execution.
+type ItemChoice struct {
+	Items []string `json:"items,omitempty" doc:"each by its text, its member in a roll, or its index as in '#3'. Required unless the path has the id of an item"`
+}
+
+// ItemRepair is the request to retry some items of an execution, or to mark them as done.
+type ItemRepair struct {
+	Items  []string    `json:"items,omitempty" doc:"each by its text, its member in a roll, or its index as in '#3'. Required unless the path has the id of an item"`
+	Values GivenValues `json:"values,omitempty" doc:"for a retry, the values to change; for done, the results of each item"`
+	Skip   bool        `json:"skip,omitempty" doc:"for done: let them go, so that the jobs that follow the items skip them too"`
+}
+
+// ItemRun is the request to run a job for some items.
+type ItemRun struct {
+	Items  []string    `json:"items" doc:"some of the job's list, or members of its roll. With 'from', they are the list"`
+	Values GivenValues `json:"values,omitempty" doc:"of its parameters"`
+	Date   string      `json:"date,omitempty" doc:"that the run is for, such as 2027-05-06; default today, moved by for_date"`
+}
+
+// GivenValues are parameters or results by name. Any JSON is read as its text.
+type GivenValues map[string]string
+
+func (v *GivenValues) UnmarshalJSON(data []byte) (err error) {
+	if string(data) != "null" {
+		*v, err = orrery.ParseValues(data)
+	}
+	return err
+}

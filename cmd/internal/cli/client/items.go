@@ -1,0 +1,32 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	public "github.com/orrery-scheduler/orrery/cmd/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+// RunItems starts an execution for some items, and returns its ID.
+func (c *Client) RunItems(ctx context.Context, job string, r api.ItemRun) (execution string, err error) {
+	run, err := c.public.Run(ctx, job, public.OnlyItems(r.Items...), public.Date(r.Date), public.Params(r.Values))
+	return run.ID, c.convert(err)
+}
+
+// RetryItems runs some items of an execution again, and returns the repair.
+func (c *Client) RetryItems(ctx context.Context, id string, r api.ItemRepair) (parts []api.Execution, err error) {
+	return parts, c.do(ctx, http.MethodPost, executionPath(id, "items:retry"), r, &parts)
+}
+
+// MarkItemsDone marks some items of an execution as done or skips them, and returns the repair.
+func (c *Client) MarkItemsDone(
+	ctx context.Context, id string, r api.ItemRepair, force bool,
+) (parts []api.Execution, err error) {
+	return parts, c.doWith(ctx, http.MethodPost, executionPath(id, "items:done"), flag("force", force), r, &parts)
+}
+
+// CancelItems cancels some items of an execution.
+func (c *Client) CancelItems(ctx context.Context, id string, names []string) error {
+	return c.convert(c.public.CancelItems(ctx, public.Run{ID: id}, names...))
+}

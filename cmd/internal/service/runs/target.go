@@ -1,0 +1,97 @@
+package runs
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Target is what a request acts on: an execution, or some of its items.
+type Target struct {
+	ID    string   // of the execution, or of one item
+	Items []string // as for [items.Find]; none: all, unless ID is that of an item
+}
+
+// ItemsOf returns the target of a request that is only for items. The error is Invalid if it names none, since an empty
+// list must not mean all.
+func ItemsOf(id string, names []string) (Target, error) {
+	switch {
+	case !NamesPart(id):
+		return Target{id, names}, CheckItems(names)
+	case len(names) > 0:
+		return Target{}, orrery.Invalidf("execution %q is an item already: expected its id or items, not both", id)
+	}
+	return Target{ID: id}, nil
+}
+
+// CheckItems returns an Invalid error if a request names no item, or more than a list can have.
+func CheckItems(names []string) error {
+	size := 0
+	for _, name := range names {
+		size += len(name)
+	}
+	switch {
+	case len(names) == 0:
+		return orrery.Invalidf(`items: missing: expected at least one, as in {"items": ["acme"]}`)
+	case len(names) > orrery.MaxItems || size > orrery.MaxListBytes:
+		return orrery.Invalidf("items: %d with %d bytes: expected at most %d, and %d bytes",
+			len(names), size, orrery.MaxItems, orrery.MaxListBytes)
+	}
+	return nil
+}
+
+// resolve returns the execution and the names of its items as the state takes them.
+func (t Target) resolve(c *gateway.Client) (execution uint64, names []string, err error) {
+	id, part, err := api.ParseExecutionID(t.ID)
+	if err != nil || !NamesPart(t.ID) {
+		return uint64(id), t.Items, err
+	}
+	record, err := c.LatestExecution(uint64(id))
+	if err != nil {
+		return 0, nil, err
+	}
+	if !api.HasItems(record) {
+		return 0, nil, orrery.Invalidf("execution %q: only items can be handled alone, and it has none: expected %d",
+			t.ID, id)
+	}
+	row := api.RowAt(record, part)
+	if row == nil {
+		return 0, nil, api.NoSuchPart(record, part)
+	}
+	rows := items.Rows(record)
+	for _, name := range []string{row.Text, items.IndexName(row.Index)} { // the audit log should have the text
+		if found, err := items.Find(rows, name); err == nil && found.Index == row.Index {
+			return uint64(id), []string{name}, nil
+		}
+	}
+	return 0, nil, orrery.Invalidf("execution %q: other items have its text and its index as their names", t.ID)
+}
+
+// prepare sets the execution and the items of a repair, and returns the execution that it replaces: with items, the
+// latest of their run. That is nil if it is gone, which the leader reports.
+func (t Target) prepare(c *gateway.Client, r *orrerypb.Repair) (old *orrerypb.ExecutionRecord, err error) {
+	r.Execution, r.Items, err = t.resolve(c)
+	if err != nil {
+		return nil, err
+	}
+	old, err = c.LatestExecution(r.Execution)
+	for len(r.Items) > 0 && old.GetRepairedBy() != 0 {
+		old, err = c.LatestExecution(old.GetRepairedBy())
+	}
+	if orrery.CodeOf(err) == orrery.NotFound {
+		return nil, nil
+	}
+	return old, err
+}
+
+// rowsOfRepair returns the rows of an execution that a repair covers: those with some names or, without any, all that
+// are not settled. The state reports wrong names.
+func rowsOfRepair(old *orrerypb.ExecutionRecord, names []string) []*orrerypb.ItemRow {
+	rows := items.Rows(old)
+	if len(names) > 0 {
+		rows, _ = items.FindAll(rows, names)
+	}
+	return items.Filter(rows, func(s items.State) bool { return !s.Settled() })
+}
