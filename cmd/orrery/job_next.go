@@ -287,7 +287,7 @@ func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, 
 		d := &defined.jobs[i]
 		v := validJob{
 			Name: job.Name, ScheduleText: api.DescribeSchedule(job, cfg, now), Next: []time.Time{},
-			Warnings: slices.Concat(d.Warnings(), d.Job.Warnings(job, cfg, now), job.WaitWarnings(cfg, now, find)),
+			Warnings: slices.Concat(d.Warnings(), d.Job.Warnings(job, cfg, now), api.ChainWarnings(job, cfg, now, find)),
 		}
 		for _, other := range defined.others {
 			if name := other.Named.Resource; job.Uses[name] > 0 && api.StartsEverywhere(job, cfg) {

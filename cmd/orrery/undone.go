@@ -118,6 +118,9 @@ func (r *retryFlags) retryUndone(cmd *cobra.Command, c *client.Client, jobs []st
 			case a.Job != job, !a.Dismissible, slices.Contains(ids, a.Cure.Execution):
 			case a.Cure.Action == api.CureRetry && a.Cure.Job == job && a.Cure.Advice == "":
 				ids = append(ids, a.Cure.Execution)
+			case a.Cure.Action == api.CureRetry && a.Cure.Job != job && slices.Contains(jobs, a.Cure.Job):
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s continues after the retry of execution %s of %s\n",
+					job, a.Cure.Execution, a.Cure.Job)
 			default:
 				fmt.Fprintln(cmd.ErrOrStderr(), printer.Plain("not retried: "+job+", "+a.Cause+"; "+a.Cure.String()))
 			}

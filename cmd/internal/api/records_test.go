@@ -103,6 +103,7 @@ func fill(m protoreflect.Message) {
 	for i := range m.Descriptor().Fields().Len() {
 		field := m.Descriptor().Fields().Get(i)
 		switch {
+		case field.Message() == m.Descriptor(): // it would never end
 		case field.IsMap():
 			all := m.Mutable(field).Map()
 			all.Set(protoreflect.ValueOfString("key").MapKey(), sample(field.MapValue(), all.NewValue()))

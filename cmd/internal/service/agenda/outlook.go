@@ -39,9 +39,9 @@ func Outlook(c *gateway.Client, name string) (o api.Outlook, err error) {
 	return o, nil
 }
 
-// WaitWarnings reports dates on which a job waits for a stored one that is not due.
+// WaitWarnings is [api.ChainWarnings] with the stored jobs.
 func WaitWarnings(c *gateway.Client, job orrery.Job, cfg orrery.ClusterConfig) []string {
-	return job.WaitWarnings(cfg, time.Now(), func(name string) (orrery.Job, bool) {
+	return api.ChainWarnings(job, cfg, time.Now(), func(name string) (orrery.Job, bool) {
 		view, err := c.PeekJob(name)
 		return gateway.DefinitionOf(view), err == nil
 	})

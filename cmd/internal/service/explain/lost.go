@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -78,12 +79,19 @@ func (l *Losses) add(x *orrerypb.ExecutionRecord, a *orrerypb.AttemptRecord) {
 // success.
 func takesOver(repair, earlier *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) bool {
 	isItem := func(item *orrerypb.Item) bool { return item.GetIndex() == s.GetItem().GetIndex() }
+	isLeft := func(row *orrerypb.ItemRow) bool {
+		return row.GetIndex() == s.GetItem().GetIndex() && items.StateOf(row).Left()
+	}
 	hasItems := earlier.GetProgress().GetItems()
 	switch {
 	case repair.GetMarked():
 		return true
 	case orrery.Outcome(repair.GetOutcome()) == orrery.OutcomeSucceeded,
 		orrery.Reason(repair.GetReason()) == orrery.ReasonResumed:
+		return false
+	case repair.GetProgress() != nil && slices.ContainsFunc(repair.GetOthers(), isLeft):
+		return true
+	case repair.GetProgress() != nil && len(repair.GetSlots()) == 0:
 		return false
 	case len(repair.GetSlots()) == 0:
 		return !hasItems || len(repair.GetRerun()) == 0 || slices.ContainsFunc(repair.GetRerun(), isItem)

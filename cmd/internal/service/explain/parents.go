@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -25,6 +27,9 @@ func (c Cluster) aboutParents(child orrery.Job) (text string, err error) {
 			return "", err
 		}
 		sentence := c.whyUnmet(need, history)
+		if jobs.Followed(&child) == need.Job && len(history) > 0 && handsOnItems(history[0]) {
+			sentence = ""
+		}
 		if sentence == "" && child.Join == orrery.JoinAny {
 			return "", nil
 		}
@@ -92,6 +97,13 @@ func (c Cluster) aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
 	return text
 }
 
+// handsOnItems reports whether an execution starts the jobs that follow its items, although it has not succeeded.
+func handsOnItems(x *orrerypb.ExecutionRecord) bool {
+	outcome := orrery.Outcome(x.GetOutcome())
+	return (outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost) &&
+		x.GetProgress().GetSucceeded()+x.GetProgress().GetSettled() > 0
+}
+
 func hasParents(x *orrerypb.ExecutionRecord) bool { return len(x.GetParents()) > 0 }
 
 // isBroken reports whether an execution has ended without success, and a repair can take its place.
@@ -103,6 +115,10 @@ func isBroken(x *orrerypb.ExecutionRecord) bool {
 // toContinue returns sentences, with a leading space, with the command that repairs an execution, and with the work
 // that it may repeat.
 func (c Cluster) toContinue(x *orrerypb.ExecutionRecord) (text string) {
+	if items.OnlyAwaits(x.GetProgress()) {
+		view, _ := c.State.Job(x.GetJobName()) // without it, there is no advice
+		return " It only awaits items of an earlier job." + c.toGetAwaited(x, JobThen(view, x))
+	}
 	losses := c.Losses(cmp.Or(c.peek(x.GetId()), x))
 	losses.of = 0 // the text is about another job
 	for _, sentence := range losses.AboutRetry() {

@@ -102,7 +102,7 @@ func (l *List) describe(j *listedJob) api.Change {
 	}
 	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(job.Name),
 		textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
-		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job),
+		api.ChainWarnings(job, cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job),
 		l.withheld.Warnings(l.client, ch.job),
 		scopeWarnings(l.members, l.catalog, ch.job), workerWarnings(l.members, l.catalog, ch.job))
 	_, shown.WarningParts = unknownFields(read)

@@ -10,6 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -31,7 +33,7 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 	r := &orrerypb.Repair{Done: true, Results: m.Results, Skip: m.Skip}
 	old, invalid := t.prepare(c, r)
 	var mismatches []string
-	if needsRepair(old) && !m.Skip {
+	if mayRepair(old, r) && !m.Skip {
 		mismatches, invalid = prepareResults(c, old, r)
 	}
 	if orrery.CodeOf(invalid) == orrery.NotFound && old != nil { // the leader says that its job is gone
@@ -102,15 +104,20 @@ func prepareResults(
 		follows := slices.ContainsFunc(child.Needs, func(n orrery.Need) bool {
 			return n.Job == job.Name && n.On == orrery.NeedSuccess
 		})
-		if !follows || next.GetState().GetDisabled() {
-			continue
-		}
 		root := wire.ToGiven(store.RootValues(&job, old))
-		if text := cmp.Or(describeMismatch(child, parent, root), describeDefaults(child, parent, root)); text != "" {
+		var text string
+		switch {
+		case next.GetState().GetDisabled():
+		case jobs.Followed(&child) == job.Name && items.HasRows(old):
+			text = describeItemMismatch(child, old, r, root)
+		case follows && len(r.Items) == 0:
+			text = cmp.Or(describeMismatch(child, parent, root), describeDefaults(child, parent, root))
+		}
+		if text != "" {
 			mismatches = append(mismatches, text)
 		}
 	}
-	if text := describeTakenOver(old, r.Results); text != "" && len(view.GetDependents()) > 0 {
+	if text := describeTakenOver(old, r); text != "" && len(view.GetDependents()) > 0 {
 		mismatches = slices.Insert(mismatches, 0, text)
 	}
 	r.Results, r.Sealed, err = c.SealResults(r.Results, secret)

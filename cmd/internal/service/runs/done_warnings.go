@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,11 +17,11 @@ import (
 // A run that is marked as done hands on what its attempts have written, although they did not succeed.
 
 // describeTakenOver says which results of an execution the jobs after it get from attempts that have not succeeded, and
-// which items or members have none. given are the results that replace them. It returns "" if there is nothing to say.
-func describeTakenOver(old *orrerypb.ExecutionRecord, given map[string]string) string {
+// which items or members have none. Those of the repair replace them. It returns "" if there is nothing to say.
+func describeTakenOver(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) string {
 	results, _ := store.ResultsOf(old)
 	results = maps.Clone(results)
-	maps.DeleteFunc(results, func(name, _ string) bool { _, replaced := given[name]; return replaced })
+	maps.DeleteFunc(results, func(name, _ string) bool { _, replaced := r.Results[name]; return replaced })
 	if len(results) == 0 {
 		return ""
 	}
@@ -28,6 +29,10 @@ func describeTakenOver(old *orrerypb.ExecutionRecord, given map[string]string) s
 	if !old.GetByMember() {
 		return fmt.Sprintf("the jobs that follow get what the unsuccessful attempt has written for %s; -p would replace that",
 			names)
+	}
+	if len(r.Items)+len(old.GetOthers()) > 0 {
+		return fmt.Sprintf("the jobs that follow get no %s for %s, or what an unsuccessful attempt has written; "+
+			"-p with --item gives an item its results", names, api.ListItems(rowsOfRepair(old, r.Items)))
 	}
 	var keys []string
 	for _, slot := range old.GetSlots() {
@@ -37,6 +42,39 @@ func describeTakenOver(old *orrerypb.ExecutionRecord, given map[string]string) s
 	}
 	return fmt.Sprintf("the jobs that follow get %s with nothing for %s, or with what their unsuccessful attempts have written; -p would replace the results of all",
 		names, api.ListNames(keys))
+}
+
+// describeItemMismatch says what a job that follows the items of an execution lacks for the first of those that a
+// repair marks, or returns "".
+func describeItemMismatch(
+	child orrery.Job, old *orrerypb.ExecutionRecord, r *orrerypb.Repair, root orrery.Given,
+) string {
+	child.Each = orrery.Each{} // each item is checked like a run
+	for _, row := range rowsOfRepair(old, r.Items) {
+		own := orrery.Given{Values: resultsOfRow(old, row)}.With(orrery.Given{Values: r.Results})
+		parent := orrery.Parent{
+			Job:       old.GetJobName(),
+			Execution: orrery.ExecutionID(old.GetId()),
+			Outcome:   orrery.OutcomeSucceeded,
+			Results:   own.Values,
+		}
+		if err := child.CheckParent(parent, root); err != nil {
+			return fmt.Sprintf("the results of %s do not fit job %q, which follows: %v; "+
+				"if it fails, give it the values with orrery job retry %[2]s %[4]s -p NAME=VALUE",
+				api.ShortItem(row.Text), child.Name, err, api.ItemFlag(old, row))
+		}
+	}
+	return ""
+}
+
+// resultsOfRow returns what the last attempt of an item has written.
+func resultsOfRow(x *orrerypb.ExecutionRecord, row *orrerypb.ItemRow) map[string]string {
+	if row.Execution == x.Id && int(row.Slot) < len(x.Slots) {
+		if attempts := x.Slots[row.Slot].GetAttempts(); len(attempts) > 0 {
+			return attempts[len(attempts)-1].GetResult().GetResults()
+		}
+	}
+	return x.Carried[items.Key(x, row)].GetPlain()
 }
 
 // describeDefaults names the parameters for which a job gets its default after its only parent, or returns "".

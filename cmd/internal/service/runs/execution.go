@@ -93,6 +93,9 @@ func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord, id string) ([
 	} else if err != nil {
 		return nil, err
 	}
+	if NamesPart(id) {
+		stored = valuesOfPart(c, record, part, stored)
+	}
 	children, values := childrenOf(c, record), api.FromValues(stored)
 	for i := range parts {
 		parts[i].Children, parts[i].Values = children, values

@@ -10,7 +10,9 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // ItemQuery selects among the items or members of one execution. The zero value selects all that were not
@@ -122,4 +124,23 @@ func outcomesWithItems(outcomes []uint32) []uint32 {
 		}
 	}
 	return outcomes
+}
+
+// valuesOfPart returns the values of an item that follows one of a parent. It returns the shared ones for any other
+// part, and if its own are wrong or its version of the job is no longer kept.
+func valuesOfPart(c *gateway.Client, r *orrerypb.ExecutionRecord, part int, shared []*orrerypb.Value) []*orrerypb.Value {
+	if part >= len(r.GetSlots()) || r.Slots[part].GetItem().GetSource() == nil {
+		return shared
+	}
+	view, _ := c.JobWithFormer(r.JobName) // it may have been deleted
+	for _, version := range append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...) {
+		if version.GetUid() != r.Uid || version.GetVersion() != r.JobVersion {
+			continue
+		}
+		job := wire.ToJob(version.GetJob())
+		if own, err := store.ValuesOfSlot(&job, r, r.Slots[part].Item); err == nil {
+			return store.ShowValues(own)
+		}
+	}
+	return shared
 }

@@ -23,10 +23,12 @@ func Retry(
 	r := &orrerypb.Repair{}
 	old, invalid := t.prepare(c, r)
 	switch {
-	case needsRepair(old):
+	case mayRepair(old, r):
 		r.Values, invalid = valuesOfRetry(c, old, changed)
 		warnOfLosses(c, old)
-		warnOfItems(c, old, changed)
+		if len(r.Items) == 0 {
+			warnOfItems(c, old, changed)
+		}
 	case len(changed) > 0:
 		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}

@@ -8,13 +8,14 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // warnOfItems warns if a retry covers other items or members than an edit or the changed values suggest.
 func warnOfItems(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[string]string) {
 	done := countSucceeded(old)
-	hasItems := (old.GetProgress().GetItems() && len(old.GetSlots()) > 0) ||
+	hasItems := (old.GetProgress().GetItems() && len(old.GetSlots())+len(old.GetOthers()) > 0) ||
 		(len(old.GetRerun()) > 0 && len(old.GetMembers()) == 0)
 	if view, err := c.PeekJob(old.GetJobName()); err == nil && hasItems {
 		each := gateway.DefinitionOf(view).Each
@@ -38,6 +39,9 @@ func warnOfItems(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[s
 
 // countSucceeded counts the items or members that have succeeded in an execution, or in those that it repairs.
 func countSucceeded(x *orrerypb.ExecutionRecord) int {
+	if len(x.GetOthers()) > 0 {
+		return int(items.Count(items.Rows(x), items.Succeeded.Is))
+	}
 	n := max(0, int(x.GetTotal())-max(len(x.GetSlots()), len(x.GetRerun())))
 	for _, slot := range x.GetSlots() {
 		if orrery.Outcome(slot.GetOutcome()) == orrery.OutcomeSucceeded {

@@ -1,7 +1,7 @@
 package runs
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -20,7 +20,7 @@ type Request struct {
 	Date   string   // that the run is for; "": today, moved by for_date
 	Values Values   // nil: none
 	Strict bool     // refuse values for a job without params, instead of ignoring them, and a run without its list
-	Items  []string // the only items or members to run; none: all
+	Items  []string // the only items or members to run; none: all. It needs Values
 }
 
 // Start starts an execution. before is the job before that, since an ephemeral one may be gone afterwards.
@@ -33,11 +33,14 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 		return done, nil, err
 	}
 	run := &orrerypb.RunRequest{Name: r.Job, Items: r.Items}
-	invalid := checkHasList(c, before, r)
+	invalid := cmp.Or(checkHasList(c, before, r), checkMembers(c, before, r.Items))
 	if invalid == nil && r.Date != "" {
 		run.Date, invalid = parseDate("date", r.Date)
 	}
 	params := wire.ToParams(before.GetRecord().GetJob().GetParams())
+	if len(r.Items) > 0 {
+		r.Values = withList(gateway.DefinitionOf(before), r.Items, r.Values)
+	}
 	if invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || r.Strict) {
 		run.Values, invalid = seal(c, params, r.Values)
 	}
@@ -56,52 +59,6 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 		warnOfSameWork(c, undone, done.GetExecution())
 	}
 	return done, before, err
-}
-
-// StartItems starts an execution for some items, and returns what [Retry] does.
-func StartItems(c *gateway.Client, job string, r api.ItemRun) ([]api.Execution, gateway.Written, error) {
-	if err := CheckItems(r.Items); err != nil {
-		return nil, gateway.Written{}, err
-	}
-	request := Request{Job: job, Date: r.Date, Items: r.Items, Strict: true}
-	if len(r.Values) > 0 {
-		request.Values = func() (map[string]string, error) { return r.Values, nil }
-	}
-	done, _, err := Start(c, request)
-	if err != nil {
-		return nil, gateway.Written{}, err
-	}
-	parts, err := readAfter(c, done.GetExecution(), "started")
-	return parts, done, err
-}
-
-// checkHasList refuses a strict request for a run that would fail because only a parent has its list. That failure
-// would hide the one that the caller wants to repair. Other requests get a warning, as release 1.1.0 accepts them.
-func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
-	if len(r.Items) > 0 || !takesListFromParent(view) {
-		return nil
-	}
-	view, _ = c.LatestJob(r.Job) // the leader reports an error
-	if !takesListFromParent(view) {
-		return nil
-	}
-	job := gateway.DefinitionOf(view)
-	err := orrery.Invalidf("job %q takes its items from %s, so a run by itself has none: "+
-		"repeat what has failed with orrery job retry %[1]s, name items with orrery job run %[1]s --item NAME, "+
-		"or run the first job of its chain", job.Name, job.Each.From)
-	if r.Strict {
-		return err
-	}
-	c.Warn("", "This run will fail: "+err.Error())
-	return nil
-}
-
-func takesListFromParent(view *orrerypb.JobView) bool {
-	if view.GetRecord().GetJob().GetEach().GetFrom() == "" {
-		return false
-	}
-	job := gateway.DefinitionOf(view)
-	return slices.ContainsFunc(job.Needs, func(n orrery.Need) bool { return orrery.TakesList(job, n.Job) })
 }
 
 func seal(c *gateway.Client, params orrery.Params, read Values) (*orrerypb.Values, error) {

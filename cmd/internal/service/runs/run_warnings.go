@@ -1,14 +1,11 @@
 package runs
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -46,39 +43,4 @@ func warnOfLostValues(c *gateway.Client, failed, id uint64) {
 			"This run does the work of execution %d, but lacks what its chain gave to that: %s. If it needs that, cancel it, and use orrery execution retry %[1]d.",
 			failed, strings.Join(dropped, ", ")))
 	}
-}
-
-// maxUndoneSearched is how many undone runs of a job are searched for an item. Each is one read.
-const maxUndoneSearched = 20
-
-// warnOfChosen says what a run of some items starts after it, and what it does not repair. concerns are those of its
-// job from before it.
-func warnOfChosen(c *gateway.Client, job *orrerypb.JobView, concerns []*orrerypb.Concern, names []string) {
-	if next := job.GetDependents(); len(next) > 0 {
-		c.Warn("", fmt.Sprintf("The chain continues with only these items, in %s.", api.ListNames(next)))
-	}
-	chosen := map[string]bool{}
-	for _, name := range names {
-		chosen[name] = true
-	}
-	for _, k := range concerns[:min(len(concerns), maxUndoneSearched)] {
-		if k.Job != job.GetState().GetName() {
-			continue
-		}
-		old, _ := c.PeekExecution(k.Execution) // without it, there is no warning
-		rows := slices.DeleteFunc(rowsOfRepair(old, nil), func(row *orrerypb.ItemRow) bool { return !chosen[row.Text] })
-		if len(rows) > 0 && !repeatsChoice(old, names) {
-			c.Warn("", fmt.Sprintf("Execution %d has left %s undone, and this run does not repair it. "+
-				"For that, use orrery execution retry %d %s instead.",
-				old.Id, api.ListItems(rows), cmp.Or(k.Broken, old.Id), api.ItemFlag(old, rows[0])))
-			return
-		}
-	}
-}
-
-// repeatsChoice reports whether an execution was a run of just these items, so that another does the same work.
-func repeatsChoice(old *orrerypb.ExecutionRecord, names []string) bool {
-	rows := items.Rows(old)
-	found, _ := items.FindAll(rows, names)
-	return old.GetChosen() && old.GetRepairs() == 0 && len(found) == len(rows)
 }

@@ -87,11 +87,17 @@ func (t Target) prepare(c *gateway.Client, r *orrerypb.Repair) (old *orrerypb.Ex
 }
 
 // rowsOfRepair returns the rows of an execution that a repair covers: those with some names or, without any, all that
-// are not settled. The state reports wrong names.
+// are left or awaited. The state reports wrong names.
 func rowsOfRepair(old *orrerypb.ExecutionRecord, names []string) []*orrerypb.ItemRow {
 	rows := items.Rows(old)
-	if len(names) > 0 {
-		rows, _ = items.FindAll(rows, names)
+	if len(names) == 0 {
+		return items.Filter(rows, func(s items.State) bool { return s.Left() || s == items.Awaited })
 	}
-	return items.Filter(rows, func(s items.State) bool { return !s.Settled() })
+	rows, _ = items.FindAll(rows, names)
+	return rows
+}
+
+// mayRepair reports whether a repair can replace an execution. Items may be left of one that has succeeded.
+func mayRepair(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) bool {
+	return needsRepair(old) || (old != nil && len(r.Items) > 0)
 }

@@ -1,0 +1,135 @@
+package runs
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// StartItems starts an execution for some items, and returns what [Retry] does.
+func StartItems(c *gateway.Client, job string, r api.ItemRun) ([]api.Execution, gateway.Written, error) {
+	if err := CheckItems(r.Items); err != nil {
+		return nil, gateway.Written{}, err
+	}
+	request := Request{Job: job, Date: r.Date, Items: r.Items, Strict: true}
+	request.Values = func() (map[string]string, error) { return r.Values, nil }
+	done, _, err := Start(c, request)
+	if err != nil {
+		return nil, gateway.Written{}, err
+	}
+	parts, err := readAfter(c, done.GetExecution(), "started")
+	return parts, done, err
+}
+
+// withList adds the chosen items to some values, as the parameter with a job's list, if that is required.
+func withList(job orrery.Job, names []string, read Values) Values {
+	if p, isParam := job.Params[job.Each.From]; !isParam || p.Default != nil {
+		return read
+	}
+	return func() (map[string]string, error) {
+		given, err := read()
+		list, _ := json.Marshal(names) // strings never fail
+		values := map[string]string{job.Each.From: string(list)}
+		maps.Copy(values, given)
+		return values, err
+	}
+}
+
+// checkMembers refuses the names for a roll that are not of its members. One that is away is waited for.
+func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	job := gateway.DefinitionOf(view)
+	if !job.FansOut() || !job.Each.IsZero() {
+		return nil
+	}
+	where, matching := job.Placement(orrery.ClusterConfig{}), map[string]bool{}
+	for _, m := range c.Members() {
+		if c.SeesMember(m) && where.Matches(m.Tags) {
+			matching[m.Name] = true
+		}
+	}
+	for _, name := range names {
+		if !matching[name] {
+			return orrery.Invalidf("item %s: expected a member that job %q matches: %s",
+				check.Quote(name), job.Name, cmp.Or(api.ListNames(slices.Sorted(maps.Keys(matching))), "there is none"))
+		}
+	}
+	return nil
+}
+
+// checkHasList refuses a strict request for a run that would fail because only a parent has its list. That failure
+// would hide the one that the caller wants to repair. Other requests get a warning, as release 1.1.0 accepts them.
+func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
+	if len(r.Items) > 0 || !takesListFromParent(view) {
+		return nil
+	}
+	view, _ = c.LatestJob(r.Job) // the leader reports an error
+	if !takesListFromParent(view) {
+		return nil
+	}
+	job := gateway.DefinitionOf(view)
+	err := orrery.Invalidf("job %q takes its items from %s, so a run by itself has none: "+
+		"repeat what has failed with orrery job retry %[1]s, name items with orrery job run %[1]s --item NAME, "+
+		"or run the first job of its chain", job.Name, job.Each.From)
+	if r.Strict {
+		return err
+	}
+	c.Warn("", "This run will fail: "+err.Error())
+	return nil
+}
+
+func takesListFromParent(view *orrerypb.JobView) bool {
+	if view.GetRecord().GetJob().GetEach().GetFrom() == "" {
+		return false
+	}
+	job := gateway.DefinitionOf(view)
+	return slices.ContainsFunc(job.Needs, func(n orrery.Need) bool { return orrery.TakesList(job, n.Job) })
+}
+
+// maxUndoneSearched is how many undone runs of a job are searched for an item. Each is one read.
+const maxUndoneSearched = 20
+
+// warnOfChosen says what a run of some items starts after it, and what it does not repair. concerns are those of its
+// job from before it.
+func warnOfChosen(c *gateway.Client, job *orrerypb.JobView, concerns []*orrerypb.Concern, names []string) {
+	if next := job.GetDependents(); len(next) > 0 {
+		c.Warn("", fmt.Sprintf("The chain continues with only these items, in %s.", api.ListNames(next)))
+	}
+	chosen := map[string]bool{}
+	for _, name := range names {
+		chosen[name] = true
+	}
+	for _, k := range concerns[:min(len(concerns), maxUndoneSearched)] {
+		if k.Job != job.GetState().GetName() {
+			continue
+		}
+		old, _ := c.PeekExecution(k.Execution) // without it, there is no warning
+		rows := slices.DeleteFunc(items.Rows(old), func(row *orrerypb.ItemRow) bool {
+			return !chosen[row.Text] || items.StateOf(row).Settled()
+		})
+		if len(rows) > 0 && !repeatsChoice(old, names) {
+			c.Warn("", fmt.Sprintf("Execution %d has left %s undone, and this run does not repair it. "+
+				"For that, use orrery execution retry %d %s instead.",
+				old.Id, api.ListItems(rows), cmp.Or(k.Broken, old.Id), api.ItemFlag(old, rows[0])))
+			return
+		}
+	}
+}
+
+// repeatsChoice reports whether an execution was a run of just these items, so that another does the same work.
+func repeatsChoice(old *orrerypb.ExecutionRecord, names []string) bool {
+	rows := items.Rows(old)
+	found, _ := items.FindAll(rows, names)
+	return old.GetChosen() && old.GetRepairs() == 0 && len(found) == len(rows)
+}
